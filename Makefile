@@ -1,54 +1,53 @@
-# `make demo` and `make test` are all that a newcomer needs. `make help` lists
-# the rest.
+# Begin with `make demo` and `make test`. `make help` lists all targets.
 
-# The drivers, the drop-in's drivers and the hook for OpenTelemetry. Each requires the oldest version
-# of its client library that it works with. In the workspace (go.work) it gets the newest version,
-# which the module integration requires.
+# The modules that connect redlatch to other libraries. Each module requires the oldest supported version of its
+# library. In the workspace (go.work), Go uses the newest versions, because the module integration requires them.
 ADAPTERS := otel pool/goredis pool/rueidis pool/valkeygo \
 	redsync/redis/goredis/v8 redsync/redis/goredis/v9 redsync/redis/rueidis redsync/redis/valkeygo
 
-# The adapter whose client library has no newer version.
+# The adapter that already requires the newest version of its client library.
 FROZEN := redsync/redis/goredis/v8
 
 # The modules that other projects can require.
 PUBLISHED := . cmd/redlatch redsync $(ADAPTERS)
 
-# The modules whose own goroutines share memory: `make test` runs their tests with the race detector,
-# which makes them 7 to 8 times as slow. CI=true uses it for all tests.
+# The modules that start goroutines which share memory. `make test` runs only their tests with the race detector, which
+# makes tests 7 to 8 times as slow. With CI=true, all tests use the race detector.
 CONCURRENT := . pool/goredis pool/rueidis redsync
 
-# All other packages whose tests need Go alone.
-OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench metrics recipes scripts soak sqltest))
+# All other packages whose tests need only Go.
+OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench metrics recipes scripts servers soak sqltest))
 
-# The flag for the race detector, or nothing where cgo or a C compiler is missing. In CI that is a failure.
+# The flag for the race detector. It is empty if cgo or a C compiler is missing. In CI, it is always set, so that the
+# tests fail without a compiler.
 race = $(if $(CI),-race,$(shell go list -race errors >/dev/null 2>&1 && echo -race))
 
-# Every check, except that test packages need a package comment (ST1000).
+# All checks of staticcheck except ST1000, which also requires package comments in test packages.
 STATICCHECK := go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -checks all,-ST1000
 
-# The packages of the given modules, for a command in the workspace.
+# $(call packages,MODULES) lists the packages of the modules, in the form that go commands expect.
 packages = $(patsubst %,./%/...,$(1))
 
 .PHONY: help
-help: ## this list
+help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: ## replicas take turns under one lock; ARGS='--nodes 3', '--help'
+demo: ## show processes that hold one lock in turn; ARGS='--nodes 3' adds flags
 	@go build -o bin/redlatch ./cmd/redlatch
 	@bin/redlatch demo $(ARGS)
 
 .PHONY: metrics
-metrics: ## replicas whose locks Prometheus can watch, until Ctrl-C
+metrics: ## run replicas that export metrics of their locks to Prometheus, until Ctrl-C
 	@go build -o bin/metrics ./integration/metrics
 	@bin/metrics
 
 PREFIX ?= /usr/local
-# Where the command and its manual go.
+# The directory in which `make install` installs the command and its manual.
 at = $(DESTDIR)$(PREFIX)
 
 .PHONY: install
-install: ## the command redlatch, its manual pages and completions; PREFIX=$HOME/.local
+install: ## install the command redlatch, its manual pages and completions; PREFIX=$HOME/.local needs no root
 	CGO_ENABLED=0 go build -trimpath -ldflags "-X main.version=$$(git describe --tags --always --dirty 2>/dev/null)" -o bin/redlatch ./cmd/redlatch
 	umask 022 && install -d $(at)/bin $(at)/share/man/man1 $(at)/share/bash-completion/completions $(at)/share/zsh/site-functions $(at)/share/fish/vendor_completions.d
 	install bin/redlatch $(at)/bin/redlatch
@@ -59,13 +58,14 @@ install: ## the command redlatch, its manual pages and completions; PREFIX=$HOME
 	chmod 644 $(at)/share/man/man1/redlatch*.1 $(at)/share/bash-completion/completions/redlatch $(at)/share/zsh/site-functions/_redlatch $(at)/share/fish/vendor_completions.d/redlatch.fish
 
 .PHONY: quick
-quick: ## the tests of the root module, in seconds: no race detector, no containers
+quick: ## run the tests of the root module in seconds, without race detector and containers
 	go test ./... $(patsubst %,./%,$(wildcard integration/scripts))
 
-# The tests of the drivers wait most of the time, so more packages are tested at once than there are
-# processors. The container tests come last: without an argument, go test prints what they left out.
+# The tests of the drivers wait most of the time, so `make test` runs more packages at once than there are processors.
+# The container tests run last. At their end, they print which tests were skipped. go test shows this output of
+# successful tests only if it has no package argument.
 .PHONY: test
-test: lint ## lint and all tests but the longest, in minutes; CI=true runs these too
+test: lint ## run lint and most tests, in minutes; CI=true runs all tests
 	go test $(race) -p 4 $(call packages,$(CONCURRENT))
 	go test $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
@@ -77,61 +77,62 @@ test: lint ## lint and all tests but the longest, in minutes; CI=true runs these
 LONG := the comparison of the drop-in with redsync call by call, all but one server for each container test, the oldest client libraries, the large worlds of the model, and the race detector for all modules
 
 .PHONY: oldest
-oldest: ## the drivers with the oldest version of each client library that they work with
+oldest: ## test the drivers with the oldest version of each client library that they work with
 	@printf '%s\n' $(filter-out $(FROZEN),$(ADAPTERS)) | xargs -P 6 -I MODULE sh -c 'cd MODULE && GOWORK=off go test ./...'
 
 .PHONY: floor
 floor: export GOTOOLCHAIN = go$(shell sed -n 's/^go //p' go.mod)
 floor: export GOWORK = $(CURDIR)/bin/floor.work
-floor: ## the modules that others require, on the oldest Go that they promise
+floor: ## test the published modules with the oldest Go version that they support
 	@mkdir -p bin && rm -f $(GOWORK) && go work init $(PUBLISHED)
 	go vet $(call packages,$(PUBLISHED)) && go test -timeout 5m $(call packages,$(PUBLISHED))
 
 .PHONY: model
-model: ## every order of events, in small worlds; prints the shortest way to each broken promise
+model: ## check every order of events in small models, and print the shortest one that breaks a guarantee
 	@go test -count=1 -timeout 0 -v -run '^TestScenarios$$' ./internal/model -args -model.all
 	@go test -count=1 -timeout 0 -run 'OfTheModel$$' ./internal/sim -args -model.all
 
-# How many fixed seeds are played, and how long fresh ones after them: none in CI, where a
-# change is to be judged, and not what was there before.
+# The simulator first runs SIM_SEEDS fixed seeds, and then random seeds for the time SIM_FOR. CI runs no random seeds.
+# Otherwise, a change could fail in CI because of a bug in older code.
 SIM_SEEDS ?= $(if $(CI),30000,5000)
 SIM_FOR ?= $(if $(CI),0s,1m)
 .PHONY: sim
-sim: ## random scenarios in virtual time; SIM_FOR=1h for a night, SIM_SEED=1 tells one
+sim: ## run random scenarios in virtual time; SIM_FOR=1h runs longer, SIM_SEED=1 runs one and prints its events
 	@go test -count=1 -timeout 0 -v -run '^TestSim$$' ./internal/sim -args -sim.for $(SIM_FOR) -sim.seeds $(SIM_SEEDS) \
 		-sim.seed '$(or $(SIM_SEED),0)' -sim.drop '$(SIM_DROP)'
 
-# Five servers, and up to 64 processes at a time: on a machine that does nothing else.
+# The benchmark starts three servers and up to 64 processes at a time. Its results vary less if no other programs run on
+# the machine.
 .PHONY: bench
-bench: ## measure beside other locks, for docs/bench; QUICK=1 for under two minutes; needs Docker
+bench: ## compare redlatch with other locks, and update docs/bench; QUICK=1, ARGS='-only NAMES'; needs Docker
 	@go build -o bin/bench ./integration/bench
-	@bin/bench -module integration/bench -out docs/bench $(if $(QUICK),-quick) $(ARGS)
+	@bin/bench -out docs/bench $(if $(QUICK),-quick) $(ARGS)
 
 .PHONY: mutants
-mutants: ## whether the simulator finds each of a list of bugs
+mutants: ## check that the simulator finds known bugs, which are added to the code one at a time
 	@go run ./internal/sim/mutants
 
-# Among all tests it runs for some seconds.
+# `make test` runs this test for only a few seconds.
 SOAK_FOR ?= 5m
 .PHONY: soak
-soak: ## random faults on real servers; SOAK_FOR=5m, SOAK_SEED=1 for the same again; needs Docker
+soak: ## test locks on real servers with random faults; SOAK_FOR=1h runs longer, SOAK_SEED=1 repeats a run; needs Docker
 	@cd integration && SOAK_FOR=$(SOAK_FOR) SOAK_SEED=$(SOAK_SEED) REDLATCH_DOCKER=require \
 		go test $(race) -count=1 -timeout 0 -run '^TestSoak$$'
 
-# Among all tests it runs for some seconds.
+# `make test` runs this test for only a few seconds.
 FENCES_FOR ?= 5m
 .PHONY: fences
-fences: ## fences rise while real servers are killed and started; FENCES_FOR=5m; needs Docker
+fences: ## check that fencing tokens rise while real servers are killed and restarted; FENCES_FOR=1h; needs Docker
 	@cd integration && FENCES_FOR=$(FENCES_FOR) REDLATCH_DOCKER=require \
-		go test $(race) -count=1 -timeout 0 -v -run '^TestFencesOfProcessesRise$$'
+		go test $(race) -count=1 -timeout 0 -v -run '^TestFencingTokensRise$$'
 
-# How long each target is run.
+# How long each fuzz target runs.
 FUZZ_FOR ?= 10s
 
 .PHONY: fuzz
-fuzz: ## every fuzz target for a while, one after the other; FUZZ_FOR=1m
-	@# The list is the names of a package's targets, then "ok" and the package. What a target
-	@# finds interesting is minimized for a moment only: the default is a minute each.
+fuzz: ## run all fuzz targets, one after the other; FUZZ_FOR=1m runs each for a minute
+	@# For each package, the list contains the names of the fuzz targets, and then a line with "ok" and the package. By
+	@# default, go test minimizes each new input for up to a minute, so -fuzzminimizetime limits this.
 	@list=$$(go test -list '^Fuzz' $(call packages,$(PUBLISHED))) || { echo "$$list"; exit 1; }; \
 	echo "$$list" | awk '/^Fuzz/ { names[++n] = $$1 } /^ok/ { for (i = 1; i <= n; i++) print $$2, names[i]; n = 0 }' | \
 	while read -r package target; do \
@@ -140,25 +141,25 @@ fuzz: ## every fuzz target for a while, one after the other; FUZZ_FOR=1m
 	done
 
 .PHONY: lint
-lint: imports ## gofmt, vet, staticcheck, which package may import which, and clauses without a subject
+lint: imports ## run gofmt, vet, staticcheck and a spell checker, and check the imports and the language
 	@./.ci/language
 	@unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt would change: $$unformatted"; exit 1; }
 	go vet $(call packages,$(PUBLISHED) integration)
 	$(STATICCHECK) $(call packages,$(PUBLISHED) integration)
 
 .PHONY: imports
-imports: ## which package may import which
+imports: ## check the dependencies between the packages
 	@./.ci/imports
 
 .PHONY: images
-images: ## give the local Docker engine the test servers' images, where no registry can be reached
+images: ## pull the Docker images of the test servers, or build them if no registry can be reached
 	@integration/images.sh
 
 .PHONY: tidy
-tidy: ## bring every module's go.mod and go.sum up to date
+tidy: ## update go.mod and go.sum of every module
 	@for module in . redsync $(ADAPTERS) integration; do (cd $$module && GOWORK=off go mod tidy) || exit 1; done
-	@# What `go install` can install must not have a replace; tidying it before
-	@# the versions that it requires are published needs some.
+	@# `go install` rejects a module whose go.mod contains a replace directive. But `go mod tidy` needs this directive
+	@# for each required version that is not published yet. So it runs on a copy of go.mod.
 	cd cmd/redlatch && cp go.mod tidy.mod && cp go.sum tidy.sum && \
 		GOWORK=off go mod edit -replace github.com/redlatch/redlatch=../.. \
 			-replace github.com/redlatch/redlatch/pool/goredis=../../pool/goredis tidy.mod && \
@@ -168,9 +169,9 @@ tidy: ## bring every module's go.mod and go.sum up to date
 		mv tidy.mod go.mod && mv tidy.sum go.sum
 
 .PHONY: release-check
-release-check: lint ## whether VERSION=v0.1.0 can be released, and the tags to make
+release-check: lint ## check whether VERSION=v0.2.0 can be released, and print the tags to create
 	@.ci/release-check $(VERSION)
 
 .PHONY: clean
-clean: ## remove what was built
+clean: ## remove the programs that were built
 	rm -rf bin

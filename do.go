@@ -13,84 +13,91 @@ import (
 	"github.com/redlatch/redlatch/internal/renewer"
 )
 
-// Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls runtime.Goexit.
-// While fn runs, Do renews the lock at each third of its expiry. After fn has returned, Do waits until the servers have confirmed
-// the release, for at most the node timeout. The name of the lock is also the name of its key on the servers. A nil ctx is
-// context.Background.
+// Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls
+// runtime.Goexit. While fn runs, Do renews the lock whenever a third of its expiry has passed. After fn has returned,
+// Do waits for the servers to confirm the release, but not for longer than the node timeout. The name of the lock is
+// also the name of its key on the servers. A nil ctx means context.Background.
 //
-// The context of fn has the values of ctx, and [FromContext] returns the lock's Mutex for it. The context is cancelled when
+// The context of fn has the values of ctx. If [FromContext] is called with this context, it returns the Mutex of the
+// lock. Do cancels the context of fn with one of these causes:
 //
-//	ctx ends                           the lock is kept until fn returns
-//	the lock is lost                   the cause is ErrLost; see WithGrace
-//	the time of WithMaxHold is over    the cause is ErrMaxHold; the lock is no longer renewed
-//	the lock's Mutex is unlocked       the cause is ErrNotHeld
-//	fn has returned                    the cause is ErrNotHeld
+//	the cause of ctx  ctx has ended; Do still holds the lock until fn returns
+//	ErrLost           the lock is lost; see also WithGrace
+//	ErrMaxHold        the limit of WithMaxHold is reached; Do no longer renews the lock
+//	ErrNotHeld        fn has returned, or the Mutex of the lock was unlocked
 //
-// If the lock is lost, Do cancels the context before another client can acquire the lock, under the conditions that the package
-// documentation lists as guarantees. A timer in this process cancels the context, so a server that hangs cannot delay that. The
-// timer follows the monotonic clock or the wall clock, whichever is ahead.
+// If the lock is lost, Do cancels the context before another client can acquire the lock. The package documentation
+// lists the conditions of this guarantee. A timer in this process cancels the context, so a server that hangs cannot
+// delay the cancellation. The timer follows the monotonic clock or the wall clock, whichever is ahead.
 //
-// If the process was paused for longer than the lock is valid, the context is cancelled when the process resumes. The Err method
-// of the context that fn receives checks the clock, so it reports the loss even before the timer fires. Contexts that fn derives
-// from it do not check the clock. Goroutines that fn starts must end before fn returns.
+// If the process was paused until the lock had expired, Do cancels the context as soon as the process resumes. The Err
+// method of fn's context checks the clock, so it reports that the lock has expired even before the timer fires.
+// Contexts that are derived from fn's context do not check the clock. Goroutines that fn starts must end before fn
+// returns.
 //
-// If a renewal fails, Do retries after about half a node timeout, as long as the lock is valid. If too few servers still have the
-// lock, Do cancels the context at once. fn may also call [Mutex.Extend].
+// If a renewal fails, Do retries it after about half a node timeout, as long as the lock is valid. If too few servers
+// still have the lock, Do cancels the context at once. fn may also extend the lock itself with [Mutex.Extend].
 //
-// If fn was not called, Do returns the error of [Mutex.Lock]. Otherwise it returns nil, or an error that matches each failure:
+// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. If any of the following
+// failures have occurred, Do returns an error that matches all of them:
 //
-//	fn's own error     returned unchanged if nothing else has failed
-//	ErrLost            the lock was lost before fn returned: another client may have worked at the same time
-//	ErrMaxHold         fn took longer than WithMaxHold allows
-//	ErrNotRetained     fn has returned nil, but the lock is not retained: see WithMinHold
+//	the error of fn  returned unchanged if nothing else has failed
+//	ErrLost          the lock was lost before fn returned; another client may have acquired it while fn was running
+//	ErrMaxHold       fn took longer than WithMaxHold allows
+//	ErrNotRetained   fn has returned nil, but the servers do not keep the lock as WithMinHold requires
 //
-// After each of these errors, fn may have done its work. If too few servers confirm the release, Do returns no error for that:
-// hooks receive a [ReleaseFailed], and the lock expires.
+// Even if Do returns an error, fn may have finished its work. If too few servers confirm the release, Do does not
+// return an error. Instead, hooks receive a [ReleaseFailed] event. Other clients may then have to wait until the lock
+// has expired.
 //
-// Several goroutines may call Do at once. If fn calls Do with the same name and its own context, the inner Do would wait for the
-// outer one, so it returns [ErrConfig]. fn must not call [Locker.Close], which waits for fn to return.
+// If fn passes its context and the name of the same lock to Do, the inner call returns [ErrConfig], because it would
+// wait for the outer call forever. fn must not call [Locker.Close], which waits for fn to return.
 func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) error, options ...Option) error {
 	_, err := l.NewMutex(name, options...).do(orBackground(ctx), fn)
 	return err
 }
 
-// do implements Do. It also returns the hold under which fn has run, or nil if fn was not called.
+// do implements Do. It also returns the hold that has renewed the lock, or nil if the lock was not acquired.
 func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*hold, error) {
 	if fn == nil {
 		return nil, m.failed(badConfig("the function is nil"))
 	}
+	// Close must wait for this call, so the call is counted before it checks whether the Locker is closed.
 	m.locker.background.Begin() // before it is known that the Locker is not closed
 	defer m.locker.background.End()
 	l, err := m.lock(ctx, m.tries())
 	if err != nil {
 		return nil, err
 	}
-	h := m.keep(ctx, l)
+	h := m.startRenewal(ctx, l)
 	return h, h.run(fn)
 }
 
-// Lead elects a leader: it runs fn in one process at a time. Lead waits until this process acquires the lock, and then calls fn.
-// When fn returns, Lead releases the lock and returns the error of fn, and another process becomes the leader. To become a
-// candidate again, call Lead again.
+// Lead elects a leader: it runs fn in one process at a time. Lead waits until this process has acquired the lock, and
+// then calls fn. When fn returns, Lead releases the lock, so that another process can become the leader, and returns
+// the error of fn. To become a candidate again, call Lead again.
 //
-// If this process loses the lock, Lead cancels the context of fn before another process can become the leader, as [Locker.Do]
-// does. Lead then waits for fn to return, and tries to acquire the lock again. It does the same after the time of [WithMaxHold].
+// If this process loses the lock, Lead cancels the context of fn before another process can become the leader. Lead
+// also cancels the context of fn when the limit of [WithMaxHold] is reached. In both cases, Lead waits for fn to
+// return, and then tries to acquire the lock again.
 //
-// To find out whether this process is still the leader, call the Err method of the context that fn has received: it checks the
-// clock.
+// To find out whether this process is still the leader, fn can call the Err method of its context. This method checks
+// the clock, and returns an error as soon as the lock has expired.
 //
-// If Lead cannot acquire the lock, it returns the error of ctx, [ErrClosed], [ErrConfig], or, with [WithNoWait] or [WithMaxWait],
-// [ErrTaken]. It does not return [ErrNoQuorum], but tries again, unless no retry can succeed: see ErrConfig.
+// If Lead cannot acquire the lock, it returns an error that matches [ErrClosed], [ErrConfig] or the error of ctx. With
+// [WithNoWait] or [WithMaxWait], the error can also match [ErrTaken]. If too few servers grant the lock, Lead tries
+// again. If no retry can succeed, Lead returns an error that matches [ErrNoQuorum] and ErrConfig.
 func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context) error, options ...Option) error {
 	ctx = orBackground(ctx)
-	l.background.Begin() // also while it pauses
+	l.background.Begin() // so that Close also waits while Lead pauses between two attempts
 	defer l.background.End()
 	for {
-		m := l.NewMutex(name, options...) // a new one for each term: the context of an earlier term keeps its fencing token
+		// Each term of the leader has its own Mutex, because a context of an earlier term must keep its fencing token.
+		m := l.NewMutex(name, options...)
 		h, err := m.do(ctx, fn)
 		again := errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrConfig)
 		if h != nil {
-			again = h.deposed()
+			again = h.lostLeadership()
 		}
 		if !again || ctx.Err() != nil {
 			return err
@@ -103,22 +110,23 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 	}
 }
 
-// A Held is a lock that [Locker.Hold] has acquired. It is renewed until [Held.Release].
+// A Held is a lock that [Locker.Hold] has acquired. The lock is renewed until [Held.Release] is called.
 type Held struct {
 	hold      *hold
 	releasing atomic.Bool
 	released  chan struct{} // closed when err is set
-	err       error         // of the first Release
+	err       error         // the result of the first Release
 }
 
-// Hold acquires the lock with the given name, and renews it until [Held.Release] is called. Use it instead of [Locker.Do] if one
-// function acquires the lock and another one releases it.
+// Hold acquires the lock with the given name, and renews it until [Held.Release] is called. Use Hold instead of
+// [Locker.Do] if one function acquires the lock and another function releases it.
 //
-// Hold waits for the lock until ctx ends. If ctx ends later, the lock is still held: the context of the Held has only the values
-// of ctx. A nil ctx is context.Background.
+// If ctx ends while Hold waits for the lock, Hold returns an error. Once Hold has acquired the lock, the end of ctx has
+// no effect. The context of the Held has the values of ctx, but is not cancelled with ctx. A nil ctx means
+// context.Background.
 //
-// The error is that of [Mutex.Lock]. If a Held is garbage collected and Release was not called, the lock is no longer renewed,
-// and expires.
+// Hold returns the same errors as [Mutex.Lock]. If a Held is garbage collected before Release was called, its lock is
+// no longer renewed, and expires.
 func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Held, error) {
 	ctx = orBackground(ctx)
 	m := l.NewMutex(name, options...)
@@ -126,41 +134,47 @@ func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Hel
 	if err != nil {
 		return nil, err
 	}
-	h := m.keep(context.WithoutCancel(ctx), acquired)
+	h := m.startRenewal(context.WithoutCancel(ctx), acquired)
 	if h.isLost() {
-		return nil, h.because(h.end(false), nil)
+		return nil, h.joinErrors(h.end(false), nil)
 	}
 	held := &Held{hold: h, released: make(chan struct{})}
 	runtime.AddCleanup(held, func(h *hold) { h.abandoned.Store(true) }, h)
 	return held, nil
 }
 
-// Context returns a context that is cancelled when the lock is lost or released. If the lock is lost, the context is cancelled
-// before another client can acquire the lock, like the context of the function of [Locker.Do].
+// Context returns a context that is cancelled when the lock is lost or released, or when the limit of [WithMaxHold] is
+// reached. If the lock is lost, the context is cancelled before another client can acquire the lock.
 func (h *Held) Context() context.Context { return h.hold }
 
-// Fence returns the fencing token: see [Mutex.Fence].
+// Fence returns the fencing token of the lock: see [Mutex.Fence].
 func (h *Held) Fence() uint64 { return h.hold.lease.fence }
 
-// Until returns the time from which the lock must be considered lost, unless it is renewed before: see [Mutex.Until].
+// Until returns the time until which the lock is valid. Each renewal sets a later time. See also [Mutex.Until].
 func (h *Held) Until() time.Time { return h.hold.lease.mutex.Until() }
 
-// Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers retain the lock instead. Release
-// waits until the servers have confirmed that, for at most the node timeout. Later calls do nothing, and return the same error.
+// Release cancels the context of the Held and releases the lock. If the lock was held for a shorter time than
+// [WithMinHold] requires, the servers keep the lock for the rest of this time. Release waits for the servers to confirm
+// the request, but not for longer than the node timeout. Later calls do nothing, and return the error of the first
+// call.
 //
-// The error is nil, or matches [ErrLost], [ErrMaxHold], [ErrNotReleased] or [ErrNotRetained]. A [Hook] must not call Release.
+// The error is nil, or matches [ErrLost], [ErrMaxHold], [ErrNotReleased] or [ErrNotRetained]. A [Hook] must not call
+// Release: the call would never return, because Release waits for the hooks.
 func (h *Held) Release() error {
 	if h.releasing.CompareAndSwap(false, true) {
-		h.err = h.hold.because(h.hold.end(true), nil)
+		h.err = h.hold.joinErrors(h.hold.end(true), nil)
 		close(h.released)
 	}
 	<-h.released
 	return h.err
 }
 
-// FromContext returns the Mutex of the lock that a function holds. Ctx is the context that [Locker.Do] or [Locker.Lead] has
-// passed to the function, the context of a [Held], or a context derived from one of these. With nested locks, FromContext returns
-// the Mutex of the innermost one; without a lock, it returns nil. FromContext(ctx).Fence() is the fencing token.
+// FromContext returns the Mutex of the lock that ctx belongs to, or nil if ctx does not belong to a lock. The contexts
+// that [Locker.Do] and [Locker.Lead] pass to functions belong to a lock, as do the context of a [Held] and all contexts
+// that are derived from these. If ctx belongs to several nested locks, FromContext returns the Mutex of the innermost
+// lock.
+//
+// FromContext(ctx).Fence() returns the fencing token of the lock.
 func FromContext(ctx context.Context) *Mutex {
 	if h := holdOf(ctx); h != nil {
 		return h.lease.mutex
@@ -176,7 +190,7 @@ func holdOf(ctx context.Context) *hold {
 	return h
 }
 
-// heldBy reports whether ctx is derived from the context of a function or a [Held] that holds the lock of m.
+// heldBy reports whether ctx belongs to a function or a [Held] that already holds the lock of m.
 func (m *Mutex) heldBy(ctx context.Context) bool {
 	for h := holdOf(ctx); h != nil; h = holdOf(h.caller) {
 		other := h.lease.mutex
@@ -187,43 +201,44 @@ func (m *Mutex) heldBy(ctx context.Context) bool {
 	return false
 }
 
-// A hold is a lock that is renewed, and the context of its function or its [Held].
+// A hold renews a lock. It is also the context of the function or the [Held] that holds the lock.
 type hold struct {
-	// This context is cancelled by cancel, or when the caller's context ends. The hold has its Done channel and its values, so
-	// package context needs no goroutine for contexts that are derived from the hold.
+	// The embedded context is cancelled when cancel is called, or when the caller's context ends. Because the hold has
+	// the values and the Done channel of the embedded context, package context needs no goroutines to cancel contexts
+	// that are derived from the hold.
 	context.Context
 	cancel context.CancelCauseFunc
 
-	lease  *lease
-	caller context.Context
-	timer  *renewer.Lock    // calls attend
-	last   machine.Deadline // when the time of WithMaxHold is over; zero: never
+	lease      *lease
+	caller     context.Context
+	timer      *renewer.Lock    // calls renewOrCancel when a renewal or a cancellation is due
+	maxHoldEnd machine.Deadline // when the limit of WithMaxHold is reached; zero without a limit
 
-	abandoned atomic.Bool // the Held was garbage collected: the lock is no longer renewed
+	abandoned atomic.Bool // the Held was garbage collected, so the lock is no longer renewed
 
-	// Guarded by the mu of the Mutex.
-	cause    error              // why the context is to be cancelled; nil: there is no reason yet
-	lost     error              // why the lock is lost, if it is; matches ErrLost
-	lostAt   time.Time          // when that was noticed
-	reported bool               // the hooks were called, or are being called, because the lock is lost
+	// The fields below are guarded by lease.mutex.mu.
+	cause    error              // why the context must be cancelled; nil if there is no reason yet
+	lost     error              // why the lock is lost, as an error that matches ErrLost; nil if the lock is not lost
+	lostAt   time.Time          // when the loss was noticed
+	reported bool               // the hooks have received the Lost event, or are receiving it
 	over     bool               // the function has returned, or the lock was released
-	renewing bool               // an extension has begun, or is about to begin
-	stop     context.CancelFunc // cancels the current extension; nil if there is none
-	retry    time.Time          // when to extend the lock, after a failure; else zero
-	err      error              // of the latest extension, if it has failed
+	renewing bool               // a renewal is running, or is about to start
+	stop     context.CancelFunc // cancels the current renewal; nil if there is none
+	retry    time.Time          // when to retry a failed renewal; zero if the latest renewal has succeeded
+	err      error              // the error of the latest renewal; nil if the renewal has succeeded
 }
 
 var _ context.Context = (*hold)(nil)
 
-// keep begins to renew l, which has just been acquired.
-func (m *Mutex) keep(ctx context.Context, l *lease) *hold {
+// startRenewal begins to renew the lock l, which the caller has just acquired.
+func (m *Mutex) startRenewal(ctx context.Context, l *lease) *hold {
 	h := &hold{lease: l, caller: ctx}
-	h.timer = renewer.NewLock(m.machine, h.attend)
+	h.timer = renewer.NewLock(m.machine, h.renewOrCancel)
 	h.Context, h.cancel = context.WithCancelCause(ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.maxHold > 0 {
-		h.last = machine.NewDeadline(m.machine.Now().Add(m.maxHold))
+		h.maxHoldEnd = machine.NewDeadline(m.machine.Now().Add(m.maxHold))
 	}
 	switch {
 	case m.lease != l:
@@ -231,7 +246,7 @@ func (m *Mutex) keep(ctx context.Context, l *lease) *hold {
 	case !l.held: // another goroutine has already unlocked the Mutex
 		h.cause, h.over = errReleased, true
 	default:
-		l.kept = h
+		l.hold = h
 		m.locker.renewer.Add(h.timer)
 		h.setTimer()
 	}
@@ -243,7 +258,7 @@ func (h *hold) Err() error {
 	if err := h.Context.Err(); err != nil {
 		return err
 	}
-	h.look()
+	h.checkClock()
 	return h.Context.Err()
 }
 
@@ -255,16 +270,16 @@ func (h *hold) Value(key any) any {
 	return h.Context.Value(key)
 }
 
-// run runs fn, and releases the lock.
+// run calls fn, and releases the lock.
 func (h *hold) run(fn func(context.Context) error) (err error) {
 	returned := false
 	defer func() {
 		reasons := h.end(returned && err == nil)
 		if returned { // otherwise fn has panicked or called runtime.Goexit, and Do does not return
-			// The work was done under the lock, so an unconfirmed release is no error of Do. Hooks report it, and the lock
-			// expires.
+			// Do does not return an error for an unconfirmed release, because the work was done while the lock was
+			// held. Hooks receive this error, and the lock expires.
 			reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(reason, ErrNotReleased) })
-			err = h.because(reasons, err)
+			err = h.joinErrors(reasons, err)
 		}
 	}()
 	if !h.isLost() {
@@ -274,30 +289,31 @@ func (h *hold) run(fn func(context.Context) error) (err error) {
 	return err
 }
 
-// deposed reports whether, before the function returned, the lock was lost or the time of WithMaxHold was over.
-func (h *hold) deposed() bool {
+// lostLeadership reports whether the lock was lost, or the limit of WithMaxHold was reached, before the function
+// returned.
+func (h *hold) lostLeadership() bool {
 	h.lease.mutex.mu.Lock()
 	defer h.lease.mutex.mu.Unlock()
 	return h.lost != nil || h.cause == ErrMaxHold
 }
 
 func (h *hold) isLost() bool {
-	h.look()
+	h.checkClock()
 	h.lease.mutex.mu.Lock()
 	defer h.lease.mutex.mu.Unlock()
 	return h.lost != nil
 }
 
-// end releases the lock, or retains it if the work is done and WithMinHold requires that. It returns what has failed besides the
-// function.
+// end releases the lock, and returns all failures other than the error of the function. done tells whether the function
+// has succeeded. If the function has succeeded, the servers keep the lock for as long as WithMinHold requires.
 func (h *hold) end(done bool) []error {
 	m := h.lease.mutex
 	m.mu.Lock()
-	now := m.machine.Now() // after fn has returned, so that all its work counts
-	h.judge(now)
+	now := m.machine.Now() // read after fn has returned, to notice if the lock expired just before that
+	h.checkDeadlines(now)
 	unlocked, lost := h.over, h.lost != nil
 	var reasons []error
-	if !h.last.IsZero() && h.last.Passed(now) {
+	if !h.maxHoldEnd.IsZero() && h.maxHoldEnd.Passed(now) {
 		reasons = append(reasons, ErrMaxHold)
 	}
 	if lost {
@@ -308,53 +324,56 @@ func (h *hold) end(done bool) []error {
 	h.cancelIfOver() // before another client can acquire the lock
 	h.reportLoss()
 	if unlocked {
-		if done && len(reasons) == 0 && h.rest() > 0 {
+		if done && len(reasons) == 0 && h.remainingMinHold() > 0 {
 			reasons = append(reasons, ErrNotRetained)
 		}
 		return reasons
 	}
 	ctx := context.WithoutCancel(h.caller)
 	if lost {
-		ctx = h // is already cancelled, so that unlock does not wait for nodes that do not answer
+		ctx = h // h is already cancelled, so unlock does not wait for nodes that do not answer
 	}
 	retain := time.Duration(0)
 	if done && len(reasons) == 0 {
-		retain = h.rest()
+		retain = h.remainingMinHold()
 	}
 	err := m.unlock(ctx, h.lease, retain)
-	expired := errors.Is(err, ErrLost) && retain == 0 && !h.lease.Valid() // during the release, and not before the function returned
+	// If the lock expired only during the release, it was still held when the function returned.
+	expired := errors.Is(err, ErrLost) && retain == 0 && !h.lease.Valid()
 	if err != nil && !lost && !expired {
 		reasons = append(reasons, err)
 	}
 	return reasons
 }
 
-// rest returns how long the servers must still retain the lock; 0 means that it is to be released.
-func (h *hold) rest() time.Duration {
+// remainingMinHold returns how long the servers must still retain the lock. 0 means that the servers must release the
+// lock now.
+func (h *hold) remainingMinHold() time.Duration {
 	m := h.lease.mutex
 	if m.minHold == 0 {
 		return 0
 	}
-	// The monotonic clock may stop while the machine is suspended, but the lock is still valid, so the error is small. The wall
-	// clock can be set forward by any time: the lock would be released too early, and another client would do the work again.
+	// The monotonic clock may stop while the machine is suspended. The resulting error is small, because the lock is
+	// still valid, so the machine cannot have been suspended for long. The wall clock could be set forward by any
+	// amount. The lock would then be released too early, and another client would repeat the work.
 	rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)
-	if rest < time.Millisecond { // less than a server can count
+	if rest < time.Millisecond { // the shortest expiry of a key is a millisecond
 		return 0
 	}
 	return rest
 }
 
-// finish ends the hold. The caller holds the mu of the Mutex, and calls cancelIfOver after unlocking it.
+// finish ends the hold. The caller must hold h.lease.mutex.mu, and must call cancelIfOver after unlocking it.
 func (h *hold) finish(cause error) {
 	h.over = true
 	if h.cause == nil {
 		h.cause = cause
 	}
-	h.lease.kept = nil
+	h.lease.hold = nil
 	h.lease.mutex.locker.renewer.Remove(h.timer)
 }
 
-// lose marks the lock as lost. The caller holds the mu of the Mutex, and calls cancelIfOver after unlocking it.
+// lose marks the lock as lost. The caller must hold h.lease.mutex.mu, and must call cancelIfOver after unlocking it.
 func (h *hold) lose(reason error, now time.Time) {
 	if h.over || h.lost != nil {
 		return
@@ -373,21 +392,22 @@ func (h *hold) lose(reason error, now time.Time) {
 	}
 }
 
-// judge checks whether the lock has expired at the time now, or the time of WithMaxHold is over. The caller holds the mu of the
-// Mutex, and calls cancelIfOver after unlocking it.
-func (h *hold) judge(now time.Time) {
+// checkDeadlines marks the lock as lost if it has expired at the time now. If the limit of WithMaxHold is reached,
+// checkDeadlines sets the cause to ErrMaxHold. The caller must hold h.lease.mutex.mu, and must call cancelIfOver after
+// unlocking it.
+func (h *hold) checkDeadlines(now time.Time) {
 	switch l := h.lease; {
 	case h.over || h.lost != nil:
 	case l.until.Before(l.mutex.grace).Passed(now) && h.err != nil:
 		h.lose(h.err, now)
 	case l.until.Before(l.mutex.grace).Passed(now):
 		h.lose(dropin.ErrExpired, now)
-	case h.cause == nil && !h.last.IsZero() && h.last.Passed(now):
+	case h.cause == nil && !h.maxHoldEnd.IsZero() && h.maxHoldEnd.Passed(now):
 		h.cause = ErrMaxHold
 	}
 }
 
-// cancelIfOver cancels the context and the current extension if the hold has a cause to end. H may be nil.
+// cancelIfOver cancels the context and the current renewal if h.cause is set. h may be nil.
 func (h *hold) cancelIfOver() {
 	if h == nil {
 		return
@@ -404,16 +424,16 @@ func (h *hold) cancelIfOver() {
 	}
 }
 
-// look cancels the context if the lock has expired, or the time of WithMaxHold is over.
-func (h *hold) look() {
+// checkClock reads the clock, and cancels the context if the lock has expired or the limit of WithMaxHold is reached.
+func (h *hold) checkClock() {
 	m := h.lease.mutex
 	m.mu.Lock()
-	h.judge(m.machine.Now())
+	h.checkDeadlines(m.machine.Now())
 	m.mu.Unlock()
 	h.cancelIfOver()
 }
 
-// reportLoss calls the hooks if the lock is lost, but only once.
+// reportLoss sends a Lost event to the hooks if the lock is lost. Later calls do nothing.
 func (h *hold) reportLoss() {
 	m := h.lease.mutex
 	m.mu.Lock()
@@ -421,16 +441,17 @@ func (h *hold) reportLoss() {
 	h.reported = h.reported || lost != nil
 	m.mu.Unlock()
 	if lost != nil && !reported {
-		m.tellLost(context.WithoutCancel(h.caller), h)
+		m.notifyLost(context.WithoutCancel(h.caller), h)
 	}
 }
 
-// attend extends the lock or cancels the context, whichever is due, and sets the timer again. The Renewer calls it, so it does
-// not block.
-func (h *hold) attend() {
+// renewOrCancel starts a renewal if one is due, and cancels the context if the lock has expired or the limit of
+// WithMaxHold is reached. It then sets the timer again. The Renewer calls renewOrCancel for all locks in turn, so
+// renewOrCancel must not block.
+func (h *hold) renewOrCancel() {
 	m := h.lease.mutex
 	m.mu.Lock()
-	h.judge(m.machine.Now())
+	h.checkDeadlines(m.machine.Now())
 	if h.renews() && m.machine.Left(h.renewal()) <= 0 {
 		h.renewing = true
 		m.locker.background.Go(h.renew)
@@ -440,10 +461,10 @@ func (h *hold) attend() {
 	h.cancelIfOver()
 }
 
-// renews reports whether the hold must extend the lock at the time of renewal. The caller holds the mu of the Mutex.
+// renews reports whether a new renewal may start. The caller must hold h.lease.mutex.mu.
 func (h *hold) renews() bool { return h.cause == nil && !h.renewing && !h.abandoned.Load() }
 
-// renewal returns when the lock must be extended. The caller holds the mu of the Mutex.
+// renewal returns the time of the next renewal. The caller must hold h.lease.mutex.mu.
 func (h *hold) renewal() time.Time {
 	if !h.retry.IsZero() {
 		return h.retry
@@ -451,13 +472,13 @@ func (h *hold) renewal() time.Time {
 	return h.lease.since.Add(h.lease.mutex.expiry / 3)
 }
 
-// setTimer makes the Renewer call attend when the next extension, or the end of the hold, is due. The caller holds the mu of the
-// Mutex.
+// setTimer makes the Renewer call renewOrCancel when the next renewal is due, or when the context must be cancelled,
+// whichever is earlier. The caller must hold h.lease.mutex.mu.
 func (h *hold) setTimer() {
 	m := h.lease.mutex
 	left := m.machine.Left(h.lease.until.Before(m.grace).Time())
-	if h.cause == nil && !h.last.IsZero() {
-		left = min(left, m.machine.Left(h.last.Time()))
+	if h.cause == nil && !h.maxHoldEnd.IsZero() {
+		left = min(left, m.machine.Left(h.maxHoldEnd.Time()))
 	}
 	if h.renews() {
 		left = min(left, m.machine.Left(h.renewal()))
@@ -465,28 +486,28 @@ func (h *hold) setTimer() {
 	m.locker.renewer.Due(h.timer, left)
 }
 
-// renewed records that the lock was extended. The caller holds the mu of the Mutex.
+// renewed records that the lock was extended, by a renewal or by the function. The caller must hold h.lease.mutex.mu.
 func (h *hold) renewed() {
 	h.err, h.retry = nil, time.Time{}
 	h.setTimer()
 }
 
-// renew extends the lock, unless fn has just done that or the hold has ended.
+// renew extends the lock, unless the function has just extended it or the hold has ended.
 func (h *hold) renew() {
 	m := h.lease.mutex
 	m.mu.Lock()
-	if h.cause != nil || m.machine.Left(h.renewal()) > 0 { // the function has extended the lock meanwhile
+	if h.cause != nil || m.machine.Left(h.renewal()) > 0 { // the hold has ended, or the function has extended the lock
 		h.renewing = false
 		h.setTimer()
 		m.mu.Unlock()
 		return
 	}
-	// The lock is held until the function returns, even if the caller's context has ended.
+	// Do holds the lock until the function returns, even if the caller's context has ended.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(h.caller))
 	defer cancel()
 	h.stop = cancel
 	m.mu.Unlock()
-	start := m.machine.Now() // before the first byte is sent: the nodes count from later than this (S3)
+	start := m.machine.Now() // read before the request is sent, so that the lock expires before its keys do (S3)
 	until, err := m.extend(ctx, h.lease, start)
 	m.mu.Lock()
 	h.renewing, h.stop = false, nil
@@ -498,20 +519,21 @@ func (h *hold) renew() {
 	h.setTimer()
 	m.mu.Unlock()
 	if !superfluous {
-		m.tellExtend(ctx, start, h.lease, until, err)
+		m.notifyExtend(ctx, start, h.lease, until, err)
 	}
 }
 
-// because returns the error of Do or Release. Err is the error of the function, and reasons are the other failures.
-func (h *hold) because(reasons []error, err error) error {
-	reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(err, reason) }) // fn has returned the cause of its context
+// joinErrors returns the error of Do or Release. err is the error of the function, and reasons are the other failures.
+func (h *hold) joinErrors(reasons []error, err error) error {
+	// The function may have returned the cause of its context, which must not be listed twice.
+	reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
 	if len(reasons) == 0 {
 		return err
 	}
 	if err != nil {
 		reasons = append(reasons, err)
 	}
-	if first, ok := reasons[0].(*failure); ok { // one list is easier to read
+	if first, ok := reasons[0].(*failure); ok { // merge the lists of reasons, so that the text is easier to read
 		reasons = slices.Concat(first.reasons, reasons[1:])
 	}
 	return h.lease.mutex.failed(reasons...)

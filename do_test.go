@@ -16,8 +16,8 @@ import (
 
 var errFunction = errors.New("the function has failed")
 
-// Do holds the lock while the function runs. When it returns, Do cancels the context, releases the lock and leaves
-// no goroutine.
+// Do holds the lock while the function runs. When the function returns, Do cancels the context and releases the lock.
+// Do leaves no goroutine behind.
 func TestDoHoldsTheLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		before := runtime.NumGoroutine()
@@ -28,7 +28,7 @@ func TestDoHoldsTheLock(t *testing.T) {
 			synctest.Wait() // until all nodes have the key
 			w.WantHeld(ctx)
 			if got := ctx.Value(key{}); got != "the caller's" {
-				t.Errorf("the context has the value %v", got)
+				t.Errorf("got the value %v, want the caller's value", got)
 			}
 			w.Must(locktest.Valid(redlatch.FromContext(ctx)))
 			synctest.Wait()
@@ -50,29 +50,29 @@ func TestDoHoldsTheLock(t *testing.T) {
 	})
 }
 
-// FromContext returns the mutex of the innermost function.
+// FromContext returns the mutex of the innermost lock.
 func TestFromContext(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		none := redlatch.FromContext(context.Background())
 		if none != nil {
-			t.Errorf("got %v", none)
+			t.Errorf("got %v, want nil", none)
 		}
 		var nothing context.Context
 		err := w.Locker.Do(nothing, locktest.Name, func(ctx context.Context) error {
 			w.WantHeld(ctx)
 			m := redlatch.FromContext(ctx)
 			if got := time.Until(m.Until()); m.Name() != locktest.Name || got != time.Minute-600*time.Millisecond-2*time.Millisecond {
-				t.Errorf("the mutex has the name %q, and is valid for %v", m.Name(), got)
+				t.Errorf("got a Mutex with the name %q, valid for %v; want the lock with an expiry of a minute", m.Name(), got)
 			}
 			return w.Locker.Do(ctx, "another", func(ctx context.Context) error {
 				if inner := redlatch.FromContext(ctx); inner.Name() != "another" {
-					t.Errorf("the context has the mutex %q, want the inner one", inner.Name())
+					t.Errorf("the context belongs to the mutex %q, want the mutex of the inner lock", inner.Name())
 				}
 				return errFunction
 			})
 		}, redlatch.WithExpiry(time.Minute))
 		if err != errFunction {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want the error of the function", err)
 		}
 		w.WantNoKeys()
 	})
@@ -81,13 +81,13 @@ func TestFromContext(t *testing.T) {
 // If the lock cannot be acquired, Do returns the error of Lock and does not call the function.
 func TestDoFailsToAcquire(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
-		never := func(context.Context) error { t.Error("the function is called"); return nil }
+		never := func(context.Context) error { t.Error("Do has called the function"); return nil }
 		w.Take(w.All()...)
 		do := func(ctx context.Context, options ...redlatch.Option) error {
 			return w.Locker.Do(ctx, locktest.Name, never, options...)
 		}
 		w.WantErr(do(w.Context(), redlatch.WithNoWait()), redlatch.ErrTaken)
-		w.Took(time.Second, func() { w.WantErr(do(w.Context(), redlatch.WithMaxWait(time.Second)), redlatch.ErrTaken) })
+		w.WantDuration(time.Second, func() { w.WantErr(do(w.Context(), redlatch.WithMaxWait(time.Second)), redlatch.ErrTaken) })
 		ctx, cancel := context.WithTimeoutCause(context.Background(), time.Second, errFunction)
 		defer cancel()
 		w.WantErr(do(ctx), redlatch.ErrTaken, context.DeadlineExceeded, errFunction)
@@ -98,17 +98,16 @@ func TestDoFailsToAcquire(t *testing.T) {
 	})
 }
 
-// Do returns the error of the function.
 func TestDoReturnsTheFunctionsError(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		if err := w.Locker.Do(context.Background(), locktest.Name, func(context.Context) error { return errFunction }); err != errFunction {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want the error of the function", err)
 		}
 		w.WantNoKeys()
 	})
 }
 
-// If no quorum confirms the release, Do returns the function's error, because the work was done. Hooks report the failed release.
+// If no quorum confirms the release, Do returns only the error of the function. Hooks receive a ReleaseFailed event.
 func TestDoFailsToRelease(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, of := range []error{nil, errFunction} {
@@ -149,8 +148,8 @@ func TestDoFindsTheLockTaken(t *testing.T) {
 	})
 }
 
-// If a majority loses the lock's keys, the next renewal finds that out. Do then cancels the context, and releases
-// the keys that are left.
+// If a majority of the nodes loses the lock's key, the next renewal notices the loss. Do then cancels the context, and
+// deletes the remaining keys.
 func TestDoLosesTheLock(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -168,19 +167,19 @@ func TestDoLosesTheLock(t *testing.T) {
 						m = redlatch.FromContext(ctx)
 						w.LoseData(w.Nodes[:len(w.Nodes)/2+1])
 						test.lose(w)
-						w.Took(locktest.Expiry/3, func() { <-ctx.Done() })
+						w.WantDuration(locktest.Expiry/3, func() { <-ctx.Done() })
 						w.WantEnded(ctx, redlatch.ErrLost, redlatch.ErrLost, test.reason)
 						w.WantErr(m.Extend(w.Context()), redlatch.ErrNotHeld)
 						return of
 					})
 					w.WantErr(err, redlatch.ErrLost, redlatch.ErrLost, test.reason)
 					if errors.Is(err, errFunction) != (of != nil) || errors.Is(err, redlatch.ErrNotReleased) {
-						t.Errorf("got %v", err)
+						t.Errorf("got %v, want ErrLost, the error of the function if there is one, and no ErrNotReleased", err)
 					}
 					time.Sleep(time.Second)
 					for i, node := range w.Nodes {
 						if got := node.Keys()[locktest.Name]; got == m.Value() {
-							t.Errorf("node %d still has the key", i)
+							t.Errorf("node %d still has the key of the lost lock", i)
 						}
 						node.Clear()
 					}
@@ -190,7 +189,7 @@ func TestDoLosesTheLock(t *testing.T) {
 	}
 }
 
-// An Extend in the function finds the loss of the lock, too.
+// If the function calls Extend after the keys were lost, Extend returns ErrLost, and Do cancels the context.
 func TestExtendInDoFindsTheLockLost(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		err := w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -200,14 +199,14 @@ func TestExtendInDoFindsTheLockLost(t *testing.T) {
 			return context.Cause(ctx)
 		})
 		w.WantErr(err, redlatch.ErrLost)
-		if got := errors.Unwrap(err); got != nil { // Do returns the cause itself
-			t.Errorf("got %v in %v", got, err)
+		if got := errors.Unwrap(err); got != nil { // Do must return the cause unchanged, without wrapping it
+			t.Errorf("got the error %v wrapped in %v, want the cause of the context unchanged", got, err)
 		}
 	})
 }
 
-// After WithMaxHold Do cancels the context and renews the lock no more. If the function does not return, the lock
-// expires.
+// When the limit of WithMaxHold is reached, Do cancels the context and no longer renews the lock. If the function does
+// not return, the lock expires.
 func TestDoMaxHold(t *testing.T) {
 	const most = 10 * time.Second
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -230,15 +229,15 @@ func TestDoMaxHold(t *testing.T) {
 		err := hold(time.Until(until))
 		w.WantErr(err, redlatch.ErrMaxHold, errFunction)
 		if errors.Is(err, redlatch.ErrLost) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want no ErrLost", err)
 		}
 		w.WantNoKeys()
 		w.WantErr(hold(time.Hour), redlatch.ErrMaxHold, redlatch.ErrLost, errFunction)
 		if got, want := time.Until(until), -time.Hour; got < want {
-			t.Errorf("it was extended to %v", got)
+			t.Errorf("the lock was extended: %v are left", got)
 		}
 		if m.Until() != until {
-			t.Errorf("it was extended until %v, and was valid until %v", m.Until(), until)
+			t.Errorf("got Until %v, want %v as before", m.Until(), until)
 		}
 		w.WantNoKeys()
 	})
@@ -270,14 +269,14 @@ func TestUnlockInDo(t *testing.T) {
 				t.Errorf("got %v, want %v", err, of)
 			}
 			if sent := w.Sent(0); len(sent) != 2 || sent[1] != pool.Release {
-				t.Errorf("the node received %v", sent)
+				t.Errorf("the node received %v, want an acquire and a release", sent)
 			}
 			w.WantNoKeys()
 		}
 	})
 }
 
-// If the function panics, or ends its goroutine, Do releases the lock first.
+// Do releases the lock even if the function panics or calls runtime.Goexit.
 func TestPanicInDo(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, last := range []func(){func() { panic(errFunction) }, runtime.Goexit} {
@@ -286,7 +285,7 @@ func TestPanicInDo(t *testing.T) {
 				defer func() {
 					w.WantNoKeys()
 					if got := recover(); got != nil && got != errFunction {
-						t.Errorf("got %v", got)
+						t.Errorf("got the panic %v, want the error of the function", got)
 					}
 				}()
 				w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -295,24 +294,24 @@ func TestPanicInDo(t *testing.T) {
 					last()
 					return nil
 				})
-				t.Error("Do has returned")
+				t.Error("Do has returned, want a panic or the end of the goroutine")
 			})
 			group.Wait()
-			w.Must(w.Locker.Close(cancelled)) // no goroutine is left
+			w.Must(w.Locker.Close(cancelled)) // succeeds, because no goroutine is left
 			w.Locker = w.NewProcess().Locker
 		}
 	})
 }
 
-// If the caller's context is cancelled, the function's is cancelled with the same cause. The lock is held until the
-// function returns.
+// If the caller's context is cancelled, the function's context is cancelled with the same cause. Do still holds the
+// lock until the function returns.
 func TestDoWithCancelledCaller(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		why := errors.New("no longer needed")
 		caller, cancel := context.WithCancelCause(context.Background())
 		time.AfterFunc(time.Second, func() { cancel(why) })
 		err := w.Locker.Do(caller, locktest.Name, func(ctx context.Context) error {
-			w.Took(time.Second, func() { <-ctx.Done() })
+			w.WantDuration(time.Second, func() { <-ctx.Done() })
 			w.WantEnded(ctx, why)
 			time.Sleep(time.Minute)
 			w.WantErr(w.NewProcess().NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
@@ -323,13 +322,14 @@ func TestDoWithCancelledCaller(t *testing.T) {
 			return ctx.Err()
 		})
 		if err != context.Canceled {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want context.Canceled", err)
 		}
 		w.WantNoKeys()
 	})
 }
 
-// Contexts that the function derives from its own are cancelled with it, and cost no goroutines.
+// When the function's context is cancelled, all contexts that are derived from it are cancelled as well. No goroutines
+// are needed for that.
 func TestContextsDerivedInDo(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -371,13 +371,13 @@ func TestDoOfSeveralGoroutines(t *testing.T) {
 		}
 		group.Wait()
 		if most != 1 {
-			t.Errorf("%d functions ran at once", most)
+			t.Errorf("%d functions ran at once, want 1", most)
 		}
 		w.WantNoKeys()
 	})
 }
 
-// If a Lock of the same mutex has acquired the lost lock, Do does not release it.
+// If the lock was lost, and the same Mutex has acquired it again with Lock, Do does not release the new lock.
 func TestDoLosesTheLockToItsOwnMutex(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, value := range []func() (string, error){nil, func() (string, error) { return "always the same", nil }} {
@@ -390,7 +390,7 @@ func TestDoLosesTheLockToItsOwnMutex(t *testing.T) {
 				m = redlatch.FromContext(ctx)
 				w.LoseData(w.Nodes)
 				w.Must(m.Lock(w.Context()))
-				w.Took(0, func() { <-ctx.Done() })
+				w.WantDuration(0, func() { <-ctx.Done() })
 				w.WantEnded(ctx, redlatch.ErrLost)
 				return nil
 			}, options...)
@@ -403,9 +403,9 @@ func TestDoLosesTheLockToItsOwnMutex(t *testing.T) {
 	})
 }
 
-// If the lock was lost and the same mutex has acquired it again, Do leaves it to the new holder, also while another
-// goroutine waits.
-func TestLostDoLeavesTheNextLock(t *testing.T) {
+// If the lock was lost, and the same Mutex has acquired it again with TryLock, Do does not release the new lock. That
+// is also true if another goroutine waits for the lock.
+func TestLostDoKeepsTheNextLock(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var m *redlatch.Mutex
 		next := &locktest.Waiter{}
@@ -426,7 +426,7 @@ func TestLostDoLeavesTheNextLock(t *testing.T) {
 	})
 }
 
-// An option that takes the lock's value from the Mutex while Do runs does not keep Do from releasing the lock.
+// Do releases its lock even if an option has replaced the value of the Mutex while the function ran.
 func TestDoReleasesAfterTheValueWasReplaced(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for _, value := range []string{"", "the value of another lock"} {
@@ -439,15 +439,15 @@ func TestDoReleasesAfterTheValueWasReplaced(t *testing.T) {
 	})
 }
 
-// If a function calls Do with the name of its own lock, the call fails at once, and sends nothing. Otherwise it would wait for
-// itself.
+// If a function calls Do with the name of its own lock, the call fails at once, and sends nothing. Otherwise the inner
+// call would wait for the outer call forever.
 func TestDoWithinDo(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		nothing := func(context.Context) error { return nil }
 		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
 			synctest.Wait()
 			w.Sent(0)
-			limit := redlatch.WithMaxWait(time.Second) // so that a call that waits for itself fails
+			limit := redlatch.WithMaxWait(time.Second) // ends the test even if the inner call waits for the outer call
 			another := redlatch.New(w.Pools(w.All()...)...)
 			for _, l := range []*redlatch.Locker{w.Locker.With(limit), w.Locker.With(redlatch.WithNoWait()), another.With(limit)} {
 				w.WantErr(l.Do(ctx, locktest.Name, nothing), redlatch.ErrConfig)
@@ -457,30 +457,31 @@ func TestDoWithinDo(t *testing.T) {
 				w.WantErr(err, redlatch.ErrConfig)
 			}
 			if sent := w.Sent(0); len(sent) != 0 {
-				w.Errorf("the node received %v", sent)
+				w.Errorf("the node received %v, want no request", sent)
 			}
 			w.Must(w.Locker.Do(ctx, "another", func(ctx context.Context) error {
 				w.WantErr(w.Locker.Do(ctx, locktest.Name, nothing, limit), redlatch.ErrConfig)
 				return nil
 			}))
 			w.Must(redlatch.FromContext(ctx).Unlock(ctx))
-			return w.Locker.Do(context.WithoutCancel(ctx), locktest.Name, nothing) // the lock is no longer held
+			return w.Locker.Do(context.WithoutCancel(ctx), locktest.Name, nothing) // succeeds, because the lock is free
 		}))
 	})
 }
 
-// Without a function Do and Lead fail, and send nothing.
+// If the function is nil, Do and Lead return ErrConfig, and send nothing.
 func TestNilFunction(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, nil), redlatch.ErrConfig)
 		w.WantErr(w.Locker.Lead(w.Context(), locktest.Name, nil), redlatch.ErrConfig)
 		if sent := w.Sent(0); len(sent) != 0 {
-			w.Errorf("the node received %v", sent)
+			w.Errorf("the node received %v, want no request", sent)
 		}
 	})
 }
 
-// With WithMinHold, the lock is retained until that time after it was acquired. Then it is free.
+// With WithMinHold(d), the servers keep the lock for the duration d after it was acquired. After that, the lock is
+// free.
 func TestMinHoldRetainsTheLock(t *testing.T) {
 	for _, work := range []time.Duration{0, 10 * time.Millisecond, time.Minute - time.Millisecond} {
 		locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -490,13 +491,13 @@ func TestMinHoldRetainsTheLock(t *testing.T) {
 				time.Sleep(work)
 				return nil
 			}, redlatch.WithMinHold(time.Minute)))
-			w.Must(w.Locker.Close(w.Context())) // does not wait for the retained lock
+			w.Must(w.Locker.Close(w.Context())) // does not wait until the retained lock expires
 			other := w.NewProcess().NewMutex(locktest.Name)
 			time.Sleep(time.Minute - work - 1)
 			w.WantErr(other.TryLock(w.Context()), redlatch.ErrTaken)
 			for i, node := range w.Nodes {
 				if got := node.Keys()[locktest.Name]; got == value {
-					w.Errorf("node %d still has the value of the holder", i)
+					w.Errorf("node %d still has the value of the holder, want another value", i)
 				}
 			}
 			time.Sleep(time.Nanosecond)
@@ -505,8 +506,9 @@ func TestMinHoldRetainsTheLock(t *testing.T) {
 	}
 }
 
-// The lock is not retained if the work has failed, if it took longer than the time of WithMinHold, or if the lock was lost.
-func TestMinHoldIsForWorkThatIsDone(t *testing.T) {
+// Do retains the lock only after successful work. It does not retain a lock that was lost, or that was held for longer
+// than WithMinHold requires.
+func TestMinHoldAppliesOnlyAfterSuccess(t *testing.T) {
 	for name, work := range map[string]func(w *locktest.World, ctx context.Context) error{
 		"an error":    func(*locktest.World, context.Context) error { return errFunction },
 		"a panic":     func(*locktest.World, context.Context) error { panic(errFunction) },
@@ -568,12 +570,12 @@ func TestNotRetained(t *testing.T) {
 	})
 }
 
-// A waiting client acquires a retained lock as soon as it expires, although the lock expires earlier than the client knew when it
-// began to wait.
+// A waiting client acquires a retained lock as soon as this lock expires. That is also true if the lock had a later
+// expiry when the client began to wait.
 func TestWaitForARetainedLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		p := w.NewProcess()
-		w.Took(time.Second+time.Millisecond, func() { // the client asks when the key must have expired
+		w.WantDuration(time.Second+time.Millisecond, func() { // the client tries again when the key must have expired
 			var next *locktest.Waiter
 			w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {
 				next = w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
@@ -586,7 +588,7 @@ func TestWaitForARetainedLock(t *testing.T) {
 	})
 }
 
-// An Unlock with the context that it ends waits for the servers all the same.
+// If the function passes its own context to Unlock, Unlock cancels this context, but still waits for the servers.
 func TestUnlockWithTheFunctionsContext(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
@@ -599,7 +601,7 @@ func TestUnlockWithTheFunctionsContext(t *testing.T) {
 	})
 }
 
-// If the servers have lost the lock, those that are slow do not retain it either: the next client can do the work.
+// If the lock is lost, slow servers do not retain it either. The next client can therefore do the work.
 func TestSlowServersDoNotRetainALostLock(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		_, joint, _ := w.Upgrade()
@@ -614,7 +616,7 @@ func TestSlowServersDoNotRetainALostLock(t *testing.T) {
 	})
 }
 
-// If the function has unlocked the lock, Do says that it is not retained.
+// If the function itself has unlocked a lock with WithMinHold, Do returns ErrNotRetained.
 func TestUnlockedLockIsNotRetained(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
@@ -623,7 +625,7 @@ func TestUnlockedLockIsNotRetained(t *testing.T) {
 	})
 }
 
-// The lock is not retained if the function has returned after the longest hold, or in the grace.
+// Do does not retain the lock if WithMaxHold or WithGrace has caused the cancellation of the function's context.
 func TestMinHoldAfterTheEnd(t *testing.T) {
 	for name, option := range map[string]redlatch.Option{"longest hold": redlatch.WithMaxHold(time.Second), "grace": redlatch.WithGrace(time.Second)} {
 		t.Run(name, func(t *testing.T) {
@@ -646,7 +648,7 @@ func TestMinHoldAfterTheEnd(t *testing.T) {
 	}
 }
 
-// If a hook takes longer than the lock lasts, the function is not called, and there is no handle.
+// If a hook takes longer than the lock is valid, Do does not call the function, and Hold returns nil and an error.
 func TestSlowHookLosesTheLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		slow := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
@@ -654,16 +656,16 @@ func TestSlowHookLosesTheLock(t *testing.T) {
 				time.Sleep(locktest.Expiry)
 			}
 		})
-		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { w.Error("the function is called"); return nil }, slow), redlatch.ErrLost)
+		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { w.Error("Do has called the function"); return nil }, slow), redlatch.ErrLost)
 		held, err := w.Locker.Hold(w.Context(), locktest.Name, slow)
 		if held != nil {
-			w.Error("got a handle")
+			w.Error("got a Held, want nil")
 		}
 		w.WantErr(err, redlatch.ErrLost)
 	})
 }
 
-// The same name on other servers is another lock.
+// Locks with the same name on different servers are independent.
 func TestDoWithinDoOnOtherServers(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {
 		a, b := redlatch.New(w.Pools(0)...), redlatch.New(w.Pools(1)...)
@@ -673,7 +675,8 @@ func TestDoWithinDoOnOtherServers(t *testing.T) {
 	})
 }
 
-// If the lock expires while it is being released, it was not lost before the function returned.
+// If the lock expires while Do releases it, Do does not return an error, because the lock was still held when the
+// function returned.
 func TestLockExpiresDuringTheRelease(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {

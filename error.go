@@ -13,52 +13,54 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// These errors tell why a call has failed. Use errors.Is to compare: a returned error also names the lock, and contains a
-// [NodeError] for each server that has not agreed.
+// These errors tell why a call has failed. Test for them with errors.Is. The returned error also contains the name of
+// the lock, and a [NodeError] for each server that has failed.
 var (
 	// ErrTaken means that the lock was not acquired because another client holds it.
 	ErrTaken = errors.New("redlatch: another client holds the lock")
 
-	// ErrNoQuorum means that too few servers have agreed to acquire or to extend the lock. A retry may succeed, unless the error
-	// matches ErrConfig as well.
+	// ErrNoQuorum means that too few servers have granted or extended the lock. A retry can succeed, unless the error
+	// also matches ErrConfig.
 	ErrNoQuorum = errors.New("redlatch: too few servers have agreed")
 
-	// ErrLost means that the lock has expired before it was released, or that the servers have lost it. Another client may hold
-	// it now.
+	// ErrLost means that the lock expired before it was released, or that the servers have lost its key. Another client
+	// may hold the lock now.
 	ErrLost = errors.New("redlatch: the lock is lost")
 
-	// ErrNotHeld means that there is no lock to extend or to release: the Mutex has not acquired one, or has already released it.
+	// ErrNotHeld means that the Mutex has no lock to extend or to release. It has not acquired the lock yet, or has
+	// already released it.
 	ErrNotHeld = errors.New("redlatch: the lock is not held")
 
-	// ErrNotReleased means that too few servers have confirmed a release by [Mutex.Unlock] or [Held.Release]. The caller no
-	// longer holds the lock. Other clients can acquire it when the servers can be reached again, or when it has expired.
+	// ErrNotReleased means that too few servers have confirmed a release by [Mutex.Unlock] or [Held.Release]. The
+	// caller no longer holds the lock. Other clients can acquire the lock when the servers can be reached again, or
+	// when the lock has expired.
 	ErrNotReleased = errors.New("redlatch: too few servers have confirmed the release")
 
-	// ErrNotRetained means that the function of [Locker.Do] has done its work, but the servers do not retain the lock as
-	// [WithMinHold] requires. Another client may do the work again.
+	// ErrNotRetained means that the work is done, but the servers do not retain the lock as [WithMinHold] requires.
+	// Another client may repeat the work.
 	ErrNotRetained = errors.New("redlatch: the work is done, but the servers have not confirmed that they retain the lock")
 
-	// ErrMaxHold means that the lock was held for the time that [WithMaxHold] allows.
+	// ErrMaxHold means that the lock was held for as long as [WithMaxHold] allows.
 	ErrMaxHold = errors.New("redlatch: the lock was held for as long as WithMaxHold allows")
 
 	// ErrClosed means that [Locker.Close] was called before the lock was acquired.
 	ErrClosed = errors.New("redlatch: the Locker is closed")
 
-	// ErrConfig means that no retry can succeed before you change something. A pool, an option or an argument is invalid, and no
-	// server was asked. Or so many servers refuse this client that no quorum is left, for example because of a wrong password;
-	// then the error matches ErrNoQuorum as well, and says what to change.
+	// ErrConfig means that the configuration is invalid, so that no retry can succeed. A call with an invalid pool,
+	// option or argument sends nothing to the servers. If too many servers reject this client, for example because of a
+	// wrong password, the error also matches ErrNoQuorum.
 	ErrConfig = errors.New("redlatch: bad configuration")
 )
 
-// A NodeError is the reason why one server has not agreed to a call. errors.As finds the first NodeError in an error, as a
-// *NodeError or by value.
+// A NodeError tells why one server has not granted, extended or released the lock. Use errors.As with a variable of
+// type *NodeError or NodeError to find the first NodeError in an error.
 type NodeError struct {
 	Node  int    // the index of the server among the arguments of New
-	Owner string // the client that holds the lock, if its value names one: "web-1, process 4711 (Pf2iQm3k...)"
-	Err   error  // the server's reply, or the error of the connection
+	Owner string // the client that holds the lock, if known: "web-1, process 4711 (Pf2iQm3k...)"
+	Err   error  // the answer of the server, or the error of the connection
 }
 
-// Error implements error. It says what to do about the reason, if that is known.
+// Error returns the reason and, if known, the remedy.
 func (e NodeError) Error() string {
 	if e.Owner != "" {
 		return fmt.Sprintf("node #%d: %v: %s", e.Node, e.Err, e.Owner)
@@ -72,7 +74,7 @@ func (e NodeError) Error() string {
 // Unwrap returns Err.
 func (e NodeError) Unwrap() error { return e.Err }
 
-// As lets errors.As find e by value.
+// As copies e to target if target is a *NodeError, so that errors.As also works with a variable of type NodeError.
 func (e *NodeError) As(target any) bool {
 	value, ok := target.(*NodeError)
 	if ok {
@@ -81,32 +83,35 @@ func (e *NodeError) As(target any) bool {
 	return ok
 }
 
-// Further reasons of a failure.
+// These errors describe the reason of a failure in more detail.
 var (
 	errTooLate   = errors.New("the servers have answered after the lock had expired")
 	errNotRaised = errors.New("no quorum has confirmed the fencing token")
-	errReleased  = fmt.Errorf("%w: it was released", ErrNotHeld)
+	errReleased  = fmt.Errorf("%w: the lock was released", ErrNotHeld)
 	errReplaced  = errors.New("the same Mutex has acquired the lock again")
 )
 
-// errHopeless means that no quorum can be had before the user changes something.
-var errHopeless error = hopeless{}
+// errPermanent means that too many servers reject this client, and that no retry can succeed until an operator has
+// changed the configuration.
+var errPermanent error = permanentError{}
 
-type hopeless struct{}
+type permanentError struct{}
 
-func (hopeless) Error() string        { return "too few servers have agreed, and no retry will change that" }
-func (hopeless) Is(target error) bool { return target == ErrNoQuorum || target == ErrConfig }
+func (permanentError) Error() string {
+	return "too few servers have agreed, and no retry will change that"
+}
+func (permanentError) Is(target error) bool { return target == ErrNoQuorum || target == ErrConfig }
 
-// The errors of a [Degraded] event.
+// The error of a [Degraded] event begins with one of these errors.
 var (
-	errDegraded = errors.New("redlatch: servers fail, but the others are a quorum")
-	errOnEdge   = errors.New("redlatch: servers fail: if one more fails, no quorum is left")
+	errDegraded    = errors.New("redlatch: servers fail, but the others are a quorum")
+	errNoSpareNode = errors.New("redlatch: servers fail: if one more fails, no quorum is left")
 )
 
-// A failure is the error of a call. Its first reason says what has happened, and the others say why. errors.Is and errors.As look
-// at all reasons.
+// A failure is the error of a call. The first reason says what has failed, and the other reasons say why. errors.Is and
+// errors.As examine all reasons.
 type failure struct {
-	lock    string // its name
+	lock    string // the name of the lock
 	reasons []error
 	taken   bool // see dropin.Failure
 }
@@ -115,7 +120,6 @@ var _ dropin.Failure = (*failure)(nil)
 
 func (m *Mutex) failed(reasons ...error) error { return &failure{lock: m.name, reasons: reasons} }
 
-// Error implements error.
 func (f *failure) Error() string { return fmt.Sprintf("redlatch: lock %q: %s", f.lock, f.text()) }
 
 // text returns the first reason, a colon, and the other reasons.
@@ -136,17 +140,17 @@ func (f *failure) text() string {
 	return texts[0] + ": " + strings.Join(texts[1:], "; ")
 }
 
-// Unwrap returns all reasons.
 func (f *failure) Unwrap() []error { return f.reasons }
 
 // Taken implements [dropin.Failure].
 func (f *failure) Taken() bool { return f.taken }
 
-// holders are the errors of all nodes if other clients hold the lock. Errors that name a holder come first.
+// holders lists the errors of all nodes if another client holds the lock. It begins with the nodes on which another
+// client has the key.
 type holders struct{ nodes []error }
 
-// Error names the client that holds the lock on the most nodes, if the nodes know its name. With several nodes, other clients may
-// have the key on some of them.
+// Error returns the name of the client that has the key on the most nodes, or "" if the values of the keys contain no
+// names.
 func (h *holders) Error() string {
 	votes, holder := make(map[string]int), ""
 	for _, err := range h.nodes {
@@ -161,21 +165,21 @@ func (h *holders) Error() string {
 	return holder
 }
 
-// Unwrap returns the errors of the nodes.
 func (h *holders) Unwrap() []error { return h.nodes }
 
-// tallyError returns what has happened, and what the nodes have said. If ctx ended before they had decided, its error replaces
+// tallyError returns an error that consists of the given reason and the error of each node that has failed. If ctx
+// ended before the nodes had decided, the error begins with the error of ctx, and does not contain the reason
 // ErrNoQuorum.
-func (m *Mutex) tallyError(ctx context.Context, t *round.Tally, what error) error {
-	f := &failure{lock: m.name, taken: t.Taken() && !t.Open()}
+func (m *Mutex) tallyError(ctx context.Context, t *round.Tally, reason error) error {
+	f := &failure{lock: m.name, taken: t.Taken() && !t.NoOtherQuorum()}
 	if t.Ended {
 		f.reasons = ended(ctx)
 	}
-	if !t.Ended || !errors.Is(what, ErrNoQuorum) {
-		f.reasons = append(f.reasons, what)
+	if !t.Ended || !errors.Is(reason, ErrNoQuorum) {
+		f.reasons = append(f.reasons, reason)
 	}
 	all := quorum.First(len(m.locker.nodes.All))
-	if what == ErrTaken {
+	if reason == ErrTaken {
 		f.reasons = append(f.reasons, &holders{append(nodeErrors(t, t.Other), nodeErrors(t, all&^t.Other)...)})
 	} else {
 		f.reasons = append(f.reasons, nodeErrors(t, all)...)
@@ -183,7 +187,7 @@ func (m *Mutex) tallyError(ctx context.Context, t *round.Tally, what error) erro
 	return f
 }
 
-// nodeErrors returns why some of the nodes have not agreed.
+// nodeErrors returns a NodeError for each of the given nodes that has not granted the request.
 func nodeErrors(t *round.Tally, nodes quorum.Set) []error {
 	var reasons []error
 	for _, i := range nodes.Nodes() {
@@ -203,7 +207,8 @@ func nodeErrors(t *round.Tally, nodes quorum.Set) []error {
 	return reasons
 }
 
-// degraded returns an error that names the nodes that fail, or nil if all work. A single node has just decided, so it works.
+// degraded returns an error that lists the failing nodes, or nil if all nodes work. Call it only after a successful
+// call: if there is only one node, degraded assumes that this node works.
 func (m *Mutex) degraded() error {
 	l := m.locker
 	if len(l.nodes.All) == 1 {
@@ -221,13 +226,13 @@ func (m *Mutex) degraded() error {
 	}
 	for _, i := range (quorum.First(len(l.nodes.All)) &^ failing).Nodes() {
 		if l.nodes.Rule.Judge(quorum.Votes{No: failing.With(i)}) == quorum.Lost {
-			reasons[0] = errOnEdge
+			reasons[0] = errNoSpareNode
 		}
 	}
 	return m.failed(reasons...)
 }
 
-// ended returns the error of a context that has ended, and its cause if the cause is another error.
+// ended returns the error of ctx, and also the cause if it is a different error. ctx must have ended.
 func ended(ctx context.Context) []error {
 	reasons := []error{ctx.Err()}
 	if cause := context.Cause(ctx); cause != reasons[0] {
@@ -236,7 +241,7 @@ func ended(ctx context.Context) []error {
 	return reasons
 }
 
-// isEnd reports whether err is the error of a context that has ended.
+// isEnd reports whether err is or wraps the error of a context that has ended.
 func isEnd(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }

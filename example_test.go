@@ -20,8 +20,8 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// Each replica of a service runs this program every night, and one of them writes the report. The example needs a server on
-// 127.0.0.1:6379.
+// Every replica of a service runs this program at night, but only one of them writes the report. The example needs a
+// Redis server on 127.0.0.1:6379.
 func Example() {
 	server := &redis.Pool{
 		MaxIdle: 4,
@@ -51,7 +51,7 @@ func writeReport(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Every replica calls nightlyReport, and one of them writes the report.
+// Every replica calls nightlyReport, but only one of them writes the report.
 func nightlyReport(ctx context.Context, locker *redlatch.Locker) error {
 	return locker.Do(ctx, "nightly-report", func(ctx context.Context) error {
 		if reportExists() { // another replica has written it
@@ -61,7 +61,8 @@ func nightlyReport(ctx context.Context, locker *redlatch.Locker) error {
 	})
 }
 
-// untilStopped runs nightlyReport, and cancels its context when the process receives SIGTERM, as when Kubernetes stops a pod.
+// untilStopped runs nightlyReport, and cancels its context when the process receives SIGTERM. Kubernetes sends this
+// signal when it stops a pod.
 func untilStopped(locker *redlatch.Locker) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -75,7 +76,7 @@ func checkConfiguration(ctx context.Context, a, b, c pool.Pool) error {
 	return report.Err() // if there is an error, do not use the servers
 }
 
-// The guides in docs show these functions.
+// This example runs the functions that the guides in docs show.
 func Example_guides() {
 	ctx, node := context.Background(), memory.New()
 	fmt.Println(nightlyReport(ctx, redlatch.New(node)))
@@ -89,7 +90,7 @@ func Example_guides() {
 	// <nil>
 }
 
-// In tests, a node in memory replaces the server.
+// Tests can use a node in memory instead of a server.
 func ExampleNew() {
 	ctx := context.Background()
 	locker := redlatch.New(memory.New())
@@ -105,7 +106,7 @@ func ExampleNew() {
 	// <nil>
 }
 
-// With three independent servers, any two are enough for a lock.
+// With three independent servers, any two of them can grant a lock.
 func ExampleNew_majority() {
 	ctx := context.Background()
 	a, b, c := memory.New(), memory.New(), memory.New()
@@ -120,8 +121,8 @@ func ExampleNew_majority() {
 	// <nil>
 }
 
-// To move from one server to three, clients first change to the joint configuration, one by one. When all clients
-// use it, they change to the new configuration, one by one.
+// To move from one server to three, clients first change to the joint configuration, one by one. When all clients use
+// the joint configuration, they change to the new configuration, one by one.
 func ExampleNewJoint() {
 	ctx := context.Background()
 	a, b, c := memory.New(), memory.New(), memory.New()
@@ -136,7 +137,7 @@ func ExampleNewJoint() {
 	// true
 }
 
-// Do renews the lock while the function runs, and cancels its context if the lock is lost.
+// Do renews the lock while the function runs, and cancels the function's context if the lock is lost.
 func ExampleLocker_Do() {
 	locker := redlatch.New(memory.New())
 	err := locker.Do(context.Background(), "nightly-report", func(ctx context.Context) error {
@@ -163,7 +164,7 @@ func ExampleLocker_Do_lost() {
 	node := memory.New()
 	err := redlatch.New(node).Do(context.Background(), "nightly-report", func(ctx context.Context) error {
 		node.Clear()                          // the server loses its data
-		redlatch.FromContext(ctx).Extend(ctx) // notices the loss now, and not only at the next renewal
+		redlatch.FromContext(ctx).Extend(ctx) // notices the loss before the next renewal does
 		<-ctx.Done()                          // the function must stop now
 		return errors.New("the report is not finished")
 	})
@@ -174,7 +175,8 @@ func ExampleLocker_Do_lost() {
 	// redlatch: lock "nightly-report": the lock is lost: node #0: its key has expired, or was deleted; the report is not finished
 }
 
-// WithMinHold retains the lock after the work. So the work is done once per period, although three replicas try.
+// With WithMinHold, the lock is held for a minute, although the work takes less time. Three replicas try to clean up,
+// but only the first one does so.
 func ExampleWithMinHold() {
 	node := memory.New()
 	for replica := range 3 {
@@ -192,7 +194,7 @@ func ExampleWithMinHold() {
 	// true
 }
 
-// Hold acquires a lock that another function can release.
+// One function can acquire a lock with Hold, and another function can release it.
 func ExampleLocker_Hold() {
 	locker := redlatch.New(memory.New())
 	held, err := locker.Hold(context.Background(), "repo:42")
@@ -214,7 +216,7 @@ func ExampleLocker_Lead() {
 	ctx, stop := context.WithCancel(context.Background())
 	err := locker.Lead(ctx, "scheduler", func(ctx context.Context) error {
 		fmt.Println("this process leads")
-		stop() // a program would call it on SIGTERM
+		stop() // a real program would call stop when it receives SIGTERM
 		<-ctx.Done()
 		return nil
 	})
@@ -224,8 +226,8 @@ func ExampleLocker_Lead() {
 	// <nil>
 }
 
-// Each holder has a greater fencing token than the holder before. So a database can reject a late write of the earlier
-// holder: see package fence.
+// Each holder has a greater fencing token than the previous holder. A database can therefore reject late writes of the
+// previous holder: see package fence.
 func ExampleMutex_Fence() {
 	locker := redlatch.New(memory.New()).With(redlatch.WithFence())
 	var tokens []uint64
@@ -240,7 +242,8 @@ func ExampleMutex_Fence() {
 	// true
 }
 
-// If the context ends while another client holds the lock, the error matches both reasons.
+// If the context ends while another client holds the lock, the error matches context.DeadlineExceeded as well as
+// ErrTaken.
 func ExampleMutex_Lock() {
 	locker := redlatch.New(memory.New())
 	locker.NewMutex("nightly-report").Lock(context.Background())
@@ -300,7 +303,8 @@ func ExampleLogTo() {
 	// level=DEBUG msg="lock released" lock=nightly-report
 }
 
-// This hook measures how long calls wait for a lock and how long locks are held, and counts the locks that are held.
+// This hook measures how long calls wait for a lock, and how long locks are held. It also counts the locks that are
+// held now.
 func ExampleWithHooks() {
 	var held atomic.Int64
 	var waits, holds []time.Duration // a real program would use histograms

@@ -18,7 +18,7 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// delayNodes makes every command take roundTrip.
+// delayNodes delays the nodes so that each command takes the time roundTrip.
 func delayNodes(w *locktest.World) {
 	for _, faulty := range w.Faulty {
 		faulty.Delay(10*time.Millisecond, 10*time.Millisecond)
@@ -27,7 +27,7 @@ func delayNodes(w *locktest.World) {
 
 const roundTrip = 20 * time.Millisecond
 
-// The hooks receive each Lock, Extend and Unlock with its times. Valid causes no event.
+// The hooks receive an event with the right durations for each Lock, Extend and Unlock. Valid causes no event.
 func TestEventsOfALock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -49,7 +49,7 @@ func TestEventsOfALock(t *testing.T) {
 	})
 }
 
-// The hooks receive each failed Lock with its error.
+// The hooks receive an event with the error of each failed Lock.
 func TestEventsOfFailedAcquires(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -72,7 +72,7 @@ func TestEventsOfFailedAcquires(t *testing.T) {
 	})
 }
 
-// The first event that ends a lock has the time for which it was held, even if no node confirms the release.
+// The first ReleaseFailed event contains how long the lock was held. Later events do not repeat this duration.
 func TestEventsOfALostLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -103,7 +103,6 @@ func TestEventsOfALostLock(t *testing.T) {
 	})
 }
 
-// Each lock has a number of its own, over all Lockers and names.
 func TestHoldNumbersAreUnique(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		seen := make(map[uint64]bool)
@@ -123,12 +122,12 @@ func TestHoldNumbersAreUnique(t *testing.T) {
 			}
 		}
 		if len(seen) != 12 || seen[0] {
-			t.Errorf("the numbers are %v, want 12 different ones", seen)
+			t.Errorf("got the HoldIDs %v, want 12 different numbers", seen)
 		}
 	})
 }
 
-// Hooks are called in the order in which they were given, also for a configuration that cannot work.
+// Hooks are called in the order in which they were passed to WithHooks, even if the configuration is invalid.
 func TestHooksAreCalledInOrder(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var order []string
@@ -143,7 +142,7 @@ func TestHooksAreCalledInOrder(t *testing.T) {
 	})
 }
 
-// A hook may use the mutex of its event, and others.
+// A hook may call the methods of the Mutex that causes the event, and the methods of other mutexes.
 func TestHookUsesTheLock(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var kinds sync.Map
@@ -153,7 +152,8 @@ func TestHookUsesTheLock(t *testing.T) {
 			kinds.Store(e.Kind, true)
 			m.Until()
 			m.Value()
-			if e.Kind != redlatch.NodeFailed { // the call that reports a failed node is still under way, and m does not ask that node
+			// While a hook handles a NodeFailed event, m sends no other command to the failed node.
+			if e.Kind != redlatch.NodeFailed {
 				locktest.Valid(m)
 			}
 			if other.TryLock(w.Context()) == nil {
@@ -172,13 +172,13 @@ func TestHookUsesTheLock(t *testing.T) {
 		synctest.Wait()
 		for _, want := range []redlatch.EventKind{redlatch.Acquired, redlatch.Waiting, redlatch.AcquireFailed, redlatch.Extended, redlatch.Released, redlatch.NodeFailed} {
 			if _, found := kinds.Load(want); !found {
-				t.Errorf("the hook did not receive %v", want)
+				t.Errorf("the hook did not receive the event %v", want)
 			}
 		}
 	})
 }
 
-// A panic in a hook reaches the caller, and does not change the lock.
+// A panic in a hook reaches the caller, and does not change the state of the lock.
 func TestHookPanics(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var at redlatch.EventKind
@@ -209,7 +209,7 @@ func TestHookPanics(t *testing.T) {
 
 type contextKey struct{}
 
-// A hook's context has the values of the caller's.
+// The context of a hook has the values of the caller's context.
 func TestHookContext(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var kinds []redlatch.EventKind
@@ -220,7 +220,7 @@ func TestHookContext(t *testing.T) {
 			defer mu.Unlock()
 			kinds = append(kinds, e.Kind)
 			if ctx.Value(contextKey{}) != "trace" {
-				t.Errorf("the context of %v lacks the value", e.Kind)
+				t.Errorf("the context of the event %v lacks the caller's value", e.Kind)
 			}
 		}))
 		w.Must(m.Lock(ctx))
@@ -232,19 +232,19 @@ func TestHookContext(t *testing.T) {
 		w.WantErr(m.Lock(ctx), context.Canceled)
 		synctest.Wait()
 		if len(kinds) < 5 {
-			t.Errorf("got the events %v", kinds)
+			t.Errorf("got the events %v, want at least 5", kinds)
 		}
 	})
 }
 
-// With a nil context a hook receives context.Background.
+// If the caller's context is nil, a hook receives context.Background.
 func TestHookWithNilContext(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		events := 0
 		m := w.NewMutex(redlatch.WithHooks(func(ctx context.Context, _ redlatch.Event) {
 			events++
 			if ctx != context.Background() {
-				t.Errorf("the context is %v", ctx)
+				t.Errorf("got the context %v, want context.Background", ctx)
 			}
 		}))
 		var none context.Context
@@ -252,12 +252,11 @@ func TestHookWithNilContext(t *testing.T) {
 		w.Must(m.Extend(none))
 		w.Must(m.Unlock(none))
 		if events != 3 {
-			t.Errorf("%d events, want 3", events)
+			t.Errorf("got %d events, want 3", events)
 		}
 	})
 }
 
-// Each kind of event has a name.
 func TestEventKindString(t *testing.T) {
 	for kind, want := range map[redlatch.EventKind]string{
 		0:                                  "nothing",
@@ -282,27 +281,27 @@ func TestEventKindString(t *testing.T) {
 	}
 }
 
-// A counting machine counts how often its clock is read.
+// A counting is a machine that counts how often its clock is read.
 type counting struct{ reads *int }
 
 func (c counting) Now() time.Time                  { *c.reads++; return time.Now() }
 func (c counting) Left(t time.Time) time.Duration  { return time.Until(t) }
 func (c counting) N(n time.Duration) time.Duration { return n / 2 }
 
-// Without hooks Lock reads the clock twice, and Unlock never.
+// Without hooks, Lock reads the clock twice, and Unlock does not read it.
 func TestClockIsNotReadWithoutHooks(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		reads := 0
 		m := w.Lock(locktest.OnMachine(counting{&reads}))
 		w.Must(m.Unlock(w.Context()))
 		if reads != 2 {
-			t.Errorf("without hooks the clock is read %d times, want 2", reads)
+			t.Errorf("without hooks, the clock is read %d times, want 2", reads)
 		}
 		reads = 0
 		m = w.Lock(locktest.OnMachine(counting{&reads}), redlatch.WithHooks(func(context.Context, redlatch.Event) {}))
 		w.Must(m.Unlock(w.Context()))
 		if reads <= 2 {
-			t.Errorf("with hooks the clock is read %d times, want more than 2", reads)
+			t.Errorf("with hooks, the clock is read %d times, want more than 2", reads)
 		}
 	})
 }
@@ -324,8 +323,8 @@ func TestHooksAllocateNothing(t *testing.T) {
 	}
 	without := allocations()
 	with := allocations(redlatch.WithHooks(func(context.Context, redlatch.Event) { events++ }))
-	if without > 2 || with > without+1 || events < 200 { // one for the value, and one for the race detector
-		t.Errorf("%v allocations without hooks, %v with one, which received %d events; want 1", without, with, events)
+	if without > 2 || with > without+1 || events < 200 { // one allocation for the value, and one for the race detector
+		t.Errorf("got %v allocations without a hook, and %v with a hook that received %d events; want at most one more with the hook", without, with, events)
 	}
 }
 
@@ -342,7 +341,7 @@ func logger(out *bytes.Buffer, level slog.Level) *slog.Logger {
 	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level, ReplaceAttr: timeless}))
 }
 
-// Each event is logged at its level, with the fields that it has.
+// Each event is logged at its level, with the fields that are set.
 func TestLogLines(t *testing.T) {
 	until := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	broken := errors.New("broken")
@@ -381,20 +380,20 @@ func TestLogLines(t *testing.T) {
 		}
 		redlatch.LogTo(logger(&out, level+1))(context.Background(), c.event)
 		if out.Len() != 0 {
-			t.Errorf("%v is logged above its level: %s", c.event.Kind, &out)
+			t.Errorf("%v is logged although its level is disabled: %s", c.event.Kind, &out)
 		}
 	}
 }
 
-// Events that can come with every call are logged at most once in 10 seconds. The next line has the number of those
-// left out.
+// Events that every call can cause are logged at most once in 10 seconds. The next line contains the number of events
+// that were left out.
 func TestLogLimitsRepeatedLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		level := new(slog.LevelVar)
 		level.Set(slog.LevelWarn)
 		hook := redlatch.LogTo(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: level, ReplaceAttr: timeless})))
-		tell := func(kind redlatch.EventKind, node int) string {
+		logEvent := func(kind redlatch.EventKind, node int) string {
 			out.Reset()
 			hook(context.Background(), redlatch.Event{Kind: kind, Node: node, Name: "a"})
 			return strings.TrimSpace(out.String())
@@ -404,37 +403,37 @@ func TestLogLimitsRepeatedLines(t *testing.T) {
 		want := func(got, want string) {
 			t.Helper()
 			if got != want {
-				t.Errorf("logged was %q, want %q", got, want)
+				t.Errorf("got the log line %q, want %q", got, want)
 			}
 		}
-		want(tell(redlatch.NodeFailed, 1), one)
-		want(tell(redlatch.NodeFailed, 1), "")
-		want(tell(redlatch.NodeRecovered, 1), "")
-		want(tell(redlatch.NodeFailed, 2), two)
-		want(tell(redlatch.Degraded, 0), degraded)
+		want(logEvent(redlatch.NodeFailed, 1), one)
+		want(logEvent(redlatch.NodeFailed, 1), "")
+		want(logEvent(redlatch.NodeRecovered, 1), "")
+		want(logEvent(redlatch.NodeFailed, 2), two)
+		want(logEvent(redlatch.Degraded, 0), degraded)
 		time.Sleep(10*time.Second - 1)
-		want(tell(redlatch.NodeFailed, 1), "")
-		want(tell(redlatch.Degraded, 0), "")
+		want(logEvent(redlatch.NodeFailed, 1), "")
+		want(logEvent(redlatch.Degraded, 0), "")
 		for range 3 { // this event is logged every time
-			want(tell(redlatch.Lost, 0), `level=ERROR msg="lock lost" lock=a`)
+			want(logEvent(redlatch.Lost, 0), `level=ERROR msg="lock lost" lock=a`)
 		}
 		time.Sleep(time.Nanosecond)
-		want(tell(redlatch.NodeFailed, 1), one+" unlogged=2")
-		want(tell(redlatch.NodeFailed, 1), "")
-		want(tell(redlatch.NodeFailed, 2), two)
-		want(tell(redlatch.Degraded, 0), degraded+" unlogged=1")
+		want(logEvent(redlatch.NodeFailed, 1), one+" unlogged=2")
+		want(logEvent(redlatch.NodeFailed, 1), "")
+		want(logEvent(redlatch.NodeFailed, 2), two)
+		want(logEvent(redlatch.Degraded, 0), degraded+" unlogged=1")
 		time.Sleep(10 * time.Second)
-		want(tell(redlatch.NodeFailed, 1), one+" unlogged=1")
-		want(tell(redlatch.Degraded, 0), degraded)
-		want(tell(redlatch.ExtendFailed, 0), `level=WARN msg="lock not extended" lock=a`)
-		want(tell(redlatch.ExtendFailed, 0), "")
-		want(tell(redlatch.NodeRecovered, 3), "") // below the logger's level
+		want(logEvent(redlatch.NodeFailed, 1), one+" unlogged=1")
+		want(logEvent(redlatch.Degraded, 0), degraded)
+		want(logEvent(redlatch.ExtendFailed, 0), `level=WARN msg="lock not extended" lock=a`)
+		want(logEvent(redlatch.ExtendFailed, 0), "")
+		want(logEvent(redlatch.NodeRecovered, 3), "") // below the logger's level
 		level.Set(slog.LevelInfo)
-		want(tell(redlatch.NodeRecovered, 3), `level=INFO msg="lock node has recovered" lock=a node=3`)
+		want(logEvent(redlatch.NodeRecovered, 3), `level=INFO msg="lock node has recovered" lock=a node=3`)
 	})
 }
 
-// The log never has the value of a lock, with which any client could release it.
+// The log never contains the value of a lock, because any client could release the lock with this value.
 func TestLogHasNoValue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var out bytes.Buffer
@@ -452,12 +451,12 @@ func TestLogHasNoValue(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if lines := out.String(); strings.Count(lines, "\n") < 8 || strings.Contains(lines, m.Value()) || strings.Contains(lines, next.Value()) {
-			t.Errorf("the value is %q, and the log\n%s", m.Value(), lines)
+			t.Errorf("the log has too few lines, or contains the value of a lock, such as %q:\n%s", m.Value(), lines)
 		}
 	})
 }
 
-// LogTo(nil) logs to the logger that is the default at the time of the event.
+// The hook of LogTo(nil) uses the logger that is the default at the time of the event.
 func TestLogToDefaultLogger(t *testing.T) {
 	before := slog.Default()
 	defer slog.SetDefault(before)
@@ -469,6 +468,6 @@ func TestLogToDefaultLogger(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := out.String(); !strings.HasPrefix(got, `level=DEBUG msg="lock acquired" lock=a hold=`) {
-		t.Errorf("logged was %q", got)
+		t.Errorf("got the log line %q, want the Acquired event", got)
 	}
 }

@@ -15,33 +15,34 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A lease is one attempt of a Mutex to acquire its lock and, if the attempt has succeeded, the lock.
+// A lease represents one attempt of a Mutex to acquire its lock. If the attempt succeeds, the lease also represents the
+// acquired lock.
 type lease struct {
 	round.Claim
 	mutex *Mutex
 
-	// These are set when the lock is acquired, and do not change after.
-	id       uint64 // HoldID of its events: 1 and up, in this process; 0 for a lock that WithValue names
-	fence    uint64 // 0 if it has no fencing token
+	// These fields are set when the lock is acquired, and do not change afterwards.
+	id       uint64 // the HoldID of its events; 0 for a lock that comes from WithValue
+	fence    uint64 // the fencing token, or 0
 	acquired time.Time
 
-	// Guarded by the mu of the Mutex.
+	// The fields below are guarded by mutex.mu.
 	held  bool             // neither released nor known to be lost
 	until machine.Deadline // zero if unknown
-	since time.Time        // the time from which until counts
-	kept  *hold            // renews the lock; nil for a lock that is not renewed
-	ended bool             // an event with Held was sent
+	since time.Time        // the start of the validity; until is its end
+	hold  *hold            // renews the lock; nil if the lock is not renewed
+	ended bool             // an event has reported how long the lock was held
 
 	released bool // a release has begun
 }
 
 var _ round.Owner = (*lease)(nil)
 
-// leases counts the locks that this process has acquired.
+// leases is the number of locks that this process has acquired.
 var leases atomic.Uint64
 
-// newLease returns a lease with the given value. Each node receives its commands after earlier commands for the same value,
-// and after the latest release of this Mutex.
+// newLease returns a lease with the given value. Each node receives the commands of the new lease after all earlier
+// commands for the same value. It also receives them after the latest release by this Mutex.
 func (m *Mutex) newLease(value string) *lease {
 	l := &lease{mutex: m}
 	m.mu.Lock()
@@ -72,7 +73,7 @@ func (l *lease) Valid() bool {
 	return !l.until.Passed(l.mutex.machine.Now())
 }
 
-// acquire acquires the lock, or fails after the given number of tries. It also returns whether it had to wait.
+// acquire acquires the lock, or fails after the given number of tries. It also reports whether the call had to wait.
 func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, err error) {
 	switch err := m.ready(ctx); {
 	case err != nil:
@@ -84,7 +85,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	}
 	switch {
 	case tries == 1 && m.redsync.Tries == 0:
-		w := &waiting{mutex: m}
+		w := &waitingCall{mutex: m}
 		return w.result(m.locker.line.Try(ctx, w, m.machine.N))
 	case tries > 1 && (m.redsync.OneValue || m.locker.line.Busy(m.name)):
 		return m.wait(ctx, tries, nil, nil)
@@ -92,17 +93,17 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	if l, err = m.tryLease(); err != nil {
 		return nil, false, err
 	}
-	o := m.ask(ctx, l, m.question(pool.Acquire, l)) // the plain command, which usually wins
+	o := m.ask(ctx, l, m.request(pool.Acquire, l)) // a plain SET NX, which usually succeeds
 	switch {
 	case o.Won:
 		return l, false, nil
-	case tries == 1 || o.Ended || o.Hopeless:
+	case tries == 1 || o.Ended || o.Permanent:
 		return nil, false, m.abort(ctx, l, &o)
 	}
 	return m.wait(ctx, tries, l, &o)
 }
 
-// tryLease returns a lease under a new value.
+// tryLease returns a lease with a new value.
 func (m *Mutex) tryLease() (*lease, error) {
 	if m.redsync.Generate == nil {
 		return m.newLease(m.values.Next()), nil
@@ -117,41 +118,41 @@ func (m *Mutex) tryLease() (*lease, error) {
 	return m.newLease(value), nil
 }
 
-// ask asks the nodes for the lock, and judges their answers. If the nodes refuse, the caller must release what some of them may
-// have set.
-func (m *Mutex) ask(ctx context.Context, l *lease, q round.Question) line.Outcome {
-	start := m.machine.Now() // before the first byte is sent: the nodes count from later than this (S3)
+// ask requests the lock from the nodes, and evaluates their answers. If the request has failed, some nodes may still
+// have set the key, so the caller must release the lock.
+func (m *Mutex) ask(ctx context.Context, l *lease, q round.Request) line.Outcome {
+	start := m.machine.Now() // read before the request is sent, so that the lock expires before its keys do (S3)
 	until := m.validUntil(start)
 	t, r := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	now := m.machine.Now()
 	o := line.Outcome{Tally: t, Round: r, Elapsed: now.Sub(start)}
 	switch {
 	case t.Verdict != quorum.Won:
-		o.Err, o.Hopeless = m.acquireError(ctx, &t), m.locker.nodes.Hopeless(&t)
-	case until.Passed(now): // a majority, but no validity left after the last answer that counts (S6)
+		o.Err, o.Permanent = m.acquireError(ctx, &t), m.locker.nodes.Permanent(&t)
+	case until.Passed(now): // a majority has granted the lock, but its validity is over (S6)
 		o.Err = m.failed(ErrNoQuorum, errTooLate)
 	default:
 		l.Next, l.fence = t.Next(), t.Fence()
 		if o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil {
 			o.Won = true
 			l.id, l.acquired = leases.Add(1), now
-			m.take(l, start, until)
-			m.exchange(start)
+			m.setLease(l, start, until)
+			m.registerConfiguration(start)
 		}
 	}
 	return o
 }
 
-// raiseFence makes sure that every later holder receives a greater fencing token than l. O is the outcome by which l was granted
-// the lock.
+// raiseFence makes sure that every later holder receives a greater fencing token than l. o is the outcome of the
+// request that acquired the lock.
 func (m *Mutex) raiseFence(ctx context.Context, l *lease, o *line.Outcome, until machine.Deadline) error {
 	if l.fence == 0 {
 		return nil
 	}
-	t, behind := m.locker.nodes.RaiseFence(ctx, &l.Claim, m.question(pool.Extend, l), &o.Tally, o.Round)
+	t, behind := m.locker.nodes.RaiseFence(ctx, &l.Claim, m.request(pool.Extend, l), &o.Tally, o.Round)
 	reasons := []error{ErrNoQuorum}
 	switch {
-	case t.Verdict == quorum.Won && !until.Passed(m.machine.Now()): // after the last answer that counts (S6)
+	case t.Verdict == quorum.Won && !until.Passed(m.machine.Now()): // the clock is read after the last answer (S6)
 		return nil
 	case t.Verdict == quorum.Won:
 		return m.failed(ErrNoQuorum, errTooLate)
@@ -165,76 +166,77 @@ func (m *Mutex) acquireError(ctx context.Context, t *round.Tally) error {
 	if t.Taken() {
 		return m.tallyError(ctx, t, ErrTaken)
 	}
-	if m.locker.nodes.Hopeless(t) {
-		return m.tallyError(ctx, t, errHopeless)
+	if m.locker.nodes.Permanent(t) {
+		return m.tallyError(ctx, t, errPermanent)
 	}
 	return m.tallyError(ctx, t, ErrNoQuorum)
 }
 
-// take makes l the lock of m, valid from since to until. If the previous lock of m is still being renewed, it is lost.
-func (m *Mutex) take(l *lease, since time.Time, until machine.Deadline) {
+// setLease makes l the lock of m, valid from since to until. If the previous lock of m is still being renewed, setLease
+// marks the previous lock as lost.
+func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 	m.mu.Lock()
 	before := m.lease
 	m.lease = l
 	l.held, l.since, l.until = true, since, until
-	var kept *hold
+	var h *hold
 	if before != nil {
-		kept, before.kept = before.kept, nil
+		h, before.hold = before.hold, nil
 		before.held, before.until = false, machine.Deadline{}
-		if kept != nil {
-			kept.lose(errReplaced, l.acquired)
+		if h != nil {
+			h.lose(errReplaced, l.acquired)
 		}
 	}
 	m.mu.Unlock()
-	kept.cancelIfOver()
+	h.cancelIfOver()
 }
 
-// abort releases what a failed attempt may have set on the nodes, and returns the reason of the failure.
+// abort releases the keys that a failed attempt may have set on the nodes, and returns the error of the attempt.
 func (m *Mutex) abort(ctx context.Context, l *lease, o *line.Outcome) error {
-	until := round.Patience(m.timeout(), o.Elapsed)
-	m.locker.nodes.Abort(ctx, &l.Claim, m.question(pool.Release, l), &o.Tally, until, l.Queued)
+	until := round.RemainingDeadline(m.timeout(), o.Elapsed)
+	m.locker.nodes.Abort(ctx, &l.Claim, m.request(pool.Release, l), &o.Tally, until, l.Queued)
 	if o.Round != nil && o.Verdict != quorum.Won {
-		o.Round.Linger(ctx, &o.Tally, until)
+		o.Round.WaitForRemaining(ctx, &o.Tally, until)
 		return m.acquireError(ctx, &o.Tally)
 	}
 	return o.Err
 }
 
-// waiting is a call that waits for the lock.
-type waiting struct {
+// A waitingCall is a call that waits for the lock.
+type waitingCall struct {
 	mutex  *Mutex
-	lease  *lease // of the latest attempt
+	lease  *lease // the lease of the latest attempt
 	waited bool
 }
 
-var _ line.Lock = (*waiting)(nil)
+var _ line.Lock = (*waitingCall)(nil)
 
-// wait waits for the lock. L is an attempt that has failed, and first its outcome; or both are nil.
+// wait waits for the lock. If the call has already made an attempt, l and first are its lease and its outcome.
+// Otherwise both are nil.
 func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outcome) (*lease, bool, error) {
-	w := &waiting{mutex: m, lease: l}
+	w := &waitingCall{mutex: m, lease: l}
 	var claim *round.Claim
 	if l != nil {
 		claim = &l.Claim
 	}
 	s := line.Settings{
-		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, Polls: m.redsync.Delay != nil,
+		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.redsync.Delay != nil,
 		Shares: m.redsync.Shares, Random: m.machine.N,
 	}
-	if m.redsync.OneValue { // other clients may use the same value, so it cannot identify a client in the queue
+	if m.redsync.OneValue { // other clients may use the same value, so the value cannot identify a client in the queue
 		return w.result(m.locker.line.Poll(ctx, w, s))
 	}
 	return w.result(m.locker.line.Wait(ctx, w, s, claim, first))
 }
 
-// result returns the results of acquire.
-func (w *waiting) result(err error) (*lease, bool, error) {
+func (w *waitingCall) result(err error) (*lease, bool, error) {
 	if err != nil {
 		return nil, w.waited, err
 	}
 	return w.lease, w.waited, nil
 }
 
-func (w *waiting) Claim() (*round.Claim, error) {
+func (w *waitingCall) Claim() (*round.Claim, error) {
 	m := w.mutex
 	if w.lease != nil && m.redsync.OneValue {
 		w.lease = m.newLease(w.lease.Value)
@@ -248,22 +250,22 @@ func (w *waiting) Claim() (*round.Claim, error) {
 	return &l.Claim, nil
 }
 
-func (w *waiting) Question(op pool.Op) round.Question { return w.mutex.question(op, w.lease) }
+func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request(op, w.lease) }
 
-func (w *waiting) Acquire(ctx context.Context, q round.Question) line.Outcome {
+func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
 	return w.mutex.ask(ctx, w.lease, q)
 }
 
-func (w *waiting) Abort(ctx context.Context, o *line.Outcome) error {
+func (w *waitingCall) Abort(ctx context.Context, o *line.Outcome) error {
 	return w.mutex.abort(ctx, w.lease, o)
 }
 
-func (w *waiting) Failed(ctx context.Context, last error) error {
+func (w *waitingCall) Failed(ctx context.Context, last error) error {
 	reasons := []error{ErrClosed}
 	if ctx.Err() != nil {
 		reasons = ended(ctx)
 	}
-	if errors.Is(last, ErrTaken) { // without the name of the holder, which may be another client by now
+	if errors.Is(last, ErrTaken) { // omit the name of the holder, because another client may hold the lock by now
 		last = ErrTaken
 	}
 	if last != nil {
@@ -272,15 +274,15 @@ func (w *waiting) Failed(ctx context.Context, last error) error {
 	return w.mutex.failed(reasons...)
 }
 
-func (w *waiting) Waits(ctx context.Context, last error) {
+func (w *waitingCall) ReportWait(ctx context.Context, last error) {
 	w.waited = true
-	w.mutex.tell(ctx, Event{Kind: Waiting, Err: last})
+	w.mutex.notify(ctx, Event{Kind: Waiting, Err: last})
 }
 
-func (w *waiting) RetryDelay(try int) time.Duration { return w.mutex.retryDelay(try) }
+func (w *waitingCall) RetryDelay(try int) time.Duration { return w.mutex.retryDelay(try) }
 
-// extend extends the lock. Start is the time before the call, from which the expiry counts. It returns until when the lock is
-// then valid.
+// extend extends the lock l, and returns the time until which the lock is then valid. The new expiry counts from start,
+// which must be a time before the request is sent.
 func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time) (machine.Deadline, error) {
 	m.mu.Lock()
 	old, held := machine.Deadline{}, l != nil && l.held
@@ -291,11 +293,11 @@ func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time) (machine.
 	switch {
 	case !held:
 		return machine.Deadline{}, m.failed(ErrNotHeld)
-	case !old.IsZero() && old.Passed(start): // (S11)
+	case !old.IsZero() && old.Passed(start): // an expired lock must not be extended (S11)
 		return machine.Deadline{}, m.failed(ErrLost, dropin.ErrExpired)
 	}
 	until := m.validUntil(start)
-	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, m.question(pool.Extend, l))
+	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, m.request(pool.Extend, l))
 	if t.Verdict != quorum.Won {
 		err := m.extendError(ctx, &t)
 		if t.Gone() {
@@ -306,23 +308,23 @@ func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time) (machine.
 	if err := l.prolong(start, until); err != nil {
 		return machine.Deadline{}, m.failed(err)
 	}
-	m.exchange(start)
+	m.registerConfiguration(start)
 	return until, nil
 }
 
-// reacquire acquires the lock again after it has expired, if it is free: see [dropin.Mutex].
+// reacquire acquires an expired lock again, unless another client holds it: see [dropin.Mutex].
 func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	m.mu.Lock()
 	old := m.lease
 	expired := old != nil && old.held && !old.until.IsZero() && old.until.Passed(m.machine.Now())
 	if expired {
-		m.freed = old.Lanes // the release below comes first
+		m.freed = old.Lanes // so that each node receives the release below before the new acquire
 	}
 	m.mu.Unlock()
 	if !expired {
 		return lost
 	}
-	q := m.question(pool.Release, old) // on the nodes, the key lasts a little longer than Until
+	q := m.request(pool.Release, old) // the key expires a little later than the lock, so it may still exist
 	q.HandOver = true
 	m.locker.nodes.Ask(ctx, &old.Claim, q)
 	l, err := m.lock(ctx, 1)
@@ -332,14 +334,14 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	m.mu.Lock()
 	unlocked := old.released
 	m.mu.Unlock()
-	if unlocked { // meanwhile
+	if unlocked { // Unlock was called meanwhile
 		m.unlock(ctx, l, 0)
 		return lost
 	}
 	return nil
 }
 
-// extendError returns why the nodes have not extended the lock.
+// extendError returns an error that tells why the nodes have not extended the lock.
 func (m *Mutex) extendError(ctx context.Context, t *round.Tally) error {
 	if t.Gone() {
 		return m.tallyError(ctx, t, ErrLost)
@@ -347,75 +349,78 @@ func (m *Mutex) extendError(ctx context.Context, t *round.Tally) error {
 	return m.tallyError(ctx, t, ErrNoQuorum)
 }
 
-// lose ends the hold that renews the lock, if there is one, because no quorum of the nodes has the lock any more.
+// lose marks the lock as lost if it is being renewed, and stops the renewals. reason is the error of an extension that
+// has found the key on too few nodes.
 func (l *lease) lose(reason error) {
 	l.mutex.mu.Lock()
-	kept := l.kept
-	if kept != nil {
+	h := l.hold
+	if h != nil {
 		l.held = false
-		kept.lose(reason, l.mutex.machine.Now())
+		h.lose(reason, l.mutex.machine.Now())
 	}
 	l.mutex.mu.Unlock()
-	kept.cancelIfOver()
+	h.cancelIfOver()
 }
 
-// prolong records that a quorum has extended the lock. The new end, until, counts from start. It fails if the lock was lost or
-// unlocked meanwhile.
+// prolong records that a quorum has extended the lock, which is now valid from start to until. prolong fails if the
+// lock was lost or released meanwhile.
 func (l *lease) prolong(start time.Time, until machine.Deadline) error {
 	l.mutex.mu.Lock()
 	defer l.mutex.mu.Unlock()
-	now := l.mutex.machine.Now() // after the last answer that counts
+	now := l.mutex.machine.Now() // read after the last answer
 	switch {
 	case !l.held:
 		return errReleased
-	case !l.until.IsZero() && l.until.Passed(now), until.Passed(now): // (S11)
+	case !l.until.IsZero() && l.until.Passed(now), until.Passed(now): // the answers have arrived too late (S11)
 		return fmt.Errorf("%w: %w", ErrLost, errTooLate)
 	case !start.Before(l.since): // otherwise a later Extend has already succeeded
 		l.until, l.since = until, start
-		if l.kept != nil {
-			l.kept.renewed()
+		if l.hold != nil {
+			l.hold.renewed()
 		}
 	}
 	return nil
 }
 
-// release releases the lock, or retains it for the given time.
+// release releases the lock l. If retain is not 0, the servers retain the lock for this duration instead.
 func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) error {
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
 	}
-	patience := m.timeout()
-	if ctx.Err() != nil { // the key must still go, and the program may be about to end
-		patience = lastWait
+	timeout := m.timeout()
+	if ctx.Err() != nil { // wait briefly for the nodes, because the program may exit when this call returns
+		timeout = minUnlockWait
 	}
-	again, mine := l.endHold() // cancels ctx if that is the context of the lock
-	if !mine {
+	repeated, current := l.endHold() // cancels ctx if ctx is the context of the hold
+	if !current {
 		return m.failed(ErrNotHeld)
 	}
-	waiting := ctx
+	waitCtx := ctx
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
-		waiting, cancel = context.WithTimeout(context.WithoutCancel(ctx), patience)
+		waitCtx, cancel = context.WithTimeout(context.WithoutCancel(ctx), timeout)
 		defer cancel()
 	}
-	q := m.question(pool.Release, l)
+	q := m.request(pool.Release, l)
 	q.HandOver, q.Next, q.Reused = !m.redsync.Shares || m.locker.line.HandsOver(m.name), l.Next, l.Reused
-	q.Again, q.Inbox = l.Queued && !m.locker.nodes.Direct, l.Inbox // a single node has taken the value out of its wait queue
+	// The value may still be in the wait queues of the nodes, so the release must also remove it there. A single node
+	// has already removed the value from its queue when it granted the lock.
+	q.Again, q.Inbox = l.Queued && !m.locker.nodes.Direct, l.Inbox
 	if retain > 0 {
 		q.RetainAs, q.RetainUntil = m.values.Retained(), time.Now().Add(retain)
 	}
-	t, r := m.locker.nodes.Ask(waiting, &l.Claim, q)
+	t, r := m.locker.nodes.Ask(waitCtx, &l.Claim, q)
 	if t.Verdict != quorum.Won {
-		// A driver can return the error of waiting before waiting.Err does.
-		t.Ended = t.Ended || waiting != ctx && t.Unknown != 0 && !t.Taken()
-		return m.releaseError(ctx, &t, l, q, again)
+		// A driver can return context.DeadlineExceeded slightly before waitCtx ends.
+		t.Ended = t.Ended || waitCtx != ctx && t.Unknown != 0 && !t.Taken()
+		return m.releaseError(ctx, &t, l, q, repeated)
 	}
 	if retain == 0 && m.redsync.Generate == nil && !m.redsync.OneValue {
-		m.locker.nodes.Remember(q)
+		m.locker.nodes.RecordRelease(q)
 	}
 	retained := retain == 0 || l.Valid()
-	if r != nil { // so that slightly slower nodes have received the release, too
-		r.LingerForPeers(waiting, &t)
+	if r != nil { // wait briefly for slightly slower nodes, because the program may exit when this call returns
+		r.WaitForPeers(waitCtx, &t)
 	}
 	if !retained {
 		return m.failed(ErrNotRetained, errTooLate)
@@ -423,14 +428,16 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	return nil
 }
 
-// releaseError returns why the nodes have not confirmed the release q of l. Again means that l was released before.
-func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q round.Question, again bool) error {
+// releaseError returns an error that tells why the nodes have not confirmed the release q of l. repeated is true if
+// this is not the first release of l.
+func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q round.Request, repeated bool) error {
 	switch {
-	case t.Gone() && again:
+	case t.Gone() && repeated:
 		return m.tallyError(ctx, t, ErrNotHeld)
 	case t.Gone() && q.RetainAs != "":
-		// The lock is lost, and some nodes may retain it. They release it, so that another client can do the work. The lanes
-		// are those of l, so that a node which is slow retains the lock before it receives the release.
+		// The lock is lost, but some nodes may retain it. These nodes must release it, so that another client can do
+		// the work. The release uses the lanes of l, so that a slow node receives it after the request to retain the
+		// lock.
 		c := round.Claim{Owner: l, Value: q.RetainAs, Lanes: l.Lanes}
 		q.Value, q.RetainAs = q.RetainAs, ""
 		m.locker.nodes.Abort(ctx, &c, q, t, time.Now(), true)
@@ -443,33 +450,34 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q ro
 	return m.tallyError(ctx, t, ErrNotReleased)
 }
 
-// lastWait is how long Unlock waits for the nodes if its context had ended before the call.
-const lastWait = 20 * time.Millisecond
+// minUnlockWait is how long Unlock waits for the nodes if its context has already ended.
+const minUnlockWait = 20 * time.Millisecond
 
-// endHold ends the hold of l, and cancels its context. Again reports whether the lock was already released. Mine is false if the
-// Mutex has acquired the lock again under the same value: then the key on the nodes belongs to the new lock.
-func (l *lease) endHold() (again, mine bool) {
+// endHold stops the renewals of l, and cancels the context of its hold. repeated reports whether l was already released
+// before. current is false if the Mutex has acquired the lock again with the same value. In this case, the key on the
+// nodes belongs to the new lock.
+func (l *lease) endHold() (repeated, current bool) {
 	m := l.mutex
 	m.mu.Lock()
-	again, l.released = l.released, true
+	repeated, l.released = l.released, true
 	if m.lease != l {
 		defer m.mu.Unlock()
-		return again, m.lease == nil || m.lease.Value != l.Value
+		return repeated, m.lease == nil || m.lease.Value != l.Value
 	}
 	l.held = false // so that a concurrent Extend does not set the key again
 	m.freed = l.Lanes
-	kept := l.kept
-	if kept != nil {
-		kept.finish(errReleased)
+	h := l.hold
+	if h != nil {
+		h.finish(errReleased)
 	}
 	m.mu.Unlock()
-	kept.cancelIfOver()
-	return again, true
+	h.cancelIfOver()
+	return repeated, true
 }
 
-// question returns the request by which l is acquired, extended, released or checked.
-func (m *Mutex) question(op pool.Op, l *lease) round.Question {
-	q := round.Question{
+// request returns the request that acquires, extends, releases or checks l.
+func (m *Mutex) request(op pool.Op, l *lease) round.Request {
+	q := round.Request{
 		Request: pool.Request{Op: op, Name: m.name, Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
 		Restore: m.redsync.SetNXOnExtend, RestoreGuard: m.guard,
 	}

@@ -19,7 +19,7 @@ func TestLockWaits(t *testing.T) {
 		first := w.Lock()
 		time.AfterFunc(time.Second, func() { w.Must(first.Unlock(w.Context())) })
 		second := w.NewMutex(locktest.WithRetryDelay(70 * time.Millisecond))
-		w.Took(time.Second, func() {
+		w.WantDuration(time.Second, func() {
 			if err := second.Lock(w.Context()); err != nil {
 				w.Error(err)
 			}
@@ -28,12 +28,12 @@ func TestLockWaits(t *testing.T) {
 	})
 }
 
-// If the holder never releases the lock, Lock waits until it has expired.
+// If the holder never releases the lock, Lock waits until the lock has expired.
 func TestLockAfterExpiry(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Lock(redlatch.WithExpiry(time.Second))
 		second := w.NewMutex(locktest.WithRetryDelay(100 * time.Millisecond))
-		w.Took(time.Second, func() {
+		w.WantDuration(time.Second, func() {
 			if err := second.Lock(w.Context()); err != nil {
 				w.Error(err)
 			}
@@ -41,7 +41,7 @@ func TestLockAfterExpiry(t *testing.T) {
 	})
 }
 
-// If the lock has expired before a quorum has granted it, Lock fails and releases it.
+// If a quorum grants the lock only after its validity has passed, Lock fails and releases the lock.
 func TestLockAnsweredTooLate(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -62,7 +62,7 @@ func TestLockAnsweredTooLate(t *testing.T) {
 	})
 }
 
-// Until counts from before the first command was sent.
+// The validity of a lock begins before the first command is sent.
 func TestUntilCountsFromBeforeTheRequest(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -70,15 +70,15 @@ func TestUntilCountsFromBeforeTheRequest(t *testing.T) {
 		}
 		m := w.NewMutex()
 		start := time.Now()
-		w.Took(300*time.Millisecond, func() { w.Must(m.Lock(w.Context())) })
+		w.WantDuration(300*time.Millisecond, func() { w.Must(m.Lock(w.Context())) })
 		if got := m.Until().Sub(start); got != locktest.Validity {
-			w.Errorf("it is valid for %v from the start, want %v", got, locktest.Validity)
+			w.Errorf("the lock is valid for %v from the start, want %v", got, locktest.Validity)
 		}
 	})
 }
 
-// A lock is valid for its expiry less the drift factor and 2 ms, or less the drift factor alone if that is all there
-// is.
+// A lock is valid for its expiry less the drift and 2 ms. If the expiry is too short for that, only the drift is
+// subtracted.
 func TestValidity(t *testing.T) {
 	for _, test := range []struct {
 		expiry time.Duration
@@ -111,26 +111,26 @@ func TestExtend(t *testing.T) {
 			time.Sleep(locktest.Validity - 1)
 			w.Must(m.Extend(w.Context()))
 			if got := time.Until(m.Until()); got != locktest.Validity {
-				w.Errorf("it is valid for %v, want %v", got, locktest.Validity)
+				w.Errorf("the lock is valid for %v, want %v", got, locktest.Validity)
 			}
 		}
 		w.Must(locktest.Valid(m))
 	})
 }
 
-// A lock that has expired is not extended, even if its keys still exist.
+// Extend fails after the lock has expired, even if the keys still exist.
 func TestExpiredLockIsNotExtended(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
 		time.Sleep(locktest.Validity)
-		w.Must(locktest.Valid(m)) // the keys exist for a few milliseconds more
+		w.Must(locktest.Valid(m)) // the keys still exist for a few milliseconds
 		for i := range w.Nodes {
 			w.Sent(i)
 		}
 		w.WantErr(m.Extend(w.Context()), redlatch.ErrLost)
 		for i := range w.Nodes {
 			if got := w.Sent(i); len(got) != 0 {
-				w.Errorf("node %d received %v", i, got)
+				w.Errorf("node %d received %v, want no request", i, got)
 			}
 		}
 	})
@@ -164,13 +164,13 @@ func TestExtendAnsweredInTime(t *testing.T) {
 		time.Sleep(locktest.Validity - 51*time.Millisecond)
 		start := time.Now()
 		w.Must(m.Extend(w.Context()))
-		if got := m.Until().Sub(start); got != locktest.Validity { // since before the nodes were asked
-			w.Errorf("it is valid for %v from the start, want %v", got, locktest.Validity)
+		if got := m.Until().Sub(start); got != locktest.Validity { // the validity begins before the nodes are asked
+			w.Errorf("the lock is valid for %v from the start, want %v", got, locktest.Validity)
 		}
 	})
 }
 
-// Extend with a shorter expiry than before shortens the lock.
+// If the expiry was reduced after Lock, Extend shortens the validity of the lock.
 func TestExtendShortensTheLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock(redlatch.WithExpiry(time.Minute))
@@ -178,24 +178,24 @@ func TestExtendShortensTheLock(t *testing.T) {
 		start := time.Now()
 		w.Must(m.Extend(w.Context()))
 		if got := m.Until().Sub(start); got != locktest.Validity {
-			w.Errorf("it is valid for %v, want %v", got, locktest.Validity)
+			w.Errorf("the lock is valid for %v, want %v", got, locktest.Validity)
 		}
 	})
 }
 
-// Unlock releases the lock even if its context is cancelled.
+// Unlock releases the lock even if the context of the call is cancelled.
 func TestUnlockWithCancelledContext(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		w.Took(0, func() { w.Must(m.Unlock(ctx)) })
+		w.WantDuration(0, func() { w.Must(m.Unlock(ctx)) })
 		w.WantNoKeys()
 	})
 }
 
-// With a cancelled context Unlock still waits for the nodes for up to 20 ms, since the program may exit when Unlock
-// returns.
+// If its context is already cancelled, Unlock still waits up to 20 ms for the nodes, because the program may exit when
+// Unlock returns.
 func TestUnlockWithCancelledContextWaitsBriefly(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
@@ -205,7 +205,7 @@ func TestUnlockWithCancelledContextWaitsBriefly(t *testing.T) {
 		for _, faulty := range w.Faulty {
 			faulty.Delay(10*time.Millisecond, 5*time.Millisecond)
 		}
-		w.Took(15*time.Millisecond, func() { w.Must(m.Unlock(ctx)) })
+		w.WantDuration(15*time.Millisecond, func() { w.Must(m.Unlock(ctx)) })
 		w.WantNoKeys()
 
 		for _, faulty := range w.Faulty {
@@ -216,17 +216,18 @@ func TestUnlockWithCancelledContextWaitsBriefly(t *testing.T) {
 		for _, faulty := range w.Faulty {
 			faulty.Hang()
 		}
-		w.Took(20*time.Millisecond, func() {
+		w.WantDuration(20*time.Millisecond, func() {
 			err := m.Unlock(ctx)
 			w.WantErr(err, context.Canceled)
 			if failure := (*redlatch.NodeError)(nil); errors.As(err, &failure) {
-				w.Errorf("got %v, but no node has failed", err)
+				w.Errorf("got %v, want no NodeError, because no node has failed", err)
 			}
 		})
 	})
 }
 
-// The error matches the caller's context, even if a driver reports the end of the 20 ms first.
+// If the context is already cancelled, the error of Unlock matches context.Canceled. That is also true if a driver
+// first reports that the 20 ms have passed.
 func TestUnlockWithCancelledContextReportsIt(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -249,12 +250,12 @@ func TestUnlockWithCancelledContextReportsIt(t *testing.T) {
 			if err := m.Unlock(ctx); !errors.Is(err, context.Canceled) {
 				t.Errorf("N=%d: got %v, want context.Canceled", n, err)
 			}
-			time.Sleep(time.Hour) // until no release is pending
+			time.Sleep(time.Hour) // until no more releases are pending
 		})
 	}
 }
 
-// Lock and Extend send nothing if their context is cancelled, and return its cause.
+// If the context is cancelled, Lock and Extend return its cause, and send nothing.
 func TestCancelledContextSendsNothing(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
@@ -269,26 +270,26 @@ func TestCancelledContextSendsNothing(t *testing.T) {
 		w.WantErr(m.Extend(ctx), context.Canceled, cause)
 		for i := range w.Nodes {
 			if got := w.Sent(i); len(got) != 0 {
-				w.Errorf("node %d received %v", i, got)
+				w.Errorf("node %d received %v, want no request", i, got)
 			}
 		}
 	})
 }
 
-// If the context ends while Lock waits, the error also says that the lock is taken.
+// If the context ends while Lock waits, the error also matches ErrTaken.
 func TestContextEndsWhileLockWaits(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Lock(redlatch.WithExpiry(time.Hour))
 		ctx, cancel := context.WithTimeout(context.Background(), 175*time.Millisecond)
 		defer cancel()
 		m := w.NewMutex(locktest.WithRetryDelay(50 * time.Millisecond))
-		w.Took(175*time.Millisecond, func() {
+		w.WantDuration(175*time.Millisecond, func() {
 			w.WantErr(m.Lock(ctx), context.DeadlineExceeded, redlatch.ErrTaken)
 		})
 	})
 }
 
-// Lock returns the context's error if the context ends at the moment of an answer.
+// If the context ends while a node answers, Lock returns the error of the context.
 func TestContextEndsWithTheAnswer(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -307,13 +308,13 @@ func TestContextEndsWithTheAnswer(t *testing.T) {
 	}
 }
 
-// If too few nodes grant the lock, the error lists the reason of each node.
+// If too few nodes grant the lock, the error tells why each node has not granted it.
 func TestErrorListsTheFailureOfEachNode(t *testing.T) {
 	locktest.Run(t, 5, func(w *locktest.World) {
 		w.Take(1)
 		w.Faulty[2].Refuse(locktest.ErrDown)
 		w.Faulty[3].Refuse(locktest.ErrDown)
-		w.Faulty[0].Delay(0, time.Millisecond) // so that the failures decide
+		w.Faulty[0].Delay(0, time.Millisecond) // so that this node answers after the failed nodes
 		w.Faulty[4].Delay(0, time.Millisecond)
 		err := w.NewMutex(locktest.WithTries(1)).Lock(w.Context())
 		const want = `redlatch: lock "the lock": too few servers have agreed: node #1: another client holds the lock; node #2: connection refused; node #3: connection refused`
@@ -322,12 +323,12 @@ func TestErrorListsTheFailureOfEachNode(t *testing.T) {
 		}
 		w.WantErr(err, redlatch.ErrNoQuorum, locktest.ErrDown)
 		if errors.Is(err, redlatch.ErrTaken) {
-			w.Error("got ErrTaken, though only one of five nodes has the lock")
+			w.Error("got ErrTaken, although another client has only one of five nodes")
 		}
 	})
 }
 
-// errors.As finds the NodeError of the first server, as a pointer and as a value.
+// errors.As finds the NodeError of the first server that has failed. The target can be a pointer or a value.
 func TestNodeErrorIsFoundAsPointerAndValue(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[1].Refuse(locktest.ErrDown)
@@ -341,8 +342,8 @@ func TestNodeErrorIsFoundAsPointerAndValue(t *testing.T) {
 	})
 }
 
-// Each call returns an error that matches exactly one of the exported errors.
-func TestErrorsTellWhatHasHappened(t *testing.T) {
+// The error of each failed call matches exactly one of the exported errors.
+func TestErrorsMatchOneReason(t *testing.T) {
 	all := []error{
 		redlatch.ErrTaken, redlatch.ErrNoQuorum, redlatch.ErrLost, redlatch.ErrNotHeld, redlatch.ErrNotReleased,
 		redlatch.ErrNotRetained, redlatch.ErrMaxHold, redlatch.ErrClosed, redlatch.ErrConfig,
@@ -375,7 +376,7 @@ func TestErrorsTellWhatHasHappened(t *testing.T) {
 	})
 }
 
-// The error lists the nodes on which the lock has expired.
+// If the lock has expired, the error of Unlock lists the nodes that no longer have the key.
 func TestErrorOfAnExpiredLock(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		m := w.Lock(redlatch.WithExpiry(time.Hour))
@@ -391,7 +392,8 @@ func TestErrorOfAnExpiredLock(t *testing.T) {
 	})
 }
 
-// The error of a cancelled Lock lists the context's error and the answers of the nodes so far.
+// If the context ends during Lock, the error contains the context's error and the answers that the nodes have sent so
+// far.
 func TestErrorOfACancelledLock(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(0)
@@ -417,7 +419,7 @@ func TestErrorOfACancelledLock(t *testing.T) {
 	})
 }
 
-// The error names the client that has the most servers.
+// If several clients have the key on some servers, the error names the client that has the key on the most servers.
 func TestErrorNamesTheHolder(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Must(redlatch.New(w.Pools(0)...).NewMutex(locktest.Name, redlatch.WithOwner("one")).TryLock(w.Context()))
@@ -428,7 +430,7 @@ func TestErrorNamesTheHolder(t *testing.T) {
 	})
 }
 
-// An Unlock whose context has ended says that the lock may not be free.
+// If the context has ended, and no server confirms the release, Unlock returns ErrNotReleased.
 func TestUnlockEndsUnconfirmed(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
@@ -441,9 +443,9 @@ func TestUnlockEndsUnconfirmed(t *testing.T) {
 
 var errPassword = &pool.ServerError{Message: "WRONGPASS invalid username-password pair or user is disabled."}
 
-// If so many servers refuse this client that no quorum is left, and no retry changes that, every call that waits ends at once and
-// says what to change.
-func TestRefusedForGood(t *testing.T) {
+// If a majority of the servers rejects the client's password, every call fails at once, because no retry can succeed.
+// The error says what to change.
+func TestPermanentRefusal(t *testing.T) {
 	nothing := func(context.Context) error { return nil }
 	for name, call := range map[string]func(w *locktest.World) error{
 		"Lock":    func(w *locktest.World) error { return w.NewMutex().Lock(w.Context()) },
@@ -459,11 +461,11 @@ func TestRefusedForGood(t *testing.T) {
 			for _, faulty := range w.Faulty[:len(w.Nodes)/2+1] {
 				faulty.Refuse(errPassword)
 			}
-			w.Took(0, func() {
+			w.WantDuration(0, func() {
 				err := call(w)
 				w.WantErr(err, redlatch.ErrNoQuorum, redlatch.ErrConfig, errPassword)
 				if !strings.Contains(err.Error(), "correct the user name and the password") {
-					w.Errorf("%s: got %v, want advice", name, err)
+					w.Errorf("%s: got %v, want an error with a remedy", name, err)
 				}
 				w.Must(w.Locker.Close(w.Context()))
 			})
@@ -471,7 +473,8 @@ func TestRefusedForGood(t *testing.T) {
 	}
 }
 
-// A client that knows no cluster reaches some of the locks by one of its servers. For the others, every call ends at once.
+// A client that does not support Redis Cluster reaches only one server of a cluster. If a lock belongs to another
+// server, every call fails at once.
 func TestPlainClientOfACluster(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Must(w.Lock().Unlock(w.Context()))
@@ -479,23 +482,23 @@ func TestPlainClientOfACluster(t *testing.T) {
 		err := w.NewMutex().Lock(w.Context())
 		w.WantErr(err, redlatch.ErrConfig)
 		if !strings.Contains(err.Error(), "use a cluster client") {
-			w.Errorf("got %v, want advice", err)
+			w.Errorf("got %v, want an error with a remedy", err)
 		}
 	})
 }
 
-// A refusal ends no call if the other servers can be a quorum, if the server has served this client before, or if a retry can
-// succeed.
-func TestRefusedForAWhile(t *testing.T) {
+// If some servers reject the client, Lock continues to wait as long as a retry can succeed. That is the case if the
+// other servers are a quorum, or if the rejection may be temporary.
+func TestTemporaryRefusal(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		refusal error
-		before  bool // the servers have served the client before
+		before  bool // the servers have accepted the client before
 		refuse  func(nodes int) int
 	}{
 		{"a minority", errPassword, false, func(n int) int { return (n - 1) / 2 }},
 		{"a server that has worked", errPassword, true, func(n int) int { return n }},
-		{"a right that is taken away", &pool.ServerError{Message: "NOPERM No permissions to access a key"}, true, func(n int) int { return n }},
+		{"a revoked permission", &pool.ServerError{Message: "NOPERM No permissions to access a key"}, true, func(n int) int { return n }},
 		{"loading", &pool.ServerError{Message: "LOADING Redis is loading the dataset in memory"}, false, func(n int) int { return n }},
 		{"busy", &pool.ServerError{Message: "BUSY Redis is busy running a script."}, false, func(n int) int { return n }},
 		{"connection refused", locktest.ErrDown, false, func(n int) int { return n }},
@@ -510,13 +513,13 @@ func TestRefusedForAWhile(t *testing.T) {
 			}
 			held := w.NewMutex(redlatch.WithExpiry(time.Hour))
 			if len(refusing) <= (len(w.Nodes)-1)/2 {
-				w.Must(held.Lock(w.Context())) // so that the next one has to wait
+				w.Must(held.Lock(w.Context())) // so that the next client has to wait
 			}
 			g := w.StartLock(w.NewMutex())
 			time.Sleep(time.Minute)
 			select {
 			case <-g.Done:
-				w.Fatalf("%s: Lock ended: %v", test.name, g.Err)
+				w.Fatalf("%s: Lock has returned %v, want it to wait", test.name, g.Err)
 			default:
 			}
 			for _, faulty := range refusing {

@@ -20,106 +20,112 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Locker acquires locks on a set of servers. A program usually has one Locker, which several goroutines may use at once.
+// A Locker acquires locks on a set of servers. A program usually has one Locker. A Locker is safe for concurrent use.
 //
-// While a call waits for a lock, and for ten seconds after, the Locker receives notifications from each server. All waiting calls
-// share one connection and one goroutine for each server. [Locker.Close] ends them.
+// While a call waits for a lock, and for ten seconds afterwards, the Locker is subscribed to notifications from each
+// server. All waiting calls share one connection and one goroutine for each server. [Locker.Close] ends the
+// subscriptions.
 type Locker struct {
 	*servers          // shared by all Lockers that With has derived
-	defaults settings // of new locks
-	problem  error    // of the options of With, if settings.check does not find it
+	defaults settings // the settings of new locks
+	problem  error    // the error of an invalid option of With that settings.check does not find
 }
 
-// Servers are the servers of a Locker, with the state that all its locks share.
+// servers contains the servers of a Locker, and the state that all its locks share.
 type servers struct {
 	nodes round.Nodes
-	err   error // if the configuration is invalid
+	err   error // why the configuration is invalid, or nil
 
 	line       *line.Line
 	renewer    renewer.Renewer
 	background tasks.Group
 
-	configuration string // as errors, reports and hooks show it; empty if it is invalid
+	configuration string // the configuration as text, for errors, reports and hooks; "" if it is invalid
 	registry      *registry.Registry
 
 	closing sync.Once
 	closed  chan struct{} // closed by Close
 }
 
-// New returns a Locker for the given servers. One pool stands for one server. With several independent servers, a majority of
-// them must grant each lock (Redlock). The order of the pools does not matter, except that errors name servers by their index.
+// New returns a Locker for the given servers. Each pool stands for one server. If there are several servers, they must
+// be independent of each other, and a majority must grant each lock (Redlock). Clients may list the servers in
+// different orders, but errors and events name a server by its index in the list.
 //
-// An invalid configuration is reported by the first call that uses a lock: no pool, a nil pool, the same pool twice, or more than
-// 64 pools.
+// The list must contain 1 to 64 pools, without nil and without duplicates. Otherwise, every call that uses a lock
+// returns [ErrConfig].
 func New(pools ...pool.Pool) *Locker {
-	l := start()
+	l := newLocker()
 	if len(pools) == 0 {
-		l.err = badConfig("New was given no pool: it needs at least one")
+		l.err = badConfig("New was called without a pool: pass at least one")
 		return l
 	}
-	var r roster
-	nodes := r.add("New", pools)
-	return l.use(&r, quorum.Majority(nodes))
+	var list poolList
+	nodes := list.add("New", pools)
+	return l.setNodes(&list, quorum.Majority(nodes))
 }
 
-// NewJoint returns a Locker for the time in which clients move from the old servers to the new ones. It needs a majority of the
-// old servers and a majority of the new servers for each lock. So its clients exclude clients of New(old...) and clients of
-// New(new...), and a running service can move client by client.
+// NewJoint returns a Locker for clients of a service that moves from the old servers to the new servers. Each lock
+// needs a majority of the old servers and a majority of the new servers. While a client holds a lock of this Locker,
+// clients that use New(old...) or New(new...) cannot acquire the same lock. A running service can therefore move its
+// clients one by one.
 //
-// Clients of New(old...) and clients of New(new...) do not exclude each other. The last client must have left New(old...) before
-// the first one uses New(new...). docs/upgrade.md lists the steps, and how to check them.
+// A client that uses New(old...) and a client that uses New(new...) can hold the same lock at the same time. Therefore,
+// no client may begin to use New(new...) before the last client has stopped using New(old...). docs/redlock.md
+// describes the steps of the move, and how to check them.
 //
-// Clients with several servers register their configuration there when they acquire or extend a lock, at most once a minute. A
-// registration lasts for three minutes. If a client finds a configuration that does not exclude its own, its hooks receive a
-// [ConfigurationConflict], and [Locker.Check] reports the conflict. A client with a single server registers only if it finds
-// another configuration there.
+// Clients with several servers register their configuration on these servers when they acquire or extend a lock, at
+// most once a minute. A registration expires after three minutes. If a client finds a configuration that conflicts with
+// its own configuration, the client's hooks receive a [ConfigurationConflict] event. [Locker.Check] also reports such
+// conflicts. A client with a single server registers its configuration only if the server already has a registered
+// configuration.
 //
-// A pool may be in both lists. An invalid configuration is reported as by [New].
+// A pool may be in both lists. If a list of pools is invalid, every call that uses a lock returns [ErrConfig].
 func NewJoint(old, new []pool.Pool) *Locker {
-	l := start()
+	l := newLocker()
 	if len(old) == 0 || len(new) == 0 {
-		l.err = badConfig("NewJoint was given %d old and %d new pools: it needs at least one of each", len(old), len(new))
+		l.err = badConfig("NewJoint was called with %d old and %d new pools: pass at least one of each", len(old), len(new))
 		return l
 	}
-	var r roster
-	a := r.add("NewJoint's old configuration", old)
-	b := r.add("NewJoint's new configuration", new)
-	return l.use(&r, quorum.Joint(a, b))
+	var list poolList
+	a := list.add("NewJoint's old configuration", old)
+	b := list.add("NewJoint's new configuration", new)
+	return l.setNodes(&list, quorum.Joint(a, b))
 }
 
-// start returns a Locker without nodes.
-func start() *Locker {
+// newLocker returns a Locker without nodes.
+func newLocker() *Locker {
 	l := &Locker{servers: &servers{closed: make(chan struct{})}, defaults: defaultSettings()}
 	l.nodes.Background = &l.background
 	l.line = line.New(&l.nodes, l.closed)
 	return l
 }
 
-// A roster lists the pools of a configuration, without duplicates.
-type roster struct {
+// A poolList contains the pools of a configuration, without duplicates.
+type poolList struct {
 	pools []pool.Pool
-	err   error // of the first invalid pool
+	err   error // the error of the first invalid pool
 }
 
-// add adds the pools that the roster does not have yet, and returns the set of all given pools.
-func (r *roster) add(where string, pools []pool.Pool) quorum.Set {
+// add adds the given pools, unless the list already contains them. It returns the set of all given pools. The argument
+// where describes the given pools in errors.
+func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 	var set quorum.Set
 	for i, p := range pools {
-		if r.err != nil {
+		if l.err != nil {
 			return 0
 		}
 		if nilable.IsNil(p) {
-			r.err = badConfig("%s: pool #%d is nil: was it made of a nil client?", where, i)
+			l.err = badConfig("%s: pool #%d is nil: check that its client is not nil", where, i)
 			return 0
 		}
-		n := r.index(p)
+		n := l.index(p)
 		switch {
-		case n < len(r.pools) && set.Has(n):
-			r.err = badConfig("%s: pool #%d is the same as an earlier one: a node has one vote", where, i)
+		case n < len(l.pools) && set.Has(n):
+			l.err = badConfig("%s: pool #%d is the same as an earlier one: pass each server once", where, i)
 		case n == quorum.MaxNodes:
-			r.err = badConfig("%s: pool #%d is one too many: %d nodes at most", where, i, quorum.MaxNodes)
-		case n == len(r.pools):
-			r.pools = append(r.pools, p)
+			l.err = badConfig("%s: pool #%d is one too many: %d nodes at most", where, i, quorum.MaxNodes)
+		case n == len(l.pools):
+			l.pools = append(l.pools, p)
 			fallthrough
 		default:
 			set = set.With(n)
@@ -128,22 +134,22 @@ func (r *roster) add(where string, pools []pool.Pool) quorum.Set {
 	return set
 }
 
-// index returns the index of the pool for the same node as p, or the next free index if there is none.
-func (r *roster) index(p pool.Pool) int {
+// index returns the index of the pool for the same node as p, or the length of the list if it has no such pool.
+func (l *poolList) index(p pool.Pool) int {
 	id := identity(p)
-	for i, other := range r.pools {
+	for i, other := range l.pools {
 		if id != nil && id == identity(other) {
 			return i
 		}
 	}
-	return len(r.pools)
+	return len(l.pools)
 }
 
-// use creates the Locker's nodes from a roster.
-func (l *Locker) use(r *roster, rule quorum.Rule) *Locker {
-	l.err = r.err
-	only := len(r.pools) == 1
-	for _, p := range r.pools {
+// setNodes creates the Locker's nodes from a poolList.
+func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
+	l.err = list.err
+	only := len(list.pools) == 1
+	for _, p := range list.pools {
 		l.nodes.All = append(l.nodes.All, node.New(p, only, &l.background))
 	}
 	l.nodes.Rule = rule
@@ -151,21 +157,22 @@ func (l *Locker) use(r *roster, rule quorum.Rule) *Locker {
 	if l.err == nil {
 		l.configuration = rule.String()
 	}
-	l.registry = registry.New(rule, r.pools, func(i int) bool {
+	l.registry = registry.New(rule, list.pools, func(i int) bool {
 		unresponsive, _ := l.nodes.All[i].Condition(time.Now())
 		return unresponsive
 	}, l.background.Go)
 	return l
 }
 
-// identity returns a value that is equal for all pools of one node, or nil if there is none.
+// identity returns a value that is equal for all pools of the same node, or nil if p has no such value.
 func identity(p pool.Pool) any {
 	var id any = p
 	if p, ok := p.(pool.Identified); ok {
 		id = p.ID()
 	}
 	v := reflect.ValueOf(id)
-	if !v.Comparable() || v.Kind() == reflect.Pointer && v.Type().Elem().Size() == 0 { // pointers to different values of size zero can be equal
+	// Pointers to different values of size zero can be equal, so such a pointer does not identify a pool.
+	if !v.Comparable() || v.Kind() == reflect.Pointer && v.Type().Elem().Size() == 0 {
 		return nil
 	}
 	return id
@@ -186,9 +193,9 @@ func (l *servers) shares(other *servers) bool {
 	})
 }
 
-// exchange registers the configuration in the background, if that is due at the time now, and
+// registerConfiguration registers the configuration in the background, if a registration is due at the time now. It
 // reports conflicts to the hooks of m.
-func (m *Mutex) exchange(now time.Time) {
+func (m *Mutex) registerConfiguration(now time.Time) {
 	l := m.locker
 	if !l.registry.Due(now) || l.isClosed() {
 		return
@@ -197,28 +204,29 @@ func (m *Mutex) exchange(now time.Time) {
 		ctx, cancel := context.WithTimeout(context.Background(), m.timeout())
 		defer cancel()
 		for _, c := range l.registry.Exchange(ctx) {
-			m.tell(context.Background(), Event{Kind: ConfigurationConflict, Err: fmt.Errorf(
-				"redlatch: clients on node #%d use the configuration %s, which does not exclude %s, the one of this client: both can hold the lock at the same time; see docs/upgrade.md",
+			m.notify(context.Background(), Event{Kind: ConfigurationConflict, Err: fmt.Errorf(
+				"redlatch: clients on node #%d use the configuration %s, which does not exclude %s: both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md",
 				c.Node, c.Configuration, l.configuration)})
 		}
 	})
 }
 
-// With returns a Locker for the same servers that uses the given options for all its locks. A call can override them. Closing one
-// of the two Lockers closes both.
+// With returns a Locker that uses the servers of l, and applies the given options to all its locks. Options of a single
+// call override these options. Closing either Locker closes both.
 func (l *Locker) With(options ...Option) *Locker {
 	m := l.NewMutex("", options...)
 	if m.lease != nil {
-		m.err = badConfig("WithValue names the holder of one lock: give it to NewMutex, not to With")
+		m.err = badConfig("WithValue applies to a single lock: pass it to NewMutex, not to With")
 	}
 	return &Locker{servers: l.servers, defaults: m.settings, problem: m.err}
 }
 
-// NewMutex returns a Mutex for the lock with the given name. The name of the lock's key on the servers is the same, byte for
-// byte, and every name is valid. A Redis Cluster derives the slot of the key from the part between the first { and the next }, if
-// there is one.
+// NewMutex returns a Mutex for the lock with the given name. The lock's key on the servers has the same name, byte for
+// byte. A name may contain any bytes, but must not be the name of a key that redlatch itself uses, such as
+// "{redlatch}:guard". In a Redis Cluster, locks are on the same server if their names contain the same text in braces,
+// such as {user7}.
 //
-// An invalid option is reported by the first call of a method of the Mutex.
+// If an option is invalid, the methods of the Mutex that use this option return [ErrConfig].
 func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 	m := &Mutex{locker: l.servers, name: name, settings: l.defaults, err: l.problem}
 	for i, option := range options {
@@ -231,15 +239,16 @@ func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 	return m
 }
 
-// Check reports whether clients can use the locks with the given names on each server, and the consequences for locking of the
-// state of the servers. A name that ends in * stands for all locks that begin with the text before it: "app:*". Without names,
-// Check tests names that no lock has. If the user may not use every name, the report then says that its rights are not known.
+// Check tests whether clients can use the locks with the given names on each server. The report also lists the problems
+// that the settings of the servers can cause. A name that ends in *, such as "app:*", stands for all locks whose names
+// begin with the text before the *. Without names, Check tests a name that no lock uses. If the Redis user may access
+// only certain keys, this test cannot succeed, so pass the names of your locks.
 //
-// Check uses the options of the Locker: see [Locker.With]. It changes no lock. With [WithRestartGuard], the guard counts from the
-// first Check or the first lock.
+// Check uses the options of the Locker: see [Locker.With]. It does not change any lock. If [WithRestartGuard] is among
+// the options, the duration of the guard begins with the first Check or the first lock, whichever is earlier.
 //
-// Check returns when all servers have answered, or when ctx has ended. If a server does not answer within the node timeout, that
-// is a [check.Finding]. A nil ctx is context.Background.
+// Check returns when all servers have answered, or when ctx has ended. If a server does not answer within the node
+// timeout, the report contains a [check.Finding] about this server. A nil ctx means context.Background.
 func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	if ctx == nil {
 		ctx = context.Background()
@@ -260,14 +269,16 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	})
 }
 
-// Close closes the Locker. Calls that wait for a lock, and later calls, fail with [ErrClosed]. Close waits until these calls and
-// the functions of [Locker.Do] have returned, and the servers have confirmed all pending releases. If ctx ends first, Close
-// returns its error, and locks that were not released expire. A nil ctx is context.Background.
+// Close closes the Locker. Calls that are waiting for a lock fail with [ErrClosed], and so do later calls that try to
+// acquire a lock. Close waits for the functions of [Locker.Do] and [Locker.Lead] to return, and for the servers to
+// confirm all pending releases. If ctx ends first, Close returns the error of ctx, and locks that were not released
+// expire. A nil ctx means context.Background.
 //
-// Close does not release locks of [Locker.Hold] and of a [Mutex]: release them before. Close does not close the pools.
+// Close does not release the lock of a [Held] or a [Mutex], so release these locks before you call Close. Close does
+// not close the pools.
 //
-// Call Close before the program ends or closes its pools. Otherwise other clients may have to wait until locks expire. Use a
-// context with a timeout, because a server that cannot be reached confirms nothing.
+// Call Close before the program ends or closes its pools. Otherwise other clients may have to wait until locks expire.
+// Use a context with a timeout, because Close waits for servers that cannot be reached.
 func (l *Locker) Close(ctx context.Context) error {
 	if ctx == nil {
 		ctx = context.Background()

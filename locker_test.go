@@ -17,7 +17,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// If the configuration cannot work, every call returns ErrConfig with the reason, and sends nothing.
+// If the configuration is invalid, every call returns ErrConfig with the reason, and sends nothing.
 func TestBadConfiguration(t *testing.T) {
 	node := memory.New()
 	var none *memory.Node
@@ -29,15 +29,15 @@ func TestBadConfiguration(t *testing.T) {
 	one := []pool.Pool{node}
 
 	for want, locker := range map[string]*redlatch.Locker{
-		"New was given no pool":                                   redlatch.New(),
+		"New was called without a pool":                           redlatch.New(),
 		"New: pool #0 is nil":                                     redlatch.New(nil),
 		"New: pool #1 is nil":                                     redlatch.New(node, nil),
 		"New: pool #1 is nil ":                                    redlatch.New(node, none),
 		"New: pool #2 is the same as an earlier one":              redlatch.New(node, memory.New(), node),
 		"New: pool #1 is the same as an earlier one":              redlatch.New(shared, &identified{node}),
 		"New: pool #64 is one too many: 64 nodes at most":         redlatch.New(many...),
-		"NewJoint was given 0 old and 1 new pools":                redlatch.NewJoint(nil, one),
-		"NewJoint was given 1 old and 0 new pools":                redlatch.NewJoint(one, nil),
+		"NewJoint was called with 0 old and 1 new pools":          redlatch.NewJoint(nil, one),
+		"NewJoint was called with 1 old and 0 new pools":          redlatch.NewJoint(one, nil),
 		"NewJoint's old configuration: pool #0 is nil":            redlatch.NewJoint([]pool.Pool{nil}, one),
 		"NewJoint's new configuration: pool #1 is the same as an": redlatch.NewJoint(one, []pool.Pool{node, node}),
 		"NewJoint's new configuration: pool #63 is one too many":  redlatch.NewJoint(many[:1], many[1:]),
@@ -61,7 +61,7 @@ func TestBadConfiguration(t *testing.T) {
 		"the drift factor is 1":    redlatch.WithDriftFactor(1),
 		"the drift factor is NaN":  redlatch.WithDriftFactor(math.NaN()),
 		"the grace is -1ns":        redlatch.WithGrace(-1),
-		"the grace is 5s: of an expiry of 8s it can be at most 4.4": redlatch.WithGrace(5 * time.Second),
+		"the grace is 5s: with an expiry of 8s, it must be at most 4.4": redlatch.WithGrace(5 * time.Second),
 		"the restart guard is 1m0s: it must be at least the expiry, 8s, and the minimum hold, 1h": func(m *redlatch.Mutex) {
 			redlatch.WithMinHold(time.Hour)(m)
 			redlatch.WithRestartGuard(time.Minute)(m)
@@ -72,19 +72,19 @@ func TestBadConfiguration(t *testing.T) {
 			wantConfigError(t, redlatch.New(faulty[:n]...).NewMutex("n", option), want)
 			for _, f := range faulty {
 				if got := f.(*pooltest.Faulty).Requests(); len(got) > 0 {
-					t.Errorf("%s: the nodes received %v", want, got)
+					t.Errorf("%s: the nodes received %v, want no request", want, got)
 				}
 			}
 		}
 	}
 }
 
-// A lock cannot have the name of a helper key, and some names allow no fencing token.
+// A lock cannot have the name of a helper key. Locks with certain other names cannot use fencing tokens.
 func TestNames(t *testing.T) {
 	l := redlatch.New(memory.New())
 	defer l.Close(t.Context())
 	for name, problem := range map[string]string{
-		"{redlatch}:guard": "cannot have this name", "a:redlatch:{a}:queue": "cannot have this name", "{a}b:redlatch:fence": "cannot have this name",
+		"{redlatch}:guard": "this name is reserved", "a:redlatch:{a}:queue": "this name is reserved", "{a}b:redlatch:fence": "this name is reserved",
 		"a:redlatch:{b}:queue": "", "{redlatch}": "", "": "", "a{": "",
 	} {
 		m := l.NewMutex(name)
@@ -95,11 +95,12 @@ func TestNames(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"", "a{", "{}", strings.Repeat("n", 1025)} {
-		wantConfigError(t, l.NewMutex(name, redlatch.WithFence()), "can have no fencing token")
+		wantConfigError(t, l.NewMutex(name, redlatch.WithFence()), "WithFence does not support this name")
 	}
 }
 
-// A program can release a lock with a Mutex whose other settings are invalid, because Unlock does not need them.
+// Unlock works even if the expiry or another setting of the Mutex is invalid, because Unlock does not need these
+// settings.
 func TestUnlockWithBadSettings(t *testing.T) {
 	for what, option := range map[string]redlatch.Option{
 		"no expiry": redlatch.WithExpiry(0), "drift factor": redlatch.WithDriftFactor(-1), "grace": redlatch.WithGrace(time.Hour),
@@ -128,22 +129,22 @@ func wantConfigError(t *testing.T, m *redlatch.Mutex, want string) {
 		case !errors.Is(err, redlatch.ErrConfig):
 			t.Errorf("%s: got %v, want an error that matches ErrConfig", call, err)
 		case !strings.Contains(err.Error(), strings.TrimSpace(want)):
-			t.Errorf("%s: got %q, want %q in it", call, err, want)
+			t.Errorf("%s: got %q, want an error that contains %q", call, err, want)
 		}
 	}
 }
 
-// A twin is comparable, and has its node as its ID.
+// A twin is a pool with a comparable type. Its method ID returns the node that the pool uses.
 type twin struct{ *memory.Node }
 
 func (t twin) ID() any { return t.Node }
 
-// An identified pool has its node as its ID.
+// An identified is a pool that is used as a pointer. Its method ID returns the node that the pool uses.
 type identified struct{ *memory.Node }
 
 func (i *identified) ID() any { return i.Node }
 
-// Pools of a type that cannot be compared are different pools, and cause no panic.
+// Pools whose type is not comparable count as different pools, and cause no panic.
 func TestIncomparablePools(t *testing.T) {
 	a, b := incomparable{memory.New(), nil}, incomparable{memory.New(), nil}
 	m := redlatch.New(a, b).NewMutex("n")
@@ -162,7 +163,7 @@ type incomparable struct {
 
 func (incomparable) ID() any { return []int{1} }
 
-// Pools of zero size may have the same address. They are different pools.
+// Pools of size zero count as different pools, although they may have the same address.
 func TestPoolsOfZeroSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := redlatch.New(&sizeless{}, &sizeless{}).NewMutex(locktest.Name).Lock(t.Context()); err != nil {
@@ -171,14 +172,14 @@ func TestPoolsOfZeroSize(t *testing.T) {
 	})
 }
 
-// A sizeless pool grants everything.
+// A sizeless is a pool of size zero that grants every request.
 type sizeless struct{}
 
 func (*sizeless) Ask(context.Context, pool.Request) (pool.Answer, error) {
 	return pool.Answer{State: pool.Yes}, nil
 }
 
-// The largest and smallest configurations and options work.
+// The largest and smallest allowed configurations and options work.
 func TestLimitsOfConfiguration(t *testing.T) {
 	var most []pool.Pool
 	for range 64 {
@@ -210,7 +211,7 @@ func TestLimitsOfConfiguration(t *testing.T) {
 	}
 }
 
-// A name may have any bytes.
+// The name of a lock may contain any bytes.
 func TestUnusualNames(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for _, odd := range []string{"", " ", "{a}{b}", "a\x00b", "\xff\xfe", strings.Repeat("x", 1<<20)} {
@@ -218,14 +219,14 @@ func TestUnusualNames(t *testing.T) {
 			w.Must(m.Lock(w.Context()))
 			synctest.Wait()
 			if m.Name() != odd || w.Nodes[0].Keys()[odd] != m.Value() {
-				w.Errorf("the key of %.20q is not there", odd)
+				w.Errorf("node 0 lacks the key %.20q, or the Mutex has another name", odd)
 			}
 			w.Must(m.Unlock(w.Context()))
 		}
 	})
 }
 
-// An option may be applied to a mutex that is not in use.
+// An option may be applied to an existing Mutex while none of its methods runs.
 func TestOptionsAppliedLater(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.NewMutex()
@@ -236,14 +237,14 @@ func TestOptionsAppliedLater(t *testing.T) {
 		start := time.Now()
 		w.Must(m.Lock(w.Context()))
 		if got, want := m.Until().Sub(start), time.Minute-time.Minute/100-2*time.Millisecond; got != want {
-			w.Errorf("it is valid for %v, want %v", got, want)
+			w.Errorf("the lock is valid for %v, want %v", got, want)
 		}
 		w.Must(m.Unlock(w.Context()))
 		first := w.Lock()
 		synctest.Wait()
 		redlatch.WithValue(first.Value())(m)
 		if !m.Until().IsZero() || m.Value() != first.Value() {
-			w.Errorf("got value %q until %v, want the other's and the zero time", m.Value(), m.Until())
+			w.Errorf("got the value %q and Until %v, want the value of the other Mutex and the zero time", m.Value(), m.Until())
 		}
 		w.Must(m.Extend(w.Context()))
 		w.Must(m.Unlock(w.Context()))
@@ -253,11 +254,12 @@ func TestOptionsAppliedLater(t *testing.T) {
 			faulty.Hang()
 		}
 		redlatch.WithNodeTimeout(60 * time.Millisecond)(m)
-		w.Took(60*time.Millisecond, func() { w.WantErr(m.TryLock(w.Context()), pool.ErrNoAnswer) })
+		w.WantDuration(60*time.Millisecond, func() { w.WantErr(m.TryLock(w.Context()), pool.ErrNoAnswer) })
 	})
 }
 
-// The default node timeout is a twentieth of the expiry, at least 50 ms if the expiry allows that, and at most a second.
+// The default node timeout is a twentieth of the expiry, but at least 50 ms and at most a second. It is never more than
+// half the expiry.
 func TestNodeTimeout(t *testing.T) {
 	for _, test := range []struct {
 		want    time.Duration
@@ -280,13 +282,13 @@ func TestNodeTimeout(t *testing.T) {
 			start := time.Now()
 			w.WantErr(m.TryLock(w.Context()), pool.ErrNoAnswer)
 			if got := time.Since(start); got < test.want || got > test.want+5*time.Millisecond {
-				w.Errorf("it took %v, want %v", got, test.want)
+				w.Errorf("TryLock took %v, want %v", got, test.want)
 			}
 		})
 	}
 }
 
-// With a timeout factor of 1 the node timeout is the whole expiry, even the longest one.
+// With a timeout factor of 1, the node timeout is as long as the expiry, even for the longest possible expiry.
 func TestNodeTimeoutOfTheLongestExpiry(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Lock(redlatch.WithExpiry(math.MaxInt64), locktest.WithTimeoutFactor(1))
@@ -297,14 +299,13 @@ func TestNodeTimeoutOfTheLongestExpiry(t *testing.T) {
 	})
 }
 
-// cancelled is a context that is cancelled.
 var cancelled = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }()
 
-// Close ends all calls of Lock that wait, and later ones fail. A lock that is held can still be extended and
+// Close makes all waiting calls of Lock fail, and also all later calls. A lock that is held can still be extended and
 // released.
 func TestClose(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -314,7 +315,7 @@ func TestClose(t *testing.T) {
 		w.Must(w.Locker.Close(context.Background()))
 		for _, g := range local {
 			if !g.Returned() {
-				w.Fatal("a Lock still waits after Close")
+				w.Fatal("Lock still waits after Close")
 			}
 			w.WantErr(g.Err, redlatch.ErrClosed)
 		}
@@ -325,11 +326,12 @@ func TestClose(t *testing.T) {
 		w.Must(held.Unlock(w.Context()))
 		w.WantNoKeys()
 		w.WantNoQueues()
-		w.Must(w.Locker.Close(cancelled)) // returns at once, since nothing is under way
+		w.Must(w.Locker.Close(cancelled)) // returns at once, because no task is running
 	})
 }
 
-// Close also ends the calls of Lock that wait behind another goroutine. They send no more acquires.
+// Close also ends calls of Lock that wait for another goroutine of the same process. These calls send no more requests
+// for the lock.
 func TestCloseEndsGoroutinesThatWait(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		l := w.NewProcess()
@@ -338,9 +340,9 @@ func TestCloseEndsGoroutinesThatWait(t *testing.T) {
 		local := w.QueueGoroutines(l.Locker, 20)
 		time.Sleep(10 * time.Millisecond)
 		for _, link := range l.Links {
-			link.Forget()
+			link.ClearRequests()
 		}
-		w.Took(0, func() { w.Must(l.Close(context.Background())) })
+		w.WantDuration(0, func() { w.Must(l.Close(context.Background())) })
 		for _, g := range local {
 			<-g.Done
 			w.WantErr(g.Err, redlatch.ErrClosed)
@@ -348,7 +350,7 @@ func TestCloseEndsGoroutinesThatWait(t *testing.T) {
 		for _, link := range l.Links {
 			for _, req := range link.Requests() {
 				if req.Op != pool.Release {
-					w.Errorf("the node received %v", req.Op)
+					w.Errorf("the node received %v, want only releases", req.Op)
 				}
 			}
 		}
@@ -358,17 +360,17 @@ func TestCloseEndsGoroutinesThatWait(t *testing.T) {
 	})
 }
 
-// Close also ends a Lock that waits outside the queues, because all its tries use one value.
+// If all tries of a Lock use the same value, the call does not wait in a queue. Close ends such a call, too.
 func TestCloseEndsLockWithOneValue(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Take(w.All()...)
 		m := w.NewMutex(locktest.WithOneValue())
 		time.AfterFunc(time.Second, func() { w.Must(w.Locker.Close(context.Background())) })
-		w.Took(time.Second, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrClosed, redlatch.ErrTaken) })
+		w.WantDuration(time.Second, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrClosed, redlatch.ErrTaken) })
 	})
 }
 
-// When Close returns, all waiting clients have left the nodes' wait queues, and nothing more is sent.
+// When Close returns, all waiting clients have left the nodes' wait queues, and the Locker sends nothing more.
 func TestCloseWaitsUntilQueuesAreLeft(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Lock()
@@ -383,12 +385,12 @@ func TestCloseWaitsUntilQueuesAreLeft(t *testing.T) {
 		}
 		w.Must(p.Close(context.Background()))
 		for _, node := range w.Nodes {
-			if lines := node.Lines(); len(lines) != 0 {
-				w.Errorf("the wait queues are %q, want none", lines)
+			if queues := node.Queues(); len(queues) != 0 {
+				w.Errorf("the wait queues are %q, want none", queues)
 			}
 		}
 		for _, link := range p.Links {
-			link.Refuse(locktest.ErrDown) // nothing may be sent from now on
+			link.Refuse(locktest.ErrDown) // the Locker must not send anything from now on
 		}
 	})
 }
@@ -401,18 +403,19 @@ func TestCloseWaitsForReleases(t *testing.T) {
 		w.Must(m.Unlock(w.Context()))
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		w.Took(time.Second, func() { w.WantErr(w.Locker.Close(ctx), context.DeadlineExceeded) })
-		time.AfterFunc(time.Second, w.Faulty[2].Thaw)
+		w.WantDuration(time.Second, func() { w.WantErr(w.Locker.Close(ctx), context.DeadlineExceeded) })
+		time.AfterFunc(time.Second, w.Faulty[2].Resume)
 		w.Must(w.Locker.Close(context.Background()))
 		for i, node := range w.Nodes {
 			if keys := node.Keys(); len(keys) != 0 {
-				w.Errorf("node %d has %q", i, keys)
+				w.Errorf("node %d has the keys %q, want none", i, keys)
 			}
 		}
 	})
 }
 
-// If a Lock is asking unresponsive nodes when the Locker is closed, it returns ErrClosed when they recover.
+// If Lock is waiting for unresponsive nodes when the Locker is closed, Lock returns ErrClosed as soon as these nodes
+// recover.
 func TestCloseWhileLockAsksNodes(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Lock()
@@ -425,7 +428,7 @@ func TestCloseWhileLockAsksNodes(t *testing.T) {
 		w.WantErr(w.Locker.Close(cancelled), context.Canceled)
 		time.Sleep(50 * time.Millisecond)
 		for _, faulty := range w.Faulty {
-			faulty.Thaw()
+			faulty.Resume()
 		}
 		var none context.Context
 		w.Must(w.Locker.Close(none))
@@ -450,7 +453,7 @@ func TestUnlockAfterClose(t *testing.T) {
 	})
 }
 
-// Close waits until the functions of Do have returned, and does not disturb them.
+// Close waits until the functions of Do have returned, and does not cancel their contexts.
 func TestCloseWaitsForDo(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var group sync.WaitGroup
@@ -463,14 +466,14 @@ func TestCloseWaitsForDo(t *testing.T) {
 		})
 		synctest.Wait()
 		waiter := w.StartLock(w.NewMutex())
-		w.Took(time.Minute, func() { w.Must(w.Locker.Close(context.Background())) })
+		w.WantDuration(time.Minute, func() { w.Must(w.Locker.Close(context.Background())) })
 		w.WantErr(waiter.Err, redlatch.ErrClosed)
 		w.WantNoKeys()
 		group.Wait()
 	})
 }
 
-// The options of With apply to all locks of the Locker, unless a call gives others.
+// The options of With apply to all locks of the new Locker, unless a call overrides them.
 func TestLockerWith(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var kinds []redlatch.EventKind
@@ -483,11 +486,11 @@ func TestLockerWith(t *testing.T) {
 			m := l.NewMutex(locktest.Name, options...)
 			w.Must(m.Lock(w.Context()))
 			if got := time.Until(m.Until()); got != want {
-				w.Errorf("it is valid for %v, want %v", got, want)
+				w.Errorf("the lock is valid for %v, want %v", got, want)
 			}
 			w.Must(m.Unlock(w.Context()))
 		}
-		if want := 3 * 2; len(kinds) != want { // two hooks for one of the locks
+		if want := 3 * 2; len(kinds) != want { // one of the two locks has two hooks
 			w.Errorf("the hooks received %v, want %d events", kinds, want)
 		}
 		if got := time.Until(w.Lock().Until()); got != locktest.Validity {
@@ -500,7 +503,7 @@ func TestLockerWith(t *testing.T) {
 	})
 }
 
-// The error of another client names the holder, if the holder has a name.
+// If another client fails to acquire the lock, its error names the holder, unless the holder has no name.
 func TestWithOwner(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for text, want := range map[string]string{"billing": "billing (", "web-1/42": "web-1, process 42 (", "": ""} {
@@ -509,7 +512,7 @@ func TestWithOwner(t *testing.T) {
 			for _, err := range []error{w.NewMutex().TryLock(w.Context()), w.NewMutex(redlatch.WithMaxWait(time.Second)).Lock(w.Context())} {
 				var node redlatch.NodeError
 				if !errors.As(err, &node) || !strings.HasPrefix(node.Owner, want) || !strings.Contains(err.Error(), ": "+want) {
-					w.Errorf("got %v, want %q in it", err, want)
+					w.Errorf("got %v, want an error that contains %q", err, want)
 				}
 			}
 			w.Must(m.Unlock(w.Context()))

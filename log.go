@@ -8,19 +8,24 @@ import (
 	"time"
 )
 
-// LogTo returns a [Hook] that logs each event to l. If l is nil, the Hook logs to the logger that slog.Default returns at that
-// time. The levels are
+// LogTo returns a [Hook] that logs each event to l. If l is nil, the Hook logs to the logger that slog.Default returns
+// at the time of the event. The levels are
 //
-//	Debug   Waiting, Acquired, Extended, Released, Retained, and AcquireFailed if another client held the lock and the call did not wait
-//	Info    other AcquireFailed, NodeRecovered
-//	Warn    ExtendFailed, ReleaseFailed, NodeFailed, Degraded
-//	Error   Lost, ConfigurationConflict, and AcquireFailed because of an invalid configuration
+//	Debug  Waiting, Acquired, Extended, Released, Retained
+//	Info   AcquireFailed, NodeRecovered
+//	Warn   ExtendFailed, ReleaseFailed, NodeFailed, Degraded
+//	Error  Lost, ConfigurationConflict
 //
-// The attributes are lock (its name), hold, fence, node, took, held, until and error, if the event has them. The value of a lock
-// is never logged.
+// AcquireFailed has a different level in two cases: Debug if another client held the lock and the call did not wait for
+// it, and Error if the configuration is invalid.
 //
-// ExtendFailed, Degraded, NodeFailed and NodeRecovered are logged at most every ten seconds, the last two for each server. The
-// attribute unlogged is the number of events that were left out since then.
+// The attribute lock is the name of the lock. The attributes hold, fence, node, took, held, until and error contain the
+// other fields of the event, unless they are zero. The value of a lock is never logged, because any client could
+// release the lock with it.
+//
+// ExtendFailed, Degraded, NodeFailed and NodeRecovered events are logged at most once every ten seconds. For NodeFailed
+// and NodeRecovered events, this limit applies to each server separately. The attribute unlogged is the number of
+// events that were left out since the previous line of the same kind.
 func LogTo(l *slog.Logger) Hook {
 	var t throttle
 	return func(ctx context.Context, e Event) {
@@ -32,7 +37,7 @@ func LogTo(l *slog.Logger) Hook {
 		if !logger.Enabled(ctx, level) {
 			return
 		}
-		unlogged, ok := t.pass(e)
+		unlogged, ok := t.allow(e)
 		if !ok {
 			return
 		}
@@ -45,7 +50,8 @@ func LogTo(l *slog.Logger) Hook {
 	}
 }
 
-// logEvery is the minimum time between two log lines about an event that may follow every call.
+// logEvery is the minimum time between two log lines for the same kind of event. It applies to events that every call
+// can cause while a server fails.
 const logEvery = 10 * time.Second
 
 var messages = map[EventKind]string{
@@ -84,7 +90,7 @@ func (e *Event) level() slog.Level {
 	return slog.LevelWarn
 }
 
-// attrs appends the fields of the event that are set.
+// attrs appends an attribute for each field of the event that is set.
 func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
 	attrs = append(attrs, slog.String("lock", e.Name))
 	if e.HoldID != 0 {
@@ -117,7 +123,7 @@ func (e *Event) ofNode() bool { return e.Kind == NodeFailed || e.Kind == NodeRec
 // A throttle limits how often events of one kind and node are logged.
 type throttle struct {
 	mu   sync.Mutex
-	last map[subject]*passed // guarded by mu
+	last map[subject]*logged // guarded by mu
 }
 
 type subject struct {
@@ -125,13 +131,13 @@ type subject struct {
 	node int
 }
 
-type passed struct {
-	at   time.Time // when the last one passed
-	held int       // how many were left out since
+type logged struct {
+	at      time.Time // when the latest event was logged
+	skipped int       // the number of events that were left out since then
 }
 
-// pass reports whether to log e, and how many events of its kind were left out since the last log line.
-func (t *throttle) pass(e Event) (held int, ok bool) {
+// allow reports whether to log e, and how many events of its kind were left out since the last log line.
+func (t *throttle) allow(e Event) (skipped int, ok bool) {
 	if !e.ofNode() && e.Kind != Degraded && e.Kind != ExtendFailed {
 		return 0, true
 	}
@@ -142,15 +148,15 @@ func (t *throttle) pass(e Event) (held int, ok bool) {
 	switch {
 	case p == nil:
 		if t.last == nil {
-			t.last = make(map[subject]*passed)
+			t.last = make(map[subject]*logged)
 		}
-		t.last[s] = &passed{at: now}
+		t.last[s] = &logged{at: now}
 		return 0, true
 	case now.Sub(p.at) < logEvery:
-		p.held++
+		p.skipped++
 		return 0, false
 	}
-	held = p.held
-	*p = passed{at: now}
-	return held, true
+	skipped = p.skipped
+	*p = logged{at: now}
+	return skipped, true
 }

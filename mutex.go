@@ -12,23 +12,23 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Mutex is a lock that is acquired, extended and released by hand. [Locker.NewMutex] returns one. It is not renewed in the
-// background: prefer [Locker.Do], or [Locker.Hold] if one function acquires the lock and another one releases it.
+// A Mutex is a distributed lock with methods to acquire, extend and release it. [Locker.NewMutex] returns a Mutex that
+// is not renewed in the background. If possible, use [Locker.Do] or [Locker.Hold] instead, which renew the lock.
 //
-// Several goroutines may use a Mutex at once, and it excludes them from each other. But Unlock and Extend apply to the lock that
-// the latest successful Lock has acquired, whichever goroutine calls them. Goroutines that may hold the lock beyond its expiry
-// need a Mutex each.
+// A Mutex is safe for concurrent use. If several goroutines share a Mutex, only one of them can hold the lock at a
+// time. Unlock and Extend apply to the latest acquired lock, even if another goroutine has acquired it. Use a separate
+// Mutex for each goroutine that may hold the lock for longer than its expiry.
 type Mutex struct {
 	locker *servers
 	name   string
-	err    error // what is wrong with the options, besides what settings.check finds
+	err    error // the error of an invalid option that settings.check does not find, or nil
 	settings
 
 	mu     sync.Mutex
-	lease  *lease      // the latest that was acquired, or that WithValue names; guarded by mu
+	lease  *lease      // the latest acquired lock, or the lock from WithValue; guarded by mu
 	latest string      // the value of the latest try; guarded by mu
-	lanes  round.Lanes // of the latest try; guarded by mu
-	freed  round.Lanes // of the latest Unlock, if no try has followed; guarded by mu
+	lanes  round.Lanes // the lanes of the latest try; guarded by mu
+	freed  round.Lanes // the lanes of the latest Unlock, if no try has followed; guarded by mu
 }
 
 func init() {
@@ -41,15 +41,16 @@ func init() {
 // Name returns the name of the lock, which is also the name of its key on the servers.
 func (m *Mutex) Name() string { return m.name }
 
-// current returns the latest lock that was acquired, or nil.
+// current returns the latest acquired lock, or nil.
 func (m *Mutex) current() *lease {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lease
 }
 
-// Value returns the value that identifies the holder of the latest lock that this Mutex has acquired, or the value of
-// [WithValue]. Before the first lock it is "". Unlock does not change it.
+// Value returns the value of the lock's key, which identifies the holder. Each successful Lock sets the value, and
+// Unlock does not change it. Before the first successful Lock, Value returns "", or the value that was passed to
+// [WithValue].
 func (m *Mutex) Value() string {
 	if l := m.current(); l != nil {
 		return l.Value
@@ -57,11 +58,14 @@ func (m *Mutex) Value() string {
 	return ""
 }
 
-// Until returns the time from which the latest lock must be considered lost, unless it is extended before. Before the first lock
-// it is the zero time. Unlock does not change it.
+// Until returns the time until which the latest lock is valid. After this time, another client may hold the lock. Each
+// successful Extend changes the time, and Unlock does not change it. Before the first successful Lock, Until returns
+// the zero time.
 //
-// Until is the time before the servers were asked, plus the expiry, less the drift and 2 ms. It has a monotonic clock reading. If
-// the machine may have been suspended since, compare the wall clock as well: time.Now().Round(0).Before(m.Until().Round(0)).
+// The validity of a lock begins when the request is sent to the servers. It lasts for the expiry, less the clock drift
+// ([WithDriftFactor]) and 2 ms. The result of Until has a monotonic clock reading. The monotonic clock can stop while
+// the machine is suspended. On such a machine, also compare the wall clock:
+// time.Now().Round(0).Before(m.Until().Round(0)).
 func (m *Mutex) Until() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -71,21 +75,24 @@ func (m *Mutex) Until() time.Time {
 	return m.lease.until.Time()
 }
 
-// Fence returns the fencing token of the latest lock that this Mutex has acquired. The token is greater than that of every
-// earlier holder of the lock, in any process, even if servers have lost their data since. Tokens have gaps. Fence returns 0
-// before the first lock, without [WithFence], and for a lock that [WithValue] names. Unlock and Extend do not change it.
+// Fence returns the fencing token of the latest lock that this Mutex has acquired. The token is greater than the tokens
+// of all earlier holders of the lock, in any process, even if servers have lost their data meanwhile. Tokens are not
+// consecutive. Fence returns 0 if the Mutex has not acquired a lock itself, or does not use the option [WithFence].
+// Unlock and Extend do not change the token.
 //
-// The resource that the lock protects must check the token: it stores the greatest token that it has seen, and rejects lower
-// ones. Then a client that was paused, and has not yet noticed that it has lost the lock, does no harm. Package
-// [github.com/redlatch/redlatch/fence] does that for Redis, SQL databases, and data in memory.
+// The resource that the lock protects must check the token: it stores the greatest token that it has seen, and rejects
+// lower tokens. A client that has lost the lock without noticing can then do no harm. Package
+// [github.com/redlatch/redlatch/fence] implements this check for Redis, SQL databases, and data in memory.
 //
-// Each server counts tokens. A new token is at least the time on the server's clock, in microseconds since 1970, rounded down to
-// the second. So tokens rise provided that
+// Each new token of a server is greater than the server's previous token. The new token is also at least 1,000,000
+// times the Unix time, in seconds, on the server's clock. Tokens therefore rise even if a server has lost its data,
+// provided that
 //
-//   - the clock of a server that was out of use, or has lost its data, is not behind the clocks of the other servers by more than
-//     the time for which it was out of use. When clients move to other servers, they must therefore use [NewJoint] for a second
-//     longer than the clocks differ;
-//   - fewer than a million tokens per second are issued for one name, on average.
+//   - the clocks of the servers are synchronized. When a server is used again after an interruption, its clock may be
+//     behind the other clocks by at most the duration of the interruption;
+//   - clients that move to other servers use [NewJoint] for at least one second plus the difference between the
+//     clocks;
+//   - clients acquire the same lock fewer than a million times per second, on average.
 func (m *Mutex) Fence() uint64 {
 	if l := m.current(); l != nil {
 		return l.fence
@@ -93,14 +100,16 @@ func (m *Mutex) Fence() uint64 {
 	return 0
 }
 
-// Lock acquires the lock, and waits until it is free or ctx ends. The lock is then held until [Mutex.Until], or until Unlock is
-// called. A nil ctx is context.Background.
+// Lock acquires the lock. If another client holds the lock, Lock waits until the lock is free or ctx ends. After a
+// successful Lock, the caller holds the lock until it calls Unlock, or until the time that [Mutex.Until] returns. A nil
+// ctx means context.Background.
 //
-// The error is that of ctx, [ErrClosed], [ErrConfig], or, with [WithNoWait] or [WithMaxWait], [ErrTaken] or [ErrNoQuorum]. If
-// another client held the lock when ctx ended, the error matches ErrTaken as well. After an error, Lock has released the lock on
-// all servers that answer. It releases the lock on other servers in the background.
+// The error matches [ErrClosed], [ErrConfig], or the error of ctx. With [WithNoWait] or [WithMaxWait], it can also
+// match [ErrTaken] or [ErrNoQuorum]. If another client held the lock when ctx ended, the error matches ErrTaken as
+// well. If Lock fails, it releases the lock on the servers that have granted it. If these servers are slow, the release
+// continues in the background.
 //
-// Clients acquire the lock in the order in which they began to wait, with the exceptions that the package documentation lists.
+// Clients acquire the lock in the order in which they began to wait. The package documentation lists the exceptions.
 //
 // If the Mutex already holds the lock, Lock waits until the lock is released or expires.
 func (m *Mutex) Lock(ctx context.Context) error {
@@ -108,8 +117,8 @@ func (m *Mutex) Lock(ctx context.Context) error {
 	return err
 }
 
-// TryLock acquires the lock like [Mutex.Lock], but does not wait. It returns [ErrTaken] if another client holds the lock, and
-// [ErrNoQuorum] if too few servers answer.
+// TryLock acquires the lock like [Mutex.Lock], but does not wait. It returns [ErrTaken] if another client holds the
+// lock, and [ErrNoQuorum] if too few servers answer.
 func (m *Mutex) TryLock(ctx context.Context) error {
 	_, err := m.lock(ctx, 1)
 	return err
@@ -118,56 +127,60 @@ func (m *Mutex) TryLock(ctx context.Context) error {
 // lock acquires the lock, and calls the hooks.
 func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 	ctx = orBackground(ctx)
-	m.locker.background.Begin() // before acquire finds out whether the Locker is closed, so that Close waits
+	// Close must wait for this call, so the call is counted before acquire checks whether the Locker is closed.
+	m.locker.background.Begin()
 	defer m.locker.background.End()
 	start := m.clock()
 	l, waited, err := m.acquire(ctx, tries)
-	m.tellLock(ctx, start, l, waited, err)
+	m.notifyLock(ctx, start, l, waited, err)
 	return l, err
 }
 
-// Extend resets the remaining time of the lock to its whole expiry, counted from this call. It returns nil if a quorum of the
-// servers still had the lock and has extended it. Servers that do not have the lock receive it again in the background, and count
-// from the next Extend on.
+// Extend makes the lock valid for its whole expiry again, counted from this call. It returns nil if a quorum of the
+// servers still had the lock and has extended it. Servers that have lost the lock's key receive the key again in the
+// background. At the next Extend, they count toward the quorum again.
 //
-// Extend returns when the quorum has decided, or ctx has ended. A nil ctx is context.Background. After Until, the lock is lost,
-// even if its keys still exist, and Extend fails.
+// Extend returns when the quorum has decided, or ctx has ended. A nil ctx means context.Background. After the time that
+// [Mutex.Until] returns, Extend always fails, even if the servers still have the key.
 //
-// The error is [ErrLost], [ErrNotHeld], [ErrNoQuorum], [ErrConfig], or that of ctx. After an error, Until is unchanged. After
-// ErrNoQuorum, a retry may succeed.
+// The error matches [ErrLost], [ErrNotHeld], [ErrNoQuorum], [ErrConfig], or the error of ctx. A failed Extend does not
+// change the result of Until. After ErrNoQuorum, a retry can succeed.
 func (m *Mutex) Extend(ctx context.Context) error {
 	ctx = orBackground(ctx)
 	l := m.current()
-	start := m.machine.Now() // before the first byte is sent: the nodes count from later than this (S3)
+	start := m.machine.Now() // read before the request is sent, so that the lock expires before its keys do (S3)
 	until, err := machine.Deadline{}, m.ready(ctx)
 	if err == nil {
 		until, err = m.extend(ctx, l, start)
 	}
-	m.tellExtend(ctx, start, l, until, err)
+	m.notifyExtend(ctx, start, l, until, err)
 	return err
 }
 
-// Unlock releases the lock on every server. It returns nil if a quorum has confirmed that this client held the lock until now.
+// Unlock releases the lock on every server. It returns nil if a quorum has confirmed that this client held the lock
+// until now.
 //
-// Unlock returns when the quorum has decided, and waits briefly for the other servers. It also returns when ctx ends. If ctx had
-// ended before the call, Unlock still sends the release, and waits 20 ms for the servers. A nil ctx is context.Background. Unlock
-// repeats the release in the background on servers that do not answer, until the key must have expired.
+// When the quorum has decided, Unlock waits briefly for the other servers, and then returns. It also returns when ctx
+// ends. If ctx has already ended when Unlock is called, Unlock still sends the release, and waits up to 20 ms for the
+// servers. A nil ctx means context.Background. If a server does not answer, Unlock repeats the release in the
+// background until the key must have expired.
 //
-// The error is [ErrLost], [ErrNotHeld], [ErrNotReleased], or [ErrConfig]. Only after ErrNotReleased can the lock still be taken
-// by this client.
+// The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
+// have to wait until the lock expires.
 func (m *Mutex) Unlock(ctx context.Context) error {
 	return m.unlock(orBackground(ctx), m.current(), 0)
 }
 
-// unlock releases the lock of l, or retains it for the given time, and calls the hooks.
+// unlock calls release and then the hooks.
 func (m *Mutex) unlock(ctx context.Context, l *lease, retain time.Duration) error {
 	start := m.clock()
 	err := m.release(ctx, l, retain)
-	m.tellUnlock(ctx, start, l, retain > 0, err)
+	m.notifyUnlock(ctx, start, l, retain > 0, err)
 	return err
 }
 
-// valid returns nil if a quorum of the nodes has the lock's key with its value. It does not check the clock.
+// valid returns nil if a quorum of the nodes has the lock's key with the value of this Mutex. It does not check the
+// clock.
 func (m *Mutex) valid(ctx context.Context) error {
 	ctx = orBackground(ctx)
 	l := m.current()
@@ -177,15 +190,15 @@ func (m *Mutex) valid(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return m.failed(ended(ctx)...)
 	}
-	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, m.question(pool.Check, l))
+	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, m.request(pool.Check, l))
 	if t.Verdict == quorum.Won {
 		return nil
 	}
 	return m.extendError(ctx, &t)
 }
 
-// ready returns an error if the configuration is invalid or ctx has ended. Each call checks the settings, because an option may be
-// applied at any time.
+// ready returns an error if the configuration is invalid or ctx has ended. Each call checks the settings, because an
+// option may be applied at any time.
 func (m *Mutex) ready(ctx context.Context) error {
 	if err := m.problem(); err != nil {
 		return m.failed(err)
@@ -196,8 +209,8 @@ func (m *Mutex) ready(ctx context.Context) error {
 	return nil
 }
 
-// releasable returns why l cannot be released, or nil. It does not check settings that a release does not need, such as the expiry:
-// some programs use a Mutex only to release a lock.
+// releasable returns an error if l cannot be released. It does not check settings that a release does not need, such as
+// the expiry, because some programs use a Mutex only to release a lock.
 func (m *Mutex) releasable(l *lease) error {
 	if l != nil {
 		return m.unusable()
@@ -208,7 +221,7 @@ func (m *Mutex) releasable(l *lease) error {
 	return ErrNotHeld
 }
 
-// problem returns what is wrong with the configuration, or nil.
+// problem returns an error if the configuration is invalid.
 func (m *Mutex) problem() error {
 	if err := m.unusable(); err != nil {
 		return err
@@ -216,7 +229,8 @@ func (m *Mutex) problem() error {
 	return m.check()
 }
 
-// unusable returns why no call can work, whatever the settings are, or nil.
+// unusable returns an error if neither Lock nor Unlock can work. It does not check the settings that only some methods
+// need.
 func (m *Mutex) unusable() error {
 	switch {
 	case m.err != nil:
@@ -226,9 +240,9 @@ func (m *Mutex) unusable() error {
 	case m.redsync.Err != nil:
 		return badConfig("%v", m.redsync.Err)
 	case !m.redsync.AnyName && pool.IsHelperKey(m.name):
-		return badConfig("a lock cannot have this name, because it is that of a key which helps other locks")
+		return badConfig("this name is reserved for a helper key of another lock: use another name")
 	case m.fenced && !pool.HasHelperKeys(m.name):
-		return badConfig("a lock of this name can have no fencing token, because the name is empty, longer than a kilobyte, or has a brace but no hash tag such as {user}")
+		return badConfig("WithFence does not support this name: it is empty, longer than 1024 bytes, or has a brace but no hash tag such as {user}")
 	}
 	return nil
 }

@@ -22,19 +22,19 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// Lock sets the mutex's value on every node, and Unlock deletes it. Until is known from Lock on.
+// Lock sets a key with the mutex's value on every node, and Unlock deletes the key. Lock also sets Until.
 func TestLockAndUnlock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.NewMutex()
 		if m.Name() != locktest.Name || m.Value() != "" || !m.Until().IsZero() {
-			w.Errorf("a new mutex has the name %q, the value %q and Until %v", m.Name(), m.Value(), m.Until())
+			w.Errorf("got the name %q, the value %q and Until %v; want only a name", m.Name(), m.Value(), m.Until())
 		}
 		start := time.Now()
 		if err := m.Lock(w.Context()); err != nil {
 			w.Fatal(err)
 		}
 		if want := fmt.Sprint("/", os.Getpid(), "/"); !strings.Contains(m.Value(), want) {
-			w.Errorf("the value is %q, want one that names this process", m.Value())
+			w.Errorf("got the value %q, want one that names this process", m.Value())
 		}
 		if got, want := m.Until(), start.Add(locktest.Validity); !got.Equal(want) {
 			w.Errorf("Until is %v after the start, want %v", got.Sub(start), locktest.Validity)
@@ -50,7 +50,8 @@ func TestLockAndUnlock(t *testing.T) {
 	})
 }
 
-// The key has the mutex's name, holds its value, and lives for the expiry in whole milliseconds.
+// The lock's key has the name and the value of the Mutex. The TTL of the key is the expiry, rounded down to a
+// millisecond.
 func TestLockSetsOneKey(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock(redlatch.WithExpiry(1500*time.Millisecond + 999*time.Microsecond))
@@ -58,16 +59,16 @@ func TestLockSetsOneKey(t *testing.T) {
 			synctest.Wait()
 			a, err := node.Ask(context.Background(), pool.Request{Op: pool.Check, Name: locktest.Name, Value: m.Value()})
 			if err != nil || a.State != pool.Yes || a.TTL != 1500*time.Millisecond {
-				w.Errorf("node %d: %+v, %v", i, a, err)
+				w.Errorf("node %d: got %+v, %v; want a key with a TTL of 1.5s", i, a, err)
 			}
 		}
 		if got, want := time.Until(m.Until()), 1483*time.Millisecond; got != want {
-			w.Errorf("it is valid for %v, want %v", got, want)
+			w.Errorf("the lock is valid for %v, want %v", got, want)
 		}
 	})
 }
 
-// TryLock returns ErrTaken if another client holds the lock, names that client, and sends the nodes nothing more.
+// If another client holds the lock, TryLock returns ErrTaken with the name of that client, and sends no release.
 func TestTryLockTaken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		first := w.Lock()
@@ -83,7 +84,7 @@ func TestTryLockTaken(t *testing.T) {
 			w.Errorf("got %v, want an error that names this process", err)
 		}
 		if second.Value() != "" || !second.Until().IsZero() {
-			w.Error("the value or until of a lock that failed is set")
+			w.Error("a failed TryLock has set the value or Until")
 		}
 		for i := range w.Nodes { // a node that has refused the lock needs no release
 			if got := w.Sent(i); !slices.Equal(got, []pool.Op{pool.Acquire}) {
@@ -97,31 +98,31 @@ func TestTryLockTaken(t *testing.T) {
 	})
 }
 
-// A Lock of a mutex that already holds the lock waits until that lock has expired, and uses a new value.
+// If the Mutex already holds the lock, Lock waits until the lock has expired, and then acquires it with a new value.
 func TestLockingTwiceWaitsForTheExpiry(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock(redlatch.WithExpiry(2*time.Second), locktest.WithRetryDelay(100*time.Millisecond))
 		value := m.Value()
 		if err := m.TryLock(w.Context()); !errors.Is(err, redlatch.ErrTaken) {
-			w.Errorf("got %v, want *ErrTaken", err)
+			w.Errorf("got %v, want ErrTaken", err)
 		}
 		if m.Value() != value {
-			w.Error("a TryLock that failed has changed the value")
+			w.Error("a failed TryLock has changed the value")
 		}
-		w.Took(2*time.Second, func() {
+		w.WantDuration(2*time.Second, func() {
 			if err := m.Lock(w.Context()); err != nil {
 				w.Error(err)
 			}
 		})
 		if m.Value() == value {
-			w.Error("the second lock has the value of the first")
+			w.Error("the second lock has the value of the first, want a new value")
 		}
 		w.Must(m.Unlock(w.Context()))
 		w.WantNoKeys()
 	})
 }
 
-// Unlock, Extend and Valid return ErrNotLocked before the first Lock, and send nothing.
+// If the Mutex has never acquired the lock, the methods Unlock, Extend and Valid return ErrNotHeld, and send nothing.
 func TestUnlockWithoutLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.NewMutex()
@@ -130,13 +131,13 @@ func TestUnlockWithoutLock(t *testing.T) {
 		w.WantErr(locktest.Valid(m), redlatch.ErrNotHeld)
 		for i := range w.Nodes {
 			if got := w.Sent(i); len(got) != 0 {
-				w.Errorf("node %d received %v", i, got)
+				w.Errorf("node %d received %v, want no request", i, got)
 			}
 		}
 	})
 }
 
-// The second Unlock reports that the lock is not held, and not that it was lost.
+// The second Unlock returns ErrNotHeld, and not ErrLost.
 func TestUnlockTwice(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
@@ -144,7 +145,7 @@ func TestUnlockTwice(t *testing.T) {
 		err := m.Unlock(w.Context())
 		w.WantErr(err, redlatch.ErrNotHeld)
 		if errors.Is(err, redlatch.ErrLost) {
-			w.Errorf("got %v", err)
+			w.Errorf("got %v, want no ErrLost", err)
 		}
 		w.WantErr(locktest.Valid(m), redlatch.ErrLost)
 		w.WantErr(m.Extend(w.Context()), redlatch.ErrNotHeld)
@@ -152,7 +153,7 @@ func TestUnlockTwice(t *testing.T) {
 	})
 }
 
-// Unlock, Extend and Valid report a lock that has expired, and do not call it taken.
+// If the lock has expired, Unlock, Extend and Valid return ErrLost.
 func TestExpiredLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
@@ -163,7 +164,7 @@ func TestExpiredLock(t *testing.T) {
 	})
 }
 
-// Unlock and Extend return ErrLost if another client holds the lock, and do not touch its keys.
+// If another client holds the lock, Unlock and Extend return ErrLost, and do not change the keys of that client.
 func TestLockOfAnotherClient(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock(redlatch.WithExpiry(time.Hour))
@@ -181,26 +182,26 @@ func TestLockOfAnotherClient(t *testing.T) {
 	})
 }
 
-// A mutex that has the value of a lock by WithValue can extend and release it.
+// With WithValue, a mutex can extend and release the lock of another mutex.
 func TestWithValueContinuesALock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		first := w.Lock()
 		second := w.NewMutex(redlatch.WithValue(first.Value()))
 		if second.Value() != first.Value() || !second.Until().IsZero() {
-			w.Errorf("the mutex has the value %q and Until %v", second.Value(), second.Until())
+			w.Errorf("got the value %q and Until %v, want the value of the lock and the zero time", second.Value(), second.Until())
 		}
 		w.Must(locktest.Valid(second))
 		time.Sleep(time.Second)
 		w.Must(second.Extend(w.Context()))
 		if got := time.Until(second.Until()); got != locktest.Validity {
-			w.Errorf("it is valid for %v, want %v", got, locktest.Validity)
+			w.Errorf("the lock is valid for %v, want %v", got, locktest.Validity)
 		}
 		w.Must(second.Unlock(w.Context()))
 		w.WantNoKeys()
 		third := w.NewMutex(redlatch.WithValue("something else"))
 		w.WantErr(third.Unlock(w.Context()), redlatch.ErrLost)
 		if err := third.Lock(w.Context()); err != nil || third.Value() == "something else" {
-			w.Errorf("Lock: %v, with the value %q", err, third.Value())
+			w.Errorf("Lock: got %v and the value %q, want a new value", err, third.Value())
 		}
 	})
 }
@@ -210,18 +211,17 @@ func TestValueGeneratorFails(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		broken := errors.New("no more entropy")
 		m := w.NewMutex(locktest.WithGenValueFunc(func() (string, error) { return "", broken }))
-		w.Took(0, func() { w.WantErr(m.Lock(w.Context()), broken) })
+		w.WantDuration(0, func() { w.WantErr(m.Lock(w.Context()), broken) })
 		m = w.NewMutex(locktest.WithGenValueFunc(func() (string, error) { return "", nil }))
-		w.Took(0, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrConfig) })
+		w.WantDuration(0, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrConfig) })
 		for i := range w.Nodes {
 			if got := w.Sent(i); len(got) != 0 {
-				w.Errorf("node %d received %v", i, got)
+				w.Errorf("node %d received %v, want no request", i, got)
 			}
 		}
 	})
 }
 
-// A nil context is allowed.
 func TestNilContext(t *testing.T) {
 	m := redlatch.New(memory.New()).NewMutex(locktest.Name)
 	var none context.Context
@@ -242,7 +242,7 @@ func TestNilContext(t *testing.T) {
 	}
 }
 
-// Errors name a node by its place among the arguments of New, even if calls begin with a random node.
+// Errors name a node by its index among the arguments of New, even if calls begin with a random node.
 func TestShufflePoolsKeepsNodeNumbers(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1)
@@ -257,7 +257,8 @@ func TestShufflePoolsKeepsNodeNumbers(t *testing.T) {
 	})
 }
 
-// Goroutines that share a mutex exclude each other, and may call all its methods at any time.
+// If several goroutines share a Mutex, only one of them holds the lock at a time. The goroutines may call all methods
+// at any time.
 func TestGoroutinesShareAMutex(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		m := newLocker(n).NewMutex(locktest.Name,
@@ -280,7 +281,7 @@ func TestGoroutinesShareAMutex(t *testing.T) {
 	}
 }
 
-// Goroutines that each have a mutex of their own exclude each other.
+// If each goroutine uses its own Mutex for the same lock, only one goroutine holds the lock at a time.
 func TestGoroutinesWithAMutexEach(t *testing.T) {
 	for _, n := range []int{1, 3, 5} {
 		locker := newLocker(n)
@@ -299,7 +300,8 @@ func TestGoroutinesWithAMutexEach(t *testing.T) {
 	}
 }
 
-// All methods may be called at once. The race detector watches; the results depend on the order.
+// All methods may be called at the same time. This test is for the race detector. It ignores the results, which depend
+// on the order of the calls.
 func TestAllMethodsAtOnce(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		m := newLocker(n).NewMutex(locktest.Name, locktest.WithTries(3), locktest.WithRetryDelay(time.Microsecond), locktest.WithSetNXOnExtend())
@@ -329,13 +331,13 @@ func newLocker(n int) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// contend has 8 goroutines call enter 25 times each, and checks that no two of them run work at once.
+// contend starts 8 goroutines that call enter 25 times each, and checks that no two of them run work at the same time.
 func contend(t *testing.T, enter func(ctx context.Context, work func())) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	var inside, entered atomic.Int64
-	unguarded := 0 // for the race detector
+	unguarded := 0 // not synchronized, so that the race detector checks the lock
 	var wait sync.WaitGroup
 	for range 8 {
 		wait.Go(func() {
@@ -357,7 +359,7 @@ func contend(t *testing.T, enter func(ctx context.Context, work func())) {
 	}
 }
 
-// On one node an uncontended lock costs two allocations: the mutex and its value.
+// On one node, an uncontended lock costs two allocations: one for the Mutex, and one for its value.
 func TestAllocationsOnOneNode(t *testing.T) {
 	locker := redlatch.New(memory.New())
 	allocations := testing.AllocsPerRun(100, func() {
@@ -369,8 +371,8 @@ func TestAllocationsOnOneNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	if allocations > 3 { // with one more for the race detector
-		t.Errorf("%v allocations, want 2", allocations)
+	if allocations > 3 { // one more for the race detector
+		t.Errorf("got %v allocations, want 2", allocations)
 	}
 }
 

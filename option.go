@@ -15,34 +15,35 @@ const (
 	defaultExpiry      = 8 * time.Second
 	defaultDriftFactor = 0.01
 
-	// The default node timeout is a twentieth of the expiry, within these bounds. Less could be shorter than a round trip. More
-	// would only make calls wait longer for a server that hangs.
+	// The default node timeout is a twentieth of the expiry, within these bounds. A shorter timeout could be shorter
+	// than a round trip. A longer timeout would only make calls wait longer for a server that hangs.
 	minTimeout = 50 * time.Millisecond
 	maxTimeout = time.Second
 
-	// Lock asks again after a random time within these bounds if no server notifies it.
+	// If no server notifies Lock, it asks the servers again after a random time within these bounds.
 	minRetryDelay = 50 * time.Millisecond
 	maxRetryDelay = 250 * time.Millisecond
 
-	// expiryPrecision is subtracted from the validity of a lock, as Redlock does, besides the drift: servers expire keys to the
-	// millisecond, and clocks can drift by one more millisecond in a short time.
+	// expiryPrecision is subtracted from the validity of a lock in addition to the drift, as in Redlock. It covers two
+	// errors: servers expire keys with a precision of a millisecond, and clocks can drift apart by another millisecond
+	// in a short time.
 	expiryPrecision = 2 * time.Millisecond
 )
 
-// An Option is a setting of a lock. Pass it to the function that acquires the lock, or to [Locker.With] to use it for all locks
-// of a Locker. If the same setting is given twice, the later one applies.
+// An Option changes a setting of a lock. Pass it to the method that acquires the lock, or to [Locker.NewMutex]. To use
+// an Option for all locks of a Locker, pass it to [Locker.With]. If the same setting is given twice, the later one
+// applies.
 type Option func(*Mutex)
 
-// The settings of a Mutex, as its options have set them.
 type settings struct {
 	expiry      time.Duration
-	nodeTimeout time.Duration // 0: that of the expiry
+	nodeTimeout time.Duration // 0: derived from the expiry
 	driftFactor float64
 	maxWait     time.Duration // 0: do not wait
 	minHold     time.Duration
 	maxHold     time.Duration // 0: no limit
-	grace       time.Duration // for a function to stop
-	guard       time.Duration // 0: none
+	grace       time.Duration // the time that a function has to stop before its lock expires
+	guard       time.Duration // 0: no restart guard
 	fenced      bool
 	hooks       []Hook
 	values      *owner.Source
@@ -60,90 +61,98 @@ func defaultSettings() settings {
 	}
 }
 
-// WithExpiry sets how long the servers keep the lock after it was acquired or renewed, unless it is released before. If this
-// process dies, other clients wait that long. The default is 8 s, and the minimum is 1 ms. Fractions of a millisecond are
-// dropped.
+// WithExpiry sets the time after which a lock expires if it is neither renewed nor released. If this process crashes,
+// other clients can acquire the lock only after the lock has expired. The default is 8 s, and the minimum is 1 ms.
+// Fractions of a millisecond are dropped.
 //
-// The holder must consider the lock lost a little earlier, at [Mutex.Until]. The difference is the drift factor's share of the
-// expiry, and 2 ms if the expiry is long enough.
+// For the holder, the lock expires a little earlier than on the servers: see [Mutex.Until].
 func WithExpiry(expiry time.Duration) Option { return func(m *Mutex) { m.expiry = expiry } }
 
 // WithNoWait makes the call fail at once with [ErrTaken] if another client holds the lock.
 func WithNoWait() Option { return WithMaxWait(0) }
 
-// WithMaxWait limits how long a call waits for the lock. After the duration d, the call asks the servers one last time, and fails
-// with [ErrTaken] if another client still holds the lock. By default, a call waits until its context ends. With a d of 0, it does not wait.
+// WithMaxWait limits how long a call waits for the lock. After the duration d, the call asks the servers one last time.
+// If another client still holds the lock, the call fails with [ErrTaken]. By default, a call waits until its context
+// ends. If d is 0, the call does not wait.
 func WithMaxWait(d time.Duration) Option {
 	return func(m *Mutex) { m.maxWait = d }
 }
 
-// WithMinHold retains the lock until the duration d after it was acquired, even if the work takes less time. A job that is due on
-// several replicas then runs once per period, although the clocks of the replicas differ. Use it with [WithNoWait]. A good d is
-// half the period: d must be longer than the starts of the replicas can differ, and shorter than the period by at least that
-// difference.
+// WithMinHold makes the servers keep the lock for at least the duration d after it was acquired, even if the work takes
+// less time. Use it together with [WithNoWait] if several replicas of a service start the same job periodically. Only
+// one replica then does the work in each period, even if the clocks of the replicas differ. Half the period is a good
+// choice for d. In any case, d must be longer than the greatest difference between the start times of the replicas, and
+// shorter than the period minus this difference.
 //
-// [Locker.Do] retains the lock if its function has returned nil and the lock is still valid. After an error, a panic or the loss
-// of the lock, another replica may do the work at once. [Held.Release] retains the lock if it is still valid.
+// [Locker.Do] retains the lock if its function has returned nil and the lock is still valid. After an error, a panic or
+// the loss of the lock, another replica can acquire the lock and do the work at once. [Held.Release] retains the lock
+// if it is still valid.
 //
-// In each period at most one Do returns nil. The work is done twice if a process dies after its work, but before the servers have
-// confirmed that they retain the lock.
+// In each period, at most one call of Do returns nil. The work can still be done twice if a process crashes after its
+// work, but before the servers have confirmed that they retain the lock.
 //
-// [Locker.Close] does not release a retained lock, and does not wait until it expires. The duration of a [WithRestartGuard] must
-// be at least d.
+// [Locker.Close] neither releases a retained lock nor waits until it expires. If [WithRestartGuard] is used as well,
+// its duration must be at least d.
 func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.minHold = d } }
 
-// WithMaxHold limits how long [Locker.Do], [Locker.Lead] and [Locker.Hold] renew a lock. After the duration d, the context of the
-// function or of the [Held] is cancelled with the cause [ErrMaxHold], and the lock is no longer renewed. The default, 0, is no
-// limit.
+// WithMaxHold limits how long [Locker.Do], [Locker.Lead] and [Locker.Hold] renew a lock. After the duration d, the
+// context of the function or of the [Held] is cancelled with the cause [ErrMaxHold], and the lock is no longer renewed.
+// The default, 0, means no limit.
 func WithMaxHold(d time.Duration) Option { return func(m *Mutex) { m.maxHold = d } }
 
-// WithGrace gives a function time to stop before its lock expires: if the lock could not be renewed, the context of the function
-// is cancelled by the duration d earlier, with the cause [ErrLost]. From then on the lock counts as lost. The default is 0, which
-// suits a function that stops at once. The expiry limits d, because there must be time for a renewal after a third of the expiry,
-// and for a second attempt.
+// WithGrace gives a function time to stop before its lock expires. If the lock cannot be renewed, the function's
+// context is cancelled with the cause [ErrLost] when only the duration d is left until [Mutex.Until]. From then on, the
+// lock counts as lost. The default, 0, suits a function that stops at once. If d leaves too little time to renew the
+// lock and to retry once, calls return [ErrConfig].
 func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.grace = d } }
 
-// WithFence gives each holder a fencing token: a number greater than that of every earlier holder. The protected resource can use
-// it to reject writes of a client that has lost the lock. See [Mutex.Fence].
+// WithFence gives each holder a fencing token: a number that is greater than the tokens of all earlier holders. The
+// protected resource can use the token to reject writes of a client that has lost the lock. See [Mutex.Fence].
 //
-// With one server, tokens cost no further command. With several servers that have issued different tokens, acquiring the lock
-// takes a second round of commands. Servers that cannot issue tokens have no vote.
+// With one server, a fencing token needs no additional command. With several servers, acquiring the lock can take a
+// second round of commands, which raises the counters of servers that have issued a lower token. A server that cannot
+// issue tokens does not count toward the quorum.
 func WithFence() Option { return func(m *Mutex) { m.fenced = true } }
 
-// WithRestartGuard prevents a server that has lost its data from granting locks that other clients still hold. The server grants
-// no lock for the duration d after it was started, replaced by another server, or promoted from a replica. Use the guard in all
-// clients. D must be at least the longest expiry and the longest [WithMinHold] that any client uses. The default, 0, is no guard.
+// WithRestartGuard prevents a server that has lost its data from granting locks that other clients still hold. A server
+// grants no locks for the duration d after it was started or promoted from a replica. The same applies to a server that
+// has replaced another server. All clients must use the guard. d must be at least the longest expiry and the longest
+// [WithMinHold] that any client uses. The default, 0, means no guard.
 //
-// While the guard holds back a single server, no client can acquire a lock, and the error matches [pool.ErrQuarantined]. With
-// several servers, clients can acquire locks as long as the other servers are a quorum. Locks that are held can still be extended
-// and released. A server that does not report its run id (INFO) has no vote.
+// If there is only one server, no client can acquire a lock while the guard is active, and errors match
+// [pool.ErrQuarantined]. With several servers, clients can acquire locks as long as the other servers are a quorum.
+// Clients can always extend and release the locks that they hold. A server must report its run id (command INFO).
+// Otherwise it does not count toward the quorum.
 //
-// The guard cannot notice that a server has evicted a lock, that a former master still serves some clients after a failover, or
-// that a virtual machine was restored from a snapshot. docs/design.md lists these events, and how to prevent harm.
+// The guard does not notice some events, such as the eviction of a lock from a server with too little memory.
+// docs/CONTRIBUTING.md lists these events, and how to prevent harm.
 //
-// The guard knows a server from the first time that a client with the guard asks it. So a service that begins to use the guard
-// can acquire no lock for the duration d, unless [Locker.Check] with this option has asked the servers before: see
-// docs/operating.md.
+// A server also grants no locks for the duration d after a client has used the guard on this server for the first time.
+// To avoid this interruption, call [Locker.Check] with this option, and wait for the duration d before the service
+// begins to use the guard. See docs/operating.md.
 func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.guard = d } }
 
-// WithOwner sets the name of the holder that other clients see in their errors, and that the command redlatch status shows. The
-// default is the name of the host and the process id. If text is empty, the holder has no name.
+// WithOwner sets the name of the lock's holder. The errors of other clients and the command "redlatch status" show this
+// name. The default consists of the host name and the process id. If text is empty, the holder has no name.
 func WithOwner(text string) Option {
 	values := owner.NewSource(text)
 	return func(m *Mutex) { m.values = values }
 }
 
-// WithNodeTimeout sets how long a call waits for one server. The default, 0, stands for a twentieth of the expiry, but at least
-// 50 ms and at most 1 s. That is 400 ms for the default expiry of 8 s. It is never more than half the expiry.
+// WithNodeTimeout sets how long a call waits for one server. With the default, 0, this timeout is a twentieth of the
+// expiry, but at least 50 ms and at most 1 s. It is never more than half the expiry. With the default expiry of 8 s,
+// the timeout is 400 ms.
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.nodeTimeout = d } }
 
-// WithDriftFactor sets how far the clocks of clients and servers may drift apart while a lock is held, as a share of the expiry.
-// The default is 0.01. The factor must be at least 0 and less than 1.
+// WithDriftFactor sets, as a fraction of the expiry, how far the clocks of clients and servers may drift apart while a
+// lock is held. With the default factor, 0.01, and an expiry of 8 s, the clocks may drift apart by 80 ms. The factor
+// must be at least 0 and less than 1.
 func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.driftFactor = factor } }
 
-// WithValue makes the Mutex the holder of a lock that another Mutex has acquired. The value is the [Mutex.Value] of that other
-// Mutex. The new Mutex can extend and release the lock. Its Until is zero before the first Extend, since it does not know when
-// the lock expires. If it acquires the lock again by Lock, it has a new value.
+// WithValue makes the Mutex take over a lock that another Mutex has acquired, for example in another process. Pass the
+// [Mutex.Value] of the other Mutex. The new Mutex can extend and release the lock. Before the first Extend, Until
+// returns the zero time, because the new Mutex does not know when the lock expires. If the new Mutex acquires the lock
+// again later, its value changes.
 func WithValue(value string) Option {
 	return func(m *Mutex) {
 		m.mu.Lock()
@@ -157,7 +166,7 @@ func WithValue(value string) Option {
 	}
 }
 
-// check returns what is wrong with the settings, or nil.
+// check returns an error if a setting is invalid.
 func (s *settings) check() error {
 	switch {
 	case s.expiry < time.Millisecond:
@@ -175,23 +184,23 @@ func (s *settings) check() error {
 	case s.grace < 0:
 		return badConfig("the grace is %v: it must be at least 0", s.grace)
 	case s.grace > 0 && s.grace > s.longestGrace():
-		return badConfig("the grace is %v: of an expiry of %v it can be at most %v, so that there is time to extend the lock", s.grace, s.expiry, max(0, s.longestGrace()))
+		return badConfig("the grace is %v: with an expiry of %v, it must be at most %v, to leave time for a renewal", s.grace, s.expiry, max(0, s.longestGrace()))
 	case slices.ContainsFunc(s.hooks, func(hook Hook) bool { return hook == nil }):
 		return badConfig("a hook is nil")
-	case !(s.driftFactor >= 0 && s.driftFactor < 1): // so that NaN is out of range too
+	case !(s.driftFactor >= 0 && s.driftFactor < 1): // written so that NaN is out of range, too
 		return badConfig("the drift factor is %v: it must be at least 0 and less than 1", s.driftFactor)
 	}
 	return nil
 }
 
-// validUntil returns until when a lock is valid if the first node was asked at start.
+// validUntil returns the time until which a lock is valid if its request was sent at start.
 func (s *settings) validUntil(start time.Time) machine.Deadline {
 	return machine.NewDeadline(start.Add(s.validity()))
 }
 
-// validity returns how long a lock is valid: its expiry, less the drift of the clocks meanwhile (S7).
+// validity returns how long a lock is valid: its expiry, less the drift of the clocks during this time (S7).
 func (s *settings) validity() time.Duration {
-	expiry := s.expiry.Truncate(time.Millisecond) // as the nodes keep it
+	expiry := s.expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
 	valid := expiry - time.Duration(float64(expiry)*s.driftFactor)
 	if valid > expiryPrecision && !s.redsync.WholeValidity {
 		valid -= expiryPrecision
@@ -199,7 +208,8 @@ func (s *settings) validity() time.Duration {
 	return valid
 }
 
-// keyExpiry returns the expiry. If it is invalid, the result is the default, so that Unlock works: it does not need the expiry.
+// keyExpiry returns the expiry, or the default if the expiry is invalid. Unlock does not need the expiry, and must work
+// even if it is invalid.
 func (s *settings) keyExpiry() time.Duration {
 	if s.expiry < time.Millisecond {
 		return defaultExpiry
@@ -213,16 +223,16 @@ func (s *settings) timeout() time.Duration {
 	switch share := float64(expiry) * s.redsync.TimeoutFactor; {
 	case s.nodeTimeout > 0:
 		return s.nodeTimeout
-	case share >= math.MaxInt64: // it exceeds the greatest Duration
+	case share >= math.MaxInt64: // the timeout would exceed the greatest Duration
 		return expiry
 	case share > 0:
-		return max(time.Duration(share), 1) // 0 would be no timeout at all
+		return max(time.Duration(share), 1) // a timeout of 0 would mean no timeout
 	}
 	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
 }
 
-// longestGrace returns the longest grace that leaves time to extend the lock at a third of its expiry, and to try once more if no
-// node has answered.
+// longestGrace returns the longest grace that leaves enough time to renew the lock. The renewal begins at a third of
+// the expiry, and may need a second attempt if no node answers the first one.
 func (s *settings) longestGrace() time.Duration {
 	return s.validity() - s.expiry/3 - 2*s.timeout()
 }
@@ -235,7 +245,7 @@ func (s *settings) retryDelay(tries int) time.Duration {
 	return minRetryDelay + s.machine.N(maxRetryDelay-minRetryDelay)
 }
 
-// tries returns the maximum number of times that a call asks for the lock.
+// tries returns how often a call may try to acquire the lock.
 func (s *settings) tries() int {
 	switch {
 	case s.maxWait == 0:

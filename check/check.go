@@ -1,8 +1,8 @@
-// Package check reports the state of the servers of a lock, which features work there, and the consequences for
-// locking. [github.com/redlatch/redlatch.Locker.Check] returns its [Report].
+// Package check tests which features of redlatch work on the servers. It also finds problems that the settings of the
+// servers can cause. To check your servers, call [github.com/redlatch/redlatch.Locker.Check], which returns a [Report].
 //
-// Invariant: a check changes no lock and registers no configuration. If locks use the restart guard, the guard
-// keeps its record of the server.
+// A check does not change any lock, and does not register a configuration. If the locks use the restart guard, the
+// duration of the guard begins with the first check of each server.
 package check
 
 import (
@@ -15,24 +15,23 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Setup is what a check has to know of the locks and their nodes.
+// A Setup describes the locks to check, and their nodes.
 type Setup struct {
-	Locks []string // names and prefixes, as Locker.Check takes them
+	Locks []string // the names and prefixes that were passed to Locker.Check
 
 	Pools []pool.Pool
 	Rule  quorum.Rule
-	Names [][]string // by node: its names in registered configurations, as far as they are known
+	Names [][]string // for each node, the names that registered configurations may use for it
 
 	Expiry      time.Duration
-	NodeTimeout time.Duration // how long to wait for an answer of one node
-	Guard       time.Duration // of the restart guard; 0 if the locks do not use it
-	Fence       bool          // the locks use fencing tokens
+	NodeTimeout time.Duration // how long to wait for each answer of a node
+	Guard       time.Duration // the duration of the restart guard; 0 if the locks do not use the guard
+	Fence       bool          // whether the locks use fencing tokens
 
-	Go func(task func()) // runs a task in a goroutine; a task may outlast the check
+	Go func(task func()) // runs a task in a goroutine; the task may outlast the check
 }
 
-// Run checks all nodes at the same time. It blocks until they have answered, or have not answered
-// for the node timeout, or ctx has ended.
+// Run checks all nodes at the same time. It returns when each node has answered or timed out, or when ctx has ended.
 func Run(ctx context.Context, s Setup) Report {
 	targets := targets(s.Locks)
 	probes := make([]*probe, len(s.Pools))
@@ -45,7 +44,7 @@ func Run(ctx context.Context, s Setup) Report {
 		})
 	}
 	for range probes {
-		<-done // in time, whatever the driver does: see inTime
+		<-done // does not hang, even if a driver ignores timeouts: see inTime
 	}
 	r := Report{Configuration: s.Rule.String()}
 	registered := make([]pool.Registrations, len(probes))
@@ -59,7 +58,7 @@ func Run(ctx context.Context, s Setup) Report {
 	return r
 }
 
-// Misconfigured returns the report of a lock that cannot work because of err.
+// Misconfigured returns the report for a configuration that is invalid because of err.
 func Misconfigured(err error) Report {
 	text := strings.TrimPrefix(err.Error(), "redlatch: ")
 	return Report{
@@ -75,10 +74,10 @@ var relations = map[registry.Compatibility]Relation{
 	registry.Conflicting: RelationConflicting,
 }
 
-// others returns the registered configurations. own is the one that is checked.
+// others returns the configurations that clients have registered. own is the checked configuration.
 func others(directory *registry.Directory, registered []pool.Registrations, own string) []Configuration {
 	var all []Configuration
-	index := make(map[string]int) // in all, by text
+	index := make(map[string]int) // the indices of the configurations in all, by their texts
 	for node, r := range registered {
 		for _, registration := range r.Configurations {
 			text := directory.Text(registration)
@@ -92,7 +91,7 @@ func others(directory *registry.Directory, registered []pool.Registrations, own 
 				}
 				all = append(all, Configuration{Text: text, Is: is})
 			}
-			// A node may keep the same configuration twice, in terms of an earlier name as well.
+			// A node may list the same configuration twice, with the current and with an earlier name of a node.
 			if nodes := all[i].Nodes; len(nodes) == 0 || nodes[len(nodes)-1] != node {
 				all[i].Nodes = append(nodes, node)
 			}

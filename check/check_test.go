@@ -17,14 +17,14 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A server is a node in memory with the facts of a real one.
+// A server is a node in memory that reports facts like a real server.
 type server struct {
 	*memory.Node
 	facts  pool.Inspection
-	refuse func(pool.Request) error // nil, or returns the error of a request that the server refuses
+	refuse func(pool.Request) error // returns an error if the server rejects the request; may be nil
 }
 
-// goodServer returns a server without findings.
+// goodServer returns a server that causes no findings.
 func goodServer(id string) *server {
 	return &server{Node: memory.New(), facts: pool.Inspection{
 		Server: "valkey", Version: "9.1.2", Mode: "standalone", Role: "master", RunID: "run-of-" + id, History: "history-of-" + id,
@@ -66,7 +66,7 @@ func TestFindings(t *testing.T) {
 		name    string
 		do      func(s []*server)
 		options []redlatch.Option
-		want    string // severity, and words of the text; empty for no finding
+		want    string // the severity and words of the expected finding; empty if none is expected
 	}{
 		{name: "good servers", do: func([]*server) {}},
 		{"one server twice", func(s []*server) { s[2].facts.RunID = s[0].facts.RunID }, nil, "error same server as #0"},
@@ -79,8 +79,8 @@ func TestFindings(t *testing.T) {
 		{"evicts keys that expire", func(s []*server) { s[0].facts.Memory.Max, s[0].facts.Memory.Policy = 1e9, "volatile-ttl" }, nil, "warning maxmemory-policy volatile-ttl, the server may evict locks"},
 		{"would evict", func(s []*server) { s[0].facts.Memory.Policy = "allkeys-lru" }, nil, "note would evict locks (maxmemory-policy allkeys-lru) if it had a maxmemory"},
 		{"almost full", func(s []*server) { s[0].facts.Memory.Used, s[0].facts.Memory.Max = 95, 100 }, nil, "warning almost full"},
-		{"keeps nothing", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, nil, "warning stores nothing on disk"},
-		{"keeps nothing, guarded", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "note stores nothing on disk"},
+		{"no persistence", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, nil, "warning stores nothing on disk"},
+		{"no persistence, guarded", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }, []redlatch.Option{redlatch.WithRestartGuard(time.Minute)}, "note stores nothing on disk"},
 		{"snapshots", func(s []*server) { s[0].facts.Persistence = pool.Persistence{Log: "no", Snapshots: "60 1"} }, nil, "warning snapshots and no log"},
 		{"lazy log", func(s []*server) { s[0].facts.Persistence.Fsync = "everysec" }, nil, "warning appendfsync everysec"},
 		{"unknown fsync", func(s []*server) { s[0].facts.Persistence.Fsync = "" }, nil, "note does not report appendfsync"},
@@ -125,7 +125,7 @@ func TestFindings(t *testing.T) {
 					found = found || test.want != "" && string(f.Severity) == severity && strings.Contains(f.Text, words)
 				}
 				if !found || (r.Err() != nil) != (severity == "error") {
-					t.Errorf("want a finding %q with %q:\n%v", severity, words, r)
+					t.Errorf("want a finding of severity %q with the text %q, got\n%v", severity, words, r)
 				}
 				for i := range s {
 					if keys := s[i].Keys(); len(keys) != 0 && s[i].refuse == nil {
@@ -156,7 +156,7 @@ func acquires(text string) func(pool.Request) bool {
 	return func(r pool.Request) bool { return r.Op == pool.Acquire && strings.Contains(r.Name, text) }
 }
 
-// refuses returns a function for server.refuse that refuses the selected requests with err.
+// refuses returns a function for server.refuse that rejects the selected requests with err.
 func refuses(err error, selected func(pool.Request) bool) func(pool.Request) error {
 	return func(req pool.Request) error {
 		if selected(req) {
@@ -166,7 +166,8 @@ func refuses(err error, selected func(pool.Request) bool) func(pool.Request) err
 	}
 }
 
-// Each lock has its own quorum. An error that lasts is a finding of severity error on any server.
+// The check decides separately for each lock whether enough servers can grant it. A permanent failure has the severity
+// error, even if it affects only one server.
 func TestLocks(t *testing.T) {
 	noPerm, oom, moved := refusal("NOPERM no"), refusal("OOM no"), refusal("MOVED 1 b:1")
 	tests := []struct {
@@ -177,16 +178,16 @@ func TestLocks(t *testing.T) {
 		conclusion string
 	}{
 		{"all are allowed", []string{"a", "b*"}, func([]*server) {}, nil, "3 of 3 servers can vote"},
-		{"no right to one lock on one server", []string{"a", "b"}, func(s []*server) { s[1].refuse = refuses(noPerm, acquires("a")) },
-			[]string{`error #1: clients cannot use the lock "a": NOPERM no; give the user the rights`}, "Clients can acquire locks, but see the errors: 2 of 3 servers can vote"},
-		{"no right to different locks on two servers", []string{"a", "b"}, func(s []*server) {
+		{"no permission for one lock on one server", []string{"a", "b"}, func(s []*server) { s[1].refuse = refuses(noPerm, acquires("a")) },
+			[]string{`error #1: clients cannot use the lock "a": NOPERM no; give the user the permissions`}, "Clients can acquire locks, but see the errors: 2 of 3 servers can vote"},
+		{"no permission for different locks on two servers", []string{"a", "b"}, func(s []*server) {
 			s[0].refuse, s[1].refuse = refuses(noPerm, acquires("a")), refuses(noPerm, acquires("b"))
 		}, []string{`error #0: clients cannot use the lock "a"`, `error #1: clients cannot use the lock "b"`}, "2 of 3 servers can vote"},
-		{"no right to one lock on two servers", []string{"a", "b"}, func(s []*server) {
+		{"no permission for one lock on two servers", []string{"a", "b"}, func(s []*server) {
 			s[0].refuse = refuses(noPerm, acquires("b"))
 			s[1].refuse = s[0].refuse
 		}, []string{`error #0 #1: clients cannot use the lock "b"`}, `Clients cannot acquire the lock "b": 1 of 3 servers can vote`},
-		{"no right to a prefix", []string{"b*"}, func(s []*server) { s[0].refuse = refuses(noPerm, acquires("b")) },
+		{"no permission for a prefix", []string{"b*"}, func(s []*server) { s[0].refuse = refuses(noPerm, acquires("b")) },
 			[]string{`error #0: clients cannot use locks named "b*"`}, "2 of 3"},
 		{"one server is full", []string{"a"}, func(s []*server) { s[0].refuse = refuses(oom, acquires("")) },
 			[]string{`warning #0: clients cannot use the lock "a": OOM no; raise maxmemory`}, "2 of 3"},
@@ -212,11 +213,11 @@ func TestLocks(t *testing.T) {
 		{"the server of a cluster that has the lock", []string{"a"}, func(s []*server) {
 			s[0].facts.Mode, s[0].refuse = "", refuses(moved, acquires("{c}"))
 		}, []string{`warning #0: clients can use the lock "a" only until the Redis Cluster moves it to another server; this client knows`}, "3 of 3"},
-		{"a right to one lock of a cluster", []string{"a"}, func(s []*server) {
+		{"permission for one lock of a cluster", []string{"a"}, func(s []*server) {
 			s[0].facts.Mode, s[0].refuse = "", refuses(noPerm, acquires("{"))
 		}, nil, "3 of 3"},
 		{"a name of a helper key", []string{"a:redlatch:{a}:queue"}, func([]*server) {},
-			[]string{`error #0 #1 #2: clients cannot use the lock "a:redlatch:{a}:queue": a lock cannot have the name`}, `Clients cannot acquire the lock "a:redlatch`},
+			[]string{`error #0 #1 #2: clients cannot use the lock "a:redlatch:{a}:queue": this name is reserved`}, `Clients cannot acquire the lock "a:redlatch`},
 		{"a name without helper keys", []string{"a{b"}, func([]*server) {},
 			[]string{`note #0 #1 #2: the server keeps no wait queue for the lock "a{b": the name is empty`, `note #0 #1 #2: the server issues no fencing tokens for the lock "a{b"`}, "3 of 3"},
 		{"a wrong password", nil, func(s []*server) {
@@ -233,14 +234,15 @@ func TestLocks(t *testing.T) {
 				test.do(s)
 				r := redlatch.New(s[0], s[1], s[2]).Check(t.Context(), test.locks...)
 				if !slices.EqualFunc(findings(r), test.want, strings.HasPrefix) || !strings.Contains(r.Conclusion, test.conclusion) {
-					t.Errorf("want %q and %q:\n%v", test.want, test.conclusion, r)
+					t.Errorf("want the findings %q and the conclusion %q, got\n%v", test.want, test.conclusion, r)
 				}
 			})
 		})
 	}
 }
 
-// Whichever server of a Redis Cluster a plain client is connected to, and however many servers there are, the client is noticed.
+// If a client is connected to only one server of a Redis Cluster, the check always reports that. It does not matter
+// which server it is, and how many servers the cluster has.
 func TestEachServerOfClusterIsNoticed(t *testing.T) {
 	for _, names := range [][]string{nil, {"app:*"}, {"customer:{*"}} {
 		for servers := 2; servers < 20; servers++ {
@@ -251,7 +253,7 @@ func TestEachServerOfClusterIsNoticed(t *testing.T) {
 					return r.Op == pool.Acquire && slot(r.Name)*servers/16384 != i
 				})
 				if err := redlatch.New(s).Check(t.Context(), names...).Err(); err == nil || !strings.Contains(err.Error(), "use a cluster client") {
-					t.Fatalf("%q on server %d of %d: got %v", names, i, servers, err)
+					t.Fatalf("%q on server %d of %d: got %v, want an error with a remedy", names, i, servers, err)
 				}
 			}
 		}
@@ -276,7 +278,7 @@ func slot(key string) int {
 	return int(crc) % 16384
 }
 
-// A server that the restart guard holds back cannot vote for clients that use the guard.
+// While the restart guard is active on a server, this server cannot vote for clients that use the guard.
 func TestConclusionCountsServersThatMayVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := []*server{goodServer("a"), goodServer("b"), goodServer("c")}
@@ -292,11 +294,11 @@ func TestConclusionCountsServersThatMayVote(t *testing.T) {
 
 const nodeTimeout = 400 * time.Millisecond // the default
 
-// checkWithOneHung checks three nodes of which one hangs, and returns how long that takes.
+// checkWithOneHung checks three nodes, one of which hangs, and returns the report and the duration of the check.
 func checkWithOneHung(t *testing.T, wrap func(pool.Pool) *pooltest.Faulty, limit time.Duration) (check.Report, time.Duration) {
 	hung := wrap(memory.New())
 	hung.Hang()
-	defer hung.Thaw()
+	defer hung.Resume()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	start := time.Now()
@@ -306,7 +308,7 @@ func checkWithOneHung(t *testing.T, wrap func(pool.Pool) *pooltest.Faulty, limit
 
 // A node that hangs delays the check by the node timeout, even if the driver ignores timeouts.
 func TestCheckWithOneNodeHung(t *testing.T) {
-	for name, wrap := range map[string]func(pool.Pool) *pooltest.Faulty{"driver with timeouts": pooltest.Wrap, "driver without": pooltest.Deaf} {
+	for name, wrap := range map[string]func(pool.Pool) *pooltest.Faulty{"driver with timeouts": pooltest.Wrap, "driver without": pooltest.WrapUnbounded} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, took := checkWithOneHung(t, wrap, time.Hour)
@@ -314,7 +316,7 @@ func TestCheckWithOneNodeHung(t *testing.T) {
 					t.Errorf("the check took %v, want %v", took, nodeTimeout)
 				}
 				if r.Nodes[1].Error == "" || r.Nodes[0].Error != "" || r.Err() != nil || !strings.Contains(r.Conclusion, "2 of 3") {
-					t.Errorf("got\n%v", r)
+					t.Errorf("want an error of server #1 alone, got\n%v", r)
 				}
 			})
 		})
@@ -335,7 +337,7 @@ func TestCheckOfMisconfiguredLocker(t *testing.T) {
 		redlatch.New(memory.New()).With(redlatch.WithExpiry(0)).Check(nil), //lint:ignore SA1012 a nil context is allowed
 	} {
 		if r.Err() == nil || !strings.Contains(r.String(), "bad configuration") {
-			t.Errorf("got %v", r)
+			t.Errorf("got %v, want the error of the configuration", r)
 		}
 	}
 }
@@ -352,7 +354,7 @@ func TestReportAsText(t *testing.T) {
 			s[i].Register(t.Context(), pool.Registration{Name: name, Known: true})
 		}
 		for _, c := range []string{"majority(aaaa)", "joint(majority(aaaa),majority(aaaa,bbbb,cccc))", "what?"} {
-			s[0].Register(t.Context(), pool.Registration{Configuration: c, Lasts: time.Minute})
+			s[0].Register(t.Context(), pool.Registration{Configuration: c, TTL: time.Minute})
 		}
 		got := redlatch.New(s[0], s[1], s[2]).Check(t.Context()).String()
 		if got != reportText {
@@ -386,12 +388,12 @@ joint(majority(#0),majority(#0,#1,cccc))  unknown      #0
 majority(#0)                              conflicting  #0
 "what?"                                   unknown      #0
 
-error    clients use majority(#0), registered on #0: they and the clients of majority(#0,#1,#2) can hold the same lock at the same time; follow the steps in docs/upgrade.md
+error    clients use majority(#0), registered on #0, which conflicts with majority(#0,#1,#2): both can hold the same lock at the same time; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md
 warning  #0 #1: the server stores nothing on disk: a restart loses every lock; use WithRestartGuard(8s) or longer
 warning  #1: with maxmemory-policy allkeys-lru, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere
 warning  #2: the server does not answer: connection refused
 note     #1: the server's clock is 3.2s behind the clock of this machine: that does not affect when locks expire
-note     #0: the server's clock is 3.2s ahead of that of #1: fencing tokens may go backwards, since servers that lost their data continue from their clocks; synchronize the clocks
+note     #0: the server's clock is 3.2s ahead of that of #1: after a loss of data, fencing tokens may go backwards; synchronize the clocks
 note     clients use joint(majority(#0),majority(#0,#1,cccc)), registered on #0, which may name these servers by earlier names: check again in five minutes
 note     this version cannot read the configuration "what?", registered on #0: check with the version that its clients use
 

@@ -7,7 +7,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// lacking returns the nodes without an ability, and the nodes of which that is not known.
+// lacking returns the nodes that lack an ability, and the nodes for which it is not known whether they have the
+// ability.
 func lacking(nodes []NodeReport, of func(n *NodeReport) Ability) (no, unknown quorum.Set) {
 	for i := range nodes {
 		switch n := &nodes[i]; {
@@ -20,7 +21,8 @@ func lacking(nodes []NodeReport, of func(n *NodeReport) Ability) (no, unknown qu
 	return no, unknown
 }
 
-// vote returns whether the node can now grant the locks of a target, with the features that they use.
+// vote tells whether the node can now grant the locks of the target with the given index. It considers only the
+// features that the locks use.
 func (s *Setup) vote(n *NodeReport, target int) Ability {
 	a := n.targets[target].lock
 	if s.Fence {
@@ -32,17 +34,17 @@ func (s *Setup) vote(n *NodeReport, target int) Ability {
 	return a
 }
 
-// conclusion tells in a sentence whether clients can acquire the locks, and which servers may fail.
+// conclusion returns a sentence that says whether clients can acquire the locks, and which servers may fail.
 func conclusion(r *Report, s *Setup, targets []target) string {
-	can := func(down quorum.Set) string {
+	votes := func(down quorum.Set) string {
 		return fmt.Sprintf("%d of %d servers can vote", len(r.Nodes)-down.Len(), len(r.Nodes))
 	}
-	var down quorum.Set // for the target with the fewest votes
+	var down quorum.Set // the nodes that may be unable to vote for the target with the fewest votes
 	known := true
 	for i, t := range targets {
 		no, unknown := lacking(r.Nodes, func(n *NodeReport) Ability { return s.vote(n, i) })
 		if s.Rule.Judge(quorum.Votes{No: no}) == quorum.Lost {
-			return fmt.Sprintf("Clients cannot acquire %s: %s, which is not a quorum.", t, can(no))
+			return fmt.Sprintf("Clients cannot acquire %s: %s, which is not a quorum.", t, votes(no))
 		}
 		known = known && s.Rule.Judge(quorum.Votes{No: no | unknown}) != quorum.Lost
 		if (no | unknown).Len() > down.Len() {
@@ -58,18 +60,18 @@ func conclusion(r *Report, s *Setup, targets []target) string {
 			needed = append(needed, i)
 		}
 	}
-	then := "any one of them may fail"
+	tolerance := "any one of them may fail"
 	switch {
 	case len(r.Nodes) == 1:
-		then = "if it fails, clients cannot acquire locks"
+		tolerance = "if it fails, clients cannot acquire locks"
 	case len(needed) == len(r.Nodes)-down.Len():
-		then = "if one of them fails, clients cannot acquire locks"
+		tolerance = "if one of them fails, clients cannot acquire locks"
 	case len(needed) > 0:
-		then = "if " + strings.Join(strings.Fields(numbers(needed)), " or ") + " fails, clients cannot acquire locks; any other server may fail"
+		tolerance = "if " + strings.Join(strings.Fields(numbers(needed)), " or ") + " fails, clients cannot acquire locks; any other server may fail"
 	}
-	but := ""
+	caveat := ""
 	if r.Err() != nil {
-		but = ", but see the errors"
+		caveat = ", but see the errors"
 	}
-	return fmt.Sprintf("Clients can acquire locks%s: %s; %s.", but, can(down), then)
+	return fmt.Sprintf("Clients can acquire locks%s: %s; %s.", caveat, votes(down), tolerance)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// findings returns what follows from the facts of a report, the worst first.
+// findings derives the findings from the facts of a report. The most severe findings come first.
 func findings(r *Report, s *Setup, targets []target) []Finding {
 	f := finder{report: r, setup: s, targets: targets}
 	for i := range r.Nodes {
@@ -33,7 +33,6 @@ func findings(r *Report, s *Setup, targets []target) []Finding {
 	return f.found
 }
 
-// A finder collects findings.
 type finder struct {
 	report  *Report
 	setup   *Setup
@@ -41,8 +40,8 @@ type finder struct {
 	found   []Finding
 }
 
-// add adds a finding about a node, or about the whole configuration if node is -1. The same finding
-// about several nodes is listed once.
+// add adds a finding about a node, or about the whole configuration if node is -1. The same finding about several nodes
+// is listed once.
 func (f *finder) add(s Severity, node int, format string, args ...any) {
 	one := Finding{Severity: s, Text: fmt.Sprintf(format, args...)}
 	for i, other := range f.found {
@@ -57,7 +56,8 @@ func (f *finder) add(s Severity, node int, format string, args ...any) {
 	f.found = append(f.found, one)
 }
 
-// failing returns the severity of a missing ability: an error if the nodes that have the ability are not a quorum.
+// failing returns the severity of a missing ability: an error if the nodes that have the ability are not a quorum, and
+// a warning otherwise.
 func (f *finder) failing(of func(n *NodeReport) Ability) Severity {
 	if no, _ := lacking(f.report.Nodes, of); f.setup.Rule.Judge(quorum.Votes{No: no}) == quorum.Lost {
 		return SeverityError
@@ -65,7 +65,7 @@ func (f *finder) failing(of func(n *NodeReport) Ability) Severity {
 	return SeverityWarning
 }
 
-// independence finds nodes that fail together.
+// independence finds nodes that are not independent of each other.
 func (f *finder) independence(n *NodeReport) {
 	for i := range n.Node {
 		other := &f.report.Nodes[i]
@@ -75,21 +75,21 @@ func (f *finder) independence(n *NodeReport) {
 		case n.History != "" && n.History == other.History && (n.Role == "replica" || other.Role == "replica"):
 			f.add(SeverityError, n.Node, "this server and #%d are a master and its replica, which are not independent: use masters that do not replicate each other", i)
 		case n.Name != "" && n.Name == other.Name:
-			f.add(SeverityError, n.Node, "this server has the name of #%d, %s, since one was made from the data of the other: clients cannot tell them apart in registered configurations; delete the key {redlatch}:node on one of them", i, n.Name)
+			f.add(SeverityError, n.Node, "this server has the same name as #%d, %s, because one is a copy of the other: delete the key {redlatch}:node on one of them", i, n.Name)
 		}
 	}
 }
 
-// locks finds locks that this client cannot use, or only without a wait queue or fencing tokens.
+// locks finds locks that this client cannot use, or can use only without a wait queue or fencing tokens.
 func (f *finder) locks(n *NodeReport) {
 	for i, t := range f.targets {
 		has := n.targets[i]
-		advice, lasting := remedy(has.lock.Why)
+		advice, permanent := remedy(has.lock.Why)
 		switch {
-		case has.lock.State == AbilityNo && n.Role == "replica" && n.Mode != "cluster": // role has a finding
+		case has.lock.State == AbilityNo && n.Role == "replica" && n.Mode != "cluster": // the method role reports this
 		case has.lock.State == AbilityNo:
 			s := f.failing(func(n *NodeReport) Ability { return n.targets[i].lock })
-			if lasting {
+			if permanent {
 				s = SeverityError
 			}
 			f.add(s, n.Node, "clients cannot use %s: %s%s", t, has.lock.Why, advice)
@@ -114,13 +114,13 @@ func (f *finder) locks(n *NodeReport) {
 	}
 }
 
-// features finds features that do not work, and do not depend on the name of a lock.
+// features finds features that do not work for any lock.
 func (f *finder) features(n *NodeReport) {
 	if n.Notifications.State == AbilityNo {
 		advice, _ := remedy(n.Notifications.Why)
 		f.add(SeverityNote, n.Node, "the server cannot notify waiting clients: %s; they poll instead%s", n.Notifications.Why, advice)
 	}
-	if n.Registrations.State == AbilityNo && !n.moved { // a cluster client may read them
+	if n.Registrations.State == AbilityNo && !n.moved { // a cluster client may be able to read the registrations
 		advice, _ := remedy(n.Registrations.Why)
 		f.add(SeverityNote, n.Node, "this report does not list the configurations of other clients on this server: %s%s", n.Registrations.Why, advice)
 	}
@@ -130,20 +130,21 @@ func (f *finder) features(n *NodeReport) {
 		f.add(f.failing((*NodeReport).guarded), n.Node, "the server grants no locks yet: %s", n.Guard.Why)
 	case n.Guard.State == AbilityNo && f.setup.Guard > 0:
 		f.add(f.failing((*NodeReport).guarded), n.Node, "the restart guard does not work: %s; a lock that uses WithRestartGuard counts this server as failed%s", n.Guard.Why, advice)
-	case n.Guard.State == AbilityNo && n.Mode != "cluster": // role has a finding
+	case n.Guard.State == AbilityNo && n.Mode != "cluster": // the method role reports this
 		f.add(SeverityNote, n.Node, "the restart guard does not work: %s; locks cannot use WithRestartGuard here%s", n.Guard.Why, advice)
 	}
 }
 
-// quorum finds nodes that do not answer, and numbers of nodes that are no better than fewer.
+// quorum finds nodes that do not answer. It also finds an even number of nodes, because one node less would tolerate as
+// many failures.
 func (f *finder) quorum() {
 	for i, n := range f.report.Nodes {
 		if n.Error == "" {
 			continue
 		}
 		s, does := f.failing(func(n *NodeReport) Ability { return n.Locks }), "does not answer"
-		advice, lasting := remedy(n.Error)
-		if lasting {
+		advice, permanent := remedy(n.Error)
+		if permanent {
 			s, does = SeverityError, "refuses this client"
 		}
 		f.add(s, i, "the server %s: %s%s", does, n.Error, advice)
@@ -153,12 +154,13 @@ func (f *finder) quorum() {
 	}
 }
 
-// configurations finds clients that can hold a lock at the same time as those of this configuration.
+// configurations finds configurations of other clients that conflict with the checked configuration, or may conflict
+// with it.
 func (f *finder) configurations() {
 	for _, c := range f.report.Others {
 		switch c.Is {
 		case RelationConflicting:
-			f.add(SeverityError, -1, "clients use %s, registered on #%d: they and the clients of %s can hold the same lock at the same time; follow the steps in docs/upgrade.md", c.Text, c.Nodes[0], f.report.Configuration)
+			f.add(SeverityError, -1, "clients use %s, registered on #%d, which conflicts with %s: both can hold the same lock at the same time; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md", c.Text, c.Nodes[0], f.report.Configuration)
 		case RelationUnknown:
 			if strings.HasPrefix(c.Text, `"`) {
 				f.add(SeverityNote, -1, "this version cannot read the configuration %s, registered on #%d: check with the version that its clients use", c.Text, c.Nodes[0])

@@ -10,17 +10,17 @@ import (
 type target struct {
 	text    string // "nightly-report", "app:*"
 	prefix  bool
-	unnamed bool // the check was given no name
+	unnamed bool // no name was passed to the check
 
-	// name is that of a lock to test. Below a prefix, it is a name that no client uses.
+	// name is the name of the lock that the check tests. For a prefix, it is a name that no client uses.
 	name string
 
-	// elsewhere are names that begin as name does. In a Redis Cluster, they belong to several servers. So
-	// a client that knows only one of these servers is noticed.
-	elsewhere []string
+	// otherSlots contains further names, which belong to different servers of a Redis Cluster. If the client can reach
+	// only one server of the cluster, a test of these names reveals that.
+	otherSlots []string
 }
 
-// String names the locks in a sentence.
+// String describes the target in a sentence.
 func (t target) String() string {
 	switch {
 	case t.unnamed:
@@ -31,7 +31,7 @@ func (t target) String() string {
 	return fmt.Sprintf("the lock %.100q", t.text)
 }
 
-// targets returns a target for each name, or one for all locks if there is no name.
+// targets returns a target for each name, or one target for all locks if there is no name.
 func targets(names []string) []target {
 	if len(names) == 0 {
 		t := targetOf("*")
@@ -45,7 +45,8 @@ func targets(names []string) []target {
 	return all
 }
 
-// tags are hash tags, one for each eighth of the slots of a Redis Cluster.
+// Each character of tags is a hash tag. The slots of these tags are in different eighths of the slots of a Redis
+// Cluster.
 const tags = "3b2c1d0a"
 
 func targetOf(text string) target {
@@ -58,10 +59,12 @@ func targetOf(text string) target {
 			t.name += "}"
 		}
 	} else {
-		start += ":" // a user who may use this lock alone may not use these names, which are not tested then
+		// The client may have permission to use this lock only. The check therefore ignores it if the client may not
+		// use the other names.
+		start += ":"
 	}
 	for _, tag := range tags {
-		t.elsewhere = append(t.elsewhere, start+"{"+string(tag)+"}"+unused)
+		t.otherSlots = append(t.otherSlots, start+"{"+string(tag)+"}"+unused)
 	}
 	return t
 }

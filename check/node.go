@@ -15,18 +15,19 @@ import (
 
 // A probe checks one node.
 type probe struct {
-	setup      *Setup
-	targets    []target
-	pool       pool.Pool
-	ctx        context.Context
-	away       bool // the node does not answer questions about locks, and is not asked again
-	report     NodeReport
-	registered pool.Registrations
+	setup        *Setup
+	targets      []target
+	pool         pool.Pool
+	ctx          context.Context
+	unresponsive bool // the node has not answered a test, so the other tests are skipped
+	report       NodeReport
+	registered   pool.Registrations
 }
 
 var unknown = Ability{State: AbilityUnknown}
 
-// run asks the node one question after the other, until one about locks is not answered.
+// run tests the features of the node one after the other. If the node does not answer a test, run skips the remaining
+// tests.
 func (p *probe) run() {
 	r := &p.report
 	r.Uptime, r.Replicas, r.Memory.Used, r.Memory.Max = -1, -1, -1, -1
@@ -54,8 +55,8 @@ func (p *probe) run() {
 	p.tryNotifications()
 }
 
-// inTime returns what f returns, or [pool.ErrNoAnswer] if f has not returned after the given number of node
-// timeouts: a driver may ignore contexts and timeouts.
+// inTime calls f and returns its results. It waits for at most the given number of node timeouts, because a driver may
+// ignore contexts and timeouts. After that, it returns an error that matches [pool.ErrNoAnswer].
 func inTime[T any](p *probe, timeouts int, f func(ctx context.Context) (T, error)) (T, error) {
 	type result struct {
 		value T
@@ -66,7 +67,7 @@ func inTime[T any](p *probe, timeouts int, f func(ctx context.Context) (T, error
 	defer cancel()
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
-	results := make(chan result, 1) // a late result never blocks the task
+	results := make(chan result, 1) // buffered, so that a late result does not block the task
 	p.setup.Go(func() {
 		value, err := f(ctx)
 		results <- result{value, err}
@@ -87,11 +88,12 @@ func (p *probe) acquire(name string) pool.Request {
 	return pool.Request{Op: pool.Acquire, Name: name, Value: "check", Expiry: p.setup.Expiry, Timeout: p.setup.NodeTimeout}
 }
 
-// inspections is the number of node timeouts that Inspect may take: it sends several commands, and
-// stops at the first that is not answered.
+// inspections is the maximum duration of Inspect, in node timeouts. Inspect sends several commands, and stops at the
+// first command that is not answered.
 const inspections = 10
 
-// inspect reads the facts that the node reports. All of them can be unknown, as behind a proxy.
+// inspect reads the facts that the node reports about itself. If the node is behind a proxy, all these facts can be
+// unknown.
 func (p *probe) inspect() {
 	inspector, ok := p.pool.(pool.Inspector)
 	if !ok {
@@ -110,7 +112,7 @@ func (p *probe) inspect() {
 	p.report.Inspection = *i
 }
 
-// readRegistrations reads the registered configurations, and registers none.
+// readRegistrations reads the registered configurations, without registering one.
 func (p *probe) readRegistrations() {
 	r, ok := p.pool.(pool.Registrar)
 	if !ok {
@@ -125,7 +127,8 @@ func (p *probe) readRegistrations() {
 
 const unsupported = "the driver does not support it"
 
-// ability returns what a question with the error err has shown. If the restart guard refuses, that shows that it works.
+// ability converts err, the result of a test, to an Ability. If err matches ErrQuarantined, the restart guard is
+// active, so the guard works.
 func ability(err error) Ability {
 	switch {
 	case err == nil:
@@ -136,18 +139,18 @@ func ability(err error) Ability {
 	return Ability{AbilityNo, strings.TrimSuffix(err.Error(), ".")}
 }
 
-// test asks a question about locks.
-func (p *probe) test(question func(context.Context, pool.Inspector) error) Ability {
+// test calls ask, which tests a feature of the node, and returns the result as an Ability.
+func (p *probe) test(ask func(context.Context, pool.Inspector) error) Ability {
 	inspector, ok := p.pool.(pool.Inspector)
 	switch {
-	case p.away:
+	case p.unresponsive:
 		return unknown
 	case !ok:
 		return Ability{AbilityUnknown, "the driver cannot test it"}
 	}
-	_, err := inTime(p, 1, func(ctx context.Context) (struct{}, error) { return struct{}{}, question(ctx, inspector) })
+	_, err := inTime(p, 1, func(ctx context.Context) (struct{}, error) { return struct{}{}, ask(ctx, inspector) })
 	if node.Unanswered(err) || err != nil && p.ctx.Err() != nil {
-		p.away, p.report.Error = true, err.Error()
+		p.unresponsive, p.report.Error = true, err.Error()
 		return unknown
 	}
 	return ability(err)
@@ -158,14 +161,14 @@ func (p *probe) dryRun(req pool.Request) Ability {
 	return p.test(func(ctx context.Context, i pool.Inspector) error { return i.DryRun(ctx, req) })
 }
 
-// tryTarget tests what the node does for a target.
+// tryTarget tests which features the locks of a target can use on the node.
 func (p *probe) tryTarget(t target) targetReport {
 	lock := p.tryLock(t)
 	if lock.State != AbilityYes {
 		return targetReport{lock, Ability{State: lock.State}, Ability{State: lock.State}}
 	}
 	if !pool.HasHelperKeys(t.name) {
-		no := Ability{AbilityNo, "the name is empty, longer than a kilobyte, or has a brace but no hash tag such as {user}"}
+		no := Ability{AbilityNo, "the name is empty, longer than 1024 bytes, or has a brace but no hash tag such as {user}"}
 		return targetReport{lock, no, no}
 	}
 	wait, fenced := p.acquire(t.name), p.acquire(t.name)
@@ -176,7 +179,7 @@ func (p *probe) tryTarget(t target) targetReport {
 // tryLock tests whether this client can acquire, extend and release the locks of a target.
 func (p *probe) tryLock(t target) Ability {
 	if pool.IsHelperKey(t.name) {
-		return Ability{AbilityNo, "a lock cannot have the name of a key that helps other locks"}
+		return Ability{AbilityNo, "this name is reserved for a helper key of another lock: use another name"}
 	}
 	lock := p.dryRun(p.acquire(t.name))
 	p.report.moved = p.report.moved || moved(lock)
@@ -186,7 +189,7 @@ func (p *probe) tryLock(t target) Ability {
 	if lock.State != AbilityYes || p.report.Mode == "standalone" {
 		return lock
 	}
-	for _, name := range t.elsewhere {
+	for _, name := range t.otherSlots {
 		other := p.dryRun(p.acquire(name))
 		p.report.moved = p.report.moved || moved(other)
 		if t.prefix && other.State == AbilityNo {
@@ -196,11 +199,11 @@ func (p *probe) tryLock(t target) Ability {
 	return lock
 }
 
-// moved reports whether a server of a Redis Cluster has answered that another one has the lock.
+// moved reports whether the server has answered that the lock belongs to another server of a Redis Cluster.
 func moved(a Ability) bool { return strings.HasPrefix(a.Why, "MOVED") }
 
-// tryGuard tests the restart guard. If locks use the guard, it counts from now on, so operators can check nodes before
-// clients use the guard.
+// tryGuard tests the restart guard. If the locks use the guard, the duration of the guard begins with the first test.
+// Operators can therefore check the nodes in advance, before clients begin to use the guard.
 func (p *probe) tryGuard() {
 	if p.report.Mode == "cluster" {
 		p.report.Guard = Ability{AbilityNo, "this is a Redis Cluster"}
@@ -223,14 +226,14 @@ func (p *probe) tryGuard() {
 	})
 }
 
-// tryNotifications subscribes to a channel, until the server confirms that.
+// tryNotifications subscribes to a channel, and ends the subscription when the server has confirmed it.
 func (p *probe) tryNotifications() {
 	listener, ok := p.pool.(pool.Listener)
 	switch {
 	case !ok:
 		p.report.Notifications = Ability{AbilityNo, unsupported}
 		return
-	case p.away:
+	case p.unresponsive:
 		return
 	}
 	up, err := inTime(p, 1, func(ctx context.Context) (bool, error) {

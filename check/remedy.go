@@ -2,11 +2,12 @@ package check
 
 import "github.com/redlatch/redlatch/pool"
 
-// remedy returns what to do about a refusal, to add to a sentence, or "" if that is not known. Lasting is as in [pool.Remedy].
-func remedy(refusal string) (text string, lasting bool) {
-	text, lasting = pool.Remedy(&pool.ServerError{Message: refusal})
+// remedy returns the remedy for an error reply, as the end of a sentence: "; use its master". It returns "" if no
+// remedy is known. The result permanent has the same meaning as in [pool.Remedy].
+func remedy(refusal string) (text string, permanent bool) {
+	text, permanent = pool.Remedy(&pool.ServerError{Message: refusal})
 	if text != "" {
 		text = "; " + text
 	}
-	return text, lasting
+	return text, permanent
 }

@@ -7,30 +7,29 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Report is the result of a check. [Report.String] formats it for people; it can also be encoded
-// as JSON.
+// A Report is the result of a check. [Report.String] formats the report as text. A Report can also be encoded as JSON.
 type Report struct {
-	// Configuration is the one that was checked. Nodes are called by their indices among the pools:
+	// Configuration is the checked configuration. It identifies each node by the index of its pool:
 	// "majority(#0,#1,#2)".
 	Configuration string          `json:"configuration"`
 	Nodes         []NodeReport    `json:"nodes"`
-	Others        []Configuration `json:"configurations"` // registered by clients; the checked one may be among them
-	Findings      []Finding       `json:"findings"`       // the worst first
-	Conclusion    string          `json:"conclusion"`     // whether clients can acquire locks, in a sentence
+	Others        []Configuration `json:"configurations"` // the registered configurations of clients
+	Findings      []Finding       `json:"findings"`       // the most severe findings come first
+	Conclusion    string          `json:"conclusion"`     // a sentence that says whether clients can acquire locks
 }
 
 // A NodeReport describes one node.
 type NodeReport struct {
-	Node  int    `json:"node"`            // its index among the pools
-	Error string `json:"error,omitempty"` // why it does not answer; empty if it does
+	Node  int    `json:"node"`            // the index of the node's pool
+	Error string `json:"error,omitempty"` // why the node does not answer; empty if it answers
 
-	// Name is the name of the node in registered configurations. It is empty if no client of
-	// several nodes has used the node lately.
+	// Name is the name of the node in registered configurations. It is empty if no client with several nodes has used
+	// this node recently.
 	Name string `json:"name"`
 
 	pool.Inspection
 
-	// These tell whether all locks that the check was asked about can use a feature.
+	// These fields tell whether all checked locks can use a feature.
 	Locks  Ability `json:"locks"`  // clients can acquire, extend and release the lock
 	Queue  Ability `json:"queue"`  // the node keeps a queue of the clients that wait for the lock
 	Fences Ability `json:"fences"` // WithFence works
@@ -61,8 +60,8 @@ func worse(a, b Ability) Ability {
 	return a
 }
 
-// guarded returns whether the node grants locks with WithRestartGuard now. Guard alone does not tell: it is
-// yes even while the guard holds the node back.
+// guarded tells whether the node now grants locks that use WithRestartGuard. The field Guard has another meaning: it
+// tells whether the guard works, even if the guard still prevents the node from granting locks.
 func (n *NodeReport) guarded() Ability {
 	if n.Guard.State == AbilityYes && n.Guard.Why != "" {
 		return Ability{AbilityNo, n.Guard.Why}
@@ -73,7 +72,7 @@ func (n *NodeReport) guarded() Ability {
 // An Ability tells whether a feature works on a node.
 type Ability struct {
 	State AbilityState `json:"state"`
-	Why   string       `json:"why,omitempty"` // the reason, if the feature does not work, or not yet
+	Why   string       `json:"why,omitempty"` // why the feature does not work, or does not work yet
 }
 
 // An AbilityState is "yes", "no" or "unknown".
@@ -85,43 +84,43 @@ const (
 	AbilityUnknown AbilityState = "unknown"
 )
 
-// A Configuration was registered by clients within the last minutes.
+// A Configuration describes a configuration that clients have registered within the last three minutes.
 type Configuration struct {
-	// Text has the form of Report.Configuration. Nodes that are not among the checked ones are called
-	// by their names. A text that is not a configuration is quoted.
+	// Text has the form of Report.Configuration. Nodes that were not checked appear by name. If this version of
+	// redlatch cannot read the configuration, the text is in quotation marks.
 	Text  string   `json:"text"`
-	Nodes []int    `json:"nodes"` // where it is registered
+	Nodes []int    `json:"nodes"` // the nodes on which the configuration is registered
 	Is    Relation `json:"is"`
 }
 
-// Relation tells whether clients can use a configuration at the same time as the checked one.
+// A Relation tells whether a configuration can be used at the same time as the checked configuration.
 type Relation string
 
 const (
-	RelationSame        Relation = "same"        // it is the checked configuration
-	RelationCompatible  Relation = "compatible"  // clients of both exclude each other
-	RelationConflicting Relation = "conflicting" // a client of each can hold the same lock at the same time
-	RelationUnknown     Relation = "unknown"     // it cannot be read, or may call the checked nodes by earlier names
+	RelationSame        Relation = "same"        // the configuration is the checked one
+	RelationCompatible  Relation = "compatible"  // two clients cannot hold the same lock at the same time
+	RelationConflicting Relation = "conflicting" // two clients can hold the same lock at the same time
+	RelationUnknown     Relation = "unknown"     // the configuration cannot be compared with the checked one
 )
 
-// A Finding is a consequence of what was found, and the remedy.
+// A Finding describes a problem or a risk, and the remedy.
 type Finding struct {
 	Severity Severity `json:"severity"`
-	Nodes    []int    `json:"nodes"` // the nodes concerned, by their indices; empty if it concerns the configuration
+	Nodes    []int    `json:"nodes"` // the indices of the affected nodes; empty for a finding about all nodes
 	Text     string   `json:"text"`
 }
 
-// Severity tells how much a [Finding] matters.
+// A Severity tells how serious a [Finding] is.
 type Severity string
 
 const (
-	// SeverityError means that two clients can hold the same lock now, that no client can acquire it, or that a
-	// server refuses it until an operator changes the settings.
+	// SeverityError marks a problem that must be solved now. For example, two clients can hold the same lock at the
+	// same time, or a client cannot acquire a lock.
 	SeverityError Severity = "error"
-	// SeverityWarning means that this can happen after a failure that has to be expected, or that the check could
-	// not find out.
+	// SeverityWarning marks a problem that can occur after a common failure, such as a restart. It also marks a problem
+	// that the check could not rule out.
 	SeverityWarning Severity = "warning"
-	// SeverityNote is information that needs no action.
+	// SeverityNote marks information that requires no action.
 	SeverityNote Severity = "note"
 )
 

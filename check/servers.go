@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// clockTolerance is the difference between clocks that is not worth a finding.
+// clockTolerance is the smallest difference between two clocks that causes a finding.
 const clockTolerance = time.Second
 
 // unguarded returns the severity of a risk against which the restart guard protects.
@@ -17,7 +17,7 @@ func (f *finder) unguarded(n *NodeReport) Severity {
 	return SeverityWarning
 }
 
-// guardAdvice returns the remedy for such a risk.
+// guardAdvice returns the remedy for a risk against which the restart guard protects.
 func (f *finder) guardAdvice(n *NodeReport) string {
 	switch {
 	case n.Guard.State == AbilityNo:
@@ -28,11 +28,11 @@ func (f *finder) guardAdvice(n *NodeReport) string {
 	return fmt.Sprintf("use WithRestartGuard(%v) or longer", f.setup.Expiry)
 }
 
-// role finds consequences of replication.
+// role finds the risks of replication.
 func (f *finder) role(n *NodeReport) {
 	switch {
 	case n.Mode == "cluster":
-		f.add(SeverityWarning, n.Node, "this is a Redis Cluster: a failover may lose locks, and the restart guard does not work in a cluster; use servers outside of clusters. This report describes one server of the cluster")
+		f.add(SeverityWarning, n.Node, "this is a Redis Cluster, and this report covers one of its servers: a failover may lose locks, and the restart guard does not work; use standalone servers")
 	case n.Role == "replica":
 		f.add(SeverityError, n.Node, "this server is a replica: it cannot vote, and may lack the latest locks; use its master")
 	case n.Replicas > 0:
@@ -47,10 +47,11 @@ func plural(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// memory finds whether the server may evict or refuse locks.
+// memory finds out whether the server may evict locks, or reject them because its memory is full.
 func (f *finder) memory(n *NodeReport) {
 	policy := n.Memory.Policy
-	evicts := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-") // a lock has a time to live
+	// The volatile policies evict keys that have an expiry, and all locks have one.
+	evicts := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-")
 	switch {
 	case evicts && n.Memory.Max > 0:
 		f.add(SeverityWarning, n.Node, "with maxmemory-policy %s, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere", policy)
@@ -61,7 +62,7 @@ func (f *finder) memory(n *NodeReport) {
 	}
 }
 
-// persistence finds which locks a restart loses.
+// persistence finds out which locks the server loses when it restarts.
 func (f *finder) persistence(n *NodeReport) {
 	p := n.Persistence
 	switch {
@@ -71,7 +72,7 @@ func (f *finder) persistence(n *NodeReport) {
 	case p.Log == "yes":
 		f.add(f.unguarded(n), n.Node, "the server answers before its log is on disk (appendfsync %s): a crash of the machine loses the latest locks; %s", p.Fsync, f.guardAdvice(n))
 	case n.Server == "":
-		f.add(SeverityNote, n.Node, "the server does not answer INFO: this report cannot tell whether the server is a replica, is in the list twice, evicts locks, or loses them in a restart; allow INFO, or check these points by hand")
+		f.add(SeverityNote, n.Node, "the server does not answer INFO: allow the command, so that this report can cover replication, eviction and persistence")
 	case p.Log == "":
 		f.add(SeverityNote, n.Node, "the server does not report its persistence: a restart may lose locks; %s", f.guardAdvice(n))
 	case p.Snapshots == "no":
@@ -81,7 +82,7 @@ func (f *finder) persistence(n *NodeReport) {
 	}
 }
 
-// clock finds whether a server's clock differs from the clock of this machine.
+// clock finds out whether a server's clock differs from the clock of this machine.
 func (f *finder) clock(n *NodeReport) {
 	if n.Clock == nil || n.Clock.Offset.Abs()-n.Clock.Error < clockTolerance {
 		return
@@ -119,5 +120,5 @@ func (f *finder) clocks() {
 	if f.setup.Fence {
 		s = SeverityWarning
 	}
-	f.add(s, last.Node, "the server's clock is %s ahead of that of #%d: fencing tokens may go backwards, since servers that lost their data continue from their clocks; synchronize the clocks", brief(apart), first.Node)
+	f.add(s, last.Node, "the server's clock is %s ahead of that of #%d: after a loss of data, fencing tokens may go backwards; synchronize the clocks", brief(apart), first.Node)
 }

@@ -9,11 +9,10 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// columns is the number of nodes in one table.
+// columns is the maximum number of nodes in one table.
 const columns = 5
 
-// String formats the report: tables of the nodes, the registered configurations, the findings, and
-// the conclusion.
+// String formats the report: tables of the nodes, the registered configurations, the findings, and the conclusion.
 func (r Report) String() string {
 	var b strings.Builder
 	if r.Configuration != "" {
@@ -99,7 +98,7 @@ func nodeTable(nodes []NodeReport) [][]string {
 			cell := row.of(n)
 			switch {
 			case n.Error != "" && cell == string(AbilityUnknown):
-				cell = "" // like most cells of a node that does not answer
+				cell = "" // a node that does not answer has empty cells
 			case cell == "" && n.Error == "":
 				cell = "unknown"
 			}
@@ -134,7 +133,7 @@ func durationOr(d time.Duration) string {
 	return d.String()
 }
 
-// shortened returns enough of an identifier to tell it from others.
+// shortened returns the beginning of an identifier, which is long enough to distinguish it from other identifiers.
 func shortened(id string) string { return id[:min(len(id), 12)] }
 
 func memoryOf(m pool.Memory) string {
@@ -180,7 +179,7 @@ func (f Finding) about() string {
 	return numbers(f.Nodes) + ": "
 }
 
-// numbers returns "#0 #2".
+// numbers formats the indices of nodes: "#0 #2".
 func numbers(nodes []int) string {
 	var all []string
 	for _, i := range nodes {

@@ -12,13 +12,13 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// The client alice is paused for longer than the expiry of its lock, and the client bob acquires the lock and writes. When alice
-// resumes, it tries to write, because it has not noticed the loss. Its fencing token is lower than that of bob, so the write is
-// rejected.
+// The client alice acquires the lock, and is then paused until the lock has expired. Meanwhile, the client bob acquires
+// the lock and writes. When alice resumes, it has not noticed the loss of the lock, and tries to write. The write is
+// rejected, because bob has a greater fencing token than alice.
 func Example() {
 	locker := redlatch.New(memory.New())
 	var file string
-	var guard fence.Register // in a server: fence.Redis, or fence.SQL
+	var guard fence.Register // for data on a server, use fence.Redis or fence.SQL
 	write := func(m *redlatch.Mutex, text string) error {
 		return guard.Do(m.Fence(), func() error { file = text; return nil })
 	}
@@ -27,7 +27,7 @@ func Example() {
 	if err := alice.Lock(context.Background()); err != nil {
 		log.Fatal(err)
 	}
-	// Here alice is paused, without notice: by the scheduler, a page fault, a slow disk.
+	// Here, alice is paused for longer than the expiry, for example by the scheduler, a page fault or a slow disk.
 
 	bob := locker.NewMutex("file", redlatch.WithFence())
 	if err := bob.Lock(context.Background()); err != nil { // waits until alice's lock has expired

@@ -1,29 +1,32 @@
-// Package fence has what a lock protects refuse those who come late: a holder that was
-// paused, at any step and for any time, and does not know yet that the lock is another's.
-// No lock with a time limit can stop such a one by itself.
+// Package fence rejects writes of clients that have lost a lock.
 //
-// Every lock with [redlatch.WithFence] has a fence, a number that is greater than that of
-// every earlier holder. What the lock protects keeps the highest that it has seen, and refuses a
-// lower one. To compare, to record, and to write must be one step there. That is what is done here:
+// A process can be paused for longer than the expiry of its lock, and resume while another client holds the lock. No
+// lock with a timeout can prevent that. With [redlatch.WithFence], each holder of a lock therefore receives a fencing
+// token: a number that is greater than the tokens of all earlier holders. The protected resource stores the greatest
+// token that it has seen, and rejects lower tokens.
 //
-//   - [Register] for what is in this process, and for tests;
-//   - [Redis] for what is in a Redis server: a script that runs only if the fence is not too low;
-//   - [SQL] for what is in an SQL database: a statement that goes into the transaction that writes.
+// The resource must compare the token, store it and write the data in one atomic step. This package implements that for
 //
-// All of them let the same fence in again, as one holder writes several times; refuse a lower
-// one by an error that matches [ErrStale] and tells both; and refuse 0, which is no fence, by
-// [ErrNone]. A refusal leaves everything as it was. They may be used by any number of clients at
-// once.
+//   - data in this process: [Register], which is also useful in tests;
+//   - data on a Redis server: [Redis], which runs a script;
+//   - data in an SQL database: [SQL], which a transaction must call before it writes the data.
 //
-// The highest fence must last as long as what it guards, and be lost only with that: it is
-// kept in the same place, and so has the same fate at a restart. If both go back to an earlier
-// state, as after a restart from a snapshot, one who is late may get in before the next holder has
-// written, as he would have at that time.
+// A holder can write several times, because the same token is accepted again. A token that is too low causes an error
+// that matches [ErrStale], and a token of 0 causes [ErrNone]. After either error, the data is unchanged. All functions
+// and methods are safe for concurrent use.
 //
-// A refusal comes only when a later holder has been here. One who is late and comes before the
-// next holder has written anything does no harm by that: it is as if he had come in time. A holder
-// that reads first, and writes by what it has read, must not rely on that: let it check its fence
-// before it reads, too. From then on nobody before it gets in.
+// # Storing the greatest token
+//
+// Store the greatest token in the same place as the data, so that a restart cannot lose one without the other. If a
+// server restarts from a snapshot, the token and the data both have an earlier state. A late write can then succeed
+// until the next holder has written.
+//
+// # Reading before writing
+//
+// The resource can reject a late write only after a later holder has used its token. As long as no later holder has
+// used its token, a late write does no harm: the result is the same as if the write had arrived in time. But if a
+// holder reads data to compute the data that it writes, it must also check its token before it reads. From then on, the
+// resource rejects the tokens of all earlier holders.
 //
 // [redlatch.WithFence]: https://pkg.go.dev/github.com/redlatch/redlatch#WithFence
 package fence
@@ -33,23 +36,24 @@ import (
 	"fmt"
 )
 
-// ErrStale is matched by the error of everything that was refused because a later holder of
-// the lock has been there. That is a [*StaleError].
-var ErrStale = errors.New("fence: a later holder of the lock has been here")
+// ErrStale means that a fencing token was rejected, because a later holder of the lock has already used a greater
+// token. Use errors.As with a *[StaleError] to get both tokens.
+var ErrStale = errors.New("fence: a later holder of the lock has used a greater fencing token")
 
-// ErrNone is matched by the error of everything that was to be done with a fence of 0.
-var ErrNone = errors.New("fence: the fence is 0, which is none: lock with redlatch.WithFence, and ask for Mutex.Fence when the lock is held")
+// ErrNone means that the fencing token is 0, which is never a valid token. To get a valid token, use the option
+// redlatch.WithFence, and call Mutex.Fence after the lock was acquired.
+var ErrNone = errors.New("fence: the fencing token is 0: use redlatch.WithFence, and call Mutex.Fence after Lock")
 
-// A StaleError says that a later holder of the lock has been there: whoever gets it has lost the
-// lock, and nothing was done. It is found by errors.As as *StaleError.
+// A StaleError is the error of a call with a fencing token that is too low. The caller has lost the lock, and the call
+// has changed nothing. The error matches [ErrStale].
 type StaleError struct {
-	Fence   uint64 // of who was refused
-	Highest uint64 // that has been there
+	Fence   uint64 // the rejected token
+	Highest uint64 // the greatest token that a later holder has used
 }
 
 // Error implements error.
 func (e *StaleError) Error() string {
-	return fmt.Sprintf("fence: %d comes too late: a later holder of the lock has been here, with %d", e.Fence, e.Highest)
+	return fmt.Sprintf("fence: fencing token %d rejected: a later holder has used %d", e.Fence, e.Highest)
 }
 
 // Is reports whether target is [ErrStale].

@@ -2,7 +2,7 @@ package fence
 
 import (
 	"context"
-	_ "embed" // the script is a file of its own
+	_ "embed" // for guard.lua
 	"errors"
 	"fmt"
 	"regexp"
@@ -11,30 +11,30 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Redis guards what is in a Redis server. It is how the server is sent a script, by EVAL: the
-// function of any client that does so. Of go-redis that is
+// Redis protects data on a Redis server. Its value is a function that runs a script there with the command EVAL.
+// For a client of go-redis, use
 //
 //	fence.Redis(func(ctx context.Context, script string, keys []string, args ...any) (any, error) {
 //		return client.Eval(ctx, script, keys, args...).Result()
 //	})
 //
-// and of a pool of redlatch [OnPool]. It has to return the server's error replies as errors
-// that have the server's words in them.
+// For a pool of redlatch, use [OnPool]. If the server replies with an error, the function must return an error that
+// contains the text of the reply.
 //
-// Each method is told which key keeps the highest fence of what is guarded: a string, that
-// nothing else changes or lets expire. In a Redis Cluster it is in the slot of what it
-// guards: "{account}:fence" for "{account}:balance". Whatever is done there past this package
-// is not guarded.
+// The argument highest of each method is the name of the key that stores the greatest fencing token for the protected
+// data. No other command may change this key or let it expire. In a Redis Cluster, the key must be in the same slot as
+// the data: use "{account}:fence" for "{account}:balance". Other commands can still change the data without a token.
 //
-// A method that fails for another reason than a refusal may have had its effect. Check and Set may
-// be called again then: one who has become late meanwhile is refused.
+// If a method returns an error that matches neither [ErrStale] nor [ErrNone], the server may have run the script. You
+// can then call Check and Set again. If a later holder has used its token meanwhile, these methods return ErrStale.
 type Redis func(ctx context.Context, script string, keys []string, args ...any) (any, error)
 
 //go:embed guard.lua
 var guardText string
 
-// OnPool returns what guards the server of a pool that one of redlatch's drivers has made. Its
-// arguments are strings, byte slices, or integers.
+// OnPool returns a Redis for the server of p, which must be a pool of one of redlatch's drivers. For other pools,
+// OnPool returns nil, and all methods of the result return an error. The arguments of scripts must be strings, byte
+// slices or integers.
 func OnPool(p pool.Pool) Redis {
 	node, ok := p.(interface{ Commander() pool.Commander })
 	if !ok {
@@ -57,7 +57,7 @@ func OnPool(p pool.Pool) Redis {
 	}
 }
 
-// argument returns arg as a [pool.Commander] takes it.
+// argument converts arg to a type that a [pool.Commander] accepts.
 func argument(arg any) (any, error) {
 	switch arg := arg.(type) {
 	case string, int64:
@@ -67,21 +67,23 @@ func argument(arg any) (any, error) {
 	case int, int8, int16, int32, uint, uint8, uint16, uint32, uint64:
 		return fmt.Sprint(arg), nil
 	}
-	return nil, fmt.Errorf("fence: an argument is a %T: give it as a string", arg)
+	return nil, fmt.Errorf("fence: unsupported argument type %T: use a string", arg)
 }
 
-var errNoPool = errors.New("fence: there is no way to send scripts: OnPool takes a pool that one of redlatch's drivers has made, or give a function")
+var errNoFunction = errors.New("fence: no function to run scripts: pass a pool of a redlatch driver to OnPool")
 
-// stale is what guard.lua says to those who are refused.
+// stale matches the error of guard.lua for a token that is too low.
 var stale = regexp.MustCompile(`STALEFENCE (\d+)`)
 
-// Run has the server run a script unless a higher fence than this one has been there, and returns
-// the script's reply. The key highest keeps the highest fence. To compare, to record and to run the
-// script are one step. A script that fails has been there all the same. Its first line is not "#!".
+// Run runs a script on the server, and returns the script's reply. If a greater fencing token was used before, Run does
+// not run the script, and returns an error that matches [ErrStale].
+//
+// The key highest stores the greatest token. The server compares the token, stores it and runs the script in one atomic
+// step. It stores the token even if the script fails. The script must not begin with "#!".
 func (r Redis) Run(ctx context.Context, highest string, fence uint64, script string, keys []string, args ...any) (any, error) {
 	switch {
 	case r == nil:
-		return nil, errNoPool
+		return nil, errNoFunction
 	case fence == 0:
 		return nil, ErrNone
 	}
@@ -96,18 +98,18 @@ func (r Redis) Run(ctx context.Context, highest string, fence uint64, script str
 			return nil, &StaleError{fence, seen}
 		}
 	}
-	return reply, err // with some clients a reply that is nil is an error
+	return reply, err // some client libraries return an error for a nil reply
 }
 
-// Set sets a key to a value unless a higher fence than this one has been there.
+// Set sets key to value. If a greater fencing token was used before, Set changes nothing, and returns an error that
+// matches [ErrStale].
 func (r Redis) Set(ctx context.Context, highest string, fence uint64, key string, value any) error {
 	_, err := r.Run(ctx, highest, fence, "return redis.call('SET', KEYS[1], ARGV[1])", []string{key}, value)
 	return err
 }
 
-// Check returns nil unless a higher fence has been there; then nobody with a lower one gets in
-// any more. What follows it is not guarded by it: somebody with a higher fence may have been there
-// when it happens.
+// Check returns nil if no greater fencing token was used before. After this call, lower tokens are rejected. Check does
+// not protect what the caller does next, because a later holder can use a greater token at any time.
 func (r Redis) Check(ctx context.Context, highest string, fence uint64) error {
 	_, err := r.Run(ctx, highest, fence, "return 1", nil)
 	return err

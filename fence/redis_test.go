@@ -12,9 +12,9 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// The script gets what it is given, and then what guards it, which it does not see: integration
-// tests that on servers.
-func TestRedisSendsTheScriptBehindTheGuard(t *testing.T) {
+// Run sends guard.lua in front of the script. It adds the name of a key and the fencing token to the arguments, and
+// guard.lua removes them again. The tests in the module integration run the scripts on real servers.
+func TestRedisSendsTheGuardBeforeTheScript(t *testing.T) {
 	var script string
 	var keys []string
 	var args []any
@@ -26,16 +26,16 @@ func TestRedisSendsTheScriptBehindTheGuard(t *testing.T) {
 	given[0], given[1], ours[0] = "a", "b", "x"
 	reply, err := r.Run(context.Background(), "highest", 1<<64-1, "return 7", given, ours...)
 	if reply != int64(7) || err != nil {
-		t.Errorf("got %v, %v", reply, err)
+		t.Errorf("got %v, %v, want the reply of the script", reply, err)
 	}
 	if !strings.HasSuffix(script, "\nreturn 7") || !strings.Contains(script, "STALEFENCE") {
-		t.Errorf("the script is %q", script)
+		t.Errorf("got the script %q, want guard.lua followed by the script", script)
 	}
 	if !slices.Equal(keys, []string{"a", "b", "highest"}) || !slices.Equal(args, []any{"x", "18446744073709551615"}) {
-		t.Errorf("the keys are %q, and the arguments %q", keys, args)
+		t.Errorf("got the keys %q and the arguments %q, want the given ones followed by the key and the token", keys, args)
 	}
 	if given[:3][2] != "" || ours[:2][1] != nil {
-		t.Error("it has written to what the caller keeps behind its keys and arguments")
+		t.Error("Run has written to the caller's slices")
 	}
 }
 
@@ -43,7 +43,7 @@ func TestRedisErrors(t *testing.T) {
 	ctx := context.Background()
 	for _, prefix := range []string{"", "ERR ", "some client: "} {
 		r := fence.Redis(func(context.Context, string, []string, ...any) (any, error) {
-			return nil, errors.New(prefix + "STALEFENCE 18446744073709551615 has been here")
+			return nil, errors.New(prefix + "STALEFENCE 18446744073709551615 is the greatest fencing token")
 		})
 		wantStale(t, r.Check(ctx, "highest", 9), 9, 1<<64-1)
 		wantStale(t, r.Set(ctx, "highest", 9, "key", "value"), 9, 1<<64-1)
@@ -55,24 +55,24 @@ func TestRedisErrors(t *testing.T) {
 		return nil, failure
 	})
 	if err := r.Check(ctx, "highest", 1); !errors.Is(err, failure) || errors.Is(err, fence.ErrStale) {
-		t.Errorf("a failure is %v", err)
+		t.Errorf("got %v, want the error of the function", err)
 	}
 	if err := r.Check(ctx, "highest", 0); !errors.Is(err, fence.ErrNone) || asked != 1 {
-		t.Errorf("no fence: %v, and it was sent", err)
+		t.Errorf("without a token: got %v, want ErrNone and no request", err)
 	}
 	for _, r := range []fence.Redis{nil, fence.OnPool(memory.New()), fence.OnPool(nil)} {
 		if err := r.Check(ctx, "highest", 1); err == nil || errors.Is(err, fence.ErrStale) {
-			t.Errorf("where there is no way to send it: %v", err)
+			t.Errorf("without a function: got %v, want an error other than ErrStale", err)
 		}
 	}
 }
 
-func TestStaleErrorTellsBothNumbers(t *testing.T) {
+func TestStaleErrorContainsBothTokens(t *testing.T) {
 	text := (&fence.StaleError{Fence: 17, Highest: 42}).Error()
 	if !strings.Contains(text, "17") || !strings.Contains(text, "42") {
-		t.Errorf("it says %q", text)
+		t.Errorf("got %q, want a text with both tokens", text)
 	}
 	if !errors.Is(fmt.Errorf("writing: %w", &fence.StaleError{Fence: 17, Highest: 42}), fence.ErrStale) {
-		t.Error("it does not match ErrStale")
+		t.Error("a wrapped StaleError does not match ErrStale")
 	}
 }

@@ -2,15 +2,15 @@ package fence
 
 import "sync"
 
-// A Register keeps the highest fence of something in this process. Its zero value has seen
-// none. It may be used by several goroutines at once.
+// A Register protects data in this process. It stores the greatest fencing token that a holder has used. The zero value
+// is ready to use. A Register is safe for concurrent use.
 type Register struct {
 	mu      sync.Mutex
 	highest uint64 // guarded by mu
 }
 
-// Do calls write unless a higher fence has been here, and returns what that returns; meanwhile
-// it lets in nobody else. A write that fails has been here all the same.
+// Do calls write and returns its error. If a greater fencing token was used before, Do does not call write, and returns
+// an error that matches [ErrStale]. While write runs, all other calls wait. Do stores the token even if write fails.
 func (r *Register) Do(fence uint64, write func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -24,13 +24,13 @@ func (r *Register) Do(fence uint64, write func() error) error {
 	return write()
 }
 
-// Check is Do with nothing to write: nobody with a lower fence gets in any more. What follows it
-// is not guarded by it: somebody with a higher fence may have been here when it happens.
+// Check returns nil if no greater fencing token was used before. After this call, lower tokens are rejected. Check does
+// not protect what the caller does next, because a later holder can use a greater token at any time.
 func (r *Register) Check(fence uint64) error {
 	return r.Do(fence, func() error { return nil })
 }
 
-// Highest returns the highest fence that has been here; 0 if none has.
+// Highest returns the greatest fencing token that was used, or 0 if no token was used.
 func (r *Register) Highest() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

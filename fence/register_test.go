@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/fence"
 )
 
-// wantStale checks that err refuses a fence, and tells both numbers.
+// wantStale checks that err is a StaleError with the given tokens.
 func wantStale(t *testing.T, err error, late, highest uint64) {
 	t.Helper()
 	var stale *fence.StaleError
@@ -17,7 +17,7 @@ func wantStale(t *testing.T, err error, late, highest uint64) {
 		t.Fatalf("got %v, want an error that matches ErrStale", err)
 	}
 	if stale.Fence != late || stale.Highest != highest {
-		t.Errorf("it tells of %d and %d, want %d and %d", stale.Fence, stale.Highest, late, highest)
+		t.Errorf("got the tokens %d and %d, want %d and %d", stale.Fence, stale.Highest, late, highest)
 	}
 }
 
@@ -26,29 +26,29 @@ func TestRegister(t *testing.T) {
 	wrote := 0
 	write := func() error { wrote++; return nil }
 	if err := r.Do(0, write); !errors.Is(err, fence.ErrNone) || wrote != 0 {
-		t.Errorf("without a fence: %v, and %d writes", err, wrote)
+		t.Errorf("without a token: got %v and %d writes, want ErrNone and no write", err, wrote)
 	}
 	for _, n := range []uint64{1, 1, 5, 5} {
 		if err := r.Do(n, write); err != nil {
-			t.Errorf("%d: %v", n, err)
+			t.Errorf("token %d: %v", n, err)
 		}
 	}
 	wantStale(t, r.Do(4, write), 4, 5)
 	wantStale(t, r.Check(1), 1, 5)
 	if wrote != 4 || r.Highest() != 5 {
-		t.Errorf("%d writes, and the highest fence is %d, want 4 and 5", wrote, r.Highest())
+		t.Errorf("got %d writes and the greatest token %d, want 4 and 5", wrote, r.Highest())
 	}
 	failure := errors.New("failure")
 	if err := r.Do(7, func() error { return failure }); err != failure {
-		t.Errorf("a write that fails: %v", err)
+		t.Errorf("got %v, want the error of the write", err)
 	}
 	wantStale(t, r.Check(6), 6, 7)
 	if err := r.Check(1<<64 - 1); err != nil {
-		t.Errorf("the greatest of all: %v", err)
+		t.Errorf("greatest possible token: %v", err)
 	}
 }
 
-// Whatever comes at once, what is written is in the order of the fences.
+// If several goroutines write at the same time, the tokens of their writes never decrease.
 func TestRegisterConcurrently(t *testing.T) {
 	var r fence.Register
 	var written []uint64
@@ -67,7 +67,7 @@ func TestRegisterConcurrently(t *testing.T) {
 	group.Wait()
 	for i, n := range written[1:] {
 		if n < written[i] {
-			t.Fatalf("fence %d wrote after %d", n, written[i])
+			t.Fatalf("token %d has written after token %d", n, written[i])
 		}
 	}
 }

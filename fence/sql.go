@@ -7,22 +7,23 @@ import (
 	"math"
 )
 
-// Schema creates the table that [SQL] needs, if it is not there: the highest fence of each
-// resource. It is for SQLite and PostgreSQL.
+// Schema is the statement that creates the table for [SQL], unless the table exists. The table stores the greatest
+// fencing token of each resource. The statement works with SQLite and PostgreSQL.
 const Schema = `CREATE TABLE IF NOT EXISTS redlatch_fences (
 	resource TEXT PRIMARY KEY,
 	fence    BIGINT NOT NULL
 )`
 
-// Statement compares and records: it affects no row if a higher fence than $2 has been at the
-// resource $1, and else one. It is what [SQL] executes, for those who use another package than
-// database/sql. It works on SQLite and PostgreSQL.
+// Statement is the statement that [SQL] executes. Use it if your program does not use database/sql. $1 is the resource,
+// and $2 is the fencing token. The statement stores the token and affects one row. If a greater token was used before,
+// it affects no row. The statement works with SQLite and PostgreSQL.
 const Statement = `INSERT INTO redlatch_fences (resource, fence) VALUES ($1, $2)
 ON CONFLICT (resource) DO UPDATE SET fence = excluded.fence WHERE redlatch_fences.fence <= excluded.fence`
 
-// SQL returns nil unless a higher fence than this one has been at the resource, in any
-// transaction that was committed. Then what else the transaction writes is guarded: until it ends
-// nobody else gets past the check, so check before writing, roll back if that fails, and commit at once.
+// SQL checks a fencing token in the transaction that writes the protected data. It returns nil if no committed
+// transaction has used a greater token for the same resource. Call SQL before the transaction writes. If SQL returns an
+// error, roll the transaction back. Commit soon, because other transactions that call SQL for the same resource wait
+// until this transaction has ended.
 //
 //	tx, err := db.BeginTx(ctx, nil)
 //	…
@@ -35,14 +36,15 @@ ON CONFLICT (resource) DO UPDATE SET fence = excluded.fence WHERE redlatch_fence
 //	}
 //	return tx.Commit()
 //
-// [An example] has all of this under a lock; a test runs it on SQLite and PostgreSQL.
+// [An example] calls SQL while it holds the lock.
 //
-// The table is that of [Schema], and the transaction one of SQLite or PostgreSQL. At the isolation
-// levels above READ COMMITTED, PostgreSQL fails one of two that come at once, with its own error.
-// SQLite lets one write at a time, and lets the other wait for as long as its busy_timeout says.
+// The database must be SQLite or PostgreSQL, with the table of [Schema]. At isolation levels above READ COMMITTED,
+// PostgreSQL returns an error to one of two transactions that call SQL at the same time. In SQLite, only one
+// transaction writes at a time. The other transactions wait for up to busy_timeout, and then fail.
 //
-// Where a row has a column of its own for the fence no table is needed: one statement compares,
-// records and writes, and affects no row if a higher fence has been there (or there is no such row):
+// If the protected row has a column for the fencing token, the table of Schema is not needed. A single statement can
+// then compare the token, store it and write the data. This statement affects no row if a greater token was used
+// before, or if the protected row does not exist:
 //
 //	UPDATE account SET balance = $1, fence = $2 WHERE id = 7 AND fence <= $2
 //
@@ -52,7 +54,7 @@ func SQL(ctx context.Context, tx *sql.Tx, resource string, fence uint64) error {
 	case fence == 0:
 		return ErrNone
 	case fence > math.MaxInt64:
-		return fmt.Errorf("fence: %d is more than a BIGINT holds: no lock has given that", fence)
+		return fmt.Errorf("fence: invalid fencing token %d: greater than a BIGINT", fence)
 	}
 	result, err := tx.ExecContext(ctx, Statement, resource, int64(fence))
 	if err != nil {
@@ -67,7 +69,7 @@ func SQL(ctx context.Context, tx *sql.Tx, resource string, fence uint64) error {
 	var highest int64
 	row := tx.QueryRowContext(ctx, `SELECT fence FROM redlatch_fences WHERE resource = $1`, resource)
 	if err := row.Scan(&highest); err != nil {
-		return fmt.Errorf("%w; with which fence is not known: %w", ErrStale, err)
+		return fmt.Errorf("%w; cannot read that token: %w", ErrStale, err)
 	}
 	return &StaleError{fence, uint64(highest)}
 }

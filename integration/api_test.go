@@ -21,10 +21,11 @@ const (
 	dropinPath  = "github.com/redlatch/redlatch/redsync"
 )
 
-// replaced lists redsync's packages, below its root, that the drop-in has too.
+// replaced lists the packages of redsync that have a drop-in replacement. The paths are relative to redsync's root
+// package.
 var replaced = []string{"", "/redis", "/redis/redigo", "/redis/goredis/v8", "/redis/goredis/v9", "/redis/rueidis"}
 
-// additions are what the drop-in exports beyond redsync.
+// additions lists the names that the drop-in replacement exports but redsync does not.
 var additions = []string{
 	"func WithRedlatch(option github.com/redlatch/redlatch.Option) Option",
 	"method (*ErrNodeTaken) Is(target error) bool",
@@ -33,9 +34,9 @@ var additions = []string{
 	"method (*Redsync) Redlatch() *github.com/redlatch/redlatch.Locker",
 }
 
-// The drop-in exports what redsync exports, with the same types, and its few
-// additions. A name that a new version of redsync has makes this fail.
-func TestExportedNamesAreRedsyncs(t *testing.T) {
+// The drop-in replacement exports the same names as redsync, with the same types, and a few additional names. The test
+// fails if a new version of redsync exports a name that the drop-in replacement lacks.
+func TestExportedNamesMatchRedsync(t *testing.T) {
 	load := loader(t)
 	var added []string
 	for _, path := range replaced {
@@ -53,11 +54,11 @@ func TestExportedNamesAreRedsyncs(t *testing.T) {
 	}
 	slices.Sort(added)
 	if !slices.Equal(added, additions) {
-		t.Errorf("it adds\n%s\nwant\n%s", strings.Join(added, "\n"), strings.Join(additions, "\n"))
+		t.Errorf("the drop-in adds\n%s\nwant\n%s", strings.Join(added, "\n"), strings.Join(additions, "\n"))
 	}
 }
 
-// loader returns an importer of compiled packages, as the go command makes them.
+// loader returns an importer for the packages. The importer reads the files that the go command has compiled.
 func loader(t *testing.T) types.Importer {
 	t.Helper()
 	args := []string{"list", "-export", "-deps", "-json=ImportPath,Export"}
@@ -85,8 +86,8 @@ func loader(t *testing.T) types.Importer {
 	})
 }
 
-// exported returns a line for each exported name, method and field of a package.
-// The drop-in's own path is written as redsync's: that is what is replaced.
+// exported returns a line for each exported name and method of a package. The lines contain redsync's import path even
+// if the package is the drop-in replacement, so that a test can compare the lines of both packages.
 func exported(t *testing.T, load types.Importer, path string) []string {
 	t.Helper()
 	p, err := load.Import(path)
@@ -96,7 +97,7 @@ func exported(t *testing.T, load types.Importer, path string) []string {
 	var lines []string
 	add := func(format string, args ...any) {
 		line := strings.ReplaceAll(fmt.Sprintf(format, args...), dropinPath, redsyncPath)
-		// A drop-in's driver takes a name for an alias of redlatch's own.
+		// In the drop-in replacement, the type Pool for redigo is an alias for a type of redlatch's driver.
 		lines = append(lines, strings.ReplaceAll(line, "github.com/redlatch/redlatch/pool/redigo", redsyncPath+"/redis/redigo"))
 	}
 	for _, name := range p.Scope().Names() {
@@ -128,7 +129,7 @@ func exported(t *testing.T, load types.Importer, path string) []string {
 	return lines
 }
 
-// shape returns a type without what is not exported of it.
+// shape describes a type. The description of a struct contains only its exported fields.
 func shape(t types.Type) string {
 	s, ok := t.(*types.Struct)
 	if !ok {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// everything reports whether no case has been left out by -run.
-func everything() bool {
+// allCasesSelected reports whether the flag -run selects all test cases.
+func allCasesSelected() bool {
 	run := flag.Lookup("test.run").Value.String()
 	return run == "" || !strings.Contains(run, "/")
 }
@@ -17,362 +17,392 @@ func everything() bool {
 var cases = []struct {
 	name    string
 	numbers []int
-	play    func(*stage)
+	run     func(*caseRunner)
 }{
-	{"free", anyNumber, func(s *stage) {
-		m := s.mutex()
-		s.sees("before", m.Name(), m.Value() == "", m.Until().IsZero())
+	{"free", anyNodeCount, func(r *caseRunner) {
+		m := r.mutex()
+		r.record("before", m.Name(), m.Value() == "", m.Until().IsZero())
 		start := time.Now()
-		s.lock(m)
+		r.lock(m)
 		validity := m.Until().Sub(start).Round(time.Second)
-		s.sees("valid for", validity, len(m.Value()))
-		s.settle(m.Value())
-		s.keys(m, "mine for a minute")
-		s.valid(m)
-		s.onAll("PEXPIRE", s.subject, 30_000)
-		s.extend(m)
-		s.keys(m, "mine for a minute")
-		s.unlock(m)
-		s.keys(m, "none")
-		s.unlock(m)
-		s.tryLock(m)
-		s.unlock(m)
+		r.record("valid for", validity, len(m.Value()))
+		r.awaitKeys(m.Value())
+		r.keys(m, "mine for a minute")
+		r.valid(m)
+		r.onAll("PEXPIRE", r.lockName, 30_000)
+		r.extend(m)
+		r.keys(m, "mine for a minute")
+		r.unlock(m)
+		r.keys(m, "none")
+		r.unlock(m)
+		r.tryLock(m)
+		r.unlock(m)
 	}},
-	{"with contexts", anyNumber, func(s *stage) {
-		m := s.mutex()
+	{"with contexts", anyNodeCount, func(r *caseRunner) {
+		m := r.mutex()
 		for _, ctx := range []context.Context{context.Background(), nil} {
-			s.calls("LockContext", m, func(m contextMutex) (any, error) { return nil, m.LockContext(ctx) })
-			s.settle(m.Value())
-			s.calls("ExtendContext", m, func(m contextMutex) (any, error) { ok, err := m.ExtendContext(ctx); return ok, err })
-			s.calls("ValidContext", m, func(m contextMutex) (any, error) { ok, err := m.ValidContext(ctx); return ok, err })
-			s.calls("UnlockContext", m, func(m contextMutex) (any, error) { ok, err := m.UnlockContext(ctx); return ok, err })
-			s.keys(m, "none")
-			s.calls("TryLockContext", m, func(m contextMutex) (any, error) { return nil, m.TryLockContext(ctx) })
-			s.unlock(m)
-			s.keys(m, "none")
+			r.call("LockContext", m, func(m contextMutex) (any, error) { return nil, m.LockContext(ctx) })
+			r.awaitKeys(m.Value())
+			r.call("ExtendContext", m, func(m contextMutex) (any, error) { ok, err := m.ExtendContext(ctx); return ok, err })
+			r.call("ValidContext", m, func(m contextMutex) (any, error) { ok, err := m.ValidContext(ctx); return ok, err })
+			r.call("UnlockContext", m, func(m contextMutex) (any, error) { ok, err := m.UnlockContext(ctx); return ok, err })
+			r.keys(m, "none")
+			r.call("TryLockContext", m, func(m contextMutex) (any, error) { return nil, m.TryLockContext(ctx) })
+			r.unlock(m)
+			r.keys(m, "none")
 		}
 	}},
-	{"another's", anyNumber, func(s *stage) {
-		s.onAll("SET", s.subject, "another")
+	{"taken", anyNodeCount, func(r *caseRunner) {
+		r.onAll("SET", r.lockName, "another")
 		for _, change := range []func(*settings){
 			func(*settings) {},
 			func(set *settings) { set.failFast = true },
 			func(set *settings) { set.shuffle = true },
 			func(set *settings) { set.value = "handed over" },
 		} {
-			m := s.mutex(change)
-			s.lock(m)
-			s.tryLock(m)
-			s.keys(m, "another's for ever")
+			m := r.mutex(change)
+			r.lock(m)
+			r.tryLock(m)
+			r.keys(m, "another's without expiry")
 		}
-		m := s.mutex(func(set *settings) { set.value = "lost" })
-		s.valid(m)
-		s.extend(m)
-		s.unlock(m)
-		s.keys(m, "another's for ever")
+		m := r.mutex(func(set *settings) { set.value = "lost" })
+		r.valid(m)
+		r.extend(m)
+		r.unlock(m)
+		r.keys(m, "another's without expiry")
 	}},
-	{"another's on a minority", onNumbers(3, 5), func(s *stage) {
-		s.on(s.minority(), "SET", s.subject, "another")
-		m := s.mutex()
-		s.lock(m)
-		s.keys(m, "another's for ever and mine for a minute")
-		s.valid(m)
-		s.extend(m)
-		s.unlock(m)
-		s.keys(m, "another's for ever and none")
+	{"taken on a minority", nodeCounts(3, 5), func(r *caseRunner) {
+		r.on(r.minority(), "SET", r.lockName, "another")
+		m := r.mutex()
+		r.lock(m)
+		r.keys(m, "another's without expiry and mine for a minute")
+		r.valid(m)
+		r.extend(m)
+		r.unlock(m)
+		r.keys(m, "another's without expiry and none")
 	}},
-	{"another's on a quorum", onNumbers(3, 5), func(s *stage) {
-		s.on(s.quorum(), "SET", s.subject, "another")
-		m := s.mutex()
-		s.lock(m)
-		s.keys(m, "another's for ever and none")
+	{"taken on a quorum", nodeCounts(3, 5), func(r *caseRunner) {
+		r.on(r.quorum(), "SET", r.lockName, "another")
+		m := r.mutex()
+		r.lock(m)
+		r.keys(m, "another's without expiry and none")
 	}},
-	{"gone on all", anyNumber, func(s *stage) {
-		m := s.locked()
-		s.onAll("DEL", s.subject)
-		s.valid(m)
-		s.extend(m)
-		s.unlock(m)
-		s.keys(m, "none")
+	{"key deleted", anyNodeCount, func(r *caseRunner) {
+		m := r.lockedMutex()
+		r.onAll("DEL", r.lockName)
+		r.valid(m)
+		r.extend(m)
+		r.unlock(m)
+		r.keys(m, "none")
 	}},
-	{"expired", onNumbers(1, 3), func(s *stage) {
-		m := s.mutex(func(set *settings) { set.expiry, set.timeout = time.Second, 1 }) // the time that an answer has
-		s.lock(m)
-		s.expire()
-		s.extend(m)
-		s.unlock(m)
-		s.keys(m, "none")
+	{"expired", nodeCounts(1, 3), func(r *caseRunner) {
+		// The node timeout is as long as the expiry.
+		m := r.mutex(func(set *settings) { set.expiry, set.timeout = time.Second, 1 })
+		r.lock(m)
+		r.awaitExpiry()
+		r.extend(m)
+		r.unlock(m)
+		r.keys(m, "none")
 	}},
-	{"another's since", anyNumber, func(s *stage) {
-		m := s.locked()
-		s.onAll("SET", s.subject, "another")
-		s.valid(m)
-		s.extend(m)
-		s.unlock(m)
-		s.keys(m, "another's for ever")
+	{"taken over", anyNodeCount, func(r *caseRunner) {
+		m := r.lockedMutex()
+		r.onAll("SET", r.lockName, "another")
+		r.valid(m)
+		r.extend(m)
+		r.unlock(m)
+		r.keys(m, "another's without expiry")
 	}},
-	{"of another type", anyNumber, func(s *stage) {
-		s.onAll("RPUSH", s.subject, "x")
-		m := s.mutex(func(set *settings) { set.value = "v" })
-		s.lock(m)
-		s.tryLock(m)
-		s.extend(m)
-		s.unlock(m)
-		s.valid(m)
-		s.keys(m, "list")
+	{"of another type", anyNodeCount, func(r *caseRunner) {
+		r.onAll("RPUSH", r.lockName, "x")
+		m := r.mutex(func(set *settings) { set.value = "v" })
+		r.lock(m)
+		r.tryLock(m)
+		r.extend(m)
+		r.unlock(m)
+		r.valid(m)
+		r.keys(m, "list")
 	}},
-	{"a minority down", onNumbers(3, 5), func(s *stage) {
-		s.down = s.minority()
-		m := s.locked()
-		s.keys(m, "mine for a minute")
-		s.extend(m)
-		s.valid(m)
-		other := s.mutex()
-		s.lock(other)
-		s.unlock(m)
-		s.keys(m, "none")
+	{"a minority down", nodeCounts(3, 5), func(r *caseRunner) {
+		r.down = r.minority()
+		m := r.lockedMutex()
+		r.keys(m, "mine for a minute")
+		r.extend(m)
+		r.valid(m)
+		other := r.mutex()
+		r.lock(other)
+		r.unlock(m)
+		r.keys(m, "none")
 	}},
-	{"a quorum down", anyNumber, func(s *stage) {
-		s.down = s.quorum()
-		m := s.mutex(func(set *settings) { set.value = "v" })
-		s.lock(m)
-		s.tryLock(m)
-		s.extend(m)
-		s.unlock(m)
-		s.valid(m)
-		if len(s.reachable()) > 0 {
-			s.keys(m, "none")
+	{"a quorum down", anyNodeCount, func(r *caseRunner) {
+		r.down = r.quorum()
+		m := r.mutex(func(set *settings) { set.value = "v" })
+		r.lock(m)
+		r.tryLock(m)
+		r.extend(m)
+		r.unlock(m)
+		r.valid(m)
+		if len(r.reachable()) > 0 {
+			r.keys(m, "none")
 		}
 	}},
-	{"one down and one another's", onNumbers(3), func(s *stage) {
-		s.down = []int{0}
-		s.on([]int{1}, "SET", s.subject, "another")
-		m := s.mutex()
-		s.lock(m)
-		s.keys(m, "another's for ever and none")
+	{"one down and one taken", nodeCounts(3), func(r *caseRunner) {
+		r.down = []int{0}
+		r.on([]int{1}, "SET", r.lockName, "another")
+		m := r.mutex()
+		r.lock(m)
+		r.keys(m, "another's without expiry and none")
 	}},
-	{"a minority paused", onNumbers(3, 5), func(s *stage) {
-		m := s.locked()
-		all(s.t, s.nodes[:len(s.minority())], paused.begin)
-		s.extend(m)
-		s.unlock(m)
-		s.tryLock(m)
-		s.unlock(m)
-		all(s.t, s.nodes[:len(s.minority())], paused.end)
-		s.keys(m, "none")
+	{"a minority paused", nodeCounts(3, 5), func(r *caseRunner) {
+		m := r.lockedMutex()
+		all(r.t, r.nodes[:len(r.minority())], paused.begin)
+		r.extend(m)
+		r.unlock(m)
+		r.tryLock(m)
+		r.unlock(m)
+		all(r.t, r.nodes[:len(r.minority())], paused.end)
+		r.keys(m, "none")
 	}},
-	{"all paused", onNumbers(1), func(s *stage) {
-		m := s.locked(func(set *settings) { set.timeout = 0.005 })
-		all(s.t, s.nodes, paused.begin)
-		s.extend(m)
-		s.unlock(m)
-		s.tryLock(s.mutex(func(set *settings) { set.timeout = 0.005 }))
-		all(s.t, s.nodes, paused.end)
-		s.keys(m, "none")
+	{"all paused", nodeCounts(1), func(r *caseRunner) {
+		m := r.lockedMutex(func(set *settings) { set.timeout = 0.005 })
+		all(r.t, r.nodes, paused.begin)
+		r.extend(m)
+		r.unlock(m)
+		r.tryLock(r.mutex(func(set *settings) { set.timeout = 0.005 }))
+		all(r.t, r.nodes, paused.end)
+		r.keys(m, "none")
 	}},
-	{"context ends while all are paused", onNumbers(1), func(s *stage) {
-		m := s.locked()
-		all(s.t, s.nodes, paused.begin)
+	{"context ends while all are paused", nodeCounts(1), func(r *caseRunner) {
+		m := r.lockedMutex()
+		all(r.t, r.nodes, paused.begin)
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
-		s.calls("ExtendContext", m, func(m contextMutex) (any, error) { ok, err := m.ExtendContext(ctx); return ok, err })
-		all(s.t, s.nodes, paused.end)
-		s.keys(m, "mine for a minute")
+		r.call("ExtendContext", m, func(m contextMutex) (any, error) { ok, err := m.ExtendContext(ctx); return ok, err })
+		all(r.t, r.nodes, paused.end)
+		r.keys(m, "mine for a minute")
 	}},
-	{"context ended before", anyNumber, func(s *stage) {
+	{"context ended before", anyNodeCount, func(r *caseRunner) {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		m := s.mutex()
-		s.calls("LockContext", m, func(m contextMutex) (any, error) { return nil, m.LockContext(ctx) })
-		s.calls("TryLockContext", m, func(m contextMutex) (any, error) { return nil, m.TryLockContext(ctx) })
-		s.onAll("DEL", s.subject) // redsync may hold the lock
-		m = s.locked()
-		s.calls("ExtendContext", m, func(m contextMutex) (any, error) { ok, err := m.ExtendContext(ctx); return ok, err })
-		s.calls("UnlockContext", m, func(m contextMutex) (any, error) { ok, err := m.UnlockContext(ctx); return ok, err })
-		s.keys(m, "none")
+		m := r.mutex()
+		r.call("LockContext", m, func(m contextMutex) (any, error) { return nil, m.LockContext(ctx) })
+		r.call("TryLockContext", m, func(m contextMutex) (any, error) { return nil, m.TryLockContext(ctx) })
+		r.onAll("DEL", r.lockName) // redsync may have acquired the lock
+		m = r.lockedMutex()
+		r.call("ExtendContext", m, func(m contextMutex) (any, error) { ok, err := m.ExtendContext(ctx); return ok, err })
+		r.call("UnlockContext", m, func(m contextMutex) (any, error) { ok, err := m.UnlockContext(ctx); return ok, err })
+		r.keys(m, "none")
 	}},
-	{"context ends in a delay", anyNumber, func(s *stage) {
-		s.onAll("SET", s.subject, "another")
+	{"context ends in a delay", anyNodeCount, func(r *caseRunner) {
+		r.onAll("SET", r.lockName, "another")
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
-		m := s.mutex(func(set *settings) {
+		m := r.mutex(func(set *settings) {
 			set.delays = func(int) time.Duration { cancel(); return time.Minute }
 		})
-		s.calls("LockContext", m, func(m contextMutex) (any, error) { return nil, m.LockContext(ctx) })
-		s.keys(m, "another's for ever")
+		r.call("LockContext", m, func(m contextMutex) (any, error) { return nil, m.LockContext(ctx) })
+		r.keys(m, "another's without expiry")
 	}},
-	{"delays", anyNumber, func(s *stage) {
-		s.onAll("SET", s.subject, "another")
+	{"delays", anyNodeCount, func(r *caseRunner) {
+		r.onAll("SET", r.lockName, "another")
 		var delays []int
 		made := 0
-		m := s.mutex(func(set *settings) {
+		m := r.mutex(func(set *settings) {
 			set.tries = 4
 			set.delays = func(n int) time.Duration { delays = append(delays, n); return -1 }
 			set.gen = func() (string, error) { made++; return "made", nil }
 		})
-		s.lock(m)
-		s.sees("delays", delays, made)
+		r.lock(m)
+		r.record("delays", delays, made)
 	}},
-	{"values", anyNumber, func(s *stage) {
-		m := s.mutex(func(set *settings) { set.gen = func() (string, error) { return "made", nil } })
-		s.lock(m)
-		s.sees("value", m.Value())
-		s.settle("made")
-		s.unlock(m)
-		s.keys(m, "none")
+	{"values", anyNodeCount, func(r *caseRunner) {
+		m := r.mutex(func(set *settings) { set.gen = func() (string, error) { return "made", nil } })
+		r.lock(m)
+		r.record("value", m.Value())
+		r.awaitKeys("made")
+		r.unlock(m)
+		r.keys(m, "none")
 		failure := errors.New("no value")
-		err := s.lock(s.mutex(func(set *settings) { set.gen = func() (string, error) { return "", failure } }))
-		s.sees("as it is", err == failure)
+		err := r.lock(r.mutex(func(set *settings) { set.gen = func() (string, error) { return "", failure } }))
+		r.record("same error", err == failure)
 	}},
-	{"drift", anyNumber, func(s *stage) {
-		m := s.mutex(func(set *settings) { set.drift = 0.5 })
+	{"drift", anyNodeCount, func(r *caseRunner) {
+		m := r.mutex(func(set *settings) { set.drift = 0.5 })
 		start := time.Now()
-		s.lock(m)
-		s.sees("valid for", m.Until().Sub(start).Round(time.Second))
-		s.unlock(m)
+		r.lock(m)
+		r.record("valid for", m.Until().Sub(start).Round(time.Second))
+		r.unlock(m)
 	}},
-	{"bad settings", anyNumber, func(s *stage) {
+	{"invalid settings", anyNodeCount, func(r *caseRunner) {
 		for _, change := range []func(*settings){
 			func(set *settings) { set.tries = 0 },
 			func(set *settings) { set.drift = 1 },
 		} {
-			m := s.mutex(change)
-			s.lock(m)
-			s.keys(m, "none")
+			m := r.mutex(change)
+			r.lock(m)
+			r.keys(m, "none")
 		}
 	}},
-	{"never locked", anyNumber, func(s *stage) {
+	{"never locked", anyNodeCount, func(r *caseRunner) {
 		for _, change := range []func(*settings){func(*settings) {}, func(set *settings) { set.setNX = true }} {
-			m := s.mutex(change)
-			s.unlock(m)
-			s.valid(m)
-			s.extend(m)
-			s.keys(m, "none")
-			s.onAll("DEL", s.subject)
+			m := r.mutex(change)
+			r.unlock(m)
+			r.valid(m)
+			r.extend(m)
+			r.keys(m, "none")
+			r.onAll("DEL", r.lockName)
 		}
 	}},
-	{"unlocked", anyNumber, func(s *stage) {
+	{"unlocked", anyNodeCount, func(r *caseRunner) {
 		for _, change := range []func(*settings){func(*settings) {}, func(set *settings) { set.setNX = true }} {
-			m := s.locked(change)
-			s.unlock(m)
-			s.keys(m, "none")
-			s.extend(m)
-			s.keys(m, "none")
-			s.onAll("DEL", s.subject)
+			m := r.lockedMutex(change)
+			r.unlock(m)
+			r.keys(m, "none")
+			r.extend(m)
+			r.keys(m, "none")
+			r.onAll("DEL", r.lockName)
 		}
 	}},
-	{"SetNX on Extend", anyNumber, func(s *stage) {
-		m := s.locked(func(set *settings) { set.setNX = true })
-		s.onAll("DEL", s.subject)
-		s.extend(m)
-		s.keys(m, "mine for a minute")
-		s.unlock(m)
-		s.keys(m, "none")
+	{"SetNX on Extend", anyNodeCount, func(r *caseRunner) {
+		m := r.lockedMutex(func(set *settings) { set.setNX = true })
+		r.onAll("DEL", r.lockName)
+		r.extend(m)
+		r.keys(m, "mine for a minute")
+		r.unlock(m)
+		r.keys(m, "none")
 	}},
-	{"lost on a minority", onNumbers(3, 5), func(s *stage) {
-		m := s.locked()
-		s.on(s.minority(), "DEL", s.subject)
-		s.extend(m)
-		s.keys(m, "mine for a minute")
-		s.unlock(m)
-		s.keys(m, "none")
+	{"lost on a minority", nodeCounts(3, 5), func(r *caseRunner) {
+		m := r.lockedMutex()
+		r.on(r.minority(), "DEL", r.lockName)
+		r.extend(m)
+		r.keys(m, "mine for a minute")
+		r.unlock(m)
+		r.keys(m, "none")
 	}},
-	{"two mutexes", anyNumber, func(s *stage) {
-		one, two := s.locked(), s.mutex()
-		s.lock(two)
-		s.unlock(two)
-		s.keys(one, "mine for a minute")
-		s.unlock(one)
-		s.keys(one, "none")
-		s.lock(two)
-		s.unlock(one)
-		s.unlock(two)
-		s.keys(two, "none")
+	{"two mutexes", anyNodeCount, func(r *caseRunner) {
+		one, two := r.lockedMutex(), r.mutex()
+		r.lock(two)
+		r.unlock(two)
+		r.keys(one, "mine for a minute")
+		r.unlock(one)
+		r.keys(one, "none")
+		r.lock(two)
+		r.unlock(one)
+		r.unlock(two)
+		r.keys(two, "none")
 	}},
-	{"shared", anyNumber, func(s *stage) {
-		m := s.locked()
-		s.onAll("DEL", s.subject) // the first user's time is over
-		s.lock(m)                 // the second user
-		s.settle(m.Value())
-		s.unlock(m) // the first, late
-		s.keys(m, "none")
-		s.unlock(m) // the second
+	{"shared mutex", anyNodeCount, func(r *caseRunner) {
+		m := r.lockedMutex()
+		r.onAll("DEL", r.lockName) // the lock of the first user expires
+		r.lock(m)                  // the second user locks
+		r.awaitKeys(m.Value())
+		r.unlock(m) // the first user unlocks too late
+		r.keys(m, "none")
+		r.unlock(m) // the second user unlocks
 	}},
-	{"locked twice", anyNumber, func(s *stage) {
-		m := s.locked()
-		s.lock(m)
-		s.tryLock(m)
-		s.keys(m, "mine for a minute")
-		s.unlock(m)
-		s.keys(m, "none")
+	{"locked twice", anyNodeCount, func(r *caseRunner) {
+		m := r.lockedMutex()
+		r.lock(m)
+		r.tryLock(m)
+		r.keys(m, "mine for a minute")
+		r.unlock(m)
+		r.keys(m, "none")
 	}},
-	{"handed over", anyNumber, func(s *stage) {
-		one := s.locked()
-		two := s.mutex(func(set *settings) { set.value = one.Value() })
-		s.valid(two)
-		s.onAll("PEXPIRE", s.subject, 30_000)
-		s.extend(two)
-		s.keys(two, "mine for a minute")
-		s.unlock(two)
-		s.keys(two, "none")
-		s.unlock(one)
+	{"value passed on", anyNodeCount, func(r *caseRunner) {
+		one := r.lockedMutex()
+		two := r.mutex(func(set *settings) { set.value = one.Value() })
+		r.valid(two)
+		r.onAll("PEXPIRE", r.lockName, 30_000)
+		r.extend(two)
+		r.keys(two, "mine for a minute")
+		r.unlock(two)
+		r.keys(two, "none")
+		r.unlock(one)
 	}},
 }
 
-// differences are those that are intended: by case, what is seen with redsync and
-// with the drop-in, and the number under which docs/from-redsync.md has the reason.
-// One with a question mark need not be seen: it depends on who answers first.
-var differences = map[string]map[string]string{
-	"another's on a minority": {
-		"Valid: true node taken -> Valid: true nil": "D3",
+// A reason explains why the result of the drop-in replacement differs from redsync's result.
+type reason struct {
+	text     string
+	optional bool // whether the difference is absent in some runs
+}
+
+// This method returns an optional copy of r. It is for differences that do not occur in every run, because they depend
+// on which node answers first.
+func (r reason) sometimes() reason {
+	r.optional = true
+	return r
+}
+
+// These are the reasons for all intended differences from redsync. docs/from-redsync.md describes the differences for
+// users.
+var (
+	noLockByExtend        = reason{text: "Extend does not acquire a lock that the mutex has never acquired or has released"}
+	noRequestIfNotHeld    = reason{text: "Extend and Unlock send nothing if the mutex holds no lock"}
+	extendRepairs         = reason{text: "Extend restores the lock on nodes that have lost it"}
+	invalidOption         = reason{text: "errors about invalid options match ErrConfig"}
+	timeoutMatches        = reason{text: "errors of calls that time out match context.DeadlineExceeded"}
+	cancelledContextFails = reason{text: "calls with a cancelled context do nothing and return its error"}
+	cancelledLockMatches  = reason{text: "the error of a cancelled Lock also matches the error of the context"}
+	lateRelease           = reason{text: "keys on nodes that hang are deleted when the nodes answer again"}
+	backgroundUnlock      = reason{text: "Unlock with a cancelled context releases the lock in the background"}
+	validIgnoresMinority  = reason{text: "Valid returns no error if only a minority of the nodes fails"}
+	knownFailures         = reason{text: "errors list the failures that were known when the call was decided"}
+	sameValueKept         = reason{text: "a Lock that fails does not delete a key that has the same value"}
+)
+
+// differences lists the intended differences for each test case. A difference has the form "result of redsync -> result
+// of the drop-in replacement".
+var differences = map[string]map[string]reason{
+	"taken on a minority": {
+		"Valid: true node taken -> Valid: true nil": validIgnoresMinority,
 	},
 	"a minority down": {
-		"Valid: true node failed -> Valid: true nil":   "D3",
-		"Lock: taken -> Lock: node failed, node taken": "D4?",
+		"Valid: true node failed -> Valid: true nil":   validIgnoresMinority,
+		"Lock: taken -> Lock: node failed, node taken": knownFailures.sometimes(),
 	},
 	"a quorum down": {
-		"Extend: false node failed, node taken -> Extend: false node failed": "D4?",
-		"Valid: false node failed, node taken -> Valid: false node failed":   "D4?",
-		"Unlock: false expired, node failed -> Unlock: false node failed":    "D4?",
+		"Extend: false node failed, node taken -> Extend: false node failed": knownFailures.sometimes(),
+		"Valid: false node failed, node taken -> Valid: false node failed":   knownFailures.sometimes(),
+		"Unlock: false expired, node failed -> Unlock: false node failed":    knownFailures.sometimes(),
 	},
 	"a minority paused": {
-		"keys: another's for a minute and none -> keys: none": "C11",
+		"keys: another's for a minute and none -> keys: none": lateRelease,
 	},
-	"all paused": { // redigo's own timeout is not that of a context
-		"Extend: false node failed -> Extend: false deadline, node failed": "C8",
-		"Unlock: false node failed -> Unlock: false deadline, node failed": "C8",
-		"TryLock: node failed -> TryLock: deadline, node failed":           "C8",
-		"keys: mine for a minute -> keys: none":                            "C11",
+	"all paused": { // redsync returns redigo's timeout error, which does not match context.DeadlineExceeded
+		"Extend: false node failed -> Extend: false deadline, node failed": timeoutMatches,
+		"Unlock: false node failed -> Unlock: false deadline, node failed": timeoutMatches,
+		"TryLock: node failed -> TryLock: deadline, node failed":           timeoutMatches,
+		"keys: mine for a minute -> keys: none":                            lateRelease,
 	},
 	"context ends while all are paused": {
-		"ExtendContext: false node failed -> ExtendContext: false deadline, node failed": "C8",
+		"ExtendContext: false node failed -> ExtendContext: false deadline, node failed": timeoutMatches,
 	},
 	"context ended before": {
-		"LockContext: nil new value new until -> LockContext: == ErrFailed, canceled":     "C9",
-		"TryLockContext: taken -> TryLockContext: canceled, node failed":                  "C9",
-		"ExtendContext: true nil new until -> ExtendContext: false canceled, node failed": "C9",
-		"UnlockContext: true nil -> UnlockContext: false canceled, node failed":           "C12?",
+		"LockContext: nil new value new until -> LockContext: == ErrFailed, canceled":     cancelledContextFails,
+		"TryLockContext: taken -> TryLockContext: canceled, node failed":                  cancelledContextFails,
+		"ExtendContext: true nil new until -> ExtendContext: false canceled, node failed": cancelledContextFails,
+		"UnlockContext: true nil -> UnlockContext: false canceled, node failed":           backgroundUnlock.sometimes(),
 	},
 	"context ends in a delay": {
-		"LockContext: == ErrFailed -> LockContext: == ErrFailed, canceled": "C10",
+		"LockContext: == ErrFailed -> LockContext: == ErrFailed, canceled": cancelledLockMatches,
 	},
-	"bad settings": {
-		"Lock: == ErrFailed -> Lock: ErrFailed, bad configuration":                                                               "C7",
-		"Lock: == ErrFailed -> Lock: ErrFailed, bad configuration: the drift factor is 1: it must be at least 0 and less than 1": "C7",
+	"invalid settings": {
+		"Lock: == ErrFailed -> Lock: ErrFailed, bad configuration":                                                               invalidOption,
+		"Lock: == ErrFailed -> Lock: ErrFailed, bad configuration: the drift factor is 1: it must be at least 0 and less than 1": invalidOption,
 	},
 	"never locked": {
-		"Unlock: false expired -> Unlock: false expired, the lock is not held": "C3",
-		"Extend: true nil new until -> Extend: false taken":                    "C2",
-		"keys: mine for a minute -> keys: none":                                "C2",
+		"Unlock: false expired -> Unlock: false expired, the lock is not held": noRequestIfNotHeld,
+		"Extend: true nil new until -> Extend: false taken":                    noLockByExtend,
+		"keys: mine for a minute -> keys: none":                                noLockByExtend,
 	},
 	"unlocked": {
-		"Extend: true nil new until -> Extend: false taken": "C2",
-		"keys: mine for a minute -> keys: none":             "C2",
+		"Extend: true nil new until -> Extend: false taken": noLockByExtend,
+		"keys: mine for a minute -> keys: none":             noLockByExtend,
 	},
 	"lost on a minority": {
-		"keys: mine for a minute and none -> keys: mine for a minute": "C6",
+		"keys: mine for a minute and none -> keys: mine for a minute": extendRepairs,
 	},
 	"two mutexes": {
-		"Unlock: false taken -> Unlock: false expired, the lock is not held": "C3",
+		"Unlock: false taken -> Unlock: false expired, the lock is not held": noRequestIfNotHeld,
 	},
 }

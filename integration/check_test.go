@@ -19,7 +19,7 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-func TestMark(t *testing.T) {
+func TestRegistrar(t *testing.T) {
 	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		p := pools(t, nodes)[0].(pool.Registrar)
 		pooltest.RunRegistrar(t, p)
@@ -28,7 +28,7 @@ func TestMark(t *testing.T) {
 	})
 }
 
-// userPool returns a pool on s of a user who is allowed what the rules say.
+// userPool creates a user with the given ACL rules on s, and returns a pool that connects as this user.
 func userPool(t *testing.T, s *servers.Server, user string, rules ...any) pool.Pool {
 	t.Helper()
 	do(t, s, "ACL", append([]any{"SETUSER", user, "reset", "on", "nopass", "~*", "&*"}, rules...)...)
@@ -40,8 +40,8 @@ func userPool(t *testing.T, s *servers.Server, user string, rules ...any) pool.P
 	}))
 }
 
-// wantFindings checks which findings a report has: each begins with its severity, and has
-// these words.
+// wantFindings checks that the report contains the wanted findings. Each string in want consists of a severity, a
+// space, and a part of the finding's text.
 func wantFindings(t *testing.T, r check.Report, want ...string) {
 	t.Helper()
 	for _, w := range want {
@@ -51,7 +51,7 @@ func wantFindings(t *testing.T, r check.Report, want ...string) {
 			found = found || string(f.Severity) == severity && strings.Contains(f.Text, words)
 		}
 		if !found {
-			t.Errorf("there is no %s that says %q", severity, words)
+			t.Errorf("the report has no %s that contains %q", severity, words)
 		}
 	}
 	if t.Failed() {
@@ -59,18 +59,19 @@ func wantFindings(t *testing.T, r check.Report, want ...string) {
 	}
 }
 
-// A check of servers that are well finds their state, and changes nothing, even if clients hold a lock and wait for it.
+// Check reports the state of healthy servers. Check changes no data on the servers, even while one client holds a lock
+// and another client waits for it.
 func TestCheck(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
-		m, next := l.NewMutex("lock", patient, redlatch.WithFence()), l.NewMutex("lock", patient)
+		m, next := l.NewMutex("lock", longTimeout, redlatch.WithFence()), l.NewMutex("lock", longTimeout)
 		lock(t, m)
 		held(t, nodes, "lock", m.Value())
-		done := waiting(t, next)
-		inLineBy(t, nodes, 1, true)
+		done := lockInBackground(t, next)
+		waitForQueue(t, nodes, 1, true)
 		before := dump(t, nodes)
 
-		r := l.With(patient).Check(context.Background(), "lock", "lock*", "other")
+		r := l.With(longTimeout).Check(context.Background(), "lock", "lock*", "other")
 		if after := dump(t, nodes); after != before {
 			t.Errorf("the check has changed\n%s\nto\n%s", before, after)
 		}
@@ -78,31 +79,31 @@ func TestCheck(t *testing.T) {
 			t.Error(err)
 		}
 		for i, n := range r.Nodes {
-			of := info(t, nodes[i], "server")
-			version := of["redis_version"]
-			if v := of["valkey_version"]; v != "" {
+			serverInfo := info(t, nodes[i], "server")
+			version := serverInfo["redis_version"]
+			if v := serverInfo["valkey_version"]; v != "" {
 				version = v
 			}
 			for what, ok := range map[string]bool{
-				"run id": n.RunID == of["run_id"], "version": n.Version == version && n.Server != "", "role": n.Role == "master", "mode": n.Mode == "standalone",
+				"run id": n.RunID == serverInfo["run_id"], "version": n.Version == version && n.Server != "", "role": n.Role == "master", "mode": n.Mode == "standalone",
 				"log": n.Persistence.Log == "no", "snapshots": n.Persistence.Snapshots == "no",
 				"memory": n.Memory.Max == 0 && n.Memory.Used > 0 && n.Memory.Policy == "noeviction", "replicas": n.Replicas == 0,
-				"clock": n.Clock != nil && n.Clock.Offset.Abs() < patience, "round trip": n.RoundTrip > 0, "uptime": n.Uptime >= 0,
-				"abilities": abilities(n) == "locks, queue, notifications, fences, guard, registrations",
+				"clock": n.Clock != nil && n.Clock.Offset.Abs() < testTimeout, "round trip": n.RoundTrip > 0, "uptime": n.Uptime >= 0,
+				"abilities": workingFeatures(n) == "locks, queue, notifications, fences, guard, registrations",
 			} {
 				if !ok {
-					t.Errorf("node #%d: %s: %+v", i, what, n)
+					t.Errorf("node #%d: unexpected %s: %+v", i, what, n)
 				}
 			}
 		}
 		wantFindings(t, r, "warning stores nothing on disk")
 		text, err := json.Marshal(r)
-		var again check.Report
+		var decoded check.Report
 		if err == nil {
-			err = json.Unmarshal(text, &again)
+			err = json.Unmarshal(text, &decoded)
 		}
-		if err != nil || again.String() != r.String() {
-			t.Errorf("as JSON it is %s, %v", text, err)
+		if err != nil || decoded.String() != r.String() {
+			t.Errorf("the JSON form of the report cannot be read back: %s, %v", text, err)
 		}
 		unlock(t, m)
 		if err := <-done; err != nil {
@@ -112,7 +113,7 @@ func TestCheck(t *testing.T) {
 	})
 }
 
-// dump describes all keys of the servers, except for the registrations, which clients change at any time.
+// dump describes all keys of the servers except the registrations, which clients can change at any time.
 func dump(t *testing.T, nodes []*servers.Server) string {
 	t.Helper()
 	var all []string
@@ -130,8 +131,8 @@ func dump(t *testing.T, nodes []*servers.Server) string {
 	return strings.Join(all, "\n")
 }
 
-// abilities lists what works on a node.
-func abilities(n check.NodeReport) string {
+// workingFeatures lists the features that work on a node.
+func workingFeatures(n check.NodeReport) string {
 	var all []string
 	for _, a := range []struct {
 		name string
@@ -144,24 +145,24 @@ func abilities(n check.NodeReport) string {
 	return strings.Join(all, ", ")
 }
 
-// The report tells what a user may do with the locks that the check is asked about.
+// If a Redis user has limited permissions, Check reports which features this user can use for the given locks.
 func TestCheckOfLimitedUsers(t *testing.T) {
 	limited := []any{"resetkeys", "~app:*", "~{redlatch}:*", "+@string", "+@sortedset", "+@pubsub", "+eval", "+evalsha", "+del", "+pexpire", "+pttl"}
-	usual := append(slices.Clip(limited), "+time", "+info")
+	recommended := append(slices.Clip(limited), "+time", "+info")
 	tests := []struct {
-		name  string
-		rules []any
-		locks []string
-		works string
-		want  []string
+		name     string
+		rules    []any
+		locks    []string
+		features string
+		want     []string
 	}{
-		{"all rights to a prefix", usual, []string{"app:*", "app:x"}, "locks, queue, notifications, fences, guard, registrations", nil},
-		{"a lock beside the prefix", usual, []string{"app:*", "other"}, "notifications, guard, registrations",
+		{"all permissions for a prefix", recommended, []string{"app:*", "app:x"}, "locks, queue, notifications, fences, guard, registrations", nil},
+		{"a lock outside the prefix", recommended, []string{"app:*", "other"}, "notifications, guard, registrations",
 			[]string{`error clients cannot use the lock "other": NOPERM`}},
-		{"no lock is named", usual, nil, "notifications, guard, registrations", []string{"warning this user may not use every name (NOPERM"}},
-		{"no facts", limited, []string{"app:*"}, "locks, notifications",
+		{"no lock is named", recommended, nil, "notifications, guard, registrations", []string{"warning this user may not use every name (NOPERM"}},
+		{"no INFO and TIME", limited, []string{"app:*"}, "locks, notifications",
 			[]string{"note does not answer INFO", "note issues no fencing tokens", "note no wait queue", "note does not list the configurations"}},
-		{"no channels", append(slices.Clip(usual), "resetchannels"), []string{"app:*"}, "locks, queue, fences, guard, registrations",
+		{"no channels", append(slices.Clip(recommended), "resetchannels"), []string{"app:*"}, "locks, queue, fences, guard, registrations",
 			[]string{"note cannot notify waiting clients: NOPERM"}},
 		{"no scripts", []any{"+@all", "-eval", "-evalsha"}, []string{"app:*"}, "notifications", []string{`error clients cannot use locks named "app:*": NOPERM`}},
 		{"no DEL", []any{"+@all", "-del"}, []string{"app:*"}, "notifications, registrations", []string{"error may not run DEL"}},
@@ -169,27 +170,27 @@ func TestCheckOfLimitedUsers(t *testing.T) {
 	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		for _, test := range tests {
 			l := redlatch.New(userPool(t, nodes[0], "limited", test.rules...))
-			r := l.With(patient).Check(context.Background(), test.locks...)
+			r := l.With(longTimeout).Check(context.Background(), test.locks...)
 			fails := slices.ContainsFunc(test.want, func(w string) bool { return strings.HasPrefix(w, "error") })
-			if got := abilities(r.Nodes[0]); got != test.works || (r.Err() != nil) != fails {
-				t.Errorf("%s: %s work, want %s:\n%v", test.name, got, test.works, r)
+			if got := workingFeatures(r.Nodes[0]); got != test.features || (r.Err() != nil) != fails {
+				t.Errorf("%s: got the working features %s, want %s:\n%v", test.name, got, test.features, r)
 			}
 			wantFindings(t, r, test.want...)
 		}
 	})
 }
 
-// A client that is not a cluster client can use only the locks on its server.
+// A client that does not support Redis Cluster can use only the locks whose keys are on its server.
 func TestCheckOfPlainClientOfCluster(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		a := g.Cluster(t, 2)[0]
-		const here, there = "b", "a" // their slots are 3300 and 15495
-		l := locker(t, []*servers.Server{a}).With(patient)
+		const here, there = "b", "a" // the hash slots of these names are 3300 and 15495
+		l := locker(t, []*servers.Server{a}).With(longTimeout)
 		for _, names := range [][]string{nil, {"app:*"}, {here, there}} {
 			r := l.Check(context.Background(), names...)
 			wantFindings(t, r, "error use a cluster client")
 			if !strings.HasPrefix(r.Conclusion, "Clients cannot acquire") {
-				t.Errorf("%q: got %s", names, r.Conclusion)
+				t.Errorf("%q: got the conclusion %s, want that clients cannot acquire locks", names, r.Conclusion)
 			}
 		}
 		r := l.Check(context.Background(), here)
@@ -200,42 +201,45 @@ func TestCheckOfPlainClientOfCluster(t *testing.T) {
 	})
 }
 
-// The same server by two addresses, and a server that has gone.
-func TestCheckOfBadConfigurations(t *testing.T) {
-	onNodesOf(t, edges, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+// Check reports a server that the configuration lists twice, with two different addresses. It also reports servers that
+// are down.
+func TestCheckOfInvalidConfigurations(t *testing.T) {
+	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		localhost := strings.Replace(nodes[1].Addr(), "127.0.0.1", "localhost", 1)
-		twin := redigo.NewPool(closing(t, &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", localhost) }}))
+		duplicate := redigo.NewPool(closing(t, &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", localhost) }}))
 		p := pools(t, nodes)
-		r := redlatch.New(p[0], p[1], twin).With(patient).Check(context.Background())
+		r := redlatch.New(p[0], p[1], duplicate).With(longTimeout).Check(context.Background())
 		wantFindings(t, r, "error same server as #1")
 		if r.Err() == nil {
-			t.Error("there is no error")
+			t.Error("got no error for a server that is listed twice")
 		}
 
 		all(t, nodes[2:], killed.begin)
-		r = redlatch.New(p...).With(patient).Check(context.Background())
+		r = redlatch.New(p...).With(longTimeout).Check(context.Background())
 		wantFindings(t, r, "warning does not answer")
 		if !strings.Contains(r.Conclusion, "2 of 3") || r.Err() != nil {
-			t.Errorf("one of three is down:\n%v", r)
+			t.Errorf("with one of three servers down, want no error, and 2 of 3 in the conclusion:\n%v", r)
 		}
 		all(t, nodes[1:2], killed.begin)
-		r = redlatch.New(p...).With(patient).Check(context.Background())
+		r = redlatch.New(p...).With(longTimeout).Check(context.Background())
 		wantFindings(t, r, "error does not answer")
 		t.Logf("\n%v", r)
 	})
 }
 
-// A replica beside its master, a Redis Cluster, and a server that hangs.
-func TestCheckOfServersThatAreNoIndependentMasters(t *testing.T) {
-	on(t, images[len(images)-1:], func(t *testing.T, g *servers.Group) {
+// Check reports these servers: a replica whose master is also in the configuration, a server of a Redis Cluster, and a
+// server that hangs.
+func TestCheckOfDependentServers(t *testing.T) {
+	onImages(t, images[len(images)-1:], func(t *testing.T, g *servers.Group) {
 		nodes := append(g.Spare(t, 3), g.Cluster(t, 1)...)
 		must(t, nodes[1].Follow(nodes[0]))
 		l := locker(t, nodes)
 		must(t, nodes[2].Pause())
-		r := l.With(hasty, redlatch.WithRestartGuard(time.Minute)).Check(context.Background())
+		r := l.With(shortTimeout, redlatch.WithRestartGuard(time.Minute)).Check(context.Background())
 		t.Logf("\n%v", r)
 		wantFindings(t, r, "error a master and its replica", "error this server is a replica", "error no answer within", "error the restart guard does not work: this is a Redis Cluster", "warning this is a Redis Cluster")
-		if !strings.Contains(r.Conclusion, "0 of 4 servers can vote, which is not a quorum") { // the guard does not know the master yet
+		// The restart guard still prevents the master from granting locks.
+		if !strings.Contains(r.Conclusion, "0 of 4 servers can vote, which is not a quorum") {
 			t.Error(r.Conclusion)
 		}
 	})

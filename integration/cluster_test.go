@@ -15,8 +15,8 @@ import (
 
 // Locks can be acquired, extended and released while a Redis Cluster moves their slot to another server.
 func TestLocksInAMovingSlot(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
-		const tag, keys = "{06S}", 5000 // in slot 0, which the first server has
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		const tag, keys = "{06S}", 5000 // the hash slot of the tag is 0, which belongs to the first server
 		nodes := g.Cluster(t, 3)
 		do(t, nodes[0], "EVAL", "for i = 1, ARGV[1] do redis.call('SET', KEYS[1] .. i, 'v') end", 1, tag, keys)
 		client := goredis9.NewClusterClient(&goredis9.ClusterOptions{Addrs: []string{nodes[0].Addr()}})
@@ -26,7 +26,7 @@ func TestLocksInAMovingSlot(t *testing.T) {
 		var held []*redlatch.Mutex
 		for i := range 8 {
 			lockers = append(lockers, closingLocker(t, redlatch.New(pools[i%len(pools)])))
-			held = append(held, lockers[i].NewMutex(fmt.Sprint(tag, "held", i), patient))
+			held = append(held, lockers[i].NewMutex(fmt.Sprint(tag, "held", i), longTimeout))
 			lock(t, held[i])
 		}
 
@@ -40,12 +40,12 @@ func TestLocksInAMovingSlot(t *testing.T) {
 				extend(t, m)
 			}
 			for i, l := range lockers {
-				group.Go(func() { // while keys are moved
-					for _, name := range []int{i, i / 2} { // of which another client uses the second
-						m := l.NewMutex(fmt.Sprint(tag, "lock", name), patient)
-						if err := m.Lock(within(t)); err != nil {
+				group.Go(func() { // this function runs while MoveSlot moves keys
+					for _, name := range []int{i, i / 2} { // other clients also use the second lock
+						m := l.NewMutex(fmt.Sprint(tag, "lock", name), longTimeout)
+						if err := m.Lock(testContext(t)); err != nil {
 							t.Errorf("Lock: %v", err)
-						} else if err := m.Unlock(within(t)); err != nil {
+						} else if err := m.Unlock(testContext(t)); err != nil {
 							t.Errorf("Unlock: %v", err)
 						}
 					}

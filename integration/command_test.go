@@ -21,7 +21,8 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// buildCommand installs the command redlatch with its manual, under a strict umask, and returns the directory of the program.
+// buildCommand installs the command redlatch and its manual with a strict umask. It returns the directory of the
+// program.
 var buildCommand = sync.OnceValues(func() (dir string, err error) {
 	prefix, err := filepath.Abs("../bin/installed")
 	if err != nil {
@@ -37,7 +38,7 @@ var buildCommand = sync.OnceValues(func() (dir string, err error) {
 	return prefix + "/bin", nil
 })
 
-// All users can run the installed command, and read its manual, whatever umask it was installed with.
+// All users can run the installed command and read its manual, even if it was installed with a strict umask.
 func TestCommandIsInstalledForAll(t *testing.T) {
 	dir, err := buildCommand()
 	if err != nil {
@@ -63,12 +64,13 @@ func TestCommandIsInstalledForAll(t *testing.T) {
 		return nil
 	})
 	if err != nil || files < 10 {
-		t.Errorf("got %d files, %v", files, err)
+		t.Errorf("got %d installed files, %v, want at least 10", files, err)
 	}
 }
 
-// The image runs as a user other than root, who is a number: else Kubernetes rejects the image with runAsNonRoot. The test builds
-// only the last stage of the Dockerfile. The first one needs a registry, so its files come from this machine.
+// The container image runs as a user other than root, and specifies this user by number. If runAsNonRoot is set,
+// Kubernetes rejects images that run as root or specify the user by name. The test builds only the last stage of the
+// Dockerfile, with files from this machine, because the first stage needs an image registry.
 func TestCommandImage(t *testing.T) {
 	t.Parallel()
 	needServers(t)
@@ -102,48 +104,48 @@ func TestCommandImage(t *testing.T) {
 		t.Errorf("the image runs as %q, want the number of a user other than root", user)
 	}
 	if version := run("docker", "run", "--rm", image, "version"); !strings.HasPrefix(version, "redlatch ") {
-		t.Errorf("redlatch version prints %q", version)
+		t.Errorf("redlatch version: got %q, want a text that begins with redlatch", version)
 	}
 }
 
-// TestCommand plays the scripts in testdata/command, each on servers of its own. They are written as
-// somebody would type them; the commands besides are in testdata/command/bin, and
+// TestCommand runs the scripts in testdata/command. Each script has its own servers. The scripts can use the programs
+// in testdata/command/bin, and these commands:
 //
-//	server ACTION NODE         pause, unpause, kill or start a server: A, B or C
-//	redis NODE COMMAND...      send a command to it
-//	gone                       nobody is left of what the script has started and that has ended
+//	server ACTION NODE         pause, unpause, kill or start the server NODE, which is A, B or C
+//	redis NODE COMMAND...      send a command to the server
+//	gone                       check that no process of the script is running
 //
-// When a script has ended no process is left of it, and no key on the servers but the counters of
-// fences.
+// When a script has ended, all of its processes must have ended, too. The servers must have no keys except the counters
+// of fencing tokens.
 func TestCommand(t *testing.T) {
 	t.Parallel()
 	needServers(t)
 	scripts, err := filepath.Glob("testdata/command/*.txtar")
 	if err != nil || len(scripts) == 0 {
-		t.Fatalf("there is no script: %v", err)
+		t.Fatalf("found no scripts: %v", err)
 	}
-	for i, script := range scripts { // which server it is makes no difference
+	for i, script := range scripts { // it is enough to run each script on one server version
 		t.Run(strings.TrimSuffix(filepath.Base(script), ".txtar"), func(t *testing.T) {
 			t.Parallel()
-			playScript(t, engine.Lease(t, edges[i%len(edges)]), script)
+			runScript(t, engine.Lease(t, oldestAndNewest[i%len(oldestAndNewest)]), script)
 		})
 	}
 }
 
-// Two hosts take turns under one lock, which is on a third.
+// Processes on two hosts hold the lock in turn. The server runs on a third host.
 func TestCommandOnTwoHosts(t *testing.T) {
-	on(t, edges[1:], func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		dir, err := buildCommand()
 		if err != nil {
 			t.Fatal(err)
 		}
 		nodes := g.Nodes(t, 3)
-		server, err := nodes[0].Inside()
+		server, err := nodes[0].ContainerIP()
 		if err != nil {
 			t.Fatal(err)
 		}
 		const turns = 20
-		// All hosts have the clock in common that tells for how long this machine has been up.
+		// The hosts are containers on this machine, so /proc/uptime shows the same time on all hosts.
 		script := fmt.Sprintf(`for i in $(seq %d); do
 			redlatch run --redis %s:6379 shared -c '
 				read -r begin _ </proc/uptime; sleep 0.03; read -r end _ </proc/uptime
@@ -152,11 +154,11 @@ func TestCommandOnTwoHosts(t *testing.T) {
 		printed := make([]string, 2)
 		all(t, nodes[1:], func(s *servers.Server) error { return s.Install(dir + "/redlatch") })
 		all(t, nodes[1:], func(s *servers.Server) error {
-			said, status, err := s.Run(script)
+			output, status, err := s.Run(script)
 			if status != 0 {
-				t.Errorf("exit status %d: %s", status, said)
+				t.Errorf("got exit status %d, want 0: %s", status, output)
 			}
-			printed[slices.Index(nodes[1:], s)] = said
+			printed[slices.Index(nodes[1:], s)] = output
 			return err
 		})
 		type turn struct {
@@ -175,19 +177,19 @@ func TestCommandOnTwoHosts(t *testing.T) {
 		changes := 0
 		for i := range all[1:] {
 			if all[i+1].begin < all[i].end {
-				t.Errorf("two are in at once: %v and %v", all[i], all[i+1])
+				t.Errorf("two processes held the lock at the same time: %v and %v", all[i], all[i+1])
 			}
 			if all[i+1].host != all[i].host {
 				changes++
 			}
 		}
 		if len(all) != 2*turns || changes < turns {
-			t.Errorf("of %d turns %d were after one of the other host: %v", len(all), changes, all)
+			t.Errorf("got %d turns, and %d changes between the hosts, want more: %v", len(all), changes, all)
 		}
 	})
 }
 
-// Every exit status that the manual tells is one that some script has seen.
+// The scripts test every exit status that the manual lists.
 func TestCommandStatuses(t *testing.T) {
 	dir, err := buildCommand()
 	if err != nil {
@@ -208,18 +210,18 @@ func TestCommandStatuses(t *testing.T) {
 	}
 	statuses := regexp.MustCompile(`(?m)^ +(\d+)    `).FindAllSubmatch(help, -1)
 	if len(statuses) < 7 {
-		t.Errorf("the manual tells of %d", len(statuses))
+		t.Errorf("the manual lists %d exit statuses, want at least 7", len(statuses))
 	}
 	for _, status := range statuses {
 		if !bytes.Contains(scripts, fmt.Appendf(nil, "exec status %s redlatch run", status[1])) {
-			t.Errorf("no script has seen the exit status %s", status[1])
+			t.Errorf("no script tests the exit status %s", status[1])
 		}
 	}
 }
 
-// The first lines that docs/command.md has somebody type do what it says.
+// The first commands in docs/command.md print the output that the page shows.
 func TestCommandQuickStart(t *testing.T) {
-	on(t, edges[:1], func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
 		dir, err := buildCommand()
 		if err != nil {
 			t.Fatal(err)
@@ -230,7 +232,7 @@ func TestCommandQuickStart(t *testing.T) {
 		}
 		blocks := regexp.MustCompile("(?s)```(?:sh|text)\n(.*?)```").FindAllStringSubmatch(string(text), 2)
 		if len(blocks) < 2 || strings.Count(blocks[0][1], "\n") != 6 || !strings.Contains(blocks[0][1], "127.0.0.1:6379") {
-			t.Fatalf("docs/command.md does not begin with six lines, and what they print: %q", blocks)
+			t.Fatalf("docs/command.md does not begin with six lines of commands, and their output: %q", blocks)
 		}
 		cmd := exec.Command("bash", "-c", strings.Replace(blocks[0][1], "127.0.0.1:6379", g.Nodes(t, 1)[0].Addr(), 1))
 		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
@@ -238,15 +240,15 @@ func TestCommandQuickStart(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		who := regexp.MustCompile(`held by .*`) // which is another here
-		got, want := who.ReplaceAllString(string(printed), "held"), who.ReplaceAllString(blocks[1][1], "held")
+		holder := regexp.MustCompile(`held by .*`) // the name of the holder differs from the name on the page
+		got, want := holder.ReplaceAllString(string(printed), "held"), holder.ReplaceAllString(blocks[1][1], "held")
 		if got != want {
-			t.Errorf("they print\n%s\nand docs/command.md says\n%s", got, want)
+			t.Errorf("the commands print\n%s\nand docs/command.md shows\n%s", got, want)
 		}
 	})
 }
 
-func playScript(t *testing.T, g *servers.Group, script string) {
+func runScript(t *testing.T, g *servers.Group, script string) {
 	dir, err := buildCommand()
 	if err != nil {
 		t.Fatal(err)
@@ -256,17 +258,17 @@ func playScript(t *testing.T, g *servers.Group, script string) {
 		t.Fatal(err)
 	}
 	nodes := g.Nodes(t, 3)
-	named := func(ts *testscript.TestScript, name string) *servers.Server {
+	serverNamed := func(ts *testscript.TestScript, name string) *servers.Server {
 		if i := strings.Index("ABC", name); i >= 0 && len(name) == 1 {
 			return nodes[i]
 		}
 		ts.Fatalf("there is no server %q", name)
 		return nil
 	}
-	testscript.RunT(inTurn{t}, testscript.Params{
+	testscript.RunT(sequentialT{t}, testscript.Params{
 		Files: []string{script},
 		Setup: func(env *testscript.Env) error {
-			env.Defer(func() { nobodyLeft(t, env.WorkDir) })
+			env.Defer(func() { wantNoProcesses(t, env.WorkDir) })
 			env.Setenv("PATH", strings.Join([]string{dir, tools, env.Getenv("PATH")}, string(os.PathListSeparator)))
 			var all []string
 			for i, s := range nodes {
@@ -276,7 +278,8 @@ func playScript(t *testing.T, g *servers.Group, script string) {
 			env.Setenv("ALL", strings.Join(all, ","))
 			env.Setenv("REDLATCH_REDIS", all[0])
 			if strings.HasSuffix(script, "access.txtar") {
-				spare := g.Spare(t, 2) // it would go on to watch one that others use
+				// Other tests must not use these servers, because the Sentinel continues to watch them.
+				spare := g.Spare(t, 2)
 				sentinel, err := spare[0].Sentinel(spare[1])
 				if err != nil {
 					return err
@@ -288,7 +291,7 @@ func playScript(t *testing.T, g *servers.Group, script string) {
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"server": func(ts *testscript.TestScript, _ bool, args []string) {
-				s := named(ts, args[1])
+				s := serverNamed(ts, args[1])
 				ts.Check(map[string]func() error{"pause": s.Pause, "unpause": s.Unpause, "kill": s.Kill, "start": s.Start}[args[0]]())
 			},
 			"redis": func(ts *testscript.TestScript, _ bool, args []string) {
@@ -296,13 +299,13 @@ func playScript(t *testing.T, g *servers.Group, script string) {
 				for _, arg := range args[2:] {
 					rest = append(rest, arg)
 				}
-				_, err := named(ts, args[0]).Do(args[1], rest...)
+				_, err := serverNamed(ts, args[0]).Do(args[1], rest...)
 				ts.Check(err)
 			},
-			"gone": func(ts *testscript.TestScript, _ bool, _ []string) { nobodyLeft(t, ts.Getenv("WORK")) },
+			"gone": func(ts *testscript.TestScript, _ bool, _ []string) { wantNoProcesses(t, ts.Getenv("WORK")) },
 		},
 	})
-	eventually(t, "no key on any server but the counters of fences", func() bool {
+	eventually(t, "no keys on the servers except the counters of fencing tokens", func() bool {
 		return !slices.ContainsFunc(nodes, func(s *servers.Server) bool {
 			names, err := keysOf(s)
 			return err != nil || slices.ContainsFunc(names, func(name string) bool { return !strings.HasSuffix(name, ":fence") })
@@ -310,27 +313,28 @@ func playScript(t *testing.T, g *servers.Group, script string) {
 	})
 }
 
-// inTurn is a test in which a script is run at once: its servers are there.
-type inTurn struct{ *testing.T }
+// sequentialT is a testing.T that ignores calls of Parallel. This makes testscript.RunT wait until the script has
+// ended.
+type sequentialT struct{ *testing.T }
 
-func (t inTurn) Parallel()     {}
-func (t inTurn) Verbose() bool { return testing.Verbose() }
-func (t inTurn) Run(name string, f func(testscript.T)) {
-	t.T.Run(name, func(t *testing.T) { f(inTurn{t}) })
+func (t sequentialT) Parallel()     {}
+func (t sequentialT) Verbose() bool { return testing.Verbose() }
+func (t sequentialT) Run(name string, f func(testscript.T)) {
+	t.T.Run(name, func(t *testing.T) { f(sequentialT{t}) })
 }
 
-// nobodyLeft checks that no process is left of a script, by the directory that is in the environment of
-// each; and kills those that are.
-func nobodyLeft(t *testing.T, work string) {
+// wantNoProcesses checks that all processes of a script have ended, and kills the remaining processes. It finds them by
+// their environment, which contains the directory of the script.
+func wantNoProcesses(t *testing.T, work string) {
 	t.Helper()
-	mark := []byte("WORK=" + work + "\x00")
+	variable := []byte("WORK=" + work + "\x00")
 	processes, _ := filepath.Glob("/proc/[0-9]*")
 	for _, process := range processes {
-		if environment, err := os.ReadFile(process + "/environ"); err != nil || !bytes.Contains(environment, mark) {
+		if environment, err := os.ReadFile(process + "/environ"); err != nil || !bytes.Contains(environment, variable) {
 			continue
 		}
 		line, _ := os.ReadFile(process + "/cmdline")
-		t.Errorf("this is left: %s", strings.ReplaceAll(string(line), "\x00", " "))
+		t.Errorf("this process of the script is left: %s", strings.ReplaceAll(string(line), "\x00", " "))
 		if pid, err := strconv.Atoi(filepath.Base(process)); err == nil {
 			syscall.Kill(pid, syscall.SIGKILL)
 		}

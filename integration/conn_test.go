@@ -30,7 +30,8 @@ import (
 	dropinrueidis "github.com/redlatch/redlatch/redsync/redis/rueidis"
 )
 
-// pairs are a pool of redsync's and one of the drop-in's for each client library.
+// pairs contains a function for each client library. The function returns two pools for the same server: a pool of
+// redsync, and a pool of the drop-in replacement.
 var pairs = map[string]func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool){
 	"redigo": func(t *testing.T, s *servers.Server) (theirs, ours redsyncredis.Pool) {
 		p := redigoPool(t, s)
@@ -52,7 +53,8 @@ var pairs = map[string]func(t *testing.T, s *servers.Server) (theirs, ours redsy
 	},
 }
 
-// oldPools make a pool of redsync's for each client library that the drop-in has no driver for.
+// oldPools contains a function for each old client library that the drop-in replacement has no driver for. The function
+// returns a pool of redsync for a server.
 var oldPools = map[string]func(t *testing.T, s *servers.Server) redsyncredis.Pool{
 	"go-redis 6": func(t *testing.T, s *servers.Server) redsyncredis.Pool {
 		c := goredis6.NewClient(&goredis6.Options{Addr: s.Addr()})
@@ -66,7 +68,8 @@ var oldPools = map[string]func(t *testing.T, s *servers.Server) redsyncredis.Poo
 	},
 }
 
-// redsyncPools returns functions that make a pool of redsync's, for every client library.
+// redsyncPools returns a map that contains a function for each client library. The function returns a pool of redsync
+// for a server.
 func redsyncPools() map[string]func(t *testing.T, s *servers.Server) redsyncredis.Pool {
 	pools := maps.Clone(oldPools)
 	for library, pair := range pairs {
@@ -78,8 +81,9 @@ func redsyncPools() map[string]func(t *testing.T, s *servers.Server) redsyncredi
 	return pools
 }
 
-// connDifferences are what a connection of the drop-in's does otherwise, by client
-// library: what has no sensible expiry is refused (C7); and redsync's own panics.
+// connDifferences lists calls for each client library. The results of these calls differ between connections of redsync
+// and connections of the drop-in replacement. In the drop-in replacement, SetNX rejects an expiry of less than a
+// millisecond. In redsync, ScriptLoad panics on a redigo connection.
 var connDifferences = map[string][]string{
 	"redigo":     {"ScriptLoad", "ScriptLoad, its hash"},
 	"go-redis 8": {"SetNX, no expiry", "SetNX, less than a millisecond"},
@@ -87,10 +91,11 @@ var connDifferences = map[string][]string{
 	"rueidis":    {"SetNX, no expiry", "SetNX, less than a millisecond"},
 }
 
-// Whoever uses a pool of the drop-in's drivers as redsync's interface has it gets what
-// redsync's own drivers give; but that redigo's bulk strings are strings (D7).
-func TestConnectionsAreRedsyncs(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+// Connections of the drop-in replacement return the same results as connections of redsync, except for the calls in
+// connDifferences. With redigo, the drop-in replacement returns some strings where redsync returns byte slices. The
+// test ignores this difference.
+func TestConnectionsMatchRedsync(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		for _, library := range slices.Sorted(maps.Keys(pairs)) {
 			t.Run(library, func(t *testing.T) {
 				s := g.Nodes(t, 1)[0]
@@ -99,9 +104,9 @@ func TestConnectionsAreRedsyncs(t *testing.T) {
 				do(t, s, "FLUSHALL")
 				do(t, s, "SCRIPT", "FLUSH")
 				got := useConn(t, s, ours)
-				for asked := range want {
-					if differ := want[asked] != got[asked]; differ != slices.Contains(connDifferences[library], asked) {
-						t.Errorf("%s: redsync's %s, ours %s: that they differ is %v, which the list does not say", asked, want[asked], got[asked], differ)
+				for call := range want {
+					if differ := want[call] != got[call]; differ != slices.Contains(connDifferences[library], call) {
+						t.Errorf("%s: redsync returns %s, the drop-in %s: different: %v, but connDifferences says the opposite", call, want[call], got[call], differ)
 					}
 				}
 			})
@@ -109,37 +114,37 @@ func TestConnectionsAreRedsyncs(t *testing.T) {
 	})
 }
 
-// useConn asks everything of a connection, and returns the answers.
+// useConn calls the methods of a connection with various arguments, and returns the results.
 func useConn(t *testing.T, s *servers.Server, p redsyncredis.Pool) map[string]string {
 	t.Helper()
-	seen := make(map[string]string)
-	see := func(asked string, answer any, err error) {
+	results := make(map[string]string)
+	record := func(call string, result any, err error) {
 		if err != nil {
-			answer = err
+			result = err
 		}
-		seen[asked] = fmt.Sprintf("%T %[1]v", plain(answer))
+		results[call] = fmt.Sprintf("%T %[1]v", plain(result))
 	}
 	conn, err := p.Get(context.Background())
 	if err != nil {
 		t.Fatal(err)
 	}
 	do(t, s, "RPUSH", "list", "x")
-	get := func(asked, name string) { v, err := conn.Get(name); see(asked, v, err) }
-	setNX := func(asked, name string, expiry time.Duration) {
+	get := func(call, name string) { v, err := conn.Get(name); record(call, v, err) }
+	setNX := func(call, name string, expiry time.Duration) {
 		ok, err := conn.SetNX(name, "v", expiry)
-		see(asked, ok, err)
+		record(call, ok, err)
 	}
-	pttl := func(asked, name string) {
+	pttl := func(call, name string) {
 		d, err := conn.PTTL(name)
 		if d > time.Second {
 			d = d.Round(time.Minute)
 		}
-		see(asked, d, err)
+		record(call, d, err)
 	}
-	eval := func(asked string, keys int, text string, args ...any) {
-		// Not by its hash, which nobody has loaded.
+	eval := func(call string, keys int, text string, args ...any) {
+		// The server has no script with this hash, so the connection has to send the text of the script.
 		v, err := conn.Eval(redsyncredis.NewScript(keys, text, "0000000000000000000000000000000000000000"), args...)
-		see(asked, v, err)
+		record(call, v, err)
 	}
 	get("Get, absent", "a")
 	setNX("SetNX", "a", time.Minute)
@@ -151,8 +156,8 @@ func useConn(t *testing.T, s *servers.Server, p redsyncredis.Pool) map[string]st
 	setNX("SetNX, less than a millisecond", "less", 500*time.Microsecond)
 	setNX("SetNX, no expiry", "no expiry", 0)
 	ok, err := conn.Set("a", "w")
-	see("Set", ok, err)
-	pttl("PTTL, for ever", "a")
+	record("Set", ok, err)
+	pttl("PTTL, without expiry", "a")
 	pttl("PTTL, absent", "b")
 	get("Get, wrong type", "list")
 	setNX("SetNX, wrong type", "list", time.Minute)
@@ -167,14 +172,14 @@ func useConn(t *testing.T, s *servers.Server, p redsyncredis.Pool) map[string]st
 		eval(fmt.Sprintf("Eval, %T %v", arg, arg), 1, "return ARGV[1]", "k", arg)
 	}
 	script := redsyncredis.NewScript(1, "return 'loaded'", "")
-	see("ScriptLoad", "", noPanic(func() error { return conn.ScriptLoad(script) }))
-	see("ScriptLoad, its hash", script.Hash, nil)
-	see("ScriptLoad, bad", "", conn.ScriptLoad(redsyncredis.NewScript(1, "return (", "")))
-	see("Close", "", conn.Close())
-	return seen
+	record("ScriptLoad", "", noPanic(func() error { return conn.ScriptLoad(script) }))
+	record("ScriptLoad, its hash", script.Hash, nil)
+	record("ScriptLoad, bad", "", conn.ScriptLoad(redsyncredis.NewScript(1, "return (", "")))
+	record("Close", "", conn.Close())
+	return results
 }
 
-// plain returns a reply with strings for redigo's bulk strings.
+// plain converts the byte slices in a reply to strings.
 func plain(reply any) any {
 	switch reply := reply.(type) {
 	case []byte:
@@ -187,7 +192,7 @@ func plain(reply any) any {
 	return reply
 }
 
-// noPanic returns f's error, or one of its panic.
+// noPanic returns the error of f. If f panics, noPanic returns the panic as an error.
 func noPanic(f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -197,14 +202,14 @@ func noPanic(f func() error) (err error) {
 	return f()
 }
 
-// An ownPool is a pool as programs write them for their tests. It keeps one key and records the calls.
-type ownPool struct{ calls, value string }
+// A customPool is like a pool that a program defines for its own tests. It stores one key, and records all calls.
+type customPool struct{ calls, value string }
 
-func (r *ownPool) Get(context.Context) (redsyncredis.Conn, error) { return &ownConn{r}, nil }
+func (p *customPool) Get(context.Context) (redsyncredis.Conn, error) { return &customConn{p}, nil }
 
-type ownConn struct{ *ownPool }
+type customConn struct{ *customPool }
 
-func (c *ownConn) record(call string, args ...any) {
+func (c *customConn) record(call string, args ...any) {
 	c.calls += call + "("
 	for _, arg := range args {
 		c.calls += fmt.Sprintf(" %T", arg)
@@ -212,30 +217,31 @@ func (c *ownConn) record(call string, args ...any) {
 	c.calls += " ) "
 }
 
-func (c *ownConn) Get(name string) (string, error) {
+func (c *customConn) Get(name string) (string, error) {
 	c.record("Get", name)
 	return c.value, nil
 }
 
-func (c *ownConn) SetNX(name, value string, expiry time.Duration) (bool, error) {
+func (c *customConn) SetNX(name, value string, expiry time.Duration) (bool, error) {
 	c.record("SetNX", name, value, expiry)
 	c.value = value
 	return true, nil
 }
 
-func (c *ownConn) Eval(script *redsyncredis.Script, keysAndArgs ...any) (any, error) {
+func (c *customConn) Eval(script *redsyncredis.Script, keysAndArgs ...any) (any, error) {
 	c.record(fmt.Sprintf("Eval, %d key,", script.KeyCount), keysAndArgs...)
 	return int64(1), nil
 }
 
-func (c *ownConn) PTTL(string) (time.Duration, error)    { c.record("PTTL"); return time.Second, nil }
-func (c *ownConn) Set(string, string) (bool, error)      { c.record("Set"); return true, nil }
-func (c *ownConn) ScriptLoad(*redsyncredis.Script) error { c.record("ScriptLoad"); return nil }
-func (c *ownConn) Close() error                          { c.record("Close"); return nil }
+func (c *customConn) PTTL(string) (time.Duration, error)    { c.record("PTTL"); return time.Second, nil }
+func (c *customConn) Set(string, string) (bool, error)      { c.record("Set"); return true, nil }
+func (c *customConn) ScriptLoad(*redsyncredis.Script) error { c.record("ScriptLoad"); return nil }
+func (c *customConn) Close() error                          { c.record("Close"); return nil }
 
-// Programs test with pools of their own, which convert the arguments to the types that redsync passes.
-func TestOwnPoolGetsTheCallsOfRedsync(t *testing.T) {
-	var theirs, ours ownPool
+// The drop-in replacement passes the same arguments to a program's own pool as redsync does. Such a pool may rely on
+// the types of these arguments.
+func TestCustomPoolReceivesSameCalls(t *testing.T) {
+	var theirs, ours customPool
 	use := func(mutex interface {
 		Lock() error
 		Extend() (bool, error)
@@ -254,6 +260,6 @@ func TestOwnPoolGetsTheCallsOfRedsync(t *testing.T) {
 	use(redsync.New(&theirs).NewMutex("the lock"))
 	use(dropin.New(&ours).NewMutex("the lock"))
 	if ours.calls != theirs.calls {
-		t.Errorf("the drop-in calls\n%s, redsync\n%s", ours.calls, theirs.calls)
+		t.Errorf("the drop-in calls\n%s\nand redsync calls\n%s", ours.calls, theirs.calls)
 	}
 }

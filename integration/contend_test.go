@@ -14,30 +14,30 @@ import (
 )
 
 const (
-	// A match lasts until each player has had this many turns and all together
-	// have had that many. It is lost if that takes longer than the limit.
-	turnsEach  = 10
-	turnsInAll = 150
-	matchLimit = 5 * time.Minute
+	// A test ends when each contender has acquired the lock turnsEach times, and all contenders together have acquired
+	// it turnsTotal times. The test fails if the contenders need more time than contentionTimeout.
+	turnsEach         = 10
+	turnsTotal        = 150
+	contentionTimeout = 5 * time.Minute
 )
 
-// A player is a contender's process.
-type player struct {
+// A contender is a process that runs the function contend.
+type contender struct {
 	name string
 	in   io.WriteCloser
 	cmd  *exec.Cmd
 }
 
-// A word is what a player says, or how it ended.
-type word struct {
-	*player
-	text string
-	end  bool
+// A message is a line that a contender has printed. If ended is true, the contender has ended, and text contains
+// everything that it has written to standard error.
+type message struct {
+	*contender
+	text  string
+	ended bool
 }
 
-// start starts a player, whose words go to the channel, and ends it with the
-// test.
-func start(t *testing.T, words chan<- word, name, library string, nodes []*servers.Server) *player {
+// startContender starts a contender, and sends its messages to the channel. It kills the contender when the test ends.
+func startContender(t *testing.T, messages chan<- message, name, library string, nodes []*servers.Server) *contender {
 	t.Helper()
 	program, err := os.Executable()
 	if err != nil {
@@ -47,92 +47,93 @@ func start(t *testing.T, words chan<- word, name, library string, nodes []*serve
 	for _, s := range nodes {
 		args = append(args, s.Addr())
 	}
-	p := &player{name: name, cmd: exec.Command(program, args...)}
-	p.cmd.Env = append(os.Environ(), roleVariable+"=contender")
-	var complaint strings.Builder
-	p.cmd.Stderr = &complaint
-	if p.in, err = p.cmd.StdinPipe(); err != nil {
+	c := &contender{name: name, cmd: exec.Command(program, args...)}
+	c.cmd.Env = append(os.Environ(), roleVariable+"=contender")
+	var stderr strings.Builder
+	c.cmd.Stderr = &stderr
+	if c.in, err = c.cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
-	out, err := p.cmd.StdoutPipe()
+	out, err := c.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := p.cmd.Start(); err != nil {
+	if err := c.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { p.cmd.Process.Kill() }) // has it ended, no harm is done
+	t.Cleanup(func() { c.cmd.Process.Kill() }) // has no effect if the process has ended
 	go func() {
 		for lines := bufio.NewScanner(out); lines.Scan(); {
-			words <- word{player: p, text: lines.Text()}
+			messages <- message{contender: c, text: lines.Text()}
 		}
-		p.cmd.Wait()
-		words <- word{player: p, text: complaint.String(), end: true}
+		c.cmd.Wait()
+		messages <- message{contender: c, text: stderr.String(), ended: true}
 	}()
-	return p
+	return c
 }
 
-// play lets contenders of the given libraries contend for one lock, and returns
-// the turns of each. Its error says who broke the rules, or that it took too
-// long.
-func play(t *testing.T, nodes []*servers.Server, libraries ...string) (map[string]int, error) {
+// runContenders makes processes with the given libraries contend for one lock, and returns the number of turns of each
+// process. It returns an error if two processes hold the lock at the same time, or if the contenders take too long.
+func runContenders(t *testing.T, nodes []*servers.Server, libraries ...string) (map[string]int, error) {
 	t.Helper()
-	words := make(chan word, 3*len(libraries)) // two words of each, and its end: nobody waits for the test to listen
+	// The channel has room for three messages of each contender. Sending never blocks, because a contender waits for
+	// the answer to each message.
+	messages := make(chan message, 3*len(libraries))
 	var names []string
 	for i, library := range libraries {
 		name := fmt.Sprintf("%s %d", library, i)
 		names = append(names, name)
-		start(t, words, name, library, nodes)
+		startContender(t, messages, name, library, nodes)
 	}
-	r := newReferee()
+	checker := newExclusionChecker()
 	enough := func() bool {
 		sum := 0
 		for _, name := range names {
-			if r.turns[name] < turnsEach {
+			if checker.turns[name] < turnsEach {
 				return false
 			}
-			sum += r.turns[name]
+			sum += checker.turns[name]
 		}
-		return sum >= turnsInAll
+		return sum >= turnsTotal
 	}
-	limit := time.After(matchLimit)
-	for playing := len(names); playing > 0; {
+	limit := time.After(contentionTimeout)
+	for running := len(names); running > 0; {
 		select {
 		case <-limit:
-			return r.turns, fmt.Errorf("not over after %v", matchLimit)
-		case w := <-words:
+			return checker.turns, fmt.Errorf("the contenders have not ended after %v", contentionTimeout)
+		case m := <-messages:
 			var err error
 			switch {
-			case w.end && w.text == "":
-				playing--
+			case m.ended && m.text == "":
+				running--
 				continue
-			case w.end:
-				err = fmt.Errorf("%s: %s", w.name, w.text)
-			case w.text == entered:
-				err = r.enter(w.name)
-			case w.text == leaving:
-				err = r.leave(w.name)
+			case m.ended:
+				err = fmt.Errorf("%s: %s", m.name, m.text)
+			case m.text == acquired:
+				err = checker.acquire(m.name)
+			case m.text == releasing:
+				err = checker.release(m.name)
 			default:
-				err = fmt.Errorf("%s says %q", w.name, w.text)
+				err = fmt.Errorf("%s has printed the unknown message %q", m.name, m.text)
 			}
 			if err != nil {
-				return r.turns, err
+				return checker.turns, err
 			}
-			answer := goOn
-			if w.text == leaving && enough() {
-				answer = goHome
+			answer := proceed
+			if m.text == releasing && enough() {
+				answer = finish
 			}
-			fmt.Fprintln(w.in, answer) // one that is gone will be heard of
+			fmt.Fprintln(m.in, answer) // fails if the contender has ended; a later message reports that
 		}
 	}
-	return r.turns, nil
+	return checker.turns, nil
 }
 
-// Processes with redsync and processes with redlatch contend for one lock. There
-// are never two inside, and everybody gets in.
+// Processes that use redsync and processes that use redlatch contend for one lock. No two processes hold the lock at
+// the same time, and each process acquires it.
 func TestProcessesOfBothLibrariesContend(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		turns, err := play(t, nodes, "redsync", "redlatch", "redsync", "redlatch")
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		turns, err := runContenders(t, nodes, "redsync", "redlatch", "redsync", "redlatch")
 		if err != nil {
 			t.Fatalf("%v; turns: %v", err, turns)
 		}
@@ -141,10 +142,10 @@ func TestProcessesOfBothLibrariesContend(t *testing.T) {
 	})
 }
 
-// The referee notices processes that do not lock.
-func TestProcessesWithoutLockAreNoticed(t *testing.T) {
-	turns, err := play(t, nil, "none", "none", "none", "none")
-	if err == nil || !strings.Contains(err.Error(), " is in while ") {
-		t.Errorf("got %v, turns %v, want that two were in at once", err, turns)
+// The exclusionChecker reports processes that do not use a lock.
+func TestProcessesWithoutLockAreReported(t *testing.T) {
+	turns, err := runContenders(t, nil, "none", "none", "none", "none")
+	if err == nil || !strings.Contains(err.Error(), " holds the lock while ") {
+		t.Errorf("got %v, turns %v, want an error about two processes that hold the lock at the same time", err, turns)
 	}
 }

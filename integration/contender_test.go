@@ -23,38 +23,39 @@ import (
 )
 
 const (
-	// The messages of a contender, and the answers to it: goOn, or goHome after its last turn.
-	entered, leaving = "in", "out"
-	goOn, goHome     = "go on", "go home"
+	// A contender prints the messages "acquired" and "releasing". The test answers each message with "proceed". To end
+	// the contender, the test answers with "finish" instead.
+	acquired, releasing = "acquired", "releasing"
+	proceed, finish     = "proceed", "finish"
 
-	// A contender's lock outlasts any pause of this machine: that a lock does
-	// not hold for longer than its expiry is no fault.
+	// The lock of a contender must not expire if this machine pauses for a while. Otherwise a second process could
+	// acquire the lock, and the test would report an error.
 	contenderExpiry = time.Minute
 
 	manyTries = 1_000_000
 	workTime  = time.Millisecond
 
-	// The contenders of an upgrade hold the lock for longer, so that it is nearly always held. A client of redsync, which polls,
-	// would seldom find such a lock free.
-	walkersWork = 80 * time.Millisecond
+	// upgradeWork is how long contenders hold the lock in the later steps of an upgrade. The lock is then nearly always
+	// held. The earlier steps need a shorter time, because clients of redsync poll, and would seldom find the lock
+	// free.
+	upgradeWork = 80 * time.Millisecond
 )
 
-// contend is a contender's process: it locks, says so on its standard output,
-// works, says that it will unlock, unlocks; and before each next step waits for
-// an answer on its standard input. Without a lock, of no library, it does the
-// same.
+// contend is the main function of a contender. It repeatedly acquires the lock, works, and releases the lock. It prints
+// a message after it has acquired the lock, and another message before it releases the lock. After each message, it
+// waits for an answer on its standard input. If library is "none", contend uses no lock.
 func contend(library, name string, addresses []string) error {
 	lock, unlock, end, err := contenderLock(library, name, addresses)
 	if err != nil {
 		return err
 	}
 	answers := bufio.NewScanner(os.Stdin)
-	say := func(what string) (answer string, err error) {
-		if _, err := fmt.Println(what); err != nil {
+	send := func(text string) (answer string, err error) {
+		if _, err := fmt.Println(text); err != nil {
 			return "", err
 		}
 		if !answers.Scan() {
-			return "", errors.New("the referee has gone")
+			return "", errors.New("the test has closed the standard input")
 		}
 		return answers.Text(), answers.Err()
 	}
@@ -63,42 +64,45 @@ func contend(library, name string, addresses []string) error {
 		if err != nil {
 			return fmt.Errorf("Lock: %w", err)
 		}
-		word := entered
+		report := acquired
 		if fence > 0 {
-			word = fmt.Sprint(entered, " ", fence)
+			report = fmt.Sprint(acquired, " ", fence)
 		}
-		if _, err := say(word); err != nil {
+		if _, err := send(report); err != nil {
 			return err
 		}
 		work := workTime
 		if strings.ContainsAny(library, "35") {
-			work = walkersWork
+			work = upgradeWork
 		}
-		time.Sleep(work) // the work
-		answer, err := say(leaving)
+		time.Sleep(work)
+		answer, err := send(releasing)
 		if err != nil {
 			return err
 		}
 		if ok, err := unlock(); !ok || err != nil {
 			return fmt.Errorf("Unlock: %v, %w", ok, err)
 		}
-		if answer == goHome {
-			return end() // else it may leave a key on a node that is slower than the others
+		if answer == finish {
+			return end() // waits until slow nodes have released the lock, too
 		}
-		time.Sleep(5*time.Millisecond + rand.N(25*time.Millisecond)) // other work; without it, clients that poll would never acquire the lock
+		// Without this pause, clients that poll would never acquire the lock.
+		time.Sleep(5*time.Millisecond + rand.N(25*time.Millisecond))
 	}
 }
 
-// contenderDelay is how long a contender waits between two tries: less than it
-// would by default, so that there are many turns.
+// contenderDelay is the retry delay of a contender. It is shorter than the default, so that contenders acquire the lock
+// often.
 func contenderDelay(int) time.Duration { return time.Millisecond + rand.N(9*time.Millisecond) }
 
-// contenderLock returns what locks and unlocks by the given library, and what there is to do
-// in the end. What locks returns its fence, if it has one. "redsync/1" is redsync on the first
-// of the nodes, "walker/1" redlatch with fences, and "walker/1+3" the step from one to three.
+// contenderLock returns functions that lock and unlock a mutex of the given library. The function lock returns the
+// fencing token, or 0 if the lock has no token. The process must call the function end before it exits.
+//
+// If library is "redsync/1", redsync uses only the first node. If library is "upgrade/1+3", redlatch uses fencing
+// tokens, and the nodes for the step "1+3" of an upgrade. The function stepLocker describes these steps.
 func contenderLock(library, name string, addresses []string) (lock func() (uint64, error), unlock func() (bool, error), end func() error, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), matchLimit)
-	_ = cancel // the process ends with it
+	ctx, cancel := context.WithTimeout(context.Background(), contentionTimeout)
+	_ = cancel // the context is needed until the process ends
 	end = func() error { return nil }
 	dial := func(address string) *redis.Pool {
 		return &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", address) }}
@@ -108,13 +112,13 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 	}
 	library, step, _ := strings.Cut(library, "/")
 	switch library {
-	case "walker":
+	case "upgrade":
 		locker := stepLocker(step, addresses, func(address string) pool.Pool { return redigo.NewPool(dial(address)) })
 		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), redlatch.WithFence(), locktest.WithRetryDelayFunc(contenderDelay))
 		return func() (uint64, error) {
 			err := m.Lock(ctx)
 			return m.Fence(), err
-		}, native{m}.Unlock, func() error { return locker.Close(ctx) }, nil
+		}, mutexAdapter{m}.Unlock, func() error { return locker.Close(ctx) }, nil
 	case "redsync":
 		var pools []redsyncredis.Pool
 		if step != "" {
@@ -133,7 +137,7 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 		}
 		locker := redlatch.New(pools...)
 		m := locker.NewMutex(name, redlatch.WithExpiry(contenderExpiry), locktest.WithRetryDelayFunc(contenderDelay))
-		return plain(m.Lock), native{m}.Unlock, func() error { return locker.Close(ctx) }, nil
+		return plain(m.Lock), mutexAdapter{m}.Unlock, func() error { return locker.Close(ctx) }, nil
 	case rootReplaced, allReplaced:
 		var pools []redsyncredis.Pool
 		for _, address := range addresses {
@@ -146,5 +150,5 @@ func contenderLock(library, name string, addresses []string) (lock func() (uint6
 	case "none":
 		return plain(func(context.Context) error { return nil }), func() (bool, error) { return true, nil }, end, nil
 	}
-	return nil, nil, nil, fmt.Errorf("there is no library %q", library)
+	return nil, nil, nil, fmt.Errorf("unknown library %q", library)
 }

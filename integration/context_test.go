@@ -11,66 +11,66 @@ import (
 	"github.com/redlatch/redlatch/internal/locktest"
 )
 
-// ended returns a context that has ended, and why.
-func ended() (context.Context, error) {
-	cause := errors.New("the caller has gone")
+// cancelledContext returns a cancelled context, and the cause of the cancellation.
+func cancelledContext() (context.Context, error) {
+	cause := errors.New("the caller has disconnected")
 	ctx, cancel := context.WithCancelCause(context.Background())
 	cancel(cause)
 	return ctx, cause
 }
 
-func TestContextThatHasEnded(t *testing.T) {
+func TestCancelledContext(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient, redlatch.WithValue("value"))
-		ctx, cause := ended()
+		m := locker(t, nodes).NewMutex("lock", longTimeout, redlatch.WithValue("value"))
+		ctx, cause := cancelledContext()
 		for name, call := range map[string]func(context.Context) error{
 			"Lock": m.Lock, "TryLock": m.TryLock, "Extend": m.Extend,
 		} {
-			wantEnd(t, name, call(ctx), context.Canceled, cause)
+			wantErrorIs(t, name, call(ctx), context.Canceled, cause)
 		}
 		wantNothingSent(t, nodes)
 	})
 }
 
-func TestUnlockContextThatHasEnded(t *testing.T) {
+func TestUnlockWithCancelledContext(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
-		ctx, cause := ended()
+		ctx, cause := cancelledContext()
 		if err := m.Unlock(ctx); err != nil { // a quorum may have answered before Unlock checked ctx
-			wantEnd(t, "Unlock", err, context.Canceled, cause, redlatch.ErrNotReleased)
+			wantErrorIs(t, "Unlock", err, context.Canceled, cause, redlatch.ErrNotReleased)
 		}
 		nothingLeftForGood(t, nodes)
 	})
 }
 
-func TestLockContextThatEndsWhileWaiting(t *testing.T) {
+func TestLockCancelledWhileWaiting(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		all(t, nodes, command("SET", "lock", "another's"))
-		for _, delay := range []time.Duration{0, time.Hour} { // it ends during a try, or between two
+		for _, delay := range []time.Duration{0, time.Hour} { // cancel ctx during or between attempts
 			ctx, cancel := context.WithCancel(context.Background())
 			waits := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
 				if e.Kind == redlatch.Waiting {
 					time.AfterFunc(20*time.Millisecond, cancel)
 				}
 			})
-			err := locker(t, nodes).NewMutex("lock", patient, waits, locktest.WithRetryDelay(delay)).Lock(ctx)
-			wantEnd(t, "Lock", err, context.Canceled, redlatch.ErrTaken)
+			err := locker(t, nodes).NewMutex("lock", longTimeout, waits, locktest.WithRetryDelay(delay)).Lock(ctx)
+			wantErrorIs(t, "Lock", err, context.Canceled, redlatch.ErrTaken)
 		}
 		held(t, nodes, "lock", "another's")
 	})
 }
 
-// A lock that is released at the very moment when its waiter gives up is either
-// the waiter's or free.
-func TestLockContextThatEndsAtAnyTime(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+// If the context of Lock is cancelled, Lock either acquires the lock or leaves no key on the servers. The test cancels
+// the context at various times.
+func TestLockCancelledAtAnyTime(t *testing.T) {
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
 		for i := range 100 {
-			m := l.NewMutex("lock", brisk)
+			m := l.NewMutex("lock", mediumTimeout)
 			ctx, cancel := context.WithCancel(context.Background())
 			go func() {
-				time.Sleep(time.Duration(i) * 10 * time.Microsecond) // from before Lock has begun until after its end
+				time.Sleep(time.Duration(i) * 10 * time.Microsecond) // ctx is cancelled before, during or after Lock
 				cancel()
 			}()
 			if err := m.Lock(ctx); err == nil {
@@ -84,8 +84,8 @@ func TestLockContextThatEndsAtAnyTime(t *testing.T) {
 	})
 }
 
-// wantEnd checks that err matches all of these.
-func wantEnd(t *testing.T, call string, err error, targets ...error) {
+// wantErrorIs checks that err matches all targets.
+func wantErrorIs(t *testing.T, call string, err error, targets ...error) {
 	t.Helper()
 	for _, target := range targets {
 		if !errors.Is(err, target) {
@@ -98,7 +98,7 @@ func wantNothingSent(t *testing.T, nodes []*servers.Server) {
 	t.Helper()
 	for i, s := range nodes {
 		if sent := commands(t, s); len(sent) != 0 {
-			t.Errorf("node #%d was sent %v, want nothing", i, sent)
+			t.Errorf("node #%d has received the commands %v, want none", i, sent)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -17,10 +16,11 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool/pooltest"
 	dropin "github.com/redlatch/redlatch/redsync"
 )
 
-// settings are the options of a mutex, of either library.
+// settings contains the mutex options that exist both in redsync and in its drop-in replacement.
 type settings struct {
 	expiry  time.Duration
 	tries   int
@@ -66,7 +66,7 @@ func (s settings) dropin() []dropin.Option {
 	return options
 }
 
-// contextMutex is all that a redsync.Mutex and its replacement have in common.
+// contextMutex contains the methods that a Mutex has both in redsync and in its drop-in replacement.
 type contextMutex interface {
 	mutex
 	LockContext(context.Context) error
@@ -76,84 +76,76 @@ type contextMutex interface {
 	ValidContext(context.Context) (bool, error)
 }
 
-// libraries are what is compared: redsync, and what a program can have made of it.
+// libraries lists the libraries that the tests compare: redsync itself, and the two ways to use its drop-in
+// replacement.
 var libraries = []string{"redsync", rootReplaced, allReplaced}
 
-// A stage is where one case is played with one library.
-type stage struct {
-	t       *testing.T
-	library string
-	nodes   []*servers.Server
-	down    []int  // the nodes that nobody listens at
-	subject string // the name of the locks
-	pools   []redsyncredis.Pool
-	seen    []string
+// A caseRunner runs a case with one library, and records the results.
+type caseRunner struct {
+	t        *testing.T
+	library  string
+	nodes    []*servers.Server
+	down     []int  // the indices of the nodes that refuse connections
+	lockName string // the name of the locks
+	pools    []redsyncredis.Pool
+	results  []string
 }
 
-func newStage(t *testing.T, library string, nodes []*servers.Server) *stage {
-	return &stage{t: t, library: library, nodes: nodes, subject: "the subject"}
+func newCaseRunner(t *testing.T, library string, nodes []*servers.Server) *caseRunner {
+	return &caseRunner{t: t, library: library, nodes: nodes, lockName: "the lock"}
 }
 
-// connect makes pools of new connections.
-func (s *stage) connect() {
-	s.pools = nil
-	for i, node := range s.nodes {
-		addr := node.Addr() // of one that is paused redsync would wait for ever: its connections have a timeout
-		if slices.Contains(s.down, i) {
-			addr = nobody(s.t)
+// connect creates new pools for all nodes.
+func (r *caseRunner) connect() {
+	r.pools = nil
+	for i, node := range r.nodes {
+		addr := node.Addr()
+		if slices.Contains(r.down, i) {
+			addr = pooltest.UnusedAddr(r.t)
 		}
-		p := closing(s.t, &redis.Pool{MaxIdle: 4, Dial: func() (redis.Conn, error) {
-			if s.library != "redsync" {
+		p := closing(r.t, &redis.Pool{MaxIdle: 4, Dial: func() (redis.Conn, error) {
+			if r.library != "redsync" {
 				return redis.Dial("tcp", addr)
 			}
+			// Redsync would wait for a paused node forever, so its connections have a timeout.
 			return redis.Dial("tcp", addr, redis.DialReadTimeout(time.Second), redis.DialConnectTimeout(time.Second))
 		}})
-		if s.library == "redsync" {
-			s.pools = append(s.pools, redsyncredigo.NewPool(p))
+		if r.library == "redsync" {
+			r.pools = append(r.pools, redsyncredigo.NewPool(p))
 		} else {
-			s.pools = append(s.pools, dropinPools[s.library](p))
+			r.pools = append(r.pools, dropinPools[r.library](p))
 		}
 	}
 }
 
-// mutex returns one on connections of its own.
-func (s *stage) mutex(change ...func(*settings)) contextMutex {
-	s.connect()
-	return s.newMutex(change...)
+// mutex returns a mutex with new connections.
+func (r *caseRunner) mutex(change ...func(*settings)) contextMutex {
+	r.connect()
+	return r.newMutex(change...)
 }
 
-// newMutex returns a mutex on the connections that there are.
-func (s *stage) newMutex(change ...func(*settings)) contextMutex {
+// newMutex returns a mutex that uses the current pools.
+func (r *caseRunner) newMutex(change ...func(*settings)) contextMutex {
 	set := settings{expiry: time.Minute, tries: 2, delay: time.Millisecond, drift: 0.01, timeout: 0.5}
 	for _, change := range change {
 		change(&set)
 	}
-	if s.library == "redsync" {
-		return redsync.New(s.pools...).NewMutex(s.subject, set.redsync()...)
+	if r.library == "redsync" {
+		return redsync.New(r.pools...).NewMutex(r.lockName, set.redsync()...)
 	}
-	return dropin.New(s.pools...).NewMutex(s.subject, set.dropin()...)
+	return dropin.New(r.pools...).NewMutex(r.lockName, set.dropin()...)
 }
 
-// nobody returns an address at which nobody listens.
-func nobody(t testing.TB) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
+// record records a result, which consists of a name and values.
+func (r *caseRunner) record(name string, values ...any) {
+	r.results = append(r.results, name+": "+strings.TrimSpace(fmt.Sprintln(values...)))
 }
 
-// sees notes what can be seen.
-func (s *stage) sees(what string, values ...any) {
-	s.seen = append(s.seen, what+": "+strings.TrimSpace(fmt.Sprintln(values...)))
-}
-
-// calls notes how a call ends, and what it has made of Value and Until.
-func (s *stage) calls(what string, m contextMutex, call func(contextMutex) (any, error)) error {
+// This method makes a call, and records the result. It also records whether the call has changed Value and Until.
+func (r *caseRunner) call(name string, m contextMutex, call func(contextMutex) (any, error)) error {
 	value, until := m.Value(), m.Until()
 	ok, err := call(m)
-	values := []any{describe(err)}
+	values := []any{describeError(err)}
 	if ok != nil {
 		values = append([]any{ok}, values...)
 	}
@@ -163,85 +155,87 @@ func (s *stage) calls(what string, m contextMutex, call func(contextMutex) (any,
 	if !m.Until().Equal(until) {
 		values = append(values, "new until")
 	}
-	s.sees(what, values...)
+	r.record(name, values...)
 	return err
 }
 
-func (s *stage) lock(m contextMutex) error {
-	return s.calls("Lock", m, func(m contextMutex) (any, error) { return nil, m.Lock() })
+func (r *caseRunner) lock(m contextMutex) error {
+	return r.call("Lock", m, func(m contextMutex) (any, error) { return nil, m.Lock() })
 }
 
-func (s *stage) tryLock(m contextMutex) error {
-	return s.calls("TryLock", m, func(m contextMutex) (any, error) { return nil, m.TryLock() })
+func (r *caseRunner) tryLock(m contextMutex) error {
+	return r.call("TryLock", m, func(m contextMutex) (any, error) { return nil, m.TryLock() })
 }
 
-func (s *stage) unlock(m contextMutex) {
-	s.calls("Unlock", m, func(m contextMutex) (any, error) { ok, err := m.Unlock(); return ok, err })
+func (r *caseRunner) unlock(m contextMutex) {
+	r.call("Unlock", m, func(m contextMutex) (any, error) { ok, err := m.Unlock(); return ok, err })
 }
 
-func (s *stage) extend(m contextMutex) {
-	s.calls("Extend", m, func(m contextMutex) (any, error) { ok, err := m.Extend(); return ok, err })
+func (r *caseRunner) extend(m contextMutex) {
+	r.call("Extend", m, func(m contextMutex) (any, error) { ok, err := m.Extend(); return ok, err })
 }
 
-func (s *stage) valid(m contextMutex) {
-	s.calls("Valid", m, func(m contextMutex) (any, error) { ok, err := m.Valid(); return ok, err })
+func (r *caseRunner) valid(m contextMutex) {
+	r.call("Valid", m, func(m contextMutex) (any, error) { ok, err := m.Valid(); return ok, err })
 }
 
-// locked is a mutex that is locked on all nodes that are not down.
-func (s *stage) locked(change ...func(*settings)) contextMutex {
-	s.t.Helper()
-	m := s.mutex(change...)
-	if err := s.lock(m); err != nil {
-		s.t.Fatalf("%s: Lock: %v", s.library, err)
+// lockedMutex returns a mutex that is locked on all reachable nodes.
+func (r *caseRunner) lockedMutex(change ...func(*settings)) contextMutex {
+	r.t.Helper()
+	m := r.mutex(change...)
+	if err := r.lock(m); err != nil {
+		r.t.Fatalf("%s: Lock: %v", r.library, err)
 	}
-	s.settle(m.Value())
+	r.awaitKeys(m.Value())
 	return m
 }
 
-// reachable are the nodes that are not down.
-func (s *stage) reachable() []*servers.Server {
+// reachable returns the nodes that are not down.
+func (r *caseRunner) reachable() []*servers.Server {
 	var nodes []*servers.Server
-	for i, node := range s.nodes {
-		if !slices.Contains(s.down, i) {
+	for i, node := range r.nodes {
+		if !slices.Contains(r.down, i) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
 }
 
-// settle waits until all reachable nodes have the value.
-func (s *stage) settle(value string) {
-	s.t.Helper()
-	held(s.t, s.reachable(), s.subject, value)
+// awaitKeys waits until the lock's key has the given value on all reachable nodes.
+func (r *caseRunner) awaitKeys(value string) {
+	r.t.Helper()
+	held(r.t, r.reachable(), r.lockName, value)
 }
 
-// expire waits until no reachable node has the key any more.
-func (s *stage) expire() {
-	s.t.Helper()
-	nothingLeft(s.t, s.reachable())
+// awaitExpiry waits until the keys have expired on all reachable nodes.
+func (r *caseRunner) awaitExpiry() {
+	r.t.Helper()
+	nothingLeft(r.t, r.reachable())
 }
 
-// keys notes what is on the nodes, when it has become want; else after a while.
-func (s *stage) keys(m contextMutex, want string) {
-	s.t.Helper()
-	wait := patience / 2
-	if s.library == "redsync" { // what it leaves it leaves
+// The method keys records a description of the lock's key on the nodes. Before that, it waits until the description is
+// equal to want, but only for a limited time.
+func (r *caseRunner) keys(m contextMutex, want string) {
+	r.t.Helper()
+	wait := testTimeout / 2
+	if r.library == "redsync" { // redsync deletes no keys in the background
 		wait = time.Second / 2
 	}
-	s.sees("keys", s.keysWithin(m, wait, func(got string) bool { return got == want }))
+	r.record("keys", r.keysWithin(m, wait, func(got string) bool { return got == want }))
 }
 
-// keysWithin returns what is on the nodes, when it is as it should be; else after
-// the wait.
-func (s *stage) keysWithin(m contextMutex, wait time.Duration, is func(string) bool) string {
-	s.t.Helper()
-	for deadline := time.Now().Add(wait); ; time.Sleep(time.Millisecond) { // there is nothing to be told by
-		words := make(map[string]bool)
-		for _, node := range s.reachable() {
-			words[s.key(node, m.Value())] = true
+// keysWithin returns a description of the lock's key on the nodes. Before that, it waits until done(description) is
+// true, but no longer than the given time.
+func (r *caseRunner) keysWithin(m contextMutex, wait time.Duration, done func(string) bool) string {
+	r.t.Helper()
+	// The loop polls, because servers do not report changes.
+	for deadline := time.Now().Add(wait); ; time.Sleep(time.Millisecond) {
+		descriptions := make(map[string]bool)
+		for _, node := range r.reachable() {
+			descriptions[r.key(node, m.Value())] = true
 		}
-		got := strings.Join(slices.Sorted(maps.Keys(words)), " and ")
-		if is(got) || time.Now().After(deadline) {
+		got := strings.Join(slices.Sorted(maps.Keys(descriptions)), " and ")
+		if done(got) || time.Now().After(deadline) {
 			return got
 		}
 	}
@@ -251,28 +245,28 @@ const keyScript = `
 local kind = redis.call('TYPE', KEYS[1]).ok
 return { kind, kind == 'string' and redis.call('GET', KEYS[1]) or '', redis.call('PTTL', KEYS[1]) }`
 
-// key describes the key on a node.
-func (s *stage) key(node *servers.Server, mine string) string {
-	s.t.Helper()
-	reply, err := redis.Values(do(s.t, node, "EVAL", keyScript, 1, s.subject), nil)
+// key describes the owner and the time to live of the key on a node. The argument ownValue is the value of the mutex.
+func (r *caseRunner) key(node *servers.Server, ownValue string) string {
+	r.t.Helper()
+	reply, err := redis.Values(do(r.t, node, "EVAL", keyScript, 1, r.lockName), nil)
 	var kind, value string
 	var ms int64
 	if err == nil {
 		_, err = redis.Scan(reply, &kind, &value, &ms)
 	}
 	if err != nil {
-		s.t.Fatal(err)
+		r.t.Fatal(err)
 	}
 	if kind != "string" {
 		return kind
 	}
 	owner := "another's"
-	if value == mine {
+	if value == ownValue {
 		owner = "mine"
 	}
 	switch ttl := time.Duration(ms) * time.Millisecond; {
 	case ttl < 0:
-		return owner + " for ever"
+		return owner + " without expiry"
 	case ttl <= 35*time.Second:
 		return owner + " for half a minute"
 	case ttl <= time.Minute:
@@ -281,26 +275,27 @@ func (s *stage) key(node *servers.Server, mine string) string {
 	return owner + " for longer"
 }
 
-// on has every given node do something, by its index.
-func (s *stage) on(nodes []int, args ...any) {
-	s.t.Helper()
+// The method on sends a command to the nodes with the given indices.
+func (r *caseRunner) on(nodes []int, args ...any) {
+	r.t.Helper()
 	for _, i := range nodes {
-		do(s.t, s.nodes[i], args[0].(string), args[1:]...)
+		do(r.t, r.nodes[i], args[0].(string), args[1:]...)
 	}
 }
 
-func (s *stage) onAll(args ...any) { s.t.Helper(); s.on(s.indices(len(s.nodes)), args...) }
+func (r *caseRunner) onAll(args ...any) { r.t.Helper(); r.on(r.indices(len(r.nodes)), args...) }
 
-func (s *stage) onReachable(args ...any) {
-	s.t.Helper()
-	all(s.t, s.reachable(), command(args[0].(string), args[1:]...))
+func (r *caseRunner) onReachable(args ...any) {
+	r.t.Helper()
+	all(r.t, r.reachable(), command(args[0].(string), args[1:]...))
 }
 
-// quorum and minority are so many nodes, from the first on.
-func (s *stage) quorum() []int   { return s.indices(len(s.nodes)/2 + 1) }
-func (s *stage) minority() []int { return s.indices((len(s.nodes) - 1) / 2) }
+// quorum returns the indices of a quorum with as few nodes as possible. minority returns the indices of a minority with
+// as many nodes as possible.
+func (r *caseRunner) quorum() []int   { return r.indices(len(r.nodes)/2 + 1) }
+func (r *caseRunner) minority() []int { return r.indices((len(r.nodes) - 1) / 2) }
 
-func (s *stage) indices(n int) []int {
+func (r *caseRunner) indices(n int) []int {
 	var all []int
 	for i := range n {
 		all = append(all, i)
@@ -308,9 +303,10 @@ func (s *stage) indices(n int) []int {
 	return all
 }
 
-// describe returns an error in words that mean the same for both libraries: its
-// dynamic types, what it is equal to, and what it matches.
-func describe(err error) string {
+// describeError describes an error. For equivalent errors of both libraries, the descriptions are the same. A
+// description lists the kinds of errors in err. It also says whether err is equal to an exported variable such as
+// ErrFailed.
+func describeError(err error) string {
 	if err == nil {
 		return "nil"
 	}
@@ -345,7 +341,7 @@ func describe(err error) string {
 				is(err, "ErrExtendFailed")
 			case errors.Is(err, redsync.ErrLockAlreadyExpired), errors.Is(err, dropin.ErrLockAlreadyExpired):
 				kinds["expired"] = true
-			case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded): // below, for all
+			case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded): // described below
 			default:
 				kinds[strings.TrimPrefix(err.Error(), "redlatch: ")] = true
 			}
@@ -361,89 +357,88 @@ func describe(err error) string {
 	return strings.Join(slices.Sorted(maps.Keys(kinds)), ", ")
 }
 
-func onNumbers(n ...int) []int { return n }
+func nodeCounts(n ...int) []int { return n }
 
-// anyNumber is how many nodes most cases are played on.
-var anyNumber = onNumbers(1, 2, 3, 5)
+// anyNodeCount lists the numbers of nodes on which most cases run.
+var anyNodeCount = nodeCounts(1, 2, 3, 5)
 
-// TestDifferential plays every case with redsync and with the drop-in, on the same
-// servers, and compares what is seen. What differs has to be on the list of
-// differences, and everything on that list has to differ.
+// TestDifferential runs every case with redsync and with its drop-in replacement on the same servers, and compares the
+// results. The test fails if the results differ in any way that the variable differences does not list.
 func TestDifferential(t *testing.T) {
 	t.Parallel()
 	needServers(t)
 	g := engine.Lease(t, images[2])
-	found := make(chan string, 100_000) // more than there are
+	found := make(chan string, 100_000) // so large that sending never blocks
 	for _, c := range cases {
 		for _, n := range c.numbers {
 			t.Run(fmt.Sprintf("%s/N=%d", c.name, n), func(t *testing.T) {
-				play := func(library string) *stage {
-					s := newStage(t, library, g.Nodes(t, n))
-					c.play(s)
-					return s
+				run := func(library string) *caseRunner {
+					r := newCaseRunner(t, library, g.Nodes(t, n))
+					c.run(r)
+					return r
 				}
-				theirs := play(libraries[0])
+				theirs := run(libraries[0])
 				for _, library := range libraries[1:] {
-					judge(t, c.name, differences, found, func(again bool) (*stage, *stage) {
+					checkDifferences(t, c.name, differences, found, func(again bool) (*caseRunner, *caseRunner) {
 						if again {
-							theirs = play(libraries[0])
+							theirs = run(libraries[0])
 						}
-						return theirs, play(library)
+						return theirs, run(library)
 					})
 				}
 			})
 		}
 	}
 	close(found)
-	wantFound(t, differences, found)
+	wantAllFound(t, differences, found)
 }
 
-// judge lets the same be played with redsync and with ours, and finds the differences,
-// all of which have to be on the list. If one is not it is played again: where an answer
-// comes late, on a busy machine, less can be seen (D4), and sometimes else; but not
-// every time.
-func judge(t *testing.T, name string, list map[string]map[string]string, found chan<- string, play func(again bool) (theirs, ours *stage)) {
+// checkDifferences calls run, which runs a case with redsync and with its drop-in replacement. If allowed contains all
+// differences between the results, checkDifferences sends the differences to found. Otherwise it repeats the case,
+// because a late answer on a busy machine can also cause a difference. The test fails if every run has a difference
+// that is not in allowed.
+func checkDifferences(t *testing.T, name string, allowed map[string]map[string]reason, found chan<- string, run func(again bool) (theirs, ours *caseRunner)) {
 	t.Helper()
-	const most = 5
-	for tries := 1; ; tries++ {
-		theirs, ours := play(tries > 1)
-		seen := compare(theirs.seen, ours.seen)
-		strange := slices.DeleteFunc(slices.Clone(seen), func(d string) bool { return list[name][d] != "" })
+	const maxRuns = 5
+	for runs := 1; ; runs++ {
+		theirs, ours := run(runs > 1)
+		differences := diffResults(theirs.results, ours.results)
+		unexpected := slices.DeleteFunc(slices.Clone(differences), func(d string) bool { return allowed[name][d] != reason{} })
 		switch {
-		case len(strange) == 0:
-			for _, d := range seen {
+		case len(unexpected) == 0:
+			for _, d := range differences {
 				found <- name + ": " + d
 			}
 			return
-		case tries == most:
-			t.Errorf("redsync and the drop-in (%s) differ:\n%s\nredsync: %q\ndrop-in: %q", ours.library, strings.Join(strange, "\n"), theirs.seen, ours.seen)
+		case runs == maxRuns:
+			t.Errorf("redsync and the drop-in (%s) differ:\n%s\nredsync: %q\ndrop-in: %q", ours.library, strings.Join(unexpected, "\n"), theirs.results, ours.results)
 			return
 		}
 	}
 }
 
-// wantFound checks that every difference on the list was found; one with a question
-// mark need not be.
-func wantFound(t *testing.T, list map[string]map[string]string, found <-chan string) {
+// wantAllFound checks that found contains every difference in allowed, except optional differences.
+func wantAllFound(t *testing.T, allowed map[string]map[string]reason, found <-chan string) {
 	t.Helper()
-	if t.Failed() || !everything() {
+	if t.Failed() || !allCasesSelected() {
 		return
 	}
 	seen := make(map[string]bool)
 	for d := range found {
 		seen[d] = true
 	}
-	for name, differences := range list {
-		for d, id := range differences {
-			if !seen[name+": "+d] && !strings.HasSuffix(id, "?") {
-				t.Errorf("the list has a difference that is none any more: %s: %s", name, d)
+	for name, differences := range allowed {
+		for d, why := range differences {
+			if !seen[name+": "+d] && !why.optional {
+				t.Errorf("%s: this difference no longer occurs: %s (%s)", name, d, why.text)
 			}
 		}
 	}
 }
 
-// compare returns the lines in which two plays differ, as "redsync -> drop-in".
-func compare(theirs, ours []string) []string {
+// diffResults returns the results that differ between two runs. Each line has the form "result in theirs -> result in
+// ours".
+func diffResults(theirs, ours []string) []string {
 	var lines []string
 	for i := range max(len(theirs), len(ours)) {
 		their, our := "nothing", "nothing"

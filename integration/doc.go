@@ -1,9 +1,8 @@
-// Package integration tests redlatch on real Redis and Valkey servers, which it
-// runs in containers: alone and beside redsync, with servers that are paused,
-// killed, started again and cut off.
+// Package integration tests redlatch on real Redis and Valkey servers, which it runs in containers. It also tests
+// redlatch together with redsync, and with servers that are paused, killed, restarted or disconnected.
 //
-// It has nothing but tests. Without a Docker engine they are left out, and one
-// line says so; with REDLATCH_DOCKER=require in the environment that is a failure.
-// With -short they run on the oldest and the newest server alone. Images that the
-// engine lacks are pulled; where none can be pulled, images.sh makes them.
+// The package contains only tests. If there is no Docker engine, the tests that need servers are skipped, and one line
+// of output reports that. If the environment variable REDLATCH_DOCKER is "require", the tests fail without an engine.
+// With -short, most tests run on one server version only. The engine pulls missing images. If it cannot pull an image,
+// run images.sh to build the image.
 package integration

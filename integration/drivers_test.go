@@ -26,8 +26,8 @@ import (
 	dropinrueidis "github.com/redlatch/redlatch/redsync/redis/rueidis"
 )
 
-// drivers make a node of a server, each by another client library, of which they
-// get the newest version here.
+// drivers contains a function for each client library and configuration. The function returns a pool for the server at
+// addr. The tests use the newest version of each library.
 var drivers = map[string]func(t testing.TB, addr string) pool.Pool{
 	"redigo": func(t testing.TB, addr string) pool.Pool {
 		return redigo.NewPool(closing(t, &redis.Pool{
@@ -77,17 +77,17 @@ func rueidisOf(t testing.TB, addr string) rueidisclient.Client {
 
 func closeAfter(t testing.TB, c io.Closer) { t.Cleanup(func() { c.Close() }) }
 
-// nodeOf returns the node that a pool of the drop-in's drivers is.
+// nodeOf converts a pool of the drop-in replacement to a pool.Pool.
 func nodeOf(p dropinredis.Pool) pool.Pool { return p.(pool.Pool) }
 
-// listening are the drivers that can be listened through; the others of these libraries
-// do it by the same code.
-var listening = []string{"redigo", "go-redis 9", "rueidis", "valkey-go"}
+// subscribingDrivers lists the drivers whose subscriptions are tested. The other drivers for these client libraries use
+// the same code.
+var subscribingDrivers = []string{"redigo", "go-redis 9", "rueidis", "valkey-go"}
 
-// Every driver keeps the contract of a pool, also over a network that does its
-// worst: redigo's on every server, the others', to save time, on one each.
+// Every driver fulfils the contract of pool.Pool, even if the network fails. To save time, the test runs only redigo's
+// driver on every server version. It runs each other driver on only one version.
 func TestConformance(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		addr := g.Nodes(t, 1)[0].Addr()
 		for i, name := range slices.Sorted(maps.Keys(drivers)) {
 			if name != "redigo" && !testing.Short() && images[i%len(images)] != g.Image() {
@@ -97,7 +97,7 @@ func TestConformance(t *testing.T) {
 				t.Parallel()
 				pooltest.RunNetwork(t, addr, drivers[name])
 			})
-			if slices.Contains(listening, name) {
+			if slices.Contains(subscribingDrivers, name) {
 				t.Run("listening/"+name, func(t *testing.T) {
 					t.Parallel()
 					pooltest.RunListening(t, addr, drivers[name])

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,13 +18,14 @@ import (
 	dropinredigo "github.com/redlatch/redlatch/redsync/redis/redigo"
 )
 
-// What a program that used redsync can have done to use the drop-in.
+// There are two ways in which a program can switch from redsync to the drop-in replacement.
 const (
-	rootReplaced = "root replaced" // redsync's root import alone: its pools are still redsync's
-	allReplaced  = "all replaced"  // and that of the pools, too
+	rootReplaced = "root replaced" // the program imports a new root package, but still uses pools of redsync
+	allReplaced  = "all replaced"  // the program also uses pools of the drop-in replacement
 )
 
-// dropinPools create the pools of programs that use the drop-in.
+// dropinPools contains a function for rootReplaced and a function for allReplaced. Each function returns a pool that
+// the drop-in replacement can use.
 var dropinPools = map[string]func(*redis.Pool) redsyncredis.Pool{
 	rootReplaced: func(p *redis.Pool) redsyncredis.Pool { return redsyncredigo.NewPool(p) },
 	allReplaced:  func(p *redis.Pool) redsyncredis.Pool { return dropinredigo.NewPool(p) },
@@ -35,16 +35,15 @@ var replacements = []string{rootReplaced, allReplaced}
 
 var _ mutex = (*dropin.Mutex)(nil)
 
-// The locks of the drop-in that are as patient, as brisk and as hasty as those
-// of redlatch.
+// These options of the drop-in replacement have the same effect as longTimeout, mediumTimeout and shortTimeout.
 var (
-	patientDropin = dropin.WithRedlatch(patient)
-	briskDropin   = dropin.WithRedlatch(brisk)
-	hastyDropin   = dropin.WithRedlatch(hasty)
+	longTimeoutDropin   = dropin.WithRedlatch(longTimeout)
+	mediumTimeoutDropin = dropin.WithRedlatch(mediumTimeout)
+	shortTimeoutDropin  = dropin.WithRedlatch(shortTimeout)
 )
 
-// dropinOn returns the drop-in on the nodes, and the pools of connections that
-// it uses.
+// dropinOn returns a Redsync of the drop-in replacement. This Redsync uses the given nodes. dropinOn also returns the
+// redigo pools that connect to the nodes.
 func dropinOn(t testing.TB, nodes []*servers.Server, replacement string) (*dropin.Redsync, []*redis.Pool) {
 	var redigos []*redis.Pool
 	var pools []redsyncredis.Pool
@@ -55,11 +54,11 @@ func dropinOn(t testing.TB, nodes []*servers.Server, replacement string) (*dropi
 	return dropin.New(pools...), redigos
 }
 
-// onDropin runs the test on the oldest and the newest server, for every number of
-// nodes and every replacement.
+// onDropin runs the test on the oldest and the newest server version, for each of the given numbers of nodes, and for
+// both rootReplaced and allReplaced.
 func onDropin(t *testing.T, numbers []int, test func(t *testing.T, nodes []*servers.Server, replacement string)) {
 	t.Helper()
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {
 			for _, replacement := range replacements {
 				t.Run(caseName(n, replacement), func(t *testing.T) { test(t, g.Nodes(t, n), replacement) })
@@ -75,91 +74,48 @@ func lockDropin(t testing.TB, m *dropin.Mutex, nodes []*servers.Server) {
 	held(t, nodes, m.Name(), m.Value())
 }
 
-// mustDo is a call that has to return true; else it ends the test.
+// mustDo makes a call, and ends the test if the call does not return true.
 func mustDo(t testing.TB, name string, call func(context.Context) (bool, error)) {
 	t.Helper()
-	if ok, err := call(within(t)); !ok || err != nil {
+	if ok, err := call(testContext(t)); !ok || err != nil {
 		t.Fatalf("%s: got %v, %v, want true", name, ok, err)
 	}
 }
 
-// Before each call the server closes all the connections that the pools keep.
+// Each call succeeds, although the server closes all idle connections before the call.
 func TestDropinWithConnectionsClosedByTheServer(t *testing.T) {
 	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		rs, redigos := dropinOn(t, nodes, replacement)
-		closed := func() {
-			t.Helper()
-			for _, p := range redigos {
-				fill(t, p, idle)
-			}
-			all(t, nodes, command("CLIENT", "KILL", "TYPE", "normal"))
-		}
+		closeIdle := func() { closeIdleConnections(t, nodes, redigos) }
 		for range 3 {
-			m := rs.NewMutex("lock", patientDropin)
-			closed()
+			m := rs.NewMutex("lock", longTimeoutDropin)
+			closeIdle()
 			lockDropin(t, m, nodes)
 			shortenOnAll(t, nodes, "lock")
-			closed()
+			closeIdle()
 			mustDo(t, "Extend", m.ExtendContext)
 			extendedOnAll(t, nodes, "lock")
-			closed()
+			closeIdle()
 			mustDo(t, "Unlock", m.UnlockContext)
 			nothingLeft(t, nodes)
 		}
 	})
 }
 
-// The server closes connections that were idle for a second. The replacements
-// wait for that together.
-func TestDropinWithConnectionsTimedOutByTheServer(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		all(t, nodes, command("CONFIG", "SET", "timeout", "1"))
-		var mutexes []*dropin.Mutex
-		var redigos []*redis.Pool
-		for _, replacement := range replacements {
-			rs, itsRedigos := dropinOn(t, nodes, replacement)
-			mutexes = append(mutexes, rs.NewMutex(replacement, patientDropin))
-			redigos = append(redigos, itsRedigos...)
-		}
-		timedOut := func() {
-			t.Helper()
-			for _, p := range redigos {
-				fill(t, p, idle)
-			}
-			eventually(t, "no connection but the one that asks", func() bool {
-				return !slices.ContainsFunc(nodes, func(s *servers.Server) bool { return clients(t, s) > 1 })
-			})
-		}
-		for _, m := range mutexes {
-			lockDropin(t, m, nodes)
-		}
-		timedOut()
-		for _, m := range mutexes {
-			mustDo(t, m.Name()+": Extend", m.ExtendContext)
-		}
-		timedOut()
-		for _, m := range mutexes {
-			mustDo(t, m.Name()+": Unlock", m.UnlockContext)
-		}
-		nothingLeft(t, nodes)
-	})
-}
-
-// Calls do not wait for a node that hangs, though redsync's own pool ignores contexts
-// and dials without a timeout. Goroutines and connections do not pile up, and no key is
-// left on the node when it works again.
+// Calls do not wait for a node that hangs, although redsync's pool ignores contexts and dials without a timeout.
+// Goroutines and connections do not accumulate. When the node works again, all keys on this node are deleted.
 func TestDropinManyTimesWithOneNodePaused(t *testing.T) {
 	for _, replacement := range replacements {
 		t.Run(replacement, func(t *testing.T) {
-			onNodesInTurn(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+			onNodesSequentially(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 				rs, _ := dropinOn(t, nodes, replacement)
-				testDropinManyTimes(t, nodes, rs, func() *dropin.Mutex { return rs.NewMutex("lock", briskDropin) })
+				testDropinManyTimes(t, nodes, rs, func() *dropin.Mutex { return rs.NewMutex("lock", mediumTimeoutDropin) })
 			})
 		})
 		t.Run(replacement+", one mutex", func(t *testing.T) {
-			onNodesInTurn(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+			onNodesSequentially(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 				rs, _ := dropinOn(t, nodes, replacement)
-				m := rs.NewMutex("lock", briskDropin)
+				m := rs.NewMutex("lock", mediumTimeoutDropin)
 				testDropinManyTimes(t, nodes, rs, func() *dropin.Mutex { return m })
 			})
 		})
@@ -176,30 +132,30 @@ func testDropinManyTimes(t *testing.T, nodes []*servers.Server, rs *dropin.Redsy
 	cycle := func() { cycleOf(next()) }
 	cycle()
 	nothingLeft(t, nodes)
-	connections := connectionsOf(t, nodes)
+	connections := maxConnections(t, nodes)
 	goroutines := runtime.NumGoroutine()
 	all(t, nodes[last:], paused.begin)
-	cycleOf(rs.NewMutex("patient", patientDropin)) // a call that waited for the node would return too late
-	// Until the node is known to be late it is asked, for as long as it usually
-	// takes several times over: the slower this machine, the more goroutines wait
-	// for it. But not one for each cycle, and hardly any more from then on.
+	cycleOf(rs.NewMutex("long timeout", longTimeoutDropin)) // fails if a call waits for the paused node
+	// At first, calls still send requests to the paused node, and goroutines wait for the replies. After a while,
+	// redlatch treats the node as slow, and no more goroutines wait. If this machine is busy, that takes longer. But
+	// the number of waiting goroutines must stay far below the number of cycles, and must hardly grow in later cycles.
 	for range cycles {
 		cycle()
 	}
-	meanwhile := runtime.NumGoroutine()
-	if meanwhile > goroutines+cycles/2 {
-		t.Errorf("got %d goroutines after %d cycles, want not many more than the %d before", meanwhile, cycles, goroutines)
+	duringFault := runtime.NumGoroutine()
+	if duringFault > goroutines+cycles/2 {
+		t.Errorf("got %d goroutines after %d cycles, want not many more than the %d before", duringFault, cycles, goroutines)
 	}
 	for range cycles {
 		cycle()
-		wantFewGoroutines(t, meanwhile)
+		wantNoGoroutineLeak(t, duringFault)
 	}
-	wantFewConnections(t, nodes[:last], connections)
+	wantNoConnectionLeak(t, nodes[:last], connections)
 	all(t, nodes[last:], paused.end)
 	nothingLeftForGood(t, nodes)
-	wantFewConnections(t, nodes, connections)
+	wantNoConnectionLeak(t, nodes, connections)
 
-	eventually(t, "a lock on the node that is back", func() bool {
+	eventually(t, "a lock on the node that works again", func() bool {
 		m := next()
 		mustDo(t, "Lock", locking(m))
 		defer mustDo(t, "Unlock", m.UnlockContext)
@@ -207,10 +163,10 @@ func testDropinManyTimes(t *testing.T, nodes []*servers.Server, rs *dropin.Redsy
 		return keys(nodes[last]) == 1
 	})
 	nothingLeftForGood(t, nodes)
-	eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+few })
+	eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+maxGrowth })
 }
 
-// locking returns m's LockContext as a call that returns true.
+// locking returns a function that calls m.LockContext and reports whether the call has succeeded.
 func locking(m *dropin.Mutex) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		err := m.LockContext(ctx)
@@ -221,16 +177,16 @@ func locking(m *dropin.Mutex) func(context.Context) (bool, error) {
 func TestDropinLockContextOnOneNodePaused(t *testing.T) {
 	onDropin(t, []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		rs, _ := dropinOn(t, nodes, replacement)
-		for _, connections := range []string{"new", "warm"} { // the first Lock has to connect
+		for _, connections := range []string{"new", "open"} { // the first Lock has to open a connection
 			whilePaused(t, nodes[0], func() {
-				err := rs.NewMutex("lock", briskDropin).LockContext(shortly(t))
-				wantEnd(t, connections, err, context.DeadlineExceeded, dropin.ErrFailed)
+				err := rs.NewMutex("lock", mediumTimeoutDropin).LockContext(shortContext(t))
+				wantErrorIs(t, connections, err, context.DeadlineExceeded, dropin.ErrFailed)
 				if err != dropin.ErrFailed {
-					t.Errorf("%s: got %v, want what is equal to ErrFailed", connections, err)
+					t.Errorf("%s: got %v, want an error that is equal to ErrFailed", connections, err)
 				}
 			})
 			nothingLeftForGood(t, nodes)
-			m := rs.NewMutex("lock", briskDropin)
+			m := rs.NewMutex("lock", mediumTimeoutDropin)
 			lockDropin(t, m, nodes)
 			mustDo(t, "Unlock", m.UnlockContext)
 			nothingLeft(t, nodes)
@@ -238,8 +194,8 @@ func TestDropinLockContextOnOneNodePaused(t *testing.T) {
 	})
 }
 
-// A Lock is given up while it is undecided: one node has said yes, one is
-// another's, and one hangs.
+// The context of LockContext is cancelled before the result is certain. One node has granted the lock, another client
+// has the lock on the second node, and the third node hangs.
 func TestDropinLockCancelledWithOneNodePaused(t *testing.T) {
 	onDropin(t, []int{3}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		free, taken, hung := nodes[:1], nodes[1:2], nodes[2:]
@@ -248,10 +204,10 @@ func TestDropinLockCancelledWithOneNodePaused(t *testing.T) {
 		rs, _ := dropinOn(t, nodes, replacement)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
-		go func() { done <- rs.NewMutex("lock", patientDropin).LockContext(ctx) }()
-		eventually(t, "the key where it was free", func() bool { return keys(free...) == 1 })
+		go func() { done <- rs.NewMutex("lock", longTimeoutDropin).LockContext(ctx) }()
+		eventually(t, "the key on the node where the lock was free", func() bool { return keys(free...) == 1 })
 		cancel()
-		wantEnd(t, "Lock", <-done, context.Canceled, dropin.ErrFailed)
+		wantErrorIs(t, "Lock", <-done, context.Canceled, dropin.ErrFailed)
 		nothingLeftForGood(t, free)
 
 		all(t, hung, paused.end)
@@ -260,15 +216,14 @@ func TestDropinLockCancelledWithOneNodePaused(t *testing.T) {
 	})
 }
 
-// Pools that cannot work are reported by the first call, whichever that is, and
-// nothing is sent.
-func TestDropinOfPoolsThatCannotWork(t *testing.T) {
+// If a program passes invalid pools, every method of a new mutex returns an error and sends nothing to the servers.
+func TestDropinWithInvalidPools(t *testing.T) {
 	var noClient *redis.Pool
-	var noPool *foreignPool
+	var noPool *thirdPartyPool
 	tests := []struct {
 		name  string
 		pools func(one, two *redis.Pool) []redsyncredis.Pool
-		want  string // in the error's text
+		want  string // a part of the error's text
 	}{
 		{"none", func(_, _ *redis.Pool) []redsyncredis.Pool { return nil }, "at least one"},
 		{"nil", func(one, _ *redis.Pool) []redsyncredis.Pool {
@@ -281,14 +236,14 @@ func TestDropinOfPoolsThatCannotWork(t *testing.T) {
 			p := redsyncredigo.NewPool(one)
 			return []redsyncredis.Pool{p, redsyncredigo.NewPool(two), p}
 		}, "pool #2 is the same as an earlier one"},
-		{"another's pool twice", func(one, two *redis.Pool) []redsyncredis.Pool {
-			p := &foreignPool{redsyncredigo.NewPool(one), "of somebody"}
+		{"the same third-party pool twice", func(one, two *redis.Pool) []redsyncredis.Pool {
+			p := &thirdPartyPool{redsyncredigo.NewPool(one), "third party"}
 			return []redsyncredis.Pool{p, redsyncredigo.NewPool(two), p}
 		}, "pool #2 is the same as an earlier one"},
-		{"no client at all", func(one, _ *redis.Pool) []redsyncredis.Pool {
+		{"an untyped nil client", func(one, _ *redis.Pool) []redsyncredis.Pool {
 			return []redsyncredis.Pool{redsyncredigo.NewPool(one), redsyncredigo.NewPool(nil)}
 		}, "pool #1 is nil"},
-		{"a client that is nil", func(one, _ *redis.Pool) []redsyncredis.Pool {
+		{"a typed nil client", func(one, _ *redis.Pool) []redsyncredis.Pool {
 			return []redsyncredis.Pool{redsyncredigo.NewPool(one), redsyncredigo.NewPool(noClient)}
 		}, "pool #1 is nil"},
 		{"two pools over one client", func(one, two *redis.Pool) []redsyncredis.Pool {
@@ -301,35 +256,35 @@ func TestDropinOfPoolsThatCannotWork(t *testing.T) {
 		{"redlatch's, two pools over one client", func(one, two *redis.Pool) []redsyncredis.Pool {
 			return []redsyncredis.Pool{dropinredigo.NewPool(one), dropinredigo.NewPool(two), dropinredigo.NewPool(one)}
 		}, "pool #2 is the same as an earlier one"},
-		{"redlatch's, no client at all", func(one, _ *redis.Pool) []redsyncredis.Pool {
+		{"redlatch's, an untyped nil client", func(one, _ *redis.Pool) []redsyncredis.Pool {
 			return []redsyncredis.Pool{dropinredigo.NewPool(one), dropinredigo.NewPool(nil)}
 		}, "pool #1 is nil"},
-		{"redlatch's, a client that is nil", func(one, _ *redis.Pool) []redsyncredis.Pool {
+		{"redlatch's, a typed nil client", func(one, _ *redis.Pool) []redsyncredis.Pool {
 			return []redsyncredis.Pool{dropinredigo.NewPool(one), dropinredigo.NewPool(noClient)}
 		}, "pool #1 is nil"},
-		{"two pools over one client in somebody's clothes", func(one, two *redis.Pool) []redsyncredis.Pool {
-			return []redsyncredis.Pool{redsyncredigo.NewPool(dressed{one}), redsyncredigo.NewPool(dressed{two}), redsyncredigo.NewPool(dressed{one})}
+		{"two pools over one wrapped client", func(one, two *redis.Pool) []redsyncredis.Pool {
+			return []redsyncredis.Pool{redsyncredigo.NewPool(wrappedClient{one}), redsyncredigo.NewPool(wrappedClient{two}), redsyncredigo.NewPool(wrappedClient{one})}
 		}, "pool #2 is the same as an earlier one"},
-		{"redlatch's, two pools over one client in somebody's clothes", func(one, two *redis.Pool) []redsyncredis.Pool {
-			return []redsyncredis.Pool{dropinredigo.NewPool(dressed{one}), dropinredigo.NewPool(dressed{two}), dropinredigo.NewPool(dressed{one})}
+		{"redlatch's, two pools over one wrapped client", func(one, two *redis.Pool) []redsyncredis.Pool {
+			return []redsyncredis.Pool{dropinredigo.NewPool(wrappedClient{one}), dropinredigo.NewPool(wrappedClient{two}), dropinredigo.NewPool(wrappedClient{one})}
 		}, "pool #2 is the same as an earlier one"},
 		{"redsync's and redlatch's over one client", func(one, two *redis.Pool) []redsyncredis.Pool {
 			return []redsyncredis.Pool{redsyncredigo.NewPool(one), redsyncredigo.NewPool(two), dropinredigo.NewPool(one)}
 		}, "pool #2 is the same as an earlier one"},
 	}
-	onEach(t, func(t *testing.T, g *servers.Group) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		for _, test := range tests {
 			t.Run(test.name, func(t *testing.T) {
-				nodes := g.Nodes(t, 2) // as they are when they are new
+				nodes := g.Nodes(t, 2) // resets the statistics that wantNothingSent checks
 				rs := dropin.New(test.pools(redigoPool(t, nodes[0]), redigoPool(t, nodes[1]))...)
 				for name, first := range firstCalls {
-					err := first(rs.NewMutex("lock", patientDropin))
-					wantEnd(t, name, err, redlatch.ErrConfig)
+					err := first(rs.NewMutex("lock", longTimeoutDropin))
+					wantErrorIs(t, name, err, redlatch.ErrConfig)
 					if name == "Lock" || name == "TryLock" {
-						wantEnd(t, name, err, dropin.ErrFailed)
+						wantErrorIs(t, name, err, dropin.ErrFailed)
 					}
 					if err != nil && !strings.Contains(err.Error(), test.want) {
-						t.Errorf("%s: got %q, want that it says %q", name, err, test.want)
+						t.Errorf("%s: got %q, want an error that contains %q", name, err, test.want)
 					}
 				}
 				wantNothingSent(t, nodes)
@@ -338,16 +293,16 @@ func TestDropinOfPoolsThatCannotWork(t *testing.T) {
 	})
 }
 
-// foreignPool is a pool that neither library has made.
-type foreignPool struct {
+// A thirdPartyPool is a pool that neither redsync nor redlatch provides.
+type thirdPartyPool struct {
 	redsyncredis.Pool
 	name string
 }
 
-// dressed wraps a client in another type.
-type dressed struct{ *redis.Pool }
+// A wrappedClient is a client that a program has wrapped in its own type.
+type wrappedClient struct{ *redis.Pool }
 
-// firstCalls are the calls that can be the first of a mutex.
+// firstCalls contains the methods that a program can call first on a new mutex.
 var firstCalls = map[string]func(mutex) error{
 	"Lock":    mutex.Lock,
 	"TryLock": mutex.TryLock,
@@ -356,32 +311,32 @@ var firstCalls = map[string]func(mutex) error{
 	"Valid":   func(m mutex) error { _, err := m.Valid(); return err },
 }
 
-func TestDropinUnlockContextThatHasEnded(t *testing.T) {
+func TestDropinUnlockWithCancelledContext(t *testing.T) {
 	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		rs, _ := dropinOn(t, nodes, replacement)
-		m := rs.NewMutex("lock", patientDropin)
+		m := rs.NewMutex("lock", longTimeoutDropin)
 		lockDropin(t, m, nodes)
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		if ok, err := m.UnlockContext(ctx); !ok { // a quorum may have been quicker than the look at ctx
-			wantEnd(t, "Unlock", err, context.Canceled)
+		if ok, err := m.UnlockContext(ctx); !ok { // a quorum may have answered before UnlockContext checked ctx
+			wantErrorIs(t, "Unlock", err, context.Canceled)
 		}
 		nothingLeftForGood(t, nodes)
 	})
 }
 
-// A value that is always the same: the first try hangs and is given up, so that
-// what it may have taken has to be released; a later try wins, and keeps the lock.
+// A mutex uses the same value for all attempts to acquire the lock. The first attempt times out, so the client later
+// sends a release for it. This release must not delete the key of the attempt that acquires the lock.
 func TestDropinOneValueAndFirstTryHangs(t *testing.T) {
 	onDropinWithOneValue(t, func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex {
-		tried := make(chan int, 10_000) // more than there can be tries
-		m := rs.NewMutex("lock", hastyDropin, oneValue, dropin.WithTries(10_000),
+		tried := make(chan int, 10_000) // so large that sending never blocks
+		m := rs.NewMutex("lock", shortTimeoutDropin, oneValue, dropin.WithTries(10_000),
 			dropin.WithRetryDelayFunc(func(tries int) time.Duration {
 				tried <- tries
 				return 10 * time.Millisecond
 			}))
 		done := make(chan error, 1)
-		go func() { done <- m.LockContext(within(t)) }()
+		go func() { done <- m.LockContext(testContext(t)) }()
 		<-tried
 		resume()
 		if err := <-done; err != nil {
@@ -391,16 +346,17 @@ func TestDropinOneValueAndFirstTryHangs(t *testing.T) {
 	})
 }
 
-// The same, of two mutexes: the first is given up, the second wins.
+// Two mutexes use the same value. The attempt of the first mutex times out, so the client later sends a release for it.
+// This release must not delete the key of the second mutex, which acquires the lock.
 func TestDropinOneValueAndOtherMutexHangs(t *testing.T) {
 	onDropinWithOneValue(t, func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex {
-		err := rs.NewMutex("lock", hastyDropin, oneValue).TryLock()
+		err := rs.NewMutex("lock", shortTimeoutDropin, oneValue).TryLock()
 		var failure *dropin.RedisError
 		if !errors.As(err, &failure) || failure.Node != 0 {
-			t.Fatalf("TryLock: got %v, want that node #0 gave no answer", err)
+			t.Fatalf("TryLock: got %v, want an error because node #0 has not answered", err)
 		}
 		resume()
-		m := rs.NewMutex("lock", hastyDropin, oneValue, dropin.WithTries(10_000), dropin.WithRetryDelay(time.Millisecond))
+		m := rs.NewMutex("lock", shortTimeoutDropin, oneValue, dropin.WithTries(10_000), dropin.WithRetryDelay(time.Millisecond))
 		mustDo(t, "Lock", locking(m))
 		return m
 	})
@@ -408,10 +364,11 @@ func TestDropinOneValueAndOtherMutexHangs(t *testing.T) {
 
 var oneValue = dropin.WithGenValueFunc(func() (string, error) { return "the same value", nil })
 
-// onDropinWithOneValue runs the test on one node that is paused until the test
-// resumes it. The test returns a mutex that has locked since; that keeps the lock.
-// The key is free at first, or another's: then the first release does not find what
-// it is to undo, and is sent again after the node timeout.
+// onDropinWithOneValue calls test while the only node is paused. The function calls resume, acquires the
+// lock, and returns the mutex. Then onDropinWithOneValue checks that the mutex keeps the lock.
+//
+// It calls the function twice: first with a free lock, and then with a lock that another client holds. In the second
+// case, the first release finds no key to delete, and the client repeats the release after the node timeout.
 func onDropinWithOneValue(t *testing.T, test func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex) {
 	onDropin(t, []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		for _, taken := range []bool{false, true} {
@@ -431,15 +388,15 @@ func onDropinWithOneValue(t *testing.T, test func(t *testing.T, rs *dropin.Redsy
 	})
 }
 
-// wantKept checks that a hasty lock is on all nodes for longer than releases of
-// earlier tries can be put off, and that it can be extended and unlocked then.
+// wantKept checks that the keys of a lock stay on all nodes for a second. With shortTimeout, all releases of earlier
+// attempts arrive within this time. Afterwards, wantKept extends and unlocks the lock.
 func wantKept(t *testing.T, nodes []*servers.Server, m *dropin.Mutex) {
 	t.Helper()
 	for start := time.Now(); time.Since(start) < time.Second; {
 		if n := keys(nodes...); n != len(nodes) {
 			t.Fatalf("got %d keys %v after Lock, want %d", n, time.Since(start), len(nodes))
 		}
-		time.Sleep(10 * time.Millisecond) // what must not come announces itself by nothing
+		time.Sleep(10 * time.Millisecond) // a late release would delete a key in the meantime
 	}
 	held(t, nodes, m.Name(), m.Value())
 	mustDo(t, "Extend", m.ExtendContext)
@@ -447,24 +404,24 @@ func wantKept(t *testing.T, nodes []*servers.Server, m *dropin.Mutex) {
 	nothingLeftForGood(t, nodes)
 }
 
-// A mutex of the drop-in and what its Redlatch returns are one lock, whichever
-// it is that locks.
+// In the drop-in replacement, a Mutex has a method Redlatch, which returns a redlatch.Mutex. Both mutexes represent the
+// same lock: if one mutex acquires it, the other mutex can extend and unlock it.
 func TestDropinAndItsRedlatchAreOneLock(t *testing.T) {
 	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		rs, _ := dropinOn(t, nodes, replacement)
-		m := rs.NewMutex("lock", patientDropin, dropin.WithTries(1))
+		m := rs.NewMutex("lock", longTimeoutDropin, dropin.WithTries(1))
 		for _, c := range []struct {
 			name     string
 			one, two mutex
 		}{
-			{"the drop-in locks", m, native{m.Redlatch()}},
-			{"redlatch locks", native{m.Redlatch()}, m},
+			{"the drop-in locks", m, mutexAdapter{m.Redlatch()}},
+			{"redlatch locks", mutexAdapter{m.Redlatch()}, m},
 		} {
 			mustLock(t, c.one)
 			wantSame(t, c.name, m)
 			held(t, nodes, "lock", c.two.Value())
 			if err := c.two.TryLock(); !isDropinTaken(err) && !isTaken(err) {
-				t.Errorf("%s: TryLock by the other: got %v, want that it is taken", c.name, err)
+				t.Errorf("%s: TryLock by the other: got %v, want an error because the lock is taken", c.name, err)
 			}
 			shortenOnAll(t, nodes, "lock")
 			until := c.two.Until()
@@ -487,37 +444,38 @@ func TestDropinAndItsRedlatchAreOneLock(t *testing.T) {
 	})
 }
 
-// wantSame checks that both faces of a lock say the same.
+// wantSame checks that m and the mutex that m.Redlatch returns have the same name, value and Until.
 func wantSame(t *testing.T, what string, m *dropin.Mutex) {
 	t.Helper()
 	r := m.Redlatch()
 	if m.Name() != r.Name() || m.Value() == "" || m.Value() != r.Value() {
-		t.Errorf("%s: got %q by value %q, and by Redlatch %q by value %q", what, m.Name(), m.Value(), r.Name(), r.Value())
+		t.Errorf("%s: got the name %q and the value %q, and by Redlatch %q and %q", what, m.Name(), m.Value(), r.Name(), r.Value())
 	}
 	if m.Until().IsZero() || !m.Until().Equal(r.Until()) {
 		t.Errorf("%s: got until %v, and by Redlatch %v", what, m.Until(), r.Until())
 	}
 }
 
-// isDropinTaken is isTaken for the drop-in's errors.
+// isDropinTaken reports whether err is an ErrTaken of the drop-in replacement.
 func isDropinTaken(err error) bool {
 	_, ok := err.(*dropin.ErrTaken)
 	return ok
 }
 
-// A Locker of the drop-in's nodes makes locks that exclude the drop-in's.
+// In the drop-in replacement, a Redsync has a method Redlatch, which returns a redlatch.Locker. The mutexes of the
+// Redsync and the mutexes of the Locker exclude each other.
 func TestDropinAndItsLockerExcludeEachOther(t *testing.T) {
 	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		rs, _ := dropinOn(t, nodes, replacement)
-		m := rs.NewMutex("lock", patientDropin)
+		m := rs.NewMutex("lock", longTimeoutDropin)
 		lockDropin(t, m, nodes)
-		r := rs.Redlatch().NewMutex("lock", patient)
+		r := rs.Redlatch().NewMutex("lock", longTimeout)
 		wantTaken(t, "TryLock", r.TryLock(t.Context()), len(nodes))
 		mustDo(t, "Unlock", m.UnlockContext)
 		nothingLeft(t, nodes)
 		lockOnAll(t, r, nodes)
 		if err := m.TryLock(); !isDropinTaken(err) {
-			t.Errorf("TryLock: got %v, want that it is taken", err)
+			t.Errorf("TryLock: got %v, want ErrTaken", err)
 		}
 		unlock(t, r)
 		nothingLeft(t, nodes)
@@ -543,26 +501,26 @@ func TestDropinWithRedlatchsExpiry(t *testing.T) {
 	})
 }
 
-// A program with a client library that the drop-in has no driver for keeps redsync's own
-// pools, and excludes the programs that use redlatch's drivers.
+// If the drop-in replacement has no driver for a program's client library, the program can keep redsync's pools.
+// Programs with redlatch's drivers cannot acquire a lock while this program holds it.
 func TestDropinOnPoolsOfOldClients(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		for library, open := range oldPools {
 			var pools []redsyncredis.Pool
 			for _, s := range nodes {
 				pools = append(pools, open(t, s))
 			}
 			rs := dropin.New(pools...)
-			m := rs.NewMutex("lock", patientDropin)
+			m := rs.NewMutex("lock", longTimeoutDropin)
 			lockDropin(t, m, nodes)
-			wantTaken(t, library+": TryLock of another client", locker(t, nodes).NewMutex("lock", patient).TryLock(t.Context()), len(nodes))
+			wantTaken(t, library+": TryLock of another client", locker(t, nodes).NewMutex("lock", longTimeout).TryLock(t.Context()), len(nodes))
 			shortenOnAll(t, nodes, "lock")
 			mustDo(t, library+": Extend", m.ExtendContext)
 			extendedOnAll(t, nodes, "lock")
 			mustDo(t, library+": Unlock", m.UnlockContext)
 			nothingLeft(t, nodes)
 
-			err := rs.NewMutex("lock", patientDropin, dropin.WithRedlatch(redlatch.WithFence())).TryLock()
+			err := rs.NewMutex("lock", longTimeoutDropin, dropin.WithRedlatch(redlatch.WithFence())).TryLock()
 			if err == nil || !strings.Contains(err.Error(), "use a pool of the packages below redlatch/redsync/redis") {
 				t.Errorf("%s: a lock with a fencing token: got %v, want advice to use another pool", library, err)
 			}

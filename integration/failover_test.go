@@ -17,10 +17,11 @@ import (
 	"github.com/redlatch/redlatch/pool/rueidis"
 )
 
-// After a failover behind a name, the connections of all clients still lead to the old master, which is a replica now. The first
-// attempt of each client to acquire a lock succeeds all the same. Clients that wait for a lock acquire it in turn, as before.
+// The clients connect to a DNS name. After a failover, this name leads to the new master, but all existing connections
+// still lead to the old master. Each client nevertheless acquires a lock at its first attempt. Clients that wait for a
+// lock still acquire it in turn.
 func TestFailoverBehindAName(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
 		must(t, s[1].Follow(s[0]))
 		proxy := pooltest.NewProxy(t, s[0].Addr())
@@ -31,12 +32,12 @@ func TestFailoverBehindAName(t *testing.T) {
 		var group sync.WaitGroup
 		defer group.Wait()
 		defer cancel()
-		for _, driver := range listening {
+		for _, driver := range subscribingDrivers {
 			idle[driver] = closingLocker(t, redlatch.New(drivers[driver](t, proxy.Addr())))
-			m := idle[driver].NewMutex("before", patient)
+			m := idle[driver].NewMutex("before", longTimeout)
 			lock(t, m)
 			unlock(t, m)
-			busy := closingLocker(t, redlatch.New(drivers[driver](t, proxy.Addr()))).NewMutex("lock", fleeting)
+			busy := closingLocker(t, redlatch.New(drivers[driver](t, proxy.Addr()))).NewMutex("lock", shortExpiry)
 			group.Go(func() {
 				for ctx.Err() == nil {
 					if err := busy.Lock(ctx); err != nil {
@@ -48,11 +49,11 @@ func TestFailoverBehindAName(t *testing.T) {
 					mu.Lock()
 					turns = append(turns, driver)
 					mu.Unlock()
-					busy.Unlock(ctx) // which fails if the failover has lost the lock
+					busy.Unlock(ctx) // fails if the failover has lost the lock
 				}
 			})
 		}
-		inTurn := func() {
+		awaitTurns := func() {
 			t.Helper()
 			mu.Lock()
 			turns = nil
@@ -60,41 +61,41 @@ func TestFailoverBehindAName(t *testing.T) {
 			eventually(t, "three rounds in which the clients acquire the lock in the same order", func() bool {
 				mu.Lock()
 				defer mu.Unlock()
-				n := len(listening)
+				n := len(subscribingDrivers)
 				last := turns[max(0, len(turns)-3*n):]
 				return len(last) == 3*n && slices.Equal(last[:2*n], last[n:]) && len(slices.Compact(slices.Sorted(slices.Values(last[:n])))) == n
 			})
 		}
-		inTurn()
+		awaitTurns()
 
 		must(t, s[1].Promote())
 		must(t, s[0].Follow(s[1]))
 		proxy.Redirect(s[1].Addr())
-		// All idle clients wait for a lock, too, so that they have to subscribe.
-		holder := locker(t, s[1:]).NewMutex("held", patient)
+		// The idle clients also wait for a lock, because waiting clients have to subscribe.
+		holder := locker(t, s[1:]).NewMutex("held", longTimeout)
 		lock(t, holder)
-		served := make(chan error, len(idle))
+		results := make(chan error, len(idle))
 		for driver, l := range idle {
-			if err := l.NewMutex("after, by "+driver, patient).TryLock(within(t)); err != nil {
+			if err := l.NewMutex("after, by "+driver, longTimeout).TryLock(testContext(t)); err != nil {
 				t.Errorf("%s: TryLock: %v", driver, err)
 			}
-			group.Go(func() { served <- l.Do(ctx, "held", func(context.Context) error { return nil }, patient) })
+			group.Go(func() { results <- l.Do(ctx, "held", func(context.Context) error { return nil }, longTimeout) })
 		}
 		eventually(t, "the new master notifies all waiting clients", func() bool {
 			channels, err := redis.Strings(s[1].Do("PUBSUB", "CHANNELS", "redlatch-*"))
-			return err == nil && len(channels) == 2*len(listening)
+			return err == nil && len(channels) == 2*len(subscribingDrivers)
 		})
 		unlock(t, holder)
 		for range idle {
-			must(t, <-served)
+			must(t, <-results)
 		}
-		inTurn()
+		awaitTurns()
 	})
 }
 
-// A client that asks a Sentinel for the master acquires locks again after the master has gone.
+// If a client gets the address of the master from a Sentinel, it can acquire locks again after the master has failed.
 func TestFailoverBySentinel(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
 		must(t, s[1].Follow(s[0]))
 		address, err := s[1].Sentinel(s[0])
@@ -107,8 +108,8 @@ func TestFailoverBySentinel(t *testing.T) {
 		must(t, err)
 		t.Cleanup(other.Close)
 		mutexes := []*redlatch.Mutex{
-			closingLocker(t, redlatch.New(goredis.NewPool(client))).NewMutex("lock", brisk),
-			closingLocker(t, redlatch.New(rueidis.NewPool(other))).NewMutex("lock", brisk),
+			closingLocker(t, redlatch.New(goredis.NewPool(client))).NewMutex("lock", mediumTimeout),
+			closingLocker(t, redlatch.New(rueidis.NewPool(other))).NewMutex("lock", mediumTimeout),
 		}
 		useAll := func() {
 			t.Helper()
@@ -118,13 +119,14 @@ func TestFailoverBySentinel(t *testing.T) {
 			}
 		}
 		useAll()
-		eventually(t, "the Sentinel knows the replica", func() bool {
+		eventually(t, "the Sentinel lists the replica", func() bool {
 			replicas, err := sentinel.Replicas(t.Context(), "mymaster").Result()
 			return err == nil && len(replicas) == 1
 		})
-		must(t, s[0].Vanish())
+		must(t, s[0].RefuseConnections())
 		eventually(t, "the Sentinel promotes the replica", func() bool {
-			return sentinel.Failover(t.Context(), "mymaster").Err() == nil // else it would wait for 30 s
+			// Without this command, the Sentinel would wait for 30 s.
+			return sentinel.Failover(t.Context(), "mymaster").Err() == nil
 		})
 		useAll()
 	})

@@ -27,22 +27,22 @@ import (
 )
 
 const (
-	// How long a fenced lock lasts, and so how long a server that was started does not vote.
+	// fencedExpiry is the expiry of the locks. After a restart, a server grants no locks for the same time.
 	fencedExpiry = 2 * time.Second
 
-	fencedProcesses = 8
-	fencedBriefly   = 12 * time.Second
+	fencedProcessCount = 8
+	fencedDuration     = 12 * time.Second
 )
 
-// A fencedHold is the report of a process about a lock that it has acquired.
+// A fencedHold is the report of a process that has acquired the lock.
 type fencedHold struct {
-	At    time.Duration // when it was known to have it, on the machine's clock
+	At    time.Duration // a time at which the process held the lock, as soak.Clock returns it
 	Fence uint64
 }
 
-// beFenced runs in a process of its own. The given number of goroutines acquire and release locks until the input of the process
-// ends. The process prints a line for each lock.
-func beFenced(goroutines string, addresses []string) error {
+// runFencedClient is the main function of a process in which the given number of goroutines acquire and release locks.
+// The process prints a line after each acquisition, and ends when its standard input is closed.
+func runFencedClient(goroutines string, addresses []string) error {
 	n, err := strconv.Atoi(goroutines)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func beFenced(goroutines string, addresses []string) error {
 	}
 	locker := redlatch.New(pools...)
 	errs := make(chan error, n)
-	var mu sync.Mutex // of the output
+	var mu sync.Mutex // guards out
 	out := json.NewEncoder(os.Stdout)
 	for range n {
 		m := locker.NewMutex("fenced", redlatch.WithFence(), redlatch.WithRestartGuard(fencedExpiry), redlatch.WithExpiry(fencedExpiry),
@@ -78,16 +78,17 @@ func beFenced(goroutines string, addresses []string) error {
 					errs <- fmt.Errorf("Lock: %w", err)
 					return
 				}
-				// Read the clock before Until: if the lock is valid afterwards, it was held at that time.
+				// Read the clock first, and check Until afterwards. If the lock is still valid during the check, the
+				// process also held the lock when it read the clock.
 				hold := fencedHold{soak.Clock(), m.Fence()}
 				if now := time.Now(); now.Before(m.Until()) && now.Round(0).Before(m.Until().Round(0)) {
 					mu.Lock()
 					out.Encode(hold)
 					mu.Unlock()
 				}
-				time.Sleep(workTime)              // the work
-				m.Unlock(context.Background())    // a server may be down
-				time.Sleep(contenderDelay(0) / 2) // other work
+				time.Sleep(workTime)
+				m.Unlock(context.Background()) // can fail, because a server may be down
+				time.Sleep(contenderDelay(0) / 2)
 			}
 		}()
 	}
@@ -96,22 +97,22 @@ func beFenced(goroutines string, addresses []string) error {
 			return err
 		}
 	}
-	closing, stop := context.WithTimeout(context.Background(), patience)
+	closeCtx, stop := context.WithTimeout(context.Background(), testTimeout)
 	defer stop()
-	locker.Close(closing) // what servers that are down are owed is theirs
+	locker.Close(closeCtx) // the error is ignored, because servers that are down cannot confirm releases
 	return nil
 }
 
-// A fenced is such a process.
-type fenced struct {
-	in    io.Closer
-	cmd   *exec.Cmd
-	out   *bufio.Scanner
-	holds []fencedHold // of the goroutine that listens, until it has ended
-	had   atomic.Int64 // how many
+// A fencedProcess is a process that runs runFencedClient.
+type fencedProcess struct {
+	in        io.Closer
+	cmd       *exec.Cmd
+	out       *bufio.Scanner
+	holds     []fencedHold // only readOutput may use holds until it returns
+	holdCount atomic.Int64 // the length of holds
 }
 
-func startFenced(t *testing.T, nodes []*servers.Server, goroutines int) *fenced {
+func startFencedProcess(t *testing.T, nodes []*servers.Server, goroutines int) *fencedProcess {
 	t.Helper()
 	program, err := os.Executable()
 	if err != nil {
@@ -121,7 +122,7 @@ func startFenced(t *testing.T, nodes []*servers.Server, goroutines int) *fenced 
 	for _, s := range nodes {
 		args = append(args, s.Addr())
 	}
-	p := &fenced{cmd: exec.Command(program, args...)}
+	p := &fencedProcess{cmd: exec.Command(program, args...)}
 	p.cmd.Env = append(os.Environ(), roleVariable+"=fenced", "GORACE=atexit_sleep_ms=0")
 	p.cmd.Stderr = os.Stderr
 	in, err := p.cmd.StdinPipe()
@@ -136,58 +137,58 @@ func startFenced(t *testing.T, nodes []*servers.Server, goroutines int) *fenced 
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { p.cmd.Process.Kill() }) // has it ended, no harm is done
+	t.Cleanup(func() { p.cmd.Process.Kill() }) // has no effect if the process has ended
 	return p
 }
 
-// listen records the output of the process until the process ends.
-func (p *fenced) listen() error {
+// readOutput records the output of the process until the process ends.
+func (p *fencedProcess) readOutput() error {
 	for p.out.Scan() {
 		var hold fencedHold
 		if err := json.Unmarshal(p.out.Bytes(), &hold); err != nil {
-			return fmt.Errorf("a process says %q: %w", p.out.Text(), err)
+			return fmt.Errorf("a process has printed %q, which is not JSON: %w", p.out.Text(), err)
 		}
 		p.holds = append(p.holds, hold)
-		p.had.Add(1)
+		p.holdCount.Add(1)
 	}
 	return p.cmd.Wait()
 }
 
-// Processes contend for a lock with a fence and a guard while one server after the other is
-// killed and started again: one that keeps its data, and two that lose them. Each holder has a greater
-// fencing token than every earlier one.
+// Processes contend for a lock with fencing tokens and the restart guard. Meanwhile, the test kills and restarts the
+// servers, one at a time. One server keeps its data, and two servers lose their data. Each holder gets a greater
+// fencing token than all earlier holders.
 //
-// It lasts for as long as FENCES_FOR in the environment says.
-func TestFencesOfProcessesRise(t *testing.T) {
-	length := fencedBriefly
+// The environment variable FENCES_FOR sets the duration of the test.
+func TestFencingTokensRise(t *testing.T) {
+	length := fencedDuration
 	if text := os.Getenv("FENCES_FOR"); text != "" {
 		var err error
 		if length, err = time.ParseDuration(text); err != nil {
 			t.Fatalf("FENCES_FOR: %v", err)
 		}
 	}
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes := g.NodesAndDurable(t, 3)
-		var processes []*fenced
-		for i := range fencedProcesses {
-			processes = append(processes, startFenced(t, nodes, 1+i%2))
+		var processes []*fencedProcess
+		for i := range fencedProcessCount {
+			processes = append(processes, startFencedProcess(t, nodes, 1+i%2))
 		}
-		var listening sync.WaitGroup
+		var readers sync.WaitGroup
 		for i, p := range processes {
-			listening.Go(func() {
-				if err := p.listen(); err != nil {
+			readers.Go(func() {
+				if err := p.readOutput(); err != nil {
 					t.Errorf("process %d: %v", i, err)
 				}
 			})
 		}
 		restarts := restartInTurn(t, nodes, length)
-		eventually(t, "everybody has had the lock", func() bool {
-			return !slices.ContainsFunc(processes, func(p *fenced) bool { return p.had.Load() == 0 })
+		eventually(t, "every process has held the lock", func() bool {
+			return !slices.ContainsFunc(processes, func(p *fencedProcess) bool { return p.holdCount.Load() == 0 })
 		})
 		for _, p := range processes {
 			p.in.Close()
 		}
-		listening.Wait()
+		readers.Wait()
 		var holds []fencedHold
 		for _, p := range processes {
 			holds = append(holds, p.holds...)
@@ -196,7 +197,7 @@ func TestFencesOfProcessesRise(t *testing.T) {
 		last := uint64(0)
 		for i, hold := range holds {
 			if hold.Fence <= last {
-				t.Errorf("hold %d of %d has fence %d after %d", i, len(holds), hold.Fence, last)
+				t.Errorf("hold %d of %d: got the fencing token %d after %d, want a greater one", i, len(holds), hold.Fence, last)
 			}
 			last = hold.Fence
 		}
@@ -204,8 +205,8 @@ func TestFencesOfProcessesRise(t *testing.T) {
 	})
 }
 
-// restartInTurn kills one of the nodes after the other, and starts it again, for the given time; each
-// when the one before votes again. It returns how often it has.
+// restartInTurn kills and restarts random nodes, one after the other, until the given time has passed. Before it kills
+// the next node, it waits until the previous node grants locks again. It returns the number of restarts.
 func restartInTurn(t *testing.T, nodes []*servers.Server, length time.Duration) int {
 	t.Helper()
 	n := 0
@@ -214,11 +215,11 @@ func restartInTurn(t *testing.T, nodes []*servers.Server, length time.Duration) 
 		if err := s.Kill(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(rand.N(time.Second)) // it is away
+		time.Sleep(rand.N(time.Second))
 		if err := s.Start(); err != nil {
 			t.Fatal(err)
 		}
-		// Until it votes, and for a while after. It has been up for whole seconds only.
+		// Wait until the server grants locks again, and a little longer.
 		time.Sleep(fencedExpiry + time.Second + rand.N(time.Second/2))
 	}
 	return n

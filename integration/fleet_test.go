@@ -11,155 +11,158 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// turnsPerRound is how many turns each process of a fleet has before the next
-// change.
-const turnsPerRound = 8
+// defaultTurns is how often each process of a fleet acquires the lock in a round, unless a test changes the number.
+const defaultTurns = 8
 
-// A fleet is processes that contend for one lock, of which some go and others
-// come meanwhile.
+// A fleet is a group of processes that contend for one lock. Processes can join and leave the fleet while the other
+// processes continue.
 type fleet struct {
-	t       *testing.T
-	nodes   []*servers.Server
-	words   chan word
-	referee *referee
-	here    map[string]bool // who has not been sent home: true if its next turn is its last
-	joined  int             // how many there have been
-	ended   int             // how many of them have ended
-	fence   uint64          // the last that somebody had who got in
-	each    int             // how many turns each has in a round
+	t        *testing.T
+	nodes    []*servers.Server
+	messages chan message
+	checker  *exclusionChecker
+	active   map[string]bool // the running processes; true if the process must end after its next turn
+	joined   int             // number of processes that were started
+	ended    int             // number of processes that have ended
+	fence    uint64          // the latest fencing token
+	turns    int             // how often each process acquires the lock in a round
 
-	began  time.Time     // when time began to be kept
-	since  time.Time     // when the last got in
-	inside time.Duration // how long somebody was in, as the referee heard of it
+	measuringSince time.Time     // when startMeasuring was called
+	acquiredAt     time.Time     // when the latest holder acquired the lock
+	heldTime       time.Duration // how long processes have held the lock since measuringSince
 }
 
 func newFleet(t *testing.T, nodes []*servers.Server) *fleet {
 	return &fleet{
-		t:       t,
-		nodes:   nodes,
-		words:   make(chan word, 100), // more than are ever said after the last that is heard
-		referee: newReferee(),
-		here:    make(map[string]bool),
-		each:    turnsPerRound,
+		t:        t,
+		nodes:    nodes,
+		messages: make(chan message, 100), // buffered, because processes may still send messages at the end of the test
+		checker:  newExclusionChecker(),
+		active:   make(map[string]bool),
+		turns:    defaultTurns,
 	}
 }
 
-// join starts one more process of the given library, and returns its name.
+// join starts another process with the given library, and returns its name.
 func (f *fleet) join(library string) string {
 	f.t.Helper()
 	name := fmt.Sprintf("%s %d", library, f.joined)
 	f.joined++
-	f.here[name] = false
-	start(f.t, f.words, name, library, f.nodes)
+	f.active[name] = false
+	startContender(f.t, f.messages, name, library, f.nodes)
 	return name
 }
 
-// replace starts a process of the given library, and has the named one end after
-// its next turn. It returns the new one's name when the round is over.
+// replace starts a process with the given library, and ends the named process after its next turn. It returns the name
+// of the new process when the round is over.
 func (f *fleet) replace(name, library string) string {
 	f.t.Helper()
 	successor := f.join(library)
-	f.here[name] = true
+	f.active[name] = true
 	f.round()
 	return successor
 }
 
-// dismiss has all the processes end, and returns when they have.
-func (f *fleet) dismiss() {
+// stop ends all processes after their next turn, and waits until they have ended.
+func (f *fleet) stop() {
 	f.t.Helper()
-	for name := range f.here {
-		f.here[name] = true
+	for name := range f.active {
+		f.active[name] = true
 	}
-	f.play("the last have not ended", func() bool { return f.ended == f.joined })
+	f.handleMessages("some processes have not ended", func() bool { return f.ended == f.joined })
 }
 
-// round returns when those who are to go have been sent home, and each of the
-// others has had its turns.
+// round waits until each process has acquired and released the lock f.turns times. A process that must end acquires the
+// lock only once more.
 func (f *fleet) round() {
 	f.t.Helper()
-	before := maps.Clone(f.referee.turns)
-	over := func() bool {
-		for name, going := range f.here {
-			if going || f.referee.turns[name] < before[name]+f.each {
+	before := maps.Clone(f.checker.turns)
+	done := func() bool {
+		for name, last := range f.active {
+			if last || f.checker.turns[name] < before[name]+f.turns {
 				return false
 			}
 		}
 		return true
 	}
-	f.play(fmt.Sprintf("a round is not over; turns before: %v", before), over)
+	f.handleMessages(fmt.Sprintf("some processes have not had all turns of the round; turns before: %v", before), done)
 }
 
-// play lets them play until it is over. A broken rule ends the test, and so does
-// one who waits for too long.
-func (f *fleet) play(otherwise string, over func() bool) {
+// handleMessages reads and answers the messages of the processes until done returns true. The test fails at once if a
+// process reports an error or breaks a rule. If contentionTimeout passes before done returns true, the test fails with
+// timeoutMessage.
+func (f *fleet) handleMessages(timeoutMessage string, done func() bool) {
 	f.t.Helper()
-	for limit := time.After(matchLimit); !over(); {
+	for limit := time.After(contentionTimeout); !done(); {
 		select {
 		case <-limit:
-			f.t.Fatalf("after %v %s; turns: %v", matchLimit, otherwise, f.referee.turns)
-		case w := <-f.words:
-			if err := f.hear(w); err != nil {
-				f.t.Fatalf("%v; turns: %v", err, f.referee.turns)
+			f.t.Fatalf("after %v %s; turns: %v", contentionTimeout, timeoutMessage, f.checker.turns)
+		case m := <-f.messages:
+			if err := f.handle(m); err != nil {
+				f.t.Fatalf("%v; turns: %v", err, f.checker.turns)
 			}
 		}
 	}
 }
 
-// keepsTime begins to measure how long somebody is in.
-func (f *fleet) keepsTime() { f.began, f.inside = time.Now(), 0 }
+// startMeasuring starts to measure for how long processes hold the lock.
+func (f *fleet) startMeasuring() { f.measuringSince, f.heldTime = time.Now(), 0 }
 
-// share returns for which share of the time since then somebody was.
-func (f *fleet) share() float64 { return float64(f.inside) / float64(time.Since(f.began)) }
+// heldShare returns the fraction of the time during which a process held the lock. Only the time since the call of
+// startMeasuring counts.
+func (f *fleet) heldShare() float64 {
+	return float64(f.heldTime) / float64(time.Since(f.measuringSince))
+}
 
-// hear lets the referee judge a word, and answers it.
-func (f *fleet) hear(w word) error {
-	going, here := f.here[w.name]
-	answer := goOn
+// handle passes a message to the exclusionChecker, and sends an answer to the process.
+func (f *fleet) handle(m message) error {
+	last, active := f.active[m.name]
+	answer := proceed
 	switch {
-	case strings.HasPrefix(w.text, entered):
-		f.since = time.Now()
-	case w.text == leaving:
-		f.inside += time.Since(f.since)
+	case strings.HasPrefix(m.text, acquired):
+		f.acquiredAt = time.Now()
+	case m.text == releasing:
+		f.heldTime += time.Since(f.acquiredAt)
 	}
 	switch {
-	case w.end && w.text == "" && !here:
+	case m.ended && m.text == "" && !active:
 		f.ended++
 		return nil
-	case w.end:
-		return fmt.Errorf("%s has ended: %s", w.name, w.text)
-	case w.text == entered:
-		if err := f.referee.enter(w.name); err != nil {
+	case m.ended:
+		return fmt.Errorf("%s has ended: %s", m.name, m.text)
+	case m.text == acquired:
+		if err := f.checker.acquire(m.name); err != nil {
 			return err
 		}
-	case strings.HasPrefix(w.text, entered+" "):
-		fence, err := strconv.ParseUint(strings.TrimPrefix(w.text, entered+" "), 10, 64)
+	case strings.HasPrefix(m.text, acquired+" "):
+		fence, err := strconv.ParseUint(strings.TrimPrefix(m.text, acquired+" "), 10, 64)
 		if err != nil || fence <= f.fence {
-			return fmt.Errorf("%s has the fence %d (%v), after %d", w.name, fence, err, f.fence)
+			return fmt.Errorf("%s has the fencing token %d (%v) after %d, want a greater one", m.name, fence, err, f.fence)
 		}
 		f.fence = fence
-		if err := f.referee.enter(w.name); err != nil {
+		if err := f.checker.acquire(m.name); err != nil {
 			return err
 		}
-	case w.text == leaving:
-		if err := f.referee.leave(w.name); err != nil {
+	case m.text == releasing:
+		if err := f.checker.release(m.name); err != nil {
 			return err
 		}
-		if going {
-			delete(f.here, w.name)
-			answer = goHome
+		if last {
+			delete(f.active, m.name)
+			answer = finish
 		}
 	default:
-		return fmt.Errorf("%s says %q", w.name, w.text)
+		return fmt.Errorf("%s has printed the unknown message %q", m.name, m.text)
 	}
-	fmt.Fprintln(w.in, answer) // one that is gone will be heard of
+	fmt.Fprintln(m.in, answer) // fails if the process has ended; a later message reports that
 	return nil
 }
 
-// Processes with redsync are replaced by processes with the drop-in, one by one
-// and while they contend for a lock; and one of them is rolled back. There are
-// never two inside, and whoever is there gets in, whatever the others are.
-func TestFleetMovesToTheDropInAndBack(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+// Processes contend for a lock with redsync. One by one, they are replaced by processes that use the drop-in
+// replacement. One of these processes is then replaced by a process that uses redsync again. No two processes hold the
+// lock at the same time. Each process acquires the lock, regardless of the libraries that the other processes use.
+func TestReplaceProcessesByDropinAndBack(t *testing.T) {
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		f := newFleet(t, nodes)
 		var names []string
 		for range 4 {
@@ -170,8 +173,8 @@ func TestFleetMovesToTheDropInAndBack(t *testing.T) {
 			names[i] = f.replace(names[i], library)
 		}
 		f.replace(names[0], "redsync")
-		f.dismiss()
-		t.Logf("turns: %v", f.referee.turns)
+		f.stop()
+		t.Logf("turns: %v", f.checker.turns)
 		nothingLeft(t, nodes)
 	})
 }

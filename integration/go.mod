@@ -22,15 +22,15 @@ require (
 	github.com/redis/go-redis/v9 v9.23.0
 	github.com/redis/rueidis v1.0.80
 	github.com/redis/rueidis/rueidiscompat v1.0.79
-	github.com/redlatch/redlatch v0.1.0
-	github.com/redlatch/redlatch/otel v0.1.0
-	github.com/redlatch/redlatch/pool/goredis v0.1.0
-	github.com/redlatch/redlatch/pool/rueidis v0.1.0
-	github.com/redlatch/redlatch/pool/valkeygo v0.1.0
-	github.com/redlatch/redlatch/redsync v0.1.0
+	github.com/redlatch/redlatch v0.2.0
+	github.com/redlatch/redlatch/otel v0.2.0
+	github.com/redlatch/redlatch/pool/goredis v0.2.0
+	github.com/redlatch/redlatch/pool/rueidis v0.2.0
+	github.com/redlatch/redlatch/pool/valkeygo v0.2.0
+	github.com/redlatch/redlatch/redsync v0.2.0
 	github.com/redlatch/redlatch/redsync/redis/goredis/v8 v8.0.0
 	github.com/redlatch/redlatch/redsync/redis/goredis/v9 v9.0.0
-	github.com/redlatch/redlatch/redsync/redis/rueidis v0.1.0
+	github.com/redlatch/redlatch/redsync/redis/rueidis v0.2.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/rs/zerolog v1.33.0
 	github.com/valkey-io/valkey-go v1.0.79
@@ -39,23 +39,17 @@ require (
 	go.yaml.in/yaml/v3 v3.0.6
 	golang.org/x/sync v0.25.0
 	golang.org/x/sys v0.50.0
-	gonum.org/v1/plot v0.17.0
 	k8s.io/api v0.37.4
 	modernc.org/sqlite v1.62.0
 	sigs.k8s.io/yaml v1.6.0
 )
 
 require (
-	codeberg.org/go-fonts/liberation v0.5.0 // indirect
-	codeberg.org/go-latex/latex v0.2.0 // indirect
-	codeberg.org/go-pdf/fpdf v0.11.1 // indirect
 	dario.cat/mergo v1.0.0 // indirect
-	git.sr.ht/~sbinet/gg v0.7.0 // indirect
 	github.com/Azure/go-ansiterm v0.0.0-20230124172434-306776ec8161 // indirect
 	github.com/Microsoft/go-winio v0.6.2 // indirect
 	github.com/Nvveen/Gotty v0.0.0-20120604004816-cd527374f1e5 // indirect
 	github.com/VictoriaMetrics/metrics v1.35.3 // indirect
-	github.com/ajstarks/svgo v0.0.0-20211024235047-1546f124cd8b // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cenkalti/backoff/v4 v4.3.0 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
@@ -71,7 +65,6 @@ require (
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/go-viper/mapstructure/v2 v2.1.0 // indirect
 	github.com/gogo/protobuf v1.3.2 // indirect
-	github.com/golang/freetype v0.0.0-20170609003504-e2365dfdc4a0 // indirect
 	github.com/google/shlex v0.0.0-20191202100458-e7afc7fbc510 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/gorilla/mux v1.8.1 // indirect
@@ -116,7 +109,6 @@ require (
 	go.opentelemetry.io/otel/trace v1.48.0 // indirect
 	go.uber.org/atomic v1.12.0 // indirect
 	go.yaml.in/yaml/v2 v2.4.5 // indirect
-	golang.org/x/image v0.30.0 // indirect
 	golang.org/x/net v0.62.0 // indirect
 	golang.org/x/text v0.44.0 // indirect
 	golang.org/x/tools v0.52.0 // indirect

@@ -25,7 +25,7 @@ import (
 // A guide is a page of the documentation.
 type guide struct{ path, text string }
 
-// guides returns all pages of the project.
+// guides returns all pages of the documentation.
 func guides(t *testing.T) []guide {
 	t.Helper()
 	var all []guide
@@ -43,15 +43,15 @@ func guides(t *testing.T) []guide {
 		}
 	}
 	if len(all) < 10 {
-		t.Fatalf("there are only %d pages", len(all))
+		t.Fatalf("found only %d pages", len(all))
 	}
 	return all
 }
 
-// Code in guides is a copy of code that is compiled and tested. A comment above it names the source:
+// Code in the guides is a copy of code that is compiled and tested. A comment above each copy names the source:
 //
 //	This is NAME in PATH         the body of a function
-//	This is func NAME in PATH    the whole function; also with var
+//	This is func NAME in PATH    the whole function, or a variable with var instead of func
 //	This is the code of PATH     the file without its imports
 //	This is all of PATH          the file
 func TestCodeInGuides(t *testing.T) {
@@ -63,7 +63,7 @@ func TestCodeInGuides(t *testing.T) {
 			rest = after
 			source := comment.FindStringSubmatch(before)
 			if source == nil {
-				t.Errorf("%s shows code and does not say whose it is:\n%s", g.path, code)
+				t.Errorf("%s shows code without a comment that names its source:\n%s", g.path, code)
 				continue
 			}
 			want, err := codeOf(filepath.Join("..", source[3]), source[2], source[1] != "")
@@ -76,7 +76,8 @@ func TestCodeInGuides(t *testing.T) {
 	}
 }
 
-// codeOf returns the declaration of a name in a file, or the body of that function.
+// codeOf returns a declaration from a Go file. If whole is false, codeOf returns only the body of the function. If name
+// is "all", it returns the whole file. If name is "the code", it returns everything after the imports.
 func codeOf(path, name string, whole bool) (string, error) {
 	source, err := os.ReadFile(path)
 	if err != nil {
@@ -118,10 +119,10 @@ func codeOf(path, name string, whole bool) (string, error) {
 	return "", fmt.Errorf("%s has no %s", path, name)
 }
 
-// Every link that stays within the project leads to a file, and to a heading there.
+// Links within the project lead to files and headings that exist.
 func TestLinksInGuides(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	headings := make(map[string]string) // by file, each as #heading
+	headings := make(map[string]string) // the anchors of each file
 	all := guides(t)
 	for _, g := range all {
 		headings[filepath.Clean(g.path)] = anchors(g.text)
@@ -146,8 +147,8 @@ func TestLinksInGuides(t *testing.T) {
 	}
 }
 
-// Code that guides name exists: a link whose text is code leads to the Go file that declares it, and every
-// Test that is mentioned is a test of this repository.
+// The guides mention only code that exists. If the text of a link is an identifier, the link leads to the Go file that
+// declares the identifier. Every test that a guide mentions exists in this repository.
 func TestNamesInGuides(t *testing.T) {
 	link := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^)\\s]+\\.go)\\)")
 	mentioned := regexp.MustCompile("`(Test\\w+)`")
@@ -164,14 +165,14 @@ func TestNamesInGuides(t *testing.T) {
 		}
 		for _, found := range mentioned.FindAllStringSubmatch(g.text, -1) {
 			if !tests[found[1]] {
-				t.Errorf("%s mentions %s, which is no test", g.path, found[1])
+				t.Errorf("%s mentions %s, which is not a test", g.path, found[1])
 			}
 		}
 	}
 }
 
-// declares reports whether a Go file declares name: its package, a function, a type, a variable, a constant, or
-// Type.Method.
+// declares reports whether a Go file declares name. The name can be a package, function, type, variable or constant. A
+// method has the form Type.Method.
 func declares(source, name string) bool {
 	kind := `(package|func|type|var|const) `
 	if receiver, method, ok := strings.Cut(name, "."); ok {
@@ -201,8 +202,8 @@ func testNames(t *testing.T) map[string]bool {
 	return names
 }
 
-// anchors returns what a page's headings are called in links, as GitHub has it: each in a line,
-// after a #.
+// anchors returns the anchors that GitHub creates for the headings of a page, such as #quick-start. Each anchor is on a
+// separate line.
 func anchors(text string) string {
 	var all strings.Builder
 	code := false
@@ -218,8 +219,8 @@ func anchors(text string) string {
 	return all.String()
 }
 
-// rulesInGuide returns the rules for users in docs/operating.md, each as the arguments of ACL. The last ones are for several
-// servers and the restart guard.
+// rulesInGuide returns the two ACL rules in docs/operating.md. Each rule consists of the arguments of the command ACL.
+// Users need the second rule if they use several servers or the restart guard.
 func rulesInGuide(t *testing.T) [][]any {
 	text, err := os.ReadFile("../docs/operating.md")
 	if err != nil {
@@ -239,8 +240,8 @@ func rulesInGuide(t *testing.T) [][]any {
 	return rules
 }
 
-// as returns a Locker of the given user.
-func as(t *testing.T, s *servers.Server, user string) *redlatch.Locker {
+// userLocker returns a Locker that connects to s as the given user.
+func userLocker(t *testing.T, s *servers.Server, user string) *redlatch.Locker {
 	return redlatch.New(redigo.NewPool(closing(t, &redis.Pool{
 		MaxIdle: 10,
 		Dial: func() (redis.Conn, error) {
@@ -249,9 +250,9 @@ func as(t *testing.T, s *servers.Server, user string) *redlatch.Locker {
 	})))
 }
 
-// The first rule of docs/operating.md lets no tenant touch the locks of another.
+// With the first ACL rule in docs/operating.md, a tenant cannot use or change the locks of another tenant.
 func TestTenantsInGuide(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		for _, tenant := range []string{"a", "b"} {
 			var args []any
@@ -261,18 +262,18 @@ func TestTenantsInGuide(t *testing.T) {
 			}
 			do(t, s, "ACL", args...)
 		}
-		a, b := as(t, s, "a"), as(t, s, "b")
-		held := a.NewMutex("a-report", patient, redlatch.WithFence())
+		a, b := userLocker(t, s, "a"), userLocker(t, s, "b")
+		held := a.NewMutex("a-report", longTimeout, redlatch.WithFence())
 		lock(t, held)
 		waits := make(chan error, 1)
 		go func() {
-			waits <- a.Do(within(t), "a-report", func(context.Context) error { return nil }, patient)
+			waits <- a.Do(testContext(t), "a-report", func(context.Context) error { return nil }, longTimeout)
 		}()
 		queue, counter := "a-report:redlatch:{a-report}:queue", "a-report:redlatch:{a-report}:fence"
 		eventually(t, "a client waits", func() bool { return do(t, s, "ZCARD", queue) == int64(1) })
 
-		if err := b.NewMutex("a-report", patient).TryLock(t.Context()); !errors.Is(err, redlatch.ErrConfig) {
-			t.Errorf("the other tenant tries the lock: got %v, want ErrConfig", err)
+		if err := b.NewMutex("a-report", longTimeout).TryLock(t.Context()); !errors.Is(err, redlatch.ErrConfig) {
+			t.Errorf("TryLock by the other tenant: got %v, want ErrConfig", err)
 		}
 		conn, err := redis.Dial("tcp", s.Addr(), redis.DialUsername("b"), redis.DialPassword("password"))
 		if err != nil {
@@ -288,7 +289,7 @@ func TestTenantsInGuide(t *testing.T) {
 				t.Errorf("the other tenant sends %v: got %v, %v, want NOPERM", command, reply, err)
 			}
 		}
-		lock(t, b.NewMutex("b-report", patient, redlatch.WithFence()))
+		lock(t, b.NewMutex("b-report", longTimeout, redlatch.WithFence()))
 		unlock(t, held)
 		if err := <-waits; err != nil {
 			t.Error(err)
@@ -296,16 +297,16 @@ func TestTenantsInGuide(t *testing.T) {
 	})
 }
 
-// A user who may do what docs/operating.md says can do everything that locks do.
+// A user with the permissions in docs/operating.md can use all features of locks.
 func TestUserInGuide(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		do(t, s, "ACL", "LOG", "RESET")
 		for _, rule := range rulesInGuide(t) {
 			do(t, s, "ACL", rule...)
 		}
-		l := as(t, s, "locks")
-		report := l.With(patient).Check(t.Context(), "nightly-*")
+		l := userLocker(t, s, "locks")
+		report := l.With(longTimeout).Check(t.Context(), "nightly-*")
 		for what, ability := range map[string]check.Ability{
 			"locks": report.Nodes[0].Locks, "wait queue": report.Nodes[0].Queue, "notifications": report.Nodes[0].Notifications,
 			"fences": report.Nodes[0].Fences, "the guard": report.Nodes[0].Guard,
@@ -314,11 +315,11 @@ func TestUserInGuide(t *testing.T) {
 				t.Errorf("%s: %v", what, ability)
 			}
 		}
-		first, second := l.NewMutex("nightly-report", patient, redlatch.WithFence()), l.NewMutex("nightly-report", patient)
+		first, second := l.NewMutex("nightly-report", longTimeout, redlatch.WithFence()), l.NewMutex("nightly-report", longTimeout)
 		lock(t, first)
 		done := make(chan error, 1)
-		go func() { done <- second.Lock(within(t)) }()
-		eventually(t, "it waits", func() bool { return do(t, s, "ZCARD", "nightly-report:redlatch:{nightly-report}:queue") == int64(1) })
+		go func() { done <- second.Lock(testContext(t)) }()
+		eventually(t, "the second client waits", func() bool { return do(t, s, "ZCARD", "nightly-report:redlatch:{nightly-report}:queue") == int64(1) })
 		extend(t, first)
 		unlock(t, first)
 		if err := <-done; err != nil {
@@ -326,9 +327,9 @@ func TestUserInGuide(t *testing.T) {
 		}
 		unlock(t, second)
 		for _, entry := range do(t, s, "ACL", "LOG").([]any) {
-			refused, err := redis.StringMap(entry.([]any)[2:10], nil) // the rest is not all text
-			if err != nil || refused["object"] != "config|get" {      // by which Check only looks
-				t.Errorf("it is refused %v, %v", refused, err)
+			refused, err := redis.StringMap(entry.([]any)[2:10], nil) // the other fields are not all strings
+			if err != nil || refused["object"] != "config|get" {      // Check tries this command, but does not need it
+				t.Errorf("the server has rejected a command of the user: %v, %v", refused, err)
 			}
 		}
 	})

@@ -20,36 +20,34 @@ var (
 	threeAndFive = []int{3, 5}
 )
 
-// patience is how long a test waits for what must come to be. It is a wide
-// margin, and less than the expiry of a patient lock: what is gone by then has
-// not merely expired.
-const patience = 40 * time.Second
+// testTimeout is how long a test waits until a condition is met. It is shorter than the expiry of locks with
+// longTimeout. So if the key of such a lock disappears while a test waits, a client has deleted the key.
+const testTimeout = 40 * time.Second
 
-// Options for both the expiry and the node timeout of a lock.
+// These options set both the expiry and the node timeout of a lock.
 var (
-	// The node timeout of patient locks is long. So a call that returns soon has not waited for a node that hangs.
-	patient = expiring(time.Minute, 30*time.Second)
+	// If a call with longTimeout returns soon, it has not waited for a hanging node.
+	longTimeout = withTimeouts(time.Minute, 30*time.Second)
 
-	// brisk locks repeat a release after the node timeout, long before they expire, because the first one may have overtaken the
-	// acquire.
-	brisk = expiring(time.Minute, 3*time.Second)
+	// With mediumTimeout, a client repeats a release after the node timeout, long before the lock expires. The second
+	// release is necessary if the first release reaches the node before the request to acquire the lock.
+	mediumTimeout = withTimeouts(time.Minute, 3*time.Second)
 
-	// The node timeout of hasty locks passes during a test.
-	hasty = expiring(time.Minute, 600*time.Millisecond)
+	// With shortTimeout, a test can wait until the node timeout has passed.
+	shortTimeout = withTimeouts(time.Minute, 600*time.Millisecond)
 
-	// fleeting locks expire during a test. Their node timeout is the whole expiry.
-	fleeting = expiring(time.Second, time.Second)
+	// With shortExpiry, a test can wait until the lock has expired. The node timeout is as long as the expiry.
+	shortExpiry = withTimeouts(time.Second, time.Second)
 )
 
-func expiring(expiry, nodeTimeout time.Duration) redlatch.Option {
+func withTimeouts(expiry, nodeTimeout time.Duration) redlatch.Option {
 	return func(m *redlatch.Mutex) {
 		redlatch.WithExpiry(expiry)(m)
 		redlatch.WithNodeTimeout(nodeTimeout)(m)
 	}
 }
 
-// redigoPool returns a pool of connections to s without any timeout. It is closed when the test ends, so that late commands do
-// not disturb the next test.
+// redigoPool returns a pool of connections to s. The connections have no timeouts. They are closed when the test ends.
 func redigoPool(t testing.TB, s *servers.Server) *redis.Pool {
 	return closing(t, &redis.Pool{
 		MaxIdle: 10,
@@ -57,7 +55,7 @@ func redigoPool(t testing.TB, s *servers.Server) *redis.Pool {
 	})
 }
 
-// redigoContextPool is redigoPool with a dial function that heeds a context.
+// redigoContextPool is like redigoPool, but an attempt to connect ends when its context is cancelled.
 func redigoContextPool(t testing.TB, s *servers.Server) *redis.Pool {
 	return closing(t, &redis.Pool{
 		MaxIdle:     10,
@@ -65,12 +63,36 @@ func redigoContextPool(t testing.TB, s *servers.Server) *redis.Pool {
 	})
 }
 
+// closing closes p and all connections that p has opened when the test ends. After that, p opens no new connections.
+// Otherwise a Locker that the test has not closed could send commands to a server that another test uses.
 func closing(t testing.TB, p *redis.Pool) *redis.Pool {
-	t.Cleanup(func() { p.Close() })
+	ended, end := context.WithCancel(context.Background())
+	t.Cleanup(func() {
+		end()
+		p.Close()
+	})
+	open := func(dial func() (redis.Conn, error)) (redis.Conn, error) {
+		if ended.Err() != nil {
+			return nil, errors.New("the test has ended")
+		}
+		conn, err := dial()
+		if err == nil {
+			context.AfterFunc(ended, func() { conn.Close() })
+		}
+		return conn, err
+	}
+	if dial := p.Dial; dial != nil {
+		p.Dial = func() (redis.Conn, error) { return open(dial) }
+	}
+	if dial := p.DialContext; dial != nil {
+		p.DialContext = func(ctx context.Context) (redis.Conn, error) {
+			return open(func() (redis.Conn, error) { return dial(ctx) })
+		}
+	}
 	return p
 }
 
-// locker returns a Locker on the nodes, with connections of its own.
+// locker returns a Locker that uses the nodes and has its own connections.
 func locker(t testing.TB, nodes []*servers.Server) *redlatch.Locker {
 	return redlatch.New(pools(t, nodes)...)
 }
@@ -83,10 +105,10 @@ func pools(t testing.TB, nodes []*servers.Server) []pool.Pool {
 	return pools
 }
 
-// within returns a context that ends when the test's patience does, and long
-// before a patient lock gives a node up.
-func within(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience/2)
+// testContext returns a context that times out after half of testTimeout. This time is shorter than the node timeout of
+// locks with longTimeout.
+func testContext(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout/2)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -94,13 +116,13 @@ func within(t testing.TB) context.Context {
 // lock locks m; an error ends the test.
 func lock(t testing.TB, m *redlatch.Mutex) {
 	t.Helper()
-	if err := m.Lock(within(t)); err != nil {
+	if err := m.Lock(testContext(t)); err != nil {
 		t.Fatalf("Lock: %v", err)
 	}
 }
 
-// lockOnAll locks m, and waits until every node has the key: Lock returns when a
-// quorum has it.
+// lockOnAll locks m, and waits until every node has the key. Lock itself returns as soon as a quorum of the nodes has
+// the key.
 func lockOnAll(t testing.TB, m *redlatch.Mutex, nodes []*servers.Server) {
 	t.Helper()
 	lock(t, m)
@@ -110,7 +132,7 @@ func lockOnAll(t testing.TB, m *redlatch.Mutex, nodes []*servers.Server) {
 // extend extends m; an error ends the test.
 func extend(t testing.TB, m *redlatch.Mutex) {
 	t.Helper()
-	if err := m.Extend(within(t)); err != nil {
+	if err := m.Extend(testContext(t)); err != nil {
 		t.Fatalf("Extend: %v", err)
 	}
 }
@@ -118,13 +140,14 @@ func extend(t testing.TB, m *redlatch.Mutex) {
 // unlock unlocks m; an error ends the test.
 func unlock(t testing.TB, m *redlatch.Mutex) {
 	t.Helper()
-	if err := m.Unlock(within(t)); err != nil {
+	if err := m.Unlock(testContext(t)); err != nil {
 		t.Fatalf("Unlock: %v", err)
 	}
 }
 
-// onWaiting returns an option of a lock that is acquired once, and a channel that receives the reason when the call has to wait.
-func onWaiting() (redlatch.Option, <-chan error) {
+// waitingHook returns an option and a channel. If a call of Lock has to wait, the channel receives the reason. The
+// option may be used for only one call of Lock.
+func waitingHook() (redlatch.Option, <-chan error) {
 	waits := make(chan error, 1)
 	return redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
 		if e.Kind == redlatch.Waiting {
@@ -136,11 +159,12 @@ func onWaiting() (redlatch.Option, <-chan error) {
 // wantTaken checks that a call has failed because another client has the lock on a quorum of n nodes.
 func wantTaken(t testing.TB, call string, err error, n int) {
 	t.Helper()
-	wantOthers(t, call, err, redlatch.ErrTaken, n)
+	wantTakenOnQuorum(t, call, err, redlatch.ErrTaken, n)
 }
 
-// wantOthers checks that err matches the target, and names a quorum of n nodes on which another client has the lock.
-func wantOthers(t testing.TB, call string, err, target error, n int) {
+// wantTakenOnQuorum checks that err matches the target, and that another client has the lock on a quorum of the n
+// nodes.
+func wantTakenOnQuorum(t testing.TB, call string, err, target error, n int) {
 	t.Helper()
 	others := 0
 	for _, node := range nodeErrors(err) {
@@ -153,7 +177,7 @@ func wantOthers(t testing.TB, call string, err, target error, n int) {
 	}
 }
 
-// nodeErrors returns the failures of single nodes in err, by node.
+// nodeErrors returns the errors of single nodes that err contains. The keys of the map are the numbers of the nodes.
 func nodeErrors(err error) map[int]*redlatch.NodeError {
 	found := make(map[int]*redlatch.NodeError)
 	var walk func(error)

@@ -19,26 +19,25 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// holders is how many holders lose their locks at once.
+// holders is the number of lock holders in each group that loseAll starts.
 const holders = 50
 
-// A loss is a holder that cannot reach its nodes any more, and another client that waits for
-// the lock.
+// A loss describes a holder that loses its lock, and the next client that acquires this lock.
 type loss struct {
-	name    string
-	nodes   int
-	told    time.Time // when the function received from its context's Done
-	next    time.Time // when the other had the lock
-	over    bool      // the function's context had an error by then
-	err     error     // of Do
-	nextErr error
+	name       string
+	nodes      int
+	noticed    time.Time // when the holder's function noticed that its context was cancelled
+	acquired   time.Time // when the next client acquired the lock
+	cancelled  bool      // whether the holder's context was cancelled before the next client acquired the lock
+	err        error     // the error that the holder's Do returned
+	acquireErr error
 }
 
-// A holder loses its connections to the nodes right after it has acquired the lock. Its
-// function's context has an error before another client acquires the lock. The test prints how
-// long before that the function was notified.
-func TestDoOfAHolderThatIsCutOff(t *testing.T) {
-	onNodesOf(t, edges, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+// A holder loses its connections to the nodes right after it has acquired the lock. Do cancels the context of the
+// holder's function before another client acquires the lock. The function usually notices the cancellation some time
+// before this acquisition. The test prints this time.
+func TestDoWhileDisconnected(t *testing.T) {
+	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		var cut atomic.Bool
 		losses := loseAll(t, nodes, func(nodes []*servers.Server) *redlatch.Locker {
 			var pools []pool.Pool
@@ -48,57 +47,60 @@ func TestDoOfAHolderThatIsCutOff(t *testing.T) {
 					Dial: func() (redis.Conn, error) {
 						return redis.Dial("tcp", s.Addr(), redis.DialNetDial(func(network, addr string) (net.Conn, error) {
 							conn, err := net.Dial(network, addr)
-							return &hole{conn, &cut}, err
+							return &discardingConn{conn, &cut}, err
 						}))
 					},
 				})))
 			}
 			return redlatch.New(pools...)
 		}, func() { cut.Store(true) })
-		wantTold(t, losses)
+		wantCancelledInTime(t, losses)
 	})
 }
 
-// The same, with servers that are paused for longer than the expiry. When they resume, the lock has expired there, although the
-// client has sent renewals meanwhile.
-func TestDoWhileTheNodesArePaused(t *testing.T) {
-	onNodesOf(t, edges, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+// The servers are paused for longer than the expiry. When the servers resume, the lock has expired, although the client
+// has sent renewals during the pause. Do cancels the context of the holder's function before another client acquires
+// the lock.
+func TestDoWhileNodesArePaused(t *testing.T) {
+	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		losses := loseAll(t, nodes, func(nodes []*servers.Server) *redlatch.Locker { return locker(t, nodes) }, func() {
 			all(t, nodes, paused.begin)
-			time.Sleep(heldFor + time.Second) // the server's clock must have come so far
+			time.Sleep(holdExpiry + time.Second) // the lock must have expired on the servers
 			all(t, nodes, paused.end)
 		})
-		wantTold(t, losses)
+		wantCancelledInTime(t, losses)
 		nothingLeftForGood(t, nodes)
 	})
 }
 
-// A hole is a connection of which nothing arrives any more when it is cut, so that nothing
-// comes back.
-type hole struct {
+// A discardingConn is a connection that discards all commands as soon as cut is true. The server then sends no replies
+// either.
+type discardingConn struct {
 	net.Conn
 	cut *atomic.Bool
 }
 
 // Write implements [net.Conn].
-func (h *hole) Write(b []byte) (int, error) {
-	if h.cut.Load() {
+func (c *discardingConn) Write(b []byte) (int, error) {
+	if c.cut.Load() {
 		return len(b), nil
 	}
-	return h.Conn.Write(b)
+	return c.Conn.Write(b)
 }
 
-// heldFor is the expiry: the default.
-const heldFor = 8 * time.Second
+// holdExpiry is the expiry of the locks. It is equal to redlatch's default.
+const holdExpiry = 8 * time.Second
 
-// loseAll has holders on the first of the nodes, and as many on all of them, lock by a Locker
-// that of makes, and other clients wait for what they have. Then it calls cut, by which the
-// holders lose their nodes.
-func loseAll(t *testing.T, nodes []*servers.Server, of func([]*servers.Server) *redlatch.Locker, cut func()) []*loss {
+// loseAll starts two groups of lock holders. The first group uses only the first node, and the second group uses all
+// nodes. All holders use Lockers that newLocker returns. For each lock, another client waits.
+//
+// When all holders have acquired their locks, loseAll calls cut, which makes the holders lose their locks. loseAll
+// returns when the waiting clients have acquired all locks.
+func loseAll(t *testing.T, nodes []*servers.Server, newLocker func([]*servers.Server) *redlatch.Locker, cut func()) []*loss {
 	var losses []*loss
 	var holding, done sync.WaitGroup
 	for _, n := range []int{1, len(nodes)} {
-		l, next := of(nodes[:n]), locker(t, nodes[:n])
+		l, next := newLocker(nodes[:n]), locker(t, nodes[:n])
 		for i := range holders {
 			loss := &loss{name: fmt.Sprintf("lock %d of %d", i, n), nodes: n}
 			losses = append(losses, loss)
@@ -112,53 +114,57 @@ func loseAll(t *testing.T, nodes []*servers.Server, of func([]*servers.Server) *
 	return losses
 }
 
-// hold acquires the lock, calls ready, and waits until the lock is lost and next has acquired it.
-func (l *loss) hold(by, next *redlatch.Locker, ready func()) {
+// hold acquires the lock with the first Locker, and calls ready. It returns when the first Locker has lost the lock,
+// and the second Locker has acquired it.
+func (l *loss) hold(holder, next *redlatch.Locker, ready func()) {
 	defer ready()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*testTimeout)
 	defer cancel()
 	var waits sync.WaitGroup
-	// The nodes are slow when a hundred clients ask at once.
-	options := []redlatch.Option{redlatch.WithExpiry(heldFor), redlatch.WithNodeTimeout(heldFor / 4)}
-	l.err = by.Do(context.Background(), l.name, func(lost context.Context) error {
+	// The nodes respond slowly if a hundred clients send requests at the same time.
+	options := []redlatch.Option{redlatch.WithExpiry(holdExpiry), redlatch.WithNodeTimeout(holdExpiry / 4)}
+	l.err = holder.Do(context.Background(), l.name, func(lost context.Context) error {
 		until := redlatch.FromContext(lost).Until()
 		waits.Go(func() {
-			time.Sleep(time.Until(until) - time.Second) // no client can acquire the lock earlier, and a hundred waiting clients would keep the machine busy
-			l.nextErr = next.Do(ctx, l.name, func(context.Context) error {
-				l.over = lost.Err() != nil
-				l.next = time.Now()
+			// Wait until just before the lock can expire. A hundred clients that ask for locks earlier would only keep
+			// the machine busy.
+			time.Sleep(time.Until(until) - time.Second)
+			l.acquireErr = next.Do(ctx, l.name, func(context.Context) error {
+				l.cancelled = lost.Err() != nil
+				l.acquired = time.Now()
 				return nil
 			}, options...)
 		})
 		ready()
 		<-lost.Done()
-		l.told = time.Now()
+		l.noticed = time.Now()
 		return nil
 	}, options...)
 	waits.Wait()
 }
 
-// wantTold checks that the context of each holder had an error when another client had the lock.
-// It prints how long before that the function was notified, which a busy machine delays.
-func wantTold(t *testing.T, losses []*loss) {
+// wantCancelledInTime checks that the context of each holder was cancelled before the next client acquired the lock.
+// The holder's function usually notices the cancellation some time before this acquisition. wantCancelledInTime prints
+// this time. It does not check the time, because a busy machine can delay the function.
+func wantCancelledInTime(t *testing.T, losses []*loss) {
 	t.Helper()
 	for len(losses) > 0 {
 		var margins []time.Duration
 		inTime := 0
 		for _, l := range losses[:holders] {
-			margin := l.next.Sub(l.told)
+			margin := l.acquired.Sub(l.noticed)
 			switch {
-			case !errors.Is(l.err, redlatch.ErrLost) || l.next.IsZero():
-				t.Errorf("%s: got %v, and the next %v", l.name, l.err, l.nextErr)
-			case !l.over:
-				t.Errorf("%s: its context had no error when another client had the lock", l.name)
+			case !errors.Is(l.err, redlatch.ErrLost) || l.acquired.IsZero():
+				t.Errorf("%s: got %v from the holder's Do and %v from the next client's, want ErrLost and nil", l.name, l.err, l.acquireErr)
+			case !l.cancelled:
+				t.Errorf("%s: the holder's context was not cancelled when the next client acquired the lock", l.name)
 			case margin > 0:
 				inTime++
 			}
 			margins = append(margins, margin.Round(100*time.Microsecond))
 		}
 		slices.Sort(margins)
-		fmt.Printf("integration: %s: N=%d: %d of %d holders were told in time: %v before at least, %v at the median\n",
+		fmt.Printf("integration: %s: N=%d: %d of %d holders noticed the loss in time: at least %v before the next client, median %v\n",
 			t.Name(), losses[0].nodes, inTime, holders, margins[0], margins[holders/2])
 		losses = losses[holders:]
 	}

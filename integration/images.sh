@@ -1,13 +1,12 @@
 #!/bin/sh
-# Makes sure that the local Docker engine has the images that the tests name.
+# Makes sure that the local Docker engine has the images that the tests use.
 #
-# An image that is there is left alone, and one that can be pulled is pulled.
-# Where none can, the same server is unpacked, with the libraries it needs, from
-# the Debian mirror that this machine uses, and imported under the image's name.
-# That name then stands for it until it is removed: docker rmi IMAGE.
+# The script pulls missing images. If it cannot pull an image, it builds an image with the same name and the same server
+# from Debian packages. It downloads these packages from the Debian mirror that this machine uses. To remove an image
+# that the script has built, use docker rmi IMAGE.
 #
-# Needs: a running Docker engine; to unpack also Debian, root, and the package
-# debian-archive-keyring. The machine's own package state is not touched.
+# The script needs a running Docker engine. To build images, it also needs Debian, root, and the package
+# debian-archive-keyring. It does not change the packages of this machine.
 set -eu
 
 say() { echo "images.sh: $*"; }
@@ -22,9 +21,9 @@ trap '[ -z "$tmp" ] || rm -rf "$tmp"' EXIT
 trap 'exit 1' HUP INT TERM
 
 command -v docker >/dev/null || fail "the docker command is missing"
-docker version >/dev/null 2>&1 || fail "the Docker engine does not answer: is it running, and may you use it?"
+docker version >/dev/null 2>&1 || fail "the Docker engine does not answer: start it, or ask for access"
 
-# pull IMAGE: pulls it; after the first failure nothing is tried any more.
+# pull IMAGE: pulls the image. After the first failure, it does not try to pull any other image.
 pull() {
     [ -z "$offline" ] || return 1
     if why=$(docker pull -q "$1" 2>&1); then return; fi
@@ -33,22 +32,22 @@ pull() {
     return 1
 }
 
-# prepare: makes sure, once, that this machine can unpack packages.
+# prepare IMAGE: ends the script if this machine cannot build IMAGE. After the first success, it does nothing.
 prepare() {
     [ -z "$mirror" ] || return 0
     for tool in apt-get dpkg-deb tar; do
-        command -v "$tool" >/dev/null || fail "$1 can be made on Debian only: $tool is missing"
+        command -v "$tool" >/dev/null || fail "$1 can only be built on Debian: $tool is missing"
     done
-    [ "$(id -u)" = 0 ] || fail "$1 can be made by root only"
+    [ "$(id -u)" = 0 ] || fail "only root can build $1"
     [ -r "$keyring" ] || fail "$keyring is missing: install debian-archive-keyring"
     mirror=$(apt-get indextargets --format '$(REPO_URI)' \
         'Created-By: Packages' 'Label: Debian' | head -n 1)
-    [ -n "$mirror" ] || fail "apt knows no Debian source: apt-get update first"
+    [ -n "$mirror" ] || fail "apt has no Debian source: run apt-get update"
     tmp=$(mktemp -d)
 }
 
-# suite_apt SUITE ARG...: apt-get on SUITE alone, as if nothing were installed,
-# with a state of its own.
+# suite_apt SUITE ARG...: runs apt-get for the Debian release SUITE. apt-get uses a temporary directory for its state,
+# in which no package is installed.
 suite_apt() {
     dir=$tmp/$1
     if [ ! -d "$dir" ]; then
@@ -58,8 +57,7 @@ suite_apt() {
         suite_apt "$1" update
     fi
     shift
-    # The Release file of a suite that nobody updates any more is soon past its
-    # date: that of a mirror that was frozen, too.
+    # Accept an expired Release file. It expires if the suite or the mirror is no longer updated.
     apt-get -qq -o Dir::Etc::SourceList="$dir/sources.list" \
         -o Dir::Etc::SourceParts=/dev/null -o Dir::Etc::Preferences=/dev/null \
         -o Dir::Etc::PreferencesParts=/dev/null \
@@ -69,11 +67,11 @@ suite_apt() {
         -o Acquire::Check-Valid-Until=false "$@"
 }
 
-# unpack SUITE NAME: makes the file tree $tmp/root of SUITE's package of NAME.
+# unpack SUITE NAME: unpacks the server NAME of the Debian release SUITE into $tmp/root.
 unpack() {
     root=$tmp/root
     suite_apt "$1" clean
-    # NAME-tools holds the server itself: NAME-server is a link to its NAME-check-rdb.
+    # The server is in the package NAME-tools. The package NAME-server contains only a link to it.
     suite_apt "$1" -y --download-only install "$2-tools" busybox-static
 
     rm -rf "$root"
@@ -86,8 +84,9 @@ unpack() {
     done
     ln -s busybox "$root/bin/sh"
     ln -s "$2-check-rdb" "$root/bin/$2-server"
-    # As in the public images: options alone, or a .conf file, are the server's;
-    # and protected mode is off (theirs is compiled so; the last option wins).
+    # This script works like the entrypoint of the public images. If the first argument is an option or a .conf file, it
+    # starts the server with all arguments. It also turns protected mode off. This option comes last, because the server
+    # uses the last value of an option.
     cat >"$root/bin/docker-entrypoint.sh" <<SH
 #!/bin/sh
 case \${1-} in -* | *.conf) set -- $2-server "\$@" ;; esac
@@ -97,11 +96,11 @@ SH
     chmod 755 "$root/bin/docker-entrypoint.sh"
 }
 
-# image IMAGE SUITE NAME: makes sure that there is IMAGE, whose server is the one
-# in SUITE's package of NAME.
+# image IMAGE SUITE NAME: makes sure that the Docker engine has the image. If the script must build the image, it takes
+# the server NAME from the Debian release SUITE.
 image() {
     if docker image inspect "$1" >/dev/null 2>&1; then
-        say "$1 is there"
+        say "$1 exists"
         return
     fi
     if pull "$1"; then
@@ -109,7 +108,7 @@ image() {
         return
     fi
     prepare "$1"
-    say "$1 is made from the packages of Debian $2"
+    say "$1 is being built from the packages of Debian $2"
     unpack "$2" "$3"
     tar -C "$tmp/root" -c . >"$tmp/root.tar"
     id=$(docker import -c 'ENTRYPOINT ["docker-entrypoint.sh"]' -c "CMD [\"$3-server\"]" \
@@ -119,10 +118,10 @@ image() {
     *" v=${1##*:}."*) docker tag "$id" "$1" ;;
     *)
         docker rmi "$id" >/dev/null
-        fail "$1 cannot be made: Debian $2 has another version: $version"
+        fail "$1 cannot be built: Debian $2 has another version: $version"
         ;;
     esac
-    say "$1 is there: $version"
+    say "$1 was built: $version"
 }
 
 image redis:7.0 bookworm redis

@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// do sends one command to s and returns the reply; an error ends the test.
+// The function do sends one command to s and returns the reply. An error ends the test.
 func do(t testing.TB, s *servers.Server, command string, args ...any) any {
 	t.Helper()
 	reply, err := s.Do(command, args...)
@@ -24,7 +24,7 @@ func do(t testing.TB, s *servers.Server, command string, args ...any) any {
 	return reply
 }
 
-// all does the same to all the servers at once; an error ends the test.
+// The function all calls another function for every server at the same time. An error ends the test.
 func all(t testing.TB, nodes []*servers.Server, what func(*servers.Server) error) {
 	t.Helper()
 	errs := make([]error, len(nodes))
@@ -38,7 +38,7 @@ func all(t testing.TB, nodes []*servers.Server, what func(*servers.Server) error
 	}
 }
 
-// command returns a function for all that sends a command.
+// command returns a function that sends the command to a server. This function can be an argument of the function all.
 func command(name string, args ...any) func(*servers.Server) error {
 	return func(s *servers.Server) error {
 		_, err := s.Do(name, args...)
@@ -46,19 +46,19 @@ func command(name string, args ...any) func(*servers.Server) error {
 	}
 }
 
-// eventually waits until what it asks for is so. If it is not so in a long while
-// the test has failed.
+// eventually waits until the given condition is true. If the condition is still false after testTimeout, the test fails
+// with a message that contains the given text.
 func eventually(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	for start := time.Now(); !is(); {
-		if time.Since(start) > patience {
-			t.Fatalf("after %v still not: %s", patience, what)
+		if time.Since(start) > testTimeout {
+			t.Fatalf("timed out after %v, want: %s", testTimeout, what)
 		}
-		time.Sleep(5 * time.Millisecond) // servers tell nobody when it is so
+		time.Sleep(5 * time.Millisecond) // polls, because servers do not report changes
 	}
 }
 
-// held waits until the key holds the value on every node.
+// The function held waits until the key has the given value on every node.
 func held(t testing.TB, nodes []*servers.Server, name, value string) {
 	t.Helper()
 	eventually(t, "the key on every node", func() bool {
@@ -72,15 +72,15 @@ func held(t testing.TB, nodes []*servers.Server, name, value string) {
 // nothingLeft waits until no node has any key.
 func nothingLeft(t testing.TB, nodes []*servers.Server) {
 	t.Helper()
-	defer tellLeft(t, nodes)
+	defer logKeys(t, nodes)
 	eventually(t, "no key on any node", func() bool { return keys(nodes...) == 0 })
 }
 
-// nothingLeftForGood is nothingLeft, and it waits until that stays so: what was
-// still on its way to a node has come by then.
+// nothingLeftForGood waits until the nodes have had no keys for a while. This time is long enough for late commands to
+// arrive.
 func nothingLeftForGood(t testing.TB, nodes []*servers.Server) {
 	t.Helper()
-	defer tellLeft(t, nodes)
+	defer logKeys(t, nodes)
 	since := time.Now()
 	eventually(t, "no key on any node for good", func() bool {
 		if keys(nodes...) != 0 {
@@ -90,8 +90,8 @@ func nothingLeftForGood(t testing.TB, nodes []*servers.Server) {
 	})
 }
 
-// tellLeft says, of a test that has failed, what is left on the nodes.
-func tellLeft(t testing.TB, nodes []*servers.Server) {
+// logKeys logs the keys on the nodes if the test has failed.
+func logKeys(t testing.TB, nodes []*servers.Server) {
 	t.Helper()
 	if !t.Failed() {
 		return
@@ -106,12 +106,13 @@ func tellLeft(t testing.TB, nodes []*servers.Server) {
 			if err != nil { // the key is a wait queue
 				value, _ = redis.Strings(s.Do("ZRANGE", name, 0, -1))
 			}
-			t.Logf("node #%d: %.40q is %.80q for %v", i, name, value, timeToLive(t, s, name))
+			t.Logf("node #%d: the key %.40q holds %.80q and expires in %v", i, name, value, timeToLive(t, s, name))
 		}
 	}
 }
 
-// keys returns how many keys the nodes have in all, or -1 if one cannot be asked.
+// The function keys returns the total number of keys that keysOf finds on the nodes. It returns -1 if a node does not
+// answer.
 func keys(nodes ...*servers.Server) int {
 	sum := 0
 	for _, s := range nodes {
@@ -124,8 +125,8 @@ func keys(nodes ...*servers.Server) int {
 	return sum
 }
 
-// keysOf returns the names of the keys of s, but for those that are no lock's: the server's own
-// name, the marks of configurations, and what the restart guard knows.
+// keysOf returns the names of all keys on s that belong to locks. It omits the three keys that belong to the server
+// itself.
 func keysOf(s *servers.Server) ([]string, error) {
 	names, err := redis.Strings(s.Do("KEYS", "*"))
 	return slices.DeleteFunc(names, func(name string) bool {
@@ -133,7 +134,7 @@ func keysOf(s *servers.Server) ([]string, error) {
 	}), err
 }
 
-// timeToLive returns what the key has left on s.
+// timeToLive returns the time to live of the key on s.
 func timeToLive(t testing.TB, s *servers.Server, name string) time.Duration {
 	t.Helper()
 	ms, err := redis.Int64(do(t, s, "PTTL", name), nil)
@@ -143,13 +144,13 @@ func timeToLive(t testing.TB, s *servers.Server, name string) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// shortenOnAll leaves the key half a minute to live on every node.
+// shortenOnAll sets the time to live of the key to half a minute on every node.
 func shortenOnAll(t testing.TB, nodes []*servers.Server, name string) {
 	t.Helper()
 	all(t, nodes, command("PEXPIRE", name, 30_000))
 }
 
-// extendedOnAll waits until the key has been given a minute anew on every node.
+// extendedOnAll waits until the time to live of the key is almost a minute on every node.
 func extendedOnAll(t testing.TB, nodes []*servers.Server, name string) {
 	t.Helper()
 	eventually(t, "almost a minute to live on every node", func() bool {
@@ -160,8 +161,8 @@ func extendedOnAll(t testing.TB, nodes []*servers.Server, name string) {
 	})
 }
 
-// commands returns what the server has been asked since it was reset, command by
-// command, those included that scripts sent.
+// The function commands returns how often the server has run each command since its statistics were reset. It also
+// counts the commands that scripts have run.
 func commands(t testing.TB, s *servers.Server) map[string]int {
 	t.Helper()
 	calls := make(map[string]int)
@@ -180,7 +181,7 @@ func commands(t testing.TB, s *servers.Server) map[string]int {
 	return calls
 }
 
-// info returns a section of what the server says of itself.
+// info returns the fields in a section of the server's reply to INFO.
 func info(t testing.TB, s *servers.Server, section string) map[string]string {
 	t.Helper()
 	text, err := redis.String(do(t, s, "INFO", section), nil)
@@ -196,7 +197,7 @@ func info(t testing.TB, s *servers.Server, section string) map[string]string {
 	return fields
 }
 
-// clients returns how many connections s has.
+// The function clients returns the number of connections to s.
 func clients(t testing.TB, s *servers.Server) int {
 	t.Helper()
 	n, err := strconv.Atoi(info(t, s, "clients")["connected_clients"])

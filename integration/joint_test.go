@@ -9,8 +9,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// configurations are the steps from one node to three. The pools are those of
-// the three nodes.
+// configurations lists the steps of an upgrade from one node to three nodes. Each function receives the pools of all
+// three nodes.
 var configurations = []struct {
 	name string
 	new  func(pools []pool.Pool) *redlatch.Locker
@@ -20,29 +20,30 @@ var configurations = []struct {
 	{"three", func(p []pool.Pool) *redlatch.Locker { return redlatch.New(p...) }},
 }
 
-// Clients of the same configuration exclude each other, and so do clients of neighbouring configurations.
+// Two clients exclude each other if they use the same configuration. They also exclude each other if their
+// configurations are neighbouring steps of an upgrade.
 func TestJointExcludesOldAndNew(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		for i, first := range configurations {
 			for j := max(0, i-1); j <= min(i+1, len(configurations)-1); j++ {
 				second := configurations[j]
 				t.Run(first.name+" then "+second.name, func(t *testing.T) {
 					nodes := g.Nodes(t, 3)
-					holder := first.new(pools(t, nodes)).NewMutex("lock", patient)
-					waiter := second.new(pools(t, nodes)).NewMutex("lock", patient)
+					holder := first.new(pools(t, nodes)).NewMutex("lock", longTimeout)
+					waiter := second.new(pools(t, nodes)).NewMutex("lock", longTimeout)
 					lock(t, holder)
 					extend(t, holder)
 					if err := waiter.TryLock(t.Context()); err == nil {
-						t.Fatal("there are two holders")
+						t.Fatal("two clients hold the lock")
 					}
 					if err := locktest.Valid(holder); err != nil {
-						t.Errorf("after the refusal, the holder's Valid: %v", err)
+						t.Errorf("Valid of the holder, after TryLock of the other client has failed: %v", err)
 					}
 					unlock(t, holder)
 					nothingLeft(t, nodes)
 					lock(t, waiter)
 					if err := holder.TryLock(t.Context()); err == nil {
-						t.Fatal("there are two holders")
+						t.Fatal("two clients hold the lock")
 					}
 					unlock(t, waiter)
 					nothingLeft(t, nodes)
@@ -52,15 +53,15 @@ func TestJointExcludesOldAndNew(t *testing.T) {
 	})
 }
 
-// The old configuration's only node is away: the joint one, which needs it,
-// fails, and leaves nothing on the others.
+// The only node of the old configuration is down. The joint configuration needs this node. So TryLock fails, and leaves
+// no keys on the other nodes.
 func TestJointWithOldNodeKilled(t *testing.T) {
-	onNodesOf(t, edges, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		p := pools(t, nodes)
-		m := redlatch.NewJoint(p[:1], p).NewMutex("lock", patient)
+		m := redlatch.NewJoint(p[:1], p).NewMutex("lock", longTimeout)
 		all(t, nodes[:1], killed.begin)
 		err := m.TryLock(t.Context())
-		wantEnd(t, "TryLock", err, redlatch.ErrNoQuorum)
+		wantErrorIs(t, "TryLock", err, redlatch.ErrNoQuorum)
 		wantNodeErrors(t, "TryLock", err, 1)
 		nothingLeft(t, nodes[1:])
 		all(t, nodes[:1], killed.end)
@@ -68,11 +69,11 @@ func TestJointWithOldNodeKilled(t *testing.T) {
 	})
 }
 
-// One of the new nodes hangs: the joint configuration does without it.
+// The joint configuration works while one of the new nodes hangs.
 func TestJointWithOneNewNodePaused(t *testing.T) {
 	onNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		p := pools(t, nodes)
-		m := redlatch.NewJoint(p[:1], p).NewMutex("lock", patient)
+		m := redlatch.NewJoint(p[:1], p).NewMutex("lock", longTimeout)
 		all(t, nodes[2:], paused.begin)
 		lock(t, m)
 		extend(t, m)

@@ -13,12 +13,11 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// The manifests in docs/kubernetes have no field that Kubernetes does not know, nor a value that it
-// cannot read.
+// The manifests in docs/kubernetes contain only fields that Kubernetes defines, with values of the right types.
 func TestKubernetesManifests(t *testing.T) {
 	files, err := filepath.Glob("../docs/kubernetes/*.yaml")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("there is none: %v", err)
+		t.Fatalf("found no manifests: %v", err)
 	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)

@@ -17,7 +17,7 @@ import (
 
 func TestLockAndUnlock(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		if m.Name() != "lock" || m.Value() != "" || !m.Until().IsZero() {
 			t.Fatalf("before Lock: got name %q, value %q, until %v", m.Name(), m.Value(), m.Until())
 		}
@@ -26,7 +26,7 @@ func TestLockAndUnlock(t *testing.T) {
 		after := time.Now()
 		value, until := m.Value(), m.Until()
 		if process := fmt.Sprintf("/%d/", os.Getpid()); !strings.Contains(value, process) {
-			t.Errorf("got value %q, want that it names this process: %s", value, process)
+			t.Errorf("got value %q, want one that contains the id of this process: %s", value, process)
 		}
 		const valid = time.Minute - time.Minute/100 - 2*time.Millisecond
 		if until.Before(before.Add(valid)) || until.After(after.Add(valid)) {
@@ -39,12 +39,12 @@ func TestLockAndUnlock(t *testing.T) {
 		unlock(t, m)
 		nothingLeft(t, nodes)
 		if m.Value() != value || !m.Until().Equal(until) {
-			t.Error("Unlock changed the value or until")
+			t.Error("Unlock has changed Value or Until")
 		}
 	})
 }
 
-// The node timeout is not the default: a busy machine may need longer.
+// Only the node timeout differs from its default: it is longer, because the machine may be busy.
 func TestDefaultExpiry(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		m := locker(t, nodes).NewMutex("lock", redlatch.WithNodeTimeout(4*time.Second))
@@ -65,8 +65,8 @@ func TestDefaultExpiry(t *testing.T) {
 
 func TestWithExpiry(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		const expiry = 45*time.Second + 700*time.Microsecond // the microseconds are dropped
-		m := locker(t, nodes).NewMutex("lock", patient, redlatch.WithExpiry(expiry))
+		const expiry = 45*time.Second + 700*time.Microsecond // the expiry is rounded down to whole milliseconds
+		m := locker(t, nodes).NewMutex("lock", longTimeout, redlatch.WithExpiry(expiry))
 		lockOnAll(t, m, nodes)
 		for _, s := range nodes {
 			if ttl := timeToLive(t, s, "lock"); ttl > 45*time.Second || ttl < 25*time.Second {
@@ -84,24 +84,24 @@ func TestWithExpiry(t *testing.T) {
 	})
 }
 
-// The error of a client that does not wait names the process that holds the lock.
+// If a client does not wait for a lock, its error names the process that holds the lock.
 func TestLockOfTakenLock(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
-		holder := l.NewMutex("lock", patient)
+		holder := l.NewMutex("lock", longTimeout)
 		lockOnAll(t, holder, nodes)
 
-		m := l.NewMutex("lock", patient, redlatch.WithNoWait())
+		m := l.NewMutex("lock", longTimeout, redlatch.WithNoWait())
 		for name, call := range map[string]func(context.Context) error{"Lock": m.Lock, "TryLock": m.TryLock} {
 			err := call(t.Context())
 			wantTaken(t, name, err, len(nodes))
 			if process := fmt.Sprintf("process %d ", os.Getpid()); err != nil && !strings.Contains(err.Error(), process) {
-				t.Errorf("%s: got %q, want that it names the holder: %s", name, err, process)
+				t.Errorf("%s: got %q, want an error that names the holder: %s", name, err, process)
 			}
 		}
-		wantTaken(t, "Lock that waits", l.NewMutex("lock", patient, redlatch.WithMaxWait(200*time.Millisecond)).Lock(t.Context()), len(nodes))
+		wantTaken(t, "Lock that waits", l.NewMutex("lock", longTimeout, redlatch.WithMaxWait(200*time.Millisecond)).Lock(t.Context()), len(nodes))
 		if m.Value() != "" || !m.Until().IsZero() {
-			t.Errorf("after a Lock that failed: got value %q, until %v", m.Value(), m.Until())
+			t.Errorf("after a failed Lock: got value %q, until %v, want neither", m.Value(), m.Until())
 		}
 		held(t, nodes, "lock", holder.Value())
 		unlock(t, holder)
@@ -112,13 +112,13 @@ func TestLockOfTakenLock(t *testing.T) {
 func TestLockWaitsForUnlock(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
-		holder := l.NewMutex("lock", patient)
+		holder := l.NewMutex("lock", longTimeout)
 		lock(t, holder)
 
-		hook, waits := onWaiting()
-		m := l.NewMutex("lock", patient, hook)
+		hook, waits := waitingHook()
+		m := l.NewMutex("lock", longTimeout, hook)
 		done := make(chan error, 1)
-		go func() { done <- m.Lock(within(t)) }()
+		go func() { done <- m.Lock(testContext(t)) }()
 		wantTaken(t, "Waiting", <-waits, len(nodes))
 		unlock(t, holder)
 		if err := <-done; err != nil {
@@ -129,9 +129,9 @@ func TestLockWaitsForUnlock(t *testing.T) {
 	})
 }
 
-func TestExtendMakesItLastAgain(t *testing.T) {
+func TestExtendResetsExpiry(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		shortenOnAll(t, nodes, "lock")
 		until := m.Until()
@@ -145,12 +145,12 @@ func TestExtendMakesItLastAgain(t *testing.T) {
 	})
 }
 
-func TestLockThatWasHandedOver(t *testing.T) {
+func TestLockWithValueOfHolder(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		first := locker(t, nodes).NewMutex("lock", patient)
+		first := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, first, nodes)
 
-		second := locker(t, nodes).NewMutex("lock", patient, redlatch.WithValue(first.Value()))
+		second := locker(t, nodes).NewMutex("lock", longTimeout, redlatch.WithValue(first.Value()))
 		if second.Value() != first.Value() || !second.Until().IsZero() {
 			t.Errorf("got value %q, until %v; want %q and none", second.Value(), second.Until(), first.Value())
 		}

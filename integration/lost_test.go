@@ -12,8 +12,8 @@ import (
 	"github.com/redlatch/redlatch/internal/locktest"
 )
 
-// holderCalls are the calls that a holder makes. Unlock is the last: after it
-// there is nothing to extend.
+// holderCalls lists the calls that succeed only if the client holds the lock. Unlock comes last, because a lock cannot
+// be extended after Unlock.
 var holderCalls = []struct {
 	name string
 	call func(*redlatch.Mutex) error
@@ -24,18 +24,18 @@ var holderCalls = []struct {
 }
 
 func TestLockThatHasExpired(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", fleeting)
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		m := locker(t, nodes).NewMutex("lock", shortExpiry)
 		must(t, m.Lock(t.Context()))
 		nothingLeft(t, nodes)
-		eventually(t, "past until", func() bool { return time.Now().After(m.Until()) })
+		eventually(t, "Until has passed", func() bool { return time.Now().After(m.Until()) })
 		wantLost(t, m)
 	})
 }
 
 func TestLockWhoseKeyWasDeleted(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		all(t, nodes, command("DEL", "lock"))
 		wantLost(t, m)
@@ -45,7 +45,7 @@ func TestLockWhoseKeyWasDeleted(t *testing.T) {
 	})
 }
 
-// wantLost checks that every call of the last holder reports that the lock is lost.
+// wantLost checks that every call of the last holder returns ErrLost.
 func wantLost(t *testing.T, m *redlatch.Mutex) {
 	t.Helper()
 	for _, c := range holderCalls {
@@ -55,14 +55,14 @@ func wantLost(t *testing.T, m *redlatch.Mutex) {
 	}
 }
 
-func TestLockThatAnotherTookOver(t *testing.T) {
+func TestLockTakenOver(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		for _, c := range holderCalls {
 			all(t, nodes, command("DEL", "lock"))
-			m := locker(t, nodes).NewMutex("lock", patient)
+			m := locker(t, nodes).NewMutex("lock", longTimeout)
 			lockOnAll(t, m, nodes)
 			all(t, nodes, command("SET", "lock", "another's", "PX", 60_000))
-			wantOthers(t, c.name, c.call(m), redlatch.ErrLost, len(nodes))
+			wantTakenOnQuorum(t, c.name, c.call(m), redlatch.ErrLost, len(nodes))
 			held(t, nodes, "lock", "another's")
 		}
 	})
@@ -70,7 +70,7 @@ func TestLockThatAnotherTookOver(t *testing.T) {
 
 func TestLockThatWasNeverLocked(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		for _, c := range holderCalls {
 			if err := c.call(m); !errors.Is(err, redlatch.ErrNotHeld) {
 				t.Errorf("%s: got %v, want ErrNotHeld", c.name, err)
@@ -82,7 +82,7 @@ func TestLockThatWasNeverLocked(t *testing.T) {
 
 func TestLockThatWasUnlocked(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		unlock(t, m)
 		nothingLeft(t, nodes)
@@ -98,9 +98,9 @@ func TestLockThatWasUnlocked(t *testing.T) {
 	})
 }
 
-func TestExtendGivesItToTheNodeThatLostIt(t *testing.T) {
-	onNodesOf(t, edges, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+func TestExtendRepairsNode(t *testing.T) {
+	onNodesOf(t, oldestAndNewest, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		all(t, nodes[:len(nodes)/2], command("DEL", "lock"))
 		extend(t, m)
@@ -110,21 +110,20 @@ func TestExtendGivesItToTheNodeThatLostIt(t *testing.T) {
 	})
 }
 
-// A list where the key should be says neither that the lock is held nor that it
-// is free: the server's complaint is passed on.
+// If the key of a lock is a list, the lock is neither held nor free. Each call returns the server's error.
 func TestKeyOfAnotherType(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		all(t, nodes, command("RPUSH", "lock", "element"))
 		l := locker(t, nodes)
 
-		wantWrongType(t, "TryLock", l.NewMutex("lock", patient).TryLock(t.Context()))
-		wantWrongType(t, "Lock", l.NewMutex("lock", patient, locktest.WithTries(2), locktest.WithRetryDelay(0)).Lock(t.Context()))
+		wantWrongType(t, "TryLock", l.NewMutex("lock", longTimeout).TryLock(t.Context()))
+		wantWrongType(t, "Lock", l.NewMutex("lock", longTimeout, locktest.WithTries(2), locktest.WithRetryDelay(0)).Lock(t.Context()))
 		for _, c := range holderCalls {
-			wantWrongType(t, c.name, c.call(l.NewMutex("lock", patient, redlatch.WithValue("value"))))
+			wantWrongType(t, c.name, c.call(l.NewMutex("lock", longTimeout, redlatch.WithValue("value"))))
 		}
 		for _, s := range nodes {
 			if kind := do(t, s, "TYPE", "lock"); kind != "list" {
-				t.Errorf("got a key of type %v, want the list as it was", kind)
+				t.Errorf("got a key of type %v, want the original list", kind)
 			}
 		}
 	})
@@ -134,6 +133,6 @@ func wantWrongType(t *testing.T, call string, err error) {
 	t.Helper()
 	var node *redlatch.NodeError
 	if !errors.As(err, &node) || !strings.HasPrefix(node.Err.Error(), "WRONGTYPE ") {
-		t.Errorf("%s: got %v, want a *NodeError with WRONGTYPE and the server's words", call, err)
+		t.Errorf("%s: got %v, want a *NodeError with the server's message WRONGTYPE", call, err)
 	}
 }

@@ -17,17 +17,18 @@ import (
 	"github.com/redlatch/redlatch/integration/soak"
 )
 
-// images are the servers that everything is tested on.
+// images lists the server versions on which the tests run.
 var images = []string{"redis:7.0", "redis:8.0", "valkey/valkey:8.1", "valkey/valkey:9.1"}
 
-// edges are the oldest of them and the newest, for what makes no difference between
-// servers that other tests would not find.
-var edges = []string{images[0], images[len(images)-1]}
+// oldestAndNewest contains the oldest and the newest server version. A test can omit the other versions if another test
+// covers the differences between the versions.
+var oldestAndNewest = []string{images[0], images[len(images)-1]}
 
-// engine is where the servers run; nil if there is none.
+// engine runs the servers. It is nil if there is no Docker engine.
 var engine *servers.Engine
 
-// The program of the tests plays other parts, too, in processes of their own.
+// The test program also starts itself in other processes, for example as a client. The environment variable
+// roleVariable selects the role of such a process.
 const roleVariable = "REDLATCH_INTEGRATION_ROLE"
 
 func TestMain(m *testing.M) {
@@ -39,9 +40,9 @@ func TestMain(m *testing.M) {
 	case "soaker":
 		exitIf(soak.Client(os.Args[1:]))
 	case "fenced":
-		exitIf(beFenced(os.Args[1], os.Args[2:]))
+		exitIf(runFencedClient(os.Args[1], os.Args[2:]))
 	case "brief":
-		exitIf(beBrief(os.Args[1], os.Args[2]))
+		exitIf(lockAndExit(os.Args[1], os.Args[2]))
 	default:
 		flag.Parse()
 		os.Exit(run(m))
@@ -56,17 +57,17 @@ func exitIf(err error) {
 	os.Exit(0)
 }
 
-// run runs the tests, with the engine if there is one, and makes sure that no
-// container is left. It returns the program's exit code.
+// run runs the tests, and then removes all containers. Without a Docker engine, the tests that need servers are
+// skipped. run returns the exit code of the program.
 func run(m *testing.M) int {
 	found, err := servers.Find(lifetime())
 	if errors.Is(err, servers.ErrNoEngine) {
 		if os.Getenv("REDLATCH_DOCKER") != "require" {
 			code := m.Run()
-			fmt.Printf("integration: %s\n", leftOut.because(err))
+			fmt.Printf("integration: %s\n", skipped.summary(err))
 			return code
 		}
-		err = fmt.Errorf("%w, and REDLATCH_DOCKER=require", err)
+		err = fmt.Errorf("%w, but REDLATCH_DOCKER=require is set", err)
 	}
 	if err == nil {
 		err = found.Need(images...)
@@ -81,10 +82,10 @@ func run(m *testing.M) int {
 		return 1
 	}
 	engine = found
-	sideBySide()
+	setParallel()
 	code := m.Run()
 	used, left, err := engine.Close()
-	fmt.Printf("integration: %d containers used, %d left\n", used, left)
+	fmt.Printf("integration: %d containers used, %d not removed\n", used, left)
 	if err = errors.Join(err, stop()); err != nil {
 		fmt.Fprintln(os.Stderr, "integration:", err)
 	}
@@ -94,19 +95,17 @@ func run(m *testing.M) int {
 	return code
 }
 
-// sideBySide sets how many tests run at once, unless the command line does. It is
-// independent of the number of processors, since the tests wait for servers most of
-// the time.
-func sideBySide() {
-	asked := false
-	flag.Visit(func(f *flag.Flag) { asked = asked || f.Name == "test.parallel" })
-	if !asked {
+// setParallel sets the number of tests that run in parallel, unless the command line contains the flag -parallel. The
+// number does not depend on the number of processors, because the tests wait for servers most of the time.
+func setParallel() {
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
+	if !given {
 		flag.Set("test.parallel", strconv.Itoa(2*len(images)))
 	}
 }
 
-// lifetime returns how long a container is to live at most: a little longer than
-// the tests.
+// lifetime returns the maximum lifetime of a container, which is a little longer than the timeout of the tests.
 func lifetime() time.Duration {
 	if f := flag.Lookup("test.timeout"); f != nil {
 		if timeout, ok := f.Value.(flag.Getter).Get().(time.Duration); ok && timeout > 0 {
@@ -116,15 +115,15 @@ func lifetime() time.Duration {
 	return 24 * time.Hour
 }
 
-// leftOut is what was not tested for want of an engine.
-var leftOut list
+// skipped lists the tests that were skipped because there is no Docker engine.
+var skipped testList
 
-type list struct {
+type testList struct {
 	mu    sync.Mutex
 	names []string // guarded by mu
 }
 
-func (l *list) add(name string) {
+func (l *testList) add(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.Contains(l.names, name) {
@@ -132,35 +131,36 @@ func (l *list) add(name string) {
 	}
 }
 
-// because returns a sentence that says how many tests were left out, why, and how to run them.
-func (l *list) because(err error) string {
+// summary returns a sentence that says how many tests were skipped, why, and how to run them.
+func (l *testList) summary(err error) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.names) == 0 {
-		return "no test was left out"
+		return "no test was skipped"
 	}
-	return fmt.Sprintf("left out %d tests on real servers, since there is %v. Start Docker to run them; "+
-		"with REDLATCH_DOCKER=require, a missing engine is a failure.", len(l.names), err)
+	return fmt.Sprintf("skipped %d tests that need Docker: %v. To run them, start Docker. "+
+		"With REDLATCH_DOCKER=require, they fail instead.", len(l.names), err)
 }
 
-// needServers leaves the test out if there is no engine.
+// needServers skips the test if there is no Docker engine.
 func needServers(t testing.TB) {
 	t.Helper()
 	if engine == nil {
-		leftOut.add(t.Name())
+		skipped.add(t.Name())
 		t.SkipNow()
 	}
 }
 
-// onEach runs the test once for every image, on servers of its own. Images are tested side by side, and beside other tests.
-// With -short a test runs on one image: half of the tests on the first one, and the others on the last.
-func onEach(t *testing.T, test func(t *testing.T, g *servers.Group)) {
+// onEachImage runs the test once for every image, on separate servers. The runs are parallel, and other tests run at
+// the same time. With -short, each test runs on only one image: half of the tests use the first image, and the other
+// tests use the last image.
+func onEachImage(t *testing.T, test func(t *testing.T, g *servers.Group)) {
 	t.Helper()
-	on(t, images, test)
+	onImages(t, images, test)
 }
 
-// on is onEach for some images.
-func on(t *testing.T, images []string, test func(t *testing.T, g *servers.Group)) {
+// onImages is like onEachImage, but runs the test only on the given images.
+func onImages(t *testing.T, images []string, test func(t *testing.T, g *servers.Group)) {
 	t.Helper()
 	needServers(t)
 	t.Parallel()
@@ -181,17 +181,17 @@ func onNodes(t *testing.T, numbers []int, test func(t *testing.T, nodes []*serve
 	onNodesOf(t, images, numbers, test)
 }
 
-// onNodesOf is onNodes for some images.
+// onNodesOf is like onNodes, but runs the test only on the given images.
 func onNodesOf(t *testing.T, images []string, numbers []int, test func(t *testing.T, nodes []*servers.Server)) {
 	t.Helper()
-	on(t, images, func(t *testing.T, g *servers.Group) {
+	onImages(t, images, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {
 			t.Run(caseName(n), func(t *testing.T) { test(t, g.Nodes(t, n)) })
 		}
 	})
 }
 
-// short returns an image's name without its repository's owner.
+// short returns the name of an image without the owner of the repository, such as "valkey:9.1".
 func short(image string) string { return image[strings.LastIndexByte(image, '/')+1:] }
 
 // caseName returns the name of a subtest on n nodes.
@@ -200,8 +200,8 @@ func caseName(n int, what ...string) string {
 }
 
 // Each test gets servers without the keys, scripts, users and settings of earlier tests.
-func TestServersForget(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+func TestServersAreReset(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		do(t, s, "SET", "lock", "value")
 		script := do(t, s, "SCRIPT", "LOAD", "return 1")

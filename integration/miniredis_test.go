@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis/goredis/v9"
 )
 
-// docs/from-redsync.md shows how a program tests with miniredis.
+// TestReport shows how to write a test with miniredis. It is an example in docs/from-redsync.md.
 func TestReport(t *testing.T) {
 	server := miniredis.RunT(t)
 	client := redis.NewClient(&redis.Options{Addr: server.Addr()})
@@ -19,7 +19,7 @@ func TestReport(t *testing.T) {
 	testReport(t, rs) // a test of your program
 }
 
-// testReport stands for the test of a program that makes a report while it holds a lock.
+// testReport is a placeholder for a test of your own program.
 func testReport(t *testing.T, rs *redsync.Redsync) {
 	first, second := rs.NewMutex("report"), rs.NewMutex("report", redsync.WithTries(1))
 	if err := first.Lock(); err != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// A fault befalls a server, and comes to an end.
+// A fault is a temporary failure of a server. The function begin causes the failure, and the function end repairs the
+// server.
 type fault struct{ begin, end func(*servers.Server) error }
 
 var (
@@ -25,7 +26,7 @@ var (
 	restarted    = fault{restart, func(*servers.Server) error { return nil }}
 )
 
-// restart kills a server and starts it again. It has lost its data then.
+// restart kills a server and starts it again, without its data.
 func restart(s *servers.Server) error {
 	if err := s.Kill(); err != nil {
 		return err
@@ -49,7 +50,8 @@ func TestMinorityDisconnected(t *testing.T) {
 	testMinority(t, []int{3}, disconnected, redigoPool)
 }
 
-// Connecting can be interrupted with these pools, which cannot be with the others.
+// In this test, an attempt to connect ends when the context is cancelled. In the tests above, such an attempt ignores
+// the context.
 func TestMinorityPausedWithDialContext(t *testing.T) {
 	testMinority(t, threeAndFive, paused, redigoContextPool)
 }
@@ -58,12 +60,11 @@ func TestMinorityDisconnectedWithDialContext(t *testing.T) {
 	testMinority(t, []int{3}, disconnected, redigoContextPool)
 }
 
-// testMinority lets the fault befall as many servers as a quorum can do without,
-// before each of the calls. These and all later ones succeed nevertheless, while
-// the fault lasts: a context ends long before a node is given up. When it is
-// over nothing is left of the lock.
+// testMinority causes the fault in a minority of the servers before one of the calls. This call and all later calls
+// succeed while the fault lasts. No call waits for the node timeout. Such a call would fail, because its context times
+// out earlier. When the fault has ended, all keys are deleted.
 func testMinority(t *testing.T, numbers []int, f fault, newPool func(testing.TB, *servers.Server) *redis.Pool) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {
 			for _, call := range []string{"Lock", "Extend", "Unlock"} {
 				t.Run(caseName(n, call), func(t *testing.T) {
@@ -86,8 +87,8 @@ func testMinorityAt(t *testing.T, f fault, call string, nodes []*servers.Server,
 			all(t, minority, f.begin)
 		}
 	}
-	m := l.NewMutex("lock", patient)
-	lockOnAll(t, m, nodes) // so that there are connections
+	m := l.NewMutex("lock", longTimeout)
+	lockOnAll(t, m, nodes) // opens the connections
 	unlock(t, m)
 	nothingLeft(t, nodes)
 
@@ -110,35 +111,35 @@ func testMinorityAt(t *testing.T, f fault, call string, nodes []*servers.Server,
 	nothingLeftForGood(t, nodes)
 }
 
-// A node that is killed while it holds the key has it again when it comes back
-// with its data: it was released while the node was away, and is gone soon.
+// A node is killed while it stores the key of a lock. The client then releases the lock on the other nodes. The killed
+// node keeps its data, so it still has the key after its restart. The client then deletes this key, too.
 func TestOneNodeKilledThatKeepsItsData(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		nodes := g.NodesAndDurable(t, 3)
 		durable := nodes[2]
 		do(t, durable, "SET", "witness", "of the data")
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		all(t, nodes[2:], (*servers.Server).Kill)
 		extend(t, m)
 		unlock(t, m)
 		all(t, nodes[2:], (*servers.Server).Start)
 		if n := do(t, durable, "DEL", "witness"); n != int64(1) {
-			t.Fatal("the server has not kept its data: this test shows nothing")
+			t.Fatal("the server has lost its data, which it must keep for this test")
 		}
 		nothingLeftForGood(t, nodes)
 	})
 }
 
-// Nodes that cannot be reached are said to be so, each by its number.
-func TestMajorityKilled(t *testing.T)       { testMajority(t, []int{3}, killed, patient) }
-func TestMajorityDisconnected(t *testing.T) { testMajority(t, []int{3}, disconnected, patient) }
+// The error names each node that cannot be reached.
+func TestMajorityKilled(t *testing.T)       { testMajority(t, []int{3}, killed, longTimeout) }
+func TestMajorityDisconnected(t *testing.T) { testMajority(t, []int{3}, disconnected, longTimeout) }
 
-// Nodes that do not answer are given up after the node timeout.
-func TestMajorityPaused(t *testing.T) { testMajority(t, threeAndFive, paused, hasty) }
+// If a majority of the nodes hangs, calls return after the node timeout.
+func TestMajorityPaused(t *testing.T) { testMajority(t, threeAndFive, paused, shortTimeout) }
 
 func testMajority(t *testing.T, numbers []int, f fault, option redlatch.Option) {
-	onNodesOf(t, edges, numbers, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, numbers, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
 		holder := l.NewMutex("held", option)
 		lockOnAll(t, holder, nodes)
@@ -147,13 +148,13 @@ func testMajority(t *testing.T, numbers []int, f fault, option redlatch.Option) 
 
 		m := l.NewMutex("lock", option, locktest.WithTries(2))
 		err := m.Lock(t.Context())
-		wantEnd(t, "Lock", err, redlatch.ErrNoQuorum)
+		wantErrorIs(t, "Lock", err, redlatch.ErrNoQuorum)
 		wantNodeErrors(t, "Lock", err, majority)
 		err = holder.Extend(t.Context())
-		wantEnd(t, "Extend", err, redlatch.ErrNoQuorum)
+		wantErrorIs(t, "Extend", err, redlatch.ErrNoQuorum)
 		wantNodeErrors(t, "Extend", err, majority)
 		err = holder.Unlock(t.Context())
-		wantEnd(t, "Unlock", err, redlatch.ErrNotReleased)
+		wantErrorIs(t, "Unlock", err, redlatch.ErrNotReleased)
 		wantNodeErrors(t, "Unlock", err, majority)
 		nothingLeft(t, nodes[majority:])
 
@@ -162,18 +163,18 @@ func testMajority(t *testing.T, numbers []int, f fault, option redlatch.Option) 
 	})
 }
 
-// wantNodeErrors checks that err has a failure of each of the first n nodes, and
-// of no other.
+// wantNodeErrors checks that err contains failures of the first n nodes, and no failures of other nodes.
 func wantNodeErrors(t *testing.T, call string, err error, n int) {
 	t.Helper()
 	failures := nodeErrors(err)
-	maps.DeleteFunc(failures, func(_ int, e *redlatch.NodeError) bool { return errors.Is(e, inner.ErrOther) }) // not a failure
+	// Another client may have the lock on a node. This does not count as a failure of the node.
+	maps.DeleteFunc(failures, func(_ int, e *redlatch.NodeError) bool { return errors.Is(e, inner.ErrOther) })
 	for node := range n {
 		if failures[node] == nil {
-			t.Errorf("%s: %v says nothing of node #%d", call, err, node)
+			t.Errorf("%s: got %v, want a failure of node #%d", call, err, node)
 		}
 	}
 	if len(failures) > n {
-		t.Errorf("%s: %v has failures of more than %d nodes", call, err, n)
+		t.Errorf("%s: got %v, want failures of only %d nodes", call, err, n)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/internal/locktest"
 )
 
-// A name is the key on the servers byte for byte, whatever the bytes are.
+// The name of a lock can contain any bytes. The key of the lock on the servers has the same name.
 func TestOddNames(t *testing.T) {
 	names := []struct{ what, name string }{
 		{"empty", ""},
@@ -29,7 +29,7 @@ func TestOddNames(t *testing.T) {
 		l := locker(t, nodes)
 		for _, n := range names {
 			what, name := n.what, n.name
-			m := l.NewMutex(name, patient)
+			m := l.NewMutex(name, longTimeout)
 			if m.Name() != name {
 				t.Errorf("%s: got name %.40q", what, m.Name())
 			}
@@ -37,7 +37,7 @@ func TestOddNames(t *testing.T) {
 			if sum := keys(nodes...); sum != len(nodes) {
 				t.Errorf("%s: got %d keys, want one on each node", what, sum)
 			}
-			wantTaken(t, what, l.NewMutex(name, patient).TryLock(t.Context()), len(nodes))
+			wantTaken(t, what, l.NewMutex(name, longTimeout).TryLock(t.Context()), len(nodes))
 			if err := locktest.Valid(m); err != nil {
 				t.Errorf("%s: Valid: %v", what, err)
 			}
@@ -51,7 +51,7 @@ func TestOddNames(t *testing.T) {
 func TestNamesThatDifferInOneByte(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
-		one, other := l.NewMutex("a\x00", patient), l.NewMutex("a", patient)
+		one, other := l.NewMutex("a\x00", longTimeout), l.NewMutex("a", longTimeout)
 		lock(t, one)
 		lock(t, other)
 		held(t, nodes, "a\x00", one.Value())

@@ -12,15 +12,14 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// shortly returns a context that ends soon, and long before a brisk lock gives a
-// node up.
-func shortly(t testing.TB) context.Context {
+// shortContext returns a context that times out long before the node timeout of locks with mediumTimeout.
+func shortContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// whilePaused runs the call while the only node is paused.
+// whilePaused pauses the only node, makes the call, and resumes the node.
 func whilePaused(t *testing.T, s *servers.Server, call func()) {
 	t.Helper()
 	only := []*servers.Server{s}
@@ -32,13 +31,13 @@ func whilePaused(t *testing.T, s *servers.Server, call func()) {
 func TestLockContextOnOneNodePaused(t *testing.T) {
 	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
-		for _, connections := range []string{"new", "warm"} { // the first Lock has to connect
+		for _, connections := range []string{"new", "open"} { // the first Lock has to open a connection
 			whilePaused(t, nodes[0], func() {
-				err := l.NewMutex("lock", brisk).Lock(shortly(t))
-				wantEnd(t, connections, err, context.DeadlineExceeded)
+				err := l.NewMutex("lock", mediumTimeout).Lock(shortContext(t))
+				wantErrorIs(t, connections, err, context.DeadlineExceeded)
 			})
 			nothingLeftForGood(t, nodes)
-			m := l.NewMutex("lock", brisk)
+			m := l.NewMutex("lock", mediumTimeout)
 			lock(t, m)
 			unlock(t, m)
 		}
@@ -47,10 +46,10 @@ func TestLockContextOnOneNodePaused(t *testing.T) {
 
 func TestUnlockContextOnOneNodePaused(t *testing.T) {
 	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", brisk)
+		m := locker(t, nodes).NewMutex("lock", mediumTimeout)
 		lock(t, m)
 		whilePaused(t, nodes[0], func() {
-			wantEnd(t, "Unlock", m.Unlock(shortly(t)), context.DeadlineExceeded, redlatch.ErrNotReleased)
+			wantErrorIs(t, "Unlock", m.Unlock(shortContext(t)), context.DeadlineExceeded, redlatch.ErrNotReleased)
 		})
 		nothingLeftForGood(t, nodes)
 	})
@@ -58,14 +57,14 @@ func TestUnlockContextOnOneNodePaused(t *testing.T) {
 
 func TestExtendContextOnOneNodePaused(t *testing.T) {
 	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", brisk)
+		m := locker(t, nodes).NewMutex("lock", mediumTimeout)
 		lock(t, m)
 		until := m.Until()
 		whilePaused(t, nodes[0], func() {
-			wantEnd(t, "Extend", m.Extend(shortly(t)), context.DeadlineExceeded)
+			wantErrorIs(t, "Extend", m.Extend(shortContext(t)), context.DeadlineExceeded)
 		})
 		if !m.Until().Equal(until) {
-			t.Error("an Extend that failed changed until")
+			t.Error("a failed Extend has changed Until")
 		}
 		extend(t, m)
 		unlock(t, m)
@@ -73,14 +72,14 @@ func TestExtendContextOnOneNodePaused(t *testing.T) {
 	})
 }
 
-// Without a context that ends it is the node timeout that ends the calls.
+// Calls return after the node timeout even if their context is not cancelled.
 func TestCallsOnOneNodePaused(t *testing.T) {
-	onNodesOf(t, edges, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
-		holder := l.NewMutex("held", hasty)
+		holder := l.NewMutex("held", shortTimeout)
 		lock(t, holder)
 		whilePaused(t, nodes[0], func() {
-			wantNoAnswer(t, "Lock", l.NewMutex("lock", hasty, locktest.WithTries(2)).Lock(t.Context()), redlatch.ErrNoQuorum)
+			wantNoAnswer(t, "Lock", l.NewMutex("lock", shortTimeout, locktest.WithTries(2)).Lock(t.Context()), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Valid", locktest.Valid(holder), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Extend", holder.Extend(t.Context()), redlatch.ErrNoQuorum)
 			wantNoAnswer(t, "Unlock", holder.Unlock(t.Context()), redlatch.ErrNotReleased)
@@ -89,19 +88,20 @@ func TestCallsOnOneNodePaused(t *testing.T) {
 	})
 }
 
-// wantNoAnswer checks that err matches the target, and says that the only node has not answered.
+// wantNoAnswer checks that err matches the target. It also checks that err contains the error pool.ErrNoAnswer of the
+// only node.
 func wantNoAnswer(t *testing.T, call string, err, target error) {
 	t.Helper()
-	wantEnd(t, call, err, target)
+	wantErrorIs(t, call, err, target)
 	var failure *redlatch.NodeError
 	if !errors.As(err, &failure) || failure.Node != 0 || !errors.Is(failure, pool.ErrNoAnswer) {
-		t.Errorf("%s: got %v, want that node #0 gave no answer", call, err)
+		t.Errorf("%s: got %v, want an error because node #0 has not answered", call, err)
 	}
 }
 
-// A Lock is given up while it is undecided: some nodes have said yes, one is
-// another's, the rest hang. It leaves nothing on any of them, and what is
-// another's alone.
+// The context of Lock is cancelled before the result is certain. At this time, some nodes have granted the lock,
+// another client has the lock on one node, and the remaining nodes hang. Lock deletes its own keys, and does not change
+// the key of the other client.
 func TestLockCancelledWithMinorityPaused(t *testing.T) {
 	onNodes(t, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
 		few := len(nodes) / 2
@@ -111,10 +111,10 @@ func TestLockCancelledWithMinorityPaused(t *testing.T) {
 
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
-		go func() { done <- locker(t, nodes).NewMutex("lock", patient).Lock(ctx) }()
-		eventually(t, "the key where it was free", func() bool { return keys(free...) == few })
+		go func() { done <- locker(t, nodes).NewMutex("lock", longTimeout).Lock(ctx) }()
+		eventually(t, "the key on the nodes where the lock was free", func() bool { return keys(free...) == few })
 		cancel()
-		wantEnd(t, "Lock", <-done, context.Canceled)
+		wantErrorIs(t, "Lock", <-done, context.Canceled)
 		nothingLeftForGood(t, free)
 
 		all(t, hung, paused.end)
@@ -123,13 +123,14 @@ func TestLockCancelledWithMinorityPaused(t *testing.T) {
 	})
 }
 
-// The same, of a Lock that is refused: a majority is another's.
+// TryLock fails while a node hangs, because another client has the lock on a majority of the nodes. TryLock deletes its
+// own keys, and does not change the keys of the other client.
 func TestLockRefusedWithMinorityPaused(t *testing.T) {
 	onNodes(t, []int{5}, func(t *testing.T, nodes []*servers.Server) {
 		free, taken, hung := nodes[:1], nodes[1:4], nodes[4:]
 		all(t, taken, command("SET", "lock", "another's"))
 		all(t, hung, paused.begin)
-		wantTaken(t, "TryLock", locker(t, nodes).NewMutex("lock", patient).TryLock(within(t)), len(nodes))
+		wantTaken(t, "TryLock", locker(t, nodes).NewMutex("lock", longTimeout).TryLock(testContext(t)), len(nodes))
 		nothingLeft(t, free)
 		all(t, hung, paused.end)
 		nothingLeftForGood(t, append(hung, free...))
@@ -137,15 +138,15 @@ func TestLockRefusedWithMinorityPaused(t *testing.T) {
 	})
 }
 
-// A node that is killed and comes back is locked on again without further ado.
+// A client that waits for a killed node acquires the lock when the node has restarted.
 func TestLockWaitsForOneNodeKilled(t *testing.T) {
-	onNodesOf(t, edges, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		all(t, nodes, killed.begin)
-		hook, waits := onWaiting()
-		m := locker(t, nodes).NewMutex("lock", patient, hook)
+		hook, waits := waitingHook()
+		m := locker(t, nodes).NewMutex("lock", longTimeout, hook)
 		done := make(chan error, 1)
-		go func() { done <- m.Lock(within(t)) }()
-		wantEnd(t, "Waiting", <-waits, redlatch.ErrNoQuorum)
+		go func() { done <- m.Lock(testContext(t)) }()
+		wantErrorIs(t, "Waiting", <-waits, redlatch.ErrNoQuorum)
 		all(t, nodes, killed.end)
 		if err := <-done; err != nil {
 			t.Fatalf("Lock: %v", err)
@@ -155,10 +156,10 @@ func TestLockWaitsForOneNodeKilled(t *testing.T) {
 	})
 }
 
-// The only node has lost its data: the calls of the holder fail, and set no key.
+// The only node has lost its data. All calls of the holder fail, and none of these calls sets the key again.
 func TestOneNodeRestartedWithoutData(t *testing.T) {
-	onNodesOf(t, edges, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lock(t, m)
 		all(t, nodes, restarted.begin)
 		wantLost(t, m)

@@ -3,7 +3,6 @@ package integration
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,9 +17,10 @@ import (
 
 	"github.com/redlatch/redlatch/integration/recipes"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// The code of docs/recipes.md works on real servers.
+// The code in docs/recipes.md works on real servers.
 func TestRecipes(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		var group sync.WaitGroup
@@ -42,7 +42,7 @@ func TestRecipes(t *testing.T) {
 			group.Go(func() {
 				l := locker(t, nodes)
 				for range 50 {
-					if err := recipes.DoAll(within(t), l, names, func(context.Context) error { return nil }); err != nil {
+					if err := recipes.DoAll(testContext(t), l, names, func(context.Context) error { return nil }); err != nil {
 						t.Error(err)
 					}
 				}
@@ -68,7 +68,8 @@ func TestRecipes(t *testing.T) {
 	})
 }
 
-// Two runs of a job are at least as long apart as the lock is retained, although several replicas schedule the job.
+// Several replicas schedule the same job. The time between two runs of the job is nevertheless at least half of the
+// period.
 func TestSchedulerRecipe(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		const period = 400 * time.Millisecond
@@ -87,7 +88,7 @@ func TestSchedulerRecipe(t *testing.T) {
 		for n := 1; n <= 5; n++ {
 			<-runs
 			if least := time.Duration(n-1) * period / 2; time.Since(start) < least {
-				t.Errorf("%d runs in %v, want %v at least", n, time.Since(start), least)
+				t.Errorf("%d runs took %v, want at least %v", n, time.Since(start), least)
 			}
 		}
 	})
@@ -100,12 +101,7 @@ func TestServiceRecipe(t *testing.T) {
 		if out, err := exec.Command("go", "build", "-o", program, "./recipes/service").CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		address := listener.Addr().String()
-		listener.Close()
+		address := pooltest.UnusedAddr(t)
 		cmd := exec.Command(program)
 		cmd.Env = append(os.Environ(), "REDIS="+nodes[0].Addr(), "LISTEN="+address)
 		if err := cmd.Start(); err != nil {

@@ -17,7 +17,8 @@ import (
 	"github.com/redlatch/redlatch/internal/locktest"
 )
 
-// mutex contains the methods that a redsync.Mutex and a Mutex of the drop-in share. [native] implements it for a redlatch.Mutex.
+// mutex contains methods that a Mutex has both in redsync and in its drop-in replacement. A [mutexAdapter] adds these
+// methods to a redlatch.Mutex.
 type mutex interface {
 	Lock() error
 	TryLock() error
@@ -31,75 +32,76 @@ type mutex interface {
 
 var _ mutex = (*redsync.Mutex)(nil)
 
-// A native is a redlatch.Mutex with the methods of a redsync.Mutex.
-type native struct{ *redlatch.Mutex }
+// A mutexAdapter is a redlatch.Mutex with the methods of a redsync.Mutex.
+type mutexAdapter struct{ *redlatch.Mutex }
 
-func (n native) Lock() error           { return n.Mutex.Lock(context.Background()) }
-func (n native) TryLock() error        { return n.Mutex.TryLock(context.Background()) }
-func (n native) Unlock() (bool, error) { return confirmed(n.Mutex.Unlock(context.Background())) }
-func (n native) Extend() (bool, error) { return confirmed(n.Mutex.Extend(context.Background())) }
-func (n native) Valid() (bool, error)  { return confirmed(locktest.Valid(n.Mutex)) }
+func (a mutexAdapter) Lock() error           { return a.Mutex.Lock(context.Background()) }
+func (a mutexAdapter) TryLock() error        { return a.Mutex.TryLock(context.Background()) }
+func (a mutexAdapter) Unlock() (bool, error) { return confirmed(a.Mutex.Unlock(context.Background())) }
+func (a mutexAdapter) Extend() (bool, error) { return confirmed(a.Mutex.Extend(context.Background())) }
+func (a mutexAdapter) Valid() (bool, error)  { return confirmed(locktest.Valid(a.Mutex)) }
 
 func confirmed(err error) (bool, error) { return err == nil, err }
 
-// A maker makes a mutex for a minute; of a lock that is held already if it is
-// given the value.
-type maker func(name, value string) mutex
+// A newMutexFunc returns a mutex with an expiry of a minute. If value is not empty, it is the value of a lock that is
+// already held.
+type newMutexFunc func(name, value string) mutex
 
-// makers returns one for each library, on connections of its own.
-func makers(t *testing.T, nodes []*servers.Server) map[string]maker {
+// newMutexFuncs returns a newMutexFunc for each library. Each library uses its own connections.
+func newMutexFuncs(t *testing.T, nodes []*servers.Server) map[string]newMutexFunc {
 	var pools []redsyncredis.Pool
 	for _, s := range nodes {
 		pools = append(pools, redsyncredigo.NewPool(redigoPool(t, s)))
 	}
 	rs, rl := redsync.New(pools...), locker(t, nodes)
-	return map[string]maker{
+	return map[string]newMutexFunc{
 		"redsync": func(name, value string) mutex {
 			return rs.NewMutex(name, redsync.WithExpiry(time.Minute), redsync.WithTries(1), redsync.WithValue(value))
 		},
 		"redlatch": func(name, value string) mutex {
-			return native{rl.NewMutex(name, patient, redlatch.WithNoWait(), redlatch.WithValue(value))}
+			return mutexAdapter{rl.NewMutex(name, longTimeout, redlatch.WithNoWait(), redlatch.WithValue(value))}
 		},
 	}
 }
 
-// other returns the library that the given one is not.
-func other(library string) string {
+// otherLibrary returns "redlatch" if library is "redsync", and "redsync" otherwise.
+func otherLibrary(library string) string {
 	if library == "redsync" {
 		return "redlatch"
 	}
 	return "redsync"
 }
 
-// onBoth runs the test with each library in the first place and the other in the
-// second.
-func onBoth(t *testing.T, test func(t *testing.T, nodes []*servers.Server, one, two maker)) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+// onBoth runs the test twice for each image and number of nodes. In the first run, the function one returns mutexes of
+// redsync, and the function two returns mutexes of redlatch. In the second run, the two functions are exchanged.
+func onBoth(t *testing.T, test func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc)) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		for _, n := range oneAndThree {
 			for _, library := range []string{"redsync", "redlatch"} {
 				t.Run(caseName(n, library), func(t *testing.T) {
 					nodes := g.Nodes(t, n)
-					makers := makers(t, nodes)
-					test(t, nodes, makers[library], makers[other(library)])
+					makers := newMutexFuncs(t, nodes)
+					test(t, nodes, makers[library], makers[otherLibrary(library)])
 				})
 			}
 		}
 	})
 }
 
-// Both libraries store a lock in the same way: as one string key with the name of the lock and a time to live.
-func TestKeyIsRedsyncs(t *testing.T) {
+// redsync and redlatch store a lock in the same way. The lock is a string key that has the name of the lock and a time
+// to live.
+func TestKeyMatchesRedsync(t *testing.T) {
 	const name = "resource {1}"
-	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, _ maker) {
+	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, _ newMutexFunc) {
 		m := one(name, "")
 		mustLock(t, m)
 		held(t, nodes, name, m.Value())
 		for _, s := range nodes {
 			if all, err := keysOf(s); err != nil || len(all) != 1 || all[0] != name {
-				t.Errorf("got keys %q, %v, want the lock's alone", all, err)
+				t.Errorf("got keys %q, %v, want only that of the lock", all, err)
 			}
 			if kind := do(t, s, "TYPE", name); kind != "string" {
-				t.Errorf("got a key of type %v", kind)
+				t.Errorf("got a key of type %v, want string", kind)
 			}
 			if ttl := timeToLive(t, s, name); ttl > time.Minute || ttl < 40*time.Second {
 				t.Errorf("got time to live %v, want almost a minute", ttl)
@@ -112,13 +114,13 @@ func TestKeyIsRedsyncs(t *testing.T) {
 	})
 }
 
-// With the same value, the servers keep the same bytes.
-func TestDumpIsRedsyncs(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+// If redsync and redlatch use the same value for a lock, the servers store the same bytes.
+func TestDumpMatchesRedsync(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		nodes := g.Nodes(t, 1)
 		value := func() (string, error) { return "the same value", nil }
 		rs := redsync.New(redsyncredigo.NewPool(redigoPool(t, nodes[0]))).NewMutex("lock", redsync.WithGenValueFunc(value))
-		rl := native{locker(t, nodes).NewMutex("lock", locktest.WithGenValueFunc(value))}
+		rl := mutexAdapter{locker(t, nodes).NewMutex("lock", locktest.WithGenValueFunc(value))}
 		var dumps, encodings []string
 		for _, m := range []mutex{rs, rl} {
 			mustLock(t, m)
@@ -141,15 +143,15 @@ func TestDumpIsRedsyncs(t *testing.T) {
 	})
 }
 
-// What the one holds the other is refused, until it is unlocked.
-func TestLockExcludesTheOthers(t *testing.T) {
-	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two maker) {
+// While a client of one library holds a lock, clients of the other library cannot acquire it.
+func TestLibrariesExcludeEachOther(t *testing.T) {
+	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc) {
 		holder, waiter := one("lock", ""), two("lock", "")
 		mustLock(t, holder)
 		held(t, nodes, "lock", holder.Value())
 		for name, call := range map[string]func() error{"Lock": waiter.Lock, "TryLock": waiter.TryLock} {
 			if err := call(); !isTaken(err) {
-				t.Errorf("%s: got %v, want that it is taken", name, err)
+				t.Errorf("%s: got %v, want an error because the lock is taken", name, err)
 			}
 		}
 		held(t, nodes, "lock", holder.Value())
@@ -165,15 +167,15 @@ func TestLockExcludesTheOthers(t *testing.T) {
 	})
 }
 
-// Neither unlocks or extends what is the other's.
-func TestLockIsSafeFromTheOthers(t *testing.T) {
-	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two maker) {
-		holder, stranger := one("lock", ""), two("lock", "another value")
+// A client of one library cannot extend or unlock a lock that a client of the other library holds.
+func TestOtherLibraryCannotChangeLock(t *testing.T) {
+	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc) {
+		holder, nonHolder := one("lock", ""), two("lock", "another value")
 		mustLock(t, holder)
 		held(t, nodes, "lock", holder.Value())
 		for _, name := range []string{"Valid", "Extend", "Unlock"} {
-			if err := firstCalls[name](stranger); !isTaken(err) {
-				t.Errorf("%s: got %v, want that it is taken", name, err)
+			if err := firstCalls[name](nonHolder); !isTaken(err) {
+				t.Errorf("%s: got %v, want an error because the lock is taken", name, err)
 			}
 		}
 		held(t, nodes, "lock", holder.Value())
@@ -183,9 +185,10 @@ func TestLockIsSafeFromTheOthers(t *testing.T) {
 	})
 }
 
-// A lock's value is enough for the other library to look after it.
-func TestLockHandedOverToTheOthers(t *testing.T) {
-	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two maker) {
+// A client can check, extend and unlock a lock if it receives the lock's value from the holder. The two clients can use
+// different libraries.
+func TestOtherLibraryTakesOverValue(t *testing.T) {
+	onBoth(t, func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc) {
 		first := one("lock", "")
 		mustLock(t, first)
 		held(t, nodes, "lock", first.Value())
@@ -203,14 +206,15 @@ func TestLockHandedOverToTheOthers(t *testing.T) {
 		if ok, err := first.Extend(); !ok || err != nil {
 			t.Errorf("the first holder's Extend: got %v, %v, want true", ok, err)
 		}
-		extendedOnAll(t, nodes, "lock") // what comes later would be taken for a node that lost its key
+		// Wait for all nodes. If a request of Extend arrived after the Unlock below, the node would set the key again.
+		extendedOnAll(t, nodes, "lock")
 		if ok, err := second.Unlock(); !ok || err != nil {
 			t.Errorf("Unlock: got %v, %v, want true", ok, err)
 		}
 		nothingLeft(t, nodes)
 		ok, err := first.Unlock()
 		if ok || !errors.Is(err, redsync.ErrLockAlreadyExpired) && !errors.Is(err, redlatch.ErrLost) {
-			t.Errorf("the first holder's Unlock: got %v, %v, want that it has expired", ok, err)
+			t.Errorf("the first holder's Unlock: got %v, %v, want an error because the lock has expired", ok, err)
 		}
 	})
 }
@@ -222,7 +226,7 @@ func mustLock(t *testing.T, m mutex) {
 	}
 }
 
-// isTaken reports whether err means, in either library, that another client has the lock.
+// isTaken reports whether err means that another client has the lock. The error can come from redsync or from redlatch.
 func isTaken(err error) bool {
 	var taken *redsync.ErrTaken
 	return errors.As(err, &taken) || errors.Is(err, inner.ErrOther)

@@ -14,147 +14,149 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// lossy is a way to a server on which replies can be lost.
-type lossy struct {
+// A lossyPool is a pool of connections to a server. The connections lead through a proxy that can drop replies.
+type lossyPool struct {
 	proxy       *pooltest.Proxy
 	pool        *redis.Pool
-	unreachable atomic.Bool // connecting fails
+	unreachable atomic.Bool // dialling fails
 }
 
-// lose makes the way lose the next reply, and the connection with it: the server
-// executes the command, and the client does not learn that. It waits until no earlier
-// reply is on its way.
-func (l *lossy) lose(t *testing.T) {
+// lose makes the proxy drop the next reply and close the connection. So the server executes the next command, but the
+// client receives no reply. Before that, lose waits until all earlier replies have arrived.
+func (l *lossyPool) lose(t *testing.T) {
 	t.Helper()
-	eventually(t, "one connection, and that idle", func() bool {
+	eventually(t, "one connection, which is idle", func() bool {
 		return l.pool.ActiveCount() == 1 && l.pool.IdleCount() == 1
 	})
-	l.proxy.Mute(true)
+	l.proxy.DropReplies(true)
 }
 
-func (l *lossy) dial() (redis.Conn, error) {
+func (l *lossyPool) dial() (redis.Conn, error) {
 	if l.unreachable.Load() {
 		return nil, errors.New("no route to host")
 	}
-	l.proxy.Mute(false)
+	l.proxy.DropReplies(false)
 	return redis.Dial("tcp", l.proxy.Addr())
 }
 
-// overLossy returns a Locker on the nodes, and the way to the first of them.
-func overLossy(t *testing.T, nodes []*servers.Server) (*redlatch.Locker, *lossy) {
+// lossyLocker returns a Locker for the nodes. It also returns the lossyPool that connects this Locker to the first
+// node.
+func lossyLocker(t *testing.T, nodes []*servers.Server) (*redlatch.Locker, *lossyPool) {
 	t.Helper()
-	way := &lossy{proxy: pooltest.NewProxy(t, nodes[0].Addr())}
-	way.pool = closing(t, &redis.Pool{MaxIdle: 1, Dial: way.dial})
-	pools := append([]pool.Pool{redigo.NewPool(way.pool)}, pools(t, nodes[1:])...)
-	return redlatch.New(pools...), way
+	link := &lossyPool{proxy: pooltest.NewProxy(t, nodes[0].Addr())}
+	link.pool = closing(t, &redis.Pool{MaxIdle: 1, Dial: link.dial})
+	pools := append([]pool.Pool{redigo.NewPool(link.pool)}, pools(t, nodes[1:])...)
+	return redlatch.New(pools...), link
 }
 
-// A connection breaks after the server has done what it was asked, and before it
-// says so. The call is answered on the next one as if that had not happened.
+// A connection breaks after the server has executed a command, and before the reply arrives. The call still succeeds,
+// because the client repeats the command on another connection.
 func TestReplyLost(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		l, way := overLossy(t, nodes)
-		m := l.NewMutex("lock", patient)
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+		l, link := lossyLocker(t, nodes)
+		m := l.NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		extend(t, m)
 		unlock(t, m)
 		for range 10 {
-			way.lose(t)
+			link.lose(t)
 			lockOnAll(t, m, nodes)
-			way.lose(t)
+			link.lose(t)
 			extend(t, m)
-			way.lose(t)
+			link.lose(t)
 			unlock(t, m)
 			nothingLeftForGood(t, nodes)
 		}
 	})
 }
 
-// A node has acquired, the connection breaks before it says so, and it cannot be
-// connected to again for a while. That its key may be there is not forgotten.
+// A node grants the lock, but its reply is lost, and the client cannot connect to the node for a while. When the client
+// can connect again, it releases the lock on the node.
 func TestLockWithReplyLostAndThenUnreachable(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
-		l, way := overLossy(t, nodes)
-		warm := l.NewMutex("lock", patient)
-		must(t, warm.TryLock(t.Context())) // now the servers know the script
+		l, link := lossyLocker(t, nodes)
+		warm := l.NewMutex("lock", longTimeout)
+		must(t, warm.TryLock(t.Context())) // makes the servers load the script
 		held(t, nodes, "lock", warm.Value())
 		unlock(t, warm)
 		nothingLeft(t, nodes)
 
-		// The others refuse, so that it fails on any number of nodes.
+		// Another client has the lock on the other nodes, so that TryLock fails regardless of the number of nodes.
 		for _, s := range nodes[1:] {
 			do(t, s, "SET", "lock", "another's")
 		}
-		way.lose(t)
-		way.unreachable.Store(true)
-		err := l.NewMutex("lock", patient).TryLock(t.Context())
-		taken := len(nodes) > 1 && errors.Is(err, redlatch.ErrTaken) // which error it is depends on the nodes that answer first
+		link.lose(t)
+		link.unreachable.Store(true)
+		err := l.NewMutex("lock", longTimeout).TryLock(t.Context())
+		// The error depends on which nodes answer first.
+		taken := len(nodes) > 1 && errors.Is(err, redlatch.ErrTaken)
 		if !taken && !errors.Is(err, redlatch.ErrNoQuorum) {
 			t.Errorf("got %v, want ErrNoQuorum, or ErrTaken if there are several nodes", err)
 		}
 		eventually(t, "the key on the node whose reply was lost", func() bool { return keys(nodes[0]) == 1 })
 
-		way.unreachable.Store(false)
+		link.unreachable.Store(false)
 		nothingLeftForGood(t, nodes[:1])
 	})
 }
 
-// The same, with a Lock that succeeds by the votes of the others: Unlock also deletes
-// the key on the node whose reply was lost.
+// Lock succeeds because a majority of the nodes confirms it. The first node has also granted the lock, but its reply is
+// lost, and the client cannot connect to this node for a while. Unlock nevertheless deletes the key on the first node.
 func TestUnlockAfterReplyLostAndThenUnreachable(t *testing.T) {
 	onNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		l, way := overLossy(t, nodes)
-		m := l.NewMutex("lock", patient)
+		l, link := lossyLocker(t, nodes)
+		m := l.NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		unlock(t, m)
 		nothingLeft(t, nodes)
 
-		way.lose(t)
-		way.unreachable.Store(true)
+		link.lose(t)
+		link.unreachable.Store(true)
 		lock(t, m)
 		eventually(t, "the key on the node whose reply was lost", func() bool { return keys(nodes[0]) == 1 })
 		unlock(t, m)
 
-		way.unreachable.Store(false)
+		link.unreachable.Store(false)
 		nothingLeftForGood(t, nodes)
 	})
 }
 
-// A node refuses all commands for a while, as it does during a script that takes long, or while it
-// loads its data. When the node works again, it receives the release.
+// A node rejects all commands for a while. Servers do this while they run a long script or load their data. When the
+// node accepts commands again, the client also releases the lock there.
 func TestUnlockWithOneNodeBusy(t *testing.T) {
 	onNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
-		busy(t, nodes[0], func() { unlock(t, m) })
+		whileBusy(t, nodes[0], func() { unlock(t, m) })
 		nothingLeftForGood(t, nodes)
 	})
 }
 
-// The same, with one node: the error contains the server's message.
+// The only node rejects all commands for a while. The error of Unlock contains the server's message.
 func TestUnlockOnOneNodeBusy(t *testing.T) {
 	onNodes(t, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		m := locker(t, nodes).NewMutex("lock", patient)
+		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lock(t, m)
-		busy(t, nodes[0], func() {
+		whileBusy(t, nodes[0], func() {
 			err := m.Unlock(t.Context())
-			wantEnd(t, "Unlock", err, redlatch.ErrNotReleased)
+			wantErrorIs(t, "Unlock", err, redlatch.ErrNotReleased)
 			wantNodeErrors(t, "Unlock", err, 1)
 		})
 		nothingLeft(t, nodes)
 	})
 }
 
-// busy runs the call while s refuses everything for want of time.
-func busy(t *testing.T, s *servers.Server, call func()) {
+// whileBusy starts an endless script on s, so that s rejects all other commands. It then makes the call, and stops the
+// script.
+func whileBusy(t *testing.T, s *servers.Server, call func()) {
 	t.Helper()
 	do(t, s, "CONFIG", "SET", "busy-reply-threshold", "10")
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		s.Do("EVAL", "while true do end", 0) // until it is killed, or this connection gives up
+		s.Do("EVAL", "while true do end", 0) // returns after SCRIPT KILL, or when the connection times out
 	}()
-	eventually(t, "busy", func() bool {
+	eventually(t, "the server rejects commands", func() bool {
 		var refusal redis.Error
 		_, err := s.Do("GET", "lock")
 		return errors.As(err, &refusal)

@@ -15,13 +15,13 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// An amnesia makes a server forget a lock that it has granted.
-type amnesia struct {
+// A dataLoss makes a server lose a lock that it has granted.
+type dataLoss struct {
 	name          string
-	before, after func(t *testing.T, p *pair) // the lock is granted
+	before, after func(t *testing.T, p *pair) // called before and after the server grants the lock
 }
 
-// A pair is a server that grants the lock, and one that may follow it.
+// A pair contains the server that grants the lock, and the replica of this server if there is one.
 type pair struct {
 	group   *servers.Group
 	primary *servers.Server
@@ -35,15 +35,16 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func nothing(*testing.T, *pair) {}
+func noop(*testing.T, *pair) {}
 
 func killAndStart(t *testing.T, p *pair) { must(t, restart(p.primary)) }
 
-// followUntilNow makes the replica follow the primary and then cuts the replication, so that the replica lacks later writes.
-func followUntilNow(t *testing.T, p *pair) {
+// replicateAndDisconnect copies the data of the primary to a new replica, and then stops the replication. So the
+// replica does not receive later writes.
+func replicateAndDisconnect(t *testing.T, p *pair) {
 	p.replica = p.group.Spare(t, 1)[0]
 	must(t, p.replica.Follow(p.primary))
-	do(t, p.replica, "REPLICAOF", "127.0.0.1", "1") // no server has this address
+	do(t, p.replica, "REPLICAOF", "127.0.0.1", "1") // no server listens on this address
 }
 
 // failOver kills the primary and promotes the replica.
@@ -53,15 +54,17 @@ func failOver(t *testing.T, p *pair) {
 	p.primary = p.replica
 }
 
-// failOverAndBack has the primary replaced by its replica, whose data it receives, and promotes it again.
+// failOverAndBack promotes the replica, and makes the old primary a replica of the new one. When the old primary has
+// received the data, failOverAndBack promotes it again.
 func failOverAndBack(t *testing.T, p *pair) {
 	must(t, p.replica.Promote())
 	must(t, p.primary.Follow(p.replica))
 	must(t, p.primary.Promote())
 }
 
-// forgetsPromotion waits until the server no longer reports a second replication id, by which a promoted server can be recognized.
-func forgetsPromotion(t *testing.T, s *servers.Server) {
+// awaitSingleReplicationID waits until the server no longer reports a second replication id. Such an id
+// shows that a server was promoted.
+func awaitSingleReplicationID(t *testing.T, s *servers.Server) {
 	eventually(t, "the server has one replication id", func() bool {
 		info, err := s.Info("replication")
 		must(t, err)
@@ -69,16 +72,16 @@ func forgetsPromotion(t *testing.T, s *servers.Server) {
 	})
 }
 
-var amnesias = []amnesia{
-	{"restarted without data", nothing, killAndStart},
-	{"emptied", nothing, func(t *testing.T, p *pair) { do(t, p.primary, "FLUSHALL") }},
+var dataLosses = []dataLoss{
+	{"restarted without data", noop, killAndStart},
+	{"emptied", noop, func(t *testing.T, p *pair) { do(t, p.primary, "FLUSHALL") }},
 	{"restarted with an old snapshot", func(t *testing.T, p *pair) { do(t, p.primary, "SAVE") }, killAndStart},
-	{"replica promoted", followUntilNow, failOver},
-	{"replica promoted, and the primary again", followUntilNow, failOverAndBack},
-	{"replica promoted, and the primary again, which then frees its backlog", followUntilNow, func(t *testing.T, p *pair) {
+	{"replica promoted", replicateAndDisconnect, failOver},
+	{"replica promoted, and the primary again", replicateAndDisconnect, failOverAndBack},
+	{"replica promoted, and the primary again, which then frees its backlog", replicateAndDisconnect, func(t *testing.T, p *pair) {
 		failOverAndBack(t, p)
 		do(t, p.primary, "CONFIG", "SET", "repl-backlog-ttl", "1")
-		forgetsPromotion(t, p.primary)
+		awaitSingleReplicationID(t, p.primary)
 	}},
 	{"promoted without the data of its master, and then followed by a replica", func(t *testing.T, p *pair) {
 		p.primary, p.replica = p.group.Spare(t, 1)[0], p.primary
@@ -87,54 +90,58 @@ var amnesias = []amnesia{
 		p.primary, p.replica = p.replica, p.primary
 		do(t, p.primary, "SLAVEOF", "NO", "ONE")
 		must(t, p.replica.Follow(p.primary))
-		forgetsPromotion(t, p.primary)
+		awaitSingleReplicationID(t, p.primary)
 	}},
-	{"emptied by a master", nothing, func(t *testing.T, p *pair) { // which has no data, or those of a newer version
-		address, err := engine.Lease(t, images[len(images)-1]).Spare(t, 1)[0].Inside()
+	// The server becomes a replica of another master, and deletes its own data. It receives no new data, because the
+	// master is empty, or because the server cannot read the master's newer data format.
+	{"emptied by a master", noop, func(t *testing.T, p *pair) {
+		address, err := engine.Lease(t, images[len(images)-1]).Spare(t, 1)[0].ContainerIP()
 		must(t, err)
 		do(t, p.primary, "REPLICAOF", address, "6379")
 		eventually(t, "the server is empty", func() bool {
 			size, err := p.primary.Do("DBSIZE")
-			return err == nil && size == int64(0) // it refuses commands while it loads data
+			return err == nil && size == int64(0) // the server rejects commands while it loads data
 		})
 		must(t, p.primary.Promote())
 		must(t, p.group.Spare(t, 1)[0].Follow(p.primary))
 	}},
 }
 
-// A server that has lost its data grants no lock to clients with the restart guard, even if many clients ask at once while its
-// scripts are flushed. A client without the guard acquires the lock, so that two clients hold it. After the time of the guard,
-// the server grants locks again. Its fencing tokens rise in all cases.
+// A server that has lost its data grants no locks to clients with the restart guard. The test sends many requests at
+// the same time, and flushes the server's scripts meanwhile. A client without the restart guard acquires the lock
+// although the first client still holds it. When the duration of the restart guard has passed, the server grants locks
+// again. Each new fencing token is greater than all earlier tokens, even if the server has lost its data.
 func TestRestartGuard(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
-		for _, a := range amnesias {
-			t.Run(a.name, func(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		for _, loss := range dataLosses {
+			t.Run(loss.name, func(t *testing.T) {
 				t.Parallel()
-				testRestart(t, g, a)
+				testRestart(t, g, loss)
 			})
 		}
 	})
 }
 
-func testRestart(t *testing.T, g *servers.Group, a amnesia) {
+func testRestart(t *testing.T, g *servers.Group, loss dataLoss) {
 	p := &pair{group: g, primary: g.Spare(t, 1)[0]}
 	client := func(options ...redlatch.Option) *redlatch.Mutex {
-		return locker(t, []*servers.Server{p.primary}).NewMutex("lock", append(options, patient, redlatch.WithNoWait())...)
+		return locker(t, []*servers.Server{p.primary}).NewMutex("lock", append(options, longTimeout, redlatch.WithNoWait())...)
 	}
-	must(t, untilVotes(t, p.primary, "before", time.Second)) // it knows since when it is there, and its replica has that, too
-	fences := rising{pair: p}
-	fences.take(t)
-	a.before(t, p)
+	// After this call, the server stores a record of the restart guard. A replica will receive a copy of this record.
+	must(t, awaitVote(t, p.primary, "before", time.Second))
+	fences := fenceChecker{pair: p}
+	fences.next(t)
+	loss.before(t, p)
 	first := client()
 	lock(t, first)
-	fences.take(t)
-	fences.take(t)
+	fences.next(t)
+	fences.next(t)
 	lost := clockOf(t, p.primary)
-	a.after(t, p)
+	loss.after(t, p)
 
-	race(t, p.primary)
-	if since := knownSince(t, p.primary); since < lost {
-		t.Errorf("the guard trusts data that the server has lost %d ms later", lost-since)
+	wantAllQuarantined(t, p.primary)
+	if since := dataKeptSince(t, p.primary); since < lost {
+		t.Errorf("the guard counts from %d ms before the server lost its data, want a time after that", lost-since)
 	}
 	guarded := client(redlatch.WithRestartGuard(time.Minute))
 	if err := guarded.Lock(t.Context()); !errors.Is(err, pool.ErrQuarantined) {
@@ -145,15 +152,15 @@ func testRestart(t *testing.T, g *servers.Group, a amnesia) {
 		t.Errorf("without the guard: got %v, want the lock, which the first client has for another %v", err, time.Until(first.Until()))
 	}
 	if err := guarded.Lock(t.Context()); !errors.Is(err, redlatch.ErrTaken) || errors.Is(err, pool.ErrQuarantined) {
-		t.Errorf("with the guard, while another client has the key: got %v, want that it is taken", err)
+		t.Errorf("with the guard, while another client has the key: got %v, want ErrTaken", err)
 	}
 	unlock(t, second)
-	fences.take(t)
-	fences.take(t)
-	must(t, untilVotes(t, p.primary, "after", 2*time.Second))
+	fences.next(t)
+	fences.next(t)
+	must(t, awaitVote(t, p.primary, "after", 2*time.Second))
 }
 
-// clockOf returns what the server's clock shows, in milliseconds.
+// clockOf returns the time on the server's clock, in milliseconds since 1970.
 func clockOf(t *testing.T, s *servers.Server) int64 {
 	t.Helper()
 	now, err := redis.Int64s(s.Do("TIME"))
@@ -161,18 +168,20 @@ func clockOf(t *testing.T, s *servers.Server) int64 {
 	return now[0]*1000 + now[1]/1000
 }
 
-// knownSince returns since when the server has kept its data, as the guard has recorded it.
-func knownSince(t *testing.T, s *servers.Server) int64 {
+// dataKeptSince returns the start time in the record of the restart guard. According to this record, the server has
+// lost no data since then.
+func dataKeptSince(t *testing.T, s *servers.Server) int64 {
 	t.Helper()
-	record, err := redis.String(s.Do("GET", theGuard))
+	record, err := redis.String(s.Do("GET", guardKey))
 	must(t, err)
 	since, err := strconv.ParseInt(record[strings.LastIndexByte(record, ' ')+1:], 10, 64)
 	must(t, err)
 	return since
 }
 
-// race has clients come all at once, and the server's scripts be flushed meanwhile.
-func race(t *testing.T, s *servers.Server) {
+// wantAllQuarantined sends several requests for locks at the same time, and flushes the server's scripts meanwhile. It
+// checks that the restart guard rejects all requests.
+func wantAllQuarantined(t *testing.T, s *servers.Server) {
 	t.Helper()
 	const clients = 8
 	errs := make([]error, clients)
@@ -189,74 +198,76 @@ func race(t *testing.T, s *servers.Server) {
 	}
 }
 
-// Rising are fences that the primary gives out for a lock of their own.
-type rising struct {
+// fenceChecker checks that the fencing tokens of the primary rise. It uses a separate lock.
+type fenceChecker struct {
 	*pair
 	last uint64
 }
 
-// take takes a fencing token, which has to be greater than the one before.
-func (r *rising) take(t *testing.T) {
+// The method next requests a fencing token, and checks that it is greater than the previous token.
+func (c *fenceChecker) next(t *testing.T) {
 	t.Helper()
-	req := careful
+	req := fencedAndGuarded
 	req.Name, req.Guard, req.Fenced = "fenced", 0, true
-	do(t, r.primary, "DEL", req.Name)
-	a, err := pools(t, []*servers.Server{r.primary})[0].Ask(within(t), req)
-	if err != nil || a.Fence <= r.last {
-		t.Fatalf("got %+v, %v, want a fence greater than %d", a, err, r.last)
+	do(t, c.primary, "DEL", req.Name)
+	a, err := pools(t, []*servers.Server{c.primary})[0].Ask(testContext(t), req)
+	if err != nil || a.Fence <= c.last {
+		t.Fatalf("got %+v, %v, want a fencing token greater than %d", a, err, c.last)
 	}
-	r.last = a.Fence
+	c.last = a.Fence
 }
 
-// vote asks the server for a key of its own, guarded.
+// vote asks the server for a lock with the given name and restart guard. It returns the error.
 func vote(t *testing.T, s *servers.Server, key string, guard time.Duration) error {
-	a, err := pools(t, []*servers.Server{s})[0].Ask(within(t), pool.Request{
-		Op: pool.Acquire, Name: key, Value: "v", Expiry: time.Minute, Timeout: patience, Guard: guard,
+	a, err := pools(t, []*servers.Server{s})[0].Ask(testContext(t), pool.Request{
+		Op: pool.Acquire, Name: key, Value: "v", Expiry: time.Minute, Timeout: testTimeout, Guard: guard,
 	})
 	if err == nil && (a.State != pool.Yes || !a.Guarded) {
-		t.Errorf("%s: got %+v", key, a)
+		t.Errorf("%s: got %+v, want yes, with the guard applied", key, a)
 	}
 	return err
 }
 
-// untilVotes waits until the server grants locks to clients with the given guard.
-func untilVotes(t *testing.T, s *servers.Server, key string, guard time.Duration) error {
-	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) { // its quarantine passes by its clock alone
+// awaitVote waits until the server grants locks to clients that use the restart guard with the given duration.
+func awaitVote(t *testing.T, s *servers.Server, key string, guard time.Duration) error {
+	// The restart guard uses the server's clock, and the server sends no notification, so the test polls.
+	for deadline := time.Now().Add(testTimeout); ; time.Sleep(10 * time.Millisecond) {
 		if err := vote(t, s, key, guard); !errors.Is(err, pool.ErrQuarantined) || time.Now().After(deadline) {
 			return err
 		}
 	}
 }
 
-// A server that has been up for long, and takes the place of another one only now, has none of its
-// locks: the restart guard does not count how long it has been up.
+// A server that was started long ago can replace another server. The new server then does not have the locks of the old
+// server. So the restart guard must not rely on the uptime of a server.
 func TestRestartGuardOfAReplacedServer(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		const guard = time.Second
 		s := g.Spare(t, 1)[0]
-		for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) { // its own clock has to run
+		// Wait until the server has been up for three seconds.
+		for deadline := time.Now().Add(testTimeout); ; time.Sleep(10 * time.Millisecond) {
 			info, err := s.Info("server")
 			must(t, err)
 			if up, _ := strconv.Atoi(info["uptime_in_seconds"]); up >= 3 {
 				break
 			}
 			if time.Now().After(deadline) {
-				t.Fatal("the server does not get older")
+				t.Fatal("the server's uptime does not increase")
 			}
 		}
 		if err := vote(t, s, "lock", guard); !errors.Is(err, pool.ErrQuarantined) {
 			t.Errorf("got %v, want ErrQuarantined", err)
 		}
-		must(t, untilVotes(t, s, "lock", guard))
+		must(t, awaitVote(t, s, "lock", guard))
 	})
 }
 
-// A server that gets its first replica, and one whose last has gone for long, changes its
-// replication id, and has forgotten nothing. It votes.
-func TestRestartGuardKnowsABacklog(t *testing.T) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+// The replication id of a server changes when its first replica connects, and some time after its last replica has
+// disconnected. The server loses no data in these cases, so it still grants locks to clients with the restart guard.
+func TestRestartGuardIgnoresBacklogChanges(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
-		must(t, untilVotes(t, s[0], "before", 2*time.Second))
+		must(t, awaitVote(t, s[0], "before", 2*time.Second))
 		replid := func() string {
 			info, err := s[0].Info("replication")
 			must(t, err)
@@ -268,26 +279,28 @@ func TestRestartGuardKnowsABacklog(t *testing.T) {
 		must(t, vote(t, s[0], "a replica", 2*time.Second))
 		do(t, s[0], "CONFIG", "SET", "repl-backlog-ttl", "1")
 		must(t, s[1].Promote())
-		for deadline := time.Now().Add(patience); replid() == ids[1]; time.Sleep(10 * time.Millisecond) { // the server's own timer runs
+		// The server frees its replication backlog after a while.
+		for deadline := time.Now().Add(testTimeout); replid() == ids[1]; time.Sleep(10 * time.Millisecond) {
 			if time.Now().After(deadline) {
-				t.Fatal("the backlog is still there")
+				t.Fatal("the server has not freed its replication backlog")
 			}
 		}
 		if ids = append(ids, replid()); ids[0] == ids[1] || ids[1] == ids[2] {
-			t.Errorf("the replication ids are %q", ids)
+			t.Errorf("got the replication ids %q, want a change each time", ids)
 		}
 		must(t, vote(t, s[0], "no replica", 2*time.Second))
 		if err := vote(t, s[1], "promoted", 2*time.Second); !errors.Is(err, pool.ErrQuarantined) {
-			t.Errorf("of the one that was promoted: got %v, want ErrQuarantined", err)
+			t.Errorf("the promoted server: got %v, want ErrQuarantined", err)
 		}
 	})
 }
 
-// Flushed scripts are sent again, and are no reason not to vote.
+// If the server's scripts were flushed, the client sends them again. The server still grants locks to clients with the
+// restart guard.
 func TestRestartGuardScriptsFlushed(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
-		must(t, untilVotes(t, s, "before", time.Second))
+		must(t, awaitVote(t, s, "before", time.Second))
 		do(t, s, "SCRIPT", "FLUSH")
 		must(t, vote(t, s, "after", time.Second))
 	})

@@ -18,75 +18,77 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The simulator's server answers like a real one, whatever package pool sends, in any order.
-func TestSimulatedServerAnswersLikeARealOne(t *testing.T) {
-	answersLikeARealOne(t, func(testing.TB) double { return sim.NewServer() })
+// The simulator's server and a real server send the same replies to random commands. The test uses all kinds of
+// commands that package pool can send.
+func TestSimulatedServerMatchesRealServer(t *testing.T) {
+	compareWithRealServer(t, func(testing.TB) double { return sim.NewServer() })
 }
 
-// So does the server on which package scripts runs the scripts.
-func TestScriptsAnswerLikeOnARealServer(t *testing.T) {
-	answersLikeARealOne(t, func(t testing.TB) double { return scripted{scripts.NewServer(t).Node(t).Commander()} })
+// The server of package scripts and a real server send the same replies to random commands. The test uses all kinds of
+// commands that package pool can send.
+func TestScriptsMatchRealServer(t *testing.T) {
+	compareWithRealServer(t, func(t testing.TB) double { return scriptServer{scripts.NewServer(t).Node(t).Commander()} })
 }
 
-// A double is a server that stands for a real one in tests.
+// A double is a server that replaces a real server in tests.
 type double interface {
 	Do(args ...any) (any, error)
-	Flush() // makes it forget the scripts
+	Flush() // deletes the scripts
 }
 
-// scripted is the double of package scripts.
-type scripted struct{ pool.Commander }
+// scriptServer makes the server of package scripts usable as a double.
+type scriptServer struct{ pool.Commander }
 
-func (s scripted) Do(args ...any) (any, error) {
+func (s scriptServer) Do(args ...any) (any, error) {
 	reply, _, err := s.Commander.Do(context.Background(), time.Minute, args...)
 	return reply, err
 }
 
-func (s scripted) Flush() { s.Do("SCRIPT", "FLUSH") }
+func (s scriptServer) Flush() { s.Do("SCRIPT", "FLUSH") }
 
-// answersLikeARealOne sends the same random commands to a real server and to its double.
-func answersLikeARealOne(t *testing.T, newDouble func(testing.TB) double) {
-	on(t, edges, func(t *testing.T, g *servers.Group) {
+// compareWithRealServer sends the same random commands to a real server and to a double, and compares the replies.
+func compareWithRealServer(t *testing.T, newDouble func(testing.TB) double) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		c := &twoServers{T: t, real: g.Nodes(t, 1)[0], newDouble: newDouble}
 		c.begin()
 		r := rand.New(rand.NewPCG(1, 2))
 		for range 2000 {
-			args := anyCommand(r)
+			args := randomCommand(r)
 			start := time.Now()
 			c.do(args)
 			if args[1] != pool.Scripts()["handover"].Text && args[1] != pool.Scripts()["handover"].Hash {
 				continue
 			}
-			// Whoever has been handed the lock makes it last for longer than the test.
+			// The client that has received the lock extends it, so that the lock does not expire during the test.
 			for _, value := range values {
-				c.do(theScript("extend", args[3], value, longMilliseconds))
+				c.do(scriptCommand("extend", args[3], value, longMilliseconds))
 			}
-			if time.Since(start) > pool.Reservation/3 { // it may have expired on one of them alone
+			if time.Since(start) > pool.Reservation/3 { // the lock may have expired on only one of the servers
 				c.begin()
 			}
 		}
 	})
 }
 
-// twoServers are a real server and its double, which get the same commands.
+// twoServers contains a real server and its double. Both servers receive the same commands.
 type twoServers struct {
 	*testing.T
 	real      *servers.Server
 	newDouble func(testing.TB) double
 	double    double
-	done      []string         // since they began
-	fences    [2]map[any]int64 // the latest token that the real server and its double issued, by lock
+	commands  []string         // the commands since the last call of begin
+	fences    [2]map[any]int64 // for each lock, the latest token of the real server and of its double
 }
 
-// begin begins with servers that have no keys, and no scripts. The restart guard has known both for a
-// millisecond, as long as carefulCommand asks for.
+// begin deletes all keys and scripts of both servers. It also waits until both servers grant locks to clients with a
+// restart guard of a millisecond. Otherwise, the replies to the commands of fencedOrGuardedCommand could differ.
 func (c *twoServers) begin() {
 	c.Helper()
-	c.double, c.done = c.newDouble(c), nil
+	c.double, c.commands = c.newDouble(c), nil
 	c.fences = [2]map[any]int64{make(map[any]int64), make(map[any]int64)}
 	do(c, c.real, "FLUSHALL")
 	name := sim.Locks()[0]
-	guarded := recorded(pool.Request{Op: pool.Acquire, Name: name, Value: "a", Expiry: time.Minute, Guard: time.Millisecond}, true)
+	guarded := recordedCommand(pool.Request{Op: pool.Acquire, Name: name, Value: "a", Expiry: time.Minute, Guard: time.Millisecond}, true)
 	for _, do := range []func(args []any) (any, error){
 		func(args []any) (any, error) { return c.real.Do(args[0].(string), args[1:]...) },
 		func(args []any) (any, error) { return c.double.Do(args...) },
@@ -95,7 +97,7 @@ func (c *twoServers) begin() {
 		for ; err != nil && strings.HasPrefix(err.Error(), "QUARANTINE"); _, err = do(guarded) {
 		}
 		if err == nil {
-			_, err = do(theScript("release", name, "a"))
+			_, err = do(scriptCommand("release", name, "a"))
 		}
 		must(c.T, err)
 	}
@@ -103,28 +105,29 @@ func (c *twoServers) begin() {
 	c.double.Flush()
 }
 
-// do has both do a command, and wants the same answer.
+// The method do sends a command to both servers, and checks that the replies are the same.
 func (c *twoServers) do(args []any) {
 	c.Helper()
-	c.done = append(c.done, inWords(args))
+	c.commands = append(c.commands, describeCommand(args))
 	if args[0] == "SCRIPT" {
 		c.double.Flush()
 		do(c, c.real, "SCRIPT", args[1:]...)
 		return
 	}
-	want := said(c.relative(args, 0)(c.real.Do(args[0].(string), args[1:]...)))
-	if got := said(c.relative(args, 1)(c.double.Do(args...))); got != want {
-		c.Fatalf("the double says %s, the real server %s; the last commands:\n%s", got, want, strings.Join(c.done[max(0, len(c.done)-20):], "\n"))
+	want := describeReply(c.comparableFences(args, 0)(c.real.Do(args[0].(string), args[1:]...)))
+	if got := describeReply(c.comparableFences(args, 1)(c.double.Do(args...))); got != want {
+		c.Fatalf("got the reply %s from the double, want %s as from the real server; the last commands:\n%s", got, want, strings.Join(c.commands[max(0, len(c.commands)-20):], "\n"))
 	}
 }
 
-// relative returns what makes a reply's fencing token one that can be compared. As long as the tokens
-// follow from the two servers' clocks, which differ, that is whether the token is the first of its
-// lock, or greater than the one before.
-func (c *twoServers) relative(args []any, server int) func(any, error) (any, error) {
+// comparableFences returns a function that makes the fencing token in a reply comparable. The servers derive most
+// tokens from their clocks, so the tokens of the two servers differ. The function replaces such a token by a text. The
+// text says whether the token is the first token for its lock, and whether it is greater than the previous token.
+// Tokens above highFence do not depend on a clock, and stay unchanged.
+func (c *twoServers) comparableFences(args []any, server int) func(any, error) (any, error) {
 	return func(reply any, err error) (any, error) {
 		all, _ := reply.([]any)
-		if err != nil || !isVote(args[1]) || len(all) == 0 {
+		if err != nil || !isVoteScript(args[1]) || len(all) == 0 {
 			return reply, err
 		}
 		fence, _ := all[len(all)-1].(int64)
@@ -133,15 +136,15 @@ func (c *twoServers) relative(args []any, server int) func(any, error) (any, err
 			return reply, nil
 		}
 		c.fences[server][args[3]] = fence
-		all[len(all)-1] = fmt.Sprintf("the first: %v, greater: %v", !found, fence > last)
+		all[len(all)-1] = fmt.Sprintf("first token: %v, greater than the last one: %v", !found, fence > last)
 		return all, nil
 	}
 }
 
-// highFence is higher than what a clock shows.
+// highFence is greater than any fencing token that a server derives from its clock.
 const highFence = 4_000_000_000_000_000
 
-func isVote(script any) bool {
+func isVoteScript(script any) bool {
 	for _, name := range []string{"vote+acquire", "vote+wait"} {
 		if s := pool.Scripts()[name]; script == s.Text || script == s.Hash {
 			return true
@@ -152,28 +155,29 @@ func isVote(script any) bool {
 
 var values = []string{"a", "b", "c"}
 
-// longMilliseconds is for how long keys last: longer than the test.
+// longMilliseconds is the time to live of keys. It is so long that no key expires during the test.
 const longMilliseconds = int64(3_600_000)
 
-// theScript is a script by its text, whether the server knows it or not.
-func theScript(name string, args ...any) []any {
+// scriptCommand returns the command that runs a script. The command contains the text of the script, so it works even
+// if the server has not loaded the script.
+func scriptCommand(name string, args ...any) []any {
 	return append([]any{"EVAL", pool.Scripts()[name].Text, int64(1)}, args...)
 }
 
-// anyCommand returns one at random that package pool may send, or one that makes a server
-// forget its scripts. Keys last for longer than the test.
-func anyCommand(r *rand.Rand) []any {
+// randomCommand returns a random command that package pool can send, or a command that deletes the server's scripts.
+// The keys that the commands set do not expire during the test.
+func randomCommand(r *rand.Rand) []any {
 	name, value := sim.Locks()[r.IntN(2)], values[r.IntN(len(values))]
 	ms := longMilliseconds
 	script := func(name string, args ...any) []any {
-		all := theScript(name, args...)
+		all := scriptCommand(name, args...)
 		if r.IntN(4) != 0 {
 			all[0], all[1] = "EVALSHA", pool.Scripts()[name].Hash
 		}
 		return all
 	}
 	if r.IntN(3) == 0 {
-		return carefulCommand(r, name, value)
+		return fencedOrGuardedCommand(r, name, value)
 	}
 	switch r.IntN(20) {
 	case 0:
@@ -189,16 +193,16 @@ func anyCommand(r *rand.Rand) []any {
 	case 7:
 		return script("check", name, value)
 	}
-	s, args, _ := lineRequest(r, name, value).QueueScript()
+	s, args, _ := queueRequest(r, name, value).QueueScript()
 	if r.IntN(4) == 0 {
 		return append([]any{"EVAL", s.Text, int64(2)}, args...)
 	}
 	return append([]any{"EVALSHA", s.Hash, int64(2)}, args...)
 }
 
-// carefulCommand returns a command at random that has to do with fences, or a guard.
-func carefulCommand(r *rand.Rand, name, value string) []any {
-	req := lineRequest(r, name, value)
+// fencedOrGuardedCommand returns a random command with a fencing token or the restart guard.
+func fencedOrGuardedCommand(r *rand.Rand, name, value string) []any {
+	req := queueRequest(r, name, value)
 	if req.Op == pool.Release || r.IntN(2) == 0 {
 		req = pool.Request{Op: pool.Acquire, Name: name, Value: value, Expiry: req.Expiry}
 	}
@@ -213,12 +217,12 @@ func carefulCommand(r *rand.Rand, name, value string) []any {
 	if r.IntN(20) == 0 {
 		req.Fence = highFence + uint64(r.IntN(5))
 	}
-	return recorded(req, r.IntN(4) == 0)
+	return recordedCommand(req, r.IntN(4) == 0)
 }
 
-// recorded returns the command by which package pool sends a request, with the script's text instead
-// of its hash if that is asked for.
-func recorded(req pool.Request, text bool) []any {
+// recordedCommand returns the command that package pool sends for a request. If text is true, the command contains the
+// text of the script instead of its hash.
+func recordedCommand(req pool.Request, text bool) []any {
 	var sent recorder
 	if _, err := pool.NewRedis(&sent).Ask(context.Background(), req); !errors.Is(err, errRecorded) {
 		panic(err)
@@ -232,7 +236,7 @@ func recorded(req pool.Request, text bool) []any {
 	return sent.args
 }
 
-// A recorder is a client that sends nothing, and knows the first command that it was to send.
+// A recorder is a client that sends nothing. It stores the command that it receives, and returns errRecorded.
 type recorder struct{ args []any }
 
 var errRecorded = errors.New("recorded")
@@ -244,21 +248,20 @@ func (r *recorder) Do(_ context.Context, _ time.Duration, args ...any) (any, boo
 
 func (r *recorder) Idle() int { return 0 }
 
-// lineRequest returns a request at random that has to do with a line. Nobody listens to the
-// inboxes. Any two who wait have begun to in different minutes: of those who begin at the same
-// time a real server has another order.
-func lineRequest(r *rand.Rand, name, value string) pool.Request {
-	yes := func() bool { return r.IntN(2) == 0 }
+// queueRequest returns a random request that uses the wait queue. No client listens to the inboxes. The waiting times
+// of the clients differ by minutes. Otherwise, the order of the clients could differ between the two servers.
+func queueRequest(r *rand.Rand, name, value string) pool.Request {
+	randomBool := func() bool { return r.IntN(2) == 0 }
 	inboxes := []string{"", "in", "another"}
 	req := pool.Request{
 		Op: pool.Acquire, Name: name, Value: value, Expiry: time.Duration(longMilliseconds) * time.Millisecond,
 		Wait: true, Waited: time.Duration(r.IntN(1_000_000)) * time.Minute,
-		Again: yes(), Inbox: inboxes[r.IntN(3)], TellNext: yes(),
+		Again: randomBool(), Inbox: inboxes[r.IntN(3)], ReportNext: randomBool(),
 	}
-	req.Listens = req.Inbox != "" && yes()
+	req.Listens = req.Inbox != "" && randomBool()
 	if r.IntN(5) < 2 {
-		req.Op, req.HandOver = pool.Release, yes() || !req.Again
-		if yes() {
+		req.Op, req.HandOver = pool.Release, randomBool() || !req.Again
+		if randomBool() {
 			req.Next = inboxes[max(0, r.IntN(5)-2)] + " " + values[r.IntN(len(values))]
 		}
 		if r.IntN(4) == 0 {
@@ -269,9 +272,9 @@ func lineRequest(r *rand.Rand, name, value string) pool.Request {
 	return req
 }
 
-// said returns a reply in words, of which times to live are told to the minute alone, what
-// a command's entry says not at all, and an error by its first word.
-func said(reply any, err error) string {
+// describeReply describes a reply. It rounds a time to live to minutes, leaves out the content of nested lists, and
+// shortens an error to its first word.
+func describeReply(reply any, err error) string {
 	var refusal *pool.ServerError
 	var real redis.Error
 	switch {
@@ -287,20 +290,20 @@ func said(reply any, err error) string {
 		return string(reply)
 	case []any:
 		var all []string
-		for i, one := range reply {
-			switch ms, isNumber := one.(int64); {
+		for i, element := range reply {
+			switch ms, isNumber := element.(int64); {
 			case isNumber && i == 1:
 				all = append(all, fmt.Sprint((ms+30_000)/60_000, " min"))
-			case one == nil:
+			case element == nil:
 				all = append(all, "nil")
 			case isNumber:
 				all = append(all, fmt.Sprint(ms))
 			default:
-				switch one := one.(type) {
+				switch element := element.(type) {
 				case []byte:
-					all = append(all, fmt.Sprintf("%q", one))
+					all = append(all, fmt.Sprintf("%q", element))
 				case string:
-					all = append(all, fmt.Sprintf("%q", one))
+					all = append(all, fmt.Sprintf("%q", element))
 				default:
 					all = append(all, "an entry")
 				}
@@ -311,8 +314,8 @@ func said(reply any, err error) string {
 	return fmt.Sprint(reply)
 }
 
-// inWords returns a command, without a script's text.
-func inWords(args []any) string {
+// describeCommand describes a command, with the names of scripts instead of their texts and hashes.
+func describeCommand(args []any) string {
 	var words []string
 	for _, arg := range args {
 		word := fmt.Sprint(arg)

@@ -11,42 +11,42 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// withSlowNode returns a Locker on the nodes that takes its time to connect to
-// the last, and a function that waits until that is noticed.
-func withSlowNode(t *testing.T, nodes []*servers.Server) (l *redlatch.Locker, notice func()) {
+// withSlowNode returns a Locker that needs a second to connect to the last node. The function awaitDial waits
+// until a connection attempt has lasted for 100 ms.
+func withSlowNode(t *testing.T, nodes []*servers.Server) (l *redlatch.Locker, awaitDial func()) {
 	t.Helper()
 	last := len(nodes) - 1
-	connecting := make(chan struct{}, 100) // more than there can be connections
+	connecting := make(chan struct{}, 100) // so large that sending never blocks
 	slow := closing(t, &redis.Pool{
 		MaxIdle: 10,
 		Dial: func() (redis.Conn, error) {
 			connecting <- struct{}{}
-			time.Sleep(time.Second) // this is the fault
+			time.Sleep(time.Second)
 			return redis.Dial("tcp", nodes[last].Addr())
 		},
 	})
 	l = redlatch.New(append(pools(t, nodes[:last]), redigo.NewPool(slow))...)
 	return l, func() {
 		<-connecting
-		time.Sleep(100 * time.Millisecond) // for that long it has not answered
+		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// A node is slow, and one of the others has another owner's key: the lock is won
-// by the slow one's vote, which comes within the node timeout.
+// One of three nodes is slow, and another client has the lock on a second node. TryLock succeeds, because the slow node
+// grants the lock before the node timeout has passed.
 func TestLockByTheVoteOfOneSlowNode(t *testing.T) {
-	onNodesOf(t, edges, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		l, notice := withSlowNode(t, nodes)
+	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+		l, awaitDial := withSlowNode(t, nodes)
 		do(t, nodes[1], "SET", "lock", "another's")
-		quick := l.NewMutex("another lock", patient)
+		quick := l.NewMutex("another lock", longTimeout)
 		lock(t, quick)
-		notice()
-		m := l.NewMutex("lock", patient)
-		if err := m.TryLock(within(t)); err != nil {
+		awaitDial()
+		m := l.NewMutex("lock", longTimeout)
+		if err := m.TryLock(testContext(t)); err != nil {
 			t.Errorf("TryLock: %v", err)
 		}
 		unlock(t, quick)
-		if err := m.Unlock(within(t)); err != nil {
+		if err := m.Unlock(testContext(t)); err != nil {
 			t.Errorf("Unlock: %v", err)
 		}
 		do(t, nodes[1], "DEL", "lock")
@@ -54,17 +54,17 @@ func TestLockByTheVoteOfOneSlowNode(t *testing.T) {
 	})
 }
 
-// A node is slow, and one of the others has lost the key: the lock is extended by
-// the slow one's vote.
+// One of three nodes is slow, and a second node has lost the key. Extend succeeds, because the slow node confirms it in
+// time.
 func TestExtendByTheVoteOfOneSlowNode(t *testing.T) {
-	onNodesOf(t, edges, []int{3}, func(t *testing.T, nodes []*servers.Server) {
-		l, notice := withSlowNode(t, nodes)
-		m := l.NewMutex("lock", patient)
+	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+		l, awaitDial := withSlowNode(t, nodes)
+		m := l.NewMutex("lock", longTimeout)
 		lock(t, m)
-		notice()
+		awaitDial()
 		held(t, nodes[:2], "lock", m.Value())
 		do(t, nodes[1], "DEL", "lock")
-		if err := m.Extend(within(t)); err != nil {
+		if err := m.Extend(testContext(t)); err != nil {
 			t.Errorf("Extend: %v", err)
 		}
 		unlock(t, m)

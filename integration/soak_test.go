@@ -13,29 +13,29 @@ import (
 )
 
 const (
-	// A round of the campaign has faults for the duration roundLength; as a part of all
-	// tests, for briefLength. On a busy machine a round lasts longer (see soak.Pace).
+	// If the environment variable SOAK_FOR is set, faults occur for the duration roundLength in each round. Otherwise,
+	// faults occur for the duration briefLength. On a busy machine, a round lasts longer: see soak.Pace.
 	roundLength = 10 * time.Second
 	briefLength = 2 * time.Second
 
 	progressInterval = 10 * time.Second
 )
 
-// TestSoak is a campaign of random faults on real servers: client processes contend
-// for locks while servers are paused, killed, started again and cut off, the network
-// delays, garbles and loses, and clients are stopped and killed. Package soak says
-// what is done, and what must hold.
+// TestSoak tests locks on real servers while random faults occur. Client processes contend for locks while servers are
+// paused, killed, restarted and disconnected. Some connections delay, change or lose data, and some client processes
+// are stopped or killed. The documentation of package soak describes the faults and the checks.
 //
-// It has rounds, each with a seed of its own: one more than that of the round before.
-// The seed also decides on which image a round is played and on how many servers, so
-// that a round that failed is the first round of the campaign that begins with its
-// seed. Among all tests there are three short rounds, on 1, 3 and 5 servers of one
-// image; with SOAK_FOR in the environment, as many as fit in that time. SOAK_SEED is
-// the first round's seed.
+// The test consists of rounds. Each round has a seed, which increases by 1 from round to round. The seed also
+// determines the image and the number of servers. To repeat a failed round, set the environment variable SOAK_SEED to
+// the seed of this round.
+//
+// By default, there are three short rounds, on 1, 3 and 5 servers of one image. If the environment variable SOAK_FOR
+// contains a duration, the test starts new rounds until this duration has passed. SOAK_SEED sets the seed of the first
+// round.
 func TestSoak(t *testing.T) {
 	needServers(t)
 	c := &campaign{length: briefLength}
-	first := 3 * rand.Uint64N(1<<20) // from which three rounds are on one image
+	first := 3 * rand.Uint64N(1<<20) // a multiple of 3, so that three rounds use one image
 	rounds := 3
 	if text := os.Getenv("SOAK_SEED"); text != "" {
 		var err error
@@ -63,17 +63,17 @@ func TestSoak(t *testing.T) {
 	t.Logf("\n%v", c.figures())
 }
 
-// A campaign is what is known of its rounds.
+// A campaign contains the results of its rounds.
 type campaign struct {
 	length time.Duration
 
 	mu   sync.Mutex
-	name string            // of the round; guarded by mu
-	done soak.Stats        // of the rounds before; guarded by mu
-	now  func() soak.Stats // of the round, if there is one; guarded by mu
+	name string            // the name of the current round; guarded by mu
+	done soak.Stats        // results of the earlier rounds; guarded by mu
+	now  func() soak.Stats // returns the results of the current round; nil between two rounds; guarded by mu
 }
 
-// round plays the round of the given seed, and returns whether all was well.
+// round runs the round with the given seed, and reports whether it has succeeded.
 func (c *campaign) round(t *testing.T, seed uint64) bool {
 	n := []int{1, 3, 5}[seed%3]
 	image := images[seed/3%uint64(len(images))]
@@ -88,7 +88,7 @@ func (c *campaign) round(t *testing.T, seed uint64) bool {
 		})
 		c.end(stats)
 		if err != nil {
-			t.Errorf("%v\nThe same faults and choices again, but not at the very same times: make soak SOAK_SEED=%d SOAK_FOR=%v", err, seed, c.length)
+			t.Errorf("%v\nTo repeat this round, run: make soak SOAK_SEED=%d SOAK_FOR=%v", err, seed, c.length)
 		}
 	})
 }
@@ -105,7 +105,7 @@ func (c *campaign) end(stats soak.Stats) {
 	c.done, c.now = c.done.Add(stats), nil
 }
 
-// figures returns the figures so far.
+// figures returns the results so far.
 func (c *campaign) figures() soak.Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,8 +115,8 @@ func (c *campaign) figures() soak.Stats {
 	return c.done.Add(c.now())
 }
 
-// report prints from time to time how far the campaign is, until the function that it
-// returns is called; that prints what has come of it.
+// report prints the progress of the campaign at regular intervals. The function stop ends these reports, and prints the
+// final results.
 func (c *campaign) report() (stop func()) {
 	start := time.Now()
 	done, ended := make(chan struct{}), make(chan struct{})

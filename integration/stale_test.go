@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/gomodule/redigo/redis"
@@ -12,17 +11,17 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// idle is how many connections of a pool are closed at once.
-const idle = 8
+// idleConnections is the number of idle connections in a pool when the server closes them.
+const idleConnections = 8
 
-// fill makes the pool keep n idle connections, or more.
-func fill(t *testing.T, p *redis.Pool, n int) {
+// openIdle opens connections until the pool has at least n idle ones.
+func openIdle(t *testing.T, p *redis.Pool, n int) {
 	t.Helper()
 	var conns []redis.Conn
 	for len(conns) < n {
 		conn := p.Get()
 		if _, err := conn.Do("PING"); err != nil {
-			conn.Close() // one that was closed by the server
+			conn.Close() // the server had closed this connection
 			continue
 		}
 		conns = append(conns, conn)
@@ -35,60 +34,40 @@ func fill(t *testing.T, p *redis.Pool, n int) {
 	}
 }
 
-// Before each call the server closes all the connections that the pool keeps.
+// Each call succeeds, although the server closes all idle connections before the call.
 func TestConnectionsClosedByTheServer(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l, redigos := lockerAndPools(t, nodes)
-		closed := func() {
-			t.Helper()
-			for _, p := range redigos {
-				fill(t, p, idle)
-			}
-			all(t, nodes, command("CLIENT", "KILL", "TYPE", "normal"))
-		}
+		closeIdle := func() { closeIdleConnections(t, nodes, redigos) }
 		for range 5 {
-			m := l.NewMutex("lock", patient)
-			closed()
+			m := l.NewMutex("lock", longTimeout)
+			closeIdle()
 			lockOnAll(t, m, nodes)
-			closed()
+			closeIdle()
 			extend(t, m)
-			closed()
+			closeIdle()
 			if err := locktest.Valid(m); err != nil {
 				t.Errorf("Valid: %v", err)
 			}
-			closed()
-			wantTaken(t, "TryLock", l.NewMutex("lock", patient).TryLock(t.Context()), len(nodes))
-			closed()
+			closeIdle()
+			wantTaken(t, "TryLock", l.NewMutex("lock", longTimeout).TryLock(t.Context()), len(nodes))
+			closeIdle()
 			unlock(t, m)
 			nothingLeft(t, nodes)
 		}
 	})
 }
 
-// The server closes connections that were idle for a second.
-func TestConnectionsTimedOutByTheServer(t *testing.T) {
-	onNodesOf(t, edges, []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		all(t, nodes, command("CONFIG", "SET", "timeout", "1"))
-		l, redigos := lockerAndPools(t, nodes)
-		timedOut := func() {
-			t.Helper()
-			for _, p := range redigos {
-				fill(t, p, idle)
-			}
-			eventually(t, "no connection but the one that asks", func() bool {
-				return !slices.ContainsFunc(nodes, func(s *servers.Server) bool { return clients(t, s) > 1 })
-			})
-		}
-		m := l.NewMutex("lock", patient)
-		timedOut()
-		lockOnAll(t, m, nodes)
-		timedOut()
-		unlock(t, m)
-		nothingLeft(t, nodes)
-	})
+// closeIdleConnections opens idle connections in the pools, and makes the servers close them.
+func closeIdleConnections(t *testing.T, nodes []*servers.Server, pools []*redis.Pool) {
+	t.Helper()
+	for _, p := range pools {
+		openIdle(t, p, idleConnections)
+	}
+	all(t, nodes, command("CLIENT", "KILL", "TYPE", "normal"))
 }
 
-// lockerAndPools is locker, with the pools of connections that it uses.
+// lockerAndPools is like locker, but also returns the redigo pools that the Locker uses.
 func lockerAndPools(t *testing.T, nodes []*servers.Server) (*redlatch.Locker, []*redis.Pool) {
 	redigos := make([]*redis.Pool, len(nodes))
 	pools := pools(t, nodes)

@@ -17,37 +17,38 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// notified is the option of a patient lock that does not poll if the servers can send notifications.
-func notified(m *redlatch.Mutex) {
-	patient(m)
+// noPolling is like longTimeout, but a waiting client polls only if the servers cannot notify it.
+func noPolling(m *redlatch.Mutex) {
+	longTimeout(m)
 	locktest.WithRetryDelay(time.Hour)(m)
 }
 
-// closingLocker closes l when the test ends, before its connections are.
+// closingLocker closes l when the test ends. The connections of l are closed after that.
 func closingLocker(t *testing.T, l *redlatch.Locker) *redlatch.Locker {
 	t.Cleanup(func() {
-		if err := l.Close(within(t)); err != nil {
+		if err := l.Close(testContext(t)); err != nil {
 			t.Errorf("Close: %v", err)
 		}
 	})
 	return l
 }
 
-// waiting calls m.Lock in a goroutine, and returns the channel that receives its error.
-func waiting(t *testing.T, m *redlatch.Mutex) <-chan error {
+// lockInBackground calls m.Lock in a goroutine, and returns the channel that receives its error.
+func lockInBackground(t *testing.T, m *redlatch.Mutex) <-chan error {
 	t.Helper()
-	ctx := within(t)
+	ctx := testContext(t)
 	done := make(chan error, 1)
 	go func() { done <- m.Lock(ctx) }()
 	return done
 }
 
-// inLineBy waits until n clients are in the wait queue of every node, and all of them receive notifications, or all of them poll.
-func inLineBy(t *testing.T, nodes []*servers.Server, n int, notified bool) {
+// waitForQueue waits until n clients are in the wait queue of every node. If notified is true, all of these clients
+// must receive notifications. Otherwise all clients must poll.
+func waitForQueue(t *testing.T, nodes []*servers.Server, n int, notified bool) {
 	t.Helper()
-	eventually(t, "all stand in line", func() bool {
+	eventually(t, "all clients are in the wait queue", func() bool {
 		for _, s := range nodes {
-			members, err := redis.Strings(s.Do("ZRANGE", theLine, 0, -1))
+			members, err := redis.Strings(s.Do("ZRANGE", queueKey, 0, -1))
 			if err != nil || len(members) != n {
 				return false
 			}
@@ -61,16 +62,17 @@ func inLineBy(t *testing.T, nodes []*servers.Server, n int, notified bool) {
 	})
 }
 
-// takeTurns lets several Lockers contend for the lock until there were enough turns, and calls do in each turn. It begins when
-// all of them can receive notifications. It returns the number of turns of each Locker.
+// takeTurns makes several Lockers contend for one lock. It starts when all Lockers can receive notifications, and stops
+// when they have acquired the lock the given number of times in total. Whenever a Locker has acquired the lock,
+// takeTurns calls the function do. takeTurns returns how often each Locker has acquired the lock.
 func takeTurns(t *testing.T, nodes []*servers.Server, option redlatch.Option, lockers, turns int, do func()) []int {
 	t.Helper()
-	holder := locker(t, nodes).NewMutex("lock", patient)
+	holder := locker(t, nodes).NewMutex("lock", longTimeout)
 	lockOnAll(t, holder, nodes)
-	ctx, cancel := context.WithTimeout(context.Background(), matchLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), contentionTimeout)
 	defer cancel()
-	var inside, sum atomic.Int32
-	had := make([]int, lockers)
+	var holding, sum atomic.Int32
+	got := make([]int, lockers)
 	var group sync.WaitGroup
 	for i := range lockers {
 		m := closingLocker(t, locker(t, nodes)).NewMutex("lock", option)
@@ -80,55 +82,58 @@ func takeTurns(t *testing.T, nodes []*servers.Server, option redlatch.Option, lo
 					t.Errorf("Lock: %v", err)
 					return
 				}
-				if n := inside.Add(1); n != 1 {
-					t.Errorf("%d are inside", n)
+				if n := holding.Add(1); n != 1 {
+					t.Errorf("%d clients hold the lock, want 1", n)
 				}
-				had[i]++
+				got[i]++
 				sum.Add(1)
 				do()
-				inside.Add(-1)
+				holding.Add(-1)
 				if err := m.Unlock(t.Context()); err != nil {
 					t.Errorf("Unlock: %v", err)
 				}
 			}
 		})
 	}
-	inLineBy(t, nodes, lockers, true)
+	waitForQueue(t, nodes, lockers, true)
 	unlock(t, holder)
 	group.Wait()
-	return had
+	return got
 }
 
-// Clients that contend acquire the lock in turn, and equally often. A client whose connection stalls for a while, as on a busy
-// machine, may fall behind: one or two of them do not matter, but none may get no turn at all.
+// Clients that contend for a lock acquire it equally often. The test accepts one or two exceptions, because a
+// connection can stall on a busy machine. But each client acquires the lock at least once.
 func TestTurnsAreEqual(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		const each = 12
-		had := takeTurns(t, nodes, notified, 16, 16*each, func() {})
+		got := takeTurns(t, nodes, noPolling, 16, 16*each, func() {})
 		behind := 0
-		for _, n := range had {
+		for _, n := range got {
 			if n < each/2 || n > 2*each {
 				behind++
 			}
 		}
-		if behind > 2 || slices.Min(had) == 0 {
-			t.Errorf("%v turns, want %d each", had, each)
+		if behind > 2 || slices.Min(got) == 0 {
+			t.Errorf("got %v turns, want about %d each", got, each)
 		}
 		nothingLeft(t, nodes)
 	})
 }
 
-// Waiting clients acquire the lock even if the server closes their subscriptions, while they wait and in each turn.
+// Waiting clients acquire the lock even if the server closes their subscriptions. The test closes the subscriptions
+// while the clients wait, and again whenever a client acquires the lock.
 func TestTurnsWithBrokenSubscriptions(t *testing.T) {
-	onNodesOf(t, edges, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		kill := command("CLIENT", "KILL", "TYPE", "pubsub")
-		holder := locker(t, nodes).NewMutex("lock", patient)
+		holder := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, holder, nodes)
 		var group sync.WaitGroup
 		for range 3 {
-			m := closingLocker(t, locker(t, nodes)).NewMutex("lock", patient)
-			done := waiting(t, m)
-			group.Go(func() { // the order is not fixed: the client that subscribes again first may acquire the lock first
+			m := closingLocker(t, locker(t, nodes)).NewMutex("lock", longTimeout)
+			done := lockInBackground(t, m)
+			// The clients may acquire the lock in any order, because the order depends on which client subscribes again
+			// first.
+			group.Go(func() {
 				if err := <-done; err != nil {
 					t.Errorf("Lock: %v", err)
 				} else if err := m.Unlock(t.Context()); err != nil {
@@ -136,27 +141,27 @@ func TestTurnsWithBrokenSubscriptions(t *testing.T) {
 				}
 			})
 		}
-		inLineBy(t, nodes, 3, true)
+		waitForQueue(t, nodes, 3, true)
 		all(t, nodes, kill)
 		unlock(t, holder)
 		group.Wait()
 		nothingLeft(t, nodes)
-		takeTurns(t, nodes, patient, 4, 20, func() { all(t, nodes, kill) })
+		takeTurns(t, nodes, longTimeout, 4, 20, func() { all(t, nodes, kill) })
 		nothingLeft(t, nodes)
 	})
 }
 
-// Every driver that can subscribe delivers notifications.
-func TestWaiterIsTold(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
-		for _, name := range listening {
+// Every driver that supports subscriptions delivers notifications to waiting clients.
+func TestWaiterIsNotified(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		for _, name := range subscribingDrivers {
 			t.Run(name, func(t *testing.T) {
 				nodes := g.Nodes(t, 1)
-				holder := locker(t, nodes).NewMutex("lock", patient)
+				holder := locker(t, nodes).NewMutex("lock", longTimeout)
 				lock(t, holder)
-				m := closingLocker(t, redlatch.New(drivers[name](t, nodes[0].Addr()))).NewMutex("lock", notified)
-				done := waiting(t, m)
-				inLineBy(t, nodes, 1, true)
+				m := closingLocker(t, redlatch.New(drivers[name](t, nodes[0].Addr()))).NewMutex("lock", noPolling)
+				done := lockInBackground(t, m)
+				waitForQueue(t, nodes, 1, true)
 				unlock(t, holder)
 				if err := <-done; err != nil {
 					t.Fatalf("Lock: %v", err)
@@ -169,8 +174,9 @@ func TestWaiterIsTold(t *testing.T) {
 	})
 }
 
-// Clients whose user may not subscribe, or may not publish, acquire the lock soon, by polling.
-func TestWaiterThatCannotBeTold(t *testing.T) {
+// If a Redis user has no permission to subscribe or to publish, its clients poll. These clients still acquire the lock
+// soon after its release.
+func TestWaiterThatCannotBeNotified(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		for _, rules := range [][]any{
 			{"~*", "&*", "+@all", "-publish"},
@@ -178,10 +184,10 @@ func TestWaiterThatCannotBeTold(t *testing.T) {
 			{"~*", "&*", "+@all", "-publish", "-subscribe"},
 			{"~*", "resetchannels", "+@all"},
 		} {
-			holder, m := lockerAs(t, nodes, rules).NewMutex("lock", patient), lockerAs(t, nodes, rules).NewMutex("lock", notified)
+			holder, m := lockerAs(t, nodes, rules).NewMutex("lock", longTimeout), lockerAs(t, nodes, rules).NewMutex("lock", noPolling)
 			lockOnAll(t, holder, nodes)
-			done := waiting(t, m)
-			inLineBy(t, nodes, 1, false)
+			done := lockInBackground(t, m)
+			waitForQueue(t, nodes, 1, false)
 			unlock(t, holder)
 			if err := <-done; err != nil {
 				t.Fatalf("%v: Lock: %v", rules, err)
@@ -192,12 +198,12 @@ func TestWaiterThatCannotBeTold(t *testing.T) {
 	})
 }
 
-// lockerAs returns a Locker whose user has these permissions.
+// lockerAs returns a Locker that connects as a Redis user with the given permissions.
 func lockerAs(t *testing.T, nodes []*servers.Server, rules []any) *redlatch.Locker {
 	t.Helper()
 	var all []pool.Pool
 	for _, s := range nodes {
-		all = append(all, userPool(t, s, "some", rules...))
+		all = append(all, userPool(t, s, "limited", rules...))
 	}
 	return closingLocker(t, redlatch.New(all...))
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// stepLocker returns the Locker of a step of an upgrade: "3" is the first three nodes, "1+3"
-// the joint configuration of the first alone and of the first three.
+// stepLocker returns the Locker for a step of an upgrade. The step "3" uses the first three nodes. The step "1+3" is
+// the joint configuration of the first node and the first three nodes.
 func stepLocker(step string, addresses []string, open func(address string) pool.Pool) *redlatch.Locker {
 	pools := make([]pool.Pool, len(addresses))
 	first := func(number string) []pool.Pool {
@@ -38,31 +38,32 @@ func stepLocker(step string, addresses []string, open func(address string) pool.
 	return redlatch.New(first(step)...)
 }
 
-// The walk of docs/upgrade.md: clients change one by one and while they contend, from redsync on
-// one node to redlatch there, over the joint configuration to three nodes, and on to five. Never do two
-// clients hold the lock, each client acquires it, and fencing tokens rise as soon as all clients use them.
+// Clients contend for a lock during an upgrade, which follows docs/redlock.md. At first, all clients use redsync on one
+// node. One after the other, they change to redlatch on this node, later to three nodes, and finally to five nodes.
+// Between these steps, the clients use joint configurations. No two clients hold the lock at the same time, and each
+// client acquires the lock. Each fencing token is greater than the previous token.
 func TestUpgradeFromRedsyncOnOneToFive(t *testing.T) {
 	onNodesOf(t, images[len(images)-1:], []int{5}, func(t *testing.T, nodes []*servers.Server) {
 		f := newFleet(t, nodes)
-		f.each = 2
+		f.turns = 2
 		var names []string
 		for range 3 {
 			names = append(names, f.join("redsync/1"))
 		}
 		f.round()
 		for _, step := range []string{"1", "1+3", "3", "3+5", "5"} {
-			if step == "3" { // every new contender holds the lock for longer
-				f.keepsTime()
+			if step == "3" { // from now on, all processes hold the lock for longer
+				f.startMeasuring()
 			}
 			for i := range names {
-				names[i] = f.replace(names[i], "walker/"+step)
+				names[i] = f.replace(names[i], "upgrade/"+step)
 			}
 		}
-		names[0] = f.replace(names[0], "walker/3+5") // one goes back
-		t.Logf("somebody was in for %.0f %% of %v; turns: %v", 100*f.share(), time.Since(f.began).Round(time.Millisecond), f.referee.turns)
-		f.dismiss()
+		names[0] = f.replace(names[0], "upgrade/3+5") // one client returns to the previous step
+		t.Logf("a client held the lock for %.0f %% of %v; turns: %v", 100*f.heldShare(), time.Since(f.measuringSince).Round(time.Millisecond), f.checker.turns)
+		f.stop()
 		if f.fence == 0 {
-			t.Error("nobody had a fence")
+			t.Error("got no fencing token")
 		}
 		eventually(t, "no lock on any node", func() bool {
 			return !slices.ContainsFunc(nodes, func(s *servers.Server) bool {
@@ -73,9 +74,10 @@ func TestUpgradeFromRedsyncOnOneToFive(t *testing.T) {
 	})
 }
 
-// Hooks and Check report clients that are two steps of an upgrade apart, and no neighbouring steps.
+// Hooks and Check report two clients if their configurations are two steps of an upgrade apart. They do not report
+// clients whose configurations are neighbouring steps.
 func TestConflictingConfigurationIsReported(t *testing.T) {
-	onNodesOf(t, edges, []int{3}, func(t *testing.T, nodes []*servers.Server) {
+	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		var addresses []string
 		for _, s := range nodes {
 			addresses = append(addresses, s.Addr())
@@ -83,30 +85,30 @@ func TestConflictingConfigurationIsReported(t *testing.T) {
 		p := pools(t, nodes)
 		open := func(address string) pool.Pool { return p[slices.Index(addresses, address)] }
 		var mu sync.Mutex
-		told := make(map[string][]string) // by step; guarded by mu
-		use := func(step string) *redlatch.Locker {
+		conflicts := make(map[string][]string) // reported conflicts, by step; guarded by mu
+		lockTwice := func(step string) *redlatch.Locker {
 			t.Helper()
 			l := stepLocker(step, addresses, open)
 			hook := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
 				mu.Lock()
 				defer mu.Unlock()
 				if e.Kind == redlatch.ConfigurationConflict {
-					told[step] = append(told[step], e.Err.Error())
+					conflicts[step] = append(conflicts[step], e.Err.Error())
 				}
 			})
-			for minute := range 2 { // a client of one server does not look for others at its first lock
-				m := l.NewMutex("lock of "+step, patient, hook, locktest.OnMachine(machineAt(time.Duration(minute)*time.Minute)))
+			for minute := range 2 { // with only one server, the first lock of a client does not check for conflicts
+				m := l.NewMutex("lock of "+step, longTimeout, hook, locktest.OnMachine(machineAt(time.Duration(minute)*time.Minute)))
 				lock(t, m)
 				unlock(t, m)
 			}
-			if err := l.Close(within(t)); err != nil { // waits for registrations
+			if err := l.Close(testContext(t)); err != nil { // waits for registrations
 				t.Fatal(err)
 			}
 			return l
 		}
 		wantRelations := func(l *redlatch.Locker, want ...check.Relation) check.Report {
 			t.Helper()
-			r := l.With(patient).Check(context.Background())
+			r := l.With(longTimeout).Check(context.Background())
 			var got []check.Relation
 			for _, c := range r.Others {
 				got = append(got, c.Is)
@@ -114,31 +116,31 @@ func TestConflictingConfigurationIsReported(t *testing.T) {
 			slices.Sort(got)
 			slices.Sort(want)
 			if !slices.Equal(got, want) {
-				t.Errorf("configurations are %v, want %v:\n%v", got, want, r)
+				t.Errorf("got configurations that are %v, want %v:\n%v", got, want, r)
 			}
 			return r
 		}
-		bridge := use("1+3")
-		use("1") // registers, since it finds the joint configuration
+		joint := lockTwice("1+3")
+		lockTwice("1") // this client registers its configuration, because it finds the joint configuration
 		mu.Lock()
-		if len(told) != 0 {
-			t.Errorf("with neighbouring steps only: got conflicts %q, want none", told)
+		if len(conflicts) != 0 {
+			t.Errorf("with neighbouring steps only: got conflicts %q, want none", conflicts)
 		}
 		mu.Unlock()
-		if r := wantRelations(bridge, check.RelationCompatible, check.RelationSame); r.Err() != nil {
+		if r := wantRelations(joint, check.RelationCompatible, check.RelationSame); r.Err() != nil {
 			t.Error(r.Err())
 		}
 
-		next := use("3")
+		next := lockTwice("3")
 		mu.Lock()
-		if len(told["3"]) != 1 || len(told["1"])+len(told["1+3"]) != 0 || !strings.Contains(told["3"][0], "majority(#0), which does not exclude majority(#0,#1,#2)") {
-			t.Errorf("got conflicts %q, want one, for step 3", told)
+		if len(conflicts["3"]) != 1 || len(conflicts["1"])+len(conflicts["1+3"]) != 0 || !strings.Contains(conflicts["3"][0], "majority(#0), which does not exclude majority(#0,#1,#2)") {
+			t.Errorf("got conflicts %q, want one, for step 3", conflicts)
 		}
 		mu.Unlock()
 		r := wantRelations(next, check.RelationConflicting, check.RelationCompatible, check.RelationSame)
 		wantFindings(t, r, "error clients use majority(#0)")
 		if r.Err() == nil {
-			t.Error("there is no error")
+			t.Error("got no error for a conflicting configuration")
 		}
 		t.Logf("\n%v", r)
 		wantRelations(stepLocker("1", addresses, open), check.RelationConflicting, check.RelationCompatible, check.RelationSame)

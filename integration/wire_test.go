@@ -15,18 +15,17 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// counts are what a server counts of the commands it was sent, with those that
-// scripts sent.
+// counts tells how often a server has run each command, including the commands of scripts.
 type counts map[string]int
 
-// warm returns a Locker on one server: it has a connection and knows the server,
-// and the server knows the scripts.
-func warm(t *testing.T, g *servers.Group) (*redlatch.Locker, *servers.Server) {
+// warmLocker returns a Locker for one server. The Locker has already opened a connection, and the server has loaded the
+// scripts.
+func warmLocker(t *testing.T, g *servers.Group) (*redlatch.Locker, *servers.Server) {
 	t.Helper()
 	nodes := g.Nodes(t, 1)
 	l := locker(t, nodes)
-	m := l.NewMutex("lock", patient)
-	must(t, m.TryLock(within(t)))
+	m := l.NewMutex("lock", longTimeout)
+	must(t, m.TryLock(testContext(t)))
 	extend(t, m)
 	must(t, locktest.Valid(m))
 	unlock(t, m)
@@ -34,20 +33,21 @@ func warm(t *testing.T, g *servers.Group) (*redlatch.Locker, *servers.Server) {
 	return l, nodes[0]
 }
 
-// wantCounts checks what the server has counted since it was last looked at.
+// wantCounts checks how often the server has run each command since its statistics were reset. It then resets the
+// statistics again.
 func wantCounts(t *testing.T, s *servers.Server, call string, want counts) {
 	t.Helper()
 	if got := commands(t, s); !maps.Equal(got, want) {
-		t.Errorf("%s: the server counts %v, want %v", call, got, want)
+		t.Errorf("%s: got the commands %v, want %v", call, got, want)
 	}
 	do(t, s, "CONFIG", "RESETSTAT")
 }
 
-func TestPairIsTwoCommands(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
-		l, s := warm(t, g)
+func TestLockAndUnlockAreTwoCommands(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		l, s := warmLocker(t, g)
 		for range 3 {
-			m := l.NewMutex("lock", patient)
+			m := l.NewMutex("lock", longTimeout)
 			lock(t, m)
 			wantCounts(t, s, "Lock", counts{"set": 1})
 			unlock(t, m)
@@ -56,39 +56,39 @@ func TestPairIsTwoCommands(t *testing.T) {
 	})
 }
 
-// A program with one server sends the commands of its lock, and leaves no key.
-func TestOneServerHasNothingButTheLock(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+// If a program uses only one server, it sends only the commands that its locks need, and leaves no key on the server.
+func TestOneServerStoresOnlyTheLock(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		for _, script := range pool.Scripts() {
 			do(t, s, "SCRIPT", "LOAD", script.Text)
 		}
-		l := locker(t, []*servers.Server{s}) // opens its first connection when it locks
+		l := locker(t, []*servers.Server{s}) // the Locker opens its first connection when it acquires a lock
 		do(t, s, "CONFIG", "RESETSTAT")
 		pair := func(now machineAt) {
 			t.Helper()
-			m := l.NewMutex("lock", patient, locktest.OnMachine(now))
+			m := l.NewMutex("lock", longTimeout, locktest.OnMachine(now))
 			lock(t, m)
 			unlock(t, m)
 		}
 		pair(0)
-		if err := l.Close(within(t)); err != nil {
+		if err := l.Close(testContext(t)); err != nil {
 			t.Fatal(err)
 		}
 		got := commands(t, s)
 		if want := (counts{"set": 1, "evalsha": 1, "get": 1, "zpopmin": 1, "del": 1}); !maps.Equal(got, want) {
-			t.Errorf("the server counts %v, want %v", got, want)
+			t.Errorf("got the commands %v, want %v", got, want)
 		}
 
 		l = locker(t, []*servers.Server{s})
 		for minute := range 4 {
 			pair(machineAt(time.Duration(minute) * time.Minute))
 		}
-		if err := l.Close(within(t)); err != nil { // waits for registrations
+		if err := l.Close(testContext(t)); err != nil { // waits for registrations
 			t.Fatal(err)
 		}
 		if keys := do(t, s, "DBSIZE"); keys != int64(0) {
-			t.Errorf("got %v, want no key: %q", keys, do(t, s, "KEYS", "*"))
+			t.Errorf("got %v keys, want none: %q", keys, do(t, s, "KEYS", "*"))
 		}
 	})
 }
@@ -105,9 +105,9 @@ func (a machineAt) Left(t time.Time) time.Duration {
 func (a machineAt) N(n time.Duration) time.Duration { return machine.Real{}.N(n) }
 
 func TestExtendIsOneCommand(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
-		l, s := warm(t, g)
-		m := l.NewMutex("lock", patient)
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		l, s := warmLocker(t, g)
+		m := l.NewMutex("lock", longTimeout)
 		lock(t, m)
 		wantCounts(t, s, "Lock", counts{"set": 1})
 		extend(t, m)
@@ -115,50 +115,51 @@ func TestExtendIsOneCommand(t *testing.T) {
 	})
 }
 
-// TryLock runs one script, which returns the holder of the lock.
+// TryLock runs one script. If another client has the lock, the script returns the value of this client.
 func TestTryLockIsOneCommand(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
-		l, s := warm(t, g)
-		must(t, l.NewMutex("lock", patient).TryLock(t.Context()))
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		l, s := warmLocker(t, g)
+		must(t, l.NewMutex("lock", longTimeout).TryLock(t.Context()))
 		wantCounts(t, s, "TryLock", counts{"evalsha": 1, "set": 1})
 		for range 3 {
-			wantTaken(t, "TryLock", l.NewMutex("lock", patient).TryLock(t.Context()), 1)
+			wantTaken(t, "TryLock", l.NewMutex("lock", longTimeout).TryLock(t.Context()), 1)
 			wantCounts(t, s, "TryLock of a taken lock", counts{"evalsha": 1, "set": 1, "get": 1, "pttl": 1})
 		}
 	})
 }
 
-// Each try is one command, and leaving the line is one more.
+// If Lock has to wait, it sends one command for each attempt, and one more command to leave the wait queue.
 func TestLockOfTakenLockIsOneCommandPerTry(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
-		l, s := warm(t, g)
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		l, s := warmLocker(t, g)
 		do(t, s, "SET", "lock", "another's")
 		tries := func(n int) error {
-			// A try for which it comes too late, since the machine is busy, passes without a command.
-			return l.NewMutex("lock", patient, locktest.WithTries(n), locktest.WithRetryDelay(100*time.Millisecond)).Lock(t.Context())
+			// With a shorter delay, a busy machine could start an attempt too late. Lock counts such an attempt, but
+			// sends no command for it.
+			return l.NewMutex("lock", longTimeout, locktest.WithTries(n), locktest.WithRetryDelay(100*time.Millisecond)).Lock(t.Context())
 		}
-		wantTaken(t, "Lock", tries(2), 1) // the server gets to know the scripts
-		eventually(t, "a message that shows that there are some", func() bool { return commands(t, s)["publish"] > 0 })
-		wantTaken(t, "Lock", tries(2), 1) // and that has come
-		left := func() bool { return do(t, s, "EXISTS", theLine) == int64(0) }
-		eventually(t, "it has left the line", left)
+		wantTaken(t, "Lock", tries(2), 1) // makes the server load the scripts
+		eventually(t, "a message by which the client tests its subscription", func() bool { return commands(t, s)["publish"] > 0 })
+		wantTaken(t, "Lock", tries(2), 1) // gives the message time to arrive
+		left := func() bool { return do(t, s, "EXISTS", queueKey) == int64(0) }
+		eventually(t, "the client has left the wait queue", left)
 		do(t, s, "CONFIG", "RESETSTAT")
 		wantTaken(t, "Lock", tries(5), 1)
-		// The first does not ask for its place, since it has just joined.
+		// The first attempt does not run ZRANGE, because the client has just joined the queue.
 		want := counts{"evalsha": 5, "get": 5, "set": 5, "pubsub|numsub": 5, "pttl": 5, "time": 5, "zadd": 5, "pexpire": 5, "zrange": 4}
 		for name, n := range (counts{"evalsha": 1, "get": 1, "zrange": 2, "zrem": 1}) {
 			want[name] += n
 		}
-		eventually(t, "it has left the line", left)
-		want["exists"] = commands(t, s)["exists"] // of this test
+		eventually(t, "the client has left the wait queue", left)
+		want["exists"] = commands(t, s)["exists"] // sent by this test
 		wantCounts(t, s, "Lock", want)
 	})
 }
 
 func TestScriptsUnknownToTheServer(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
-		l, s := warm(t, g)
-		m := l.NewMutex("lock", patient)
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		l, s := warmLocker(t, g)
+		m := l.NewMutex("lock", longTimeout)
 		lock(t, m)
 		do(t, s, "SCRIPT", "FLUSH")
 		extend(t, m)
@@ -170,13 +171,13 @@ func TestScriptsUnknownToTheServer(t *testing.T) {
 		unlock(t, m)
 		do(t, s, "SCRIPT", "FLUSH")
 		do(t, s, "SET", "lock", "another's")
-		wantTaken(t, "Lock", l.NewMutex("lock", patient, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
+		wantTaken(t, "Lock", l.NewMutex("lock", longTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
 	})
 }
 
-// A user with the rights that redsync needs, and no others, can use all methods of a Mutex.
-func TestFewCommandsAllowed(t *testing.T) {
-	onEach(t, func(t *testing.T, g *servers.Group) {
+// A Redis user that has only the permissions that redsync needs can use all methods of a Mutex.
+func TestMutexWithFewPermissions(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
 		do(t, s, "ACL", "SETUSER", "few", "on", "nopass", "~*", "+set", "+get", "+del", "+pexpire", "+eval", "+evalsha")
 		l := redlatch.New(redigo.NewPool(closing(t, &redis.Pool{
@@ -185,13 +186,13 @@ func TestFewCommandsAllowed(t *testing.T) {
 				return redis.Dial("tcp", s.Addr(), redis.DialUsername("few"), redis.DialPassword("any"))
 			},
 		})))
-		m := l.NewMutex("lock", patient)
+		m := l.NewMutex("lock", longTimeout)
 		lock(t, m)
 		if err := locktest.Valid(m); err != nil {
 			t.Errorf("Valid: %v", err)
 		}
 		extend(t, m)
-		wantTaken(t, "Lock", l.NewMutex("lock", patient, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
+		wantTaken(t, "Lock", l.NewMutex("lock", longTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
 		unlock(t, m)
 		nothingLeft(t, []*servers.Server{s})
 	})

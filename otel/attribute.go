@@ -17,7 +17,7 @@ type series struct {
 	outcome, errorType        string
 }
 
-// attributes returns the attributes of the series, after the common ones.
+// attributes returns the common attributes, followed by the attributes of the series.
 func (s series) attributes(common []attribute.KeyValue) []attribute.KeyValue {
 	all := slices.Clip(common)
 	for _, a := range [...]struct{ key, value string }{
@@ -44,7 +44,7 @@ func (c *config) ofLock(e redlatch.Event) series {
 }
 
 var outcomes = map[redlatch.EventKind]string{
-	redlatch.Acquired: "acquired", redlatch.AcquireFailed: "refused",
+	redlatch.Acquired: "acquired", redlatch.AcquireFailed: "failed",
 	redlatch.Released: "released", redlatch.Retained: "retained", redlatch.ReleaseFailed: "release_failed", redlatch.Lost: "lost",
 	0: "expired", // no event reports an expiry
 }
@@ -85,7 +85,6 @@ var errorTypes = []struct {
 	{context.DeadlineExceeded, "timeout"},
 }
 
-// errorType returns the error.type of err.
 func errorType(err error) string {
 	for _, t := range errorTypes {
 		if errors.Is(err, t.err) {

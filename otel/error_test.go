@@ -20,10 +20,10 @@ func TestErrorType(t *testing.T) {
 		{"config", fmt.Errorf("%w: no pool", redlatch.ErrConfig)},
 		{"closed", redlatch.ErrClosed},
 		{"taken", redlatch.ErrTaken},
-		{"taken", errors.Join(context.DeadlineExceeded, redlatch.ErrTaken)}, // the context has ended while another client held the lock
+		{"taken", errors.Join(context.DeadlineExceeded, redlatch.ErrTaken)}, // the context ended during the wait
 		{"quarantined", errors.Join(redlatch.ErrNoQuorum, &redlatch.NodeError{Err: pool.ErrQuarantined})},
 		{"no_answer", errors.Join(redlatch.ErrNoQuorum, refused, silent)},
-		{"no_answer", errors.Join(redlatch.ErrLost, redlatch.ErrNoQuorum, silent)}, // why the lock was not extended
+		{"no_answer", errors.Join(redlatch.ErrLost, redlatch.ErrNoQuorum, silent)}, // why Extend has failed
 		{"no_quorum", errors.Join(redlatch.ErrNoQuorum, refused)},
 		{"no_quorum", errors.Join(redlatch.ErrNotReleased, refused)},
 		{"not_retained", redlatch.ErrNotRetained},
@@ -35,7 +35,7 @@ func TestErrorType(t *testing.T) {
 		{"_OTHER", errors.New("no value")},
 	} {
 		if got := errorType(c.err); got != c.want {
-			t.Errorf("%v is %s, want %s", c.err, got, c.want)
+			t.Errorf("%v: got %s, want %s", c.err, got, c.want)
 		}
 	}
 }

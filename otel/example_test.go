@@ -12,7 +12,7 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// A program has an exporter in place of this reader: the example directory shows that for
+// A real program uses an exporter instead of this reader. The directory integration/metrics contains an example for
 // Prometheus, with a dashboard and alerts.
 func ExampleNewHook() {
 	reader := metric.NewManualReader()

@@ -14,11 +14,11 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// forgotten is the time after its expiry at which a hold counts as ended if no event has ended it. If Do loses a lock, the event
-// comes earlier.
-const forgotten = time.Second
+// If no event ends the hold of a lock, the hold ends when expiryDelay has passed since the expiry of the lock. This
+// delay gives Do enough time to report a lost lock with a Lost event.
+const expiryDelay = time.Second
 
-// A hook reports metrics and traces. NewHook returns its method tell.
+// A hook reports metrics and traces. NewHook returns its method handle.
 type hook struct {
 	config
 	meter
@@ -26,21 +26,20 @@ type hook struct {
 
 	mu    sync.Mutex
 	holds map[uint64]*hold                    // current holds, by HoldID; guarded by mu
-	sets  map[series]metric.MeasurementOption // results of with; guarded by mu
+	sets  map[series]metric.MeasurementOption // the options that the method with has created; guarded by mu
 }
 
-// maxSets limits sets. By default, a metric has at most this number of series.
+// maxSets is the maximum size of sets. By default, OpenTelemetry limits a metric to this number of series.
 const maxSets = 2000
 
-// A hold is a lock that is held.
 type hold struct {
-	span      trace.Span
-	among     metric.MeasurementOption // attributes of the gauge redlatch.held
-	forgotten *time.Timer              // ends the hold if no event does
+	span       trace.Span
+	attributes metric.MeasurementOption // attributes of the gauge redlatch.held
+	expiry     *time.Timer              // ends the hold if no event ends it
 }
 
-// tell is the redlatch.Hook.
-func (h *hook) tell(ctx context.Context, e redlatch.Event) {
+// handle implements redlatch.Hook.
+func (h *hook) handle(ctx context.Context, e redlatch.Event) {
 	now := time.Now()
 	lock, locker := h.ofLock(e), series{configuration: e.Configuration}
 	node := locker
@@ -60,8 +59,8 @@ func (h *hook) tell(ctx context.Context, e redlatch.Event) {
 		h.lost.Add(ctx, 0, h.with(lock))
 		h.conflicts.Add(ctx, 0, h.with(locker))
 	case redlatch.AcquireFailed:
-		refused := h.traceAcquire(ctx, e, now)
-		h.acquire.Record(trace.ContextWithSpan(ctx, refused), e.Took.Seconds(), h.with(lock.ended(e)))
+		acquire := h.traceAcquire(ctx, e, now)
+		h.acquire.Record(trace.ContextWithSpan(ctx, acquire), e.Took.Seconds(), h.with(lock.ended(e)))
 	case redlatch.Extended, redlatch.ExtendFailed:
 		h.extend.Record(ctx, e.Took.Seconds(), h.with(lock.failed(e.Err)))
 		h.extended(e)
@@ -83,8 +82,8 @@ func (h *hook) tell(ctx context.Context, e redlatch.Event) {
 	}
 }
 
-// with returns the attributes of a series for the instruments. It keeps them in sets, because creating them costs more than the
-// rest of the hook.
+// with returns the attributes of a series as an option for the instruments. It caches the options in sets, because
+// creating an option takes longer than the rest of the hook.
 func (h *hook) with(s series) metric.MeasurementOption {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -98,7 +97,7 @@ func (h *hook) with(s series) metric.MeasurementOption {
 	return set
 }
 
-// traceAcquire creates the span of a Lock that has ended now.
+// traceAcquire creates the span of a Lock that has returned at the time now.
 func (h *hook) traceAcquire(ctx context.Context, e redlatch.Event, now time.Time) trace.Span {
 	_, span := h.tracer.Start(ctx, "redlatch.acquire", trace.WithTimestamp(now.Add(-e.Took)))
 	h.describe(span, e)
@@ -109,7 +108,7 @@ func (h *hook) traceAcquire(ctx context.Context, e redlatch.Event, now time.Time
 	return span
 }
 
-// describe gives the span of a lock its attributes, if the span is recorded.
+// describe adds the attributes of a lock to a span, if the span is recorded.
 func (h *hook) describe(span trace.Span, e redlatch.Event) {
 	if !span.IsRecording() {
 		return
@@ -120,30 +119,30 @@ func (h *hook) describe(span trace.Span, e redlatch.Event) {
 	}
 }
 
-// begin begins a hold.
+// begin starts the span of a hold, and counts the lock as held.
 func (h *hook) begin(ctx context.Context, e redlatch.Event, now time.Time, acquire trace.Span) {
 	_, span := h.tracer.Start(ctx, "redlatch.hold", trace.WithTimestamp(now),
 		trace.WithLinks(trace.Link{SpanContext: acquire.SpanContext()}))
-	among := h.with(h.ofLock(e))
-	h.held.Add(ctx, 1, among)
+	attributes := h.with(h.ofLock(e))
+	h.held.Add(ctx, 1, attributes)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.holds[e.HoldID] = &hold{span, among, time.AfterFunc(time.Until(e.Until)+forgotten, func() {
+	h.holds[e.HoldID] = &hold{span, attributes, time.AfterFunc(time.Until(e.Until)+expiryDelay, func() {
 		e.Kind, e.Err = 0, redlatch.ErrLost
 		h.end(context.WithoutCancel(ctx), e)
 	})}
 }
 
-// extended records an Extended or an ExtendFailed.
+// extended handles an Extended or ExtendFailed event.
 func (h *hook) extended(e redlatch.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch hold := h.holds[e.HoldID]; {
-	case hold == nil: // the lock was acquired by another Mutex, or has ended
+	case hold == nil: // another Mutex has acquired the lock, or the hold has already ended
 	case e.Err != nil:
 		hold.span.AddEvent("extend failed", trace.WithAttributes(attribute.String("error.type", errorType(e.Err))))
 	default:
-		hold.forgotten.Reset(time.Until(e.Until) + forgotten)
+		hold.expiry.Reset(time.Until(e.Until) + expiryDelay)
 	}
 }
 
@@ -156,8 +155,8 @@ func (h *hook) end(ctx context.Context, e redlatch.Event) {
 	if hold == nil {
 		return
 	}
-	hold.forgotten.Stop()
-	h.held.Add(ctx, -1, hold.among)
+	hold.expiry.Stop()
+	h.held.Add(ctx, -1, hold.attributes)
 	h.describe(hold.span, e)
 	if e.Err != nil {
 		hold.span.SetStatus(codes.Error, e.Err.Error())

@@ -14,15 +14,15 @@ type meter struct {
 	lost, failures, conflicts      metric.Int64Counter
 }
 
-// The bounds of the histograms' buckets, in seconds: the first for calls that wait and for holds, the second for single requests
-// to the nodes.
+// These are the upper bounds of the buckets of the histograms, in seconds. lockBuckets is for the durations of waits
+// and holds. requestBuckets is for the durations of single requests to the nodes.
 var (
-	lasting = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600}
-	asking  = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
+	lockBuckets    = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600}
+	requestBuckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
 )
 
-// newMeter creates the instruments. If an instrument cannot be created, it measures nothing, and OpenTelemetry's error handler
-// receives the error.
+// newMeter creates the instruments. If an instrument cannot be created, it measures nothing, and OpenTelemetry's error
+// handler receives the error.
 func newMeter(provider metric.MeterProvider) meter {
 	var errs []error
 	from := provider.Meter(scope)
@@ -42,10 +42,10 @@ func newMeter(provider metric.MeterProvider) meter {
 		return i
 	}
 	m := meter{
-		acquire: histogram("redlatch.acquire.duration", "How long Lock and TryLock took.", lasting),
-		hold:    histogram("redlatch.hold.duration", "How long locks were held.", lasting),
-		extend:  histogram("redlatch.extend.duration", "How long extensions took.", asking),
-		release: histogram("redlatch.release.duration", "How long releases took.", asking),
+		acquire: histogram("redlatch.acquire.duration", "How long Lock and TryLock took.", lockBuckets),
+		hold:    histogram("redlatch.hold.duration", "How long locks were held.", lockBuckets),
+		extend:  histogram("redlatch.extend.duration", "How long extensions took.", requestBuckets),
+		release: histogram("redlatch.release.duration", "How long releases took.", requestBuckets),
 
 		held:    gauge("redlatch.held", "{lock}", "Locks that are held now."),
 		waiting: gauge("redlatch.waiting", "{call}", "Calls of Lock that wait now."),

@@ -1,5 +1,5 @@
-// Package otel reports metrics and traces of locks to OpenTelemetry. A program creates one hook with [NewHook], and passes it to
-// all its locks:
+// Package otel reports metrics and traces of locks to OpenTelemetry. A program creates one hook with [NewHook], and
+// passes it to all its locks:
 //
 //	import redlatchotel "github.com/redlatch/redlatch/otel"
 //
@@ -8,34 +8,41 @@
 //
 // # Metrics
 //
-//	redlatch.acquire.duration         histogram  how long Lock and TryLock took, including the time of waiting
+//	redlatch.acquire.duration         histogram  how long Lock and TryLock took, including the wait
 //	redlatch.hold.duration            histogram  how long locks were held
-//	redlatch.extend.duration          histogram  how long extensions took, also those in the background
+//	redlatch.extend.duration          histogram  how long extensions took, including renewals in the background
 //	redlatch.release.duration         histogram  how long releases took
 //	redlatch.held                     gauge      locks that are held now
 //	redlatch.waiting                  gauge      calls that wait for a lock now
 //	redlatch.lost                     counter    locks that were lost while Do, Lead or Hold renewed them
 //	redlatch.node.failing             gauge      nodes that fail now
 //	redlatch.node.failures            counter    how often a node has begun to fail
-//	redlatch.configuration.conflicts  counter    configurations found that do not exclude this one
+//	redlatch.configuration.conflicts  counter    conflicting configurations of other clients that were found
 //
-// Durations are in seconds. Histograms also count the calls. Metrics have those of these attributes that apply:
+// Durations are in seconds. Histograms also count the calls. A metric has each of these attributes only if it applies:
 //
 //	redlatch.configuration  the nodes of the Locker: majority(#0,#1,#2)
 //	redlatch.lock.name      the name of the lock, only with WithLockName
-//	redlatch.outcome        of acquire.duration: acquired or refused; of hold.duration: released, retained, release_failed or lost
+//	redlatch.outcome        how a call or a hold has ended: see below
 //	redlatch.node           the index of the node
 //	error.type              the reason of a failure: see below
 //
-// A node counts as failing until a call finds that it works again, even if the program uses no locks any more. A lock that is
-// neither extended nor released counts as held until a second after its expiry. A retained lock does not count as held.
+// For redlatch.acquire.duration, the attribute redlatch.outcome is "acquired" or "failed". For redlatch.hold.duration,
+// it is "released", "retained", "release_failed" or "lost".
+//
+// After a failure, a node counts as failing until a call finds that the node works again. That can take a long time if
+// the program does not use locks. A lock that is neither extended nor released counts as held until a second after its
+// expiry. A retained lock does not count as held.
 //
 // # Traces
 //
-// Each call of Lock or TryLock has a span redlatch.acquire. Each lock has a span redlatch.hold from its acquisition to its end,
-// with a link to the span of the call. Both spans are children of the span in the context of the call. They have the attributes
-// of the metrics, the name of the lock, and its fencing token as redlatch.fence. The outcome of a span redlatch.hold can also be
-// expired. If a call fails because another client holds the lock, its span is not marked as failed.
+// Each call of Lock or TryLock has a span named redlatch.acquire. Each acquired lock has a span named redlatch.hold,
+// which lasts as long as the lock is held. This span has a link to the span of the call that has acquired the lock.
+// Both spans are children of the span in the caller's context.
+//
+// The spans have the same attributes as the metrics. They also have the name of the lock, and the attribute
+// redlatch.fence with the fencing token. In a span redlatch.hold, the attribute redlatch.outcome can also be "expired".
+// If a call fails because another client holds the lock, its span is not marked as failed.
 //
 // # Errors
 //
@@ -74,7 +81,7 @@ type Option func(*config)
 type config struct {
 	meters     metric.MeterProvider
 	tracers    trace.TracerProvider
-	lockName   func(string) string // nil: metrics have no names
+	lockName   func(string) string // nil if metrics do not contain the names of locks
 	attributes []attribute.KeyValue
 }
 
@@ -84,11 +91,13 @@ func WithMeterProvider(p metric.MeterProvider) Option { return func(c *config) {
 // WithTracerProvider makes the hook use p for spans, instead of the global provider.
 func WithTracerProvider(p trace.TracerProvider) Option { return func(c *config) { c.tracers = p } }
 
-// WithLockName adds the attribute redlatch.lock.name to the metrics. The function maps the name of a lock to the value of the
-// attribute. It must always return the same value for the same name. If it returns "", the attribute is left out.
+// WithLockName adds the attribute redlatch.lock.name to the metrics. The function maps the name of a lock to the value
+// of the attribute, and must always return the same value for the same name. If it returns "", the metric does not have
+// the attribute.
 //
-// Each value adds a series to every metric. So a program that has a lock for each order should map all their names to "order".
-// Spans always have the whole name.
+// Each value adds a series to every metric, so the function should return only a few different values. For example, it
+// can return "order" for all locks whose names contain the number of an order. Spans always have the full name of the
+// lock.
 func WithLockName(of func(name string) string) Option { return func(c *config) { c.lockName = of } }
 
 // WithAttributes adds attributes to all metrics and spans, for example the name of the group of servers.
@@ -96,8 +105,8 @@ func WithAttributes(attributes ...attribute.KeyValue) Option {
 	return func(c *config) { c.attributes = append(c.attributes, attributes...) }
 }
 
-// NewHook returns a hook for [redlatch.WithHooks] that reports metrics and traces. Errors of the providers go to OpenTelemetry's
-// error handler.
+// NewHook returns a hook for [redlatch.WithHooks] that reports metrics and traces. Errors of the providers go to
+// OpenTelemetry's error handler.
 func NewHook(options ...Option) redlatch.Hook {
 	c := config{meters: otel.GetMeterProvider(), tracers: otel.GetTracerProvider()}
 	for _, option := range options {
@@ -110,5 +119,5 @@ func NewHook(options ...Option) redlatch.Hook {
 		holds:  make(map[uint64]*hold),
 		sets:   make(map[series]metric.MeasurementOption),
 	}
-	return h.tell
+	return h.handle
 }

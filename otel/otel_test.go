@@ -25,17 +25,17 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A world is locks on nodes in memory, and what was measured of them.
+// A world contains a Locker that uses nodes in memory, and the metrics and spans of its locks.
 type world struct {
 	*testing.T
 	locker  *redlatch.Locker
 	hook    redlatch.Hook
-	hooks   redlatch.Option // the hook, for a lock
+	hooks   redlatch.Option // the option that adds the hook to a lock
 	metrics *metric.ManualReader
 	spans   *tracetest.SpanRecorder
 }
 
-// inWorld runs f in virtual time.
+// inWorld runs f in a new world, in virtual time.
 func inWorld(t *testing.T, pools []pool.Pool, options []otel.Option, f func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -51,11 +51,11 @@ func inWorld(t *testing.T, pools []pool.Pool, options []otel.Option, f func(w *w
 	})
 }
 
-// series returns all that was measured, as "name{key=value}": of a histogram how many there were
-// and their sum, "2 in 1.5s". What never was but 0 is left out.
+// series returns the value of each series, by its name and attributes: "name{key=value}". The value of a histogram is
+// the count and the sum: "2 in 1.5s".
 func (w *world) series() map[string]string {
 	w.Helper()
-	synctest.Wait() // some things are told in the background
+	synctest.Wait() // some events are reported in the background
 	var all metricdata.ResourceMetrics
 	if err := w.metrics.Collect(context.Background(), &all); err != nil {
 		w.Fatal(err)
@@ -74,7 +74,7 @@ func (w *world) series() map[string]string {
 					series[name+text(p.Attributes)] = fmt.Sprint(p.Value)
 				}
 			default:
-				w.Errorf("%s is a %T", m.Name, m.Data)
+				w.Errorf("%s has the unexpected type %T", m.Name, m.Data)
 			}
 		}
 	}
@@ -96,12 +96,12 @@ func (w *world) want(want map[string]string) {
 	got := w.series()
 	for _, name := range slices.Sorted(maps.Keys(got)) {
 		if got[name] != want[name] {
-			w.Errorf("%s is %s, want %q", name, got[name], want[name])
+			w.Errorf("%s: got %s, want %q", name, got[name], want[name])
 		}
 	}
 	for name := range want {
 		if _, ok := got[name]; !ok {
-			w.Errorf("there is no %s", name)
+			w.Errorf("got no series %s", name)
 		}
 	}
 }
@@ -113,19 +113,19 @@ func (w *world) must(err error) {
 	}
 }
 
-func TestMetricsOfTwoWhoWantALock(t *testing.T) {
+func TestMetricsOfAContendedLock(t *testing.T) {
 	inWorld(t, []pool.Pool{memory.New()}, nil, func(w *world) {
 		first, second := w.locker.NewMutex("a", w.hooks), w.locker.NewMutex("a", w.hooks)
 		w.must(first.Lock(w.Context()))
 		if err := second.TryLock(w.Context()); err == nil {
-			t.Fatal("two have the lock")
+			t.Fatal("two clients hold the lock")
 		}
 		done := make(chan error)
 		go func() { done <- second.Lock(w.Context()) }()
 		time.Sleep(time.Second)
 		w.want(map[string]string{
-			"acquire.duration{outcome=acquired}":                 "1 in 0s",
-			"acquire.duration{error.type=taken,outcome=refused}": "1 in 0s",
+			"acquire.duration{outcome=acquired}":                "1 in 0s",
+			"acquire.duration{error.type=taken,outcome=failed}": "1 in 0s",
 			"held{}": "1", "waiting{}": "1", "lost{}": "0", "configuration.conflicts{}": "0",
 		})
 		first.Extend(w.Context())
@@ -134,17 +134,17 @@ func TestMetricsOfTwoWhoWantALock(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		second.Unlock(w.Context())
 		w.want(map[string]string{
-			"acquire.duration{outcome=acquired}":                 "2 in 1s",
-			"acquire.duration{error.type=taken,outcome=refused}": "1 in 0s",
-			"extend.duration{}":                                  "1 in 0s",
-			"release.duration{}":                                 "2 in 0s",
-			"hold.duration{outcome=released}":                    "2 in 3s",
-			"held{}":                                             "0", "waiting{}": "0", "lost{}": "0", "configuration.conflicts{}": "0",
+			"acquire.duration{outcome=acquired}":                "2 in 1s",
+			"acquire.duration{error.type=taken,outcome=failed}": "1 in 0s",
+			"extend.duration{}":                                 "1 in 0s",
+			"release.duration{}":                                "2 in 0s",
+			"hold.duration{outcome=released}":                   "2 in 3s",
+			"held{}":                                            "0", "waiting{}": "0", "lost{}": "0", "configuration.conflicts{}": "0",
 		})
 	})
 }
 
-func TestMetricsOfALockThatIsLost(t *testing.T) {
+func TestMetricsOfALostLock(t *testing.T) {
 	node := memory.New()
 	inWorld(t, []pool.Pool{node}, []otel.Option{otel.WithLockName(strings.ToUpper)}, func(w *world) {
 		w.locker.Do(w.Context(), "a", func(ctx context.Context) error {
@@ -155,10 +155,10 @@ func TestMetricsOfALockThatIsLost(t *testing.T) {
 		}, w.hooks)
 		got := w.series()
 		if lost, held := got["lost{lock.name=A}"], got["held{lock.name=A}"]; lost != "1" || held != "0" {
-			t.Errorf("got %v, want one that was lost, and none that is held", got)
+			t.Errorf("got %v, want one lost lock and no held lock", got)
 		}
 		if got["hold.duration{error.type=lost,lock.name=A,outcome=lost}"] == "" {
-			t.Errorf("got %v, want how long it was held", got)
+			t.Errorf("got %v, want the duration of the hold", got)
 		}
 	})
 }
@@ -177,7 +177,7 @@ func TestMetricsOfARetainedLock(t *testing.T) {
 	})
 }
 
-func TestMetricsOfANodeThatFails(t *testing.T) {
+func TestMetricsOfAFailingNode(t *testing.T) {
 	faulty := pooltest.Wrap(memory.New())
 	inWorld(t, []pool.Pool{memory.New(), memory.New(), faulty}, []otel.Option{otel.WithLockName(strings.ToUpper)}, func(w *world) {
 		m := w.locker.NewMutex("a", w.hooks)
@@ -186,15 +186,15 @@ func TestMetricsOfANodeThatFails(t *testing.T) {
 			m.Unlock(w.Context())
 			time.Sleep(10 * time.Second)
 		}
-		faulty.Refuse(fmt.Errorf("it is loading"))
+		faulty.Refuse(fmt.Errorf("the server is loading"))
 		turn()
 		if got := w.series(); got["node.failing{node=2}"] != "1" || got["node.failures{error.type=node_error,node=2}"] != "1" {
-			t.Errorf("got %v, want one node that fails", got)
+			t.Errorf("got %v, want one failing node", got)
 		}
 		faulty.Refuse(nil)
 		turn()
 		if got := w.series(); got["node.failing{node=2}"] != "0" || got["node.failures{error.type=node_error,node=2}"] != "1" {
-			t.Errorf("got %v, want no node that fails, and one that has", got)
+			t.Errorf("got %v, want no failing node, and one earlier failure", got)
 		}
 	})
 }
@@ -202,7 +202,7 @@ func TestMetricsOfANodeThatFails(t *testing.T) {
 func TestMetricsOfConflictingClients(t *testing.T) {
 	a, b, c := memory.New(), memory.New(), memory.New()
 	inWorld(t, []pool.Pool{a, b, c}, nil, func(w *world) {
-		left := redlatch.New(a) // behind, when all others moved on
+		left := redlatch.New(a) // still uses the old configuration
 		for range 10 {
 			w.must(left.Do(w.Context(), "a", func(context.Context) error { return nil }))
 			w.must(w.locker.Do(w.Context(), "b", func(context.Context) error { return nil }, w.hooks))
@@ -214,8 +214,8 @@ func TestMetricsOfConflictingClients(t *testing.T) {
 	})
 }
 
-// A lock that is never unlocked is over when its time is.
-func TestLockThatNobodyUnlocks(t *testing.T) {
+// A lock that is never unlocked no longer counts as held after it has expired.
+func TestMetricsOfAnExpiredLock(t *testing.T) {
 	inWorld(t, []pool.Pool{memory.New()}, nil, func(w *world) {
 		m := w.locker.NewMutex("a", w.hooks, redlatch.WithExpiry(10*time.Second))
 		w.must(m.Lock(w.Context()))
@@ -225,36 +225,37 @@ func TestLockThatNobodyUnlocks(t *testing.T) {
 		}
 		time.Sleep(8 * time.Second)
 		if got := w.series(); got["held{}"] != "1" {
-			t.Errorf("got %v while the lock is held", got)
+			t.Errorf("got %v while the lock is held, want one held lock", got)
 		}
 		time.Sleep(4 * time.Second)
 		if got := w.series(); got["held{}"] != "0" {
-			t.Errorf("got %v when its time is over", got)
+			t.Errorf("got %v after the lock has expired, want no held lock", got)
 		}
 		spans := w.spans.Ended()
 		if len(spans) != 2 || spans[1].Status().Code != codes.Error {
-			t.Errorf("got the spans %v, want that the hold has expired", spans)
+			t.Errorf("got the spans %v, want two, the second with an error", spans)
 		}
 		m.Unlock(w.Context()) // releases the lock after it has expired: the hold must end only once
 		w.must(w.locker.NewMutex("b", w.hooks, redlatch.WithExpiry(10*time.Second)).Lock(w.Context()))
 		if got := w.series(); got["held{}"] != "1" {
-			t.Errorf("got %v while another lock is held", got)
+			t.Errorf("got %v while another lock is held, want one held lock", got)
 		}
 		time.Sleep(12 * time.Second)
 		if got := w.series(); got["held{}"] != "0" {
-			t.Errorf("got %v when that, which was never extended, is over, too", got)
+			t.Errorf("got %v after the other lock has expired, want no held lock", got)
 		}
 	})
 }
 
-// That a lock is another's is no error of a span; that no node answers is one.
-func TestSpansOfRefusals(t *testing.T) {
+// If another client holds the lock, the span of the call is not marked as failed. If the call fails for another reason,
+// the span is marked as failed.
+func TestSpansOfFailedCalls(t *testing.T) {
 	faulty := pooltest.Wrap(memory.New())
 	inWorld(t, []pool.Pool{faulty}, nil, func(w *world) {
 		m := w.locker.NewMutex("a", w.hooks)
 		w.must(m.Lock(w.Context()))
 		w.locker.NewMutex("a", w.hooks).TryLock(w.Context())
-		faulty.Refuse(errors.New("it is loading"))
+		faulty.Refuse(errors.New("the server is loading"))
 		m.Extend(w.Context())
 		w.locker.NewMutex("a", w.hooks).TryLock(w.Context())
 		faulty.Refuse(nil)
@@ -266,11 +267,11 @@ func TestSpansOfRefusals(t *testing.T) {
 		}
 		for i, want := range []codes.Code{codes.Unset, codes.Unset, codes.Error, codes.Unset} {
 			if got := spans[i].Status().Code; got != want {
-				t.Errorf("span %d, %s, has the status %v, want %v", i, spans[i].Name(), got, want)
+				t.Errorf("span %d, %s: got the status %v, want %v", i, spans[i].Name(), got, want)
 			}
 		}
 		if events := spans[3].Events(); len(events) != 1 || events[0].Name != "extend failed" {
-			t.Errorf("the hold has the events %v, want that it could not be extended", events)
+			t.Errorf("got the events %v for the hold, want one failed extension", events)
 		}
 	})
 }
@@ -285,7 +286,7 @@ func TestAttributes(t *testing.T) {
 		w.must(w.locker.NewMutex("known", w.hooks).Lock(w.Context()))
 		got := w.series()
 		if got["held{group=eu}"] != "1" || got["held{group=eu,lock.name=known}"] != "1" {
-			t.Errorf("got %v, want one lock that has a name, and one that has none", got)
+			t.Errorf("got %v, want one lock with a name, and one without", got)
 		}
 	})
 }
@@ -319,10 +320,10 @@ func TestSpans(t *testing.T) {
 			{hold, "redlatch.hold", time.Second, 61 * time.Second, "released"},
 		} {
 			if s.Name() != s.name || s.StartTime().Sub(start) != s.from || s.EndTime().Sub(start) != s.to {
-				t.Errorf("%s was from %v to %v, want %s from %v to %v", s.Name(), s.StartTime().Sub(start), s.EndTime().Sub(start), s.name, s.from, s.to)
+				t.Errorf("got the span %s from %v to %v, want %s from %v to %v", s.Name(), s.StartTime().Sub(start), s.EndTime().Sub(start), s.name, s.from, s.to)
 			}
 			if s.Parent().SpanID() != request.SpanContext().SpanID() {
-				t.Errorf("%s is no child of the request", s.name)
+				t.Errorf("%s is not a child of the request", s.name)
 			}
 			attributes := attribute.NewSet(s.Attributes()...)
 			for _, want := range []attribute.KeyValue{
@@ -335,11 +336,11 @@ func TestSpans(t *testing.T) {
 				}
 			}
 			if !attributes.HasValue("redlatch.fence") {
-				t.Errorf("%s has no fence: %v", s.name, attributes.Encoded(attribute.DefaultEncoder()))
+				t.Errorf("%s has no fencing token: %v", s.name, attributes.Encoded(attribute.DefaultEncoder()))
 			}
 		}
 		if links := hold.Links(); len(links) != 1 || links[0].SpanContext.SpanID() != acquire.SpanContext().SpanID() {
-			t.Errorf("the hold has the links %v, want one to how it was acquired", links)
+			t.Errorf("got the links %v for the hold, want one to the span of the Lock", links)
 		}
 	})
 }

@@ -11,7 +11,8 @@ const (
 	withGuard                       // the record of the restart guard
 )
 
-// helpers returns the helper keys that the request uses if the server accepts them.
+// helpers returns all helper keys that the request can use. Some of them are optional: see
+// [Request.required].
 func (req *Request) helpers() helpers {
 	var h helpers
 	if req.Op == Acquire && req.Wait || req.Op == Release && (req.HandOver || req.Again || req.RetainAs != "") {
@@ -26,7 +27,7 @@ func (req *Request) helpers() helpers {
 	return h
 }
 
-// required returns the helper keys without which the request must not succeed.
+// required returns the helper keys without which the request must fail.
 func (req *Request) required() helpers {
 	if req.Op != Acquire {
 		return 0
@@ -34,10 +35,12 @@ func (req *Request) required() helpers {
 	return req.helpers() &^ withQueue
 }
 
-// NeedsFenceOrGuard reports whether the request must not succeed without a fencing token or the restart guard.
+// NeedsFenceOrGuard reports whether the request requires a fencing token or the restart guard. If
+// the node does not support them, the request must fail.
 func (req *Request) NeedsFenceOrGuard() bool { return req.required() != 0 }
 
-// command returns the script that serves the request with the given helper keys, and the command that runs it.
+// command returns the script for the request with the given helper keys, and the command that runs
+// the script.
 func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	c := append(make([]any, 0, 9), "EVALSHA", nil, nil, k.lock)
 	if h&withQueue != 0 {
@@ -96,7 +99,7 @@ func (req *Request) waitFlags(h helpers) string {
 	if req.Again {
 		flags += "again "
 	}
-	if req.TellNext {
+	if req.ReportNext {
 		flags += "next"
 	}
 	return flags
@@ -112,9 +115,13 @@ func (req *Request) handoverFlags() string {
 	return "hand"
 }
 
-// QueueScript returns the script for a request that uses the wait queue, and its arguments, the two keys first. It
-// returns false if the request does not use the queue, if the lock can have none, or if the request needs a fencing
-// token or the restart guard. Call PrepareRetain before QueueScript.
+// QueueScript returns the script that serves a request with the wait queue, and the arguments of
+// the script. The first two arguments are the script's keys. Call [Request.PrepareRetain] before
+// QueueScript.
+//
+// QueueScript returns false if the request does not use the wait queue, or if the lock cannot have
+// a wait queue: see [HasHelperKeys]. It also returns false if the request requires a fencing token
+// or the restart guard.
 func (req Request) QueueScript() (s Script, keysAndArgs []any, ok bool) {
 	k := keysOf(req.Name)
 	if k.queue == nil || req.helpers() != withQueue {
@@ -124,7 +131,7 @@ func (req Request) QueueScript() (s Script, keysAndArgs []any, ok bool) {
 	return *script, command[3:], true
 }
 
-// QueueAnswer reads the reply of the script that [Request.QueueScript] has returned.
+// QueueAnswer converts the reply of a script from [Request.QueueScript] into an Answer.
 func (req Request) QueueAnswer(reply any) (Answer, error) {
 	if req.Op != Acquire {
 		return req.stateAnswer(reply)
@@ -132,7 +139,7 @@ func (req Request) QueueAnswer(reply any) (Answer, error) {
 	return req.waitAnswer(reply)
 }
 
-// waitAnswer reads the reply of wait.lua.
+// waitAnswer converts the reply of wait.lua into an Answer.
 func (req *Request) waitAnswer(reply any) (Answer, error) {
 	if r, _ := reply.([]any); len(r) == 6 {
 		state, ok1 := r[0].(int64)
@@ -140,13 +147,13 @@ func (req *Request) waitAnswer(reply any) (Answer, error) {
 		place, ok3 := r[2].(int64)
 		owner, ok4 := r[3].(string)
 		next, ok5 := r[4].(string)
-		heard, ok6 := r[5].(int64)
+		subscribed, ok6 := r[5].(int64)
 		s, ok7 := stateOf(state)
-		if ttl == 0 && s == Other { // the key is still there, and 0 would mean that its time to live is not known
+		if ttl == 0 && s == Other { // the key still exists, but a TTL of 0 would mean that its time to live is unknown
 			ttl = 1
 		}
 		if ok1 && ok2 && ok3 && ok4 && ok5 && ok6 && ok7 && s != Absent && place >= int64(Joined) {
-			return Answer{State: s, TTL: ttlOf(ttl), Place: int(place), Owner: owner, Next: next, Unheard: heard == 0}, nil
+			return Answer{State: s, TTL: ttlOf(ttl), Place: int(place), Owner: owner, Next: next, NotSubscribed: subscribed == 0}, nil
 		}
 	}
 	return Answer{}, unexpected(req.Op, reply)

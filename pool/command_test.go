@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// waiting is a reply of wait.lua.
+// waiting returns a reply of wait.lua.
 func waiting(state, ttl, place int64, owner, next string) []any {
 	return []any{state, ttl, place, owner, next, int64(1)}
 }
@@ -64,16 +64,16 @@ const (
 	shaRelease = "EVALSHA release 1 k v"
 )
 
-// A request that uses the wait queue is one command.
+// A request that uses the wait queue sends one command.
 func TestQueueCommands(t *testing.T) {
 	wait := Request{Op: Acquire, Name: "k", Value: "v", Expiry: 1500 * time.Millisecond, Wait: true, Waited: 2 * time.Second, Inbox: "in"}
 	listens, again, all, braced := wait, wait, wait, wait
 	listens.Listens, again.Again, braced.Name = true, true, "}"
-	all.Listens, all.Again, all.TellNext = true, true, true
+	all.Listens, all.Again, all.ReportNext = true, true, true
 	release := Request{Op: Release, Name: "k", Value: "v", Inbox: "in"}
 	hand, leave, both := release, release, release
 	hand.HandOver, hand.Next, leave.Again, both.HandOver, both.Again = true, "in w", true, true, true
-	noLine := Answer{State: Other, TTL: 250 * time.Millisecond, Owner: "w"}
+	noQueue := Answer{State: Other, TTL: 250 * time.Millisecond, Owner: "w"}
 
 	for _, test := range []struct {
 		name    string
@@ -88,7 +88,7 @@ func TestQueueCommands(t *testing.T) {
 		{"wait, all at once", all, []any{waiting(1, 0, 0, "", "in w")}, Answer{State: Yes, Next: "in w"}, []string{shaWait + "listens again next"}},
 		{"wait, no script", wait, []any{noScript, waiting(1, 0, 0, "", "")}, Answer{State: Yes}, []string{shaWait, "EVAL" + strings.TrimPrefix(shaWait, "EVALSHA")}},
 		{"wait, reply lost", again, []any{errClosed, waiting(1, 0, 0, "", "")}, Answer{State: Yes, Resent: true}, []string{shaWait + "again ", shaWait + "again "}},
-		{"wait, no queue possible", braced, []any{waiting(0, 250, 0, "w", "")}, noLine, []string{strings.ReplaceAll(shaWaitOne, "k", "}")}},
+		{"wait, no queue possible", braced, []any{waiting(0, 250, 0, "w", "")}, noQueue, []string{strings.ReplaceAll(shaWaitOne, "k", "}")}},
 
 		{"hand over", hand, []any{int64(1)}, Answer{State: Yes}, []string{shaHand + "hand in in w"}},
 		{"leave", leave, []any{int64(0)}, Answer{State: Other}, []string{shaHand + "leave in "}},
@@ -119,8 +119,8 @@ func TestQueueCommands(t *testing.T) {
 	}
 }
 
-// However a server refuses helper keys, each operation works with the lock's key alone. After a refusal that is usually for good,
-// the wait queue is not used for a while.
+// If a server refuses the helper keys for any reason, each operation works with the lock's key
+// alone. After a permanent refusal, requests avoid the wait queue for a while.
 func TestRefusedHelperKeys(t *testing.T) {
 	request := func(op Op, change func(req *Request)) Request {
 		req := Request{Op: op, Name: "k", Value: "v", Expiry: 1500 * time.Millisecond, Timeout: time.Second, Inbox: "in"}
@@ -130,9 +130,9 @@ func TestRefusedHelperKeys(t *testing.T) {
 	operations := []struct {
 		name         string
 		req          Request
-		with         string // the command with helper keys
+		with         string // the command that uses the helper keys
 		without      string
-		reply        any // to both
+		reply        any // the reply to both commands
 		want         Answer
 		leavesQueued bool
 	}{
@@ -147,7 +147,7 @@ func TestRefusedHelperKeys(t *testing.T) {
 		{"retain", request(Release, func(req *Request) { req.RetainAs, req.RetainUntil = "r", time.Now().Add(time.Hour) }),
 			"EVALSHA retain 2 k k:redlatch:{k}:queue v r 3600000", "EVALSHA retain 1 k v r 3600000", int64(1), Answer{State: Yes, Retained: true}, false},
 	}
-	refusals := map[string]bool{ // whether they are for good, as it seems
+	refusals := map[string]bool{ // the value tells whether the refusal is permanent
 		"TRYAGAIN Multiple keys request during rehashing of slot":                      false,
 		"ASK 7629 127.0.0.1:7001":                                                      false,
 		"MOVED 7629 127.0.0.1:7001":                                                    false,
@@ -160,7 +160,7 @@ func TestRefusedHelperKeys(t *testing.T) {
 		"ERR 'EVALSHA' command keys must in same slot":                                 true,
 		"ERR Error running script (call to f_1): @user_script: 1: WRONGTYPE Operation": true,
 	}
-	for refusal, forGood := range refusals {
+	for refusal, permanent := range refusals {
 		for _, o := range operations {
 			synctest.Test(t, func(t *testing.T) {
 				if o.req.RetainAs != "" {
@@ -179,12 +179,12 @@ func TestRefusedHelperKeys(t *testing.T) {
 					}
 				}
 				first := o.want
-				first.Queued = o.leavesQueued && !forGood
+				first.Queued = o.leavesQueued && !permanent
 				ask(first, o.with, o.without)
-				if forGood && o.req.Op != Extend {
+				if permanent && o.req.Op != Extend {
 					server.replies = []any{o.reply}
 					ask(o.want, o.without)
-					time.Sleep(refusedFor)
+					time.Sleep(refusalTTL)
 				}
 				server.replies = []any{o.reply}
 				if o.req.Op == Extend {
@@ -197,8 +197,9 @@ func TestRefusedHelperKeys(t *testing.T) {
 	}
 }
 
-// A refusal that has nothing to do with keys is not tried again without helper keys.
-func TestRefusedForAnotherReason(t *testing.T) {
+// If the server refuses a request for a reason unrelated to keys, Ask does not retry without helper
+// keys.
+func TestRefusedForOtherReasons(t *testing.T) {
 	wait := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Timeout: time.Second, Wait: true}
 	for _, refusal := range []error{quarantine, NotSent(noPerm), errReplica, errClosed} {
 		server := &scripted{t: t, replies: []any{refusal, refusal}}
@@ -208,15 +209,15 @@ func TestRefusedForAnotherReason(t *testing.T) {
 	}
 }
 
-// If the server refuses the lock's own key as well, nothing is known of the helper keys.
-func TestRefusedAltogether(t *testing.T) {
+// If the server refuses the lock's own key as well, the refusal of the helper keys is not recorded.
+func TestAllKeysRefused(t *testing.T) {
 	wait := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Timeout: time.Second, Wait: true}
 	server := &scripted{t: t, replies: []any{noPerm, wrong}}
 	node := NewRedis(server)
 	if _, err := node.Ask(t.Context(), wait); !errors.Is(err, wrong) {
-		t.Errorf("got %v, want the refusal of the lock's own key", err)
+		t.Errorf("got %v, want the error for the lock's own key", err)
 	}
 	if node.refusals.Recent("k") {
-		t.Error("the next request would not use the wait queue")
+		t.Error("the refusal was recorded, want requests to use the wait queue")
 	}
 }

@@ -13,68 +13,68 @@ import (
 	"time"
 )
 
-// Whatever a server says, and however its connections break, Ask is answered by no
-// more than its replies show, and comes to its end.
+// Ask returns for any replies and any broken connections. It never returns an answer that the
+// replies do not justify.
 func FuzzRedis(f *testing.F) {
 	plain, timed := Request{Op: Acquire}, Request{Op: Acquire, Timeout: time.Second}
 	explain, reused := Request{Op: Acquire, Explain: true}, Request{Op: Acquire, Reused: true}
 	extend, release, check := Request{Op: Extend}, Request{Op: Release}, Request{Op: Check}
-	wait, waitAgain := Request{Op: Acquire, Wait: true, Listens: true}, Request{Op: Acquire, Wait: true, Again: true, TellNext: true}
+	wait, waitAgain := Request{Op: Acquire, Wait: true, Listens: true}, Request{Op: Acquire, Wait: true, Again: true, ReportNext: true}
 	hand, leave := Request{Op: Release, HandOver: true}, Request{Op: Release, Again: true}
 	fenced, guarded := Request{Op: Acquire, Fenced: true}, Request{Op: Acquire, Guard: time.Hour, Reused: true}
-	careful := Request{Op: Acquire, Fenced: true, Fence: 7, Guard: time.Hour, Wait: true, TellNext: true}
+	all := Request{Op: Acquire, Fenced: true, Fence: 7, Guard: time.Hour, Wait: true, ReportNext: true}
 	raise, with := Request{Op: Extend, Fence: 7}, Request{Op: Acquire, Fence: 7}
 	retain := Request{Op: Release, HandOver: true, RetainAs: "kept"}
-	mine, old := []byte{sayPair, 1, 0}, []byte{sayPair, 1, 0x80}
-	forEver := binary.BigEndian.AppendUint64([]byte{sayAny, 1}, math.MaxInt64)
+	mine, old := []byte{replyPair, 1, 0}, []byte{replyPair, 1, 0x80}
+	forEver := binary.BigEndian.AppendUint64([]byte{replyAny, 1}, math.MaxInt64)
 	for _, seed := range [][]byte{
-		play(0, plain, []byte{sayOK}),
-		play(0, plain, []byte{sayNil}),
-		play(2, plain, []byte{sayClosed}, []byte{sayNil}, mine),
-		play(2, plain, []byte{sayClosed}, []byte{sayNil}, old),
-		play(2, plain, []byte{sayClosed}, []byte{sayNil}, []byte{sayPair, 0, 0}),
-		play(2, plain, []byte{sayClosed}, []byte{sayNil}, []byte{sayNotSent}),
-		play(2, plain, []byte{sayClosed}, []byte{sayEnded, 0}),
-		play(2, plain, []byte{sayEnded, 1}, check, mine),
-		play(0, plain, []byte{sayNil | resent}, []byte{sayRefused, 0}, mine),
-		play(0, reused, []byte{sayNil | resent}, mine),
-		play(0, timed, []byte{sayClosed | slowly, 60}, []byte{sayOK | slowly, 100}),
-		play(0, explain, []byte{sayOwned, 2, 0}),
-		play(0, explain, []byte{sayOwned, 0xff, 0}),
-		play(0, explain, []byte{sayRefused, 0}, []byte{sayOwned | resent, 2, 0}),
-		play(0, extend, []byte{sayNumber, 1}),
-		play(0, release, []byte{sayClosed}, []byte{sayClosed}, []byte{sayNumber, 0xff}),
-		play(0, release, []byte{sayWords, 3, 'E', 'R', 'R'}),
-		play(0, check, []byte{sayPair, 3, 0}, check, []byte{sayPair, 0xfe, 0}, check, []byte{sayNumber, 1}),
-		play(0, explain, []byte{sayOwned, 3, 0}, explain, mine, explain, []byte{sayList, 3, sayNumber, 1, sayNumber, 1, sayNumber, 1}),
-		play(0, check, mine, check, forEver, check, []byte{sayOdd, 3}),
-		play(0, check, []byte{sayNotSentInTime}, check, []byte{sayNoAnswer | wrapped}, check, []byte{sayNotSentAfterEnd}),
-		play(9, check),
-		play(0, wait, []byte{sayWaiting, 1, 0, 0, 0, 0}, waitAgain, []byte{sayWaiting, 1, 0, 0, 0, 4, 'i', 'n', ' ', 'w'}),
-		play(0, wait, []byte{sayWaiting, 0, 0, 0xff, 1, 'w', 0}, waitAgain, []byte{sayWaiting, 0, 0x80, 3, 1, 'w', 0}),
-		play(0, wait, []byte{sayWaiting, 0xff, 0, 0, 0, 0}, wait, []byte{sayWaiting, 0, 0, 0xfe, 0, 0}, wait, []byte{sayList, 5}, wait, mine),
-		play(2, wait, []byte{sayClosed}, []byte{sayWaiting, 1, 0, 0, 0, 0}, wait, []byte{sayRefused, 0}, []byte{sayWaiting, 0, 0, 1, 0, 0}),
-		play(0, wait, []byte{sayRefused, 3}, []byte{sayOwned, 0, 0}, wait, []byte{sayOwned, 1, 0}, hand, []byte{sayNumber, 1}),
-		play(0, wait, []byte{sayRefused, 3}, []byte{sayRefused, 3}, wait, []byte{sayRefused, 2}, []byte{sayRefused, 6}, wait, []byte{sayRefused, 6}),
-		play(0, hand, []byte{sayNumber, 1}, leave, []byte{sayNumber, 0}, hand, []byte{sayNumber, 0xff}, leave, []byte{sayOK}),
-		play(2, hand, []byte{sayClosed}, []byte{sayRefused, 0}, []byte{sayNumber, 0}, hand, []byte{sayRefused, 1}, []byte{sayNumber, 0}),
-		play(0, fenced, []byte{sayFenced, 1, 0, 42}, fenced, []byte{sayFenced, 1, 0, 0}, fenced, []byte{sayFenced, 0, 9, 0}, fenced, mine, fenced, []byte{sayOK}),
-		play(2, fenced, []byte{sayClosed}, []byte{sayFenced, 2, 0, 42}, fenced, []byte{sayClosed}, []byte{sayFenced, 2, 0x80, 42}, fenced, []byte{sayFenced, 1, 0, 0xff}),
-		play(0, guarded, []byte{sayFenced, 1, 0, 0}, guarded, []byte{sayRefused, 9}, guarded, []byte{sayFenced, 1, 0, 1}, guarded, []byte{sayRefused, 3}),
-		play(2, guarded, []byte{sayClosed}, []byte{sayFenced, 2, 0, 0}, guarded, []byte{sayFenced | resent, 2, 0x80, 0}),
-		play(0, careful, []byte{sayFencedWaiting, 1, 0, 0xff, 0, 0, 42}, careful, []byte{sayRefused, 3}, []byte{sayFenced, 1, 0, 42}, careful, []byte{sayFenced, 0, 9, 0}),
-		play(0, careful, []byte{sayFencedWaiting, 0, 0, 3, 1, 'w', 0, 0}, careful, []byte{sayWaiting, 1, 0, 0xff, 0, 0}, careful, []byte{sayFencedWaiting, 1, 0, 0xff, 0, 0, 0}),
-		play(0, careful, []byte{sayRefused, 3}, []byte{sayRefused, 0}, []byte{sayOwned, 1, 0}),
-		play(0, raise, []byte{sayNumber, 1}, raise, []byte{sayNumber, 0}, raise, []byte{sayOK}, raise, []byte{sayRefused, 0}, []byte{sayNumber, 0xff}),
-		play(0, with, []byte{sayFenced, 1, 0, 0}, with, []byte{sayFenced, 1, 0, 42}),
-		play(0, retain, []byte{sayNumber, 1}, retain, []byte{sayNumber, 0}, retain, []byte{sayPair, 1, 0}, retain, []byte{sayRefused, 3}, []byte{sayRefused, 0}, []byte{sayNumber, 1}),
-		play(2, retain, []byte{sayClosed | slowly, 100}, []byte{sayNumber | slowly, 100, 1}, retain, []byte{sayClosed | slowly, 200}, []byte{sayRefused, 3}, []byte{sayNumber, 0}),
+		encodeScript(0, plain, []byte{replyOK}),
+		encodeScript(0, plain, []byte{replyNil}),
+		encodeScript(2, plain, []byte{replyClosed}, []byte{replyNil}, mine),
+		encodeScript(2, plain, []byte{replyClosed}, []byte{replyNil}, old),
+		encodeScript(2, plain, []byte{replyClosed}, []byte{replyNil}, []byte{replyPair, 0, 0}),
+		encodeScript(2, plain, []byte{replyClosed}, []byte{replyNil}, []byte{replyNotSent}),
+		encodeScript(2, plain, []byte{replyClosed}, []byte{replyEnded, 0}),
+		encodeScript(2, plain, []byte{replyEnded, 1}, check, mine),
+		encodeScript(0, plain, []byte{replyNil | resent}, []byte{replyRefused, 0}, mine),
+		encodeScript(0, reused, []byte{replyNil | resent}, mine),
+		encodeScript(0, timed, []byte{replyClosed | slowly, 60}, []byte{replyOK | slowly, 100}),
+		encodeScript(0, explain, []byte{replyOwned, 2, 0}),
+		encodeScript(0, explain, []byte{replyOwned, 0xff, 0}),
+		encodeScript(0, explain, []byte{replyRefused, 0}, []byte{replyOwned | resent, 2, 0}),
+		encodeScript(0, extend, []byte{replyNumber, 1}),
+		encodeScript(0, release, []byte{replyClosed}, []byte{replyClosed}, []byte{replyNumber, 0xff}),
+		encodeScript(0, release, []byte{replyErrorText, 3, 'E', 'R', 'R'}),
+		encodeScript(0, check, []byte{replyPair, 3, 0}, check, []byte{replyPair, 0xfe, 0}, check, []byte{replyNumber, 1}),
+		encodeScript(0, explain, []byte{replyOwned, 3, 0}, explain, mine, explain, []byte{replyList, 3, replyNumber, 1, replyNumber, 1, replyNumber, 1}),
+		encodeScript(0, check, mine, check, forEver, check, []byte{replyOdd, 3}),
+		encodeScript(0, check, []byte{replyNotSentInTime}, check, []byte{replyNoAnswer | wrapped}, check, []byte{replyNotSentAfterEnd}),
+		encodeScript(9, check),
+		encodeScript(0, wait, []byte{replyWaiting, 1, 0, 0, 0, 0}, waitAgain, []byte{replyWaiting, 1, 0, 0, 0, 4, 'i', 'n', ' ', 'w'}),
+		encodeScript(0, wait, []byte{replyWaiting, 0, 0, 0xff, 1, 'w', 0}, waitAgain, []byte{replyWaiting, 0, 0x80, 3, 1, 'w', 0}),
+		encodeScript(0, wait, []byte{replyWaiting, 0xff, 0, 0, 0, 0}, wait, []byte{replyWaiting, 0, 0, 0xfe, 0, 0}, wait, []byte{replyList, 5}, wait, mine),
+		encodeScript(2, wait, []byte{replyClosed}, []byte{replyWaiting, 1, 0, 0, 0, 0}, wait, []byte{replyRefused, 0}, []byte{replyWaiting, 0, 0, 1, 0, 0}),
+		encodeScript(0, wait, []byte{replyRefused, 3}, []byte{replyOwned, 0, 0}, wait, []byte{replyOwned, 1, 0}, hand, []byte{replyNumber, 1}),
+		encodeScript(0, wait, []byte{replyRefused, 3}, []byte{replyRefused, 3}, wait, []byte{replyRefused, 2}, []byte{replyRefused, 6}, wait, []byte{replyRefused, 6}),
+		encodeScript(0, hand, []byte{replyNumber, 1}, leave, []byte{replyNumber, 0}, hand, []byte{replyNumber, 0xff}, leave, []byte{replyOK}),
+		encodeScript(2, hand, []byte{replyClosed}, []byte{replyRefused, 0}, []byte{replyNumber, 0}, hand, []byte{replyRefused, 1}, []byte{replyNumber, 0}),
+		encodeScript(0, fenced, []byte{replyFenced, 1, 0, 42}, fenced, []byte{replyFenced, 1, 0, 0}, fenced, []byte{replyFenced, 0, 9, 0}, fenced, mine, fenced, []byte{replyOK}),
+		encodeScript(2, fenced, []byte{replyClosed}, []byte{replyFenced, 2, 0, 42}, fenced, []byte{replyClosed}, []byte{replyFenced, 2, 0x80, 42}, fenced, []byte{replyFenced, 1, 0, 0xff}),
+		encodeScript(0, guarded, []byte{replyFenced, 1, 0, 0}, guarded, []byte{replyRefused, 9}, guarded, []byte{replyFenced, 1, 0, 1}, guarded, []byte{replyRefused, 3}),
+		encodeScript(2, guarded, []byte{replyClosed}, []byte{replyFenced, 2, 0, 0}, guarded, []byte{replyFenced | resent, 2, 0x80, 0}),
+		encodeScript(0, all, []byte{replyFencedWaiting, 1, 0, 0xff, 0, 0, 42}, all, []byte{replyRefused, 3}, []byte{replyFenced, 1, 0, 42}, all, []byte{replyFenced, 0, 9, 0}),
+		encodeScript(0, all, []byte{replyFencedWaiting, 0, 0, 3, 1, 'w', 0, 0}, all, []byte{replyWaiting, 1, 0, 0xff, 0, 0}, all, []byte{replyFencedWaiting, 1, 0, 0xff, 0, 0, 0}),
+		encodeScript(0, all, []byte{replyRefused, 3}, []byte{replyRefused, 0}, []byte{replyOwned, 1, 0}),
+		encodeScript(0, raise, []byte{replyNumber, 1}, raise, []byte{replyNumber, 0}, raise, []byte{replyOK}, raise, []byte{replyRefused, 0}, []byte{replyNumber, 0xff}),
+		encodeScript(0, with, []byte{replyFenced, 1, 0, 0}, with, []byte{replyFenced, 1, 0, 42}),
+		encodeScript(0, retain, []byte{replyNumber, 1}, retain, []byte{replyNumber, 0}, retain, []byte{replyPair, 1, 0}, retain, []byte{replyRefused, 3}, []byte{replyRefused, 0}, []byte{replyNumber, 1}),
+		encodeScript(2, retain, []byte{replyClosed | slowly, 100}, []byte{replyNumber | slowly, 100, 1}, retain, []byte{replyClosed | slowly, 200}, []byte{replyRefused, 3}, []byte{replyNumber, 0}),
 	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, script []byte) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &babbler{t: t, script: script}
+			s := &fuzzServer{t: t, script: script}
 			s.idle = s.number() % 10
 			node := NewRedis(s)
 			for more := true; more; more = len(s.script) > 0 {
@@ -84,42 +84,43 @@ func FuzzRedis(f *testing.F) {
 	})
 }
 
-// What a babbler says: the lower bits of a byte of its script.
+// In the script of a fuzzServer, the lower bits of a byte select a reply or an error. The comment
+// of each constant describes the bytes that follow.
 const (
-	sayNil byte = iota
-	sayOK
-	sayNumber  // and which: one byte
-	sayText    // and its length, and its bytes
-	sayPair    // and a number: one byte, and a time to live: one byte on either side of the expiry
-	sayAny     // and a number: one byte, and a time to live: eight bytes
-	sayList    // and its length, and what is in it
-	sayOdd     // and which of what RESP3 and the client libraries may make of a reply
-	sayRefused // and which of the usual refusals
-	sayWords   // a refusal, and its length, and its words
-	sayNotSent
-	sayNotSentInTime
-	sayNotSentAfterEnd
-	sayNoAnswer
-	sayClosed
-	sayEnded // the caller's context, and what else
-	sayError
-	sayWaiting       // as sayPair, and a place: one byte, and an owner and a next: as sayText
-	sayFenced        // as sayOwned, and a fence: one byte
-	sayFencedWaiting // as sayWaiting, and a fence: one byte
-	sayOwned         // as sayPair, and the key's value: that of the client if the number is 2, which stands for 0
-	things
+	replyNil byte = iota
+	replyOK
+	replyNumber    // the number: one byte
+	replyText      // the length, then the text
+	replyPair      // one byte for a number, and one for the difference between the key's time to live and the expiry
+	replyAny       // one byte for a number, and eight bytes for a time to live
+	replyList      // the length, then the elements
+	replyOdd       // the index of an unusual reply
+	replyRefused   // the index of a common error reply
+	replyErrorText // the length, then the text of an error reply
+	replyNotSent
+	replyNotSentInTime
+	replyNotSentAfterEnd
+	replyNoAnswer
+	replyClosed
+	replyEnded // the index of a reply or an error; the caller's context is cancelled
+	replyError
+	replyWaiting       // the bytes of a replyPair, one byte for the place, and two texts: the owner and the next client
+	replyFenced        // the bytes of a replyOwned, and one byte for a fencing token
+	replyFencedWaiting // the bytes of a replyWaiting, and one byte for a fencing token
+	replyOwned         // the bytes of a replyPair; the number 2 means that the key holds the client's own value
+	replyKinds
 )
 
-// And the upper ones.
+// The upper bits of the same byte modify the reply.
 const (
-	slowly  byte = 1 << (5 + iota) // after so many hundredths of a second: one byte
-	resent                         // the client library sent the command again
-	wrapped                        // an error within another
+	slowly  byte = 1 << (5 + iota) // the server delays the reply; the next byte is the delay in hundredths of a second
+	resent                         // the client library has sent the command more than once
+	wrapped                        // another error wraps the selected error
 )
 
-// play returns the script of a babbler with so many idle connections: requests, and
-// what they are answered.
-func play(idle byte, steps ...any) []byte {
+// encodeScript returns the script of a fuzzServer with the given number of idle connections. Each
+// step is a request, or the bytes of a reply.
+func encodeScript(idle byte, steps ...any) []byte {
 	script := []byte{idle}
 	for _, step := range steps {
 		switch step := step.(type) {
@@ -133,19 +134,19 @@ func play(idle byte, steps ...any) []byte {
 				}
 			}
 			tail := byte(1)
-			for bit, set := range []bool{step.Wait, step.Again, step.Listens, step.HandOver, step.TellNext} {
+			for bit, set := range []bool{step.Wait, step.Again, step.Listens, step.HandOver, step.ReportNext} {
 				if set {
 					tail |= 8 << bit
 				}
 			}
-			care := byte(0)
+			extras := byte(0)
 			for bit, set := range []bool{step.Fenced, step.Fence > 0, step.Guard > 0, step.RetainAs != ""} {
 				if set {
-					care |= 1 << bit
+					extras |= 1 << bit
 				}
 			}
-			if care != 0 {
-				script = append(script, head, tail&^7|andMore, care)
+			if extras != 0 {
+				script = append(script, head, tail&^7|moreFlags, extras)
 				continue
 			}
 			script = append(script, head, tail)
@@ -154,13 +155,14 @@ func play(idle byte, steps ...any) []byte {
 	return script
 }
 
-// andMore is the expiry of a request, 1500ms, of which more is told: a byte with what it
-// asks for besides the lock.
-const andMore = 7
+// moreFlags is a value of the three lowest bits in the second byte of a request. It stands for an
+// expiry of 1500ms, and means that a third byte follows. The third byte contains flags for the
+// fencing token, the restart guard and RetainAs.
+const moreFlags = 7
 
-// A babbler is a server that says what its script says, and when that has come to
-// its end closes every connection.
-type babbler struct {
+// A fuzzServer is a server that returns the replies in its script. After the end of the script, it
+// closes each connection.
+type fuzzServer struct {
 	t      *testing.T
 	script []byte
 	idle   int
@@ -169,7 +171,7 @@ type babbler struct {
 	sent   []exchange
 }
 
-// exchange is one command, and what became of it.
+// exchange is a command with its reply.
 type exchange struct {
 	args   []any
 	reply  any
@@ -177,18 +179,18 @@ type exchange struct {
 	err    error
 }
 
-// ask puts the request that the script goes on with, and judges the answer.
-func (s *babbler) ask(node *Redis) {
+// ask sends the next request of the script and checks the answer.
+func (s *fuzzServer) ask(node *Redis) {
 	head, tail := s.byte(), s.byte()
 	expiries := []time.Duration{0, 1500 * time.Millisecond, time.Millisecond, 1999 * time.Microsecond, time.Hour, math.MaxInt64, 0, 1500 * time.Millisecond}
 	req := Request{
 		Op: Op(head & 7), Name: "k", Value: "v", Explain: head&8 != 0, Reused: head&16 != 0, Expiry: expiries[tail&7],
-		Wait: tail&8 != 0, Again: tail&16 != 0, Inbox: "in", Listens: tail&32 != 0, HandOver: tail&64 != 0, TellNext: tail&128 != 0,
+		Wait: tail&8 != 0, Again: tail&16 != 0, Inbox: "in", Listens: tail&32 != 0, HandOver: tail&64 != 0, ReportNext: tail&128 != 0,
 	}
-	if tail&7 == andMore {
-		care := s.byte()
-		req.Fenced, req.Fence, req.Guard = care&1 == 1, uint64(care>>1&1)*7, time.Duration(care>>2&1)*time.Hour
-		if care&8 != 0 {
+	if tail&7 == moreFlags {
+		extras := s.byte()
+		req.Fenced, req.Fence, req.Guard = extras&1 == 1, uint64(extras>>1&1)*7, time.Duration(extras>>2&1)*time.Hour
+		if extras&8 != 0 {
 			req.RetainAs, req.RetainUntil = "kept", time.Now().Add(req.Expiry)
 		}
 	}
@@ -211,27 +213,27 @@ func (s *babbler) ask(node *Redis) {
 	fault := ""
 	switch {
 	case req.Timeout > 0 && elapsed > req.Timeout:
-		fault = fmt.Sprintf("it took %v", elapsed)
+		fault = fmt.Sprintf("the timeout has passed after %v", elapsed)
 	case err == nil && !justified(req, a.State, s.sent, elapsed):
-		fault = "the replies do not show that"
+		fault = "the replies do not justify the state"
 	case a.Guarded != (err == nil && a.State == Yes && req.Op == Acquire && req.Guard > 0), (a.Fence > 0) != (err == nil && a.State == Yes && (req.Op == Acquire && req.Fenced || command(s.sent[len(s.sent)-1]) == "raise+extend")):
-		fault = "it is not what was asked for"
-	case err == nil && req.NeedsFenceOrGuard() && !careful(req, a, s.sent):
-		fault = "the server was not asked for that, or has not said so"
-	case err == nil && !req.NeedsFenceOrGuard() && (req.Op != Extend || req.Fence == 0) && meddles(s.sent):
-		fault = "the server was asked for more"
+		fault = "Fence or Guarded does not match the request"
+	case err == nil && req.NeedsFenceOrGuard() && !hasFenceAndGuard(req, a, s.sent):
+		fault = "the command or its reply does not match the request"
+	case err == nil && !req.NeedsFenceOrGuard() && (req.Op != Extend || req.Fence == 0) && usesFenceOrGuard(s.sent):
+		fault = "the request needed no fencing token and no restart guard"
 	case err == nil && a.TTL != 0 && a.TTL != lastTTL(s.sent):
-		fault = "the replies tell another time to live"
+		fault = "the replies contain another time to live"
 	case a.Retained != (err == nil && a.State == Yes && command(s.sent[len(s.sent)-1]) == "retain"):
-		fault = "it is wrong about what is retained"
-	case err == nil && (a.Place != 0 || a.Owner != "" || a.Next != "") && !inLine(a, s.sent):
-		fault = "the replies tell of no such owner or queue"
+		fault = "Retained is wrong"
+	case err == nil && (a.Place != 0 || a.Owner != "" || a.Next != "") && !matchesQueue(a, s.sent):
+		fault = "the replies contain no such owner or queue"
 	case err != nil && a != Answer{Resent: a.Resent}:
-		fault = "an answer comes with an error"
+		fault = "the answer is not empty in spite of the error"
 	case errors.Is(err, ErrNotSent) && reached(s.sent):
-		fault = "something was sent"
-	case repeated(s.sent) != a.Resent && (err == nil || !a.Resent): // what failed may say so of what was not sent after all
-		fault = "it is wrong about what was sent again"
+		fault = "the error matches ErrNotSent, but a command was sent"
+	case repeated(s.sent) != a.Resent && (err == nil || !a.Resent): // if Ask fails, Resent may be true without a retry
+		fault = "Resent is wrong"
 	}
 	if fault != "" {
 		s.t.Errorf("%+v after %v: got %+v, %v: %s", req, elapsed, a, err, fault)
@@ -243,12 +245,13 @@ func (s *babbler) ask(node *Redis) {
 }
 
 // Idle implements [Commander].
-func (s *babbler) Idle() int { return s.idle }
+func (s *fuzzServer) Idle() int { return s.idle }
 
 // Do implements [Commander].
-func (s *babbler) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
-	// At most, Ask runs two scripts to retain the key, and two others, each by its hash and then by its text. Each
-	// of these commands is repeated for every idle connection, and once on a new one.
+func (s *fuzzServer) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
+	// Ask runs at most four scripts: two that retain the key, and two others. It sends each script
+	// first by its hash, and then in full. It repeats each of these commands once for each idle
+	// connection, and once on a new connection.
 	if most := 8 * (1 + s.idle + 1); len(s.sent) == most {
 		s.t.Fatalf("more than %d commands, with %d idle connections: %.60q", most, s.idle, args)
 	}
@@ -256,107 +259,108 @@ func (s *babbler) Do(ctx context.Context, timeout time.Duration, args ...any) (a
 	if ctx.Err() != nil {
 		e.err = NotSent(ctx.Err())
 	} else {
-		e.reply, e.resent, e.err = s.say(timeout)
+		e.reply, e.resent, e.err = s.reply(timeout)
 	}
 	s.sent = append(s.sent, e)
 	return e.reply, e.resent, e.err
 }
 
-// say is what the script says next, or that there was no answer in time.
-func (s *babbler) say(timeout time.Duration) (reply any, again bool, err error) {
+// reply returns the next reply or error of the script, or an error if the timeout passes earlier.
+func (s *fuzzServer) reply(timeout time.Duration) (reply any, again bool, err error) {
 	if len(s.script) == 0 {
 		return nil, false, errClosed
 	}
-	how := s.byte()
-	if how&slowly != 0 {
+	modifiers := s.byte()
+	if modifiers&slowly != 0 {
 		wait := time.Duration(s.byte()) * 10 * time.Millisecond
 		if timeout > 0 && wait >= timeout {
 			time.Sleep(timeout)
-			return nil, how&resent != 0, NoAnswer(timeout)
+			return nil, modifiers&resent != 0, NoAnswer(timeout)
 		}
 		time.Sleep(wait)
 	}
-	reply = s.thing(how, 0)
+	reply = s.replyOf(modifiers, 0)
 	err, failed := reply.(error)
 	if !failed {
-		return reply, how&resent != 0, nil
+		return reply, modifiers&resent != 0, nil
 	}
-	if how&wrapped != 0 {
+	if modifiers&wrapped != 0 {
 		err = fmt.Errorf("driver: %w", err)
 	}
-	return nil, how&resent != 0 && !errors.Is(err, ErrNotSent), err
+	return nil, modifiers&resent != 0 && !errors.Is(err, ErrNotSent), err
 }
 
-// thing is a reply, or an error.
-func (s *babbler) thing(kind byte, depth int) any {
-	switch kind & 31 % things {
-	case sayOK:
+// replyOf returns a reply or an error of the given kind.
+func (s *fuzzServer) replyOf(kind byte, depth int) any {
+	switch kind & 31 % replyKinds {
+	case replyOK:
 		return "OK"
-	case sayNumber:
+	case replyNumber:
 		return int64(int8(s.byte()))
-	case sayText:
+	case replyText:
 		return string(s.bytes(s.number()))
-	case sayPair:
+	case replyPair:
 		n, about := int64(int8(s.byte())), int64(int8(s.byte()))
 		return integers(n, s.expiry.Milliseconds()+about)
-	case sayOwned:
-		reply := s.thing(sayPair, depth).([]any)
+	case replyOwned:
+		reply := s.replyOf(replyPair, depth).([]any)
 		if reply[0] == int64(2) {
 			return append(integers(0), reply[1], "v")
 		}
 		return append(reply, "w")
-	case sayAny:
+	case replyAny:
 		var ttl [8]byte
 		n := int64(int8(s.byte()))
 		copy(ttl[:], s.bytes(8))
 		return integers(n, int64(binary.BigEndian.Uint64(ttl[:])))
-	case sayList:
+	case replyList:
 		list := []any{}
 		for range s.number() % 4 {
 			if depth < 4 {
-				list = append(list, s.thing(s.byte(), depth+1))
+				list = append(list, s.replyOf(s.byte(), depth+1))
 			}
 		}
 		return list
-	case sayOdd:
+	case replyOdd:
 		odd := []any{true, 1.5, []byte("OK"), map[any]any{"OK": int64(1)}, []string{"OK"}, 1, func() {}}
 		return odd[s.number()%len(odd)]
-	case sayRefused:
+	case replyRefused:
 		refusals := []string{
 			"NOSCRIPT No matching script.", "ERR unknown command 'EVALSHA'", "ERR syntax error", "NOPERM this user has no permissions",
 			"OOM command not allowed when used memory > 'maxmemory'.", "ERR", "WRONGTYPE Operation against a key", "READONLY You can't write against a read only replica.", "", "QUARANTINE 5",
 		}
 		return &ServerError{Message: refusals[s.number()%len(refusals)]}
-	case sayWords:
+	case replyErrorText:
 		return &ServerError{Message: string(s.bytes(s.number()))}
-	case sayNotSent:
+	case replyNotSent:
 		return NotSent(errAny)
-	case sayNotSentInTime:
+	case replyNotSentInTime:
 		return NotSent(NoAnswer(time.Second))
-	case sayNotSentAfterEnd:
+	case replyNotSentAfterEnd:
 		return NotSent(context.Canceled)
-	case sayNoAnswer:
+	case replyNoAnswer:
 		return NoAnswer(time.Second)
-	case sayClosed:
+	case replyClosed:
 		return errClosed
-	case sayEnded:
+	case replyEnded:
 		s.end()
 		return []any{nil, errClosed, context.Canceled}[s.number()%3]
-	case sayError:
+	case replyError:
 		return errAny
-	case sayWaiting:
+	case replyWaiting:
 		n, about, place := int64(int8(s.byte())), int64(int8(s.byte())), int64(int8(s.byte()))
 		owner, next := s.bytes(s.number()), s.bytes(s.number())
 		return waiting(n, s.expiry.Milliseconds()+about, place, string(owner), string(next))
-	case sayFenced, sayFencedWaiting:
-		reply := s.thing(map[byte]byte{sayFenced: sayOwned, sayFencedWaiting: sayWaiting}[kind&31%things], depth).([]any)
+	case replyFenced, replyFencedWaiting:
+		reply := s.replyOf(map[byte]byte{replyFenced: replyOwned, replyFencedWaiting: replyWaiting}[kind&31%replyKinds], depth).([]any)
 		return append(reply, int64(int8(s.byte())))
 	}
 	return nil
 }
 
-// byte takes a byte of the script; there are as many zeros as are needed.
-func (s *babbler) byte() byte {
+// byte removes the next byte from the script and returns it. After the end of the script, it
+// returns 0.
+func (s *fuzzServer) byte() byte {
 	if len(s.script) == 0 {
 		return 0
 	}
@@ -365,17 +369,17 @@ func (s *babbler) byte() byte {
 	return b
 }
 
-func (s *babbler) number() int { return int(s.byte()) }
+func (s *fuzzServer) number() int { return int(s.byte()) }
 
-func (s *babbler) bytes(n int) []byte {
+func (s *fuzzServer) bytes(n int) []byte {
 	n = min(n, len(s.script))
 	taken := s.script[:n]
 	s.script = s.script[n:]
 	return taken
 }
 
-// justified reports whether the last reply, within elapsed, shows the state that req
-// was answered.
+// justified reports whether the last reply justifies the state that Ask has returned for req. The
+// parameter elapsed is the duration of the call.
 func justified(req Request, state State, sent []exchange, elapsed time.Duration) bool {
 	if len(sent) == 0 || sent[len(sent)-1].err != nil {
 		return false
@@ -383,8 +387,8 @@ func justified(req Request, state State, sent []exchange, elapsed time.Duration)
 	reply := sent[len(sent)-1].reply
 	n, ttl := numbers(reply)
 	states := map[int64]State{1: Yes, 0: Other, -1: Absent}
-	// That the key holds the value is a Yes to an Acquire if a sending whose reply was
-	// lost can have set it: it has no more to live, and not much less.
+	// If a reply was lost, the key can hold the client's value because an earlier attempt has set
+	// the key. The key's time to live then matches the age of the request.
 	lost := Other
 	if young := ttl != -1 && max(ttl, 0) >= (req.Expiry-elapsed).Milliseconds()-1; young {
 		lost = Yes
@@ -416,9 +420,10 @@ func justified(req Request, state State, sent []exchange, elapsed time.Duration)
 	return false
 }
 
-// careful reports whether the last command was one by which the server sees to what req asks
-// for besides the lock, and its reply tells of no other fence than a.
-func careful(req Request, a Answer, sent []exchange) bool {
+// hasFenceAndGuard checks the last command and its reply. The command must contain the fencing
+// token and the restart guard that req requires. The reply must contain the fencing token of the
+// answer a.
+func hasFenceAndGuard(req Request, a Answer, sent []exchange) bool {
 	last := sent[len(sent)-1]
 	reply, _ := last.reply.([]any)
 	switch command(last) {
@@ -430,15 +435,15 @@ func careful(req Request, a Answer, sent []exchange) bool {
 	return false
 }
 
-// meddles reports whether a command was sent that has to do with fences or the guard.
-func meddles(sent []exchange) bool {
+// usesFenceOrGuard reports whether any of the commands uses fencing tokens or the restart guard.
+func usesFenceOrGuard(sent []exchange) bool {
 	return slices.ContainsFunc(sent, func(e exchange) bool { return strings.Contains(command(e), "+") })
 }
 
-// numbers returns a reply that is a state and a time to live, in milliseconds; what is
-// none has a state that there is not.
+// numbers returns the state and the time to live in milliseconds from a reply. If the reply
+// contains neither, numbers returns a state that does not exist.
 func numbers(reply any) (n, ttl int64) {
-	if pair, _ := reply.([]any); len(pair) >= 2 && len(pair) <= 7 { // with an owner, a place and a fence
+	if pair, _ := reply.([]any); len(pair) >= 2 && len(pair) <= 7 { // an owner, a place and a fencing token can follow
 		n, ok := pair[0].(int64)
 		ttl, ok2 := pair[1].(int64)
 		if ok && ok2 {
@@ -448,14 +453,15 @@ func numbers(reply any) (n, ttl int64) {
 	return math.MinInt64, 0
 }
 
-// inLine reports whether the last reply tells of the owner and of the wait queue what the answer does.
-func inLine(a Answer, sent []exchange) bool {
+// matchesQueue reports whether the answer and the last reply contain the same owner and the same
+// place in the wait queue.
+func matchesQueue(a Answer, sent []exchange) bool {
 	last := sent[len(sent)-1]
 	reply, _ := last.reply.([]any)
 	switch command(last) {
 	case "acquire", "vote+acquire":
 		return a.Place == 0 && a.Next == "" && reply[2] == a.Owner
-	case "check": // which shows whether the key holds the value of the client
+	case "check": // this reply only shows whether the key holds the client's value
 		return a == Answer{State: Other, TTL: a.TTL, Owner: "v", Resent: a.Resent} && reply[0] == int64(1)
 	case "vote+wait":
 		reply = reply[:6]
@@ -466,7 +472,7 @@ func inLine(a Answer, sent []exchange) bool {
 	return len(reply) == 6 && reply[2] == int64(a.Place) && reply[3] == a.Owner && reply[4] == a.Next
 }
 
-// lastTTL returns the time to live that the last reply tells, 0 if it does not.
+// lastTTL returns the time to live in the last reply, or 0 if the reply contains none.
 func lastTTL(sent []exchange) time.Duration {
 	switch _, ttl := numbers(sent[len(sent)-1].reply); {
 	case ttl == -1:
@@ -480,8 +486,8 @@ func lastTTL(sent []exchange) time.Duration {
 	}
 }
 
-// command returns what was sent: a script's name, the first word of another command,
-// and of a SET its option.
+// command returns the name of the script that a command runs. If the command runs no script, the
+// result is the command's first word. For SET, the result also contains the option NX.
 func command(e exchange) string {
 	for name, script := range Scripts() {
 		if e.args[1] == script.Hash || e.args[1] == script.Text {
@@ -494,8 +500,7 @@ func command(e exchange) string {
 	return fmt.Sprint(e.args[0])
 }
 
-// repeated reports whether a command was sent again, or may have been, after its connection had been
-// closed.
+// repeated reports whether a command was sent, or may have been sent, more than once.
 func repeated(sent []exchange) bool {
 	for i, e := range sent {
 		last := i == len(sent)-1
@@ -506,8 +511,8 @@ func repeated(sent []exchange) bool {
 	return false
 }
 
-// reached reports whether the server has, or may have, done what it was sent; what
-// it has refused it has not done.
+// reached reports whether a command may have had an effect. A command that the server has refused
+// has had no effect.
 func reached(sent []exchange) bool {
 	for _, e := range sent {
 		if e.resent || !errors.Is(e.err, ErrNotSent) && !refusedWith(e.err, "") {

@@ -2,7 +2,7 @@ package pool
 
 import (
 	"context"
-	_ "embed" // the script is a file of its own
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"strconv"
@@ -10,66 +10,79 @@ import (
 	"time"
 )
 
-// An Inspector is a Pool that describes its node, and tells what the node would do for a lock. Its methods
-// change no lock. Several goroutines may call them at once. Timeouts are as in a Request.
+// An Inspector is a Pool that can report the state of its node, and test which features the node
+// supports. The methods do not change any lock, and are safe for concurrent use. If a timeout is 0,
+// only ctx limits the time.
 type Inspector interface {
 	Pool
 
-	// Inspect returns what the node reports about itself. A fact that the node does not report is unknown,
-	// which is not an error. Timeout is how long to wait for each answer. Inspect stops at the first
-	// question that is not answered in time, and returns the error with the facts known by then.
+	// Inspect returns information about the node, such as its version and its memory. If the node
+	// does not report some of this information, the corresponding fields are unknown, and Inspect
+	// returns no error.
+	//
+	// The timeout applies to each command that Inspect sends. If the node does not reply in time,
+	// Inspect stops. It then returns an error together with the information that it has already
+	// received.
 	Inspect(ctx context.Context, timeout time.Duration) (Inspection, error)
 
-	// DryRun returns nil if this client may acquire, extend and release the lock that req, an Acquire, is
-	// for. With Wait, it returns nil if the node keeps a wait queue for the lock, and with Fenced, if the
-	// node issues fencing tokens for it. Otherwise, its errors are those of Ask. It is no error that a
-	// client holds the lock.
+	// DryRun tests whether the node would serve req without acquiring the lock. The operation of
+	// req must be Acquire. DryRun returns nil if this client may acquire, extend and release the
+	// lock. The result does not depend on whether another client holds the lock. If the node would
+	// refuse the request, DryRun returns the same kind of error as Ask.
+	//
+	// If req.Wait is set, DryRun instead tests whether the node supports a wait queue for the lock.
+	// If req.Fenced is set, DryRun instead tests whether the node issues fencing tokens for the
+	// lock.
 	DryRun(ctx context.Context, req Request) error
 
-	// Guard returns nil if the restart guard now lets the node grant locks to clients whose Request.Guard
-	// is d. The error matches [ErrQuarantined] if the guard works, but refuses. The guard counts from the
-	// first time it is asked. If d is 0, Guard returns whether the guard works, and does not ask it. Name
-	// is a lock that this client may use, or empty if there is none.
+	// Guard tests whether the restart guard would now allow a request with Request.Guard set to d.
+	// It returns nil if the request would be allowed. If the restart guard still refuses new locks,
+	// the error matches [ErrQuarantined].
+	//
+	// The restart guard measures how long the node has kept its data. The measurement starts with
+	// the first call of Guard, or with the first request that sets Request.Guard. If d is 0, the
+	// call only tests whether the restart guard works, and does not start the measurement.
+	//
+	// The parameter name is the name of any lock that this client may use. It can be empty.
 	Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error
 }
 
-// An Inspection is what a node reports about itself. Strings are empty, and numbers are -1, if they are not known.
+// An Inspection describes a node. Unknown strings are empty, and unknown numbers are -1.
 type Inspection struct {
-	Server  string `json:"server"` // "redis", "valkey"
+	Server  string `json:"server"` // for example "redis" or "valkey"
 	Version string `json:"version"`
-	Mode    string `json:"mode"`    // "standalone", "cluster"
-	Role    string `json:"role"`    // "master", "replica"
-	RunID   string `json:"run_id"`  // of the process: that of no other
-	History string `json:"history"` // of the data, which replicas have in common with their master
+	Mode    string `json:"mode"`    // "standalone" or "cluster"
+	Role    string `json:"role"`    // "master" or "replica"
+	RunID   string `json:"run_id"`  // identifies the server process
+	History string `json:"history"` // the replication ID, which replicas share with their master
 
-	Uptime time.Duration `json:"uptime_ns"` // to the second
+	Uptime time.Duration `json:"uptime_ns"` // in whole seconds
 
 	Persistence Persistence `json:"persistence"`
 	Memory      Memory      `json:"memory"`
 
-	Replicas int `json:"replicas"` // that are connected
+	Replicas int `json:"replicas"` // the number of connected replicas
 
-	RoundTrip time.Duration `json:"round_trip_ns"`   // the shortest of several; 0 if there was none
-	Clock     *Clock        `json:"clock,omitempty"` // nil if it is not known
+	RoundTrip time.Duration `json:"round_trip_ns"`   // shortest of several round trips; 0 if the node has not replied
+	Clock     *Clock        `json:"clock,omitempty"` // nil if unknown
 }
 
-// Persistence is what a server keeps over a restart. Each is "" if it does not tell, and else
-// "no" if it does not.
+// Persistence describes what a server writes to disk. Unknown fields are empty.
 type Persistence struct {
-	Log       string `json:"log"`       // "yes": it writes an append-only file
-	Fsync     string `json:"fsync"`     // "always", "everysec", "no": when that is on the disk
-	Snapshots string `json:"snapshots"` // "3600 1 300 100": when it saves all data, as in its configuration
+	Log       string `json:"log"`       // "yes" if the server writes an append-only file, or "no"
+	Fsync     string `json:"fsync"`     // when the server syncs that file to disk: "always", "everysec" or "no"
+	Snapshots string `json:"snapshots"` // when the server saves a snapshot, such as "3600 1 300 100", or "no"
 }
 
-// Memory is how much of it a server has.
+// Memory describes the memory of a server.
 type Memory struct {
 	Used   int64  `json:"used"`   // bytes
-	Max    int64  `json:"max"`    // bytes; 0 is no limit
-	Policy string `json:"policy"` // what it does when that is reached: "noeviction", "allkeys-lru"
+	Max    int64  `json:"max"`    // the limit in bytes; 0 means no limit
+	Policy string `json:"policy"` // what the server does at the limit, such as "noeviction" or "allkeys-lru"
 }
 
-// A Clock is how far a node's clock is ahead of this machine's, negative if it is behind; give
-// or take the error, which is half a round trip.
+// A Clock compares a node's clock with the clock of this machine. The Offset is positive if the
+// node's clock is ahead. The Offset can be wrong by up to Error, which is half a round trip.
 type Clock struct {
 	Offset time.Duration `json:"offset_ns"`
 	Error  time.Duration `json:"error_ns"`
@@ -77,13 +90,14 @@ type Clock struct {
 
 var _ Inspector = (*Redis)(nil)
 
-// clockReadings is how often a server's clock is read: the quickest answer says most.
+// clockReadings is the number of times that Inspect reads the server's clock. The reading with the
+// shortest round trip is the most precise.
 const clockReadings = 3
 
 //go:embed scripts/inspect.lua
 var inspectText string
 
-var inspectScript = script("89acb865dc1497b693711a08d54c4c3aa9b2c442", guardText+inspectText)
+var inspectScript = script("cbbbde27fbaa4a1675739b77a7ba13c48f364776", guardText+inspectText)
 
 // Inspect implements [Inspector].
 func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection, error) {
@@ -96,17 +110,18 @@ func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection,
 	return i.Inspection, i.err
 }
 
-// inspecting is one Inspect under way.
+// inspecting is a call of Inspect in progress.
 type inspecting struct {
 	redis   *Redis
 	ctx     context.Context
 	timeout time.Duration
-	err     error // of the first question that was not answered in time: no other is asked
+	err     error // the error of the first command without a reply; no command is sent after that
 	Inspection
 }
 
-// ask sends a command, and returns its reply, which is nil if the server refuses the command. It returns false if
-// there was no answer. Some proxies close the connection if they do not know a command.
+// ask sends a command and returns the reply, or nil if the server refuses the command. It returns
+// false if no reply has arrived. The error of a closed connection is not stored in err, because
+// some proxies close the connection when they receive an unsupported command.
 func (i *inspecting) ask(args ...any) (reply any, answered bool) {
 	if i.err != nil {
 		return nil, false
@@ -122,7 +137,7 @@ func (i *inspecting) ask(args ...any) (reply any, answered bool) {
 	return nil, false
 }
 
-// clock reads the server's clock, and measures how long that takes.
+// clock reads the server's clock and measures the round trip.
 func (i *inspecting) clock() {
 	for range clockReadings {
 		before := time.Now()
@@ -137,7 +152,7 @@ func (i *inspecting) clock() {
 	}
 }
 
-// timeOf reads the reply of TIME.
+// timeOf converts the reply to the command TIME.
 func timeOf(reply any) (time.Time, bool) {
 	r, _ := reply.([]any)
 	if len(r) != 2 {
@@ -150,8 +165,7 @@ func timeOf(reply any) (time.Time, bool) {
 	return time.Unix(seconds, microseconds*1000), err1 == nil && err2 == nil
 }
 
-// info reads what the server says of itself, in sections, since one that is not asked for
-// any leaves out some.
+// info reads the information that the command INFO returns.
 func (i *inspecting) info() {
 	reply, _ := i.ask("INFO")
 	text, _ := reply.(string)
@@ -206,7 +220,7 @@ func numberOf(text string) (int64, bool) {
 	return n, err == nil && n >= 0
 }
 
-// config reads what only the server's configuration tells.
+// config reads the settings that the command INFO does not return.
 func (i *inspecting) config() {
 	get := func(name string) (string, bool) {
 		reply, _ := i.ask("CONFIG", "GET", name)
@@ -216,7 +230,7 @@ func (i *inspecting) config() {
 			if len(reply) == 2 {
 				value = reply[1]
 			}
-		case map[any]any: // as client libraries have it that speak RESP3
+		case map[any]any: // from client libraries that use RESP3
 			value = reply[name]
 		case map[string]any:
 			value = reply[name]
@@ -240,24 +254,24 @@ func (r *Redis) DryRun(ctx context.Context, req Request) error {
 	if err := req.Validate(); err != nil {
 		return err
 	}
-	what, keys := "lock", []any{req.Name}
+	feature, keys := "lock", []any{req.Name}
 	switch {
 	case req.Wait:
-		what = queueKind
+		feature = queueKind
 	case req.Fenced:
-		what = fenceKind
+		feature = fenceKind
 	}
-	if what != "lock" {
-		key := helperKey(req.Name, what)
+	if feature != "lock" {
+		key := helperKey(req.Name, feature)
 		if key == "" {
 			return NotSent(errNoHelperKeys)
 		}
 		keys = append(keys, key)
 	}
-	return r.inspect(ctx, req.Timeout, what, keys, 0)
+	return r.inspect(ctx, req.Timeout, feature, keys, 0)
 }
 
-var errNoHelperKeys = errors.New("the name of the lock allows no helper keys")
+var errNoHelperKeys = errors.New("a lock with this name cannot have helper keys")
 
 // Guard implements [Inspector].
 func (r *Redis) Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error {
@@ -268,15 +282,16 @@ func (r *Redis) Guard(ctx context.Context, timeout time.Duration, name string, d
 	return r.inspect(ctx, timeout, "guard", keys, d)
 }
 
-// inspect runs inspect.lua, and returns an error if the server would refuse what the script tests.
-func (r *Redis) inspect(ctx context.Context, timeout time.Duration, what string, keys []any, guard time.Duration) error {
+// inspect runs inspect.lua, which tests whether the server allows the given feature. It returns an
+// error if the server does not allow the feature.
+func (r *Redis) inspect(ctx context.Context, timeout time.Duration, feature string, keys []any, guard time.Duration) error {
 	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
 	command := append([]any{"EVALSHA", inspectScript.hash, int64(len(keys))}, keys...)
-	reply, err := c.eval(&inspectScript, append(command, what, guard.Milliseconds()))
+	reply, err := c.eval(&inspectScript, append(command, feature, guard.Milliseconds()))
 	denied, ok := reply.([]any)
 	switch {
 	case refusedWith(err, "QUARANTINE"):
-		return fmt.Errorf("%w: %w", ErrQuarantined, err)
+		return quarantined(err)
 	case err != nil:
 		return err
 	case !ok:

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// An informer is a server that answers by the command.
+// An informer is a server with a fixed reply for each command.
 type informer struct {
 	t       *testing.T
-	replies map[string]any // by the first words
+	replies map[string]any // the replies by command, such as "INFO" or "CONFIG save"
 	delay   time.Duration
 	sent    []string
 }
@@ -28,7 +28,7 @@ func (i *informer) Do(_ context.Context, timeout time.Duration, args ...any) (an
 	}
 	i.sent = append(i.sent, command)
 	if i.delay > 0 && command == "TIME" && len(i.sent) == 1 {
-		time.Sleep(i.delay) // the first takes twice as long, and counts for nothing
+		time.Sleep(i.delay) // the first reply takes twice as long, so Inspect must not use it
 	}
 	time.Sleep(i.delay)
 	reply, known := i.replies[command]
@@ -48,7 +48,7 @@ func TestInspect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at := time.Now().Add(3 * time.Second)
 		i := &informer{t: t, delay: 10 * time.Millisecond, replies: map[string]any{
-			"TIME": []any{"946684803", "0"}, // 3s after the bubble begins; the second reading comes after 20ms
+			"TIME": []any{"946684803", "0"}, // 3s ahead of the test's clock; the second reading begins after 20ms
 			"INFO": infoText, "CONFIG save": []any{"save", ""}, "CONFIG appendfsync": map[any]any{"appendfsync": "everysec"},
 		}}
 		got, err := NewRedis(i).Inspect(t.Context(), time.Second)
@@ -63,8 +63,9 @@ func TestInspect(t *testing.T) {
 	})
 }
 
-// What may not be read is unknown, and no error.
-func TestInspectOfLittle(t *testing.T) {
+// If the client may not run a command, the corresponding fields are unknown, and Inspect returns no
+// error.
+func TestInspectWithoutFacts(t *testing.T) {
 	i := &informer{t: t, replies: map[string]any{}}
 	got, err := NewRedis(i).Inspect(t.Context(), time.Second)
 	want := Inspection{Uptime: -1, Replicas: -1, Memory: Memory{Used: -1, Max: -1}, RoundTrip: got.RoundTrip}
@@ -80,8 +81,8 @@ func TestInspectOfLittle(t *testing.T) {
 	}
 }
 
-// Inspect stops at the first command that is not answered in time. If the connection is closed, as by a proxy that does
-// not know the command, the fact is unknown.
+// Inspect stops at the first command that times out. If the connection is closed instead, Inspect
+// continues, because some proxies close the connection when they receive an unsupported command.
 func TestInspectOfServerThatDoesNotAnswer(t *testing.T) {
 	for _, test := range []struct{ failure, want error }{{NoAnswer(time.Second), ErrNoAnswer}, {ErrClosed, nil}} {
 		i := &informer{t: t, replies: map[string]any{"TIME": []any{"1", "2"}, "INFO": test.failure, "CONFIG save": []any{"save", "60 1"}}}
@@ -113,11 +114,11 @@ func TestDryRun(t *testing.T) {
 		{"refused", dryRun(plain), []any{moved}, "MOVED 1 a:1", []string{sha + "1 k lock 0"}},
 		{"odd", dryRun(plain), []any{int64(1)}, `pool: inspect: unexpected reply "1"`, []string{sha + "1 k lock 0"}},
 		{"queue", dryRun(waits), []any{[]any{}}, "", []string{sha + "2 k " + "k:redlatch:{k}:queue" + " queue 0"}},
-		{"no queue", dryRun(nameless), nil, "the name of the lock allows no helper keys", nil},
+		{"no queue", dryRun(nameless), nil, "a lock with this name cannot have helper keys", nil},
 		{"fence", dryRun(fenced), []any{[]any{}}, "", []string{sha + "2 k " + "k:redlatch:{k}:fence" + " fence 0"}},
-		{"no fence", dryRun(odd), nil, `pool: acquire: a lock named "}" can have no fencing token`, nil},
+		{"no fence", dryRun(odd), nil, `pool: acquire: a lock named "}" cannot have a fencing token`, nil},
 		{"guard", guards("k", 1500*time.Millisecond), []any{[]any{}}, "", []string{sha + "2 k {redlatch}:guard guard 1500"}},
-		{"guard refuses", guards("", time.Second), []any{quarantine}, ErrQuarantined.Error() + ": " + quarantine.Message, []string{sha + "1 {redlatch}:guard guard 1000"}},
+		{"guard refuses", guards("", time.Second), []any{quarantine}, Quarantined(7 * time.Millisecond).Error(), []string{sha + "1 {redlatch}:guard guard 1000"}},
 	} {
 		server := &scripted{t: t, replies: test.replies}
 		got := ""

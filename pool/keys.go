@@ -6,25 +6,26 @@ import (
 	"time"
 )
 
-// A lock is one key, which has the lock's name. These are the kinds of helper keys that a lock can have besides.
+// A lock is stored in a key with the lock's name. In addition, a lock can have these helper keys.
 const (
 	queueKind = "queue" // the wait queue
 	fenceKind = "fence" // the counter of fencing tokens
 )
 
-// serverKeys is how the names of all keys begin that belong to a server, and to no lock. They have one slot in a
-// Redis Cluster.
+// serverKeys is the prefix of all keys that belong to a server and not to a lock. Because of the
+// hash tag {redlatch}, these keys are all in the same slot of a Redis Cluster.
 const serverKeys = "{redlatch}:"
 
-// longestHelped is the length of the longest name of a lock that has helper keys, in bytes.
-const longestHelped = 1024
+// maxNameWithHelpers is the maximum length of a lock's name in bytes if the lock has helper keys.
+const maxNameWithHelpers = 1024
 
-// helperKey returns the name of a lock's helper key, or "" if the lock can have none. The key begins with the name of
-// the lock, so a user who may use all keys that begin with "app:" may use it, too. It has the lock's slot in a Redis
-// Cluster. No two locks have the same helper key.
+// helperKey returns the name of a lock's helper key, or "" if the lock cannot have helper keys. The
+// helper key begins with the name of the lock. So a Redis user with access to the keys app:* can
+// also use the helper keys of these locks. In a Redis Cluster, the helper key is in the same slot
+// as the lock. No two locks have the same helper key.
 func helperKey(name, kind string) string {
 	switch {
-	case len(name) > longestHelped:
+	case len(name) > maxNameWithHelpers:
 		return ""
 	case hasHashTag(name):
 		return name + ":redlatch:" + kind
@@ -34,18 +35,21 @@ func helperKey(name, kind string) string {
 	return name + ":redlatch:{" + name + "}:" + kind
 }
 
-// HasHelperKeys reports whether a lock of this name can have a wait queue and fencing tokens. It cannot if the name is
-// empty, is longer than 1024 bytes, or has a brace but no hash tag such as {user}: in a Redis Cluster, no other key would be
-// on the same server for certain.
+// HasHelperKeys reports whether a lock with this name can have a wait queue and fencing tokens. The
+// name must not be empty or longer than 1024 bytes. If it contains a brace, it must contain a hash
+// tag such as {user}. Otherwise, a Redis Cluster might store the lock and its helper keys on
+// different servers.
 func HasHelperKeys(name string) bool { return helperKey(name, queueKind) != "" }
 
-// hasHashTag reports whether a Redis Cluster derives the slot of a key from a part of its name.
+// hasHashTag reports whether name contains a hash tag such as {user}. A Redis Cluster then computes
+// the slot of the key from the hash tag alone.
 func hasHashTag(name string) bool {
 	_, after, found := strings.Cut(name, "{")
 	return found && strings.IndexByte(after, '}') > 0
 }
 
-// IsHelperKey reports whether a key of this name can belong to a server, or help the lock of another name.
+// IsHelperKey reports whether redlatch may use a key with this name for data other than a lock,
+// such as a wait queue.
 func IsHelperKey(name string) bool {
 	if strings.HasPrefix(name, serverKeys) {
 		return true
@@ -56,7 +60,7 @@ func IsHelperKey(name string) bool {
 			continue
 		}
 		tagged := strings.TrimSuffix(before, ":redlatch")
-		twice := max(0, len(before)-len(":redlatch:{}")) // the name of the lock, two times
+		twice := max(0, len(before)-len(":redlatch:{}")) // twice the length of the lock's name
 		if helperKey(tagged, kind) == name || helperKey(before[:twice/2], kind) == name {
 			return true
 		}
@@ -64,18 +68,18 @@ func IsHelperKey(name string) bool {
 	return false
 }
 
-// keyCache caches the names of recent locks and of their wait queues as arguments of commands. Without it, an
-// uncontended lock would allocate half as much again.
+// keyCache caches the names of recently used locks and of their wait queues, in the form of command
+// arguments. Without the cache, acquiring and releasing a free lock would allocate 50% more memory.
 type keyCache [64]atomic.Pointer[keys]
 
-// keys are those of a lock.
+// keys contains the names of a lock's keys.
 type keys struct {
 	name  string
-	lock  any // the name
-	queue any // nil if the lock can have no helper keys
+	lock  any // the same as name, as a command argument
+	queue any // the wait queue, or nil if the lock cannot have helper keys
 }
 
-// of returns the keys of a lock.
+// of returns the keys of the lock with the given name.
 func (c *keyCache) of(name string) *keys {
 	slot := &c[hash(name)%uint32(len(c))]
 	if k := slot.Load(); k != nil && k.name == name {
@@ -94,7 +98,7 @@ func keysOf(name string) *keys {
 	return k
 }
 
-// hash is FNV-1a.
+// hash returns the FNV-1a hash of name.
 func hash(name string) uint32 {
 	h := uint32(2166136261)
 	for i := range len(name) {
@@ -103,26 +107,30 @@ func hash(name string) uint32 {
 	return h
 }
 
-// refusedFor is how long a wait queue is not used after the server has refused it for good, as it seems.
-const refusedFor = 5 * time.Second
+// After a server has refused access to the wait queue of a lock, requests avoid this queue for the
+// duration refusalTTL.
+const refusalTTL = 5 * time.Second
 
-// Refusals remembers for which locks a server refuses a wait queue. Otherwise each request would be sent twice. The zero
-// value is ready to use, also by several goroutines at once.
+// Refusals records for which locks a server has refused a wait queue. Later requests can then avoid
+// the queue, and need not be sent twice. The zero value is ready to use. Refusals is safe for
+// concurrent use.
 type Refusals struct {
-	any   atomic.Bool      // there was a refusal
-	until [64]atomic.Int64 // when to use the wait queue again, in Unix nanoseconds; names with the same hash share it
+	any   atomic.Bool      // whether there was a refusal
+	until [64]atomic.Int64 // by the hash of the lock's name: when to try the queue again, in Unix nanoseconds
 }
 
-// Recent reports whether the server has recently refused the wait queue of this lock.
+// Recent reports whether the server has recently refused the wait queue of the lock with this name.
 func (r *Refusals) Recent(name string) bool {
 	return r.any.Load() && time.Now().UnixNano() < r.until[hash(name)%uint32(len(r.until))].Load()
 }
 
-// Note records that the server has served a request without the wait queue, after it had refused the same request with
-// the wait queue by err.
+// Note records that the server has refused the wait queue of the lock with this name. The parameter
+// err is the server's error. Call Note only after the server has accepted the same request without
+// the wait queue. Note ignores err if [Forbidden] returns false for it, because the refusal may be
+// temporary.
 func (r *Refusals) Note(name string, err error) {
 	if Forbidden(err) {
-		r.until[hash(name)%uint32(len(r.until))].Store(time.Now().Add(refusedFor).UnixNano())
+		r.until[hash(name)%uint32(len(r.until))].Store(time.Now().Add(refusalTTL).UnixNano())
 		r.any.Store(true)
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// slotOf is the slot of a key in a Redis Cluster, as its specification has it: CRC16 of
-// what is in the first braces, or of all of it if there is nothing in them.
+// slotOf returns the slot of a key in a Redis Cluster. The slot is the CRC16 of the text in the
+// first braces. If the braces are missing or empty, the slot is the CRC16 of the whole key.
 func slotOf(key string) uint16 {
 	if _, after, ok := strings.Cut(key, "{"); ok {
 		if tag, _, ok := strings.Cut(after, "}"); ok && tag != "" {
@@ -28,7 +28,7 @@ func slotOf(key string) uint16 {
 }
 
 func TestSlotOf(t *testing.T) {
-	// From the specification, and from a server.
+	// These values come from the specification of Redis Cluster and from a running server.
 	for key, want := range map[string]uint16{"123456789": 0x31c3, "foo": 12182, "{foo}bar": 12182, "": 0} {
 		if got := slotOf(key); got != want {
 			t.Errorf("%q: got %d, want %d", key, got, want)
@@ -36,9 +36,9 @@ func TestSlotOf(t *testing.T) {
 	}
 }
 
-// A helper key begins with the name of the lock, and has its slot.
+// A helper key begins with the name of the lock and is in the same hash slot.
 func TestHelperKey(t *testing.T) {
-	long := strings.Repeat("n", longestHelped)
+	long := strings.Repeat("n", maxNameWithHelpers)
 	for name, want := range map[string]string{
 		"orders":       "orders:redlatch:{orders}:queue",
 		"a b\r\n":      "a b\r\n:redlatch:{a b\r\n}:queue",
@@ -57,7 +57,7 @@ func TestHelperKey(t *testing.T) {
 		"a}b":          "",
 		"{}":           "",
 		"{}rest":       "",
-		"{}{tag}":      "", // the first braces count, and they are empty
+		"{}{tag}":      "", // only the first braces count, and they are empty
 		"a}b{c":        "",
 		"a{}b{tag}c":   "",
 	} {
@@ -78,7 +78,7 @@ func TestIsHelperKey(t *testing.T) {
 	for name, want := range map[string]bool{
 		guardKey: true, nodeKey: true, configurationsKey: true, "{redlatch}:": true,
 		"a:redlatch:{a}:queue": true, "a:redlatch:{a}:fence": true, "{a}:redlatch:queue": true, "x{a}:redlatch:fence": true,
-		"a:redlatch:{a}:queue:redlatch:queue": true, // of a lock that the drop-in lets have this name
+		"a:redlatch:{a}:queue:redlatch:queue": true, // the redsync drop-in allows this name for a lock
 		"a:redlatch:{b}:queue":                false,
 		"a:redlatch:{a}:other":                false,
 		"a:redlatch:queue":                    false,
@@ -96,7 +96,8 @@ func TestIsHelperKey(t *testing.T) {
 	}
 }
 
-// Two locks never share a key, whether it is their own or helps them, except a lock whose name has the form of a helper key.
+// Two locks never share a key or a helper key, unless the name of one lock has the form of a helper
+// key.
 func FuzzHelperKey(f *testing.F) {
 	for _, seed := range [][2]string{{"a", "{a}"}, {"a", "a:redlatch:{a}:queue"}, {"a:redlatch:{a}", "a"}, {"{a}", "a"}, {"{}", "}"}} {
 		f.Add(seed[0], seed[1])
@@ -109,7 +110,7 @@ func FuzzHelperKey(f *testing.F) {
 			case slotOf(key) != slotOf(a):
 				t.Errorf("%q and %q are in the slots %d and %d", a, key, slotOf(a), slotOf(key))
 			case key == b && !IsHelperKey(b):
-				t.Errorf("%q is a helper key of %q, and IsHelperKey does not know that", b, a)
+				t.Errorf("%q is a helper key of %q, but IsHelperKey returns false", b, a)
 			case a != b && (key == helperKey(b, queueKind) || key == helperKey(b, fenceKind)):
 				t.Errorf("%q and %q share the key %q", a, b, key)
 			}

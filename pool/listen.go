@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Listen implements [Listener]. It returns [ErrNoNotifications] if the client cannot subscribe, or does not
-// receive its own message.
+// Listen implements [Listener]. The error matches [ErrNoNotifications] if the client cannot
+// subscribe, or if the server finds no subscriber for a test message.
 func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	s, ok := r.commander.(Subscriber)
 	if !ok {
@@ -17,7 +17,7 @@ func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var echo sync.WaitGroup
-	heard := false
+	confirmed := false
 	err := s.Subscribe(ctx, inbox, func() {
 		echo.Go(func() {
 			if err := r.echo(ctx, inbox); err != nil {
@@ -26,10 +26,10 @@ func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func
 		})
 	}, func(payload string) {
 		switch {
-		case payload == "" && !heard:
-			heard = true
+		case payload == "" && !confirmed:
+			confirmed = true
 			up()
-		case payload != "" && heard:
+		case payload != "" && confirmed:
 			handed(payload)
 		}
 	})
@@ -44,13 +44,13 @@ func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func
 	return err
 }
 
-// echoTimeout is how long the server may take to publish a message.
+// echoTimeout is the timeout for publishing the test message.
 const echoTimeout = 5 * time.Second
 
-// echo publishes the empty message, which shows that messages get through.
+// echo publishes an empty message. If Listen receives this message, the subscription works.
 func (r *Redis) echo(ctx context.Context, inbox string) error {
 	reply, _, err := r.commander.Do(ctx, echoTimeout, "PUBLISH", inbox, "")
-	if err == nil && reply == int64(0) { // as of a Redis Cluster, which counts on one server only
+	if err == nil && reply == int64(0) { // in a Redis Cluster, PUBLISH counts only the subscribers of one server
 		return fmt.Errorf("%w: the server has found no subscriber", ErrNoNotifications)
 	}
 	return err

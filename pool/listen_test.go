@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// A channel is a server with one subscriber, in virtual time.
+// A channel simulates a server with one subscriber. It can be used in a bubble of testing/synctest.
 type channel struct {
 	scripted
-	publish  func() (any, error) // what a PUBLISH is answered
+	publish  func() (any, error) // returns the reply to PUBLISH
 	messages chan string
-	refusal  error // of Subscribe
+	refusal  error // returned by Subscribe
 }
 
 func (c *channel) Do(_ context.Context, _ time.Duration, args ...any) (any, bool, error) {
@@ -45,20 +45,19 @@ func (c *channel) Subscribe(ctx context.Context, _ string, subscribed func(), me
 	}
 }
 
-// listen listens to c, and returns what was called, and why it ended.
+// listen calls Listen. It returns the recorded calls of up and handed, and the error of Listen.
 func listen(ctx context.Context, c *channel) (calls []string, err error) {
 	err = NewRedis(c).Listen(ctx, "in", func() { calls = append(calls, "up") }, func(value string) { calls = append(calls, value) })
 	return calls, err
 }
 
-// It is up when the echo has come back, and not before; what came before that was not
-// for it.
+// Listen calls the function up when its own test message arrives. It ignores earlier messages.
 func TestListen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &channel{messages: make(chan string, 10)}
 		c.messages <- "early"
 		go func() {
-			synctest.Wait() // until it waits for messages
+			synctest.Wait() // until Listen waits for messages
 			for _, m := range []string{"a", "", "b"} {
 				c.messages <- m
 			}
@@ -66,7 +65,7 @@ func TestListen(t *testing.T) {
 		}()
 		calls, err := listen(t.Context(), c)
 		if want := []string{"up", "a", "b"}; !slices.Equal(calls, want) || !errors.Is(err, ErrClosed) || errors.Is(err, ErrNoNotifications) {
-			t.Errorf("got %q, %v, want %q, and that the connection was closed", calls, err, want)
+			t.Errorf("got %q, %v, want %q and ErrClosed", calls, err, want)
 		}
 		if want := []string{"PUBLISH"}; !slices.Equal(c.got, want) {
 			t.Errorf("sent %q, want %q", c.got, want)
@@ -74,7 +73,8 @@ func TestListen(t *testing.T) {
 	})
 }
 
-// Without the echo it is never up, and its context ends it.
+// If its own test message does not arrive, Listen never calls the function up. It returns when the
+// context is done.
 func TestListenWithoutAnEcho(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &channel{messages: make(chan string, 10), publish: func() (any, error) { return int64(1), nil }}
@@ -83,7 +83,7 @@ func TestListenWithoutAnEcho(t *testing.T) {
 		defer cancel()
 		calls, err := listen(ctx, c)
 		if len(calls) > 0 || !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrNoNotifications) {
-			t.Errorf("got %q, %v, want nothing until the context ends", calls, err)
+			t.Errorf("got %q, %v, want no calls and the error of the context", calls, err)
 		}
 	})
 }
@@ -93,9 +93,9 @@ func TestListenRefused(t *testing.T) {
 		return &channel{messages: make(chan string, 1), publish: func() (any, error) { return reply, err }}
 	}
 	for name, test := range map[string]struct {
-		c    *channel
-		want error
-		deaf bool
+		c               *channel
+		want            error
+		noNotifications bool
 	}{
 		"no subscriber":          {publish(int64(0), nil), ErrNoNotifications, true},
 		"PUBLISH not permitted":  {publish(nil, noPerm), noPerm, true},
@@ -109,8 +109,8 @@ func TestListenRefused(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls, err := listen(t.Context(), test.c)
-			if len(calls) > 0 || !errors.Is(err, test.want) || errors.Is(err, ErrNoNotifications) != test.deaf {
-				t.Errorf("%s: got %q, %v, want %v, deaf: %v", name, calls, err, test.want, test.deaf)
+			if len(calls) > 0 || !errors.Is(err, test.want) || errors.Is(err, ErrNoNotifications) != test.noNotifications {
+				t.Errorf("%s: got %q, %v, want %v, which matches ErrNoNotifications: %v", name, calls, err, test.want, test.noNotifications)
 			}
 		})
 	}

@@ -1,8 +1,11 @@
-// Package pool defines what a lock needs of one server, and implements it for Redis.
+// Package pool defines the interface between a lock and its servers, and implements it for Redis.
 //
-// A [Pool] is one lock server, called a node here. It acquires, extends, releases and checks one
-// key at a time. [NewRedis] makes a node of anything that can send a command to a Redis server. The
-// packages below this one do that for one client library each.
+// A [Pool] represents one lock server, called a node. Each request to a node acquires, extends,
+// releases or checks one lock.
+//
+// [NewRedis] returns a node for a Redis server. It requires a [Commander], which sends commands to
+// that server. The packages goredis, redigo, rueidis and valkeygo in the subdirectories return
+// nodes for the clients of these libraries.
 package pool
 
 import (
@@ -13,59 +16,67 @@ import (
 	"time"
 )
 
-// A Pool is one node: an independent lock server, usually one Redis master.
+// A Pool represents one node: an independent lock server, usually a Redis master.
 type Pool interface {
-	// Ask puts one request to the node and returns its answer.
+	// Ask sends a request to the node and returns the node's answer.
 	//
-	// It returns at the end of ctx or after req.Timeout, whichever comes
-	// first, with or without an answer. Its error then matches [ErrNoAnswer]
-	// or the context's error. The errors tell what is known of the outcome:
+	// Ask returns when the node answers, when ctx is done, or when req.Timeout has passed,
+	// whichever is first. The error indicates whether the request took effect:
 	//
-	//	nil                the node has answered
-	//	[ErrNotSent]       nothing was sent, nothing has happened
-	//	[*ServerError]     the node refused the request; nothing has happened
-	//	any other          not known: the request may take effect, even later
+	//	nil             the node has answered
+	//	ErrNotSent      the request was not sent, and had no effect
+	//	*ServerError    the node refused the request, which had no effect
+	//	other errors    unknown: the request may take effect, even later
 	//
-	// Ask may be called by several goroutines at once. It never sends a
-	// request a second time unless that is harmless.
+	// If the request has timed out, the error matches [ErrNoAnswer]. If ctx is done, the error
+	// matches the context's error.
+	//
+	// Ask is safe for concurrent use. It sends a request again only if that is harmless.
 	Ask(ctx context.Context, req Request) (Answer, error)
 }
 
-// Bounded is implemented by a Pool whose Ask always returns in time, as the conformance tests of
-// package pooltest check. The lock calls such an Ask in the goroutine of its caller. It calls the Ask
-// of any other Pool in a goroutine of its own: that is slower, but the lock returns in time even if
-// the driver hangs.
+// Bounded is implemented by a Pool that can guarantee that Ask returns in time. If a Locker uses
+// only one such node, it calls Ask in the caller's goroutine. In all other cases, it calls Ask in a
+// separate goroutine, so that a driver that hangs does not delay the caller. A separate goroutine
+// makes the call slower. The conformance tests of package pooltest check the guarantee.
 type Bounded interface {
 	Pool
+
+	// Bounded reports whether Ask always returns in time.
 	Bounded() bool
 }
 
-// Identified is implemented by a Pool that knows which server it stands for. Two pools with equal
-// IDs (==) are one node: if both were listed, one server would vote twice.
+// Identified is implemented by a Pool that can identify its node. Two Pools with equal IDs (==)
+// represent the same node. A Locker rejects a list of Pools that contains the same node twice,
+// since this node would have two votes.
 type Identified interface {
 	Pool
+
+	// ID returns a comparable value that identifies the node.
 	ID() any
 }
 
-// An Op is what a node is asked to do. Its zero value is no operation.
+// An Op is the operation of a [Request]. The zero value is invalid.
 type Op uint8
 
 const (
-	// Acquire sets the key to Value, with the time to live Expiry, if there is no key.
-	// The answer is Yes if the key was set, and Other if there was a key, even one that holds Value.
-	// If a reply is lost, Ask sends the request again, and may find the key that the first sending has
-	// set. The answer is Yes then. If Value is Reused, Ask returns an error instead, since the key may
-	// be older.
+	// Acquire sets the key to Value, with the time to live Expiry, unless the key exists. The
+	// answer is Yes if the request has set the key. The answer is Other if the key existed, even if
+	// the key already held Value.
+	//
+	// If the connection breaks before the reply arrives, Ask sends the request again. If the first
+	// attempt has set the key, the answer is also Yes. If Reused is set, Ask returns an error
+	// instead, because another request may have set the key to the same Value.
 	Acquire Op = 1 + iota
-	// Extend sets the key's time to live to Expiry if it holds Value.
+	// Extend sets the key's time to live to Expiry if the key holds Value.
 	Extend
-	// Release deletes the key if it holds Value.
+	// Release deletes the key if the key holds Value.
 	Release
-	// Check changes nothing and tells whether the key holds Value.
+	// Check reports whether the key holds Value. It changes nothing.
 	Check
 )
 
-// String returns the operation in lower case.
+// String returns the name of the operation in lower case.
 func (op Op) String() string {
 	switch op {
 	case Acquire:
@@ -80,101 +91,118 @@ func (op Op) String() string {
 	return fmt.Sprintf("Op(%d)", uint8(op))
 }
 
-// A Request is one question to one node.
+// A Request is a request to one node, about one lock.
 type Request struct {
 	Op    Op
-	Name  string // the key, byte for byte
-	Value string // the random value of the client that asks
+	Name  string // the name of the lock, which is the name of the key
+	Value string // a random value that identifies the client
 
-	// Expiry is the time to live to set, for Acquire and Extend. The part
-	// below a millisecond is dropped; what remains is at least one.
+	// Expiry is the time to live that an Acquire or Extend sets. It must be at least a millisecond,
+	// and is rounded down to whole milliseconds.
 	Expiry time.Duration
 
-	// Timeout is how long to wait for the answer at most. 0 means as long as the context lasts.
-	// It is separate from the context so that a driver can set a deadline on its connection instead
-	// of a timer, and so that errors tell a slow node from a cancelled caller.
+	// Timeout is the longest time to wait for the answer. If it is 0, only the context limits the
+	// time. Timeout is separate from the context for two reasons. A driver can set a deadline on
+	// its connection instead of starting a timer. Also, the error shows whether the node was too
+	// slow or the call was cancelled.
 	Timeout time.Duration
 
-	// Reused means, for an Acquire, that an earlier request or another client may have used Value. So a
-	// key that holds Value does not prove that this request has set it. For a Release, it means that
-	// several acquires of Value may be under way.
+	// Reused means that other requests may use the same Value. So if an Acquire finds Value in the
+	// key, it cannot tell whether it has set the key itself. A Release with Reused may be sent
+	// while several Acquires with the same Value are still in progress.
 	Reused bool
 
-	// Explain makes an Acquire that finds a key report the key's time to live, or the server's error
-	// if the key is not a string. A Redis server then runs a script instead of a plain SET.
+	// Explain makes an Acquire report the value and the time to live of an existing key. If this
+	// key is not a string, the Acquire returns the server's error. With Explain, a Redis server
+	// runs a script instead of a plain SET.
 	Explain bool
 
-	// Wait makes an Acquire that finds a key add Value to the wait queue, at the place of a client that
-	// has waited for the duration Waited. When the lock is released, the node hands it to the first
-	// client in the queue: it sets the key to that client's value, for [Reservation]. An Acquire by that
-	// value then succeeds. Wait implies Explain. Not every node has a wait queue: see Answer.Place.
+	// Wait adds the client to the wait queue of the lock if an Acquire fails because the key
+	// exists. Waited is how long the client has already waited. It determines the client's place in
+	// the queue. Wait implies Explain. Not every node has a wait queue: see Answer.Place.
 	//
-	// A Release removes Value from the queue. The queue expires if no client waits for [QueueTTL].
+	// A Release with HandOver hands the lock to the first client in the queue. The node sets the
+	// key to this client's value for the duration [Reservation]. Within this time, the client must
+	// repeat its Acquire, which then succeeds.
+	//
+	// The queue expires if no waiting client sends a request for the duration [QueueTTL].
 	Wait   bool
 	Waited time.Duration
 
-	// Again means that Value may be in the wait queue already. A Release with Again removes it.
+	// Again means that the client may already be in the wait queue. An Acquire with Again reports
+	// the client's place, and a Release with Again removes the client from the queue.
 	Again bool
 
-	// Inbox is the channel on which the node notifies this client. Listens means that the client is
-	// subscribed to it ([Listener]); if not, the client polls. An inbox has no spaces.
+	// Inbox is the channel on which the node notifies this client. It must not contain spaces.
+	// Listens means that the client is subscribed to the channel: see [Listener]. If Listens is
+	// false, the client polls.
 	Inbox   string
 	Listens bool
 
-	// HandOver makes a Release hand the lock to the first client in the wait queue, or to Next if that is
-	// set (see Answer.Next). A client that listens is notified. Clients whose subscription has ended
-	// are passed over. If no client waits, the key is deleted.
+	// HandOver makes a Release hand the lock to the first client in the wait queue. Next can name
+	// another client. If that client still waits, it receives the lock instead: see Answer.Next.
+	// The node notifies the client that receives the lock, unless this client polls. It skips
+	// clients whose subscription has ended. If no client waits, the node deletes the key.
 	HandOver bool
 	Next     string
 
-	// RetainAs makes a Release retain the key until RetainUntil, by the clock of this process. The key
-	// then holds RetainAs instead of Value, so that a late Extend or Release by Value has no effect. A
-	// repeated Release does not change the time. HandOver and Next have no effect, because no waiting
-	// client acquires the lock. If the key now expires earlier than before, the node notifies the first
-	// client in the wait queue that listens, so that this client asks again. If less than a millisecond
-	// is left until RetainUntil when the request is sent, RetainAs has no effect. See Answer.Retained.
+	// RetainAs makes a Release retain the key until RetainUntil instead of deleting it. Until then,
+	// no client can acquire the lock. The retained key holds RetainAs instead of Value, so that a
+	// late Extend or Release with Value has no effect. Repeating the Release does not retain the
+	// key for longer. HandOver and Next have no effect on a Release with RetainAs.
+	//
+	// If the key now expires earlier than before, the node notifies the first waiting client that
+	// listens. This client can then adjust to the new time. If less than a millisecond is left
+	// until RetainUntil when the request is sent, RetainAs has no effect. See also Answer.Retained.
 	RetainAs    string
 	RetainUntil time.Time
 
-	// TellNext makes an Acquire with Wait report the next client in the queue: see Answer.Next.
-	TellNext bool
+	// ReportNext makes a successful Acquire with Wait report the next client in the queue: see
+	// Answer.Next.
+	ReportNext bool
 
-	// Fenced gives a successful Acquire a fencing token, Answer.Fence, which is greater than all tokens
-	// that the node has issued for Name before. A node that cannot issue tokens fails, and acquires
-	// nothing.
+	// Fenced makes a successful Acquire return a fencing token in Answer.Fence. The token is
+	// greater than all earlier tokens that the node has issued for Name. If the node cannot issue
+	// tokens, the Acquire fails.
 	//
-	// No token is less than the node's clock, in microseconds since 1970, rounded down to the whole
-	// second. For the first token of Name, and the first after a loss of data, the clock is not
-	// rounded. Tokens rise as long as no more than a million a second are asked for, on average.
+	// Tokens keep rising even if the node loses its data, because the node derives them from its
+	// clock. That works as long as clients request at most a million tokens per second on average.
+	// The script fence.lua describes the algorithm.
 	Fenced bool
 
-	// Fence makes the node issue only greater tokens from now on, if the Acquire or the Extend succeeds.
-	// A node that cannot guarantee that acquires nothing, and fails. It extends the lock all the same: see
-	// Answer.Fence. 0 has no effect.
+	// Fence is a lower limit for fencing tokens. After a successful Acquire or Extend, the node
+	// issues only tokens that are greater than Fence. If the node cannot guarantee that, an Acquire
+	// fails. An Extend still extends the lock in this case, but Answer.Fence is 0. A Fence of 0 has
+	// no effect.
 	Fence uint64
 
-	// Guard makes a node refuse an Acquire with [ErrQuarantined] unless the node is known to have kept
-	// its data for at least this time. The time counts from the first Guard after the node was
-	// started, promoted from a replica, or emptied. The claim of a key that was handed over is guarded,
-	// too. If another client has the lock, the answer is Other in any case. A node that does not know
-	// whether it has kept its data fails, and acquires nothing. Any other node sets Answer.Guarded. 0 has
-	// no effect. The part below a millisecond is dropped.
+	// Guard makes an Acquire fail with [ErrQuarantined] until the node has kept its data for at
+	// least this duration. The node starts to measure the duration when it receives the first
+	// request with a Guard. The measurement starts again after a restart, after a promotion from a
+	// replica, and after a loss of data.
+	//
+	// The restart guard also applies to a lock that was handed to this client. If another client
+	// holds the lock, the answer is Other. If the node cannot tell whether it has kept its data,
+	// the Acquire fails. If the Acquire succeeds, the node sets Answer.Guarded. Guard is rounded
+	// down to whole milliseconds. A Guard of 0 has no effect.
 	Guard time.Duration
 }
 
-// maxFence is the greatest token that a request may name. Scripts count precisely up to 1<<53, which
-// is the time, in microseconds, of the year 2255.
+// maxFence is the greatest fencing token that a request may contain. Lua numbers are exact up to
+// 1<<53. A clock in microseconds reaches that number in the year 2255.
 const maxFence = 1<<53 - 1<<11
 
-// PrepareRetain must be called each time before a request with RetainAs is sent, so that a repeated request
-// does not prolong the time. It sets Expiry to the time that is left until RetainUntil, rounded up to whole
-// milliseconds. If less than a millisecond is left, it clears RetainAs instead. It does nothing for a request
-// without RetainAs.
+// PrepareRetain sets Expiry to the time left until RetainUntil, rounded up to whole milliseconds.
+// If less than a millisecond is left, PrepareRetain clears RetainAs instead. It does nothing for a
+// request without RetainAs.
+//
+// Call PrepareRetain before each attempt to send a request with RetainAs. Otherwise, a repeated
+// request would retain the key for too long.
 func (req *Request) PrepareRetain() {
 	if req.RetainAs == "" {
 		return
 	}
-	left := min(time.Until(req.RetainUntil), math.MaxInt64-time.Millisecond) // so that it can be rounded up
+	left := min(time.Until(req.RetainUntil), math.MaxInt64-time.Millisecond) // leaves room for rounding up
 	if left < time.Millisecond {
 		req.RetainAs = ""
 		return
@@ -182,56 +210,78 @@ func (req *Request) PrepareRetain() {
 	req.Expiry = (left + time.Millisecond - 1).Truncate(time.Millisecond)
 }
 
-// ErrQuarantined is matched by the error of an Acquire with a Guard that the node refuses, since it
-// may have lost locks that have not expired yet.
-var ErrQuarantined = errors.New("the restart guard holds this server back, since it may have lost locks")
+// ErrQuarantined is returned by Ask, possibly wrapped, if the restart guard refuses an Acquire. The
+// node may have lost locks that have not expired yet: see Request.Guard.
+var ErrQuarantined = errors.New("the restart guard allows no new locks on this server, since it may have lost locks")
 
-// Quarantined returns the error of an Acquire that a node refuses for another left. It matches
-// [ErrQuarantined], and is a [*ServerError].
+// Quarantined returns an error that matches [ErrQuarantined]. The parameter left is how long the
+// restart guard will still refuse new locks. The error is a [*ServerError].
 func Quarantined(left time.Duration) error {
-	left += time.Millisecond - 1 // no less
-	return &ServerError{Message: fmt.Sprintf("QUARANTINE no lock is granted for another %d ms", left.Milliseconds()), Err: ErrQuarantined}
+	unit := time.Millisecond
+	if left > 10*time.Second {
+		unit = time.Second
+	}
+	left = (left + unit - 1).Truncate(unit) // round up
+	return &ServerError{Message: fmt.Sprintf("QUARANTINE the restart guard allows no new locks on this server for another %v", left), Err: ErrQuarantined}
+}
+
+// quarantined converts an error reply of the restart guard with [Quarantined]. It returns any other
+// error unchanged.
+func quarantined(err error) error {
+	var reply *ServerError
+	var left int64 // in milliseconds
+	if !errors.As(err, &reply) {
+		return err
+	}
+	if _, other := fmt.Sscanf(reply.Message, "QUARANTINE no lock is granted for another %d ms", &left); other != nil {
+		return err
+	}
+	return Quarantined(time.Duration(left) * time.Millisecond)
 }
 
 const (
-	// Reservation is how long a key that was handed to a waiter is kept for it.
+	// Reservation is the time that a waiting client has to acquire a lock that was handed to it.
 	Reservation = 300 * time.Millisecond
 
-	// QueueTTL is how long a wait queue lasts if no client joins it, or asks for its place.
+	// QueueTTL is the time to live of a wait queue. Each request of a waiting client renews the
+	// queue.
 	QueueTTL = 90 * time.Second
 )
 
-// A Listener is a Pool that notifies a waiting client when it gets the lock.
+// A Listener is a Pool that can notify clients that wait for a lock.
 type Listener interface {
 	Pool
 
-	// Listen receives the node's messages to inbox, a name that no other client uses. It calls up once
-	// messages are known to arrive. From then on, it calls handed with each value that was handed a
-	// lock, or has become the first in its wait queue because the client before it has left. It makes one
-	// of these calls at a time, and none after it has returned.
+	// Listen subscribes to the channel inbox, which no other client uses. When the subscription
+	// works, Listen calls the function up. After that, it calls the function handed each time a
+	// waiting client should repeat its Acquire. Usually, the node has handed the lock to this
+	// client. The parameter value is the Value of the client's request.
 	//
-	// Listen blocks until ctx has ended or the subscription breaks, and returns the reason. The error
-	// matches [ErrNoNotifications] if another try would fail as well.
+	// Listen makes these calls one at a time. It makes no call after it has returned.
+	//
+	// Listen blocks until ctx is done or the subscription breaks, and returns the reason. The error
+	// matches [ErrNoNotifications] if a retry would fail as well.
 	Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error
 }
 
-// ErrNoNotifications is matched by the error of Listen if the node cannot send messages, or does not let
-// this client receive them.
+// ErrNoNotifications is returned by Listen, possibly wrapped, if the node cannot send messages or
+// does not let this client receive them.
 var ErrNoNotifications = errors.New("this server does not notify waiting clients")
 
-// A State is what a request has found or done. Its zero value is no state.
+// A State is the result of a [Request]. The zero value is invalid.
 type State uint8
 
 const (
-	// Yes means that the key holds the request's value, or did until this request released it.
+	// Yes means that the key holds the request's Value. After a Release, Yes means that the key
+	// held this value, and that the client no longer holds the lock.
 	Yes State = 1 + iota
-	// Other means that another client has the lock.
+	// Other means that another client holds the lock.
 	Other
-	// Absent means that there is no key.
+	// Absent means that the key does not exist.
 	Absent
 )
 
-// String returns the state in lower case.
+// String returns the name of the state in lower case.
 func (s State) String() string {
 	switch s {
 	case Yes:
@@ -244,72 +294,77 @@ func (s State) String() string {
 	return fmt.Sprintf("State(%d)", uint8(s))
 }
 
-// Joined is the place of a client that has just joined the wait queue.
+// Joined is the place of a client that has just joined the wait queue: see Answer.Place.
 const Joined = -1
 
 // NoExpiry is the time to live of a key that never expires.
 const NoExpiry time.Duration = -1
 
-// An Answer is a node's reply to a Request.
+// An Answer is a node's answer to a [Request].
 type Answer struct {
 	State State
 
-	// TTL is the key's time to live, to the millisecond, or NoExpiry. A Check sets it, and an Acquire
-	// with Explain that finds a key. 0 means that it is not known.
+	// TTL is the key's time to live in whole milliseconds, or [NoExpiry]. It is 0 if the time to
+	// live is unknown. A Check reports the TTL. An Acquire with Explain reports it if the key
+	// exists.
 	TTL time.Duration
 
-	// Place is the client's place in the wait queue, after an Acquire with Wait that has found a key. 1
-	// is the first. It is [Joined] if the client has just joined, or has acquired the lock. It is 0 if
-	// the node has no wait queue.
+	// Place is the client's place in the wait queue after an Acquire with Wait. The client in place
+	// 1 is the next to receive the lock. Place is [Joined] if the client has just joined the queue
+	// or has acquired the lock. It is 0 if the node has no wait queue.
 	Place int
 
-	// Owner is the value of the key. It is set if an Acquire with Explain or Wait has found a key.
+	// Owner is the value of the key. It identifies the client that holds the lock. An Acquire with
+	// Explain or Wait sets Owner if the key exists.
 	Owner string
 
-	// Retained means that a Release has retained the key, as RetainAs requires. A Pool that does
-	// not support RetainAs deletes the key, and leaves Retained false.
+	// Retained means that a Release with RetainAs has retained the key. A Pool that does not
+	// support RetainAs deletes the key and leaves Retained false.
 	Retained bool
 
-	// Unheard means that the node has no subscription to the Inbox of an Acquire with Listens. The client polls
-	// until it has subscribed again.
-	Unheard bool
+	// NotSubscribed means that an Acquire has set Listens, but that the node has no subscriber for
+	// the Inbox of the request. The client must poll until it has subscribed again.
+	NotSubscribed bool
 
-	// Next is the first client in the wait queue after an Acquire with TellNext has succeeded, in a form
-	// that Request.Next takes. It is empty if no client waits.
+	// Next identifies the first client in the wait queue after a successful Acquire with
+	// ReportNext. It can be used as Request.Next in a later Release. It is empty if no client
+	// waits.
 	Next string
 
-	// Fence is the fencing token that an Acquire got, or 0. After an Extend with Fence, it is that number if
-	// the node issues only greater tokens from now on, or else 0.
+	// Fence is the fencing token that an Acquire with Fenced has received. After an Extend with
+	// Request.Fence, it equals Request.Fence if the node now issues only greater tokens. In all
+	// other cases, it is 0.
 	Fence uint64
 
-	// Guarded means that the node has applied the restart guard to the Acquire.
+	// Guarded means that the node has applied the restart guard to a successful Acquire.
 	Guarded bool
 
-	// Queued means that a Release with Again has not removed the client from the wait queue, because the
-	// node has refused the queue for the moment. The same request removes the client later.
+	// Queued means that the client may still be in the wait queue after a Release with Again,
+	// because the node temporarily refuses access to the queue. The caller can repeat the Release
+	// later.
 	Queued bool
 
-	// Resent means that the request was sent more than once, because a connection broke before the reply
-	// arrived. An earlier sending of a Release may then have released the lock, although the State is
-	// Absent. With HandOver or RetainAs, the State can also be Other.
+	// Resent means that the request may have been sent more than once, because a connection broke
+	// before the reply arrived. If the first attempt of a Release has released the lock, the State
+	// can be Absent or Other instead of Yes, because the State describes the last attempt.
 	Resent bool
 }
 
-// ErrNoAnswer is matched by the error of an Ask whose Timeout has passed.
+// ErrNoAnswer is returned by Ask, possibly wrapped, if the node has not answered within the
+// request's Timeout.
 var ErrNoAnswer = errors.New("no answer")
 
-// NoAnswer returns the error of an Ask that has waited for timeout. It matches [ErrNoAnswer], and no
-// error of a context, since the caller's context may not have ended.
+// NoAnswer returns the error of a request that has timed out. The error matches [ErrNoAnswer], but
+// not [context.DeadlineExceeded], since the caller's context may not be done.
 func NoAnswer(timeout time.Duration) error {
 	return fmt.Errorf("%w within %v", ErrNoAnswer, timeout)
 }
 
-// ErrNotSent is matched by the error of an Ask that sent nothing: the server
-// could not be connected to, or the request was malformed.
+// ErrNotSent is returned by Ask, possibly wrapped, if the request was not sent, for example because
+// the server refused the connection.
 var ErrNotSent = errors.New("nothing was sent")
 
-// NotSent returns err as the error of an Ask that sent nothing: its text is
-// err's, and it matches err and [ErrNotSent].
+// NotSent wraps err so that it also matches [ErrNotSent]. It does not change the text of err.
 func NotSent(err error) error { return &notSent{err} }
 
 type notSent struct{ err error }
@@ -318,26 +373,31 @@ func (e *notSent) Error() string        { return e.err.Error() }
 func (e *notSent) Unwrap() error        { return e.err }
 func (e *notSent) Is(target error) bool { return target == ErrNotSent }
 
-// A ServerError is an error that the server has replied. The request had no effect then.
+// A ServerError is an error reply from the server. The request had no effect.
 type ServerError struct {
-	Message string // "WRONGTYPE Operation against a key holding …"
-	Err     error  // the client library's own error, if it has one
+	Message string // for example "WRONGTYPE Operation against a key holding …"
+	Err     error  // the error of the client library, or nil
 }
 
-// Error returns the server's message.
+// Error returns Message.
 func (e *ServerError) Error() string { return e.Message }
 
 // Unwrap returns Err.
 func (e *ServerError) Unwrap() error { return e.Err }
 
-// AnswerSentTwice returns the answer to an Acquire that was sent more than once, and has found a key with
-// its own value. The first sending was at most elapsed ago, and the key has ttl left. If the first
-// sending can have set the key, even by a clock that runs twice as fast as ours, the answer is Yes. If
-// the value is Reused, AnswerSentTwice returns an error instead, since the key may be older.
+// AnswerSentTwice returns the answer to an Acquire that was sent more than once, if the key exists
+// and holds the request's Value. Either the first attempt has set the key, or another client uses
+// the same value. The age of the key distinguishes the two cases. The parameter ttl is the key's
+// time to live. The parameter elapsed is the time since the first attempt began.
+//
+// If the key is older than the first attempt, the answer is Other. If the first attempt may have
+// set the key, the answer is Yes. If Reused is set, AnswerSentTwice returns an error instead of
+// Yes, since an earlier request may have set the key. The result is correct even if the server's
+// clock runs twice as fast as the client's clock.
 func (req Request) AnswerSentTwice(ttl, elapsed time.Duration) (Answer, error) {
 	const rounding = time.Millisecond
 	switch since := ttl >= req.Expiry.Truncate(time.Millisecond)-2*elapsed-rounding; {
-	case !since, ttl == NoExpiry: // the key is older: another client uses the same value
+	case !since, ttl == NoExpiry: // the key is older, so another client uses the same value
 		return Answer{State: Other, TTL: ttl, Owner: req.Value}, nil
 	case req.Reused:
 		return Answer{}, errReused
@@ -345,17 +405,17 @@ func (req Request) AnswerSentTwice(ttl, elapsed time.Duration) (Answer, error) {
 	return Answer{State: Yes}, nil
 }
 
-var errReused = errors.New("the key holds this value: set by this request, whose reply was lost, or by another that uses the same value")
+var errReused = errors.New("the key holds this value, but the reply was lost, and another client may use the same value")
 
-// Validate returns an error that matches [ErrNotSent] if no node could serve the request. Ask returns
-// that error, too.
+// Validate returns an error if the request is invalid. The error matches [ErrNotSent]. For an
+// invalid request, Ask returns the same error as Validate.
 func (req Request) Validate() error {
 	var problem string
 	switch {
 	case req.Op == Acquire && req.Guard != 0 && req.Guard < time.Millisecond:
 		problem = fmt.Sprintf("the guard %v is under a millisecond", req.Guard)
 	case req.Op < Acquire || req.Op > Check:
-		problem = "no such operation"
+		problem = "invalid operation"
 	case req.Value == "":
 		problem = "the value is empty"
 	case (req.Op == Acquire || req.Op == Extend) && req.Expiry < time.Millisecond:
@@ -363,11 +423,11 @@ func (req Request) Validate() error {
 	case req.RetainAs != "" && req.Op != Release:
 		problem = "only a release can retain the key"
 	case req.RetainAs != "" && req.RetainUntil.IsZero():
-		problem = "RetainAs needs a RetainUntil"
+		problem = "RetainAs requires RetainUntil"
 	case req.RetainAs != "" && req.RetainAs == req.Value:
-		problem = "RetainAs is the value that it is to replace"
+		problem = "RetainAs must differ from Value"
 	case req.helpers()&withCounter != 0 && !HasHelperKeys(req.Name):
-		problem = fmt.Sprintf("a lock named %.100q can have no fencing token", req.Name)
+		problem = fmt.Sprintf("a lock named %.100q cannot have a fencing token", req.Name)
 	case req.helpers()&withCounter != 0 && req.Fence > maxFence:
 		problem = fmt.Sprintf("%d is greater than any fencing token", req.Fence)
 	default:

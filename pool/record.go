@@ -2,30 +2,30 @@ package pool
 
 import (
 	"context"
-	_ "embed" // the scripts are files of their own
+	_ "embed" // for go:embed
 	"fmt"
 	"time"
 )
 
-// A Record is what a node keeps for the lock of a name.
+// A Record describes what a node stores for one lock.
 type Record struct {
-	Held  bool          // a client has the lock
-	Owner string        // the value of that client
-	TTL   time.Duration // the key's time to live; [NoExpiry], or 0 if it is not known
+	Held  bool          // whether the key of the lock exists
+	Owner string        // the value of the key, which identifies the client that holds the lock
+	TTL   time.Duration // the key's time to live; [NoExpiry] if the key never expires, 0 if unknown
 
 	Waiting int      // the length of the wait queue
-	Line    []Waiter // the first hundred clients in it, in order
+	Queue   []Waiter // the first hundred clients in the queue, in order
 }
 
 // A Waiter is a client in the wait queue of a lock.
 type Waiter struct {
-	Value  string
-	Waited time.Duration
-	Told   bool // the server notifies it; if not, it polls
+	Value    string
+	Waited   time.Duration
+	Notified bool // the server notifies the client; otherwise, the client polls
 }
 
-// mostWaiters is the greatest number of clients in Record.Line.
-const mostWaiters = 100
+// maxWaiters is the maximum length of Record.Queue.
+const maxWaiters = 100
 
 //go:embed scripts/record.lua
 var recordText string
@@ -34,19 +34,19 @@ var recordText string
 var forceText string
 
 var (
-	recordScript = script("a47255f6f3f7d0355863f7c4e567f12a1963b512", recordText)
-	forceScript  = script("eea09128134b1e6e6ce95dc5e66c6765efb13f2d", forceText)
+	recordScript = script("c7547abf495b848b713af92914468a3e5076dff9", recordText)
+	forceScript  = script("e061341db8a76b70cd5da525342bc76b6fb4f644", forceText)
 )
 
-// Record returns what the server keeps for the lock with the given name. Timeout is how long to wait for
-// the answer, as in a Request.
+// Record returns what the server stores for the lock with the given name. The timeout has the same
+// meaning as in a [Request].
 func (r *Redis) Record(ctx context.Context, timeout time.Duration, name string) (Record, error) {
 	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
 	command := []any{"EVALSHA", recordScript.hash, int64(1), name}
 	if queue := helperKey(name, queueKind); queue != "" {
 		command = []any{"EVALSHA", recordScript.hash, int64(2), name, queue}
 	}
-	reply, err := c.eval(&recordScript, append(command, int64(mostWaiters)))
+	reply, err := c.eval(&recordScript, append(command, int64(maxWaiters)))
 	if err != nil {
 		return Record{}, err
 	}
@@ -57,7 +57,7 @@ func (r *Redis) Record(ctx context.Context, timeout time.Duration, name string) 
 	return record, nil
 }
 
-// recordOf reads the reply of record.lua.
+// recordOf converts the reply of record.lua.
 func recordOf(reply any) (Record, bool) {
 	r, _ := reply.([]any)
 	if len(r) < 4 || len(r)%3 != 1 {
@@ -74,21 +74,24 @@ func recordOf(reply any) (Record, bool) {
 	for r = r[4:]; len(r) > 0; r = r[3:] {
 		value, ok1 := r[0].(string)
 		waited, ok2 := r[1].(int64)
-		told, ok3 := r[2].(int64)
+		notified, ok3 := r[2].(int64)
 		if !ok1 || !ok2 || !ok3 {
 			return Record{}, false
 		}
-		record.Line = append(record.Line, Waiter{value, time.Duration(max(waited, 0)) * time.Microsecond, told == 1})
+		record.Queue = append(record.Queue, Waiter{value, time.Duration(max(waited, 0)) * time.Microsecond, notified == 1})
 	}
 	return record, true
 }
 
-// ForceRelease takes a lock from its owner, which notices when it extends the lock, and may trust the
-// lock until then. So the key is not deleted: it holds the given value until the owner's time is over, and
-// for the duration longer after that. A Release with that value then ends it.
+// ForceRelease takes a lock away from its owner. The owner may rely on the lock until it next tries
+// to extend the lock. So ForceRelease does not delete the key. Instead, it sets the key to the
+// parameter value, and extends the key's time to live by the parameter longer. Other clients can
+// acquire the lock when the key has expired. To release the lock earlier, send a Release with the
+// new value.
 //
-// The answer is Yes if the owner had the lock, with the time that it had left. If that time is [NoExpiry],
-// or 0 because it is not known, nothing was changed. Timeout is as in a Request.
+// The answer is Yes if the owner held the lock. The TTL of this answer is the time to live that the
+// key had before the call. If the TTL is [NoExpiry], or 0 because it is unknown, ForceRelease has
+// changed nothing. The timeout has the same meaning as in a [Request].
 func (r *Redis) ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, longer time.Duration) (Answer, error) {
 	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Op: Check, Name: name, Timeout: timeout}}
 	return c.stateAndTTL(c.eval(&forceScript, []any{"EVALSHA", forceScript.hash, int64(1), name, owner, value, longer.Milliseconds()}))

@@ -15,12 +15,12 @@ func TestRecord(t *testing.T) {
 	node := NewRedis(s)
 	got, err := node.Record(t.Context(), time.Second, "a")
 	want := Record{Held: true, Owner: "o", TTL: 1500 * time.Millisecond, Waiting: 7,
-		Line: []Waiter{{"v", 2 * time.Millisecond, true}, {"w", 0, false}}}
+		Queue: []Waiter{{"v", 2 * time.Millisecond, true}, {"w", 0, false}}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
 	if got, err := node.Record(t.Context(), time.Second, "a}"); err != nil || !reflect.DeepEqual(got, Record{}) {
-		t.Errorf("of a free lock: got %+v, %v", got, err)
+		t.Errorf("a free lock: got %+v, %v", got, err)
 	}
 	if want := []string{"EVALSHA record 2 a a:redlatch:{a}:queue 100", "EVAL record 2 a a:redlatch:{a}:queue 100", "EVALSHA record 1 a} 100"}; !slices.Equal(s.got, want) {
 		t.Errorf("sent %q, want %q", s.got, want)

@@ -10,53 +10,63 @@ import (
 	"time"
 )
 
-// ErrClosed is matched by the error of a [Commander] whose connection turned
-// out to be closed by the server, before a reply was read. Whether the command
-// took effect is not known; another call uses another connection.
+// ErrClosed is returned by a [Commander], possibly wrapped, if the server has closed the connection
+// before a reply was read. The command may or may not have taken effect. The next call uses another
+// connection.
 var ErrClosed = errors.New("the server closed the connection")
 
-// A Commander sends one command to a Redis server: all that a driver supplies.
+// A Commander sends commands to a Redis server. A driver for a client library implements only this
+// interface, and optionally [Subscriber].
 type Commander interface {
-	// Do sends a command, its name first, and returns the reply. An argument
-	// is a string or an int64. A reply is nil, an int64, a string, or a []any
-	// of such replies.
+	// Do sends a command and returns the reply. The first argument is the name of the command. Each
+	// argument is a string or an int64. The reply is nil, an int64, a string, or a []any of such
+	// replies.
 	//
-	// It returns by the end of ctx, or after timeout if that is not 0. Its
-	// error is a [*ServerError] for an error reply, matches [ErrNotSent] if
-	// nothing was sent, [ErrNoAnswer] if timeout has passed, [ErrClosed] if
-	// the connection was closed, and the context's error if ctx has ended.
+	// Do returns when ctx is done or timeout has passed, whichever is first. A timeout of 0 means
+	// no timeout.
 	//
-	// If the server replies READONLY, it has become a replica, and the client's address may lead to
-	// the new master by now. So Do closes the connection, and the error matches ErrClosed as well.
+	// If the server has replied with an error, Do returns a [*ServerError]. Other errors show why
+	// there was no reply. The error matches [ErrNotSent] if the command was not sent, and
+	// [ErrClosed] if the connection was closed. It matches [ErrNoAnswer] if the timeout has passed,
+	// and the context's error if ctx is done.
 	//
-	// Resent reports that the client library may have sent the command more
-	// than once by itself, as some do when a reply does not come: the reply
-	// may then tell what the first sending has done. An error reply is that to
-	// the last sending.
+	// If the server replies READONLY, it has become a replica. A new connection may lead to the new
+	// master. So Do closes the connection, and returns a [*ServerError] that also matches
+	// ErrClosed.
+	//
+	// The result resent reports whether the client library may have sent the command more than
+	// once. Some libraries send a command again if no reply arrives. The reply to the second
+	// attempt may then depend on the effect of the first attempt. An error reply always belongs to
+	// the last attempt.
 	Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error)
 
-	// Idle returns how many connections are kept open for reuse: as many may
-	// turn out to be closed, one after the other.
+	// Idle returns the number of idle connections. The server may have closed all of them, so Ask
+	// may have to retry a command that many times.
 	Idle() int
 }
 
-// A Subscriber is what a Commander implements whose client can subscribe.
+// A Subscriber is a Commander that can also subscribe to a channel.
 type Subscriber interface {
 	Commander
 
-	// Subscribe listens on a channel. It calls subscribed when the server has
-	// confirmed that, and then message for each message; one at a time, in order, and
-	// never after it has returned. It has a connection of its own, that none of the
-	// client's limits counts, and notices within a minute that it is dead.
+	// Subscribe subscribes to a channel. When the server has confirmed the subscription, Subscribe
+	// calls the function subscribed. After that, it calls the function message for each message. It
+	// makes these calls one at a time and in order. It makes no call after it has returned.
 	//
-	// It blocks until ctx has ended or the connection breaks, and returns why: a
-	// [*ServerError] if the server refuses. Nothing is left of it when it returns.
+	// Subscribe uses a separate connection, which Do must not use. If this connection is dead,
+	// Subscribe detects that within a minute.
+	//
+	// Subscribe blocks until ctx is done or the connection breaks, and returns the reason. It
+	// returns a [*ServerError] if the server refuses the subscription. Subscribe closes the
+	// connection before it returns.
 	Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error
 }
 
-// Redis is a node on a Redis server, or on another one with the same protocol. A lock is one string
-// key with the lock's name. It holds the value of the client that has the lock, and expires. Helper keys
-// have the wait queue and the counter of fencing tokens; the lock works without them.
+// Redis is a node on a Redis server, or on another server with the same protocol.
+//
+// A lock is a string key with the lock's name and a time to live. The value of the key identifies
+// the client that holds the lock. Helper keys store the wait queue and the counter of fencing
+// tokens. If the server refuses access to the wait queue, the lock works without a queue.
 type Redis struct {
 	commander Commander
 	keys      keyCache
@@ -65,51 +75,55 @@ type Redis struct {
 
 var _ Listener = (*Redis)(nil)
 
-// NewRedis returns the node behind c.
+// NewRedis returns a node that sends its commands through c.
 func NewRedis(c Commander) *Redis { return &Redis{commander: c} }
 
-// Commander returns the client that sends the node's commands, so that other commands can be sent.
+// Commander returns the Commander of the node. Use it to send other commands to the server.
 func (r *Redis) Commander() Commander { return r.commander }
 
-// Ask implements [Pool]. Ask sends one command for each request, with four exceptions. A script
-// that the server does not know is sent again in full. A request whose helper keys the server refuses is
-// sent again without them. A command is repeated if the server had closed the connection. If an Acquire
-// was sent more than once and the key exists, Ask also reads the key.
+// Ask implements [Pool]. Usually, it sends one command for each request. If the server has not
+// loaded a script, Ask sends the whole script. If the server refuses optional helper keys, Ask
+// repeats the request without these keys. If the server has closed the connection, Ask repeats the
+// command. If an Acquire was sent more than once and the key exists, Ask also reads the key.
 func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
 	if err := req.Validate(); err != nil {
 		return Answer{}, err
 	}
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req} // before the first command
+	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req}
 	a, err := c.ask()
 	a.Resent = c.resent
 	if c.sent && errors.Is(err, ErrNotSent) || c.resentByClient && refusedWith(err, "") {
-		err = &unsure{err}
+		err = &unknownOutcome{err}
 	}
 	return a, err
 }
 
-// unsure is the error of an Ask whose last command was not sent, or was refused, while an earlier one may have had an
-// effect. It matches what that command's error does, except ErrNotSent and a ServerError.
-type unsure struct{ err error }
+// unknownOutcome is the error of a request whose last command was refused or not sent, although an
+// earlier command may have had an effect. It does not match ErrNotSent or ServerError, because
+// these errors mean that the request had no effect. Apart from that, it matches the same errors as
+// err.
+type unknownOutcome struct{ err error }
 
-func (e *unsure) Error() string        { return e.err.Error() }
-func (e *unsure) Is(target error) bool { return target != ErrNotSent && errors.Is(e.err, target) }
-func (e *unsure) As(target any) bool {
+func (e *unknownOutcome) Error() string { return e.err.Error() }
+func (e *unknownOutcome) Is(target error) bool {
+	return target != ErrNotSent && errors.Is(e.err, target)
+}
+func (e *unknownOutcome) As(target any) bool {
 	_, refusal := target.(**ServerError)
 	return !refusal && errors.As(e.err, target)
 }
 
-// call is one Ask under way.
+// call is a call of Ask in progress.
 type call struct {
 	redis  *Redis
 	ctx    context.Context
 	start  time.Time
-	sent   bool // a command that the server has not refused
+	sent   bool // a command was sent, and the server has not refused it
 	resent bool // a command may have been sent again after its reply was lost
 
-	resentByClient bool // by the client library, which does not say why
+	resentByClient bool // the client library may have sent a command again, for an unknown reason
 
-	queueRefused bool // the server refuses the wait queue, but not for good
+	queueRefused bool // the server temporarily refuses the wait queue
 	Request
 }
 
@@ -138,7 +152,7 @@ func (c *call) ask() (Answer, error) {
 	return a, err
 }
 
-// set acquires the lock by a plain SET.
+// set acquires the lock with a plain SET.
 func (c *call) set() (Answer, error) {
 	reply, err := c.do("SET", c.redis.keys.of(c.Name).lock, c.Value, "NX", "PX", c.milliseconds())
 	switch {
@@ -149,13 +163,14 @@ func (c *call) set() (Answer, error) {
 	case reply != nil:
 		return Answer{}, unexpected(c.Op, reply)
 	case c.resent:
-		return c.takenByUs()
+		return c.checkResentAcquire()
 	}
 	return Answer{State: Other}, nil
 }
 
-// run runs the script of the request, and returns its reply and the helper keys that it has used. If the server
-// refuses helper keys that the request does not require, for whatever reason, run does without them.
+// run runs the script for the request, and returns the reply and the helper keys that the script
+// has used. If the server refuses helper keys that the request does not require, run repeats the
+// request without them.
 func (c *call) run() (reply any, used helpers, err error) {
 	k := c.redis.keys.of(c.Name)
 	wanted, required := c.helpers(), c.required()
@@ -175,20 +190,23 @@ func (c *call) run() (reply any, used helpers, err error) {
 	return reply, required, c.whyRefused(err)
 }
 
-// refusesKeys reports whether err can be a refusal of the keys of a command. If not, the server refuses every command.
+// refusesKeys reports whether the server may have refused a command because of its keys. After
+// other errors, it is useless to repeat the command with fewer keys.
 func refusesKeys(err error) bool {
 	return refusedWith(err, "") && !errors.Is(err, ErrNotSent) && !errors.Is(err, ErrClosed) && !refusedWith(err, "QUARANTINE")
 }
 
-// Forbidden reports whether the server, or a proxy, refuses a command for good, such as a script with
-// two keys, or a subscription: it does not know the command, or the user may not run it. A server that
-// accepts no more connections does not refuse the command.
+// Forbidden reports whether err means that the server permanently refuses a command. Either the
+// server does not support the command, or the user may not run it. A proxy can refuse commands in
+// the same way. Forbidden returns false for temporary errors, for example if the server has reached
+// its limit of connections.
 func Forbidden(err error) bool {
 	return refusedWith(err, "NOPERM") || refusedWith(err, "CROSSSLOT") ||
 		refusedWith(err, "ERR") && !refusedWith(err, "ERR max number of clients")
 }
 
-// acquired reads the reply of a script that has tried to acquire the lock with the given helper keys.
+// acquired converts the reply of a script that acquires a lock. The parameter used contains the
+// helper keys that the script has used.
 func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 	fence := int64(0)
 	if used&(withCounter|withGuard) != 0 {
@@ -211,8 +229,8 @@ func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 	return a, nil
 }
 
-// explained reads the reply of acquire.lua. If the script has found a key, it reports the value and the time to live
-// of this key.
+// explained converts the reply of acquire.lua. If the script has found a key, the reply contains
+// the value and the time to live of that key.
 func (c *call) explained(reply any) (Answer, error) {
 	list, _ := reply.([]any)
 	if len(list) != 3 {
@@ -230,9 +248,9 @@ func (c *call) explained(reply any) (Answer, error) {
 	return a, nil
 }
 
-// takenByUs returns the answer to an acquire that was sent more than once and has found a key: the
-// first sending may have set it.
-func (c *call) takenByUs() (Answer, error) {
+// checkResentAcquire returns the answer to an acquire that was sent more than once, if the key
+// exists. It reads the key to find out whether the first attempt has set it.
+func (c *call) checkResentAcquire() (Answer, error) {
 	check := c.Request
 	check.Op = Check
 	a, err := c.stateAndTTL(c.eval(check.command(c.redis.keys.of(c.Name), 0)))
@@ -242,25 +260,28 @@ func (c *call) takenByUs() (Answer, error) {
 	case a.State == Yes:
 		return c.AnswerSentTwice(a.TTL, time.Since(c.start))
 	case a.State == Absent:
-		a = Answer{State: Other} // another client's key, which has expired since
+		a = Answer{State: Other} // another client's key has expired in the meantime
 	}
 	return a, nil
 }
 
-// errNotRetained is the error of do if RetainUntil has passed before the command was sent.
-var errNotRetained = errors.New("the time for which to retain the key is over")
+// errNotRetained is returned by the method do if RetainUntil has passed before the command could be
+// sent.
+var errNotRetained = errors.New("RetainUntil has passed")
 
-// retimed returns the command with the time that is left now, or nil if no time is left. The command runs retain.lua.
+// retimed returns a copy of a command that runs retain.lua. In the copy, the time to live is the
+// time that is left until RetainUntil. If no time is left, retimed returns nil.
 func (c *call) retimed(command []any) []any {
 	if c.PrepareRetain(); c.RetainAs == "" {
 		return nil
 	}
-	command = slices.Clone(command) // the driver may still use the command that was sent before
+	command = slices.Clone(command) // the driver may still read the slice of an earlier attempt
 	command[3+command[2].(int64)+2] = c.milliseconds()
 	return command
 }
 
-// eval runs a script: by its hash, and by its text if the server does not know it.
+// eval runs a script by its hash. If the server has not loaded the script, eval sends the whole
+// script.
 func (c *call) eval(s *Script, command []any) (any, error) {
 	reply, err := c.do(command...)
 	if !refusedWith(err, "NOSCRIPT") {
@@ -270,12 +291,13 @@ func (c *call) eval(s *Script, command []any) (any, error) {
 	return c.do(command...)
 }
 
-// do sends a command, and repeats it if the server had closed the connection, or has become a replica.
-// Every command here can be repeated: none changes a key that holds another client's value, and acquire
-// checks a key that the first sending may have set.
+// do sends a command. It repeats the command if the server has closed the connection or has become
+// a replica. All commands of this package can be repeated safely. No command changes a key that
+// holds another client's value. If an acquire finds an existing key, it checks whether an earlier
+// attempt has set this key.
 func (c *call) do(args ...any) (any, error) {
 	stale := -1
-	var broken error // of the sending before, whose outcome is not known
+	var broken error // the error of an earlier attempt, which may have had an effect
 	for {
 		left, ok := c.left()
 		if !ok {
@@ -295,14 +317,14 @@ func (c *call) do(args ...any) (any, error) {
 		case errors.Is(err, ErrNoAnswer) && errors.Is(err, ErrNotSent):
 			return nil, NotSent(NoAnswer(c.Timeout))
 		case errors.Is(err, ErrNoAnswer):
-			return nil, NoAnswer(c.Timeout) // of the whole request, not of what was left
+			return nil, NoAnswer(c.Timeout) // the error names the timeout of the whole request
 		case errors.Is(err, ErrNotSent) && broken != nil:
-			return nil, fmt.Errorf("%w; and then: %v", broken, err) // something was sent before
+			return nil, fmt.Errorf("%w; the retry failed: %v", broken, err) // an earlier attempt was sent
 		case !errors.Is(err, ErrClosed) || c.ctx.Err() != nil:
 			return nil, err
 		}
-		// This connection was closed. All that were idle may be, or lead to the same replica,
-		// and after them one that is new.
+		// The other idle connections may also be closed, or may lead to the same replica. So this
+		// function tries all idle connections, and then a new one.
 		if stale < 0 {
 			stale = c.redis.commander.Idle() + 1
 		}
@@ -316,8 +338,8 @@ func (c *call) do(args ...any) (any, error) {
 	}
 }
 
-// left returns how much of the timeout is left, which is for all commands together,
-// and whether any is; 0 if there is no timeout.
+// left returns the remaining time until the timeout, or 0 if there is no timeout. It returns false
+// if the timeout has passed. The timeout applies to all commands of a request together.
 func (c *call) left() (time.Duration, bool) {
 	if c.Timeout == 0 {
 		return 0, true
@@ -326,7 +348,7 @@ func (c *call) left() (time.Duration, bool) {
 	return left, left > 0
 }
 
-// stateAnswer returns the answer for a script's reply of one integer.
+// stateAnswer converts the reply of a script that returns one integer.
 func (req *Request) stateAnswer(reply any) (Answer, error) {
 	if n, ok := reply.(int64); ok {
 		if s, ok := stateOf(n); ok {
@@ -336,7 +358,7 @@ func (req *Request) stateAnswer(reply any) (Answer, error) {
 	return Answer{}, unexpected(req.Op, reply)
 }
 
-// stateAndTTL returns the answer for a script's reply of a state and a time to live.
+// stateAndTTL converts the reply of a script that returns a state and a time to live.
 func (c *call) stateAndTTL(reply any, err error) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
@@ -363,7 +385,8 @@ func stateOf(n int64) (State, bool) {
 	return 0, false
 }
 
-// maxMilliseconds is the most that a Duration can hold: 292 years. A key may have more.
+// maxMilliseconds is the longest Duration in milliseconds, which is 292 years. The time to live of
+// a key can be longer.
 const maxMilliseconds = int64(math.MaxInt64 / time.Millisecond)
 
 func ttlOf(milliseconds int64) time.Duration {
@@ -371,7 +394,7 @@ func ttlOf(milliseconds int64) time.Duration {
 	case milliseconds == -1:
 		return NoExpiry
 	case milliseconds < 0:
-		return 0 // not known
+		return 0 // unknown
 	}
 	return time.Duration(min(milliseconds, maxMilliseconds)) * time.Millisecond
 }
@@ -380,10 +403,10 @@ func unexpected(op Op, reply any) error {
 	return fmt.Errorf("pool: %v: unexpected reply %.100q", op, fmt.Sprint(reply))
 }
 
-// refusedWith reports whether err is a server's refusal that begins with code.
+// refusedWith reports whether err is an error reply of the server that begins with code.
 func refusedWith(err error, code string) bool {
 	if err == nil {
-		return false // for which nothing is allocated
+		return false // avoids the allocation of refusal
 	}
 	var refusal *ServerError
 	return errors.As(err, &refusal) && strings.HasPrefix(refusal.Message, code)

@@ -14,8 +14,7 @@ import (
 	"time"
 )
 
-// scripted is a server that gives the replies it was told to, in order, and
-// remembers the commands.
+// scripted is a server that returns the given replies in order and records the commands.
 type scripted struct {
 	t       *testing.T
 	replies []any // a reply, or an error
@@ -25,8 +24,7 @@ type scripted struct {
 
 func (s *scripted) Idle() int { return s.idle }
 
-// resentByClient is a reply that came to a command that the client library had
-// sent again by itself.
+// resentByClient is the reply to a command that the client library has sent more than once.
 type resentByClient struct{ reply any }
 
 func (s *scripted) Do(_ context.Context, timeout time.Duration, args ...any) (any, bool, error) {
@@ -47,7 +45,7 @@ func (s *scripted) Do(_ context.Context, timeout time.Duration, args ...any) (an
 	}
 	s.got = append(s.got, command)
 	if len(s.replies) == 0 {
-		s.t.Fatalf("a command too many: %s", command)
+		s.t.Fatalf("unexpected command: %s", command)
 	}
 	reply := s.replies[0]
 	s.replies = s.replies[1:]
@@ -69,7 +67,8 @@ func integers(n ...int64) []any {
 	return reply
 }
 
-// found returns a reply of acquire.lua, with the elements that vote.lua appends.
+// found returns a reply of acquire.lua. If a fencing token is given, found appends it to the reply,
+// as vote.lua does.
 func found(state, ttl int64, owner string, fence ...int64) []any {
 	return append([]any{state, ttl, owner}, integers(fence...)...)
 }
@@ -82,7 +81,7 @@ var (
 	wrong      = &ServerError{Message: "WRONGTYPE Operation against a key holding the wrong kind of value"}
 )
 
-// What every request sends, and makes of every reply.
+// TestRedis checks which commands Ask sends for each request, and how it converts each reply.
 func TestRedis(t *testing.T) {
 	acquire := Request{Op: Acquire, Name: "k", Value: "v", Expiry: 1500*time.Millisecond + 999*time.Microsecond}
 	explain := acquire
@@ -113,7 +112,7 @@ func TestRedis(t *testing.T) {
 		{"acquire", acquire, []any{"OK"}, Answer{State: Yes}, nil, []string{set}},
 		{"acquire refused", acquire, []any{nil}, other, nil, []string{set}},
 		{"acquire error", acquire, []any{wrong}, Answer{}, wrong, []string{set}},
-		{"acquire, connection errClosed, free", acquire, []any{errClosed, "OK"}, Answer{State: Yes, Resent: true}, nil, []string{set, set}},
+		{"acquire, connection closed, free", acquire, []any{errClosed, "OK"}, Answer{State: Yes, Resent: true}, nil, []string{set, set}},
 		{"acquire, reply lost, mine", acquire, []any{errClosed, nil, integers(1, 1499)}, Answer{State: Yes, Resent: true}, nil, []string{set, set, shaCheck}},
 		{"acquire, reply lost, another's with the same value", acquire, []any{errClosed, nil, integers(1, 900)}, Answer{State: Other, Owner: "v", TTL: 900 * time.Millisecond, Resent: true}, nil, []string{set, set, shaCheck}},
 		{"acquire, reply lost, for ever with the same value", acquire, []any{errClosed, nil, integers(1, -1)}, Answer{State: Other, Owner: "v", TTL: NoExpiry, Resent: true}, nil, []string{set, set, shaCheck}},
@@ -122,14 +121,14 @@ func TestRedis(t *testing.T) {
 		{"acquire of a reused value, reply lost, another's", reused, []any{errClosed, nil, integers(1, 900)}, Answer{State: Other, Owner: "v", TTL: 900 * time.Millisecond, Resent: true}, nil, []string{set, set, shaCheck}},
 		{"acquire, reply lost, another's", acquire, []any{errClosed, nil, integers(0, 7)}, Answer{State: Other, TTL: 7 * time.Millisecond, Resent: true}, nil, []string{set, set, shaCheck}},
 		{"acquire, reply lost, another's, gone since", acquire, []any{errClosed, nil, integers(-1, 0)}, Answer{State: Other, Resent: true}, nil, []string{set, set, shaCheck}},
-		{"acquire, reply lost, look refused", acquire, []any{errClosed, nil, wrong}, Answer{Resent: true}, wrong, []string{set, set, shaCheck}},
+		{"acquire, reply lost, check refused", acquire, []any{errClosed, nil, wrong}, Answer{Resent: true}, wrong, []string{set, set, shaCheck}},
 		{"acquire, sent again by the client, free", acquire, []any{resentByClient{"OK"}}, Answer{State: Yes, Resent: true}, nil, []string{set}},
 		{"acquire, sent again by the client, mine", acquire, []any{resentByClient{nil}, integers(1, 1500)}, Answer{State: Yes, Resent: true}, nil, []string{set, shaCheck}},
 		{"acquire, sent again by the client, another's", acquire, []any{resentByClient{nil}, integers(0, 7)}, Answer{State: Other, TTL: 7 * time.Millisecond, Resent: true}, nil, []string{set, shaCheck}},
 		{"acquire, replica", acquire, []any{errReplica, "OK"}, Answer{State: Yes}, nil, []string{set, set}},
-		{"acquire, replica, then taken", acquire, []any{errReplica, nil}, other, nil, []string{set, set}}, // by another owner: the replica has set no key
-		{"acquire, replica for good", acquire, []any{errReplica, errReplica, errReplica}, Answer{}, errReplica, []string{set, set, set}},
-		{"acquire, closed for good", acquire, []any{errClosed, errClosed, errClosed}, Answer{Resent: true}, ErrClosed, []string{set, set, set}},
+		{"acquire, replica, then taken", acquire, []any{errReplica, nil}, other, nil, []string{set, set}},
+		{"acquire, always a replica", acquire, []any{errReplica, errReplica, errReplica}, Answer{}, errReplica, []string{set, set, set}},
+		{"acquire, always closed", acquire, []any{errClosed, errClosed, errClosed}, Answer{Resent: true}, ErrClosed, []string{set, set, set}},
 		{"acquire, reply lost, unreachable then", acquire, []any{errClosed, NotSent(errAny)}, Answer{Resent: true}, errUnknown, []string{set, set}},
 		{"acquire, reply lost, unreachable in time", acquire, []any{errClosed, NotSent(NoAnswer(1))}, Answer{Resent: true}, errUnknown, []string{set, set}},
 		{"acquire, reply lost, check unreachable", acquire, []any{errClosed, nil, NotSent(errAny)}, Answer{Resent: true}, errUnknown, []string{set, set, shaCheck}},
@@ -169,7 +168,7 @@ func TestRedis(t *testing.T) {
 
 		{"check", check, []any{integers(1, 1500)}, Answer{State: Yes, TTL: 1500 * time.Millisecond}, nil, []string{shaCheck}},
 		{"check, time to live not known", check, []any{integers(1, -2)}, Answer{State: Yes}, nil, []string{shaCheck}},
-		{"check, for longer than can be told", check, []any{integers(1, math.MaxInt64)}, Answer{State: Yes, TTL: math.MaxInt64 / time.Millisecond * time.Millisecond}, nil, []string{shaCheck}},
+		{"check, time to live above the maximum", check, []any{integers(1, math.MaxInt64)}, Answer{State: Yes, TTL: math.MaxInt64 / time.Millisecond * time.Millisecond}, nil, []string{shaCheck}},
 		{"check, no script", check, []any{noScript, integers(-1, 0)}, Answer{State: Absent}, nil, []string{shaCheck, evalCheck}},
 		{"check, odd reply", check, []any{"OK"}, Answer{}, errAny, []string{shaCheck}},
 
@@ -191,7 +190,7 @@ func TestRedis(t *testing.T) {
 				}
 			case errUnknown:
 				if err == nil || errors.Is(err, ErrNotSent) {
-					t.Errorf("got the error %v, want one that leaves the outcome open", err)
+					t.Errorf("got the error %v, want one that does not match ErrNotSent", err)
 				}
 			default:
 				if !errors.Is(err, test.err) {
@@ -202,7 +201,7 @@ func TestRedis(t *testing.T) {
 				t.Errorf("sent %q, want %q", server.got, test.sent)
 			}
 			if len(server.replies) > 0 {
-				t.Errorf("%d replies were not asked for", len(server.replies))
+				t.Errorf("%d replies are left", len(server.replies))
 			}
 		})
 	}
@@ -213,7 +212,7 @@ var (
 	errUnknown = errors.New("an error after which the outcome is not known")
 )
 
-// late is a server whose replies take all of the time that is left.
+// late is a server that uses up the timeout before it replies.
 type late struct{ scripted }
 
 func (l *late) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
@@ -221,8 +220,8 @@ func (l *late) Do(ctx context.Context, timeout time.Duration, args ...any) (any,
 	return l.scripted.Do(ctx, timeout, args...)
 }
 
-// If the time is over before the first command that can have an effect, nothing was sent.
-func TestOverBeforeTheNextCommand(t *testing.T) {
+// If the timeout passes before any command has had an effect, the error matches ErrNotSent.
+func TestTimeoutBeforeTheNextCommand(t *testing.T) {
 	for _, test := range []struct {
 		reply   error
 		notSent bool
@@ -241,18 +240,19 @@ func TestOverBeforeTheNextCommand(t *testing.T) {
 	}
 }
 
-// What an Ask fails with tells why, also if an earlier command was sent.
+// If the last command was not sent, the error reports the reason, but does not match ErrNotSent,
+// because an earlier command was sent.
 func TestLastCommandNotSent(t *testing.T) {
 	for _, want := range []error{context.Canceled, ErrNoAnswer} {
 		server := &scripted{t: t, replies: []any{errClosed, nil, NotSent(want)}, idle: 1}
 		_, err := NewRedis(server).Ask(context.Background(), Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Timeout: time.Second})
 		if !errors.Is(err, want) || errors.Is(err, ErrNotSent) {
-			t.Errorf("got %v, want what matches %v, and not ErrNotSent", err, want)
+			t.Errorf("got %v, want an error that matches %v, but not ErrNotSent", err, want)
 		}
 	}
 }
 
-// A connection that is closed again and again is not asked for ever.
+// Ask stops retrying if the server keeps closing connections.
 func TestResendsAsOftenAsConnectionsMayBeStale(t *testing.T) {
 	for idle := range 5 {
 		server := &scripted{t: t, replies: slices.Repeat([]any{errClosed}, 100), idle: idle}
@@ -275,7 +275,7 @@ func TestNotResentAfterTheContext(t *testing.T) {
 	}
 }
 
-// All that one Ask sends shares its timeout.
+// All commands of one request share its timeout.
 func TestTimeoutIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &slow{each: 300 * time.Millisecond}
@@ -287,7 +287,7 @@ func TestTimeoutIsShared(t *testing.T) {
 	})
 }
 
-// slow takes its time to close every connection.
+// slow is a server that closes each connection after a delay.
 type slow struct{ each time.Duration }
 
 func (s *slow) Idle() int { return 100 }
@@ -301,7 +301,7 @@ func (s *slow) Do(_ context.Context, timeout time.Duration, _ ...any) (any, bool
 	return nil, false, errClosed
 }
 
-// The hashes that are written down are those of the scripts.
+// The constants in script.go are the hashes of the scripts.
 func TestHashes(t *testing.T) {
 	for name, s := range Scripts() {
 		sum := sha1.Sum([]byte(s.Text))
@@ -309,7 +309,7 @@ func TestHashes(t *testing.T) {
 			t.Errorf("%s.lua: the hash is %s, want %s", name, s.Hash, want)
 		}
 		if !strings.Contains(s.Text, "-- KEYS[1]") || !strings.Contains(s.Text, "-- Reply:") {
-			t.Errorf("%s.lua has no header that tells its keys and replies", name)
+			t.Errorf("%s.lua has no header that describes its keys and replies", name)
 		}
 	}
 }
@@ -333,17 +333,17 @@ func TestAnswerSentTwice(t *testing.T) {
 		{999 * time.Millisecond, 0, Yes}, // rounded
 		{998 * time.Millisecond, 0, Other},
 		{900 * time.Millisecond, 100 * time.Millisecond, Yes},
-		{899 * time.Millisecond, 100 * time.Millisecond, Yes}, // to the server more time has passed
+		{899 * time.Millisecond, 100 * time.Millisecond, Yes}, // the server's clock may run faster
 		{900 * time.Millisecond, 49 * time.Millisecond, Other},
-		{NoExpiry, time.Minute, Other}, // no client of ours sets such a key
+		{NoExpiry, time.Minute, Other}, // redlatch never sets a key without an expiry
 	} {
 		if a, err := req.AnswerSentTwice(c.ttl, c.elapsed); a.State != c.want || err != nil {
-			t.Errorf("%v left after %v: got %v, %v, want %v", c.ttl, c.elapsed, a.State, err, c.want)
+			t.Errorf("ttl %v after %v: got %v, %v, want %v", c.ttl, c.elapsed, a.State, err, c.want)
 		}
 		reused := req
 		reused.Reused = true
 		if a, err := reused.AnswerSentTwice(c.ttl, c.elapsed); (err != nil) != (c.want == Yes) || err == nil && a.State != Other {
-			t.Errorf("%v left after %v, of a reused value: got %v, %v", c.ttl, c.elapsed, a.State, err)
+			t.Errorf("ttl %v after %v, with a reused value: got %v, %v", c.ttl, c.elapsed, a.State, err)
 		}
 	}
 }

@@ -2,42 +2,46 @@ package pool
 
 import (
 	"context"
-	_ "embed" // the script is a file of its own
+	_ "embed" // for go:embed
 	"fmt"
 	"time"
 )
 
-// A Registrar is a Pool that keeps the configurations of its clients, so that a client can find others
-// whose locks do not exclude its own.
+// A Registrar is a Pool that stores the configurations of its clients. So a client can detect other
+// clients with an incompatible configuration. Two such clients could hold the same lock at the same
+// time.
 type Registrar interface {
 	Pool
 
-	// Register registers a client's configuration, and returns the node's name and the configurations
-	// of all clients. It returns at the end of ctx or after r.Timeout, whichever comes first, with the
-	// errors of Ask. Several goroutines may call it at once, and a registration may be repeated.
+	// Register registers a client's configuration. It returns the node's name and the
+	// configurations of all clients. The timeout of r has the same meaning as in a [Request], and
+	// the errors are the same as those of Ask. Register is safe for concurrent use, and a
+	// registration may be repeated.
 	Register(ctx context.Context, r Registration) (Registrations, error)
 }
 
-// A Registration is what a client registers on a node. The zero value registers nothing.
+// A Registration contains the configuration that a client registers on a node. The zero value
+// registers nothing.
 type Registration struct {
-	// Name is a name for the node if it has none. It is random, so that no two nodes have the same
-	// name, and has no spaces. Known means that the client has known the node by this name before.
+	// Name becomes the name of the node if the node has no name. It must be random, so that two
+	// nodes never have the same name. It must not contain spaces. Known means that the client has
+	// already seen this name on the node, for example before the node lost its data.
 	Name  string
 	Known bool
 
-	// Configuration describes the client's configuration, in any form. The node keeps it for the
-	// duration Lasts.
+	// Configuration describes the client's configuration, in any format. The node stores it for the
+	// duration TTL.
 	Configuration string
-	Lasts         time.Duration
+	TTL           time.Duration
 
-	Timeout time.Duration // how long to wait for the answer at most; 0 is as long as the context lasts
+	Timeout time.Duration // the longest time to wait for the answer; 0 means that only the context limits the time
 }
 
-// Registrations are what a node knows of itself and of its clients.
+// Registrations describes a node and the configurations of its clients.
 type Registrations struct {
-	Name           string        // the node's name, or empty
-	Age            time.Duration // how long the node has had its name
-	Configurations []string      // of clients, as they have registered them
+	Name           string        // the node's name, or empty if it has none
+	Age            time.Duration // how long the node has had its name; many years if Known was set
+	Configurations []string      // the configurations of all registered clients, without duplicates
 }
 
 // NameTTL is how long a node keeps its name after the last registration.
@@ -48,14 +52,14 @@ var _ Registrar = (*Redis)(nil)
 //go:embed scripts/register.lua
 var registerText string
 
-var registerScript = script("8f8939308dbfa3d5aed0c5d5431ba4013aba3564", registerText)
+var registerScript = script("0d8cd780d086cfe1dd5def4355afb46c8b115b3a", registerText)
 
 const (
 	nodeKey           = serverKeys + "node"
 	configurationsKey = serverKeys + "configurations"
 )
 
-// Register implements [Registrar], by one script.
+// Register implements [Registrar].
 func (r *Redis) Register(ctx context.Context, m Registration) (Registrations, error) {
 	known := "0"
 	if m.Known {
@@ -64,7 +68,7 @@ func (r *Redis) Register(ctx context.Context, m Registration) (Registrations, er
 	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: m.Timeout}}
 	reply, err := c.eval(&registerScript, []any{
 		"EVALSHA", registerScript.hash, int64(2), nodeKey, configurationsKey,
-		m.Name, known, m.Configuration, m.Lasts.Milliseconds(), NameTTL.Milliseconds(),
+		m.Name, known, m.Configuration, m.TTL.Milliseconds(), NameTTL.Milliseconds(),
 	})
 	if err != nil {
 		return Registrations{}, err
@@ -76,7 +80,7 @@ func (r *Redis) Register(ctx context.Context, m Registration) (Registrations, er
 	return registrations, nil
 }
 
-// registrationsOf reads the reply of register.lua.
+// registrationsOf converts the reply of register.lua.
 func registrationsOf(reply any) (Registrations, bool) {
 	r, _ := reply.([]any)
 	if len(r) < 2 {

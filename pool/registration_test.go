@@ -10,7 +10,7 @@ import (
 func TestRedisRegister(t *testing.T) {
 	s := &scripted{t: t}
 	node := NewRedis(s)
-	registration := Registration{Name: "n", Configuration: "c", Lasts: time.Minute, Timeout: time.Second}
+	registration := Registration{Name: "n", Configuration: "c", TTL: time.Minute, Timeout: time.Second}
 
 	s.replies = []any{noScript, []any{int64(1500), "m", "c", "d"}}
 	got, err := node.Register(t.Context(), registration)

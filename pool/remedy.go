@@ -6,12 +6,14 @@ import (
 	"strings"
 )
 
-// ErrClientClosed is matched by the error of an Ask whose client was closed by the program.
+// ErrClientClosed is returned by Ask, possibly wrapped, if the program has closed the client that
+// the Pool uses.
 var ErrClientClosed = errors.New("the client of this server is closed")
 
-// Remedy returns what to change if a node fails with err, or "" if that is not known. Lasting means that no retry can succeed before
-// that. Other failures can end by themselves.
-func Remedy(err error) (remedy string, lasting bool) {
+// Remedy returns advice on how to fix the cause of err, or "" if the cause is unknown. If permanent
+// is true, retries fail until the cause is fixed. If permanent is false, a later retry may succeed
+// without a fix.
+func Remedy(err error) (remedy string, permanent bool) {
 	if err == nil {
 		return "", false
 	}
@@ -27,7 +29,7 @@ func Remedy(err error) (remedy string, lasting bool) {
 	}
 	for _, r := range remedies {
 		if strings.HasPrefix(refusal.Message, r.code) && strings.Contains(refusal.Message, r.text) {
-			return r.remedy, r.lasting
+			return r.remedy, r.permanent
 		}
 	}
 	return "", false
@@ -38,17 +40,17 @@ const (
 	allowScripts  = "the server, or a proxy before it, must allow the commands EVAL and EVALSHA"
 )
 
-// remedies are the known refusals. A refusal begins with the code, and contains the text.
+// remedies lists known error replies. A reply matches if it begins with code and contains text.
 var remedies = []struct {
 	code, text string
-	lasting    bool
+	permanent  bool
 	remedy     string
 }{
 	{"WRONGPASS", "", true, checkPassword},
 	{"NOAUTH", "", true, "this server requires a password"},
 	{"ERR", "invalid password", true, checkPassword},
 	{"ERR", "AUTH", true, "this server has no password: connect without one"},
-	{"NOPERM", "", true, "give the user the rights in docs/operating.md"},
+	{"NOPERM", "", true, "give the user the permissions in https://github.com/redlatch/redlatch/blob/main/docs/operating.md"},
 	{"DENIED", "", true, "the server accepts only local clients while it has no password"},
 	{"MOVED", "", true, "this client knows only one server of a Redis Cluster: use a cluster client"},
 	{"CROSSSLOT", "", true, "this client knows only one server of a Redis Cluster: use a cluster client"},
@@ -66,5 +68,5 @@ var remedies = []struct {
 	{"MISCONF", "", false, "the server cannot write to its disk: read its log"},
 	{"NOREPLICAS", "", false, "connect the replicas that min-replicas-to-write requires"},
 	{"LOADING", "", false, "wait until the server has loaded its data"},
-	{"BUSY", "", false, "find the script that runs for so long"},
+	{"BUSY", "", false, "find the script that blocks the server"},
 }

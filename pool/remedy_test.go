@@ -35,7 +35,7 @@ func TestRemedy(t *testing.T) {
 		{context.Canceled, ""},
 		{ErrNoAnswer, ""},
 		{errors.New("connection refused"), ""},
-		{errors.New("WRONGPASS"), ""}, // no server has said so
+		{errors.New("WRONGPASS"), ""}, // not an error reply from a server
 		{refused("LOADING Redis is loading the dataset in memory"), ""},
 		{refused("BUSY Redis is busy running a script."), ""},
 		{refused("READONLY You can't write against a read only replica."), ""},
@@ -49,8 +49,8 @@ func TestRemedy(t *testing.T) {
 		{refused("ERR max number of clients reached"), ""},
 		{refused("WRONGTYPE Operation against a key holding the wrong kind of value"), ""},
 	} {
-		if got, lasting := Remedy(test.err); lasting != (test.want != "") || !strings.Contains(got, test.want) {
-			t.Errorf("%v: got %q, lasting: %v, want %q", test.err, got, lasting, test.want)
+		if got, permanent := Remedy(test.err); permanent != (test.want != "") || !strings.Contains(got, test.want) {
+			t.Errorf("%v: got %q, permanent: %v, want %q", test.err, got, permanent, test.want)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// distant is a scripted server that replies after 10 ms.
+// distant is a scripted server that takes 10 ms to reply.
 type distant struct{ *scripted }
 
 func (s distant) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
@@ -19,8 +19,8 @@ func (s distant) Do(ctx context.Context, timeout time.Duration, args ...any) (an
 	return s.scripted.Do(ctx, timeout, args...)
 }
 
-// A release that retains the key sends the time that is left each time. If less than a millisecond is
-// left, the key is released instead.
+// A release that retains the key sends the remaining time with each attempt. If less than a
+// millisecond is left, the release deletes the key instead.
 func TestRetain(t *testing.T) {
 	retain := Request{Op: Release, Name: "k", Value: "v", RetainAs: "r", HandOver: true, Next: "in w", Inbox: "in"}
 	again, braced := retain, retain
@@ -92,7 +92,7 @@ func TestValidateRetain(t *testing.T) {
 	} {
 		req := Request{Op: test.op, Name: "k", Value: "v", Expiry: time.Second, RetainAs: test.as, RetainUntil: test.until}
 		if err := req.Validate(); (err == nil) != test.ok || err != nil && !errors.Is(err, ErrNotSent) {
-			t.Errorf("%v as %q until %v: got %v, want that it is valid: %v", test.op, test.as, test.until, err, test.ok)
+			t.Errorf("%v with RetainAs %q until %v: got %v, want valid: %v", test.op, test.as, test.until, err, test.ok)
 		}
 	}
 }

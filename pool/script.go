@@ -1,14 +1,14 @@
 package pool
 
-import _ "embed" // the scripts are files of their own
+import _ "embed" // for go:embed
 
-// A Script is sent by its hash, which is the SHA-1 of its text in hexadecimal.
-// The hashes are written down rather than computed: a program that is built to
-// refuse every algorithm outside FIPS 140 could not compute them. A test does.
+// A Script is a Lua script for a Redis server. Hash is the SHA-1 hash of Text in hexadecimal, which
+// identifies the script on the server. The hashes are constants, because a program that allows only
+// the algorithms of FIPS 140 cannot compute SHA-1. A test checks the constants.
 type Script struct {
 	Hash, Text string
 
-	hash any // Hash, as an argument
+	hash any // the same as Hash, as a command argument
 }
 
 func script(hash, text string) Script { return Script{hash, text, hash} }
@@ -47,28 +47,29 @@ var voteText string
 var raiseText string
 
 var (
-	acquireScript  = script("8bf1d886b7626991c9b103e72387279c439dbc94", acquireText)
+	acquireScript  = script("014d6a160b2675791814f7025bac51caef87bf9d", acquireText)
 	extendScript   = script("5ab7541abcd3ba86e54b2d9cf67136f6e0a9756f", extendText)
 	releaseScript  = script("790bb3b3b793be3ae55cd65698d16ddd896bfe84", releaseText)
 	checkScript    = script("11d58af26e94f75efab96ff6d574859dc1c2683c", checkText)
-	waitScript     = script("e2a770d3836123e32f3369599ffb7e83997a51e3", waitText)
-	handoverScript = script("96395f7b74e1fdb7a222c2c0f0043b2b82178b15", handoverText)
-	retainScript   = script("d12496de06eceef4b002cc13077dce6d44f6ee48", retainText)
+	waitScript     = script("72df8eacabf2f0a4bfd7bf51a7325d675a9c2c96", waitText)
+	handoverScript = script("525ed976a595bbbab467eff2f96aeb2bfd15cf67", handoverText)
+	retainScript   = script("f046e9d41f051cb6dd4aaf0f2bf823517aef1c8c", retainText)
 
-	// Only requests that need fencing tokens or the restart guard run these.
-	voteAcquireScript = script("4de06f0df85d37e0d3e93e90f3a4338ba1c12511", around(acquireText, fenceText+guardText, voteText))
-	voteWaitScript    = script("9bb4d707a059ca29ee84ff8567b7d5144cb0c593", around(waitText, fenceText+guardText, voteText))
+	// These scripts are only for requests that need fencing tokens or the restart guard.
+	voteAcquireScript = script("0de11197cfd64145aad0d90b56701d9f5f0537f5", around(acquireText, fenceText+guardText, voteText))
+	voteWaitScript    = script("a4443aab0612d7f80e4546c4aacf2a3d07bd2491", around(waitText, fenceText+guardText, voteText))
 	raiseExtendScript = script("8f41f57e255035d97c398c418f13175b28ab015f", around(extendText, fenceText, raiseText))
 )
 
-// around returns a script that has another within, as its function ask.
+// around returns a script that consists of the text before, a function named ask, and the text
+// after. The body of the function is the given script.
 func around(script, before, after string) string {
 	return before + "\nlocal function ask()\n" + script + "end\n\n" + after
 }
 
-// Scripts returns all scripts that package pool sends to a Redis server, for tests, and for proxies that
-// allow no other scripts. The keys are the names of their files. "vote+wait" is vote.lua with wait.lua
-// inside.
+// Scripts returns all scripts that this package sends to a Redis server. Use it in tests, and in
+// proxies that allow only known scripts. The keys of the map are the names of the script files
+// without ".lua". The key "vote+wait" stands for vote.lua with the script wait.lua inside.
 func Scripts() map[string]Script {
 	return map[string]Script{
 		"acquire": acquireScript, "extend": extendScript, "release": releaseScript, "check": checkScript,

@@ -2,11 +2,12 @@ package pool
 
 import "fmt"
 
-// guardKey is the key of the restart guard's record. It is not in the slot of a lock, so the guard does not work on a
-// Redis Cluster.
+// guardKey is the key that stores the record of the restart guard. In a Redis Cluster, this key and
+// the keys of the locks are in different slots, so the restart guard does not work there.
 const guardKey = serverKeys + "guard"
 
-// around returns the script that has s inside and uses the counter or the guard, and the command that runs it.
+// around returns a script that runs s with fencing tokens or the restart guard. It also returns the
+// command that runs this script.
 func (req *Request) around(s *Script, command []any) (*Script, []any) {
 	if req.Op == Extend {
 		return &raiseExtendScript, append(command, int64(req.Fence))
@@ -22,7 +23,7 @@ func (req *Request) around(s *Script, command []any) (*Script, []any) {
 	return &voteAcquireScript, command
 }
 
-// cutFence splits the reply of vote.lua into that of the script inside, and the fencing token.
+// cutFence splits the reply of vote.lua into the reply of the inner script and the fencing token.
 func (c *call) cutFence(reply any) (inner any, fence int64, err error) {
 	list, _ := reply.([]any)
 	if len(list) == 0 {
@@ -35,23 +36,24 @@ func (c *call) cutFence(reply any) (inner any, fence int64, err error) {
 	return list[:len(list)-1], fence, nil
 }
 
-// whyRefused adds to err what the user has to allow, if that is known.
+// whyRefused explains an error if the server has refused a fencing token or the restart guard. It
+// adds the commands and keys that the server must allow.
 func (c *call) whyRefused(err error) error {
 	needs := c.required()
 	switch {
 	case needs == 0 || err == nil:
 		return err
 	case refusedWith(err, "QUARANTINE"):
-		return fmt.Errorf("%w: %w", ErrQuarantined, err)
+		return quarantined(err)
 	case !Forbidden(err):
 		return err
 	case needs&withGuard != 0 && refusedWith(err, "CROSSSLOT"):
-		return fmt.Errorf("pool: a node that is a Redis Cluster cannot be guarded against restarts: %w", err)
+		return fmt.Errorf("pool: the restart guard does not work on a Redis Cluster: %w", err)
 	case needs == withGuard:
-		return fmt.Errorf("pool: the restart guard takes the commands INFO and TIME and the key %q: %w", guardKey, err)
+		return fmt.Errorf("pool: the restart guard requires the commands INFO and TIME and the key %q: %w", guardKey, err)
 	case needs == withCounter:
-		return fmt.Errorf("pool: a fencing token takes the commands INFO and TIME and the key %q: %w", helperKey(c.Name, fenceKind), err)
+		return fmt.Errorf("pool: a fencing token requires the commands INFO and TIME and the key %q: %w", helperKey(c.Name, fenceKind), err)
 	}
-	return fmt.Errorf("pool: the restart guard and a fencing token take the commands INFO and TIME and the keys %q and %q: %w",
+	return fmt.Errorf("pool: the restart guard and a fencing token require the commands INFO and TIME and the keys %q and %q: %w",
 		guardKey, helperKey(c.Name, fenceKind), err)
 }

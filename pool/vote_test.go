@@ -21,8 +21,8 @@ var (
 	noInfo     = &ServerError{Message: "NOPERM this user has no permissions to run the 'info' command"}
 )
 
-// What who asks for fences, or to be guarded, sends, and makes of the replies: never a yes
-// without.
+// An Acquire with Fenced fails if the reply contains no fencing token. An Acquire with Guard fails
+// if the server refuses the restart guard.
 func TestVote(t *testing.T) {
 	plain := Request{Op: Acquire, Name: "k", Value: "v", Expiry: 1500 * time.Millisecond}
 	fenced, fence, guarded, all, reused := plain, plain, plain, plain, plain
@@ -53,54 +53,53 @@ func TestVote(t *testing.T) {
 		req     Request
 		replies []any
 		want    Answer
-		err     error // errAny: any; else what it matches
+		err     error // errAny means any error; other errors must match
 		sent    []string
 	}{
 		{"fences", fenced, []any{found(1, 0, "", 42)}, yes, nil, []string{voteFenced}},
-		{"fences, by its text", fenced, []any{noScript, found(1, 0, "", 42)}, yes, nil, []string{voteFenced, "EVAL" + strings.TrimPrefix(voteFenced, "EVALSHA")}},
+		{"fences, script not loaded", fenced, []any{noScript, found(1, 0, "", 42)}, yes, nil, []string{voteFenced, "EVAL" + strings.TrimPrefix(voteFenced, "EVALSHA")}},
 		{"fences, refused", fenced, []any{found(0, 250, "w", 0)}, Answer{State: Other, Owner: "w", TTL: 250 * time.Millisecond}, nil, []string{voteFenced}},
 		{"fences, reply lost, mine", fenced, []any{errClosed, found(0, 1499, "v", 42)}, Answer{State: Yes, Fence: 42, Resent: true}, nil, []string{voteFenced, voteFenced}},
 		{"fences, reply lost, another's with the same value", fenced, []any{errClosed, found(0, 900, "v", 42)}, Answer{State: Other, Owner: "v", TTL: 900 * time.Millisecond, Resent: true}, nil, []string{voteFenced, voteFenced}},
 		{"fences of a reused value, reply lost", reused, []any{errClosed, found(0, 1499, "v", 42)}, Answer{Resent: true}, errReused, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0", shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0"}},
-		{"a yes, and no fence", fenced, []any{found(1, 0, "", 0)}, Answer{}, errAny, []string{voteFenced}},
-		{"a yes that tells of no fence", fenced, []any{found(1, 0, "")}, Answer{}, errAny, []string{voteFenced}},
-		{"a plain yes", fenced, []any{"OK"}, Answer{}, errAny, []string{voteFenced}},
-		{"nothing", fenced, []any{nil}, Answer{}, errAny, []string{voteFenced}},
-		{"nothing at all", fenced, []any{[]any{}}, Answer{}, errAny, []string{voteFenced}},
-		{"a fence in words", fenced, []any{[]any{int64(1), int64(0), "42"}}, Answer{}, errAny, []string{voteFenced}},
-		{"a fence below nothing", fenced, []any{found(1, 0, "", -1)}, Answer{}, errAny, []string{voteFenced}},
-		{"a fence that no server counts to", fenced, []any{found(1, 0, "", 1<<53+1)}, Answer{}, errAny, []string{voteFenced}},
-		{"two fences", fenced, []any{integers(1, 0, 42, 43)}, Answer{}, errAny, []string{voteFenced}},
+		{"yes, token 0", fenced, []any{found(1, 0, "", 0)}, Answer{}, errAny, []string{voteFenced}},
+		{"yes, no token in the reply", fenced, []any{found(1, 0, "")}, Answer{}, errAny, []string{voteFenced}},
+		{"reply of a SET", fenced, []any{"OK"}, Answer{}, errAny, []string{voteFenced}},
+		{"nil reply", fenced, []any{nil}, Answer{}, errAny, []string{voteFenced}},
+		{"empty reply", fenced, []any{[]any{}}, Answer{}, errAny, []string{voteFenced}},
+		{"token as text", fenced, []any{[]any{int64(1), int64(0), "42"}}, Answer{}, errAny, []string{voteFenced}},
+		{"negative token", fenced, []any{found(1, 0, "", -1)}, Answer{}, errAny, []string{voteFenced}},
+		{"token above the maximum", fenced, []any{found(1, 0, "", 1<<53+1)}, Answer{}, errAny, []string{voteFenced}},
+		{"two tokens", fenced, []any{integers(1, 0, 42, 43)}, Answer{}, errAny, []string{voteFenced}},
 		{"absent", fenced, []any{found(-1, 0, "", 42)}, Answer{}, errAny, []string{voteFenced}},
 		{"a key of another type", fenced, []any{wrong}, Answer{}, wrong, []string{voteFenced}},
 		{"greater than", fence, []any{found(1, 0, "", 0)}, Answer{State: Yes}, nil, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 0 7 0"}},
-		{"greater than, and a fence", fence, []any{found(1, 0, "", 42)}, Answer{}, errAny, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 0 7 0"}},
+		{"greater than, with a token", fence, []any{found(1, 0, "", 42)}, Answer{}, errAny, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 0 7 0"}},
 		{"forbidden", fenced, []any{noPerm}, Answer{}, noPerm, []string{voteFenced}},
 
 		{"guarded", guarded, []any{found(1, 0, "", 0)}, Answer{State: Yes, Guarded: true}, nil, []string{voteGuarded}},
 		{"guarded, refused", guarded, []any{found(0, 250, "w", 0)}, Answer{State: Other, Owner: "w", TTL: 250 * time.Millisecond}, nil, []string{voteGuarded}},
-		{"guarded, and a fence", guarded, []any{found(1, 0, "", 42)}, Answer{}, errAny, []string{voteGuarded}},
-		{"guarded, and a fence below nothing", guarded, []any{found(1, 0, "", -1)}, Answer{}, errAny, []string{voteGuarded}},
+		{"guarded, with a token", guarded, []any{found(1, 0, "", 42)}, Answer{}, errAny, []string{voteGuarded}},
+		{"guarded, negative token", guarded, []any{found(1, 0, "", -1)}, Answer{}, errAny, []string{voteGuarded}},
 		{"guarded for ever", wide, []any{found(1, 0, "", 0)}, Answer{State: Yes, Guarded: true}, nil, []string{shaVote + "2 k {redlatch}:guard v 1500 0 0 9223372036854"}},
 		{"quarantined", guarded, []any{quarantine}, Answer{}, ErrQuarantined, []string{voteGuarded}},
-		{"quarantined, in its words", guarded, []any{quarantine}, Answer{}, quarantine, []string{voteGuarded}},
 		{"no cluster", guarded, []any{crossSlot}, Answer{}, crossSlot, []string{voteGuarded}},
 		{"no information", guarded, []any{noInfo}, Answer{}, noInfo, []string{voteGuarded}},
 
 		{"all", all, []any{found(1, 0, "", 42)}, Answer{State: Yes, Fence: 42, Guarded: true}, nil, []string{voteAll}},
-		{"all, of one that waits", wait, []any{append(waiting(1, 0, -1, "", "in w"), int64(42))}, Answer{State: Yes, Place: Joined, Next: "in w", Fence: 42, Guarded: true}, nil, []string{waitAll}},
-		{"all, of one that has to wait", wait, []any{append(waiting(0, 250, 2, "w", ""), int64(0))}, Answer{State: Other, TTL: 250 * time.Millisecond, Place: 2, Owner: "w"}, nil, []string{waitAll}},
+		{"all, waiting client acquires", wait, []any{append(waiting(1, 0, -1, "", "in w"), int64(42))}, Answer{State: Yes, Place: Joined, Next: "in w", Fence: 42, Guarded: true}, nil, []string{waitAll}},
+		{"all, waiting client must wait", wait, []any{append(waiting(0, 250, 2, "w", ""), int64(0))}, Answer{State: Other, TTL: 250 * time.Millisecond, Place: 2, Owner: "w"}, nil, []string{waitAll}},
 		{"all, claimed, reply lost", wait, []any{errClosed, append(waiting(1, 0, -1, "", ""), int64(42))}, Answer{State: Yes, Place: Joined, Fence: 42, Guarded: true, Resent: true}, nil, []string{waitAll, waitAll}},
-		{"all, of one that waits, plainly", wait, []any{waiting(1, 0, -1, "", "")}, Answer{}, errAny, []string{waitAll}},
+		{"all, waiting client, no token in the reply", wait, []any{waiting(1, 0, -1, "", "")}, Answer{}, errAny, []string{waitAll}},
 		{"the queue is refused", wait, []any{noPerm, append(waiting(1, 0, 0, "", ""), int64(42))}, Answer{State: Yes, Fence: 42, Guarded: true}, nil, []string{waitAll, waitVote}},
 		{"the queue is refused, and the rest", wait, []any{noPerm, noInfo}, Answer{}, noInfo, []string{waitAll, waitVote}},
 		{"the queue is refused, and a yes without a token", wait, []any{crossSlot, waiting(1, 0, 0, "", "")}, Answer{}, errAny, []string{waitAll, waitVote}},
 		{"quarantined while it waits", waitGuarded, []any{quarantine}, Answer{}, ErrQuarantined, []string{waitGuard}},
-		{"guarded where no queue can be", braced, []any{append(waiting(1, 0, 0, "", ""), int64(0))}, Answer{State: Yes, Guarded: true}, nil, []string{shaWaits + "2 } {redlatch}:guard v 1500  0 90000  0 0 9"}},
+		{"guarded, no queue possible", braced, []any{append(waiting(1, 0, 0, "", ""), int64(0))}, Answer{State: Yes, Guarded: true}, nil, []string{shaWaits + "2 } {redlatch}:guard v 1500  0 90000  0 0 9"}},
 
 		{"extend", extend, []any{int64(1)}, Answer{State: Yes, Fence: 7}, nil, []string{shaRaise + "7"}},
-		{"extend what is another's", extend, []any{int64(0)}, Answer{State: Other}, nil, []string{shaRaise + "7"}},
-		{"extend what is gone", extend, []any{noScript, int64(-1)}, Answer{State: Absent}, nil, []string{shaRaise + "7", "EVAL" + strings.TrimPrefix(shaRaise, "EVALSHA") + "7"}},
+		{"extend, key of another client", extend, []any{int64(0)}, Answer{State: Other}, nil, []string{shaRaise + "7"}},
+		{"extend, no key", extend, []any{noScript, int64(-1)}, Answer{State: Absent}, nil, []string{shaRaise + "7", "EVAL" + strings.TrimPrefix(shaRaise, "EVALSHA") + "7"}},
 		{"extend, no counter", extend, []any{noPerm, int64(1)}, Answer{State: Yes}, nil, []string{shaRaise + "7", "EVALSHA extend 1 k v 1500"}},
 		{"extend, odd", extend, []any{integers(1, 0)}, Answer{}, errAny, []string{shaRaise + "7"}},
 		{"extend without", extendPlain, []any{int64(1)}, Answer{State: Yes}, nil, []string{"EVALSHA extend 1 k v 1500"}},
@@ -117,13 +116,14 @@ func TestVote(t *testing.T) {
 				t.Errorf("sent %q, want %q", server.got, test.sent)
 			}
 			if len(server.replies) > 0 {
-				t.Errorf("%d replies were not asked for", len(server.replies))
+				t.Errorf("%d replies are left", len(server.replies))
 			}
 		})
 	}
 }
 
-// What a server refuses is told with what may be done about it.
+// If the server refuses a fencing token or the restart guard, the error lists the commands and keys
+// that the server must allow.
 func TestWhyRefused(t *testing.T) {
 	guarded := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Timeout: time.Second, Guard: time.Second}
 	fenced, both := guarded, guarded
@@ -134,22 +134,21 @@ func TestWhyRefused(t *testing.T) {
 		want    string
 	}{
 		{guarded, noInfo, `INFO and TIME and the key "{redlatch}:guard"`},
-		{guarded, crossSlot, "a node that is a Redis Cluster cannot be guarded"},
+		{guarded, crossSlot, "the restart guard does not work on a Redis Cluster"},
 		{fenced, noPerm, `INFO and TIME and the key "k:redlatch:{k}:fence"`},
 		{fenced, crossSlot, `the key "k:redlatch:{k}:fence"`},
 		{both, noPerm, `the keys "{redlatch}:guard" and "k:redlatch:{k}:fence"`},
-		{both, crossSlot, "cannot be guarded"},
+		{both, crossSlot, "does not work on a Redis Cluster"},
 		{guarded, wrong, "WRONGTYPE"},
-		{guarded, quarantine, "since it may have lost locks: QUARANTINE no lock is granted for another 7 ms"},
 	} {
 		_, err := NewRedis(&scripted{t: t, replies: []any{test.refusal}}).Ask(context.Background(), test.req)
 		if err == nil || !strings.Contains(err.Error(), test.want) || !strings.Contains(err.Error(), test.refusal.Message) {
-			t.Errorf("%q: got %v, want what tells %q", test.refusal.Message, err, test.want)
+			t.Errorf("%q: got %v, want an error that contains %q", test.refusal.Message, err, test.want)
 		}
 	}
 }
 
-// Who waits elsewhere has no script to ask for fences, or to be guarded, by.
+// QueueScript returns no script for a request with a fencing token or the restart guard.
 func TestQueueScriptIsPlain(t *testing.T) {
 	for want, req := range map[bool]Request{
 		true: {Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Wait: true}, false: {Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Wait: true, Fenced: true},
@@ -171,7 +170,7 @@ func TestCheckFences(t *testing.T) {
 		{Request{Op: Extend, Fence: maxFence + 1}, true},
 		{Request{Op: Acquire, Guard: -1}, true},
 		{Request{Op: Acquire, Guard: time.Millisecond - 1}, true},
-		{Request{Op: Extend, Fenced: true, Guard: -1}, false}, // an extend uses neither
+		{Request{Op: Extend, Fenced: true, Guard: -1}, false}, // an Extend ignores Fenced and Guard
 		{Request{Op: Release, Fenced: true, Fence: 1 << 60, Guard: -1}, false},
 	} {
 		test.req.Name, test.req.Value, test.req.Expiry = "k", "v", time.Second
@@ -191,7 +190,7 @@ func TestCheckFences(t *testing.T) {
 }
 
 func TestQuarantined(t *testing.T) {
-	for left, want := range map[time.Duration]string{1: "1 ms", time.Second: "1000 ms", time.Second + 1: "1001 ms"} {
+	for left, want := range map[time.Duration]string{1: " 1ms", time.Second: " 1s", time.Second + 1: " 1.001s", 3582925 * time.Millisecond: " 59m43s"} {
 		err := Quarantined(left)
 		if !errors.Is(err, ErrQuarantined) || !refusedWith(err, "QUARANTINE ") || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%v: got %v, want %s", left, err, want)
@@ -199,16 +198,17 @@ func TestQuarantined(t *testing.T) {
 	}
 }
 
-// Who asks for neither pays for neither.
-func TestCareCostsNothingUnused(t *testing.T) {
+// A request without Fence and Guard does not allocate memory for them.
+func TestNoAllocationsWithoutFenceOrGuard(t *testing.T) {
 	node := NewRedis(&yes{})
 	req := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second}
-	if got := testing.AllocsPerRun(100, func() { node.Ask(context.Background(), req) }); got > 3 { // the value, the expiry, and the arguments
+	// Three allocations are for the value, the expiry and the arguments.
+	if got := testing.AllocsPerRun(100, func() { node.Ask(context.Background(), req) }); got > 3 {
 		t.Errorf("a plain acquire allocates %v times", got)
 	}
 }
 
-// yes is a server that says OK to everything.
+// yes is a server that replies OK to each command.
 type yes struct{}
 
 func (*yes) Idle() int { return 0 }

@@ -1,35 +1,37 @@
 package quorum
 
-// Exclude reports whether every winning set of votes of a shares a node with every
-// winning set of b: then no client can win a while another client has won b.
+// Exclude reports whether the rules a and b exclude each other. If they do, a client that uses a and a client that uses
+// b can never hold the same lock at the same time. Two rules exclude each other if every winning set of votes of a
+// shares a node with every winning set of votes of b.
 //
-// It is quick for configurations in use. For two joint rules of 64 nodes that were
-// made to be slow, it looks at a few million ways to split the votes.
+// Exclude is fast for realistic configurations. For joint rules of 64 nodes that are constructed to be slow, it
+// examines a few million ways to split the votes.
 func Exclude(a, b Rule) bool {
 	s := split{of: [4]Set{a.halves[0], a.halves[1], b.halves[0], b.halves[1]}}
 	for i, half := range s.of {
 		s.need[i] = half.Len()/2 + 1
 	}
-	// Further nodes only help to win. So if two winning sets without a common node exist,
-	// they can be found by giving each node to one side or the other.
+	// A winning set still wins if nodes are added to it. If there are two winning sets without a common node, there are
+	// therefore also two such sets that together contain all nodes. So it is enough to try all ways to divide the nodes
+	// between two sides.
 	s.divide()
 	return !s.canWin(0)
 }
 
-// A split gives nodes to one of two sides, each of which needs two majorities.
+// A split distributes nodes between two sides. Each side has two sets of nodes, and needs a majority of each set.
 type split struct {
-	of    [4]Set // the nodes of each majority: two of the first side, two of the second
-	need  [4]int // how many nodes each majority still lacks
-	kinds []kind // nodes that both sides could use, not yet given to either
+	of    [4]Set // the sets of nodes: first the two sets of one side, then the two sets of the other side
+	need  [4]int // for each set, how many nodes its side still needs
+	kinds []kind // the nodes that both sides could use, and that neither side has received yet
 }
 
-// A kind counts the nodes that are in the same majorities.
+// A kind stands for all nodes that are members of the same sets.
 type kind struct {
 	in    [4]bool
 	count int
 }
 
-// divide gives each side the nodes that only this side can use, and groups the others by kind.
+// divide gives each side the nodes that only this side can use, and groups the other nodes by kind.
 func (s *split) divide() {
 	for _, node := range (s.of[0] | s.of[1] | s.of[2] | s.of[3]).Nodes() {
 		k := kind{count: 1}
@@ -53,7 +55,7 @@ func (s *split) divide() {
 	}
 }
 
-// give gives n nodes of kind k to the majorities from up to, but not including, to.
+// give counts n nodes of kind k for each set whose index i is in the range from <= i < to.
 func (s *split) give(k kind, from, to, n int) {
 	for i := from; i < to; i++ {
 		if k.in[i] {
@@ -62,7 +64,7 @@ func (s *split) give(k kind, from, to, n int) {
 	}
 }
 
-// canWin reports whether the nodes from the given kind on can be split so that both sides win.
+// canWin reports whether the nodes in s.kinds[from:] can be split so that both sides win.
 func (s *split) canWin(from int) bool {
 	enough := true
 	for i, need := range s.need {
@@ -80,7 +82,7 @@ func (s *split) canWin(from int) bool {
 	if enough {
 		return true
 	}
-	k := s.kinds[from] // exists: a majority still lacks nodes, and no more than are left
+	k := s.kinds[from] // this kind exists, because a side still needs nodes, and enough nodes are left
 	for n := range k.count + 1 {
 		before := s.need
 		s.give(k, 0, 2, n)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// overlap is the second implementation of Exclude: it looks at every two sets of nodes.
+// overlap is a second implementation of Exclude. It compares all pairs of winning sets.
 func overlap(a, b naive, nodes int) bool {
 	wins := func(n naive, set Set) bool {
 		var yes [MaxNodes]bool
@@ -34,9 +34,9 @@ func overlap(a, b naive, nodes int) bool {
 	return true
 }
 
-// memberships calls f with every way, but for the order of the nodes, in which up to so many
-// nodes can each be in some of four sets, of at most most nodes each; and in none of the ways
-// that differ only in the names of the nodes.
+// memberships distributes nodes to the sets with the given indices in all possible ways, and calls f for each way.
+// nodes is the maximum number of nodes, and most is the maximum size of a set. Ways that differ only in the order of
+// the nodes are omitted.
 func memberships(nodes, most int, sets []int, f func(sets [4]Set, nodes int)) {
 	var of [4]Set
 	var add func(node, least int)
@@ -83,26 +83,26 @@ func TestExcludeAgainstNaive(t *testing.T) {
 			excluding++
 		}
 	}
-	// Two majorities of up to 5 nodes each.
+	// Compare two majorities of up to 5 nodes each.
 	memberships(10, 5, []int{0, 2}, func(s [4]Set, nodes int) {
 		count(wantExclude(t, Majority(s[0]), Majority(s[2]), newNaive(s[0]), newNaive(s[2]), nodes))
 	})
-	// A joint one of two of up to 5 each, and a majority of up to 5.
+	// Compare a joint rule of two majorities with a plain majority, each of up to 5 nodes.
 	memberships(8, 5, []int{0, 1, 2}, func(s [4]Set, nodes int) {
 		count(wantExclude(t, Joint(s[0], s[1]), Majority(s[2]), newNaive(s[0], s[1]), newNaive(s[2]), nodes))
 	})
-	// Two joint ones.
+	// Compare two joint rules of majorities of up to 5 nodes each.
 	memberships(6, 5, []int{0, 1, 2, 3}, func(s [4]Set, nodes int) {
 		a, b := Joint(s[0], s[1]), Joint(s[2], s[3])
 		count(wantExclude(t, a, b, newNaive(s[0], s[1]), newNaive(s[2], s[3]), nodes))
 	})
 	if excluding == 0 || excluding == all {
-		t.Errorf("of %d pairs %d exclude each other", all, excluding)
+		t.Errorf("of %d pairs of rules, %d exclude each other, want some but not all", all, excluding)
 	}
-	t.Logf("of %d pairs %d exclude each other", all, excluding)
+	t.Logf("of %d pairs of rules, %d exclude each other", all, excluding)
 }
 
-// Larger ones, at random.
+// This test compares random joint rules of up to 9 nodes.
 func TestExcludeAgainstNaiveAtRandom(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
@@ -112,13 +112,14 @@ func TestExcludeAgainstNaiveAtRandom(t *testing.T) {
 	}
 }
 
-// The steps of an upgrade.
+// Clients in two consecutive steps of an upgrade cannot hold the same lock at the same time.
 func TestExcludeAlongAnUpgrade(t *testing.T) {
 	one, three, five := First(1), First(3), First(5)
 	steps := []Rule{Majority(one), Joint(one, three), Majority(three), Joint(three, five), Majority(five)}
 	for i, a := range steps {
 		for j, b := range steps {
-			// Neighbouring steps exclude each other. So do the two joint rules, since both need two of the three.
+			// The two joint rules are not consecutive steps, but also exclude each other, because both need two of the
+			// first three nodes.
 			want := i-j <= 1 && j-i <= 1 || i%2 == 1 && j%2 == 1
 			if got := Exclude(a, b); got != want {
 				t.Errorf("steps %d and %d: Exclude = %v, want %v", i, j, got, want)
@@ -127,8 +128,8 @@ func TestExcludeAlongAnUpgrade(t *testing.T) {
 	}
 }
 
-// Exclude is quick even for rules that were made to be slow.
-func TestExcludeEndsSoon(t *testing.T) {
+// Exclude is fast even for large random rules.
+func TestExcludeIsFast(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	ended := make(chan struct{})
 	go func() {
@@ -139,7 +140,7 @@ func TestExcludeEndsSoon(t *testing.T) {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(time.Minute): // generous: the test is about seconds against centuries
-		t.Fatal("100 calls take over a minute")
+	case <-time.After(time.Minute): // a naive implementation would take centuries
+		t.Fatal("100 calls took over a minute")
 	}
 }

@@ -1,13 +1,10 @@
-// Package quorum decides when the votes of a set of nodes are enough.
+// Package quorum decides whether the votes of a set of nodes are a quorum.
 //
-// It is pure logic: no clock, no goroutine, no context and no error. Two laws
-// hold for every [Rule] of this package and are proven by enumeration in its
-// tests:
+// Every [Rule] has two properties, which the tests prove by enumeration:
 //
-//   - Any two winning sets of votes of one rule share a node. Any winning set
-//     of Joint(a, b) shares a node with every winning set of Majority(a), and
-//     with every winning set of Majority(b).
-//   - A verdict that is not Pending never changes as further votes are cast.
+//   - Any two winning sets of votes of one Rule share a node. Any winning set of Joint(a, b) shares a node with every
+//     winning set of Majority(a), and with every winning set of Majority(b).
+//   - The verdicts Won and Lost are final: further votes do not change them.
 package quorum
 
 import (
@@ -16,18 +13,18 @@ import (
 	"strings"
 )
 
-// MaxNodes is the largest number of nodes a [Set] can name.
+// MaxNodes is the largest number of nodes in a [Set].
 const MaxNodes = 64
 
-// A Verdict is what votes amount to. Its zero value is no verdict.
+// A Verdict is the result of a vote. The zero value is not a verdict.
 type Verdict uint8
 
 const (
-	// Pending means that further votes may still decide either way.
+	// Pending means that the result depends on nodes that have not voted yet.
 	Pending Verdict = 1 + iota
-	// Won means that the yes votes are enough, whatever the others say.
+	// Won means that the yes votes are enough, whatever the other nodes vote.
 	Won
-	// Lost means that the yes votes can no longer become enough.
+	// Lost means that the yes votes can no longer be enough, whatever the other nodes vote.
 	Lost
 )
 
@@ -44,7 +41,7 @@ func (v Verdict) String() string {
 	return "no verdict"
 }
 
-// A Set is a set of nodes, each named by its index, 0 to [MaxNodes]-1.
+// A Set is a set of nodes. Nodes are identified by their indices, from 0 to [MaxNodes]-1.
 type Set uint64
 
 // First returns the set of the nodes 0 to n-1.
@@ -55,7 +52,7 @@ func First(n int) Set {
 	return Set(1)<<n - 1
 }
 
-// With returns s and node i.
+// With returns the set that contains node i and the nodes in s.
 func (s Set) With(i int) Set { return s | 1<<i }
 
 // Has reports whether node i is in s.
@@ -64,7 +61,7 @@ func (s Set) Has(i int) bool { return s&(1<<i) != 0 }
 // Len returns the number of nodes in s.
 func (s Set) Len() int { return bits.OnesCount64(uint64(s)) }
 
-// Nodes returns the indices of the nodes in s, ascending.
+// Nodes returns the indices of the nodes in s, in ascending order.
 func (s Set) Nodes() []int {
 	nodes := make([]int, 0, s.Len())
 	for rest := s; rest != 0; rest &= rest - 1 {
@@ -87,12 +84,10 @@ func (s Set) String() string {
 	return b.String()
 }
 
-// Votes are the votes cast in one round. A node of which no vote can be
-// expected any more counts as a no: it will not help to win.
+// Votes contains the votes of the nodes in one round. A node that has failed counts as a no vote.
 type Votes struct{ Yes, No Set }
 
-// Cast records the vote of node i. A node votes once: what it says after its
-// first vote changes nothing, which is why a verdict can be final.
+// Cast records the vote of node i. Only the first vote of each node counts, so that a verdict can be final.
 func (v *Votes) Cast(i int, yes bool) {
 	switch {
 	case v.Yes.Has(i) || v.No.Has(i):
@@ -103,25 +98,23 @@ func (v *Votes) Cast(i int, yes bool) {
 	}
 }
 
-// A Rule judges votes: it needs a majority of each of its two halves. In a plain
-// majority both halves are the same nodes. Rules can be compared with ==. The zero
-// value cannot be won.
+// A Rule decides whether votes are a quorum. It contains two sets of nodes, and requires yes votes from a majority of
+// each set. If the two sets are equal, the Rule is a plain majority. Rules can be compared with ==. With the zero
+// value, no votes are a quorum.
 type Rule struct{ halves [2]Set }
 
-// Majority returns the rule that needs more than half of the nodes. The rule of an
-// empty set cannot be won.
+// Majority returns the Rule that requires more than half of the nodes. If the set is empty, no votes are a quorum.
 func Majority(nodes Set) Rule { return Joint(nodes, nodes) }
 
-// Joint returns the rule that needs a majority of both sets. It is the bridge between
-// two configurations: a winner of the joint rule shares a node with every winner of
-// either majority.
+// Joint returns the Rule that requires a majority of a and a majority of b. Clients use this Rule while they move from
+// one configuration to another. Every quorum of this Rule shares a node with every quorum of Majority(a), and with
+// every quorum of Majority(b).
 func Joint(a, b Set) Rule { return Rule{[2]Set{a, b}} }
 
 // Plain reports whether r is the majority of a single set.
 func (r Rule) Plain() bool { return r.halves[0] == r.halves[1] }
 
-// Judge returns what the votes amount to. The votes of nodes that are in neither half
-// do not count.
+// Judge returns the verdict of the votes. Votes of nodes that are not in the sets of the Rule do not count.
 func (r Rule) Judge(v Votes) Verdict {
 	verdict := Won
 	for _, half := range r.halves {

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// naive is the second implementation: it plays out every way in which the
-// nodes that have not voted could vote, and counts on its fingers.
+// naive is a second implementation of Rule. It tries every way in which the nodes that have not voted yet could vote.
 type naive struct{ halves [][]int }
 
 func newNaive(halves ...Set) naive {
@@ -66,8 +65,7 @@ func (n naive) wins(yes *[MaxNodes]bool) bool {
 	return true
 }
 
-// ballots calls f with every way in which the nodes of all can have voted yes,
-// no, or not yet.
+// ballots calls f with every combination of votes of the nodes in all: yes, no, or no vote yet.
 func ballots(all Set, f func(Votes)) {
 	for yes := all; ; yes = (yes - 1) & all {
 		rest := all &^ yes
@@ -83,7 +81,7 @@ func ballots(all Set, f func(Votes)) {
 	}
 }
 
-// winners returns every set of nodes within all that wins rule.
+// winners returns every subset of all that is a quorum of rule.
 func winners(rule Rule, all Set) []Set {
 	var sets []Set
 	for yes := all; ; yes = (yes - 1) & all {
@@ -96,8 +94,8 @@ func winners(rule Rule, all Set) []Set {
 	}
 }
 
-// pairs calls f with every two configurations of up to 5 nodes each, as far as
-// they differ: by their sizes and by how many nodes they share.
+// pairs calls f with pairs of sets of up to 5 nodes each. There is one pair for each combination of the two sizes and
+// the number of common nodes.
 func pairs(f func(a, b Set)) {
 	for sizeA := range 6 {
 		for sizeB := range 6 {
@@ -134,7 +132,8 @@ func TestJointAgainstNaive(t *testing.T) {
 	t.Logf("%d patterns of votes", patterns)
 }
 
-// Any two winning sets share a node, within a rule and across the bridge.
+// Any two winning sets of one Rule share a node. A winning set of a joint Rule also shares a node with every winning
+// set of each of its two majorities.
 func TestWinningSetsIntersect(t *testing.T) {
 	meet := func(one, other Rule, all Set) {
 		for _, x := range winners(one, all) {
@@ -155,7 +154,7 @@ func TestWinningSetsIntersect(t *testing.T) {
 	})
 }
 
-// A verdict that is not Pending stays, whichever node votes next, and however.
+// The verdicts Won and Lost do not change, whatever the remaining nodes vote.
 func TestVerdictIsFinal(t *testing.T) {
 	pairs(func(a, b Set) {
 		all := a | b
@@ -170,7 +169,7 @@ func TestVerdictIsFinal(t *testing.T) {
 						later := v
 						later.Cast(i, yes)
 						if got := rule.Judge(later); got != verdict {
-							t.Fatalf("%v: %v was %v, and became %v with node %d's %v", rule, v, verdict, got, i, yes)
+							t.Fatalf("%v: the verdict of %v was %v, and became %v when node %d voted %v", rule, v, verdict, got, i, yes)
 						}
 					}
 				}
@@ -179,13 +178,13 @@ func TestVerdictIsFinal(t *testing.T) {
 	})
 }
 
-// Every pattern of votes that is complete is decided.
+// If all nodes have voted, the verdict is Won or Lost.
 func TestCompleteVotesDecide(t *testing.T) {
 	pairs(func(a, b Set) {
 		all := a | b
 		for yes := all; ; yes = (yes - 1) & all {
 			if got := Joint(a, b).Judge(Votes{Yes: yes, No: all &^ yes}); got != Won && got != Lost {
-				t.Fatalf("Joint(%v, %v) with yes from %v of all: %v", a, b, yes, got)
+				t.Fatalf("Joint(%v, %v) with the yes votes %v: got %v, want won or lost", a, b, yes, got)
 			}
 			if yes == 0 {
 				break
@@ -194,30 +193,30 @@ func TestCompleteVotesDecide(t *testing.T) {
 	})
 }
 
-func TestStrangersDoNotCount(t *testing.T) {
+func TestOtherNodesDoNotCount(t *testing.T) {
 	m := Majority(First(3))
 	if got := m.Judge(Votes{Yes: First(10) &^ First(2)}); got != Pending {
-		t.Errorf("one of its nodes and seven strangers said yes: %v, want pending", got)
+		t.Errorf("with yes votes of one of its nodes and seven others: got %v, want pending", got)
 	}
 }
 
 func TestLargestMajority(t *testing.T) {
 	m := Majority(First(MaxNodes))
 	if got := m.Judge(Votes{Yes: First(32)}); got != Pending {
-		t.Errorf("32 of 64: %v, want pending", got)
+		t.Errorf("32 of 64 vote yes: got %v, want pending", got)
 	}
 	if got := m.Judge(Votes{Yes: First(33)}); got != Won {
-		t.Errorf("33 of 64: %v, want won", got)
+		t.Errorf("33 of 64 vote yes: got %v, want won", got)
 	}
 	if got := m.Judge(Votes{No: First(32)}); got != Lost {
-		t.Errorf("32 of 64 against: %v, want lost", got)
+		t.Errorf("32 of 64 vote no: got %v, want lost", got)
 	}
 }
 
-func TestZeroVerdictIsNone(t *testing.T) {
+func TestZeroVerdictIsInvalid(t *testing.T) {
 	var v Verdict
 	if v == Pending || v == Won || v == Lost {
-		t.Errorf("the zero Verdict is %v", v)
+		t.Errorf("the zero Verdict is %v, want none", v)
 	}
 }
 
@@ -235,7 +234,7 @@ func TestCastKeepsTheFirstVote(t *testing.T) {
 func TestSet(t *testing.T) {
 	s := Set(0).With(0).With(5).With(63)
 	if !s.Has(63) || s.Has(1) || s.Len() != 3 {
-		t.Errorf("%b", s)
+		t.Errorf("got the set %b, want the nodes 0, 5 and 63", s)
 	}
 	if got, want := s.Nodes(), []int{0, 5, 63}; !reflect.DeepEqual(got, want) {
 		t.Errorf("Nodes() = %v, want %v", got, want)
@@ -250,7 +249,7 @@ func TestJudgeDoesNotAllocate(t *testing.T) {
 	for _, rule := range rules {
 		v := Votes{Yes: First(2)}
 		if n := testing.AllocsPerRun(100, func() { rule.Judge(v) }); n != 0 {
-			t.Errorf("Judge of %v allocates %v times", rule, n)
+			t.Errorf("Judge of %v allocates %v times, want 0", rule, n)
 		}
 	}
 }

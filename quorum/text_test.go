@@ -31,13 +31,13 @@ func TestTextIsParsed(t *testing.T) {
 	}
 }
 
-func TestParseRejectsWhatIsNotARule(t *testing.T) {
+func TestParseRejectsInvalidRules(t *testing.T) {
 	for _, text := range []string{
 		"", "x", "majority", "majority()", "majority(", "majority(a", "majority(a,a)", "majority(a,)", "majority(d)", "majority((a))",
 		"minority(a)", "majority(a),majority(b)", "joint()", "joint(majority(a))", "joint(majority(a),x)", "joint(majority(a),majority(b),majority(c))",
 	} {
 		if rule, ok := Parse(text, index); ok {
-			t.Errorf("Parse(%q) = %v, want none", text, rule)
+			t.Errorf("Parse(%q) = %v, true, want false", text, rule)
 		}
 	}
 }

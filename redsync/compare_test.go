@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/redsync"
 )
 
-// situations returns the error of a call in each situation that programs tell apart.
+// situations causes the errors that programs distinguish. It returns each error with the name of its situation.
 func (w *world) situations() map[string]error {
 	clear := func() {
 		synctest.Wait()
@@ -57,14 +57,15 @@ func (w *world) situations() map[string]error {
 	return errs
 }
 
-// These are the ways in which public programs written for redsync 4.5 to 4.18 compare its errors, and what they conclude.
+// This test lists the ways in which public programs compare the errors of redsync 4.5 to 4.18. Each comparison must be
+// true in the listed situations, and false in all others.
 func TestHowProgramsCompareErrors(t *testing.T) {
 	taken := []string{"Lock: taken", "TryLock: taken"}
 	lost := []string{"Extend: expired", "Extend: taken", "Extend: too late", "Extend: unlocked"}
 	for _, test := range []struct {
-		way  string
-		is   func(error) bool
-		want []string
+		comparison string
+		is         func(error) bool
+		want       []string
 	}{
 		{"errors.Is(err, ErrFailed)", func(err error) bool { return errors.Is(err, redsync.ErrFailed) },
 			append([]string{"Lock: context ended"}, taken...)},
@@ -94,10 +95,10 @@ func TestHowProgramsCompareErrors(t *testing.T) {
 			inWorld(t, n, func(w *world) {
 				for situation, err := range w.situations() {
 					if err == nil {
-						t.Errorf("N=%d, %s: got no error", n, situation)
+						t.Errorf("N=%d, %s: got no error, want one", n, situation)
 					}
 					if got := test.is(err); got != slices.Contains(test.want, situation) {
-						t.Errorf("N=%d, %s: %s is %v, with %v", n, situation, test.way, got, err)
+						t.Errorf("N=%d, %s: %s is %v for the error %v", n, situation, test.comparison, got, err)
 					}
 				}
 			})
@@ -105,17 +106,18 @@ func TestHowProgramsCompareErrors(t *testing.T) {
 	}
 }
 
-// With WithSetNXOnExtend, Extend acquires a lock again that has expired, unless another client has it.
+// With WithSetNXOnExtend, Extend acquires an expired lock again, unless another client holds it.
 func TestExtendAcquiresAnExpiredLock(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		inWorld(t, n, func(w *world) {
 			m := w.lock(redsync.WithSetNXOnExtend())
-			for _, late := range []time.Duration{expiry - expiry/200, expiry, time.Minute} { // at first, the keys still exist
+			// After the first of these durations, the keys still exist.
+			for _, late := range []time.Duration{expiry - expiry/200, expiry, time.Minute} {
 				time.Sleep(late)
 				start := time.Now()
 				w.wantTrue(m.Extend())
 				if got, want := m.Until().Sub(start), expiry-expiry/100; got != want {
-					w.Errorf("N=%d: after %v, the lock is held for %v, want %v", n, late, got, want)
+					w.Errorf("N=%d: after %v, the lock is valid for %v, want %v", n, late, got, want)
 				}
 				w.wantTrue(m.Valid())
 			}
@@ -125,33 +127,33 @@ func TestExtendAcquiresAnExpiredLock(t *testing.T) {
 				node.Clear()
 			}
 			w.take(w.all()...)
-			w.faulty[0].Forget()
+			w.faulty[0].ClearRequests()
 			if ok, err := m.Extend(); ok || errors.Is(err, redsync.ErrLockAlreadyExpired) {
-				w.Errorf("N=%d: got %v, %v of a lock that another client took too early, want an ErrTaken", n, ok, err)
+				w.Errorf("N=%d: got %v, %v for a lost lock that another client has acquired, want ErrTaken", n, ok, err)
 			}
 			for _, req := range w.faulty[0].Requests() {
 				if req.Op == pool.Acquire {
-					w.Errorf("N=%d: Extend has asked for a lock that had not expired", n)
+					w.Errorf("N=%d: Extend has sent an acquire for a lock that had not expired", n)
 				}
 			}
 
 			time.Sleep(expiry)
 			ok, err := m.Extend()
 			if taken := new(redsync.ErrTaken); ok || !errors.As(err, &taken) {
-				w.Errorf("N=%d: got %v, %v of a lock that another client has, want an ErrTaken", n, ok, err)
+				w.Errorf("N=%d: got %v, %v for a lock that another client holds, want ErrTaken", n, ok, err)
 			}
 			time.Sleep(time.Minute)
 			w.wantTrue(m.Extend())
 
 			w.wantTrue(m.Unlock())
 			if ok, err := m.Extend(); ok || !errors.Is(err, redlatch.ErrNotHeld) {
-				w.Errorf("N=%d: got %v, %v of a lock that was unlocked, want ErrNotHeld", n, ok, err)
+				w.Errorf("N=%d: got %v, %v for a lock that was unlocked, want ErrNotHeld", n, ok, err)
 			}
 		})
 	}
 }
 
-// If Unlock is called while Extend acquires an expired lock, the lock is free after both.
+// If Unlock is called while Extend acquires an expired lock, the lock is free after both calls.
 func TestUnlockWhileExtendAcquires(t *testing.T) {
 	for _, after := range []time.Duration{0, 5, 15, 25, 35, 45} {
 		inWorld(t, 1, func(w *world) {
@@ -162,7 +164,7 @@ func TestUnlockWhileExtendAcquires(t *testing.T) {
 			m.Extend()
 			time.Sleep(time.Second)
 			if value := w.nodes[0].Keys()[name]; value != "" {
-				w.Errorf("Unlock after %v ms: the node has the key %q", int64(after), value)
+				w.Errorf("Unlock after %v ms: the node has the key %q, want none", int64(after), value)
 			}
 		})
 	}

@@ -1,17 +1,22 @@
-// Package redsync is a drop-in replacement for github.com/go-redsync/redsync/v4: it has the same names, keys on the servers, and
-// errors. To use it, replace
+// Package redsync is a drop-in replacement for github.com/go-redsync/redsync/v4. It exports the same identifiers, uses
+// the same keys on the servers, and returns the same errors. To use this package, replace
 //
 //	github.com/go-redsync/redsync/v4
 //
-// by
+// with
 //
 //	github.com/redlatch/redlatch/redsync
 //
-// in the imports of your program. Clients of both packages exclude each other, so the processes of a service can be changed one
-// by one.
+// in the imports of your program. While a client of one package holds a lock, clients of the other package cannot
+// acquire it. You can therefore change the processes of a service one by one.
 //
 // [Redsync.Redlatch], [Mutex.Redlatch] and [WithRedlatch] give access to features that redsync does not have.
 //
-// docs/from-redsync.md lists all differences. The most important ones are: a call returns in time even if a node hangs, a failed
-// call leaves nothing on the servers, and an invalid configuration is an error.
+// These are the most important differences:
+//
+//   - a call returns in time even if a server hangs;
+//   - a failed call leaves no keys on the servers;
+//   - an invalid configuration causes an error.
+//
+// docs/from-redsync.md lists all differences.
 package redsync

@@ -9,39 +9,45 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// ErrFailed means that Lock or TryLock has not acquired the lock. The methods return ErrFailed itself if no more specific error
-// applies: see [Mutex.LockContext]. An [ErrTaken] and an [ErrNodeTaken] of these methods match it.
+// ErrFailed means that Lock or TryLock has not acquired the lock. These methods return ErrFailed itself if no more
+// specific error applies: see [Mutex.LockContext]. If they return an [ErrTaken] or an [ErrNodeTaken], it matches
+// ErrFailed.
 var ErrFailed error = failed{}
 
 // ErrExtendFailed is returned by Extend if no more specific error applies: see [Mutex.ExtendContext].
 var ErrExtendFailed = errors.New("redsync: failed to extend lock")
 
-// ErrLockAlreadyExpired means that the lock had expired. Errors of Unlock, Extend and Valid match it.
+// ErrLockAlreadyExpired means that the lock has expired. Unlock, Extend and Valid return errors that match
+// ErrLockAlreadyExpired.
 var ErrLockAlreadyExpired = errors.New("redsync: failed to unlock, lock was already expired")
 
-// ErrTaken means that another client holds the lock. The methods return an *ErrTaken if a quorum of nodes has keys of other
-// clients. Extend and Valid also return it if this Mutex no longer holds the lock. The error matches [ErrFailed] if Lock or TryLock
-// has returned it, and [ErrLockAlreadyExpired] if the lock has expired or was released.
+// ErrTaken means that another client holds the lock. The methods of a Mutex return an *ErrTaken if other clients have
+// the lock's key on a quorum of the nodes. Extend and Valid also return an *ErrTaken if this Mutex no longer holds the
+// lock.
+//
+// An *ErrTaken of Lock or TryLock matches [ErrFailed]. An *ErrTaken of Extend or Valid matches [ErrLockAlreadyExpired]
+// if the lock has expired or was released.
 type ErrTaken struct {
-	// Nodes lists the nodes on which the lock is taken or has expired, by their place in New, in ascending order. It is empty if
-	// no node was asked, because Extend was called after Until or after Unlock.
+	// Nodes lists the nodes on which the lock is taken or has expired. It contains their indices among the arguments of
+	// New, in ascending order. Nodes is empty if Extend was called after the lock had expired or was released, because
+	// Extend does not ask the nodes in this case.
 	Nodes []int
 
 	reason reason
 }
 
-// A reason is why an error says that the lock is taken. The zero value is that of Lock and TryLock, so that their errors are equal
-// to those that tests of programs create.
+// A reason tells why a method has returned an ErrTaken or an ErrNodeTaken. Lock and TryLock use the zero value, so that
+// their errors are equal to the errors that programs create in their tests.
 type reason int
 
 const (
 	notAcquired reason = iota
 	lost               // another client has acquired the lock since
-	expired            // the key no longer exists on some nodes, or the lock's time is over
+	expired            // the key no longer exists on some nodes, or the validity of the lock has passed
 	notHeld            // this Mutex has not acquired the lock, or has released it
 )
 
-// is reports whether target is an error that stands for the reason.
+// is reports whether an error with the reason r matches target.
 func (r reason) is(target error) bool {
 	switch target {
 	case ErrFailed:
@@ -70,11 +76,11 @@ func (err ErrTaken) Error() string {
 // Is reports whether err matches target, which can be [ErrFailed], [ErrLockAlreadyExpired] or [redlatch.ErrNotHeld].
 func (err *ErrTaken) Is(target error) bool { return err.reason.is(target) }
 
-// ErrNodeTaken means that another client has the key on one node, but not on a quorum of nodes. From Extend and Valid it can also
-// mean that the node no longer has the key. Methods return it as *ErrNodeTaken, joined with other errors. It matches the same
-// errors as an [ErrTaken].
+// ErrNodeTaken means that another client has the lock's key on one node, but not on a quorum of the nodes. In errors of
+// Extend and Valid, it can also mean that the node no longer has the key. The methods of a Mutex return an
+// *ErrNodeTaken joined with the errors of other nodes. It matches the same errors as an [ErrTaken].
 type ErrNodeTaken struct {
-	Node int // its place in New, from 0
+	Node int // the index of the node among the arguments of New
 
 	reason reason
 }
@@ -90,10 +96,11 @@ func (err ErrNodeTaken) Error() string {
 // Is reports whether err matches target, which is [ErrFailed] or [ErrLockAlreadyExpired].
 func (err *ErrNodeTaken) Is(target error) bool { return err.reason.is(target) }
 
-// RedisError is the failure of one node. Methods return it as *RedisError, joined with other errors.
+// RedisError describes the failure of one node. The methods of a Mutex return a *RedisError joined with the errors of
+// other nodes.
 type RedisError struct {
-	Node int   // its place in New, from 0
-	Err  error // unchanged, if the client library has returned it
+	Node int   // the index of the node among the arguments of New
+	Err  error // the reason; an error of the client library is unchanged
 }
 
 // Error implements error.
@@ -102,13 +109,14 @@ func (e RedisError) Error() string { return fmt.Sprintf("node #%d: %s", e.Node, 
 // Unwrap returns Err.
 func (e RedisError) Unwrap() error { return e.Err }
 
-// failed is the type of ErrFailed. A value can also contain the error of a context, but must still be equal to ErrFailed, because
-// programs compare errors by ==. So the difference is the sign of a zero: zero and negative zero are equal.
+// failed is the type of ErrFailed. A value of this type can also contain the error of a context, but must still be
+// equal to ErrFailed, because programs compare errors with ==. The sign of a zero therefore marks the error of the
+// context, because zero and negative zero are equal.
 type failed struct{ canceled, late float64 }
 
 var negativeZero = math.Copysign(0, -1)
 
-// failedIn returns the ErrFailed of a call whose ctx has ended.
+// failedIn returns an error that is equal to ErrFailed, but also matches the error of ctx. ctx must have ended.
 func failedIn(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return failed{late: negativeZero}
@@ -116,7 +124,6 @@ func failedIn(ctx context.Context) error {
 	return failed{canceled: negativeZero}
 }
 
-// Error implements error.
 func (f failed) Error() string {
 	const text = "redsync: failed to acquire lock"
 	if err := f.Unwrap(); err != nil {
@@ -125,7 +132,7 @@ func (f failed) Error() string {
 	return text
 }
 
-// Unwrap returns the error of the context that has ended, if one has.
+// Unwrap returns the error of the context, or nil if f contains none.
 func (f failed) Unwrap() error {
 	switch {
 	case math.Signbit(f.canceled):

@@ -27,7 +27,8 @@ func Example() {
 	}
 }
 
-// Programs that hold a lock for longer than its expiry do this.
+// workBesideTicker extends the lock in a goroutine. Programs for redsync need such a goroutine to hold a lock for
+// longer than its expiry.
 func workBesideTicker(ctx context.Context, mutex *redsync.Mutex, work func(context.Context) error) error {
 	if err := mutex.Lock(); err != nil {
 		return err
@@ -46,12 +47,12 @@ func workBesideTicker(ctx context.Context, mutex *redsync.Mutex, work func(conte
 	return work(ctx)
 }
 
-// This function replaces workBesideTicker.
+// workInDo replaces workBesideTicker, because Do renews the lock itself.
 func workInDo(ctx context.Context, rs *redsync.Redsync, name string, work func(context.Context) error) error {
 	return rs.Redlatch().Do(ctx, name, work)
 }
 
-// Both functions hold the lock until the work is done.
+// workBesideTicker and workInDo hold the lock until the work is done.
 func TestLongWork(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		work := func(ctx context.Context) error {
@@ -62,7 +63,7 @@ func TestLongWork(t *testing.T) {
 			return ctx.Err()
 		}
 		if err := workBesideTicker(context.Background(), w.rs.NewMutex(name), work); err != nil {
-			t.Errorf("beside a ticker: %v", err)
+			t.Errorf("with a ticker: %v", err)
 		}
 		if err := workInDo(context.Background(), w.rs, name, work); err != nil {
 			t.Errorf("in Do: %v", err)

@@ -19,10 +19,10 @@ import (
 
 const (
 	name   = "the lock"
-	expiry = 8 * time.Second // the default
+	expiry = 8 * time.Second // the default expiry
 )
 
-// A world is nodes in memory with faults to inject, in virtual time.
+// A world contains nodes in memory. It runs in virtual time, and tests can inject faults into its nodes.
 type world struct {
 	*testing.T
 	nodes  []*memory.Node
@@ -30,7 +30,8 @@ type world struct {
 	rs     *redsync.Redsync
 }
 
-// native is a node that is a redsync pool besides, as the drivers make them.
+// native is a node that also implements the pool interface of redsync, like the pools that the packages below
+// redsync/redis create.
 type native struct{ *pooltest.Faulty }
 
 func (native) Get(context.Context) (redis.Conn, error) {
@@ -50,13 +51,12 @@ func inWorld(t *testing.T, n int, f func(w *world)) {
 		w.rs = redsync.New(pools...)
 		f(w)
 		for _, faulty := range w.faulty {
-			faulty.Thaw()
+			faulty.Resume()
 		}
-		time.Sleep(time.Hour) // everything has to come to its end, or the bubble complains
+		time.Sleep(time.Hour) // until all goroutines have ended: otherwise synctest panics
 	})
 }
 
-// all returns the numbers of all nodes.
 func (w *world) all() []int {
 	var all []int
 	for i := range w.nodes {
@@ -65,18 +65,17 @@ func (w *world) all() []int {
 	return all
 }
 
-// take sets the key of another client on the given nodes.
+// take acquires the lock for another client on the given nodes.
 func (w *world) take(nodes ...int) {
 	w.Helper()
 	for _, i := range nodes {
 		a, err := w.nodes[i].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: name, Value: "another", Expiry: time.Minute})
 		if err != nil || a.State != pool.Yes {
-			w.Fatalf("node %d could not be taken: %v, %v", i, a.State, err)
+			w.Fatalf("cannot acquire the lock on node %d: got %v, %v", i, a.State, err)
 		}
 	}
 }
 
-// lock makes a mutex and locks it.
 func (w *world) lock(options ...redsync.Option) *redsync.Mutex {
 	w.Helper()
 	m := w.rs.NewMutex(name, options...)
@@ -86,7 +85,7 @@ func (w *world) lock(options ...redsync.Option) *redsync.Mutex {
 	return m
 }
 
-// wantTrue checks a call of Unlock, Extend or Valid that has to succeed.
+// wantTrue checks the results of a call of Unlock, Extend or Valid that must succeed.
 func (w *world) wantTrue(ok bool, err error) {
 	w.Helper()
 	if !ok || err != nil {
@@ -94,7 +93,7 @@ func (w *world) wantTrue(ok bool, err error) {
 	}
 }
 
-// wantShape checks what an error is made of: see shape.
+// wantShape checks that shape returns the given text for err.
 func (w *world) wantShape(err error, want string) {
 	w.Helper()
 	if got := shape(err); got != want {
@@ -102,8 +101,7 @@ func (w *world) wantShape(err error, want string) {
 	}
 }
 
-// shape describes an error by its dynamic types: those that redsync's users
-// compare, switch over and look for.
+// shape describes an error by its dynamic types, because programs that use redsync depend on these types.
 func shape(err error) string {
 	switch e := err.(type) {
 	case nil:

@@ -9,34 +9,36 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 )
 
-// A Mutex is a distributed lock. All clients that use the same name on the same nodes exclude each other. [Redsync.NewMutex]
-// returns one. Several goroutines may use it at once, like a [redlatch.Mutex].
+// A Mutex is a distributed lock. Only one client at a time can hold the lock with a given name on the same nodes.
+// [Redsync.NewMutex] returns a Mutex. Like a [redlatch.Mutex], it is safe for concurrent use.
 //
-// The zero value is for tests of programs that need a Mutex without a server. It cannot be locked. Its Unlock and Valid return
-// true.
+// The zero value is for tests that run without a server. Its methods Unlock and Valid return true, and all attempts to
+// acquire the lock fail.
 type Mutex struct {
 	mutex *redlatch.Mutex
-	nodes int // their number
+	nodes int // the number of nodes
 }
 
 func (m *Mutex) quorum() int { return m.nodes/2 + 1 }
 
-// Redlatch returns the same lock as a Mutex of package redlatch, which has more methods. Both may be used side by side. Each
-// returns the errors of its own package.
+// Redlatch returns a Mutex of package redlatch for the same lock. The returned Mutex has more methods, and returns the
+// errors of package redlatch. Both mutexes may be used at the same time.
 func (m *Mutex) Redlatch() *redlatch.Mutex { return m.inner() }
 
 // Name returns the name of the lock, which is also the name of its key on the nodes.
 func (m *Mutex) Name() string { return m.inner().Name() }
 
-// Value returns the value that identifies the holder of the latest lock that this Mutex has acquired, or the value of
-// [WithValue]. Before the first lock it is "". Unlock does not change it.
+// Value returns the value of the lock's key, which identifies the holder. Each successful Lock sets the value, and
+// Unlock does not change it. Before the first successful Lock, Value returns "", or the value that was passed to
+// [WithValue].
 func (m *Mutex) Value() string { return m.inner().Value() }
 
-// Until returns the time from which the latest lock must be considered lost, unless it is extended before. Before the first lock
-// it is the zero time. Unlock does not change it.
+// Until returns the time until which the latest lock is valid. After this time, another client may hold the lock. Each
+// successful Extend changes the time, and Unlock does not change it. Before the first successful Lock, Until returns
+// the zero time.
 func (m *Mutex) Until() time.Time { return m.inner().Until() }
 
-// TryLock is [Mutex.TryLockContext] with context.Background.
+// TryLock calls [Mutex.TryLockContext] with context.Background.
 func (m *Mutex) TryLock() error { return m.TryLockContext(context.Background()) }
 
 // TryLockContext acquires the lock like [Mutex.LockContext], but tries only once.
@@ -45,19 +47,22 @@ func (m *Mutex) TryLockContext(ctx context.Context) error {
 	return m.lockError(ctx, m.inner().TryLock(ctx), 1)
 }
 
-// Lock is [Mutex.LockContext] with context.Background.
+// Lock calls [Mutex.LockContext] with context.Background.
 func (m *Mutex) Lock() error { return m.LockContext(context.Background()) }
 
-// LockContext acquires the lock. It blocks until the lock is acquired, all tries have failed ([WithTries]), or ctx has ended. The
-// lock is then held until Until. A nil ctx is context.Background.
+// LockContext acquires the lock. It blocks until the lock is acquired, all tries have failed ([WithTries]), or ctx has
+// ended. After a successful call, this Mutex holds the lock until it is released, or until the time that [Mutex.Until]
+// returns. A nil ctx means context.Background.
 //
-// The error is one of these:
+// LockContext returns one of these errors:
 //
-//   - [*ErrTaken], if another client held the lock at the last try. It matches [ErrFailed];
-//   - an [*ErrNodeTaken] or a [*RedisError] for each node that has failed, joined;
-//   - [ErrFailed], if ctx has ended and there was more than one try, or if the nodes answered after the lock had expired. The
-//     error is equal to ErrFailed (==). If ctx has ended, it also matches the error of ctx;
-//   - the error of the function of [WithGenValueFunc];
+//   - an [*ErrTaken] that matches [ErrFailed], if another client held the lock at the last try;
+//   - the joined errors of the failed nodes, if a node has failed. Each of them is an [*ErrNodeTaken] or a
+//     [*RedisError];
+//   - [ErrFailed], if the nodes answered only after the lock had expired;
+//   - an error that is equal to ErrFailed (==) and matches the error of ctx, if ctx has ended. If [WithTries] allows
+//     only one try, LockContext returns the joined errors of the nodes instead;
+//   - the unchanged error of the function that was passed to [WithGenValueFunc];
 //   - an error that matches [redlatch.ErrConfig] and ErrFailed, if the configuration is invalid.
 func (m *Mutex) LockContext(ctx context.Context) error {
 	tries := m.settings().Tries
@@ -68,15 +73,17 @@ func (m *Mutex) LockContext(ctx context.Context) error {
 	return m.lockError(ctx, m.inner().Lock(ctx), tries)
 }
 
-// Unlock is [Mutex.UnlockContext] with context.Background.
+// Unlock calls [Mutex.UnlockContext] with context.Background.
 func (m *Mutex) Unlock() (bool, error) { return m.UnlockContext(context.Background()) }
 
-// UnlockContext releases the lock on every node. It returns true if a quorum has confirmed that this client held the lock until
-// now. If ctx had ended before the call, UnlockContext still sends the release, and waits 20 ms for the nodes.
+// UnlockContext releases the lock on every node. It returns true if a quorum has confirmed that this client held the
+// lock until now. If ctx has already ended when UnlockContext is called, it still sends the release, and waits up to 20
+// ms for the nodes.
 //
-// The error is [*ErrTaken] if another client holds the lock. Otherwise it joins an [ErrLockAlreadyExpired], an [*ErrNodeTaken] or
-// a [*RedisError] for each node that has failed. If ctx has ended, that is the error of the nodes that have not answered. If this
-// Mutex was never locked, the error matches ErrLockAlreadyExpired and [redlatch.ErrNotHeld].
+// If another client holds the lock, the error is an [*ErrTaken]. Otherwise it joins the errors of the failed nodes.
+// Each of them is [ErrLockAlreadyExpired], an [*ErrNodeTaken] or a [*RedisError]. If ctx ends, nodes that have not
+// answered yet fail with the error of ctx. If this Mutex has never acquired the lock, the error matches
+// ErrLockAlreadyExpired and [redlatch.ErrNotHeld].
 func (m *Mutex) UnlockContext(ctx context.Context) (bool, error) {
 	if m.mutex == nil {
 		return true, nil
@@ -86,15 +93,15 @@ func (m *Mutex) UnlockContext(ctx context.Context) (bool, error) {
 	return err == nil, m.unlockError(ctx, err)
 }
 
-// Extend is [Mutex.ExtendContext] with context.Background.
+// Extend calls [Mutex.ExtendContext] with context.Background.
 func (m *Mutex) Extend() (bool, error) { return m.ExtendContext(context.Background()) }
 
-// ExtendContext resets the remaining time of the lock to its whole expiry, counted from this call. It returns true if a quorum of
+// ExtendContext makes the lock valid for its whole expiry again, counted from this call. It returns true if a quorum of
 // the nodes still had the lock and has extended it.
 //
-// The error is [*ErrTaken] if this Mutex does not hold the lock. If the lock has expired or was released, the error also matches
-// [ErrLockAlreadyExpired]. If the lock expired during the call, the error is [ErrExtendFailed]. Otherwise it joins the errors of
-// the nodes, like the error of UnlockContext.
+// If this Mutex does not hold the lock, the error is an [*ErrTaken]. This error also matches [ErrLockAlreadyExpired] if
+// the lock has expired or was released. If the lock expires during the call, the error is [ErrExtendFailed]. In all
+// other cases, the error joins the errors of the failed nodes, as in UnlockContext.
 func (m *Mutex) ExtendContext(ctx context.Context) (bool, error) {
 	ctx = orBackground(ctx)
 	err := m.inner().Extend(ctx)
@@ -104,12 +111,13 @@ func (m *Mutex) ExtendContext(ctx context.Context) (bool, error) {
 	return err == nil, m.extendError(ctx, err)
 }
 
-// Valid is [Mutex.ValidContext] with context.Background.
+// Valid calls [Mutex.ValidContext] with context.Background.
 //
 // Deprecated: Use Until.
 func (m *Mutex) Valid() (bool, error) { return m.ValidContext(context.Background()) }
 
-// ValidContext returns true if a quorum of the nodes has the lock's key with its value. The error is that of ExtendContext.
+// ValidContext returns true if a quorum of the nodes has the lock's key with the value of this Mutex. It returns the
+// same errors as ExtendContext.
 //
 // Deprecated: Use Until.
 func (m *Mutex) ValidContext(ctx context.Context) (bool, error) {
@@ -121,7 +129,7 @@ func (m *Mutex) ValidContext(ctx context.Context) (bool, error) {
 	return err == nil, m.validError(ctx, err)
 }
 
-// inner returns the redlatch.Mutex. For the zero value, it returns one without nodes.
+// inner returns the redlatch.Mutex. For the zero value, it returns a redlatch.Mutex without nodes.
 func (m *Mutex) inner() *redlatch.Mutex {
 	if m.mutex == nil {
 		return redlatch.New().NewMutex("")
@@ -129,7 +137,7 @@ func (m *Mutex) inner() *redlatch.Mutex {
 	return m.mutex
 }
 
-// settings returns the settings that only redsync has.
+// settings returns the settings that redsync has, but package redlatch does not export.
 func (m *Mutex) settings() *dropin.Settings { return dropin.Of(m.inner()).Settings }
 
 func orBackground(ctx context.Context) context.Context {

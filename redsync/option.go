@@ -8,13 +8,13 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// A DelayFunc returns how long to wait before the next try. Tries is the number of tries so far, at least 1. If the result is 0
-// or less, the next try follows at once.
+// A DelayFunc returns how long to wait before the next try. tries is the number of tries so far, at least 1. If the
+// result is 0 or less, the next try follows at once.
 type DelayFunc func(tries int) time.Duration
 
 // An Option configures a Mutex.
 type Option interface {
-	// Apply configures the Mutex. No method of the Mutex may be called at the same time.
+	// Apply configures the Mutex. No method of the Mutex may run at the same time.
 	Apply(*Mutex)
 }
 
@@ -24,7 +24,8 @@ type OptionFunc func(*Mutex)
 // Apply calls f.
 func (f OptionFunc) Apply(mutex *Mutex) { f(mutex) }
 
-// WithRedlatch turns an option of package redlatch into an Option, for settings that redsync does not have.
+// WithRedlatch converts an option of package redlatch to an Option of this package. Use it for settings that redsync
+// does not have.
 func WithRedlatch(option redlatch.Option) Option {
 	return OptionFunc(func(m *Mutex) {
 		if option == nil {
@@ -35,12 +36,12 @@ func WithRedlatch(option redlatch.Option) Option {
 	})
 }
 
-// WithExpiry sets how long the nodes keep the lock after it was acquired or extended. The default is 8 s, and the minimum is 1
-// ms. Fractions of a millisecond are dropped.
+// WithExpiry sets the time after which a lock expires if it is neither extended nor released. The default is 8 s, and
+// the minimum is 1 ms. Fractions of a millisecond are dropped.
 func WithExpiry(expiry time.Duration) Option { return WithRedlatch(redlatch.WithExpiry(expiry)) }
 
-// WithTries sets how often Lock tries to acquire the lock before it fails. The default is 32, which takes about 5 s with the
-// default delays. With less than 1, Lock always fails. TryLock ignores this option.
+// WithTries sets how often Lock tries to acquire the lock before it fails. The default is 32 tries, which take about 5
+// s with the default delays. If tries is less than 1, Lock always fails. TryLock ignores this option.
 func WithTries(tries int) Option {
 	return OptionFunc(func(m *Mutex) {
 		if tries < 1 {
@@ -57,30 +58,33 @@ func WithRetryDelay(delay time.Duration) Option {
 	return WithRetryDelayFunc(func(int) time.Duration { return delay })
 }
 
-// WithRetryDelayFunc sets a function that returns how long Lock waits before the next try. If it is nil, the default applies.
+// WithRetryDelayFunc sets a function that returns how long Lock waits before the next try. If the function is nil, Lock
+// uses the default delays.
 func WithRetryDelayFunc(delayFunc DelayFunc) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().Delay = delayFunc })
 }
 
-// WithSetNXOnExtend makes Extend set the key again on nodes that have lost it, if this Mutex still holds the lock.
+// WithSetNXOnExtend makes Extend set the key again on nodes that have lost it. If the lock has expired, Extend acquires
+// it again, unless another client holds it.
 func WithSetNXOnExtend() Option {
 	return OptionFunc(func(m *Mutex) { m.settings().SetNXOnExtend = true })
 }
 
-// WithDriftFactor sets how far the clocks of clients and servers may drift apart while a lock is held, as a share of the expiry.
-// The default is 0.01. The factor must be at least 0 and less than 1.
+// WithDriftFactor sets, as a fraction of the expiry, how far the clocks of clients and servers may drift apart while a
+// lock is held. With the default factor, 0.01, and an expiry of 8 s, the clocks may drift apart by 80 ms. The factor
+// must be at least 0 and less than 1.
 func WithDriftFactor(factor float64) Option { return WithRedlatch(redlatch.WithDriftFactor(factor)) }
 
-// WithTimeoutFactor sets how long a call waits for one node, as a share of the expiry, of which 1 is the maximum. If the factor
-// is 0 or less, the default applies: 0.05, but at least 50 ms, and at most 1 s and half the expiry. That is 400 ms for the default
-// expiry of 8 s.
+// WithTimeoutFactor sets how long a call waits for one node, as a fraction of the expiry. A factor greater than 1
+// counts as 1. If the factor is 0 or less, the timeout is a twentieth of the expiry, but at least 50 ms and at most 1
+// s. It is then never more than half the expiry. With the default expiry of 8 s, the default timeout is 400 ms.
 func WithTimeoutFactor(factor float64) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().TimeoutFactor = min(factor, 1) })
 }
 
-// WithGenValueFunc sets the function that generates the value of a lock, which identifies its holder. Lock calls the function
-// once, and returns its error unchanged. A value must not be empty, and should be unique. If the function is nil, the default
-// applies: 24 random characters.
+// WithGenValueFunc sets the function that generates the value of a lock's key, which identifies the holder. Each Lock
+// calls the function once. If the function returns an error, Lock returns this error unchanged. A value must not be
+// empty, and should be unique. If the function is nil, the value consists of 24 random characters.
 func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 	return OptionFunc(func(m *Mutex) {
 		s := m.settings()
@@ -99,15 +103,16 @@ func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 	})
 }
 
-// WithValue makes the Mutex the holder of a lock that another Mutex has acquired. V is the Value of that other Mutex. The new
-// Mutex can extend and release the lock. If it acquires the lock again by Lock, it has a new value.
+// WithValue makes the Mutex take over a lock that another Mutex has acquired, for example in another process. Pass the
+// [Mutex.Value] of the other Mutex. The new Mutex can extend and release the lock. If the new Mutex acquires the lock
+// again later, its value changes.
 func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 
-// WithFailFast has no effect: every call returns as soon as a quorum has decided.
+// WithFailFast has no effect, because every call returns as soon as a quorum has decided.
 func WithFailFast(b bool) Option { return OptionFunc(func(*Mutex) {}) }
 
-// WithShufflePools makes every call ask the nodes in a different order. The order hardly matters, because a call asks all nodes
-// at once. Errors name nodes by their place in New in any case.
+// WithShufflePools makes every call begin with a random node. That hardly matters, because a call sends its requests to
+// all nodes at once. Errors always name a node by its index among the arguments of New.
 func WithShufflePools(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().Shuffle = b })
 }

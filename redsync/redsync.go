@@ -8,21 +8,21 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// A Redsync creates mutexes for a set of nodes. Several goroutines may use it at once.
+// A Redsync creates mutexes for a set of nodes. A Redsync is safe for concurrent use.
 type Redsync struct {
 	locker  *redlatch.Locker
-	mutexes *redlatch.Locker // for the same nodes, with the defaults of redsync
-	nodes   int              // their number
+	mutexes *redlatch.Locker // a Locker for the same nodes, with the defaults of redsync
+	nodes   int              // the number of nodes
 }
 
-// New returns a Redsync for the given nodes. One pool stands for one node. With several independent nodes, a majority of them
-// must grant each lock (Redlock).
+// New returns a Redsync for the given nodes. Each pool stands for one node. If there are several nodes, they must be
+// independent of each other, and a majority must grant each lock (Redlock).
 //
-// The pools can come from the packages below redlatch's redsync/redis, or from redsync's own packages, for any client library.
-// The former support more features.
+// Packages such as github.com/redlatch/redlatch/redsync/redis/goredis/v9 create pools. New also accepts pools from
+// redsync's own packages, but these pools support fewer features.
 //
-// An invalid configuration is reported by the first call that uses a lock: no pool, a nil pool, the same pool twice, or more than
-// 64 pools.
+// The list must contain 1 to 64 pools, without nil and without duplicates. Otherwise, every call that uses a lock
+// returns an error that matches [redlatch.ErrConfig].
 func New(pools ...redis.Pool) *Redsync {
 	nodes := make([]pool.Pool, len(pools))
 	for i, p := range pools {
@@ -45,14 +45,16 @@ func nodeOf(p redis.Pool) pool.Pool {
 	if node, ok := p.(pool.Pool); ok {
 		return node
 	}
-	return newForeign(p)
+	return newExternalNode(p)
 }
 
-// Redlatch returns a Locker for the same nodes. Its locks have the defaults of redlatch, not those of redsync.
+// Redlatch returns a Locker for the same nodes. Locks of this Locker have the defaults of redlatch, and not the
+// defaults of redsync.
 func (r *Redsync) Redlatch() *redlatch.Locker { return r.locker }
 
-// NewMutex returns a Mutex for the lock with the given name. The name of the lock's key on the nodes is the same, byte for byte.
-// An invalid option is reported by the first call of a method of the Mutex.
+// NewMutex returns a Mutex for the lock with the given name. The lock's key on the nodes has the same name, byte for
+// byte. If an option is invalid, the methods of the Mutex that use this option return an error that matches
+// [redlatch.ErrConfig].
 func (r *Redsync) NewMutex(name string, options ...Option) *Mutex {
 	if r.locker == nil { // the zero value
 		return New().NewMutex(name, options...)

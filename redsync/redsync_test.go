@@ -24,32 +24,32 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-func TestLifeOfALock(t *testing.T) {
+func TestLockExtendUnlock(t *testing.T) {
 	for _, n := range []int{1, 2, 3, 5} {
 		inWorld(t, n, func(w *world) {
 			m := w.rs.NewMutex(name)
 			if m.Name() != name || m.Value() != "" || !m.Until().IsZero() {
-				w.Errorf("before: %q, %q, %v", m.Name(), m.Value(), m.Until())
+				w.Errorf("before Lock: got the name %q, the value %q and Until %v, want only a name", m.Name(), m.Value(), m.Until())
 			}
 			start := time.Now()
 			if err := m.Lock(); err != nil {
 				w.Fatal(err)
 			}
-			// The expiry less the drift, as redsync computes it.
+			// Like redsync, a Mutex subtracts only the drift from the expiry.
 			if got, want := m.Until().Sub(start), expiry-expiry/100; got != want {
 				w.Errorf("Until is %v from now, want %v", got, want)
 			}
 			synctest.Wait()
 			for i, node := range w.nodes {
 				if got := node.Keys()[name]; got != m.Value() || len(got) != 24 {
-					w.Errorf("node %d has %q, the value is %q", i, got, m.Value())
+					w.Errorf("node %d has the key %q, want %q with 24 characters", i, got, m.Value())
 				}
 			}
 			w.wantShape(w.rs.NewMutex(name).TryLock(), map[int]string{1: "taken[0]", 2: "taken[0 1]", 3: "taken[0 1 2]", 5: "taken[0 1 2 3 4]"}[n])
 			time.Sleep(time.Second)
 			w.wantTrue(m.Extend())
 			if got, want := m.Until().Sub(start), time.Second+expiry-expiry/100; got != want {
-				w.Errorf("Until is then %v after the start, want %v", got, want)
+				w.Errorf("after Extend, Until is %v after the start, want %v", got, want)
 			}
 			w.wantTrue(m.Valid())
 			value, until := m.Value(), m.Until()
@@ -60,7 +60,7 @@ func TestLifeOfALock(t *testing.T) {
 			}
 			for i, node := range w.nodes {
 				if len(node.Keys()) > 0 {
-					w.Errorf("node %d has keys %v", i, node.Keys())
+					w.Errorf("node %d has the keys %v, want none", i, node.Keys())
 				}
 			}
 		})
@@ -69,7 +69,7 @@ func TestLifeOfALock(t *testing.T) {
 
 // The type of the error depends on the number of nodes on which other clients have the key.
 func TestLockErrors(t *testing.T) {
-	refusal := errors.New("nobody listens")
+	refusal := errors.New("connection refused")
 	for _, test := range []struct {
 		name           string
 		n              int
@@ -77,13 +77,13 @@ func TestLockErrors(t *testing.T) {
 		want           string
 	}{
 		{"one of one taken", 1, []int{0}, nil, "taken[0]"},
-		{"one of one refuses", 1, nil, []int{0}, "node 0: nobody listens"},
+		{"one of one refuses", 1, nil, []int{0}, "node 0: connection refused"},
 		{"one of two taken", 2, []int{1}, nil, "node taken 1"},
-		{"one of two taken, one refuses", 2, []int{1}, []int{0}, "node 0: nobody listens; node taken 1"},
+		{"one of two taken, one refuses", 2, []int{1}, []int{0}, "node 0: connection refused; node taken 1"},
 		{"two of two taken", 2, []int{0, 1}, nil, "taken[0 1]"},
 		{"two of three taken", 3, []int{0, 2}, nil, "taken[0 2]"},
 		{"two of three taken, one refuses", 3, []int{0, 2}, []int{1}, "taken[0 2]"},
-		{"one of three taken, one refuses", 3, []int{0}, []int{2}, "node 2: nobody listens; node taken 0"},
+		{"one of three taken, one refuses", 3, []int{0}, []int{2}, "node 2: connection refused; node taken 0"},
 		{"two of four taken", 4, []int{0, 3}, nil, "node taken 0; node taken 3"},
 		{"three of four taken", 4, []int{0, 1, 3}, nil, "taken[0 1 3]"},
 	} {
@@ -106,7 +106,7 @@ func TestLockErrors(t *testing.T) {
 	}
 }
 
-// If the key is a list, the lock is taken, whichever command the server rejects.
+// If the lock's key is a list, the lock counts as taken. It does not matter which command the server rejects.
 func TestLockOfAnotherType(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rs := redsync.New(&wrongType{}, &wrongType{}, &wrongType{})
@@ -120,7 +120,7 @@ func TestLockOfAnotherType(t *testing.T) {
 
 type wrongType struct {
 	redis.Pool
-	_ int // so that two of them are not one
+	_ int // so that different values have different addresses
 }
 
 func (*wrongType) Ask(_ context.Context, req pool.Request) (pool.Answer, error) {
@@ -151,19 +151,19 @@ func TestErrFailedAndTheContext(t *testing.T) {
 			err := w.rs.NewMutex(name).LockContext(ctx)
 			cancel()
 			if err != redsync.ErrFailed || !errors.Is(err, redsync.ErrFailed) {
-				w.Errorf("%v is not equal to ErrFailed", err)
+				w.Errorf("got %v, want an error that is equal to ErrFailed", err)
 			}
 			if !errors.Is(err, test.want) || errors.Is(err, test.not) {
-				w.Errorf("%v does not match %v, or matches %v", err, test.want, test.not)
+				w.Errorf("got %v, want an error that matches %v, and not %v", err, test.want, test.not)
 			}
 		}
 		if err := redsync.ErrFailed; errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-			w.Error("ErrFailed itself matches the end of a context")
+			w.Error("ErrFailed itself matches the error of a context")
 		}
 	})
 }
 
-// If the context has ended before a call with one try, the error contains the context's error for each node.
+// If the context has already ended, a call that tries only once returns the context's error for each node.
 func TestEndedContextInTheLastTry(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -173,7 +173,7 @@ func TestEndedContextInTheLastTry(t *testing.T) {
 		w.wantShape(w.rs.NewMutex(name, redsync.WithTries(1)).LockContext(ctx), ended)
 		w.wantShape(w.rs.NewMutex(name).LockContext(ctx), "ErrFailed")
 		if got := w.faulty[0].Requests(); len(got) > 0 {
-			w.Errorf("%v was sent", got)
+			w.Errorf("got the requests %v, want none", got)
 		}
 	})
 }
@@ -193,7 +193,7 @@ func TestContextEndsBeforeSomeNodesAnswer(t *testing.T) {
 	})
 }
 
-// If the nodes take longer than the lock is valid for, Lock fails.
+// If the nodes answer only after the lock has expired, Lock returns ErrFailed.
 func TestErrFailedWhenTooLate(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		for _, faulty := range w.faulty {
@@ -211,7 +211,7 @@ func TestUnlockErrors(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		ok, err := w.rs.NewMutex(name).Unlock()
 		if ok || !errors.Is(err, redlatch.ErrNotHeld) || !errors.Is(err, redsync.ErrLockAlreadyExpired) {
-			w.Errorf("never locked: %v, %v", ok, err)
+			w.Errorf("never locked: got %v, %v, want ErrNotHeld and ErrLockAlreadyExpired", ok, err)
 		}
 
 		m := w.lock()
@@ -241,7 +241,7 @@ func TestExtendErrors(t *testing.T) {
 		} {
 			ok, err := m.Extend()
 			if taken := new(redsync.ErrTaken); ok || !errors.Is(err, redlatch.ErrNotHeld) || !errors.As(err, &taken) {
-				w.Errorf("%s: %v, %v", what, ok, err)
+				w.Errorf("%s: got %v, %v, want ErrNotHeld and ErrTaken", what, ok, err)
 			}
 		}
 
@@ -254,13 +254,13 @@ func TestExtendErrors(t *testing.T) {
 		}
 		ok, err := m.Extend()
 		if ok || err != redsync.ErrExtendFailed {
-			w.Errorf("too late: %v, %v, want ErrExtendFailed", ok, err)
+			w.Errorf("too late: got %v, %v, want ErrExtendFailed", ok, err)
 		}
 	})
 }
 
-// Programs stop their work when Extend returns an *ErrTaken. So Extend returns it for every lock that is lost. If the lock has
-// expired, the error matches ErrLockAlreadyExpired as well.
+// Programs stop their work when Extend returns an *ErrTaken. Extend therefore returns an *ErrTaken for every lost lock.
+// If the lock has expired, the error also matches ErrLockAlreadyExpired.
 func TestLostLockIsTaken(t *testing.T) {
 	forget := func(nodes ...int) func(*world) {
 		return func(w *world) {
@@ -292,7 +292,7 @@ func TestLostLockIsTaken(t *testing.T) {
 				for call, ask := range map[string]func() (bool, error){"Extend": m.Extend, "Valid": m.Valid} {
 					ok, err := ask()
 					got := shape(err)
-					if call == "Valid" && test.shape == "taken[]" { // Valid asks the nodes
+					if call == "Valid" && test.shape == "taken[]" { // unlike Extend, Valid asks the nodes
 						got = strings.Replace(got, "[0 1 2]", "[]", 1)
 					}
 					if ok || got != test.shape {
@@ -310,7 +310,7 @@ func TestLostLockIsTaken(t *testing.T) {
 func TestValidErrors(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		if ok, err := w.rs.NewMutex(name).Valid(); ok || !errors.Is(err, redlatch.ErrNotHeld) {
-			w.Errorf("never locked: %v, %v", ok, err)
+			w.Errorf("never locked: got %v, %v, want ErrNotHeld", ok, err)
 		}
 		m := w.lock()
 		synctest.Wait()
@@ -318,12 +318,13 @@ func TestValidErrors(t *testing.T) {
 		w.wantTrue(m.Valid())
 		w.nodes[1].Clear()
 		if ok, err := m.Valid(); ok || !errors.Is(err, redsync.ErrLockAlreadyExpired) {
-			w.Errorf("gone: %v, %v", ok, err)
+			w.Errorf("without keys on a majority: got %v, %v, want ErrLockAlreadyExpired", ok, err)
 		}
 	})
 }
 
-// A RedisError contains the error of the client library. If a node does not answer, the error matches context.DeadlineExceeded.
+// A RedisError contains the error of the client library. If a node does not answer, the error matches
+// context.DeadlineExceeded.
 func TestRedisErrors(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		own := errors.New("NOPERM this user has no permissions")
@@ -331,13 +332,13 @@ func TestRedisErrors(t *testing.T) {
 		err := w.rs.NewMutex(name).TryLock()
 		var failure *redsync.RedisError
 		if !errors.As(err, &failure) || failure.Node != 0 || failure.Err != own {
-			w.Errorf("got %v, want node 0's own error", err)
+			w.Errorf("got %v, want the error of the client library", err)
 		}
 		w.faulty[0].Refuse(nil)
 		w.faulty[0].Hang()
 		err = w.rs.NewMutex(name).TryLock()
 		if !errors.As(err, &failure) || !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, pool.ErrNoAnswer) {
-			w.Errorf("got %v, want that node 0 did not answer in time", err)
+			w.Errorf("got %v, want DeadlineExceeded and ErrNoAnswer", err)
 		}
 	})
 }
@@ -353,17 +354,18 @@ func TestWithGenValueFunc(t *testing.T) {
 		}))
 		w.wantShape(m.Lock(), "taken[0 1]")
 		if made != 1 || m.Value() != "" {
-			w.Errorf("%d values were made, the value is %q", made, m.Value())
+			w.Errorf("got %d generated values and the value %q, want 1 generated value and an empty value", made, m.Value())
 		}
 		want := errors.New("no entropy")
 		m = w.rs.NewMutex(name, redsync.WithGenValueFunc(func() (string, error) { return "", want }))
 		if err := m.Lock(); err != want {
-			w.Errorf("got %v, want the function's own error", err)
+			w.Errorf("got %v, want the error of the function", err)
 		}
 	})
 }
 
-// Lock waits in the queues of the nodes, unless the program makes the values of its locks. WithGenValueFunc(nil) restores the default.
+// Lock waits in the queues of the nodes, unless the program generates the values of its locks. WithGenValueFunc(nil)
+// restores the default.
 func TestGeneratorAndQueue(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		w.lock()
@@ -376,13 +378,13 @@ func TestGeneratorAndQueue(t *testing.T) {
 			{[]redsync.Option{redsync.WithGenValueFunc(fixed)}, false},
 			{[]redsync.Option{redsync.WithGenValueFunc(fixed), redsync.WithGenValueFunc(nil)}, true},
 		} {
-			w.faulty[0].Forget()
+			w.faulty[0].ClearRequests()
 			if err := w.rs.NewMutex(name, append(test.options, redsync.WithTries(5))...).Lock(); !errors.Is(err, redsync.ErrFailed) {
 				w.Errorf("got %v, want ErrFailed", err)
 			}
 			waits := slices.ContainsFunc(w.faulty[0].Requests(), func(req pool.Request) bool { return req.Wait })
 			if waits != test.waits {
-				w.Errorf("%d times WithGenValueFunc: Lock waits in a queue: %v, want %v", len(test.options), waits, test.waits)
+				w.Errorf("with %d options, Lock waits in a queue: %v, want %v", len(test.options), waits, test.waits)
 			}
 		}
 	})
@@ -400,7 +402,7 @@ func TestOptions(t *testing.T) {
 			}), redsync.WithFailFast(true))
 		w.wantShape(m.Lock(), "taken[0 1]")
 		if len(tries) != 3 || tries[0] != 1 || tries[2] != 3 || time.Since(start) != 3*time.Second {
-			w.Errorf("the delays before the tries were asked for with %v, and took %v", tries, time.Since(start))
+			w.Errorf("got delays after the tries %v, and %v in total; want the tries 1 to 3, and 3s", tries, time.Since(start))
 		}
 		for _, node := range w.nodes {
 			node.Clear()
@@ -408,7 +410,7 @@ func TestOptions(t *testing.T) {
 
 		m = w.lock(redsync.WithExpiry(time.Minute), redsync.WithDriftFactor(0.5), redsync.WithRetryDelay(0))
 		if got := time.Until(m.Until()); got != 30*time.Second {
-			w.Errorf("valid for %v, want 30s", got)
+			w.Errorf("the lock is valid for %v, want 30s", got)
 		}
 		handed := w.rs.NewMutex(name, redsync.WithValue(m.Value()))
 		if handed.Value() != m.Value() {
@@ -419,12 +421,12 @@ func TestOptions(t *testing.T) {
 
 		m = w.lock(redsync.WithSetNXOnExtend(), redsync.OptionFunc(func(m *redsync.Mutex) {
 			if m.Name() != name {
-				w.Errorf("an option sees the name %q", m.Name())
+				w.Errorf("an option received a Mutex with the name %q, want the name of the lock", m.Name())
 			}
 			redsync.WithExpiry(time.Hour).Apply(m)
 		}), redsync.WithRedlatch(redlatch.WithDriftFactor(0)))
 		if got := time.Until(m.Until()); got != time.Hour {
-			w.Errorf("valid for %v, want 1h", got)
+			w.Errorf("the lock is valid for %v, want 1h", got)
 		}
 		synctest.Wait()
 		for _, node := range w.nodes {
@@ -439,7 +441,7 @@ func TestOptions(t *testing.T) {
 func TestBadConfiguration(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		good := native{w.faulty[0]}
-		var none *foreignPool
+		var none *externalPool
 		mutexes := map[string]*redsync.Mutex{
 			"no pools":            redsync.New().NewMutex(name),
 			"not made by New":     new(redsync.Redsync).NewMutex(name),
@@ -454,26 +456,26 @@ func TestBadConfiguration(t *testing.T) {
 		}
 		client := &client.Pool{}
 		mutexes["two pools over one client"] = redsync.New(redigo.NewPool(client), redigo.NewPool(client)).NewMutex(name)
-		mutexes["the client of another's pool"] = redsync.New(redigo.NewPool(client), &known{native{w.faulty[0]}, client}).NewMutex(name)
-		mutexes["two pools over one value"] = redsync.New(redigo.NewPool(dressed{client}), redigo.NewPool(dressed{client})).NewMutex(name)
+		mutexes["the client of another's pool"] = redsync.New(redigo.NewPool(client), &identifiedNode{native{w.faulty[0]}, client}).NewMutex(name)
+		mutexes["two pools over one value"] = redsync.New(redigo.NewPool(structClient{client}), redigo.NewPool(structClient{client})).NewMutex(name)
 		for what, m := range mutexes {
 			if err := m.Lock(); !errors.Is(err, redlatch.ErrConfig) || !errors.Is(err, redsync.ErrFailed) {
-				w.Errorf("%s: Lock: %v", what, err)
+				w.Errorf("%s: Lock: got %v, want ErrConfig and ErrFailed", what, err)
 			}
 			for call, f := range map[string]func() (bool, error){"Unlock": m.Unlock, "Extend": m.Extend, "Valid": m.Valid} {
 				ok, err := f()
 				if ok || !errors.Is(err, redlatch.ErrConfig) || call == "Extend" && !errors.Is(err, redsync.ErrExtendFailed) {
-					w.Errorf("%s: %s: %v, %v", what, call, ok, err)
+					w.Errorf("%s: %s: got %v, %v, want ErrConfig", what, call, ok, err)
 				}
 			}
 		}
 		if got := w.faulty[0].Requests(); len(got) > 0 {
-			w.Errorf("%v was sent", got)
+			w.Errorf("got the requests %v, want none", got)
 		}
 	})
 }
 
-// If an option is out of range, calls that do not need the option work all the same, as with redsync.
+// If an option is out of range, calls that do not need the option still work, as with redsync.
 func TestOptionsOutOfRange(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		for what, option := range map[string]redsync.Option{
@@ -504,7 +506,7 @@ func TestOptionsOutOfRange(t *testing.T) {
 			w.wantTrue(m.Unlock())
 		}
 
-		// Programs release a lock of another Mutex with one that has no expiry.
+		// Some programs release the lock of another Mutex with a Mutex that has no expiry.
 		for _, option := range []redsync.Option{redsync.WithExpiry(0), redsync.WithDriftFactor(-1)} {
 			m := w.rs.NewMutex(name, redsync.WithValue(w.lock().Value()), option)
 			w.wantTrue(m.Valid())
@@ -519,11 +521,12 @@ func TestOptionsOutOfRange(t *testing.T) {
 	})
 }
 
-// The error of a call that sends nothing begins with the text of redsync's error, and names the reason once.
-func TestTextOfRefusals(t *testing.T) {
+// If a call fails without sending anything, its error begins with the text of redsync's error, and names the reason
+// only once.
+func TestTextOfUnsentErrors(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		bad, m := redsync.New().NewMutex(name), w.rs.NewMutex(name)
-		const config = "bad configuration: New was given no pool: it needs at least one"
+		const config = "bad configuration: New was called without a pool: pass at least one"
 		_, badExtend := bad.Extend()
 		_, extend := m.Extend()
 		_, unlock := m.Unlock()
@@ -541,21 +544,21 @@ func TestTextOfRefusals(t *testing.T) {
 	})
 }
 
-// known is a node whose ID is its client, like the nodes of the drivers.
-type known struct {
+// An identifiedNode is a node whose method ID returns the client. The nodes of the drivers do the same.
+type identifiedNode struct {
 	native
 	client *client.Pool
 }
 
-func (k *known) ID() any { return k.client }
+func (k *identifiedNode) ID() any { return k.client }
 
-// dressed is a client whose type is not a pointer.
-type dressed struct{ *client.Pool }
+// structClient is a client whose type is a struct.
+type structClient struct{ *client.Pool }
 
-// Pools of an unknown type count as different, even if they are equal.
-func TestPoolsThatAreNotTheSame(t *testing.T) {
+// Pools of an unknown type count as different nodes, even if the values are equal.
+func TestPoolsOfUnknownTypesAreDifferent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		rs := redsync.New(&wrapper{}, &wrapper{&foreignPool{node: memory.New()}}, &wrapper{&foreignPool{node: memory.New()}})
+		rs := redsync.New(&wrapper{}, &wrapper{&externalPool{node: memory.New()}}, &wrapper{&externalPool{node: memory.New()}})
 		if err := rs.NewMutex(name).TryLock(); errors.Is(err, redlatch.ErrConfig) {
 			t.Error(err)
 		}
@@ -563,16 +566,16 @@ func TestPoolsThatAreNotTheSame(t *testing.T) {
 	})
 }
 
-// A Mutex and its Redlatch share one lock.
+// A redsync.Mutex and the redlatch.Mutex that its method Redlatch returns share one lock.
 func TestRedlatch(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		m := w.lock()
 		other := w.rs.Redlatch().NewMutex(name)
 		if err := other.TryLock(w.Context()); !errors.Is(err, redlatch.ErrTaken) {
-			w.Errorf("the Locker's: %v, want that it is taken", err)
+			w.Errorf("TryLock of the Locker: got %v, want ErrTaken", err)
 		}
 		if m.Redlatch().Value() != m.Value() || m.Redlatch().Until() != m.Until() {
-			w.Error("Value or Until differ")
+			w.Error("Value or Until of the two Mutexes differ")
 		}
 		if err := m.Redlatch().Unlock(w.Context()); err != nil {
 			w.Error(err)
@@ -603,7 +606,7 @@ func TestNilContext(t *testing.T) {
 
 var _ redis.Pool = native{pooltest.Wrap(memory.New())}
 
-// Programs use the zero value of Mutex in their tests.
+// Programs use the zero value of Mutex in their tests, so it must work without a server.
 func TestZeroMutex(t *testing.T) {
 	var m redsync.Mutex
 	if m.Name() != "" || m.Value() != "" || !m.Until().IsZero() {
@@ -627,7 +630,7 @@ func TestZeroMutex(t *testing.T) {
 	redsync.WithExpiry(time.Second).Apply(&m)
 }
 
-// Programs apply options to a Mutex that they have used before.
+// Programs may apply options to a Mutex that they have already used.
 func TestOptionsAppliedLater(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		m := w.rs.NewMutex(name)
@@ -638,7 +641,7 @@ func TestOptionsAppliedLater(t *testing.T) {
 		w.take(0)
 		w.wantShape(m.Lock(), "taken[0]")
 		if made != 1 {
-			w.Errorf("%d values were made, want 1", made)
+			w.Errorf("%d values were generated, want 1", made)
 		}
 		w.nodes[0].Clear()
 		if err := m.Lock(); err != nil {
@@ -648,7 +651,7 @@ func TestOptionsAppliedLater(t *testing.T) {
 		start := time.Now()
 		w.wantTrue(m.Extend())
 		if got := m.Until().Sub(start); got != 990*time.Millisecond {
-			w.Errorf("it is valid for %v, want 990ms", got)
+			w.Errorf("the lock is valid for %v, want 990ms", got)
 		}
 		w.wantTrue(m.Unlock())
 	})
@@ -662,7 +665,7 @@ func TestOptionGivenTwice(t *testing.T) {
 	})
 }
 
-// The default node timeout is a twentieth of the expiry, as that of redsync, but at most a second.
+// The default node timeout is a twentieth of the expiry, as in redsync, but at most a second.
 func TestDefaultTimeout(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.faulty[0].Hang()
@@ -683,17 +686,17 @@ func TestDefaultTimeout(t *testing.T) {
 // A RedisError contains the error that the client library has returned.
 func TestNodeErrorsAreTheClients(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
-		dial := &net.OpError{Op: "dial", Err: errors.New("nobody listens")}
+		dial := &net.OpError{Op: "dial", Err: errors.New("connection refused")}
 		for _, c := range []struct{ err, want error }{
 			{pool.NotSent(dial), dial},
 			{&pool.ServerError{Message: "NOPERM", Err: dial}, dial},
 			{driver.Closed(io.EOF), io.EOF},
-			{fmt.Errorf("%w; and then: %v", driver.Closed(io.EOF), dial), io.EOF},
+			{fmt.Errorf("%w; the retry failed: %v", driver.Closed(io.EOF), dial), io.EOF},
 		} {
 			w.faulty[0].Refuse(c.err)
 			var failure *redsync.RedisError
 			if err := w.rs.NewMutex(name).TryLock(); !errors.As(err, &failure) || failure.Err != c.want {
-				w.Errorf("of %v: got %v, want %v", c.err, err, c.want)
+				w.Errorf("%v: got %v, want %v", c.err, err, c.want)
 			}
 		}
 	})

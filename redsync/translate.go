@@ -11,16 +11,16 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// findings are the reasons of single nodes in an error of redlatch.
+// findings lists what an error of redlatch says about each node.
 type findings struct {
-	taken   []int         // nodes on which another client has the key
+	taken   []int         // the nodes on which another client has the key
 	quorum  bool          // the taken nodes may be a quorum
-	absent  []int         // nodes that no longer have the key
-	failed  []*RedisError // of the other nodes
-	expired bool          // no node was asked, since the lock had expired
+	absent  []int         // the nodes that no longer have the key
+	failed  []*RedisError // the errors of the other nodes
+	expired bool          // no node was asked, because the lock had expired
 }
 
-// find returns the findings in err, the error of a call of m with ctx.
+// find returns the findings in err, which a call of m with the context ctx has returned.
 func (m *Mutex) find(ctx context.Context, err error) *findings {
 	f := &findings{}
 	f.walk(err)
@@ -40,7 +40,7 @@ func (f *findings) walk(err error) {
 		case dropin.ErrAbsent:
 			f.absent = append(f.absent, e.Node)
 		default:
-			f.failed = append(f.failed, &RedisError{Node: e.Node, Err: own(e.Err)})
+			f.failed = append(f.failed, &RedisError{Node: e.Node, Err: originalError(e.Err)})
 		}
 	case interface{ Unwrap() []error }:
 		for _, err := range e.Unwrap() {
@@ -51,8 +51,8 @@ func (f *findings) walk(err error) {
 	}
 }
 
-// own returns the error of a node as its client library has returned it.
-func own(err error) error {
+// originalError returns the error of a node as its client library has returned it.
+func originalError(err error) error {
 	var refusal *pool.ServerError
 	if errors.As(err, &refusal) && refusal.Err != nil {
 		return refusal.Err
@@ -78,7 +78,8 @@ func (e *noAnswer) Error() string        { return e.err.Error() }
 func (e *noAnswer) Unwrap() error        { return e.err }
 func (e *noAnswer) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// addEnded adds the end of ctx as the error of each node that has not answered, if that is a reason for err.
+// addEnded adds the error of ctx for each node that has not answered. It does nothing unless the call has failed
+// because ctx has ended.
 func (f *findings) addEnded(ctx context.Context, err error, nodes int) {
 	if !ended(ctx, err) {
 		return
@@ -91,8 +92,9 @@ func (f *findings) addEnded(ctx context.Context, err error, nodes int) {
 	}
 }
 
-// join returns the findings as redsync does: an *ErrTaken alone, or all errors joined, or nil without any. Taken is why other
-// clients have the key, and absent returns the error for a node that no longer has it.
+// join converts the findings to an error as redsync returns it: a single *ErrTaken, or the joined errors of all nodes,
+// or nil if there are no findings. taken is the reason for nodes on which another client has the key. absent returns
+// the error for a node that no longer has the key.
 func (f *findings) join(taken reason, absent func(node int) error) error {
 	if f.quorum {
 		return &ErrTaken{Nodes: f.taken, reason: taken}
@@ -123,11 +125,11 @@ type generateError struct{ error }
 
 func (e *generateError) Unwrap() error { return e.error }
 
-// refused is the error of a call that has asked no node. It matches name, the error of redsync, and err, the error of redlatch.
-type refused struct{ name, err error }
+// unsentError is the error of a call that has sent nothing to the nodes. It matches both name, which is an error of
+// redsync, and err, which is an error of redlatch.
+type unsentError struct{ name, err error }
 
-// Error implements error.
-func (r *refused) Error() string {
+func (r *unsentError) Error() string {
 	reason := "not locked by this mutex"
 	if all, ok := r.err.(interface{ Unwrap() []error }); ok && misconfigured(r.err) {
 		reason = strings.TrimPrefix(all.Unwrap()[0].Error(), "redlatch: ")
@@ -135,9 +137,9 @@ func (r *refused) Error() string {
 	return r.name.Error() + ": " + reason
 }
 
-func (r *refused) Unwrap() []error { return []error{r.name, r.err} }
+func (r *unsentError) Unwrap() []error { return []error{r.name, r.err} }
 
-// lockError returns the error of redsync for err, the error of a Lock with the given number of tries.
+// lockError converts err to an error of redsync. err is the error of a Lock that may use the given number of tries.
 func (m *Mutex) lockError(ctx context.Context, err error, tries int) error {
 	var generate *generateError
 	switch {
@@ -146,7 +148,7 @@ func (m *Mutex) lockError(ctx context.Context, err error, tries int) error {
 	case errors.As(err, &generate):
 		return generate.error
 	case misconfigured(err):
-		return &refused{ErrFailed, err}
+		return &unsentError{ErrFailed, err}
 	case ended(ctx, err) && tries > 1:
 		return failedIn(ctx)
 	}
@@ -159,7 +161,7 @@ func (m *Mutex) lockError(ctx context.Context, err error, tries int) error {
 	return ErrFailed
 }
 
-// countOtherTypes counts a node as taken if its key is not a string, as redsync does.
+// countOtherTypes counts a node as taken if the lock's key on the node is not a string. Redsync does the same.
 func (f *findings) countOtherTypes() {
 	f.failed = slices.DeleteFunc(f.failed, func(e *RedisError) bool {
 		other := strings.HasPrefix(e.Err.Error(), "WRONGTYPE ")
@@ -171,7 +173,6 @@ func (f *findings) countOtherTypes() {
 	slices.Sort(f.taken)
 }
 
-// unlockError returns the error of redsync for err, the error of an Unlock.
 func (m *Mutex) unlockError(ctx context.Context, err error) error {
 	if err == nil || misconfigured(err) {
 		return err
@@ -179,16 +180,15 @@ func (m *Mutex) unlockError(ctx context.Context, err error) error {
 	if joined := m.find(ctx, err).join(lost, alreadyExpired); joined != nil {
 		return joined
 	}
-	return &refused{ErrLockAlreadyExpired, err}
+	return &unsentError{ErrLockAlreadyExpired, err}
 }
 
-// extendError returns the error of redsync for err, the error of an Extend.
 func (m *Mutex) extendError(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case misconfigured(err):
-		return &refused{ErrExtendFailed, err}
+		return &unsentError{ErrExtendFailed, err}
 	}
 	if lost := m.lostError(ctx, err); lost != nil {
 		return lost
@@ -196,7 +196,6 @@ func (m *Mutex) extendError(ctx context.Context, err error) error {
 	return ErrExtendFailed
 }
 
-// validError returns the error of redsync for err, the error of a Valid.
 func (m *Mutex) validError(ctx context.Context, err error) error {
 	if err == nil || misconfigured(err) {
 		return err
@@ -204,8 +203,8 @@ func (m *Mutex) validError(ctx context.Context, err error) error {
 	return m.lostError(ctx, err)
 }
 
-// lostError returns the error of redsync for a lock that this mutex has lost or never had. Programs stop their work when they
-// receive an *ErrTaken, so nodes that no longer have the key count as taken.
+// lostError returns the error of redsync for a lock that this Mutex has lost or has never acquired. Programs stop their
+// work when they receive an *ErrTaken, so nodes that no longer have the key count as taken.
 func (m *Mutex) lostError(ctx context.Context, err error) error {
 	if errors.Is(err, redlatch.ErrNotHeld) {
 		return &ErrTaken{reason: notHeld}

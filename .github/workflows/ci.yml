@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     env:
-      REDLATCH_DOCKER: require # the container tests must run here
+      REDLATCH_DOCKER: require # fail if the container tests cannot run
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5

@@ -1,8 +1,9 @@
-# An image that contains only the command redlatch. At the top of the repository:
+# This Dockerfile builds an image that contains only the command redlatch. Run this command in the root of the
+# repository:
 #
 #     docker build -t redlatch -f cmd/redlatch/Dockerfile .
 #
-# The Dockerfile of another image can then copy the command:
+# To copy redlatch into another image, add this line to the Dockerfile of that image:
 #
 #     COPY --from=redlatch /redlatch /usr/local/bin/
 FROM golang:1.26 AS build
@@ -13,6 +14,6 @@ RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /redlatch ./cmd/redlatc
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /redlatch /redlatch
-# Kubernetes accepts the image with runAsNonRoot only if the user is a number.
+# If runAsNonRoot is set, Kubernetes accepts the image only if the user is a number.
 USER 65532:65532
 ENTRYPOINT ["/redlatch"]

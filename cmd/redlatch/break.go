@@ -8,17 +8,16 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
-// breakFlags are the values of the flags of break.
+// breakFlags contains the values of the flags of redlatch break.
 type breakFlags struct {
 	connection
 	yes, now, json bool
@@ -29,27 +28,29 @@ func newBreak() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "break [flags] NAME",
 		Short: "Release a lock that another client holds",
-		Long: `Break shows the holder of the lock, asks for confirmation, and releases the lock.
-The holder notices the loss when it next renews the lock, and must then stop its
-work. Until then, it can rely on the lock, so break waits for that time. After
-that, the next client in line acquires the lock.
+		Long: `Break shows the holder of the lock, asks for confirmation, and releases the
+lock. The next waiting client can then acquire it.
 
-With --now, the next client acquires the lock at once, although the previous holder
-may still work. Use --now for a lock that never expires, such as one that a
-hand-written SETNX has left.
+The holder notices the loss only when it tries to renew the lock. Until then, it
+continues its work. So break first waits until the lock would have expired.
 
-If the servers retain the lock after the work is done, break releases it at once.
-Another client may then do the work again.
+With --now, break releases the lock at once, although the holder may still work.
+Use --now for a lock that never expires, such as a key that a script has set
+with SETNX.
+
+With redlatch run --min-hold, a lock can remain after the command has ended.
+Break releases such a lock at once. Another client can then run the command
+again.
 
 ` + connectHelp + `
 
-The exit status is 0 if the lock was released or free, 1 if it was not released, 69
-if too few servers have answered, and 64 for invalid flags or arguments.`,
+The exit status is 0 if the lock was released or free, 1 if it was not released,
+69 if too few servers have answered, and 64 for invalid flags or arguments.`,
 		Example: `  redlatch break nightly-report
-  redlatch break --yes --now nightly-report`,
+  redlatch break --yes --now nightly-report   # without a question or a wait`,
 		Args: func(_ *cobra.Command, names []string) error {
 			if len(names) != 1 {
-				return misuse("break releases one lock: use redlatch break NAME")
+				return usageErrorf("break takes the name of one lock: use redlatch break NAME")
 			}
 			return nil
 		},
@@ -71,18 +72,16 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	}
 	defer configuration.Close()
 	ctx := cmd.Context()
-	ended, cancel := context.WithCancel(ctx)
-	cancel() // so that TryLock only checks the name, and sends nothing
-	if err := configuration.Locker().NewMutex(name).TryLock(ended); errors.Is(err, redlatch.ErrConfig) {
+	if err := checkLock(configuration.Locker(), name); err != nil {
 		return err
 	}
-	lock := status.Look(ctx, configuration, name)
-	say := func(format string, args ...any) {
+	lock := status.Query(ctx, configuration, name)
+	printf := func(format string, args ...any) {
 		if !f.json {
 			fmt.Fprintf(cmd.OutOrStdout(), format, args...)
 		}
 	}
-	say("%v", lock)
+	printf("%v", lock)
 	broken := false
 	switch {
 	case ctx.Err() != nil:
@@ -91,24 +90,24 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 		err = &statusError{status: statusNoQuorum}
 	case lock.Verdict == status.Free:
 	case lock.Verdict == status.Undecided:
-		err = errors.New("no client holds the lock: there is nothing to release")
-	case lock.Left == status.Forever && !f.now:
-		err = errors.New("the lock never expires: make sure that its holder no longer works, and use --now")
+		err = errors.New("no client holds the lock, so there is nothing to release")
+	case lock.TTL == status.NoExpiry && !f.now:
+		err = errors.New("the lock never expires: check that its holder has stopped, and use --now")
 	default:
-		if err := f.ask(cmd, lock); err != nil {
+		if err := f.confirm(cmd, lock); err != nil {
 			return err
 		}
 		now := f.now || lock.Retained
 		if !now {
-			say("The lock is free in %v.\n", lock.Left.Duration().Round(100*time.Millisecond))
+			printf("Waiting for %s, until the lock would have expired. To release it at once, use --now.\n", wording.Duration(lock.TTL.Duration()))
 		}
 		err = status.Break(ctx, configuration, lock, now)
 		broken = err == nil
 		switch {
 		case broken && lock.Retained:
-			say("%s is no longer retained.\n", name)
+			printf("%s is no longer retained.\n", name)
 		case broken:
-			say("%s was released. Its holder was %s.\n", name, owner.Describe(lock.Owner))
+			printf("%s was released. Its holder was %s.\n", name, owner.Describe(lock.Owner))
 		}
 	}
 	if f.json {
@@ -120,18 +119,18 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	return err
 }
 
-// ask asks for confirmation. It returns nil if the answer is yes.
-func (f *breakFlags) ask(cmd *cobra.Command, lock status.Lock) error {
+// confirm asks the user to confirm the release. It returns nil if the user answers yes, or if --yes is set.
+func (f *breakFlags) confirm(cmd *cobra.Command, lock status.Lock) error {
 	if f.yes {
 		return nil
 	}
 	if in, ok := cmd.InOrStdin().(*os.File); !ok || !term.IsTerminal(int(in.Fd())) {
-		return misuse("cannot ask for confirmation without a terminal: use --yes")
+		return usageErrorf("cannot ask for confirmation, because the input is not a terminal: use --yes")
 	}
-	question := "Release it as soon as its holder can no longer rely on it?"
+	question := "Release it when it would have expired?"
 	switch {
 	case lock.Retained:
-		question = "Release it, so that another client may do the work again?"
+		question = "Release it, so that another client can run the command again?"
 	case f.now:
 		question = "Release it at once, although its holder may still work?"
 	}
@@ -146,7 +145,7 @@ func (f *breakFlags) ask(cmd *cobra.Command, lock status.Lock) error {
 		if answer == "y" || answer == "yes" {
 			return nil
 		}
-		return errors.New("nothing was done")
+		return errors.New("the lock was not released, because the answer was not yes")
 	case <-cmd.Context().Done():
 		fmt.Fprintln(cmd.ErrOrStderr())
 		return context.Cause(cmd.Context())

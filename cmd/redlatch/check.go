@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
 func newCheck() *cobra.Command {
@@ -22,24 +23,35 @@ func newCheck() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [flags] [NAME...]",
 		Short: "Check whether the servers are suitable for locks",
-		Long: `Check reports whether you can use the locks with the given names on each server,
-the state of the servers, which configurations clients use, and the consequences for
-locking. A NAME that ends in * stands for all locks that begin with the text before
-it.
+		Long: `Check reports whether clients can acquire the locks NAME. It also lists settings
+of the servers that can cause the loss of locks, and tells how to correct them.
+It changes no lock.
 
-It changes no lock. With --restart-guard, the restart guard gets to know the servers.
-If the report mentions WithRestartGuard, use the flag --restart-guard of redlatch run.
+A NAME that ends in * stands for all locks whose names begin with the text
+before the *. Without a NAME, check tests a lock that no client uses.
+
+The report also lists clients with a conflicting configuration, for example with
+only some of your servers in --redis. Such a client could acquire a lock while
+your command holds it.
+
+Before you add --restart-guard to your commands, run check with this flag, which
+starts the guard on the servers. For the given time, the servers then grant no
+locks to commands that use the guard.
 
 ` + connectHelp + `
 
-The exit status is 1 if the report has an error: two clients could hold the same lock,
-no client could acquire it, or a server refuses it until you change the settings. With
---strict, it is also 1 if the report has a warning. It is 64 for invalid flags or
-arguments. Otherwise it is 0.`,
+The exit status is 1 if the report has an error. An error means that two clients
+could hold the same lock, that no client can acquire a lock, or that a server
+refuses locks until you change its settings. With --strict, the exit status is
+also 1 if the report has a warning. It is 64 for invalid flags or arguments.
+Otherwise it is 0.`,
 		Example: `  redlatch check nightly-report 'app:*'
   redlatch check --redis 10.0.0.1:6379,10.0.0.2:6379,10.0.0.3:6379
-  redlatch check --from 10.0.0.1:6379 --to 10.0.0.1:6379,10.0.0.2:6379,10.0.0.3:6379`,
+  redlatch check --restart-guard 60 --expiry 30`,
 		RunE: func(cmd *cobra.Command, names []string) error {
+			if err := checkDurations(expiry, 0, guard); err != nil {
+				return err
+			}
 			configuration, err := c.open()
 			if err != nil {
 				return err
@@ -51,10 +63,11 @@ arguments. Otherwise it is 0.`,
 			if cmd.Context().Err() != nil {
 				return context.Cause(cmd.Context())
 			}
+			translate(&report)
 			out := cmd.OutOrStdout()
 			if asJSON {
 				json.NewEncoder(out).Encode(struct {
-					Servers []string `json:"servers"` // by the indices of their nodes
+					Servers []string `json:"servers"` // the names of the servers, in the order of their node numbers
 					check.Report
 				}{configuration.Names(), report})
 			} else {
@@ -71,12 +84,20 @@ arguments. Otherwise it is 0.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.BoolVar(&strict, "strict", false, "fail for warnings, too")
-	flags.Var(&expiry, "expiry", "check for locks with an expiry of this many `seconds`")
-	flags.Var(&guard, "restart-guard", "check whether servers grant locks with a restart guard of this many `seconds`")
+	flags.BoolVar(&strict, "strict", false, "also exit with status 1 if the report has a warning")
+	flags.Var(&expiry, "expiry", "check locks that expire after this many `seconds` unless they are renewed")
+	flags.Var(&guard, "restart-guard", "check locks that use a restart guard of this many `seconds` (default: no guard)")
 	addJSON(flags, &asJSON, "print the report as a JSON object")
 	c.add(flags)
 	return cmd
+}
+
+// translate replaces options of the Go library with flags of the command in the texts of a report.
+func translate(r *check.Report) {
+	for i := range r.Findings {
+		r.Findings[i].Text = wording.Translate(r.Findings[i].Text)
+	}
+	r.Conclusion = wording.Translate(r.Conclusion)
 }
 
 func isWarning(f check.Finding) bool { return f.Severity == check.SeverityWarning }

@@ -11,44 +11,47 @@ import (
 
 const defaultServer = "127.0.0.1:6379"
 
-// connectHelp describes the flags about servers in the manual of each command that has them.
-const connectHelp = `The flag --redis names the servers of the lock. A server is host:port, or one of
+// connectHelp is the part of the help texts that describes the flags for servers.
+const connectHelp = `The flag --redis names the servers of the lock, separated by commas. A server is
+host:port, or one of
 
     redis://[user[:password]@]host[:port][/database]
     rediss://...                    over TLS
     unix:///path                    a Unix socket
-    redis://...?master_name=NAME    the master NAME of this Sentinel
-    redis://...?cluster=true        a Redis Cluster: name one of its servers
+    redis://...?master_name=NAME    the master NAME; host is a Sentinel
+    redis://...?cluster=true        a Redis Cluster; host is one of its servers
 
-Add further Sentinels, or servers of the Cluster, as &addr=host:port.
+To list more Sentinels, or more servers of the Cluster, append &addr=host:port.
 
-Separate several servers by commas. They must be three or five independent
-masters, not replicas of each other. A majority of them must grant each lock.
+With one server, locks stop working when this server fails. To prevent that, use
+three or five masters that do not replicate each other. A majority of them must
+grant each lock.
 
-Each flag about servers has an environment variable: REDLATCH_REDIS for --redis,
-REDLATCH_PASSWORD_FILE for --password-file, and so on. Flags take precedence.
+Instead of these flags, you can set environment variables: REDLATCH_REDIS for
+--redis, REDLATCH_PASSWORD_FILE for --password-file, and so on. Flags take
+precedence.
 
-Put the password into a file for --password-file, or into REDLATCH_PASSWORD.
-Redlatch rejects passwords on the command line, which all users of the machine can
-read.`
+Write the password to a file and name the file with --password-file, or set the
+variable REDLATCH_PASSWORD. Redlatch rejects passwords on the command line,
+because all users of the machine can read them.`
 
-// A connection contains the flags about servers. Environment variables replace missing flags.
+// A connection contains the flags that name the servers, and the flags for passwords and certificates. If a flag is not
+// set, its environment variable replaces it.
 type connection struct {
 	flags  *pflag.FlagSet
-	values map[string]*string // by the flags' names
+	values map[string]*string // the keys are the names of the flags
 }
 
-// add adds the flags.
 func (c *connection) add(flags *pflag.FlagSet) {
 	c.flags, c.values = flags, make(map[string]*string)
 	for _, f := range []struct{ name, usage string }{
-		{"redis", "the `servers`, separated by commas (default " + defaultServer + ")"},
-		{"from", "with --to: the old `servers`, while clients move to new ones"},
-		{"to", "with --from: the new `servers`"},
-		{"password-file", "the `file` with the password, for servers whose URL has none"},
-		{"cacert", "the `file` with the certificate authorities for TLS, instead of the system's"},
-		{"cert", "the `file` with the client certificate"},
-		{"key", "the `file` with the key of the client certificate"},
+		{"redis", "the Redis or Valkey `servers`, separated by commas (default " + defaultServer + ")"},
+		{"from", "the old `servers`, while clients move to the new servers in --to"},
+		{"to", "the new `servers`, while clients move from the old servers in --from"},
+		{"password-file", "the `file` that contains the password, for servers whose URL has none"},
+		{"cacert", "the PEM `file` with certificate authorities for TLS (default: the authorities of the system)"},
+		{"cert", "the PEM `file` with the client certificate for TLS"},
+		{"key", "the PEM `file` with the private key for --cert"},
 	} {
 		c.values[f.name] = flags.String(f.name, "", f.usage)
 	}
@@ -59,7 +62,7 @@ func variable(flag string) string {
 	return "REDLATCH_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// value returns the value of a flag, or of its environment variable if the flag is missing.
+// value returns the value of a flag, or the value of its environment variable if the flag is not set.
 func (c *connection) value(flag string) string {
 	if c.flags.Changed(flag) {
 		return *c.values[flag]
@@ -67,17 +70,17 @@ func (c *connection) value(flag string) string {
 	return os.Getenv(variable(flag))
 }
 
-// given reports whether a flag, and not only the environment, names servers.
-func (c *connection) given() bool {
+// hasServerFlag reports whether --redis, --from or --to is set on the command line.
+func (c *connection) hasServerFlag() bool {
 	return c.flags.Changed("redis") || c.flags.Changed("from") || c.flags.Changed("to")
 }
 
-// lists returns the servers of the lock, or the old and the new servers while clients move. Flags take precedence over the
-// environment.
-func (c *connection) lists() (list, from, to string) {
+// serverLists returns the values of --redis, --from and --to, or of their environment variables. It ignores environment
+// variables that contradict a flag on the command line.
+func (c *connection) serverLists() (list, from, to string) {
 	list, from, to = c.value("redis"), c.value("from"), c.value("to")
 	switch {
-	case !c.given():
+	case !c.hasServerFlag():
 	case !c.flags.Changed("redis"):
 		list = ""
 	case !c.flags.Changed("from") && !c.flags.Changed("to"):
@@ -86,44 +89,45 @@ func (c *connection) lists() (list, from, to string) {
 	return list, from, to
 }
 
-// open returns the servers, or a *usageError. It does not connect to the servers.
+// open returns the configuration of the servers, and does not connect to them. If a flag is invalid, the error is a
+// *usageError.
 func (c *connection) open() (*servers.Configuration, error) {
 	access := servers.Access{CA: c.value("cacert"), Certificate: c.value("cert"), Key: c.value("key"), Password: os.Getenv("REDLATCH_PASSWORD")}
 	if file := c.value("password-file"); file != "" && (access.Password == "" || c.flags.Changed("password-file")) {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return nil, misuse("--password-file: %v", err)
+			return nil, usageErrorf("--password-file: %v", err)
 		}
 		access.Password = strings.TrimRight(string(text), "\r\n")
 	}
-	list, from, to := c.lists()
+	list, from, to := c.serverLists()
 	switch {
 	case list != "" && from+to != "":
-		return nil, misuse("--redis cannot be combined with --from and --to: use --redis unless clients move to new servers")
+		return nil, usageErrorf("--redis cannot be combined with --from and --to: use only --redis, unless clients move to other servers")
 	case (from == "") != (to == ""):
-		return nil, misuse("--from and --to must be combined: name the old and the new servers")
+		return nil, usageErrorf("--from and --to must be used together: name the old and the new servers")
 	case from != "":
-		access.Visible = c.flags.Changed("from") || c.flags.Changed("to")
+		access.OnCommandLine = c.flags.Changed("from") || c.flags.Changed("to")
 		opened, err := servers.NewJoint(from, to, access)
-		return opened, misuseOf("--from, --to", err)
+		return opened, flagError("--from, --to", err)
 	case list == "" && !c.flags.Changed("redis"):
 		list = defaultServer
 	}
-	access.Visible = c.flags.Changed("redis")
+	access.OnCommandLine = c.flags.Changed("redis")
 	opened, err := servers.New(list, access)
-	return opened, misuseOf("--redis", err)
+	return opened, flagError("--redis", err)
 }
 
-// misuseOf returns a *usageError that names a flag, or nil if err is nil.
-func misuseOf(flag string, err error) error {
+// flagError adds the name of a flag to err, and returns the result as a *usageError. It returns nil if err is nil.
+func flagError(flag string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return misuse("%s: %v", flag, err)
+	return usageErrorf("%s: %v", flag, err)
 }
 
-// withoutPasswords returns an environment without the passwords of the servers. The names of the servers remain, so that a
-// redlatch with this environment does not use other servers.
+// withoutPasswords removes the passwords of the servers from a list of environment variables. The names of the servers
+// remain, so that another redlatch process with these variables uses the same servers.
 func withoutPasswords(environment []string) []string {
 	var rest []string
 	for _, entry := range environment {
@@ -139,10 +143,10 @@ func withoutPasswords(environment []string) []string {
 	return rest
 }
 
-// environment returns the variables that make another redlatch use the same servers. They take precedence over all other variables
-// about servers.
+// environment returns environment variables that make another redlatch process use the same servers. Some of them are
+// empty, so that they override variables that the process would otherwise inherit.
 func (c *connection) environment() []string {
-	list, from, to := c.lists()
+	list, from, to := c.serverLists()
 	all := []string{"REDLATCH_REDIS=" + list, "REDLATCH_FROM=" + from, "REDLATCH_TO=" + to}
 	for _, name := range []string{"password-file", "cacert", "cert", "key"} {
 		all = append(all, variable(name)+"="+c.value(name))

@@ -13,14 +13,14 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// What the flags say counts more than the environment, and nothing is asked of servers that are not
-// the ones that were meant.
+// Flags take precedence over environment variables. Contradictory settings are rejected, so that redlatch does not use
+// the wrong servers.
 func TestConnection(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(file, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var none quorum.Rule // the connection is refused
+	var none quorum.Rule // the value of rule in tests that expect an error
 	joint := quorum.Joint(0b001, 0b111)
 	tests := []struct {
 		environment, flags string
@@ -36,15 +36,15 @@ func TestConnection(t *testing.T) {
 		{"REDIS=redis://u:p@a:1", "", "a:1", quorum.Majority(0b1)},
 		{"", "--password-file " + file, "127.0.0.1:6379", quorum.Majority(0b1)},
 
-		{"REDIS=a:1 FROM=b:1 TO=c:1", "", "--redis cannot be combined with --from and --to: use --redis unless clients move to new servers", none},
-		{"", "--redis a:1 --from b:1 --to c:1", "--redis cannot be combined with --from and --to: use --redis unless clients move to new servers", none},
-		{"", "--from a:1", "--from and --to must be combined: name the old and the new servers", none},
-		{"TO=a:1", "", "--from and --to must be combined: name the old and the new servers", none},
-		{"", "--from a --to b:1", `--from, --to: "a" is not host:port, such as localhost:6379`, none},
+		{"REDIS=a:1 FROM=b:1 TO=c:1", "", "--redis cannot be combined with --from and --to: use only --redis, unless clients move to other servers", none},
+		{"", "--redis a:1 --from b:1 --to c:1", "--redis cannot be combined with --from and --to: use only --redis, unless clients move to other servers", none},
+		{"", "--from a:1", "--from and --to must be used together: name the old and the new servers", none},
+		{"TO=a:1", "", "--from and --to must be used together: name the old and the new servers", none},
+		{"", "--from a --to b:1", `--from, --to: invalid server "a": use host:port, such as localhost:6379`, none},
 		{"", "--password-file " + file + ".not", "--password-file: open " + file + ".not: no such file or directory", none},
 		{"", "--redis redis://u:p@a:1", "--redis: passwords on the command line are visible", none},
 		{"", "--from redis://u:p@a:1 --to b:1", "--from, --to: passwords on the command line are visible", none},
-		{"", "--redis rediss://a:1 --cacert " + file, "--redis: " + file + " has no certificate in PEM", none},
+		{"", "--redis rediss://a:1 --cacert " + file, "--redis: " + file + " contains no certificate in PEM format", none},
 		{"", "--redis rediss://a:1 --cert " + file, "--redis: cannot use the client certificate", none},
 	}
 	for _, test := range tests {
@@ -77,10 +77,11 @@ func TestConnection(t *testing.T) {
 	}
 }
 
-// Another redlatch finds the same servers by its environment, whatever is in ours.
-func TestConnectionIsHandedOn(t *testing.T) {
+// If redlatch starts another redlatch process, both use the same servers, even if flags have overridden environment
+// variables.
+func TestConnectionEnvironment(t *testing.T) {
 	t.Setenv("REDLATCH_REDIS", "a:1")
-	t.Setenv("REDLATCH_FROM", "a:1") // which --redis overrules
+	t.Setenv("REDLATCH_FROM", "a:1") // ignored, because --redis is set
 	t.Setenv("REDLATCH_TO", "c:1")
 	var c connection
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -96,7 +97,8 @@ func TestConnectionIsHandedOn(t *testing.T) {
 	}
 }
 
-// The command of redlatch run gets no password, and a redlatch that it runs uses the same servers.
+// The environment that redlatch run passes to its command contains no password. If the command itself runs redlatch,
+// that process still uses the same servers.
 func TestWithoutPasswords(t *testing.T) {
 	got := withoutPasswords([]string{
 		"PASSWORD=other", "REDLATCH_REDIS=redis://app:secret@a:1,b:1", "REDLATCH_FROM=redis://:secret@a:1", "REDLATCH_TO=a:1",

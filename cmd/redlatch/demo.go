@@ -13,55 +13,53 @@ import (
 )
 
 const (
-	maxReplicas    = 26
-	maxNodes       = 9
-	minFor         = time.Second
-	defaultFor     = 5 * time.Second
-	defaultForMany = 8 * time.Second // with several servers: one of them is stopped for a while
+	minDuration          = time.Second
+	defaultDuration      = 5 * time.Second
+	defaultDurationNodes = 8 * time.Second // with --nodes, the demo needs time to stop a server and start it again
 )
 
-// demoFlags are the values of the flags of demo.
+// demoFlags contains the values of the flags of redlatch demo.
 type demoFlags struct {
 	replicas int
 	nodes    int
-	duration time.Duration
+	duration seconds
 	connection
 
-	nodesGiven, durationGiven bool
+	nodesChanged, durationChanged bool
 }
 
 func newDemo() *cobra.Command {
-	var f demoFlags
+	f := demoFlags{replicas: 4, nodes: 1}
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Show how processes take turns under one lock",
-		Long: `Demo starts several processes, the replicas, which take turns under one lock, and
-shows when each replica holds the lock.
+		Short: "Show how several processes hold one lock in turn",
+		Long: `Demo starts several processes, called replicas, which hold one lock in turn. It
+shows when each replica holds the lock. You do not need a server.
 
-You need no server: demo starts one that is compatible with Redis, on a free port of
-127.0.0.1. With --nodes 3, it starts three servers, and a majority of them must
-grant the lock. It then stops one server for a while, and the turns continue. With
---redis, the replicas use your own servers.
+Demo starts a server that is compatible with Redis, on a free port of 127.0.0.1.
+With --nodes 3, it starts three servers, and a majority of them must grant the
+lock. During the demo, it stops one of them for a while, and the replicas
+continue. With --redis, the replicas use your own servers.
 
-To find out whether turns overlap, demo does not rely on the lock: each replica
-reports the beginning and the end of each turn, and waits for a confirmation.
+Demo also checks that no two replicas hold the lock at the same time. For this
+check, each replica reports the beginning and the end of its turns to demo, and
+waits for a confirmation.
 
-In a terminal, demo draws the turns. Otherwise, it prints one line for each event.
-Set NO_COLOR to turn colours off. Ctrl-C ends the demo early.
+In a terminal, demo draws the turns. Otherwise, it prints one line for each
+event. Set NO_COLOR to turn colours off. Ctrl-C ends the demo early.
 
-The exit status is 0 if no turns overlapped, 1 if turns overlapped, a replica
-failed or no replica had a turn, 64 for invalid flags or arguments, and 130 after
-Ctrl-C.`,
+The exit status is 1 if two replicas held the lock at the same time, if a
+replica failed, or if no replica acquired the lock. It is 64 for invalid flags
+or arguments, and 130 after Ctrl-C. Otherwise it is 0.`,
 		Example: `  redlatch demo
-  redlatch demo --replicas 10 --for 20s
+  redlatch demo --replicas 10 --for 20
   redlatch demo --nodes 3
   redlatch demo --redis localhost:6379
-  redlatch demo --redis 10.0.0.1:6379,10.0.0.2:6379,10.0.0.3:6379
   redlatch demo | grep 'replica 2'`,
-		Args: cobra.NoArgs,
+		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			f.nodesGiven = cmd.Flags().Changed("nodes")
-			f.durationGiven = cmd.Flags().Changed("for")
+			f.nodesChanged = cmd.Flags().Changed("nodes")
+			f.durationChanged = cmd.Flags().Changed("for")
 			config, err := f.config()
 			if err != nil {
 				return err
@@ -75,31 +73,30 @@ Ctrl-C.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.IntVar(&f.replicas, "replicas", 4, "the `number` of replicas, from 1 to 26")
-	flags.DurationVar(&f.duration, "for", defaultFor, "the `duration` of the demo, at least 1s; the default is 8s with several servers")
-	flags.IntVar(&f.nodes, "nodes", 1, "the `number` of servers to start, from 1 to 9")
+	flags.Var(&integer{&f.replicas, 1, 26}, "replicas", "the `number` of replicas, from 1 to 26")
+	flags.Var(&f.duration, "for", "end the demo after this many `seconds`, at least 1 (default 5, or 8 with --nodes)")
+	flags.Var(&integer{&f.nodes, 1, 9}, "nodes", "the `number` of servers that the demo starts, from 1 to 9")
 	f.connection.add(flags)
-	flags.Lookup("redis").Usage = "use your own `servers` instead, separated by commas"
+	flags.Lookup("redis").Usage = "use your own Redis or Valkey `servers`, separated by commas"
 	return cmd
 }
 
-// config returns the configuration that the flags describe, or a *usageError.
+// config returns the configuration that the flags describe. If the flags are invalid, the error is a *usageError.
 func (f demoFlags) config() (demo.Config, error) {
 	switch {
-	case f.replicas < 1 || f.replicas > maxReplicas:
-		return demo.Config{}, misuse("--replicas is %d: it must be from 1 to %d", f.replicas, maxReplicas)
-	case f.nodes < 1 || f.nodes > maxNodes:
-		return demo.Config{}, misuse("--nodes is %d: it must be from 1 to %d", f.nodes, maxNodes)
-	case f.nodesGiven && f.given():
-		return demo.Config{}, misuse("--nodes cannot be combined with --redis: use --redis for running servers")
-	case f.durationGiven && f.duration < minFor:
-		return demo.Config{}, misuse("--for is %v: it must be at least %v", f.duration, minFor)
+	case f.nodesChanged && f.hasServerFlag():
+		return demo.Config{}, usageErrorf("--nodes cannot be combined with --redis: --nodes starts new servers, and --redis uses your own")
+	case f.durationChanged && time.Duration(f.duration) < minDuration:
+		return demo.Config{}, usageErrorf("--for %v is too short: use --for 1", &f.duration)
 	}
-	c := demo.Config{Replicas: f.replicas, Nodes: f.nodes, For: f.duration, Replica: f.replica}
-	if !f.durationGiven && f.nodes > 1 {
-		c.For = defaultForMany
+	c := demo.Config{Replicas: f.replicas, Nodes: f.nodes, For: defaultDuration, Replica: f.replicaCommand}
+	switch {
+	case f.durationChanged:
+		c.For = time.Duration(f.duration)
+	case f.nodes > 1:
+		c.For = defaultDurationNodes
 	}
-	if !f.given() { // the environment does not matter: without a flag, the demo starts its own servers
+	if !f.hasServerFlag() { // without these flags, the demo starts its own servers and ignores the environment
 		return c, nil
 	}
 	var err error
@@ -107,17 +104,17 @@ func (f demoFlags) config() (demo.Config, error) {
 	return c, err
 }
 
-// demoReplica is the hidden subcommand that runs one replica of the demo.
-const demoReplica = "demo-replica"
+// replicaSubcommand is the hidden subcommand that runs one replica of the demo.
+const replicaSubcommand = "demo-replica"
 
-// replica returns the command that runs one replica. The environment names the servers, because all users of the machine can read
-// command lines.
-func (f demoFlags) replica(number int, embedded []string, lock string) (*exec.Cmd, error) {
+// replicaCommand returns the command that runs one replica. The command reads the addresses of the servers from
+// environment variables, because all users of the machine can read command lines.
+func (f demoFlags) replicaCommand(number int, embedded []string, lock string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(self, demoReplica, "--number", strconv.Itoa(number), "--lock", lock)
+	cmd := exec.Command(self, replicaSubcommand, "--number", strconv.Itoa(number), "--lock", lock)
 	cmd.Env = append(os.Environ(), f.environment()...)
 	if embedded != nil {
 		cmd.Env = append(cmd.Env, "REDLATCH_REDIS="+strings.Join(embedded, ","), "REDLATCH_FROM=", "REDLATCH_TO=", "REDLATCH_PASSWORD=", "REDLATCH_PASSWORD_FILE=")
@@ -129,10 +126,10 @@ func newDemoReplica() *cobra.Command {
 	var c connection
 	var lock string
 	cmd := &cobra.Command{
-		Use:    demoReplica,
+		Use:    replicaSubcommand,
 		Short:  "Run one replica of the demo",
 		Hidden: true,
-		Args:   cobra.NoArgs,
+		Args:   noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			demo.LeaveSignalsToParent()
 			configuration, err := c.open()
@@ -140,13 +137,13 @@ func newDemoReplica() *cobra.Command {
 				return err
 			}
 			defer configuration.Close()
-			take, done := demo.OnServers(configuration, lock)
+			acquire, done := demo.AcquireOn(configuration, lock)
 			defer done()
-			return demo.Replica(cmd.InOrStdin(), cmd.OutOrStdout(), take)
+			return demo.Replica(cmd.InOrStdin(), cmd.OutOrStdout(), acquire)
 		},
 	}
-	cmd.Flags().Int("number", 0, "its number")
-	cmd.Flags().StringVar(&lock, "lock", "", "the lock's name")
+	cmd.Flags().Int("number", 0, "the number of the replica")
+	cmd.Flags().StringVar(&lock, "lock", "", "the name of the lock")
 	c.add(cmd.Flags())
 	return cmd
 }

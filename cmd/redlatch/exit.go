@@ -7,8 +7,8 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// The exit statuses are those that sysexits.h, timeout and env use for the same failures. After a signal, the exit status is 128
-// plus the number of the signal.
+// These exit statuses have the same meaning as in sysexits.h and in the commands timeout and env. If a signal ends
+// redlatch or its command, the exit status is 128 plus the number of the signal.
 const (
 	statusFailure  = 1
 	statusUsage    = 64 // EX_USAGE
@@ -19,20 +19,21 @@ const (
 	statusNotFound = 127
 )
 
-// runStatuses describes the exit statuses of redlatch run in its manual.
-const runStatuses = `The exit status is that of the command, or 128 plus the number of the signal that
-has ended the command. If redlatch itself fails, the exit status is
+// runStatuses is the part of the manual of redlatch run that lists the exit statuses.
+const runStatuses = `Redlatch returns the exit status of the command. If a signal has ended the
+command, the exit status is 128 plus the number of the signal. If redlatch
+itself fails, the exit status is
 
       1    another client holds the lock, with -n or -w; -E changes this status
      64    invalid flags or arguments
-     69    too few servers have answered for the time of --expiry; with -n, or if no
-           retry can help, at once
+     69    too few servers can grant the lock; without -n, redlatch first
+           retries for up to the time of --expiry
      75    the lock was lost, and the command was ended
     124    the command was ended after --max-hold
     126    the command cannot be run
     127    the command was not found`
 
-// A statusError is an error with its own exit status. If err is nil, the user needs no message.
+// A statusError is an error that determines the exit status of redlatch. If err is nil, redlatch prints no message.
 type statusError struct {
 	status int
 	err    error
@@ -47,18 +48,18 @@ func (e *statusError) Error() string {
 
 func (e *statusError) Unwrap() error { return e.err }
 
-// A usageError reports invalid flags or arguments. Errors that match redlatch.ErrConfig are treated like usage errors,
-// unless servers were asked.
+// A usageError reports invalid flags or arguments. An error that matches redlatch.ErrConfig has the same exit status,
+// unless it also matches redlatch.ErrNoQuorum. In that case, a server has caused the error.
 type usageError struct{ reason string }
 
 func (e *usageError) Error() string { return e.reason }
 
-// misuse returns a *usageError.
-func misuse(format string, args ...any) error {
+// usageErrorf returns a *usageError.
+func usageErrorf(format string, args ...any) error {
 	return &usageError{fmt.Sprintf(format, args...)}
 }
 
-// statusOf returns the exit status for the error of a command, and whether the error is about invalid flags or arguments.
+// statusOf returns the exit status for an error. It also reports whether the error is about invalid flags or arguments.
 func statusOf(err error) (status int, misused bool) {
 	var usage *usageError
 	var own *statusError

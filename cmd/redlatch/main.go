@@ -1,4 +1,4 @@
-// Command redlatch runs commands under locks: see redlatch --help.
+// Command redlatch runs commands while it holds a lock: see redlatch --help.
 package main
 
 import (
@@ -19,7 +19,8 @@ func main() {
 	os.Exit(execute(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// execute runs the command, and returns its exit status. Whatever it prints may contain texts of servers and other clients.
+// execute runs the command with the given arguments and returns its exit status. The output can contain texts from
+// servers and other clients, so execute escapes control characters.
 func execute(ctx context.Context, args []string, out, errOut io.Writer) int {
 	out, errOut = terminal.NewWriter(out), terminal.NewWriter(errOut)
 	root := newRoot()
@@ -43,20 +44,31 @@ func execute(ctx context.Context, args []string, out, errOut io.Writer) int {
 	return status
 }
 
+// noArguments rejects arguments that are not flags.
+func noArguments(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return usageErrorf("unexpected argument %q: %s takes only flags", args[0], cmd.CommandPath())
+	}
+	return nil
+}
+
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "redlatch",
-		Short: "Locks for several machines, on Redis or Valkey",
-		Long: `Redlatch runs a command on one machine at a time. The machines share a lock on a
-Redis or Valkey server, or on a majority of several servers. Go programs can use the
-same locks by the package github.com/redlatch/redlatch.`,
+		Short: "Run commands on one machine at a time, with locks on Redis or Valkey",
+		Long: `Redlatch runs a command on one machine at a time, like flock(1) across machines.
+The machines share a lock on a Redis or Valkey server, or on several servers.
+
+Go programs can use the same locks: see https://github.com/redlatch/redlatch.`,
 		Example: `  redlatch run nightly-report -- ./report.sh   # on one machine at a time
-  redlatch status nightly-report               # shows the holder of the lock
-  redlatch demo                                # shows how locks work, and needs no server`,
+  redlatch status nightly-report               # show the holder of the lock
+  redlatch demo                                # show how it works`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	root.AddCommand(newRun(), newStatus(), newCheck(), newBreak(), newDemo(), newVersion(), newManual())
 	root.AddCommand(newWatchdogCommand(), newDemoReplica())
+	root.SetHelpTemplate(helpTemplate)
+	root.SetUsageTemplate(usageTemplate)
 	return root
 }

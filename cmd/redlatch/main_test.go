@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,18 +22,18 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// The test program is the command, too: when the demo starts it as a replica,
-// and when a test wants it in a process of its own.
-const asCommand = "REDLATCH_TEST_COMMAND"
-
+// TestMain runs the test program as the command redlatch if its first argument is a subcommand, because go test passes
+// only flags. So tests can start redlatch as a separate process. Redlatch itself starts the test program as its
+// watchdog, and as a replica of the demo.
 func TestMain(m *testing.M) {
-	if os.Getenv(asCommand) != "" || len(os.Args) > 1 && os.Args[1] == demoReplica {
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		main()
 	}
-	// A program with the race detector in it would take a second to end.
+	// Without this setting, a program that is built with the race detector waits for a second before it exits.
 	os.Setenv("GORACE", "atexit_sleep_ms=0")
 	os.Exit(m.Run())
 }
@@ -40,36 +41,41 @@ func TestMain(m *testing.M) {
 func TestUsage(t *testing.T) {
 	tests := []struct {
 		args string
-		want string // of stderr, its first line
+		want string // the first line of stderr
 	}{
 		{"locksmith", `unknown command "locksmith" for "redlatch"`},
 		{"--port", "unknown flag: --port"},
-		{"demo now", `unknown command "now" for "redlatch demo"`},
+		{"demo now", `unexpected argument "now": redlatch demo takes only flags`},
 		{"demo --port 1", "unknown flag: --port"},
-		{"demo --replicas 0", "--replicas is 0: it must be from 1 to 26"},
-		{"demo --replicas 27", "--replicas is 27: it must be from 1 to 26"},
-		{"demo --replicas many", `invalid argument "many" for "--replicas" flag: strconv.ParseInt: parsing "many": invalid syntax`},
-		{"demo --nodes 0", "--nodes is 0: it must be from 1 to 9"},
-		{"demo --nodes 10", "--nodes is 10: it must be from 1 to 9"},
-		{"demo --nodes 1 --redis localhost:6379", "--nodes cannot be combined with --redis: use --redis for running servers"},
-		{"demo --redis localhost", `--redis: "localhost" is not host:port, such as localhost:6379`},
+		{"demo --replicas 0", `invalid argument "0" for "--replicas" flag: use a number from 1 to 26`},
+		{"demo --replicas 27", `invalid argument "27" for "--replicas" flag: use a number from 1 to 26`},
+		{"demo --replicas many", `invalid argument "many" for "--replicas" flag: use a number from 1 to 26`},
+		{"demo --nodes 0", `invalid argument "0" for "--nodes" flag: use a number from 1 to 9`},
+		{"demo --nodes 10", `invalid argument "10" for "--nodes" flag: use a number from 1 to 9`},
+		{"demo --nodes 1 --redis localhost:6379", "--nodes cannot be combined with --redis: --nodes starts new servers, and --redis uses your own"},
+		{"demo --redis localhost", `--redis: invalid server "localhost": use host:port, such as localhost:6379`},
 		{"demo --redis=", "--redis: missing server: use host:port, such as localhost:6379"},
-		{"demo --redis a:1,a:1", "--redis: a:1 is given twice, but a server has one vote"},
-		{"demo --for 999ms", "--for is 999ms: it must be at least 1s"},
-		{"demo --for -5s", "--for is -5s: it must be at least 1s"},
-		{"demo --for 5", `invalid argument "5" for "--for" flag: time: missing unit in duration "5"`},
-		{"status", "missing name of a lock: use redlatch status NAME..."},
-		{"break", "break releases one lock: use redlatch break NAME"},
-		{"break a b", "break releases one lock: use redlatch break NAME"},
+		{"demo --redis a:1,a:1", "--redis: a:1 is listed twice: list each server once"},
+		{"demo --for 999ms", "--for 0.999 is too short: use --for 1"},
+		{"demo --for -5s", `invalid argument "-5s" for "--for" flag: invalid duration: use 90 or 1m30s`},
+		{"status", "missing name of the lock: use redlatch status NAME"},
+		{"break", "break takes the name of one lock: use redlatch break NAME"},
+		{"break a b", "break takes the name of one lock: use redlatch break NAME"},
 		{"run", "missing name of the lock: use redlatch run NAME -- COMMAND"},
 		{"run a", "missing command: use redlatch run a -- COMMAND"},
 		{"run a --", "missing command: use redlatch run a -- COMMAND"},
-		{"run a -c b c", `-c contains the whole command: remove "c", or quote the text after -c`},
-		{"run -E 256 a b", "--conflict-exit-code is 256: it must be from 0 to 255"},
+		{"run a -c b c", `unexpected argument "c": -c takes the whole command, so quote it`},
+		{"run -E 256 a b", `invalid argument "256" for "-E, --conflict-exit-code" flag: use a number from 0 to 255`},
 		{"run -w soon a b", `invalid argument "soon" for "-w, --wait" flag: invalid duration: use 90 or 1m30s`},
-		{"run a --wait -1 b", `invalid argument "-1" for "-w, --wait" flag: must be at least 0`},
+		{"run a --wait -1 b", `invalid argument "-1" for "-w, --wait" flag: invalid duration: use 90 or 1m30s`},
 		{"run a --port b", "unknown flag: --port"},
-		{demoReplica + " --redis a", `--redis: "a" is not host:port, such as localhost:6379`},
+		{"run --expiry 0 a true", "--expiry 0 is too short: use --expiry 30"},
+		{"run --expiry 3 --grace 3 a true", "--expiry 3 is too short for --grace 3: use --expiry 7"},
+		{"run --restart-guard 5 a true", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30"},
+		{"run --restart-guard 60 --min-hold 300 a true", "--restart-guard 60 is shorter than --min-hold 300: use --restart-guard 300"},
+		{"check --restart-guard 5", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30"},
+		{"manual", "missing directory: use redlatch manual DIRECTORY"},
+		{replicaSubcommand + " --redis a", `--redis: invalid server "a": use host:port, such as localhost:6379`},
 	}
 	for _, test := range tests {
 		var out, errOut bytes.Buffer
@@ -81,8 +87,9 @@ func TestUsage(t *testing.T) {
 	}
 }
 
-// If the library refuses a name, so do the commands that change locks, before they connect to a server.
-func TestNames(t *testing.T) {
+// The commands that change locks reject the same names of locks as the library. These commands check the name before
+// they connect to a server.
+func TestInvalidNames(t *testing.T) {
 	for _, name := range []string{"night", "night{", "}", "{user}:night", "night:redlatch:{night}:fence", "{redlatch}:guard", strings.Repeat("n", 1025)} {
 		for _, test := range []struct {
 			args    []string
@@ -91,28 +98,28 @@ func TestNames(t *testing.T) {
 			{[]string{"run", "-n", name, "true"}, []redlatch.Option{redlatch.WithFence()}},
 			{[]string{"break", "--yes", "--now", name}, nil},
 		} {
-			refused := errors.Is(redlatch.New(memory.New()).NewMutex(name, test.options...).TryLock(t.Context()), redlatch.ErrConfig)
+			rejected := errors.Is(redlatch.New(memory.New()).NewMutex(name, test.options...).TryLock(t.Context()), redlatch.ErrConfig)
 			server := miniredis.RunT(t)
 			server.Set(name, "another client")
 			t.Setenv("REDLATCH_REDIS", server.Addr())
 			status := execute(t.Context(), test.args, io.Discard, io.Discard)
-			if asked := server.TotalConnectionCount() > 0; (status == statusUsage) != refused || asked && refused {
-				t.Errorf("%.40q: got status %d, and connected is %v; the library refuses the name: %v", test.args, status, asked, refused)
+			if connected := server.TotalConnectionCount() > 0; (status == statusUsage) != rejected || connected && rejected {
+				t.Errorf("%.40q: got status %d and connected %v, but the library rejects the name: %v", test.args, status, connected, rejected)
 			}
 		}
 	}
 }
 
 func TestConfig(t *testing.T) {
-	f := demoFlags{replicas: 4, nodes: 3, duration: defaultFor}
+	f := demoFlags{replicas: 4, nodes: 3, duration: seconds(defaultDuration)}
 	f.add(pflag.NewFlagSet("", pflag.PanicOnError))
 	c, err := f.config()
-	if err != nil || c.Replicas != 4 || c.Nodes != 3 || c.For != defaultForMany || c.Servers != nil {
-		t.Errorf("got %+v, %v, want 4 replicas on 3 nodes for %v", c, err, defaultForMany)
+	if err != nil || c.Replicas != 4 || c.Nodes != 3 || c.For != defaultDurationNodes || c.Servers != nil {
+		t.Errorf("got %+v, %v, want 4 replicas on 3 nodes for %v", c, err, defaultDurationNodes)
 	}
-	f.durationGiven = true
-	if c, err := f.config(); err != nil || c.For != defaultFor {
-		t.Errorf("got %v, %v, want the %v that were asked for", c.For, err, defaultFor)
+	f.durationChanged = true
+	if c, err := f.config(); err != nil || c.For != defaultDuration {
+		t.Errorf("got %v, %v, want %v", c.For, err, defaultDuration)
 	}
 	f.flags.Set("redis", "a:1,b:2")
 	if c, err := f.config(); err != nil || !slices.Equal(c.Servers.Names(), []string{"a:1", "b:2"}) {
@@ -124,9 +131,51 @@ func TestHelp(t *testing.T) {
 	for _, args := range []string{"", "--help", "demo --help"} {
 		var out, errOut bytes.Buffer
 		status := execute(t.Context(), strings.Fields(args), &out, &errOut)
-		if status != 0 || errOut.Len() > 0 || !strings.Contains(out.String(), "redlatch demo") || strings.Contains(out.String(), demoReplica) {
+		if status != 0 || errOut.Len() > 0 || !strings.Contains(out.String(), "redlatch demo") || strings.Contains(out.String(), replicaSubcommand) {
 			t.Errorf("%s: got status %d, %q and\n%s", args, status, &errOut, &out)
 		}
+	}
+}
+
+// The help of each command fits into a terminal of 80 columns. It begins with a short paragraph and the examples.
+func TestHelpLayout(t *testing.T) {
+	for _, cmd := range newRoot().Commands() {
+		var out bytes.Buffer
+		execute(t.Context(), []string{cmd.Name(), "--help"}, &out, io.Discard)
+		for line := range strings.Lines(out.String()) {
+			if width := len([]rune(line)) - 1; width > 80 {
+				t.Errorf("redlatch %s --help: got a line of %d columns, want at most 80: %s", cmd.Name(), width, line)
+			}
+		}
+		if before, _, _ := strings.Cut(out.String(), "Examples:\n"); cmd.HasExample() && strings.Count(before, "\n") > 5 {
+			t.Errorf("redlatch %s --help: got these lines before the examples, want fewer:\n%s", cmd.Name(), before)
+		}
+	}
+}
+
+// No command prints names of the Go library. In errors and reports, commands name their flags instead of the library's
+// options.
+func TestOutputWithoutGoNames(t *testing.T) {
+	names := regexp.MustCompile(`\bWith[A-Z]|Locker|Mutex|\bcontext\b`)
+	for _, message := range []string{"", "NOPERM no", "NOAUTH no", "ERR unknown command", "MOVED 1 b:1"} {
+		server := miniredis.RunT(t)
+		server.SetError(message)
+		t.Setenv("REDLATCH_REDIS", server.Addr())
+		for _, args := range []string{
+			"status night", "check", "check --json night", "check --restart-guard 60 night", "break --yes night", "run -n -v night true",
+			"run -n --restart-guard 60 night true", "run -n --max-hold 0.01 night sleep 60",
+		} {
+			var out bytes.Buffer
+			execute(t.Context(), strings.Fields(args), &out, &out)
+			if found := names.FindString(out.String()); found != "" {
+				t.Errorf("%s: got output with %s:\n%s", args, found, &out)
+			}
+		}
+	}
+	r := check.Report{Conclusion: "see WithExpiry", Findings: []check.Finding{{Text: "use WithRestartGuard(30s) or longer"}, {Text: "locks cannot use WithAnyOption"}}}
+	translate(&r)
+	if text := r.String(); names.MatchString(text) || !strings.Contains(text, "use --restart-guard 30s or longer") {
+		t.Errorf("got\n%s\nwant flags instead of options", text)
 	}
 }
 
@@ -137,25 +186,26 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// Every command has a page in the manual, but for those that are no user's.
+// Every command has a manual page, except the hidden commands.
 func TestManual(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "man1")
 	var out, errOut bytes.Buffer
 	if status := execute(t.Context(), []string{"manual", dir}, &out, &errOut); status != 0 {
 		t.Fatalf("got status %d and %q", status, &errOut)
 	}
-	for name, want := range map[string]bool{"-run": true, "-status": true, "-check": true, "-break": true, "-demo": true, "": true, "-watchdog": false, "-" + demoReplica: false} {
+	for name, want := range map[string]bool{"-run": true, "-status": true, "-check": true, "-break": true, "-demo": true, "": true, "-watchdog": false, "-" + replicaSubcommand: false} {
 		text, err := os.ReadFile(filepath.Join(dir, "redlatch"+name+".1"))
 		if (err == nil) != want {
 			t.Errorf("redlatch%s: %v", name, err)
 		}
 		if name == "-run" && !strings.Contains(string(text), "124    the command was ended after --max-hold") {
-			t.Errorf("its page does not tell the exit statuses:\n%s", text)
+			t.Errorf("the page of redlatch run does not list the exit statuses:\n%s", text)
 		}
 	}
 }
 
-// Servers and other clients can put control characters into values and errors. No command prints them, and JSON remains valid.
+// Servers and other clients can put control characters into values and errors. No command prints these characters, and
+// JSON output remains valid.
 func TestOutputWithoutControlCharacters(t *testing.T) {
 	const hostile = "evil \x1b[2J \x1b]0;title\a \r \x7f \u009b2J \u202e"
 	holding, failing := miniredis.RunT(t), miniredis.RunT(t)
@@ -197,9 +247,9 @@ func TestDemoCommand(t *testing.T) {
 	}
 }
 
-func TestServerThatIsNotThereIsFailure(t *testing.T) {
+func TestUnreachableServer(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	cancel() // so that nobody is asked
+	cancel() // so that the demo sends nothing
 	var out, errOut bytes.Buffer
 	status := execute(ctx, []string{"demo", "--redis", "localhost:6379"}, &out, &errOut)
 	if want := "redlatch: cannot use the server localhost:6379: "; status != statusFailure || !strings.HasPrefix(errOut.String(), want) {
@@ -207,7 +257,7 @@ func TestServerThatIsNotThereIsFailure(t *testing.T) {
 	}
 }
 
-// interrupter sends a signal as soon as a turn is taken.
+// An interrupter stores the output of the demo. It interrupts the demo when a replica has acquired the lock.
 type interrupter struct {
 	bytes.Buffer
 	process *os.Process
@@ -222,9 +272,9 @@ func (i *interrupter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// heedInterrupts has what is started until done is called heed interrupts, also if these tests were
-// started to ignore them.
-func heedInterrupts() (done func()) {
+// enableInterrupts makes sure that a command reacts to interrupts, even if a shell has started the tests with
+// interrupts ignored. Call done after starting the command.
+func enableInterrupts() (done func()) {
 	received := make(chan os.Signal, 1)
 	signal.Notify(received, os.Interrupt)
 	return func() { signal.Stop(received) }
@@ -232,22 +282,21 @@ func heedInterrupts() (done func()) {
 
 func TestInterrupt(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("no process can be interrupted")
+		t.Skip("processes cannot be interrupted on Windows")
 	}
 	cmd := exec.Command(os.Args[0], "demo", "--for", time.Hour.String())
-	cmd.Env = append(os.Environ(), asCommand+"=1")
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	var errOut bytes.Buffer
 	cmd.Stderr = &errOut
-	defer heedInterrupts()()
+	defer enableInterrupts()()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	out := &interrupter{process: cmd.Process}
-	io.Copy(struct{ io.Writer }{out}, stdout) // by Write, not by bytes.Buffer's ReadFrom
+	io.Copy(struct{ io.Writer }{out}, stdout) // the struct hides ReadFrom of bytes.Buffer, so that io.Copy calls Write
 	var exit *exec.ExitError
 	if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != 130 || errOut.Len() > 0 {
 		t.Errorf("got %v and %q, want exit status 130 and nothing", err, &errOut)

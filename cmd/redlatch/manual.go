@@ -10,9 +10,14 @@ import (
 func newManual() *cobra.Command {
 	return &cobra.Command{
 		Use:    "manual DIRECTORY",
-		Short:  "Write the manual pages into a directory",
+		Short:  "Write the manual pages of redlatch to a directory",
 		Hidden: true,
-		Args:   cobra.ExactArgs(1),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return usageErrorf("missing directory: use redlatch manual DIRECTORY")
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err

@@ -4,6 +4,8 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -17,10 +19,12 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/hold"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
-// runFlags are the values of the flags of run.
+// runFlags contains the values of the flags of redlatch run.
 type runFlags struct {
 	connection
 	nonblock, verbose bool
@@ -33,66 +37,72 @@ type runFlags struct {
 }
 
 func newRun() *cobra.Command {
-	f := runFlags{expiry: seconds(defaultExpiry), grace: seconds(5 * time.Second)}
+	f := runFlags{conflict: statusFailure, expiry: seconds(defaultExpiry), grace: seconds(5 * time.Second)}
 	cmd := &cobra.Command{
 		Use:   "run [flags] NAME [--] COMMAND [ARGUMENT...]",
-		Short: "Run a command while a lock is held",
-		Long: `Run waits for the lock NAME, runs the command while it holds the lock, and then
-releases the lock. So the command runs on one machine at a time.
+		Short: "Run a command while redlatch holds a lock",
+		Long: `Run waits for the lock NAME, runs the command, and releases the lock when the
+command has ended. So the command runs on one machine at a time.
 
 The command runs in its own process group, with the standard input and output of
-redlatch. It runs without a shell, unless you use -c. Redlatch passes the signals
-INT, TERM, HUP and QUIT on to the command. When the command has ended, redlatch
-ends all processes that the command has left in its group, and then releases the
-lock.
+redlatch. It runs without a shell, unless you use -c. Redlatch forwards the
+signals INT, TERM, HUP and QUIT to the command. When the command has ended,
+redlatch ends all processes that are left in the group, and releases the lock.
 
-While the command runs, redlatch renews the lock. If the lock is about to be lost,
-the process group receives SIGTERM, and SIGKILL after --grace. So no process of
-the group is left when another client can acquire the lock.
+While the command runs, redlatch renews the lock. If the lock is about to
+expire, or was lost, the process group receives SIGTERM, and SIGKILL after
+--grace. So all processes of the group have ended before the lock expires.
 
-If redlatch itself is killed, even by "pkill -9 -f redlatch", its watchdog process
-kills the group. The lock then expires within the time of --expiry.
+If redlatch itself is killed, even by "pkill -9 -f redlatch", its watchdog
+process kills the group. The lock then expires within the time of --expiry.
 
-Redlatch has no permission to kill processes of another user, such as those that
-sudo starts. They may continue after the lock is lost, so redlatch prints a warning
-when it finds one. Use "sudo redlatch run" instead of "redlatch run" with sudo in
-the command.
+Redlatch has no permission to kill processes of another user, for example if the
+command uses sudo. Such a process may continue after the lock is lost, so
+redlatch prints a warning. Use "sudo redlatch run NAME -- COMMAND" instead of
+"redlatch run NAME -- sudo COMMAND".
 
 The environment of the command contains these variables:
 
     REDLATCH_NAME     the name of the lock
-    REDLATCH_FENCE    a fencing token: a number greater than that of every
-                      earlier holder
+    REDLATCH_FENCE    a fencing token: a number that is greater for each new
+                      holder of the lock
     REDLATCH_VALUE    the value of the lock's key, which identifies the holder
-    REDLATCH_UNTIL    when the lock would have expired if it was never renewed,
-                      in seconds since 1970
+    REDLATCH_UNTIL    the time at which the lock expires unless redlatch renews
+                      it, in seconds since 1970
 
-Redlatch removes the passwords of the servers from the environment of the command.
-If the command itself uses redlatch, set REDLATCH_PASSWORD_FILE, which remains.
+Redlatch removes the passwords of the servers from the environment of the
+command. If the command itself uses redlatch, set REDLATCH_PASSWORD_FILE, which
+redlatch does not remove.
 
 ` + connectHelp + `
 
 ` + runStatuses,
-		Example: `  redlatch run nightly-report -- ./report.sh
-  redlatch run -n nightly-report -- ./report.sh || echo "another client holds the lock"
-  redlatch run -n --min-hold 300 clean-up -- ./clean-up.sh   # once, if all hosts start it every 10 minutes
-  redlatch run -w 10 backup -c 'pg_dump shop | gzip > shop.gz'
-  redlatch run --redis 10.0.0.1:6379,10.0.0.2:6379,10.0.0.3:6379 migrate -- ./migrate`,
+		Example: `  # Wait for the lock, and then run the script.
+  redlatch run nightly-report -- ./report.sh
+
+  # Do not wait. The exit status is 1 if another machine runs the script.
+  redlatch run -n nightly-report -- ./report.sh
+
+  # Run once, although the crontabs of several hosts start it every 10 minutes.
+  redlatch run -n --min-hold 300 clean-up -- ./clean-up.sh
+
+  # Wait for 10 seconds at most, and use a shell.
+  redlatch run -w 10 backup -c 'pg_dump shop | gzip > shop.gz'`,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.SetInterspersed(false) // flags after the command are flags of the command
+	flags.SetInterspersed(false) // flags that follow the COMMAND are its arguments
 	flags.BoolVarP(&f.nonblock, "nonblock", "n", false, "fail at once if another client holds the lock")
-	flags.VarP(&f.wait, "wait", "w", "fail if the lock is not acquired within this many `seconds`")
-	flags.IntVarP(&f.conflict, "conflict-exit-code", "E", statusFailure, "the exit `status` if another client holds the lock, with -n or -w")
+	flags.VarP(&f.wait, "wait", "w", "wait for at most this many `seconds` (default: no limit)")
+	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
-	flags.Var(&f.grace, "grace", "send SIGKILL this many `seconds` after SIGTERM")
-	flags.Var(&f.expiry, "expiry", "the servers keep the lock for this many `seconds` if it is not renewed")
-	flags.Var(&f.minHold, "min-hold", "retain the lock until this many `seconds` after it was acquired, if the command succeeds")
-	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds`")
-	flags.Var(&f.guard, "restart-guard", "servers grant no locks for this many `seconds` after a restart or a failover")
-	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log events of the lock on stderr")
+	flags.Var(&f.grace, "grace", "end the command by SIGTERM, and by SIGKILL this many `seconds` later")
+	flags.Var(&f.expiry, "expiry", "the lock expires after this many `seconds` unless redlatch renews it")
+	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
+	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
+	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds` (default: no guard)")
+	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log the events of the lock to stderr")
 	f.connection.add(flags)
 	return cmd
 }
@@ -100,11 +110,11 @@ If the command itself uses redlatch, set REDLATCH_PASSWORD_FILE, which remains.
 // run runs the command. It returns nil if the command has succeeded.
 func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || args[0] == "" {
-		return misuse("missing name of the lock: use redlatch run NAME -- COMMAND")
+		return usageErrorf("missing name of the lock: use redlatch run NAME -- COMMAND")
 	}
-	// Flags may follow the name, too.
+	// Flags may also follow the name of the lock.
 	if err := cmd.Flags().Parse(args[1:]); err != nil {
-		return misuse("%v", err)
+		return usageErrorf("%v", err)
 	}
 	if help, _ := cmd.Flags().GetBool("help"); help {
 		return cmd.Help()
@@ -116,27 +126,48 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if config.Servers, err = f.open(); err != nil {
 		return err
 	}
+	if err := f.checkGrace(config.Servers.Locker()); err != nil {
+		return err
+	}
 	config.Err = cmd.ErrOrStderr()
 	if f.verbose {
-		config.Options = append(config.Options, redlatch.WithHooks(redlatch.LogTo(slog.New(slog.NewTextHandler(config.Err, &slog.HandlerOptions{Level: slog.LevelDebug})))))
+		config.Options = append(config.Options, redlatch.WithHooks(redlatch.LogTo(newLogger(config.Err, config.Servers))))
 	} else {
 		config.Terminal = terminal.Of(config.Err)
 	}
-	received, stop := receive()
+	received, stop := notifySignals()
 	defer stop()
 	config.Signals = received
 	ended, err := hold.Run(cmd.Context(), config)
 	config.Servers.Close()
 	if err == nil && ended.Signaled() && ended.Signal() == syscall.SIGINT {
-		dieOfInterrupt()
+		exitBySIGINT()
 	}
 	return f.status(ended, err)
 }
 
-// dieOfInterrupt ends this process by SIGINT, after SIGINT has ended the command. A shell script that waits for this process then
-// ends, too, which an exit status would not achieve. The function returns if this process ignores the signal, or if it is the
-// first process of a container, which the signal cannot end.
-func dieOfInterrupt() {
+// newLogger returns a logger for the events of the lock. It replaces node numbers with the names of the servers, and
+// options of the library with flags of the command.
+func newLogger(out io.Writer, s *servers.Configuration) *slog.Logger {
+	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		switch value := a.Value.Any().(type) {
+		case error:
+			return slog.String(a.Key, s.Explain(value).Error())
+		case time.Duration:
+			return slog.String(a.Key, wording.Duration(value))
+		case int64:
+			if a.Key == "node" {
+				return slog.String("server", s.Names()[value])
+			}
+		}
+		return a
+	}}))
+}
+
+// exitBySIGINT ends this process by SIGINT, after SIGINT has ended the command. A shell script that runs redlatch then
+// ends, too. If redlatch returned an exit status instead, the script would continue. SIGINT cannot end this process if
+// it ignores SIGINT, or if it is the first process of a container. In these cases, the function returns.
+func exitBySIGINT() {
 	if signal.Ignored(syscall.SIGINT) || os.Getpid() == 1 {
 		return
 	}
@@ -145,24 +176,25 @@ func dieOfInterrupt() {
 	select {}
 }
 
-// config returns the configuration that the flags describe, or a *usageError.
+// config returns the configuration that the flags describe. If the flags are invalid, the error is a *usageError.
 func (f *runFlags) config(name string, command []string) (hold.Config, error) {
 	wait := time.Duration(f.wait)
 	switch {
 	case f.shell != "" && len(command) > 0:
-		return hold.Config{}, misuse("-c contains the whole command: remove %q, or quote the text after -c", command[0])
+		return hold.Config{}, usageErrorf("unexpected argument %q: -c takes the whole command, so quote it", command[0])
 	case f.shell != "":
 		command = []string{"sh", "-c", f.shell}
 	case len(command) == 0:
-		return hold.Config{}, misuse("missing command: use redlatch run %s -- COMMAND", name)
+		return hold.Config{}, usageErrorf("missing command: use redlatch run %s -- COMMAND", name)
 	}
 	switch {
-	case f.conflict < 0 || f.conflict > 255:
-		return hold.Config{}, misuse("--conflict-exit-code is %d: it must be from 0 to 255", f.conflict)
 	case f.nonblock:
 		wait = 0
 	case !f.flags.Changed("wait"):
 		wait = -1
+	}
+	if err := checkDurations(f.expiry, f.minHold, f.guard); err != nil {
+		return hold.Config{}, err
 	}
 	watchdog, err := newWatchdog()
 	if err != nil {
@@ -177,13 +209,23 @@ func (f *runFlags) config(name string, command []string) (hold.Config, error) {
 	}, nil
 }
 
-// status returns the error of run, which determines the exit status.
+// checkGrace returns a *usageError if --expiry is too short for --grace.
+func (f *runFlags) checkGrace(l *redlatch.Locker) error {
+	options := []redlatch.Option{redlatch.WithExpiry(time.Duration(f.expiry)), redlatch.WithGrace(time.Duration(f.grace) + hold.KillMargin)}
+	if checkLock(l, "name", options...) == nil {
+		return nil
+	}
+	enough := 2*time.Duration(f.grace) + time.Second
+	return usageErrorf("--expiry %v is too short for --grace %v: use --expiry %v", &f.expiry, &f.grace, (*seconds)(&enough))
+}
+
+// status converts the result of hold.Run to an error that determines the exit status of redlatch.
 func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
 	switch {
 	case errors.Is(err, redlatch.ErrMaxHold):
-		return &statusError{statusMaxHold, errors.New("the command was ended after --max-hold")}
-	case errors.Is(err, redlatch.ErrLost): // before ErrNoQuorum, which can be the reason of the loss
-		return &statusError{statusLost, err}
+		return &statusError{statusMaxHold, fmt.Errorf("the command was ended after --max-hold %s", wording.Duration(time.Duration(f.maxHold)))}
+	case errors.Is(err, redlatch.ErrLost): // must precede ErrNoQuorum, because an error can match both
+		return &statusError{statusLost, fmt.Errorf("the command was ended: %w", err)}
 	case errors.Is(err, redlatch.ErrTaken):
 		return &statusError{status: f.conflict} // without a message, like flock
 	case errors.Is(err, hold.ErrNoQuorum), errors.Is(err, redlatch.ErrNoQuorum):
@@ -226,7 +268,7 @@ func newWatchdogCommand() *cobra.Command {
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			// On Linux, this changes the name of the process, so that `pkill redlatch` does not kill it either.
+			// On Linux, this line changes the name of the process, so that `pkill redlatch` does not kill the watchdog.
 			os.WriteFile("/proc/self/comm", []byte(watchdogCommand), 0)
 			job.Watch(cmd.InOrStdin())
 			return nil

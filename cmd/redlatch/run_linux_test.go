@@ -17,19 +17,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// `pkill -9 -f redlatch` kills redlatch, and not the watchdog, which then kills all processes of the command.
+// `pkill -9 -f redlatch` kills redlatch, but not its watchdog. The watchdog then kills all processes of the command.
 func TestKilledByCommandLine(t *testing.T) {
 	program, err := os.ReadFile(os.Args[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(t.TempDir(), "redlatch") // not in the command line of any other process
+	path := filepath.Join(t.TempDir(), "redlatch") // no other process has this path in its command line
 	if err := os.WriteFile(path, program, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	// Redlatch passes signals on as soon as the watchdog knows the process group.
+	// Redlatch forwards signals to the command only after it has sent the ID of the process group to the watchdog. So
+	// when the command receives the signal, the watchdog is ready to kill the group.
 	cmd := exec.Command(path, "run", "night", "-c", `trap "" TERM; sleep 60 & trap "echo watched" TERM; echo ready; while :; do wait; done`)
-	cmd.Env = append(os.Environ(), asCommand+"=1", "REDLATCH_REDIS="+newServer(t).Addr())
+	cmd.Env = append(os.Environ(), "REDLATCH_REDIS="+newServer(t).Addr())
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -54,23 +55,23 @@ func TestKilledByCommandLine(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		io.Copy(io.Discard, lines) // until no process can write any more
+		io.Copy(io.Discard, lines) // returns when all processes that can write to the pipe have ended
 	}()
 	select {
 	case <-ended:
-	case <-time.After(patience):
-		t.Errorf("after %v, a process of the command still runs", patience)
+	case <-time.After(testTimeout):
+		t.Errorf("after %v, a process of the command still runs", testTimeout)
 	}
 	cmd.Wait()
 }
 
-// Redlatch says at once that it has no permission to kill the command.
+// Redlatch warns at once if it has no permission to kill the command.
 func TestCommandOfAnotherUser(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("only root can start a process of another user")
 	}
 	cmd := exec.Command(os.Args[0], "run", "night", "--", "setpriv", "--reuid", "65534", "cat")
-	cmd.Env = append(os.Environ(), asCommand+"=1", "REDLATCH_REDIS="+newServer(t).Addr())
+	cmd.Env = append(os.Environ(), "REDLATCH_REDIS="+newServer(t).Addr())
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +82,9 @@ func TestCommandOfAnotherUser(t *testing.T) {
 	}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // without an unlock, so that the thread ends with this function
+		// This thread is about to lose a capability. It ends with this goroutine, because the goroutine does not call
+		// UnlockOSThread.
+		runtime.LockOSThread()
 		if err := unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_KILL, 0, 0, 0); err != nil {
 			started <- err
 			return
@@ -91,7 +94,7 @@ func TestCommandOfAnotherUser(t *testing.T) {
 	if err := <-started; err != nil {
 		t.Fatal(err)
 	}
-	defer time.AfterFunc(patience, func() { stdin.Close() }).Stop()
+	defer time.AfterFunc(testTimeout, func() { stdin.Close() }).Stop()
 	line, _ := bufio.NewReader(stderr).ReadString('\n')
 	if want := ", which runs as another user: "; !strings.Contains(line, want) {
 		t.Errorf("got %q, want %q", line, want)

@@ -11,10 +11,10 @@ import (
 func newRun() *cobra.Command {
 	return &cobra.Command{
 		Use:                "run",
-		Short:              "Run a command while a lock is held (not on this system)",
+		Short:              "Run a command while redlatch holds a lock (not on this system)",
 		DisableFlagParsing: true,
 		RunE: func(*cobra.Command, []string) error {
-			return errors.New("run needs process groups, which this system does not have")
+			return errors.New("redlatch run is not available on this system: it needs process groups, as on Linux or macOS")
 		},
 	}
 }

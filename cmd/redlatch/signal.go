@@ -7,9 +7,10 @@ import (
 	"syscall"
 )
 
-// receive returns a channel with the signals that ask this program to end, until stop is called. Signals that the parent process
-// has set to be ignored, as nohup does, stay ignored.
-func receive() (received chan os.Signal, stop func()) {
+// notifySignals returns a channel that receives signals such as SIGTERM, which ask this program to end. The function
+// stop restores the default effect of these signals. If the parent process has disabled a signal, as nohup does with
+// SIGHUP, the signal stays disabled.
+func notifySignals() (received chan os.Signal, stop func()) {
 	received = make(chan os.Signal, 16)
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		if !signal.Ignored(s) {
@@ -19,10 +20,10 @@ func receive() (received chan os.Signal, stop func()) {
 	return received, func() { signal.Stop(received) }
 }
 
-// signalError is the cause of a context that was cancelled by a signal.
+// A signalError contains the signal that has cancelled a context.
 type signalError struct{ signal os.Signal }
 
-// Error returns nothing: the user who has sent the signal needs no message.
+// Error returns an empty string, because the user who has sent the signal needs no message.
 func (e *signalError) Error() string { return "" }
 
 func (e *signalError) number() int {
@@ -32,11 +33,11 @@ func (e *signalError) number() int {
 	return statusFailure
 }
 
-// withSignals returns a context that is cancelled when a signal asks this program to end. The cause is then a *signalError. The
-// returned function restores the default effect of the signals.
+// withSignals returns a context that is cancelled when a signal asks this program to end. The cause is then a
+// *signalError. The returned function cancels the context and restores the default effect of the signals.
 func withSignals(parent context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(parent)
-	received, stop := receive()
+	received, stop := notifySignals()
 	go func() {
 		select {
 		case s := <-received:

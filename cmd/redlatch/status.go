@@ -15,35 +15,36 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 )
 
-// refresh is how often status --watch asks the servers.
-const refresh = time.Second
+// refreshInterval is the time between two queries of status --watch.
+const refreshInterval = time.Second
 
 func newStatus() *cobra.Command {
 	var c connection
 	var watch, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "status [flags] NAME...",
-		Short: "Show the holder of a lock, and the clients that wait for it",
-		Long: `Status shows the holder of each lock, the time until the lock expires unless it
-is renewed, and the clients that wait for it. With several servers, it also shows
-the answer of each server. It changes nothing.
+		Short: "Show which client holds a lock, and which clients wait for it",
+		Long: `Status shows the holder of each lock, the time until the lock expires, and the
+waiting clients. It does not change the lock.
 
-The servers can retain a lock after the work is done: see --min-hold of redlatch
-run, and WithMinHold in the library. Status then shows the last holder.
+With several servers, status also shows the answer of each server.
+
+With --min-hold, redlatch run can keep a lock after its command has ended.
+Status then shows the last holder.
 
 With --watch, status prints changes until you interrupt it. In a terminal, it
 updates the output in place.
 
 ` + connectHelp + `
 
-The exit status is 0 if enough servers have answered, 69 if too few have answered,
-and 64 for invalid flags or arguments.`,
+The exit status is 0 if enough servers have answered, 69 if too few have
+answered, and 64 for invalid flags or arguments.`,
 		Example: `  redlatch status nightly-report
   redlatch status --watch nightly-report backup
-  redlatch status --json nightly-report | jq -r .verdict`,
+  redlatch status --json nightly-report | jq -r .verdict   # held, free, ...`,
 		Args: func(_ *cobra.Command, names []string) error {
 			if len(names) == 0 {
-				return misuse("missing name of a lock: use redlatch status NAME...")
+				return usageErrorf("missing name of the lock: use redlatch status NAME")
 			}
 			return nil
 		},
@@ -53,33 +54,33 @@ and 64 for invalid flags or arguments.`,
 				return err
 			}
 			defer configuration.Close()
-			v := viewer{out: cmd.OutOrStdout(), json: asJSON}
+			v := printer{out: cmd.OutOrStdout(), json: asJSON}
 			if watch {
 				return v.watch(cmd.Context(), configuration, names)
 			}
-			locks := look(cmd.Context(), configuration, names)
-			v.show(locks)
-			return unknown(locks)
+			locks := query(cmd.Context(), configuration, names)
+			v.print(locks)
+			return errorIfUnknown(locks)
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.BoolVar(&watch, "watch", false, "print changes until interrupted")
-	addJSON(flags, &asJSON, "print one line of JSON for each lock")
+	flags.BoolVar(&watch, "watch", false, "print every change until you interrupt the command")
+	addJSON(flags, &asJSON, "print a JSON object for each lock")
 	c.add(flags)
 	return cmd
 }
 
-func look(ctx context.Context, c *servers.Configuration, names []string) []status.Lock {
+func query(ctx context.Context, c *servers.Configuration, names []string) []status.Lock {
 	var locks []status.Lock
 	for _, name := range names {
-		locks = append(locks, status.Look(ctx, c, name))
+		locks = append(locks, status.Query(ctx, c, name))
 	}
 	return locks
 }
 
-// unknown returns an error if the state of a lock is unknown, because too few servers have answered.
-func unknown(locks []status.Lock) error {
+// errorIfUnknown returns an error if the state of a lock is unknown, because too few servers have answered.
+func errorIfUnknown(locks []status.Lock) error {
 	for _, l := range locks {
 		if l.Verdict == status.Unknown {
 			return &statusError{status: statusNoQuorum}
@@ -88,39 +89,40 @@ func unknown(locks []status.Lock) error {
 	return nil
 }
 
-// A viewer shows locks.
-type viewer struct {
+// A printer prints the state of locks.
+type printer struct {
 	out   io.Writer
 	json  bool
-	lines int // of the latest output, to be replaced by the next one
+	lines int // the number of lines in the latest output, so that the next output can replace them
 }
 
-// watch shows locks until ctx ends, and returns the cause.
-func (v *viewer) watch(ctx context.Context, c *servers.Configuration, names []string) error {
+// watch prints the state of the locks until ctx is cancelled, and then returns the cause of the cancellation.
+func (v *printer) watch(ctx context.Context, c *servers.Configuration, names []string) error {
 	screen := terminal.Of(v.out)
 	redraw := screen != nil && !v.json
 	last := ""
 	for {
-		locks := look(ctx, c, names)
+		locks := query(ctx, c, names)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if now := essence(locks); redraw || now != last {
+		if now := withoutTimes(locks); redraw || now != last {
 			if redraw && v.lines > 0 {
 				fmt.Fprintf(screen, "\x1b[%dA\x1b[J", v.lines)
 			}
-			v.show(locks)
+			v.print(locks)
 			last = now
 		}
 		select {
-		case <-time.After(refresh):
+		case <-time.After(refreshInterval):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// essence returns the state of the locks without the times. If it changes, watch prints the locks.
-func essence(locks []status.Lock) string {
+// withoutTimes describes the state of the locks without their times, which change constantly. Unless the output is a
+// terminal, the method watch prints the locks only when this description changes.
+func withoutTimes(locks []status.Lock) string {
 	var b strings.Builder
 	for _, l := range locks {
 		fmt.Fprintln(&b, l.Verdict, l.Owner, l.Waiting)
@@ -131,7 +133,7 @@ func essence(locks []status.Lock) string {
 	return b.String()
 }
 
-func (v *viewer) show(locks []status.Lock) {
+func (v *printer) print(locks []status.Lock) {
 	if v.json {
 		for _, l := range locks {
 			json.NewEncoder(v.out).Encode(l)

@@ -18,58 +18,58 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A user sits at a terminal of his own, and sees what is written there.
-type user struct {
+// A terminalSession is a command that runs in a new terminal. The test types text and reads the output.
+type terminalSession struct {
 	*testing.T
 	terminal *os.File
 	cmd      *exec.Cmd
 	ended    chan struct{}
-	more     chan struct{} // has something when there is more to see
+	updated  chan struct{} // receives a value when there is new output
 
-	mu   sync.Mutex
-	seen string // all that was written since the last that was expected; guarded by mu
+	mu     sync.Mutex
+	output string // the output after the last match; guarded by mu
 }
 
-// sits returns a user who has started a command, which is ended when the test is over.
-func sits(t *testing.T, server *miniredis.Miniredis, name string, args ...string) *user {
+// startTerminal starts a command in a new terminal. The command is ended when the test ends.
+func startTerminal(t *testing.T, server *miniredis.Miniredis, name string, args ...string) *terminalSession {
 	t.Helper()
 	cmd := exec.Command(name, args...)
-	cmd.Env = append(os.Environ(), asCommand+"=1", "REDLATCH_REDIS="+server.Addr(), "redlatch="+os.Args[0], "PS1=$ ")
-	defer heedInterrupts()()
+	cmd.Env = append(os.Environ(), "REDLATCH_REDIS="+server.Addr(), "redlatch="+os.Args[0], "PS1=$ ")
+	defer enableInterrupts()()
 	terminal, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 25, Cols: 200})
 	if err != nil {
 		t.Fatal(err)
 	}
 	terminal = closable(t, terminal)
-	u := &user{T: t, terminal: terminal, cmd: cmd, ended: make(chan struct{}), more: make(chan struct{}, 1)}
+	s := &terminalSession{T: t, terminal: terminal, cmd: cmd, ended: make(chan struct{}), updated: make(chan struct{}, 1)}
 	go func() {
-		defer close(u.ended)
+		defer close(s.ended)
 		buffer := make([]byte, 4096)
 		for {
 			n, err := terminal.Read(buffer)
-			u.mu.Lock()
-			u.seen += string(buffer[:n])
-			u.mu.Unlock()
+			s.mu.Lock()
+			s.output += string(buffer[:n])
+			s.mu.Unlock()
 			select {
-			case u.more <- struct{}{}:
+			case s.updated <- struct{}{}:
 			default:
 			}
-			if err != nil { // as when the last who could write there has ended
+			if err != nil { // for example because all processes of the terminal have ended
 				return
 			}
 		}
 	}()
 	t.Cleanup(func() {
-		terminal.Close() // as when its window is closed: all that runs there gets SIGHUP
-		defer time.AfterFunc(patience, func() { cmd.Process.Kill() }).Stop()
+		terminal.Close() // as when a window is closed, all processes of the terminal receive SIGHUP
+		defer time.AfterFunc(testTimeout, func() { cmd.Process.Kill() }).Stop()
 		cmd.Wait()
-		<-u.ended
+		<-s.ended
 	})
-	return u
+	return s
 }
 
-// closable returns a copy of the terminal whose Close takes effect while a Read is under way, and
-// closes the original.
+// closable returns a copy of the terminal and closes the original. If the copy is closed while a Read waits for input,
+// the Read returns. With the original, the Read would continue to wait.
 func closable(t *testing.T, terminal *os.File) *os.File {
 	t.Helper()
 	defer terminal.Close()
@@ -83,93 +83,92 @@ func closable(t *testing.T, terminal *os.File) *os.File {
 	return os.NewFile(uintptr(fd), terminal.Name())
 }
 
-// patience is how long a test waits for what must come to be.
-const patience = 20 * time.Second
+// testTimeout is how long a test waits for an expected event.
+const testTimeout = 20 * time.Second
 
-// sees waits until output that matches the pattern follows what was seen before.
-func (u *user) sees(pattern string) {
-	u.Helper()
-	if !u.seesWithin(patience, pattern) {
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		u.Fatalf("after %v the terminal does not show %s, but %q", patience, pattern, u.seen)
+// waitFor waits for output that matches the pattern and follows the last match.
+func (s *terminalSession) waitFor(pattern string) {
+	s.Helper()
+	if !s.matchWithin(testTimeout, pattern) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.Fatalf("after %v the terminal does not show %s, but %q", testTimeout, pattern, s.output)
 	}
 }
 
-// seesWithin is sees with a limit, and reports whether there was such output.
-func (u *user) seesWithin(limit time.Duration, pattern string) bool {
-	expression, late := regexp.MustCompile(pattern), time.After(limit)
+// matchWithin is like waitFor, but with a time limit. It reports whether the output matched in time.
+func (s *terminalSession) matchWithin(limit time.Duration, pattern string) bool {
+	expression, timeout := regexp.MustCompile(pattern), time.After(limit)
 	for {
-		u.mu.Lock()
-		seen := u.seen
-		at := expression.FindStringIndex(seen)
+		s.mu.Lock()
+		output := s.output
+		at := expression.FindStringIndex(output)
 		if at != nil {
-			u.seen = seen[at[1]:]
+			s.output = output[at[1]:]
 		}
-		u.mu.Unlock()
+		s.mu.Unlock()
 		if at != nil {
 			return true
 		}
 		select {
-		case <-u.more:
-		case <-late:
+		case <-s.updated:
+		case <-timeout:
 			return false
 		}
 	}
 }
 
-// interruptsUntil presses Ctrl-C until the terminal shows the pattern. A shell runs its trap for one
-// that comes just before it reads a line only after that line.
-func (u *user) interruptsUntil(pattern string) {
-	u.Helper()
-	for start := time.Now(); time.Since(start) < patience; {
-		u.types(ctrlC)
-		if u.seesWithin(100*time.Millisecond, pattern) {
+// interruptUntil presses Ctrl-C until the output matches the pattern. A single Ctrl-C may not be enough. If it arrives
+// just before the shell reads a line, the shell runs its trap only after it has read this line.
+func (s *terminalSession) interruptUntil(pattern string) {
+	s.Helper()
+	for start := time.Now(); time.Since(start) < testTimeout; {
+		s.typeText(ctrlC)
+		if s.matchWithin(100*time.Millisecond, pattern) {
 			return
 		}
 	}
-	u.Fatalf("after %v of Ctrl-C the terminal does not show %s", patience, pattern)
+	s.Fatalf("after %v of Ctrl-C the terminal does not show %s", testTimeout, pattern)
 }
 
-// types types.
-func (u *user) types(text string) {
-	u.Helper()
-	if _, err := u.terminal.WriteString(text); err != nil {
-		u.Fatal(err)
+func (s *terminalSession) typeText(text string) {
+	s.Helper()
+	if _, err := s.terminal.WriteString(text); err != nil {
+		s.Fatal(err)
 	}
 }
 
-// talks types to cat, and sees that it listens: what is typed to a shell that is about to start it
-// may be lost.
-func (u *user) talks() {
-	u.Helper()
-	u.types("hello\n")
-	u.sees("hello\r\nhello")
+// typeAndWait types a line and waits until cat repeats it. After that, cat is ready for further input. Before that,
+// input can be lost.
+func (s *terminalSession) typeAndWait() {
+	s.Helper()
+	s.typeText("hello\n")
+	s.waitFor("hello\r\nhello")
 }
 
-// wantEnd waits until the command has ended, and checks how: by an exit status, or a signal.
-func (u *user) wantEnd(want string) {
-	u.Helper()
-	defer time.AfterFunc(patience, func() { u.cmd.Process.Kill() }).Stop()
-	err := u.cmd.Wait()
+// wantExit waits until the command has ended, and checks its exit status or the signal that has ended it.
+func (s *terminalSession) wantExit(want string) {
+	s.Helper()
+	defer time.AfterFunc(testTimeout, func() { s.cmd.Process.Kill() }).Stop()
+	err := s.cmd.Wait()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
-		u.Fatal(err)
+		s.Fatal(err)
 	}
-	if got := u.cmd.ProcessState.String(); got != want {
-		u.Errorf("it has ended by %s, want %s", got, want)
+	if got := s.cmd.ProcessState.String(); got != want {
+		s.Errorf("got %s, want %s", got, want)
 	}
 }
 
-// wantFree checks that nothing is left of a lock, nor of who waited for it.
+// wantFree checks that the server contains neither the key nor the wait queue of a lock.
 func wantFree(t *testing.T, server *miniredis.Miniredis, name string) {
 	t.Helper()
 	if server.Exists(name) || server.Exists(name+":redlatch:{"+name+"}:queue") {
-		t.Errorf("these keys are left: %q", server.Keys())
+		t.Errorf("got keys %q, want none of the lock", server.Keys())
 	}
 }
 
-// cat is a command that says when it listens.
+// cat is a shell command that prints "ready" and then starts cat.
 const cat = "echo ready; exec cat"
 
 const (
@@ -188,167 +187,169 @@ func newServer(t *testing.T) *miniredis.Miniredis {
 	return server
 }
 
-// A waiting client names the holder, and leaves nothing on the server when it is interrupted.
-func TestTerminalShowsWhoHasTheLock(t *testing.T) {
+// While redlatch run waits, it shows the holder of the lock. If it is interrupted, it leaves no keys on the server.
+func TestTerminalShowsHolder(t *testing.T) {
 	server := newServer(t)
-	holder := sits(t, server, os.Args[0], "run", "night", "-c", cat)
-	holder.sees("ready")
-	holder.talks()
-	waiter := sits(t, server, os.Args[0], "run", "night", "--", "cat")
-	waiter.sees(`waiting for night: held by [^ ]+, process \d+ \(\S+\.\.\.\) for \d+s or longer; next in line`)
-	waiter.types(ctrlC)
-	waiter.wantEnd("exit status 130")
-	next := sits(t, server, os.Args[0], "run", "night", "--", "echo", "my turn")
-	next.sees("next in line")
-	holder.types(ctrlC)
-	holder.wantEnd("signal: interrupt") // as the command
-	next.sees("my turn")
-	next.wantEnd("exit status 0")
+	holder := startTerminal(t, server, os.Args[0], "run", "night", "-c", cat)
+	holder.waitFor("ready")
+	holder.typeAndWait()
+	waiter := startTerminal(t, server, os.Args[0], "run", "night", "--", "cat")
+	waiter.waitFor(`waiting for night: held by [^ ]+, process \d+ \(\S+\.\.\.\) for at least \d+s; first in the queue`)
+	waiter.typeText(ctrlC)
+	waiter.wantExit("exit status 130")
+	next := startTerminal(t, server, os.Args[0], "run", "night", "--", "echo", "my turn")
+	next.waitFor("first in the queue")
+	holder.typeText(ctrlC)
+	holder.wantExit("signal: interrupt") // redlatch ends by the same signal as the command
+	next.waitFor("my turn")
+	next.wantExit("exit status 0")
 	wantFree(t, server, "night")
 }
 
-// A waiting client learns that the lock is retained, and acquires it as soon as the lock is broken.
-func TestTerminalShowsARetainedLock(t *testing.T) {
+// While redlatch run waits for a retained lock, it shows that the lock is retained. When redlatch break releases the
+// lock, redlatch run acquires it.
+func TestTerminalShowsRetainedLock(t *testing.T) {
 	server := newServer(t)
 	server.Set("night", "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ=/retained")
 	server.SetTTL("night", time.Hour)
-	waiter := sits(t, server, os.Args[0], "run", "night", "--", "echo", "my turn")
-	waiter.sees(`waiting for night: retained after the work of web-1, process 42 \(ABCDEFGH\.\.\.\), 59m\S+ left; next in line`)
-	u := sits(t, server, os.Args[0], "break", "night")
-	u.sees(`so that another client may do the work again\? \[y/N\] `)
-	u.types("y\n")
-	u.sees("night is no longer retained")
-	u.wantEnd("exit status 0")
-	waiter.sees("my turn")
-	waiter.wantEnd("exit status 0")
+	waiter := startTerminal(t, server, os.Args[0], "run", "night", "--", "echo", "my turn")
+	waiter.waitFor(`waiting for night: retained after the work of web-1, process 42 \(ABCDEFGH\.\.\.\), 59m\S+ left; first in the queue`)
+	s := startTerminal(t, server, os.Args[0], "break", "night")
+	s.waitFor(`so that another client can run the command again\? \[y/N\] `)
+	s.typeText("y\n")
+	s.waitFor("night is no longer retained")
+	s.wantExit("exit status 0")
+	waiter.waitFor("my turn")
+	waiter.wantExit("exit status 0")
 	wantFree(t, server, "night")
 }
 
-// What is typed is the command's; so is Ctrl-C, which it may think better of.
-func TestTerminalIsTheCommands(t *testing.T) {
+// The command receives the input of the terminal. It also receives Ctrl-C, and can ignore it.
+func TestTerminalInput(t *testing.T) {
 	server := newServer(t)
-	u := sits(t, server, os.Args[0], "run", "night", "-c", `trap 'echo no' INT; echo ready; until read a; do :; done; echo "got $a"; exit 4`)
-	u.sees("ready")
-	u.interruptsUntil("no")
-	u.types("one\n")
-	u.sees("got one")
-	u.wantEnd("exit status 4")
+	s := startTerminal(t, server, os.Args[0], "run", "night", "-c", `trap 'echo no' INT; echo ready; until read a; do :; done; echo "got $a"; exit 4`)
+	s.waitFor("ready")
+	s.interruptUntil("no")
+	s.typeText("one\n")
+	s.waitFor("got one")
+	s.wantExit("exit status 4")
 	wantFree(t, server, "night")
 }
 
-// A job is stopped by Ctrl-Z, with its command, and goes on with it; but not when somebody else may
-// have had the lock meanwhile. One that nobody could have go on is not stopped.
-func TestTerminalStopsTheCommand(t *testing.T) {
+// Ctrl-Z stops redlatch and its command, and fg continues both. If the lock has expired in the meantime, redlatch ends
+// the command instead. Without a shell, Ctrl-Z has no effect, because no process could continue the command.
+func TestTerminalSuspend(t *testing.T) {
 	server := newServer(t)
-	u := sits(t, server, "bash", "--norc", "-i")
-	u.types("$redlatch run night -c '" + cat + "'\n")
-	u.sees("ready\r\n") // the line that the command prints, not the command that was typed
-	u.talks()
-	u.types(ctrlZ)
-	u.sees("Stopped")
-	u.types("fg\n")
-	u.sees(`fg\r\n[\s\S]*cat'\r\n`) // what is typed before is the shell's
-	u.talks()
-	u.types(ctrlC)
-	u.sees(`\$ $`)
-	u.types("echo status $?\n")
-	u.sees("status 130")
+	s := startTerminal(t, server, "bash", "--norc", "-i")
+	s.typeText("$redlatch run night -c '" + cat + "'\n")
+	s.waitFor("ready\r\n") // matches the output of the command, and not the text that was typed
+	s.typeAndWait()
+	s.typeText(ctrlZ)
+	s.waitFor("Stopped")
+	s.typeText("fg\n")
+	s.waitFor(`fg\r\n[\s\S]*cat'\r\n`) // if the test typed text before this output, the shell would read the text
+	s.typeAndWait()
+	s.typeText(ctrlC)
+	s.waitFor(`\$ $`)
+	s.typeText("echo status $?\n")
+	s.waitFor("status 130")
 
-	u.types("$redlatch run --expiry 10 --grace 0 night -c '" + cat + "'\n")
-	u.sees("ready\r\n") // the line that the command prints, not the command that was typed
-	u.talks()
-	u.types(ctrlZ)
-	u.sees("Stopped")
-	server.SetTTL("night", time.Millisecond) // as if the job had been stopped until its lock expired
-	other := sits(t, server, os.Args[0], "run", "night", "-c", cat)
-	other.sees("ready")
-	u.types("fg\n")
-	u.sees("the lock is lost")
-	u.sees(`\$ $`)
-	u.types("echo status $?\n")
-	u.sees("status 75")
-	other.talks()
-	other.types(ctrlC)
-	other.wantEnd("signal: interrupt")
+	s.typeText("$redlatch run --expiry 10 --grace 0 night -c '" + cat + "'\n")
+	s.waitFor("ready\r\n") // matches the output of the command, and not the text that was typed
+	s.typeAndWait()
+	s.typeText(ctrlZ)
+	s.waitFor("Stopped")
+	server.SetTTL("night", time.Millisecond) // simulates that the lock expires while the job is stopped
+	other := startTerminal(t, server, os.Args[0], "run", "night", "-c", cat)
+	other.waitFor("ready")
+	s.typeText("fg\n")
+	s.waitFor("the lock is lost")
+	s.waitFor(`\$ $`)
+	s.typeText("echo status $?\n")
+	s.waitFor("status 75")
+	other.typeAndWait()
+	other.typeText(ctrlC)
+	other.wantExit("signal: interrupt")
 
-	alone := sits(t, server, os.Args[0], "run", "night", "-c", cat)
-	alone.sees("ready")
-	alone.talks()
-	alone.types(ctrlZ)
-	alone.talks()
-	alone.types(ctrlC)
-	alone.wantEnd("signal: interrupt")
+	alone := startTerminal(t, server, os.Args[0], "run", "night", "-c", cat)
+	alone.waitFor("ready")
+	alone.typeAndWait()
+	alone.typeText(ctrlZ)
+	alone.typeAndWait()
+	alone.typeText(ctrlC)
+	alone.wantExit("signal: interrupt")
 }
 
-// A command in the background that reads from the terminal is stopped, with redlatch, until the shell
-// brings both to the foreground.
-func TestTerminalStopsTheCommandInTheBackground(t *testing.T) {
-	u := sits(t, newServer(t), "bash", "--norc", "-i")
-	u.types("$redlatch run night cat &\n")
-	u.types("until jobs | grep Stopped; do sleep 0.1; done\n")
-	u.sees(`\]\+ +Stopped[\s\S]*\$ $`)
-	u.types("fg\n")
-	u.sees(`fg\r\n[\s\S]*cat\r\n`) // what is typed before is the shell's
-	u.talks()
-	u.types(ctrlC)
-	u.sees(`\$ $`)
+// If a command in the background reads from the terminal, the command and redlatch stop until the shell brings both to
+// the foreground.
+func TestTerminalReadInBackground(t *testing.T) {
+	s := startTerminal(t, newServer(t), "bash", "--norc", "-i")
+	s.typeText("$redlatch run night cat &\n")
+	s.typeText("until jobs | grep Stopped; do sleep 0.1; done\n")
+	s.waitFor(`\]\+ +Stopped[\s\S]*\$ $`)
+	s.typeText("fg\n")
+	s.waitFor(`fg\r\n[\s\S]*cat\r\n`) // if the test typed text before this output, the shell would read the text
+	s.typeAndWait()
+	s.typeText(ctrlC)
+	s.waitFor(`\$ $`)
 }
 
-// A command may read before it has been given the terminal. The many starts are there to meet that.
-func TestTerminalIsReadAtOnce(t *testing.T) {
+// A command can read from the terminal before redlatch has passed the terminal on to it. The test starts many commands,
+// because only some of them read so early.
+func TestTerminalReadAtStart(t *testing.T) {
 	const starts = 30
-	u := sits(t, newServer(t), "bash", "--norc", "-i")
-	u.types(fmt.Sprintf("for i in $(seq %d); do echo start $i; $redlatch run night head -n 1; done\n", starts))
+	s := startTerminal(t, newServer(t), "bash", "--norc", "-i")
+	s.typeText(fmt.Sprintf("for i in $(seq %d); do echo start $i; $redlatch run night head -n 1; done\n", starts))
 	for i := range starts {
-		u.sees(fmt.Sprintf(`start %d\r\n`, i+1))
-		u.types(fmt.Sprintf("line %d\n", i))
-		u.sees(fmt.Sprintf(`line %d\r\n[\s\S]*line %[1]d\r\n`, i)) // in between, a command that starts slowly prints that it waits
+		s.waitFor(fmt.Sprintf(`start %d\r\n`, i+1))
+		s.typeText(fmt.Sprintf("line %d\n", i))
+		s.waitFor(fmt.Sprintf(`line %d\r\n[\s\S]*line %[1]d\r\n`, i)) // redlatch may also print that it waits
 	}
 }
 
-// A script ends by Ctrl-C, and does not go on with what follows.
-func TestTerminalInterruptsScripts(t *testing.T) {
+// Ctrl-C ends a shell script that runs redlatch, and not only the current command of the script.
+func TestTerminalInterruptOfScript(t *testing.T) {
 	server := newServer(t)
-	u := sits(t, server, "bash", "-c", `for i in 1 2 3; do $redlatch run night -c "echo turn $i; cat"; done`)
-	u.sees("turn 1")
-	u.talks()
-	u.types(ctrlC)
-	u.wantEnd("signal: interrupt")
+	s := startTerminal(t, server, "bash", "-c", `for i in 1 2 3; do $redlatch run night -c "echo turn $i; cat"; done`)
+	s.waitFor("turn 1")
+	s.typeAndWait()
+	s.typeText(ctrlC)
+	s.wantExit("signal: interrupt")
 	wantFree(t, server, "night")
 }
 
-// Break asks, and does nothing without a yes.
-func TestTerminalIsAsked(t *testing.T) {
+// Break asks for confirmation, and releases the lock only if the answer is yes.
+func TestTerminalConfirmation(t *testing.T) {
 	server := newServer(t)
 	for _, answer := range []string{"\n", "no\n", ctrlC} {
 		server.Set("night", "old")
-		u := sits(t, server, os.Args[0], "break", "--now", "night")
-		u.sees(`held by old.*[\s\S]*at once, although its holder may still work\? \[y/N\] `)
-		u.types(answer)
+		s := startTerminal(t, server, os.Args[0], "break", "--now", "night")
+		s.waitFor(`held by old.*[\s\S]*at once, although its holder may still work\? \[y/N\] `)
+		s.typeText(answer)
 		want := "exit status 1"
 		if answer == ctrlC {
 			want = "exit status 130"
 		}
-		u.wantEnd(want)
+		s.wantExit(want)
 		if !server.Exists("night") {
-			t.Errorf("it was broken by %q", answer)
+			t.Errorf("the answer %q has released the lock", answer)
 		}
 	}
-	u := sits(t, server, os.Args[0], "break", "--now", "night")
-	u.sees("y/N")
-	u.types("y\n")
-	u.sees("was released. Its holder was old")
-	u.wantEnd("exit status 0")
+	s := startTerminal(t, server, os.Args[0], "break", "--now", "night")
+	s.waitFor("y/N")
+	s.typeText("y\n")
+	s.waitFor("was released. Its holder was old")
+	s.wantExit("exit status 0")
 	wantFree(t, server, "night")
 }
 
-// What status --watch shows is brought up to date, until it is interrupted.
-func TestTerminalWatches(t *testing.T) {
+// With --watch, redlatch status updates its output in place until it is interrupted.
+func TestTerminalStatusWatch(t *testing.T) {
 	server := newServer(t)
-	u := sits(t, server, os.Args[0], "status", "--watch", "night", "day")
-	u.sees("night: free\r\nday: free")
+	s := startTerminal(t, server, os.Args[0], "status", "--watch", "night", "day")
+	s.waitFor("night: free\r\nday: free")
 	server.Set("night", "old")
-	u.sees(`\x1b\[2A\x1b\[Jnight: held by old`)
-	u.types(ctrlC)
-	u.wantEnd("exit status 130")
+	s.waitFor(`\x1b\[2A\x1b\[Jnight: held by old`)
+	s.typeText(ctrlC)
+	s.wantExit("exit status 130")
 }

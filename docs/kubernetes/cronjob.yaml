@@ -1,9 +1,10 @@
-# A report that is written once a night, although the CronJob runs in several clusters. Apply this manifest to each cluster,
-# with the same Redis. The lock lets one cluster run the script at a time. The script itself must check whether tonight's
-# report exists, and then do nothing.
+# This CronJob writes a report once a night, even if it runs in several clusters. Apply this manifest to each cluster,
+# with the same Redis. Because of the lock, the script runs in only one cluster at a time. The script itself must check
+# whether tonight's report already exists. If the report exists, the script must do nothing.
 #
-# The Dockerfile of the image copies the command:
-#   COPY --from=registry.example.com/redlatch:0.1.0 /redlatch /usr/local/bin/
+# The image must contain the command redlatch. To copy it into the image, add this line to the Dockerfile:
+#
+#     COPY --from=registry.example.com/redlatch:0.2.0 /redlatch /usr/local/bin/
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -25,7 +26,7 @@ spec:
               env:
                 - name: REDLATCH_REDIS
                   value: rediss://reports@redis.example.com:6380
-                - name: REDLATCH_PASSWORD # not in the environment of the script
+                - name: REDLATCH_PASSWORD # redlatch removes it from the environment of the script
                   valueFrom:
                     secretKeyRef:
                       name: redis

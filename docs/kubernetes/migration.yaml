@@ -1,8 +1,10 @@
-# A service whose replicas migrate the schema of its database before they start. The lock lets one replica migrate at a time,
-# also during a rolling update. The next replica finds the schema up to date.
+# Before a replica of this service starts, it migrates the schema of the database. Because of the lock, only one replica
+# migrates the schema at a time, even during a rolling update. The next replica then finds that the schema is up to
+# date.
 #
-# The Dockerfile of the image copies the command:
-#   COPY --from=registry.example.com/redlatch:0.1.0 /redlatch /usr/local/bin/
+# The image must contain the command redlatch. To copy it into the image, add this line to the Dockerfile:
+#
+#     COPY --from=registry.example.com/redlatch:0.2.0 /redlatch /usr/local/bin/
 apiVersion: apps/v1
 kind: Deployment
 metadata:

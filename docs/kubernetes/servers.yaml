@@ -1,11 +1,11 @@
-# Three servers for locks that know nothing of each other, each in a zone of its own. Clients use
-# all three: locks-0.locks:6379,locks-1.locks:6379,locks-2.locks:6379
+# This manifest starts three independent servers for locks, each in its own zone. Clients must use all three servers:
+# locks-0.locks:6379,locks-1.locks:6379,locks-2.locks:6379
 apiVersion: v1
 kind: Service
 metadata:
   name: locks
 spec:
-  clusterIP: None # each server has a name of its own, and nothing chooses between them
+  clusterIP: None # gives each server its own DNS name, because clients connect to every server
   selector:
     app: locks
   ports:
@@ -18,7 +18,7 @@ metadata:
 spec:
   serviceName: locks
   replicas: 3
-  minReadySeconds: 60 # when all are restarted, one after the other; at least what WithRestartGuard says
+  minReadySeconds: 60 # the pause before the next server is updated; must not be shorter than WithRestartGuard
   selector:
     matchLabels:
       app: locks
@@ -45,7 +45,7 @@ spec:
               command: [valkey-cli, ping]
           resources:
             requests: {cpu: 100m, memory: 150Mi}
-            limits: {memory: 250Mi} # none for the CPU: a server that is held back holds everybody up
+            limits: {memory: 250Mi} # no CPU limit, because a slow server delays all clients
           volumeMounts:
             - name: data
               mountPath: /data
@@ -58,7 +58,7 @@ spec:
           requests:
             storage: 1Gi
 ---
-# When machines are drained, one after the other.
+# When Kubernetes drains machines, it stops only one of the servers at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,5 +1,7 @@
-// Command bench measures redlatch beside other locks on Redis, and beside what the
-// commands alone take. See --help.
+// Command bench compares the speed of redlatch with the speed of other lock libraries for Redis. See --help.
+//
+// The file targets.go lists the measurements. The file document.go writes the results. The other files contain the
+// measurements.
 package main
 
 import (
@@ -8,7 +10,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -17,43 +18,53 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/child"
-	"github.com/redlatch/redlatch/integration/bench/internal/measure"
+	"github.com/gomodule/redigo/redis"
+
 	"github.com/redlatch/redlatch/integration/bench/internal/report"
-	"github.com/redlatch/redlatch/integration/bench/internal/result"
+	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// lifetime is how long a server is to live at most, whatever becomes of this process.
-const lifetime = time.Hour
+const (
+	// guard is an environment variable that is set only in the guard process. If the benchmark crashes, the guard
+	// process removes the containers: see servers.Engine.Guard.
+	guard = "REDLATCH_BENCH_GUARD"
 
-// settings are what the flags say.
+	image    = "redis:7.0"     // of the servers
+	lifetime = time.Hour       // if this program crashes, a later run can remove the containers after this time
+	runLimit = 2 * time.Minute // the time limit for one run of a section
+)
+
+// A bench contains the servers and the results. Only one section uses it at a time.
+type bench struct {
+	servers []*servers.Server
+	quick   bool
+	results report.Results
+}
+
+// settings contains the values of the flags.
 type settings struct {
-	quick  bool
-	only   string
-	out    string
-	image  string
-	module string
-	seed   uint64
+	quick bool
+	only  []string // the names of the sections to measure; all sections if empty
+	out   string
 }
 
 func main() {
-	// The guard's argument is its own: see servers.Engine.Guard.
-	if os.Getenv(child.Variable) == "guard" {
+	if os.Getenv(guard) != "" {
 		exitIf(servers.KeepGuard(os.Args[1]))
-		os.Exit(0)
+		return
 	}
-	child.Play(measure.Roles())
+	worker.ServeIfWorker()
 	s, err := parse(os.Args[1:], os.Stderr)
 	if errors.Is(err, flag.ErrHelp) {
-		os.Exit(0)
+		return
 	}
 	if err != nil {
-		os.Exit(2) // the flag package has said why
+		os.Exit(2) // parse has printed the reason
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	exitIf(bench(ctx, s))
+	exitIf(run(ctx, s))
 }
 
 func exitIf(err error) {
@@ -63,153 +74,126 @@ func exitIf(err error) {
 	}
 }
 
-// parse reads the flags. Its error has been written to w.
+// parse reads the flags. It prints its errors to w.
 func parse(args []string, w io.Writer) (settings, error) {
 	var s settings
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(w)
-	flags.BoolVar(&s.quick, "quick", false, "fewer runs, and shorter ones: under two minutes instead of under twelve")
-	flags.StringVar(&s.only, "only", "", "measure only these `sections`, with commas between them")
-	flags.StringVar(&s.out, "out", "../../docs/bench", "the `directory` that results are written to")
-	flags.StringVar(&s.image, "image", "redis:7.0", "the `image` of the servers")
-	flags.StringVar(&s.module, "module", ".", "the `directory` of bench's own source, for what is built")
-	flags.Uint64Var(&s.seed, "seed", 0, "what the order is shuffled by; 0 is another one each time")
-	flags.Usage = func() { usage(flags) }
-	if err := flags.Parse(args); err != nil {
-		return s, err
+	flags.BoolVar(&s.quick, "quick", false, "measure everything once instead of five times")
+	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and the pictures; without it, no files are written")
+	flags.Func("only", "measure only these `sections`, separated by commas, and write no files", func(names string) error {
+		s.only = strings.Split(names, ",")
+		for _, name := range s.only {
+			if !slices.ContainsFunc(sections, func(s section) bool { return s.name == name }) {
+				return fmt.Errorf("unknown section %q", name)
+			}
+		}
+		return nil
+	})
+	flags.Usage = func() {
+		fmt.Fprint(w, "bench compares redlatch with other locks, on Redis servers that it starts in Docker containers.\n\n")
+		flags.PrintDefaults()
+		fmt.Fprintln(w, "\nSections:")
+		for _, s := range sections {
+			fmt.Fprintf(w, "  %-12s %s\n", s.name, s.about)
+		}
 	}
-	err := check(&s, flags.Args())
-	if err != nil {
+	err := flags.Parse(args)
+	if err == nil && flags.NArg() > 0 {
+		err = fmt.Errorf("unexpected argument %q: see --help", flags.Arg(0))
 		fmt.Fprintln(w, "bench:", err)
 	}
 	return s, err
 }
 
-func usage(flags *flag.FlagSet) {
-	w := flags.Output()
-	fmt.Fprint(w, `bench measures redlatch beside redsync, redislock, rueidislock and the commands alone,
-all in one run and in shuffled order, on servers that it starts in Docker containers
-and removes at its end. It writes results.md, raw.csv and plots.
-
-  go run . [flags]
-
-`)
-	flags.PrintDefaults()
-	fmt.Fprintln(w, "\nSections:")
-	for _, s := range measure.Sections() {
-		fmt.Fprintf(w, "  %-12s %s\n", s.Name, s.About)
-	}
-}
-
-// check completes the settings, and says what is wrong with them.
-func check(s *settings, rest []string) error {
-	if len(rest) > 0 {
-		return fmt.Errorf("%q is no flag; --help lists them", rest[0])
-	}
-	var known []string
-	for _, section := range measure.Sections() {
-		known = append(known, section.Name)
-	}
-	for _, name := range s.sections() {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("there is no section %q; there are %s", name, strings.Join(known, ", "))
-		}
-	}
-	if s.seed == 0 {
-		s.seed = rand.Uint64N(1_000_000) + 1 // short enough to be typed
-	}
-	return nil
-}
-
-// sections returns those that were asked for; none if all are to be measured.
-func (s settings) sections() []string {
-	if s.only == "" {
-		return nil
-	}
-	return strings.Split(s.only, ",")
-}
-
-// bench measures, and writes the results. Whatever happens, the servers are removed.
-func bench(ctx context.Context, s settings) (err error) {
-	began := time.Now()
+// run starts the servers, runs the measurements, and removes the servers. It prints the results, and can also write
+// them to files.
+func run(ctx context.Context, s settings) (err error) {
 	engine, err := servers.Find(lifetime)
 	if err != nil {
 		return err
 	}
-	if err := engine.Need(s.image); err != nil {
+	if err := engine.Need(image); err != nil {
 		return err
 	}
-	stopGuard, err := engine.Guard(child.Variable + "=guard")
+	stopGuard, err := engine.Guard(guard + "=1")
 	if err != nil {
 		return err
 	}
 	defer func() {
-		_, left, closeErr := engine.Close()
-		if left > 0 {
-			closeErr = errors.Join(closeErr, fmt.Errorf("%d containers are left", left))
-		}
+		_, _, closeErr := engine.Close()
 		err = errors.Join(err, closeErr, stopGuard())
 	}()
-	scratch, err := os.MkdirTemp("", "redlatch-bench-")
+	b := &bench{quick: s.quick, results: make(report.Results)}
+	for range 3 {
+		server, err := engine.StartLocal(image)
+		if err != nil {
+			return err
+		}
+		b.servers = append(b.servers, server)
+	}
+	if err := b.measure(ctx, s.only); err != nil {
+		return err
+	}
+	info, err := redis.String(b.servers[0].Do("INFO", "server"))
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(scratch)
-	b, err := prepare(s, engine, scratch)
-	if err != nil {
-		return err
+	text := document(b.results, about(info, s.quick))
+	fmt.Print(text)
+	if s.out == "" || s.only != nil {
+		return nil
 	}
-	if err := measureAll(ctx, b, s); err != nil {
-		return err
+	return errors.Join(
+		os.WriteFile(filepath.Join(s.out, "results.md"), []byte(text), 0o644),
+		os.WriteFile(filepath.Join(s.out, "handoff.svg"), []byte(handoffPicture(b.results)), 0o644),
+		os.WriteFile(filepath.Join(s.out, "names.svg"), []byte(namesPicture(b.results)), 0o644),
+	)
+}
+
+// measure runs the sections with the given names. Without names, it runs all sections.
+func (b *bench) measure(ctx context.Context, only []string) error {
+	runs := 5
+	if b.quick {
+		runs = 1
 	}
-	version, err := b.Version()
-	if err != nil {
-		return err
+	for _, s := range sections {
+		if only != nil && !slices.Contains(only, s.name) {
+			continue
+		}
+		for i := range runs {
+			start := time.Now()
+			if err := b.once(ctx, s); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+			fmt.Fprintf(os.Stderr, "%-12s run %d of %d took %v\n", s.name, i+1, runs, time.Since(start).Round(100*time.Millisecond))
+		}
 	}
-	about := report.About{Server: version, Quick: s.quick, Seed: s.seed, Took: time.Since(began)}
-	if err := report.Write(s.out, b.Results, about); err != nil {
-		return err
-	}
-	b.Say("%s: results.md, raw.csv and plots, after %v", s.out, time.Since(began).Round(time.Second))
 	return nil
 }
 
-// prepare starts the servers.
-func prepare(s settings, engine *servers.Engine, scratch string) (*measure.Bench, error) {
-	sockets := filepath.Join(scratch, "sockets")
-	if err := os.Mkdir(sockets, 0o777); err != nil {
-		return nil, err
-	}
-	// The servers' user is another one than ours, whatever the mask is.
-	if err := errors.Join(os.Chmod(scratch, 0o755), os.Chmod(sockets, 0o777)); err != nil {
-		return nil, err
-	}
-	b := &measure.Bench{
-		Sockets: sockets, Scratch: scratch, Module: s.module, Quick: s.quick,
-		Rand: rand.New(rand.NewPCG(s.seed, 0)), Results: result.NewSet(),
-		Say: func(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) },
-	}
-	for range measure.Nodes {
-		server, err := engine.StartLocal(s.image, sockets)
-		if err != nil {
-			return nil, err
-		}
-		b.Servers = append(b.Servers, server)
-	}
-	return b, nil
-}
-
-// measureAll measures the sections that were asked for.
-func measureAll(ctx context.Context, b *measure.Bench, s settings) error {
-	b.Say("the order is shuffled by -seed %d", s.seed)
-	for _, section := range measure.Sections() {
-		if only := s.sections(); only != nil && !slices.Contains(only, section.Name) {
-			continue
-		}
-		b.Say("%s: %s", section.Name, section.About)
-		if err := section.Run(ctx, b); err != nil {
+// The method once runs a section a single time, on empty servers. At the end, all processes that the section has
+// started are killed.
+func (b *bench) once(ctx context.Context, s section) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, runLimit, fmt.Errorf("a run took longer than %v", runLimit))
+	defer cancel()
+	for _, server := range b.servers {
+		if _, err := server.Do("FLUSHALL"); err != nil {
 			return err
 		}
 	}
-	return nil
+	err := s.run(ctx, b)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// addresses returns the addresses of the first n servers.
+func (b *bench) addresses(n int) []string {
+	var all []string
+	for _, server := range b.servers[:n] {
+		all = append(all, server.Addr())
+	}
+	return all
 }

@@ -4,34 +4,51 @@ import (
 	"errors"
 	"flag"
 	"io"
+	"os"
 	"strings"
 	"testing"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/report"
+	"github.com/redlatch/redlatch/integration/bench/internal/task"
+	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 )
 
+func TestMain(m *testing.M) {
+	worker.ServeIfWorker()
+	os.Exit(m.Run())
+}
+
 func TestParse(t *testing.T) {
-	s, err := parse([]string{"-quick", "-only", "handoff,size", "-seed", "7"}, io.Discard)
-	if err != nil || !s.quick || s.seed != 7 || len(s.sections()) != 2 {
-		t.Errorf("got %+v, %v", s, err)
-	}
-	if s, err := parse(nil, io.Discard); err != nil || s.seed == 0 || s.sections() != nil {
-		t.Errorf("without flags: got %+v, %v, want a seed and all sections", s, err)
+	s, err := parse([]string{"-quick", "-only", "names,busy"}, io.Discard)
+	if err != nil || !s.quick || len(s.only) != 2 {
+		t.Errorf("got %+v, %v, want quick and two sections", s, err)
 	}
 	for _, args := range [][]string{{"-only", "nothing"}, {"quick"}, {"-unknown"}} {
-		var said strings.Builder
-		if _, err := parse(args, &said); err == nil || said.Len() == 0 {
-			t.Errorf("%q: got %v and said %q, want an error and a reason", args, err, &said)
+		var printed strings.Builder
+		if _, err := parse(args, &printed); err == nil || printed.Len() == 0 {
+			t.Errorf("%q: got %v and printed %q, want an error and its reason", args, err, &printed)
 		}
+	}
+	var help strings.Builder
+	if _, err := parse([]string{"--help"}, &help); !errors.Is(err, flag.ErrHelp) || !strings.Contains(help.String(), "target 12") {
+		t.Errorf("got %v, want the help with all sections:\n%s", err, &help)
 	}
 }
 
-func TestHelp(t *testing.T) {
-	var said strings.Builder
-	if _, err := parse([]string{"--help"}, &said); !errors.Is(err, flag.ErrHelp) {
-		t.Errorf("got %v, want ErrHelp", err)
+func TestDocumentContainsMeasuredFigures(t *testing.T) {
+	r := make(report.Results)
+	if text := document(r, ""); strings.Contains(text, "## Contention") {
+		t.Errorf("the document has a section about contention, which was not measured:\n%s", text)
 	}
-	for _, want := range []string{"-quick", "-only", "Sections:", "handoff", "takeover"} {
-		if !strings.Contains(said.String(), want) {
-			t.Errorf("the help does not tell of %q:\n%s", want, &said)
+	for _, target := range targets {
+		r.Add(target.Figure, target.Goal)
+	}
+	r.Add("handoff 2 "+handoffPeers[0], 1e6)
+	r.Add(task.All()[0].Name+" harm", 50)
+	text := document(r, "the machine")
+	for _, want := range []string{"the machine", "12 of 12 targets are met", "## Contention", "1 ms", "## What needs no lock", "50 %"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the document lacks %q:\n%s", want, text)
 		}
 	}
 }

@@ -1,7 +1,7 @@
-# What somebody should look at. docs/operating.md says what to do.
+# Alerts for locks. docs/operating.md explains what to do.
 #
-# A counter is there from a process's first lock on, and may be 1 when it is seen first: that is no
-# increase to Prometheus, so it is asked for as well.
+# A process exports a counter only after its first lock. The first value that Prometheus reads can then already be 1,
+# and Prometheus does not count a first value as an increase. So the alerts also look for new counters.
 groups:
   - name: redlatch
     rules:
@@ -11,10 +11,13 @@ groups:
           or (redlatch_configuration_conflicts_total > 0 unless redlatch_configuration_conflicts_total offset 15m)
         labels: {severity: critical}
         annotations:
-          summary: Clients use {{ $labels.redlatch_configuration }} and another configuration that does not exclude it, so that two may have a lock at once.
+          summary: Clients use {{ $labels.redlatch_configuration }} and a conflicting configuration. Two clients can hold the same lock.
 
-      # The only node fails, or two of several; or locks are refused, and nobody gets one.
-      - alert: LocksCannotBeHad
+      # This alert fires in each of these cases:
+      #   - The configuration has only one node, and this node fails.
+      #   - The configuration has several nodes, and at least two of them fail.
+      #   - In the last two minutes, clients failed to acquire locks, and no client acquired a lock.
+      - alert: LocksUnavailable
         expr: |
           max by (redlatch_configuration) (redlatch_node_failing{redlatch_configuration="majority(#0)"}) > 0
           or count by (redlatch_configuration) (max by (redlatch_configuration, redlatch_node) (redlatch_node_failing) > 0) > 1
@@ -23,7 +26,7 @@ groups:
               increase(redlatch_acquire_duration_seconds_count{error_type=~"no_answer|no_quorum|quarantined|timeout"}[2m])
             ) > 0
             unless sum by (redlatch_configuration) (
-              increase(redlatch_acquire_duration_seconds_count{redlatch_outcome!="refused"}[2m])
+              increase(redlatch_acquire_duration_seconds_count{redlatch_outcome!="failed"}[2m])
             ) > 0
           )
         for: 1m
@@ -37,10 +40,11 @@ groups:
           or (redlatch_lost_total > 0 unless redlatch_lost_total offset 15m)
         labels: {severity: warning}
         annotations:
-          summary: A lock was lost while a function ran under it, which was told to stop.
+          summary: A lock was lost while a function used it. The function's context was cancelled.
 
-      # A node fails for as long as nobody has heard otherwise, and so while nobody locks.
-      - alert: LockNodeFails
+      # A process reports a node as failing until it has used the node again. A process that needs no locks does not
+      # use the node, so its report can be out of date. This alert therefore fires only while clients use locks.
+      - alert: LockServerDown
         expr: |
           sum by (redlatch_configuration, redlatch_node) (redlatch_node_failing) > 0
           and on (redlatch_configuration) (
@@ -52,13 +56,13 @@ groups:
         annotations:
           summary: "Node #{{ $labels.redlatch_node }} of {{ $labels.redlatch_configuration }} fails for {{ $value }} clients."
 
-      # For names that stand for one lock each: put yours in place of report. They are in the metrics by
-      # the option WithLockName alone.
-      - alert: LockIsBusy
+      # Replace "report" with the names of your locks. The metrics contain names of locks only with the option
+      # WithLockName. Make sure that this option gives each lock a different name.
+      - alert: LockContended
         expr: |
           sum by (redlatch_lock_name) (avg_over_time(redlatch_held{redlatch_lock_name=~"report"}[15m])) > 0.9
           and sum by (redlatch_lock_name) (avg_over_time(redlatch_waiting{redlatch_lock_name=~"report"}[15m])) > 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The lock {{ $labels.redlatch_lock_name }} is held nearly all the time, and others wait for it.
+          summary: The lock {{ $labels.redlatch_lock_name }} is held nearly all the time, and several clients wait for it.

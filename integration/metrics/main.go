@@ -1,4 +1,5 @@
-// Command metrics is a service of several replicas, whose locks Prometheus can watch. See --help.
+// Command metrics runs an example service with several replicas, and exports metrics of its locks to Prometheus. See
+// --help.
 package main
 
 import (
@@ -21,23 +22,25 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-const about = `Three replicas of a service, each a process of its own, take turns under locks on three
-servers, which are started, too. Each tells Prometheus of its locks, on ports 9464 to 9466.
-Every minute one of the servers is away for ten seconds. Ctrl-C ends it.
+const about = `This command starts three Redis servers, and three replicas of a service that use locks on them. Each
+replica exports metrics of its locks to Prometheus, on the ports 9464 to 9466. Once a minute, one
+server stops for ten seconds. Ctrl-C ends the command.
+
+To collect the metrics and evaluate the alerts, run Prometheus in the root of the repository:
 
     prometheus --config.file=integration/metrics/prometheus.yml --storage.tsdb.path=bin/prometheus
 
-watches them from here, and has alerts; integration/metrics/dashboard.json is for Grafana.
+To view the metrics, import integration/metrics/dashboard.json into Grafana.
 `
 
 const (
 	replicas  = 3
 	nodes     = 3
-	firstPort = 9464 // as prometheus.yml has it
+	firstPort = 9464 // also in prometheus.yml
 )
 
 func main() {
-	address := flag.String("replica", "", "be a replica that tells of its locks at this `address`; the servers are the arguments")
+	address := flag.String("replica", "", "run one replica, which exports its metrics at this `address`; the arguments are the addresses of the servers")
 	flag.Usage = func() { fmt.Fprint(flag.CommandLine.Output(), about) }
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -51,7 +54,7 @@ func main() {
 	}
 }
 
-// replica is one replica of the service. It ends when ctx does, or the process that started it.
+// replica runs one replica of the service until ctx is done or the parent process ends.
 func replica(ctx context.Context, address string, servers []string) error {
 	ctx, stop := context.WithCancel(ctx)
 	go func() {
@@ -73,13 +76,13 @@ func replica(ctx context.Context, address string, servers []string) error {
 	return s.locker.Close(ended)
 }
 
-// start starts the servers and the replicas. It returns when ctx has ended, and they have.
+// start starts the servers and the replicas. When ctx is done, start waits until all replicas have ended, and returns.
 func start(ctx context.Context) error {
 	var servers []string
 	var first *miniredis.Miniredis
 	for range nodes {
 		server := miniredis.NewMiniRedis()
-		server.ClockTTL(true) // without it keys would stay for ever
+		server.ClockTTL(true) // otherwise keys would never expire
 		if err := server.StartAddr("127.0.0.1:0"); err != nil {
 			return err
 		}
@@ -97,7 +100,7 @@ func start(ctx context.Context) error {
 	return all.Wait()
 }
 
-// process runs a replica in a process of its own until ctx ends.
+// process runs a replica in a separate process until ctx is done.
 func process(ctx context.Context, address string, servers []string) error {
 	program, err := os.Executable()
 	if err != nil {
@@ -105,18 +108,18 @@ func process(ctx context.Context, address string, servers []string) error {
 	}
 	cmd := exec.CommandContext(ctx, program, append([]string{"-replica", address}, servers...)...)
 	cmd.Stderr = os.Stderr
-	lifeline, err := cmd.StdinPipe() // is closed when this process ends, whatever ends it
+	stdin, err := cmd.StdinPipe() // the system closes this pipe when this process ends
 	if err != nil {
 		return err
 	}
-	cmd.Cancel, cmd.WaitDelay = lifeline.Close, 3*time.Second
+	cmd.Cancel, cmd.WaitDelay = stdin.Close, 3*time.Second
 	if err := cmd.Run(); ctx.Err() == nil {
 		return fmt.Errorf("the replica at %s has ended: %w", address, err)
 	}
 	return nil
 }
 
-// outages has the server away for ten seconds of each minute, until ctx ends.
+// outages stops the server for ten seconds of each minute, until ctx is done.
 func outages(ctx context.Context, server *miniredis.Miniredis, address string) error {
 	for sleep(ctx, 50*time.Second) == nil {
 		server.Close()

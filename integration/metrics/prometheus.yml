@@ -1,4 +1,4 @@
-# Has Prometheus watch the three replicas of this example.
+# With this configuration, Prometheus reads the metrics of the three replicas that `make metrics` starts.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

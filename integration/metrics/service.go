@@ -21,14 +21,15 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// A service is one replica of a service that has work which only one of them may do at a time.
+// A service is one replica of the example service. Only one replica may do the work at a time.
 type service struct {
 	locker  *redlatch.Locker
 	hooks   redlatch.Option
-	metrics http.Handler // tells Prometheus of the locks
+	metrics http.Handler // exports metrics of the locks to Prometheus
 }
 
-// newService returns a replica that uses the servers, each host:port, for its locks.
+// newService returns a replica that uses the given servers for its locks. The address of a server has the form
+// host:port.
 func newService(servers ...string) (*service, error) {
 	var pools []pool.Pool
 	for _, server := range servers {
@@ -55,27 +56,28 @@ func newService(servers ...string) (*service, error) {
 	}, nil
 }
 
-// kind returns what a lock is for: "order" for "order:4711", so that there are few.
+// kind returns the kind of a lock, such as "order" for "order:4711". The metrics contain the kinds instead of the
+// names, because there are only a few kinds.
 func kind(name string) string {
 	kind, _, _ := strings.Cut(name, ":")
 	return kind
 }
 
-// work does, until ctx ends, what one replica at a time may do.
+// work repeatedly acquires a lock and does the replica's work, until ctx is done.
 func (s *service) work(ctx context.Context) {
 	for ctx.Err() == nil {
 		name := "report"
 		if rand.N(2) == 0 {
 			name = fmt.Sprintf("order:%d", rand.N(3))
 		}
-		// What fails is logged, and measured.
+		// The hooks log and measure errors.
 		_ = s.locker.Do(ctx, name, func(ctx context.Context) error {
 			return sleep(ctx, rand.N(600*time.Millisecond))
 		}, s.hooks, redlatch.WithExpiry(1500*time.Millisecond))
 	}
 }
 
-// sleep stands for work that takes so long, and stops when ctx ends.
+// sleep simulates work that takes the duration d. It stops when ctx is done.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):

@@ -21,15 +21,15 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// Whatever the dashboard and the alerts ask for is what Prometheus is told.
-func TestQueriesFindWhatIsMeasured(t *testing.T) {
+// The service exports all metrics and labels that the dashboard and the alerts use.
+func TestQueriesMatchMetrics(t *testing.T) {
 	measured := append(measure(t, 1), measure(t, 3)...)
 	queries := dashboard(t)
 	for _, rule := range alerts(t) {
 		queries = append(queries, rule.Expr)
 	}
 	if len(queries) < 20 {
-		t.Errorf("there are %d queries, which cannot be all", len(queries))
+		t.Errorf("got %d queries, want at least 20", len(queries))
 	}
 	for _, query := range queries {
 		expr, err := metricsql.Parse(query)
@@ -42,13 +42,13 @@ func TestQueriesFindWhatIsMeasured(t *testing.T) {
 			case *metricsql.MetricExpr:
 				for _, filters := range e.LabelFilterss {
 					if !measured.any(filters) {
-						t.Errorf("%s: nothing that is measured is %s", query, e.AppendString(nil))
+						t.Errorf("%s: no exported metric matches %s", query, e.AppendString(nil))
 					}
 				}
 			case *metricsql.AggrFuncExpr:
 				for _, label := range e.Modifier.Args {
 					if label != "le" && !measured.any([]metricsql.LabelFilter{{Label: label, Value: ".+", IsRegexp: true}}) {
-						t.Errorf("%s: nothing that is measured has %s", query, label)
+						t.Errorf("%s: no exported metric has the label %s", query, label)
 					}
 				}
 			}
@@ -56,7 +56,7 @@ func TestQueriesFindWhatIsMeasured(t *testing.T) {
 	}
 }
 
-// Whoever is woken by an alert finds what to do.
+// docs/operating.md explains each alert.
 func TestAlertsAreExplained(t *testing.T) {
 	guide, err := os.ReadFile("../../docs/operating.md")
 	if err != nil {
@@ -64,15 +64,15 @@ func TestAlertsAreExplained(t *testing.T) {
 	}
 	for _, rule := range alerts(t) {
 		if !strings.Contains(string(guide), "| `"+rule.Alert+"` |") {
-			t.Errorf("docs/operating.md says nothing of %s", rule.Alert)
+			t.Errorf("docs/operating.md does not explain %s", rule.Alert)
 		}
 	}
 }
 
-// A series is the labels of one, also __name__.
+// series contains the labels of each time series, including __name__.
 type series []map[string]string
 
-// any reports whether a series is as the filters say.
+// The method any reports whether at least one time series matches all filters.
 func (s series) any(filters []metricsql.LabelFilter) bool {
 	for _, labels := range s {
 		all := true
@@ -90,7 +90,7 @@ func (s series) any(filters []metricsql.LabelFilter) bool {
 	return false
 }
 
-// measure causes all kinds of events for locks on n servers, and returns the series that Prometheus reads.
+// measure causes all kinds of events for locks on n servers, and returns the time series that Prometheus reads.
 func measure(t *testing.T, n int) series {
 	var servers []*miniredis.Miniredis
 	var addresses []string
@@ -126,7 +126,7 @@ func measure(t *testing.T, n int) series {
 			do(redlatch.ErrNoQuorum, extend)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond) // servers that are away confirm nothing
+	ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond) // stopped servers confirm no releases
 	defer cancel()
 	s.locker.Close(ctx)
 
@@ -156,7 +156,8 @@ func measure(t *testing.T, n int) series {
 	return all
 }
 
-// dashboard returns the queries of dashboard.json, with its variables set to everything.
+// dashboard returns the queries of dashboard.json. It replaces the variables in the queries, so that the queries match
+// all values.
 func dashboard(t *testing.T) []string {
 	var d struct {
 		Panels []struct {
@@ -186,10 +187,9 @@ func dashboard(t *testing.T) []string {
 	return all
 }
 
-// A rule is one of alerts.yml.
+// A rule is an alert in alerts.yml.
 type rule struct{ Alert, Expr string }
 
-// alerts returns the rules of alerts.yml.
 func alerts(t *testing.T) []rule {
 	var a struct {
 		Groups []struct{ Rules []rule }

@@ -1,4 +1,4 @@
-// Package recipes has the code of docs/recipes.md.
+// Package recipes contains the code that docs/recipes.md shows.
 package recipes
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// CleanUp is called every ten minutes in each replica, and runs the job in one of them.
+// CleanUp runs the job in only one of the replicas. Each replica calls CleanUp every ten minutes.
 func CleanUp(ctx context.Context, locker *redlatch.Locker, job func(context.Context) error) error {
 	err := locker.Do(ctx, "clean-up", job, redlatch.WithNoWait(), redlatch.WithMinHold(5*time.Minute))
 	if errors.Is(err, redlatch.ErrTaken) {

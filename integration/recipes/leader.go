@@ -22,7 +22,7 @@ func (l *Leader) Run(ctx context.Context, locker *redlatch.Locker, work func(con
 	})
 }
 
-// Leads reports whether this process is the leader. The context checks the clock; a flag would still be set after a pause of the process.
+// Leads reports whether this process is the leader. The context checks the clock, so this also works after a pause.
 func (l *Leader) Leads() bool {
 	ctx, ok := l.term.Load().(context.Context)
 	return ok && ctx.Err() == nil

@@ -19,7 +19,7 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// Three replicas call CleanUp, and one of them runs the job. Five minutes later it is due again.
+// Three replicas call CleanUp, and one of them runs the job. Five minutes later, the job is due again.
 func TestCleanUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // in virtual time, so that Sleep returns at once
 		server, runs := memory.New(), 0
@@ -38,7 +38,7 @@ func TestCleanUp(t *testing.T) {
 	})
 }
 
-// The same with the program's own client, and a Redis server that is written in Go.
+// miniredis is a Redis server that is written in Go. Tests can connect to it with the program's own client library.
 func TestCleanUpOnMiniredis(t *testing.T) {
 	server, runs := miniredis.RunT(t), 0
 	client := redis.NewClient(&redis.Options{Addr: server.Addr()})
@@ -57,7 +57,7 @@ func TestCleanUpOnMiniredis(t *testing.T) {
 	}
 }
 
-// A job that fails is run by the next replica.
+// If the job fails, the next replica runs it again.
 func TestCleanUpFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, failure := memory.New(), errors.New("the disk is full")
@@ -69,7 +69,7 @@ func TestCleanUpFails(t *testing.T) {
 	})
 }
 
-// newLocker returns the Locker of a replica on these servers.
+// newLocker returns the Locker of a replica that uses these servers.
 func newLocker(servers []*memory.Node) *redlatch.Locker {
 	var pools []pool.Pool
 	for _, s := range servers {
@@ -78,8 +78,8 @@ func newLocker(servers []*memory.Node) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// Three replicas whose clocks differ by 150 ms have a job of 10 ms that is due every second. It runs five times in five seconds, also if
-// a replica ends meanwhile.
+// Three replicas schedule a job that takes 10 ms and is due every second. The clocks of the replicas differ by up to
+// 150 ms. The job runs five times in five seconds, even though one replica stops during this time.
 func TestSchedulers(t *testing.T) {
 	for _, servers := range [][]*memory.Node{{memory.New()}, {memory.New(), memory.New(), memory.New()}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestSchedulers(t *testing.T) {
 	}
 }
 
-// One replica leads, and runs the jobs. The next one leads as soon as the first has ended.
+// One replica is the leader, and runs the jobs. When this replica ends, another replica immediately becomes the leader.
 func TestLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, replicas := memory.New(), make([]Leader, 2)
@@ -133,7 +133,7 @@ func TestLeader(t *testing.T) {
 				replicas[i].ServeHTTP(health, nil)
 				leads := health.Body.String() == "{\"leader\": true}\n"
 				if leads != (i == leader) || leads != (replicas[i].IsLeader(t.Context()) == nil) {
-					t.Errorf("replica %d says %s, and replica %d leads", i, health.Body, leader)
+					t.Errorf("replica %d reports %s, but replica %d leads", i, health.Body, leader)
 				}
 			}
 			stop[leader]()
@@ -142,7 +142,7 @@ func TestLeader(t *testing.T) {
 	})
 }
 
-// Two processes that acquire the same locks in opposite order do not wait for each other for ever.
+// Two processes that acquire the same locks in opposite order do not deadlock.
 func TestDoAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := memory.New()

@@ -6,11 +6,11 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// The scripts keep the contract of a node, as every driver has to on a real server.
+// The scripts on miniredis fulfil the contract of pool.Pool, like the drivers on real servers.
 func TestConformance(t *testing.T) {
 	t.Run("node", func(t *testing.T) { pooltest.Run(t, NewServer(t).Node(t)) })
 	t.Run("fencing tokens and the restart guard", func(t *testing.T) { pooltest.RunFences(t, NewServer(t).Node(t)) })
-	t.Run("wait queue", func(t *testing.T) { pooltest.RunLine(t, NewServer(t).Node(t)) })
+	t.Run("wait queue", func(t *testing.T) { pooltest.RunQueue(t, NewServer(t).Node(t)) })
 	t.Run("registrations", func(t *testing.T) { pooltest.RunRegistrar(t, NewServer(t).Node(t)) })
 	t.Run("registrations on a server that has lost its name", func(t *testing.T) { pooltest.RunRegistrarKnown(t, NewServer(t).Node(t)) })
 }

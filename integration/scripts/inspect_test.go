@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// wantsDryRun checks the error of a dry run, and that the dry run changes nothing.
+// wantsDryRun checks the error of a dry run, and that the dry run changes no keys.
 func (w *world) wantsDryRun(want string, req pool.Request) {
 	w.Helper()
 	before := fmt.Sprint(w.Keys())
@@ -22,9 +22,10 @@ func (w *world) wantsDryRun(want string, req pool.Request) {
 	}
 }
 
-// Every command that a lock needs is reported if the user may not run it, whether or not a client holds the lock.
+// A dry run reports all commands that a lock needs but the user may not run. The report does not depend on whether a
+// client holds the lock.
 func TestDryRunReportsDeniedCommands(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		lock := request(pool.Acquire, "other")
 		queue, fence := lock, lock
 		queue.Wait, fence.Fenced = true, true
@@ -45,7 +46,7 @@ func TestDryRunReportsDeniedCommands(t *testing.T) {
 
 		w.Deny()
 		w.listen("in")
-		w.wants(pool.Answer{State: pool.Yes, Fence: began + 1}, fence)
+		w.wants(pool.Answer{State: pool.Yes, Fence: bubbleStart + 1}, fence)
 		w.join(waits("waiter", "in"))
 		wants(lock, "GET", "SET")
 		wants(queue, "PTTL", "TIME", "ZADD", "ZRANGE", "ZRANK", "ZREM", "PUBSUB")
@@ -53,9 +54,9 @@ func TestDryRunReportsDeniedCommands(t *testing.T) {
 	})
 }
 
-// The guard counts from its first question. Without a duration, nothing is asked.
+// The waiting time of the restart guard starts with the first call of Guard that has a duration other than 0.
 func TestDryRunOfGuard(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		wants := func(want error, d time.Duration) {
 			t.Helper()
 			if err := w.node.Guard(context.Background(), time.Second, "k", d); !errors.Is(err, want) {
@@ -68,6 +69,6 @@ func TestDryRunOfGuard(t *testing.T) {
 		time.Sleep(time.Second)
 		wants(nil, time.Second)
 		wants(pool.ErrQuarantined, 2*time.Second)
-		w.wantsKeys(guard + " = a1 b1 0 946684800000, for ever")
+		w.wantsKeys(guardKey + " = a1 b1 0 946684800000, for ever")
 	})
 }

@@ -16,7 +16,7 @@ const (
 )
 
 func TestAcquire(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		mine, theirs := request(pool.Acquire, "mine"), request(pool.Acquire, "theirs")
 		mine.Explain, theirs.Explain = true, true
 		w.wants(pool.Answer{State: pool.Yes}, mine)
@@ -39,7 +39,7 @@ func TestAcquire(t *testing.T) {
 }
 
 func TestCheck(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		mine, theirs := request(pool.Check, "mine"), request(pool.Check, "theirs")
 		w.wants(pool.Answer{State: pool.Absent}, mine)
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "mine"))
@@ -54,7 +54,7 @@ func TestCheck(t *testing.T) {
 }
 
 func TestExtend(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		mine, theirs := request(pool.Extend, "mine"), request(pool.Extend, "theirs")
 		w.wants(pool.Answer{State: pool.Absent}, mine)
 		w.wantsKeys()
@@ -68,7 +68,7 @@ func TestExtend(t *testing.T) {
 }
 
 func TestRelease(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		mine, theirs := request(pool.Release, "mine"), request(pool.Release, "theirs")
 		w.wants(pool.Answer{State: pool.Absent}, mine)
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "mine"))
@@ -80,7 +80,7 @@ func TestRelease(t *testing.T) {
 }
 
 func TestForceRelease(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		force := func(want pool.Answer, owner string) {
 			t.Helper()
 			if got, err := w.node.ForceRelease(context.Background(), time.Second, "k", owner, "operator", 250*ms); got != want || err != nil {
@@ -98,7 +98,7 @@ func TestForceRelease(t *testing.T) {
 		w.wantsKeys("k = holder, 800ms")
 		force(pool.Answer{State: pool.Yes, TTL: 800 * ms}, "holder")
 		w.wantsKeys("k = operator, 1.05s")
-		time.Sleep(1050*ms - 500*us) // less than a millisecond is left
+		time.Sleep(1050*ms - 500*us) // the lock expires in less than a millisecond
 		force(pool.Answer{State: pool.Yes}, "operator")
 		w.wantsKeys("k = operator, 250ms")
 		w.Set("k", "holder")
@@ -108,7 +108,7 @@ func TestForceRelease(t *testing.T) {
 }
 
 func TestRecord(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		wants := func(want, name string) {
 			t.Helper()
 			if got, err := w.node.Record(context.Background(), time.Second, name); fmt.Sprint(got) != want || err != nil {
@@ -125,21 +125,21 @@ func TestRecord(t *testing.T) {
 		w.wants(pool.Answer{State: pool.Other, TTL: 1499 * ms, Owner: "holder", Place: pool.Joined}, polls)
 		time.Sleep(700*ms - 3*us)
 		wants("{true holder 800ms 2 [{listens 700ms true} {polls 699.997ms false}]}", "k")
-		w.wantsReply("[1 holder 800 2 listens 700000 1]", "record", 2, "k", line, 1)
+		w.wantsReply("[1 holder 800 2 listens 700000 1]", "record", 2, "k", queueKey, 1)
 		for _, denied := range []string{"TIME", "ZCARD", "ZRANGE"} {
 			w.Deny(denied)
 			wants("{true holder 800ms 0 []}", "k")
 		}
 		w.Deny("PTTL")
-		w.wantsReply("[1 holder -2 2 listens 700000 1]", "record", 2, "k", line, 1)
+		w.wantsReply("[1 holder -2 2 listens 700000 1]", "record", 2, "k", queueKey, 1)
 		w.Deny()
 		wants("{false  0s 0 []}", "no queue}")
 	})
 }
 
-// Scripts run no command that a request does not need.
+// Scripts run only the commands that a request needs.
 func TestCommands(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		wants := func(want string, req pool.Request) {
 			t.Helper()
 			w.node.Ask(context.Background(), req)
@@ -156,11 +156,11 @@ func TestCommands(t *testing.T) {
 		wants("EVALSHA GET PEXPIRE", request(pool.Extend, "a"))
 		wants("EVALSHA GET SET PUBSUB PTTL TIME ZADD PEXPIRE", waits("b", "in"))
 		wants("EVALSHA GET SET PUBSUB PTTL TIME ZADD PEXPIRE ZRANGE", again(waits("b", "in")))
-		wants("EVALSHA GET ZPOPMIN PUBLISH SET", hands("a", ""))
+		wants("EVALSHA GET ZPOPMIN PUBLISH SET", handOver("a", ""))
 		wants("EVALSHA GET SET", again(waits("b", "in")))
 		wants("EVALSHA GET PTTL PEXPIRE SET", retains("b", time.Minute))
 		wants("EVALSHA GET", retains("b", time.Minute))
-		wants("EVALSHA GET ZPOPMIN DEL", hands("kept", ""))
+		wants("EVALSHA GET ZPOPMIN DEL", handOver("kept", ""))
 
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "a"))
 		w.join(waits("polls", ""), waits("listens", "in"))

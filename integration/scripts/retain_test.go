@@ -7,9 +7,10 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// retains returns a request to release the lock "k", and to retain it as "kept" for the given time from now on.
+// The function retains returns a request that releases the lock "k", but retains its key. The retained key has the
+// value "kept", and expires after the duration d.
 func retains(value string, d time.Duration) pool.Request {
-	req := hands(value, "")
+	req := handOver(value, "")
 	req.RetainAs, req.RetainUntil = "kept", time.Now().Add(d)
 	return req
 }
@@ -18,7 +19,7 @@ var retained = pool.Answer{State: pool.Yes, Retained: true}
 
 // Late requests of the last holder do not change the key of a retained lock.
 func TestRetain(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		retain := retains("holder", 800*ms)
 		w.wants(pool.Answer{State: pool.Absent}, retain)
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
@@ -32,7 +33,7 @@ func TestRetain(t *testing.T) {
 		w.wants(retained, retains("holder", time.Minute))
 		w.wants(pool.Answer{State: pool.Other}, request(pool.Extend, "holder"))
 		w.wants(pool.Answer{State: pool.Other}, request(pool.Release, "holder"))
-		w.wants(pool.Answer{State: pool.Other}, hands("holder", ""))
+		w.wants(pool.Answer{State: pool.Other}, handOver("holder", ""))
 		w.wants(pool.Answer{State: pool.Other}, retains("holder", 0))
 		w.wantsKeys("k = kept, 401ms")
 		time.Sleep(401 * ms)
@@ -44,9 +45,9 @@ func TestRetain(t *testing.T) {
 	})
 }
 
-// Clients that wait for a retained lock stay in the queue. The first one that listens is notified only if the
-// key expires earlier than before.
-func TestRetainNotifiesOfAnEarlierEnd(t *testing.T) {
+// Clients that wait for a retained lock stay in the queue. The server notifies the first client that listens, but only
+// if the key now expires earlier than before.
+func TestRetainNotifiesOfEarlierExpiry(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		left   time.Duration
@@ -59,7 +60,7 @@ func TestRetainNotifiesOfAnEarlierEnd(t *testing.T) {
 		{"not known", time.Minute, "PTTL", []string{"c"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			virtually(t, func(w *world) {
+			inVirtualTime(t, func(w *world) {
 				gone, in := w.listen("gone"), w.listen("in")
 				w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
 				w.join(waits("a", ""), waits("b", "gone"), waits("c", "in"), waits("d", "in"))
@@ -71,28 +72,28 @@ func TestRetainNotifiesOfAnEarlierEnd(t *testing.T) {
 				w.wants(retained, retains("holder", ms))
 				in.wants()
 				w.wantsKeys("k = kept, "+test.left.String(),
-					line+` = " a" 946684800000000, "gone b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.999999s`)
+					queueKey+` = " a" 946684800000000, "gone b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.999999s`)
 			})
 		})
 	}
 }
 
-// A key without a time to live is retained, too. It then has one.
+// A key can be retained even if it never expires. The retained key then has a time to live.
 func TestRetainOfAKeyThatNeverExpires(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")
 		w.Set("k", "holder")
 		w.join(waits("a", "in"))
 		w.wants(retained, retains("holder", time.Minute))
 		in.wants("a")
-		w.wantsKeys("k = kept, 1m0s", line+` = "in a" 946684800000000, 1m29.999999s`)
+		w.wantsKeys("k = kept, 1m0s", queueKey+` = "in a" 946684800000000, 1m29.999999s`)
 	})
 }
 
-// A client that may be in the queue leaves the queue, whether it had the lock or not. If it was the first
-// one, the next client that listens is notified.
+// A release that retains the key also removes the client from the queue. It does so even if the client does not have
+// the lock. If this client was the first in the queue, the server notifies the next client that listens.
 func TestRetainLeavesTheQueue(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")
 		leaves := func(value string) pool.Request {
 			req := again(retains(value, time.Minute))
@@ -109,16 +110,16 @@ func TestRetainLeavesTheQueue(t *testing.T) {
 		w.SetTTL("k", time.Second)
 		w.wants(retained, leaves("holder2"))
 		in.wants("d")
-		w.wantsKeys("k = kept, 1m0s", line+` = " c" 946684800000003, "in d" 946684800000004, 1m29.999999s`)
+		w.wantsKeys("k = kept, 1m0s", queueKey+` = " c" 946684800000003, "in d" 946684800000004, 1m29.999999s`)
 		w.wants(retained, leaves("d"))
 		in.wants()
-		w.wantsKeys("k = kept, 1m0s", line+` = " c" 946684800000003, 1m29.999999s`)
+		w.wantsKeys("k = kept, 1m0s", queueKey+` = " c" 946684800000003, 1m29.999999s`)
 	})
 }
 
-// The key is retained even if the server rejects the wait queue or its commands.
+// The key is retained even if the server rejects the commands for the wait queue.
 func TestRetainWithoutTheQueue(t *testing.T) {
-	virtually(t, func(w *world) {
+	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")
 		retain := again(retains("holder", time.Second))
 		for _, denied := range [][]string{{"ZRANGE", "ZREM", "PTTL"}, {"ZRANGE", "ZREM", "PTTL", "PUBLISH"}, {"PUBLISH"}} {

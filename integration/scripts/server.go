@@ -1,5 +1,5 @@
-// Package scripts tests the Lua scripts of package pool on a server that is written in Go, so that
-// the tests need no Docker, and times are exact.
+// Package scripts tests the Lua scripts of package pool on miniredis, a Redis server that is written in Go. The tests
+// need no Docker. They run in virtual time, so they can check times exactly.
 package scripts
 
 import (
@@ -18,8 +18,8 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// A Server is a miniredis whose keys expire by its clock, and that reports the ids that the restart
-// guard and the fencing tokens need. In a synctest bubble its clock is that of the bubble.
+// A Server is a miniredis server whose keys expire as time passes. It also reports the ids that the restart guard and
+// the fencing tokens need. In a synctest bubble, the server uses the clock of the bubble.
 type Server struct {
 	*miniredis.Miniredis
 
@@ -27,14 +27,14 @@ type Server struct {
 	ids      IDs               // guarded by mu
 	stats    string            // guarded by mu
 	denied   map[string]string // the error for each command that the user may not run; guarded by mu
-	commands []string          // since Commands was called; guarded by mu
+	commands []string          // the commands since the last call of Commands; guarded by mu
 }
 
-// IDs are what INFO reports of a server's history.
+// IDs contains the ids in the server's reply to INFO.
 type IDs struct {
 	Run          string // changes at each start
 	Replication  string // changes when the server may have lost writes
-	SecondOffset int    // -1, or what the server has received under its former replication id
+	SecondOffset int    // the offset up to which the previous replication id is valid, or -1
 }
 
 // NewServer starts a server that stops when the test ends.
@@ -47,21 +47,21 @@ func NewServer(t testing.TB) *Server {
 	return s
 }
 
-// SetIDs changes what INFO reports.
+// SetIDs sets the ids that INFO reports.
 func (s *Server) SetIDs(ids IDs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ids = ids
 }
 
-// SetStats changes what INFO reports of the commands that the server has run.
+// SetStats sets the text that INFO commandstats reports.
 func (s *Server) SetStats(stats string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stats = stats
 }
 
-// Deny makes the server refuse the commands, also within scripts; and no others.
+// Deny makes the server reject the given commands, also in scripts. The server accepts all other commands.
 func (s *Server) Deny(commands ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +71,8 @@ func (s *Server) Deny(commands ...string) {
 	}
 }
 
-// Commands returns the names of all commands since its last call, with those that scripts have run.
+// Commands returns the names of all commands that the server has received since the last call of Commands. The result
+// includes commands that scripts have run.
 func (s *Server) Commands() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,7 +81,8 @@ func (s *Server) Commands() []string {
 	return commands
 }
 
-// answer answers the commands that miniredis does not serve as a Redis server does.
+// answer replies to denied commands, and to INFO for sections that miniredis does not support. It returns false for all
+// other commands.
 func (s *Server) answer(c *server.Peer, command string, args ...string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -114,15 +116,15 @@ func (s *Server) dial(t testing.TB) redis.Conn {
 	return redis.NewConn(conn, 0, 0)
 }
 
-// Node returns the server as a node of package pool.
+// Node returns a node of package pool that uses the server.
 func (s *Server) Node(t testing.TB) *pool.Redis {
 	p := &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return s.dial(t), nil }}
 	t.Cleanup(func() { p.Close() })
 	return pool.NewRedis(redigo.NewPool(p).(interface{ Commander() pool.Commander }).Commander())
 }
 
-// Keys describes all keys, in their order: a string by its value, a sorted set by its members and
-// their scores, and each by its time to live.
+// Keys describes all keys in the order of their names. A description contains the time to live of the key. It also
+// contains the value of a string, or the members and scores of a sorted set.
 func (s *Server) Keys() []string {
 	var keys []string
 	for _, key := range s.Miniredis.Keys() {

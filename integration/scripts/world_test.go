@@ -13,39 +13,39 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The keys that the scripts use for the lock "k", and for the server.
+// The scripts use these keys for the lock "k", and for the server itself.
 const (
-	line           = "k:redlatch:{k}:queue"
-	counter        = "k:redlatch:{k}:fence"
-	guard          = "{redlatch}:guard"
-	serverName     = "{redlatch}:node"
-	configurations = "{redlatch}:configurations"
+	queueKey          = "k:redlatch:{k}:queue"
+	fenceKey          = "k:redlatch:{k}:fence"
+	guardKey          = "{redlatch}:guard"
+	serverNameKey     = "{redlatch}:node"
+	configurationsKey = "{redlatch}:configurations"
 )
 
-// began is the clock of a bubble when it begins, in microseconds.
-const began = 946_684_800_000_000
+// bubbleStart is the time at which the clock of a synctest bubble starts, in microseconds since 1970.
+const bubbleStart = 946_684_800_000_000
 
-// world is a server in virtual time.
+// A world contains a test and its server, which runs in virtual time.
 type world struct {
 	*testing.T
 	*Server
 	node *pool.Redis
 }
 
-// virtually runs a test in a bubble with a server that has no keys.
-func virtually(t *testing.T, test func(w *world)) {
+// inVirtualTime runs the test in a synctest bubble, with an empty server.
+func inVirtualTime(t *testing.T, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewServer(t)
 		test(&world{t, s, s.Node(t)})
 	})
 }
 
-// request returns a request of the value about the lock "k", with an expiry of 1500 ms.
+// request returns a request for the lock "k" with the given value, and with an expiry of 1500 ms.
 func request(op pool.Op, value string) pool.Request {
 	return pool.Request{Op: op, Name: "k", Value: value, Expiry: 1500 * time.Millisecond}
 }
 
-// wants checks the answer to a request.
+// The method wants sends a request and checks the answer.
 func (w *world) wants(want pool.Answer, req pool.Request) {
 	w.Helper()
 	if got, err := w.node.Ask(context.Background(), req); got != want || err != nil {
@@ -62,15 +62,15 @@ func (w *world) wantsRefusal(message string, req pool.Request) {
 	}
 }
 
-// wantsKeys checks all that the server keeps.
+// wantsKeys checks the description of all keys on the server.
 func (w *world) wantsKeys(want ...string) {
 	w.Helper()
 	if got := w.Keys(); !slices.Equal(got, want) {
-		w.Errorf("the server keeps\n%q, want\n%q", got, want)
+		w.Errorf("got the keys\n%q, want\n%q", got, want)
 	}
 }
 
-// wantsReply runs a script by itself, and checks its reply.
+// wantsReply runs a script directly, and checks its reply.
 func (w *world) wantsReply(want, script string, keysAndArgs ...any) {
 	w.Helper()
 	args := append([]any{"EVAL", pool.Scripts()[script].Text}, keysAndArgs...)
@@ -80,7 +80,7 @@ func (w *world) wantsReply(want, script string, keysAndArgs ...any) {
 	}
 }
 
-// inbox is a subscription to a channel.
+// An inbox is a subscription to a channel.
 type inbox struct {
 	w        *world
 	mu       sync.Mutex
@@ -88,7 +88,7 @@ type inbox struct {
 	leave    func()
 }
 
-// listen subscribes to the channel until the test ends, or leave is called.
+// listen subscribes to the channel. The subscription ends when the test ends or the function leave is called.
 func (w *world) listen(channel string) *inbox {
 	in := &inbox{w: w}
 	s := w.NewSubscriber()
@@ -105,14 +105,14 @@ func (w *world) listen(channel string) *inbox {
 	return in
 }
 
-// wants checks the messages since the last call.
+// The method wants checks the messages that have arrived since its last call.
 func (in *inbox) wants(want ...string) {
 	in.w.Helper()
 	synctest.Wait()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if !slices.Equal(in.messages, want) {
-		in.w.Errorf("the messages are %q, want %q", in.messages, want)
+		in.w.Errorf("got the messages %q, want %q", in.messages, want)
 	}
 	in.messages = nil
 }

@@ -10,13 +10,14 @@ import (
 // slots is the number of slots in a Redis Cluster.
 const slots = 16384
 
-// Cluster returns a Redis Cluster of n servers, which are the test's own as those of [Group.Spare] are. All have the same number of
-// slots, and the first server has the lowest. Clients are directed to the addresses inside the network of the containers.
+// Cluster starts a Redis Cluster of n servers. The servers are removed when the test ends. The slots are divided
+// equally among the servers, and the first server owns the lowest slots. The cluster redirects clients to the IP
+// addresses of the containers.
 func (g *Group) Cluster(t TB, n int) []*Server {
 	t.Helper()
-	nodes := g.spare(t, n, append([]string{"--cluster-enabled", "yes"}, nothing...))
+	nodes := g.spare(t, n, append([]string{"--cluster-enabled", "yes"}, noPersistence...))
 	for i, s := range nodes {
-		address, err := s.Inside()
+		address, err := s.ContainerIP()
 		if err == nil {
 			err = s.send([]any{"CONFIG", "SET", "cluster-announce-ip", address}, []any{"CLUSTER", "ADDSLOTSRANGE", slots * i / n, slots*(i+1)/n - 1})
 		}
@@ -35,7 +36,8 @@ func (g *Group) Cluster(t TB, n int) []*Server {
 	return nodes
 }
 
-// servesCluster returns an error if the server does not know an owner of every slot.
+// servesCluster returns an error if the Redis Cluster is not ready yet. The cluster is ready when each slot has an
+// owner.
 func (s *Server) servesCluster() error {
 	info, err := redis.String(s.Do("CLUSTER", "INFO"))
 	if err == nil && !strings.Contains(info, "cluster_state:ok") {
@@ -44,8 +46,9 @@ func (s *Server) servesCluster() error {
 	return err
 }
 
-// MoveSlot moves a slot to another server of the same Redis Cluster, as redis-cli --cluster reshard does: it moves the given number of
-// keys at a time. It calls between before each of these steps, and after the last one.
+// MoveSlot moves a slot to another server of the same Redis Cluster, in the same way as redis-cli --cluster reshard. It
+// moves the keys in several steps, and the argument keys is the number of keys in each step. Before each step and after
+// the last step, it calls the function between.
 func (s *Server) MoveSlot(slot int, to *Server, keys int, between func()) error {
 	source, err := redis.String(s.Do("CLUSTER", "MYID"))
 	if err != nil {
@@ -55,7 +58,7 @@ func (s *Server) MoveSlot(slot int, to *Server, keys int, between func()) error 
 	if err != nil {
 		return err
 	}
-	address, err := to.Inside()
+	address, err := to.ContainerIP()
 	if err != nil {
 		return err
 	}

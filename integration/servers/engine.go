@@ -1,12 +1,12 @@
-// Package servers starts real Redis and Valkey servers in containers, and does
-// to them what happens to servers: they are paused, killed, started again, and
-// cut off from the network.
+// Package servers starts real Redis and Valkey servers in containers. It can pause, kill and restart them, and
+// disconnect them from the network.
 //
-// An [Engine] keeps at most [Max] containers of an image for as many tests as use
-// that at once, for as long as the program runs; they are emptied for each test. All
-// of them are gone when it ends, however it ends: [Engine.Close] removes them, the process that
-// [Engine.Guard] starts does so if Close is not reached, and the engine itself
-// stops them when their lifetime is over.
+// An [Engine] reuses its containers for later tests, and deletes the data of the servers before each test. A test can
+// use up to [Max] servers of the same image.
+//
+// [Engine.Close] removes all containers. If the program crashes before it calls Close, the process that [Engine.Guard]
+// has started removes the containers. If this process crashes, too, a later run removes the containers: [Find] removes
+// each container whose lifetime is over.
 package servers
 
 import (
@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,40 +24,44 @@ import (
 
 	"github.com/ory/dockertest/v3"
 	dc "github.com/ory/dockertest/v3/docker"
+	"golang.org/x/sync/errgroup"
 )
 
-// ErrNoEngine is matched by the error of Find if nothing listens where a Docker
-// engine listens by default, and no other place was named.
+// ErrNoEngine means that no Docker engine listens at the default address, and that no environment variable contains
+// another address. The error of [Find] matches ErrNoEngine.
 var ErrNoEngine = errors.New("no Docker engine")
 
 const (
-	// Every container is labelled with the run it belongs to, and with when it
-	// has outlived it, in Unix seconds.
+	// Each container has two labels. They contain the ID of the run that has started the container, and the end of the
+	// container's lifetime in Unix seconds.
 	runLabel      = "redlatch.integration.run"
 	deadlineLabel = "redlatch.integration.deadline"
 
 	pingTimeout = 10 * time.Second
 	pullTimeout = 5 * time.Minute
+
+	removals      = 4 // how many containers removeAll removes at the same time
+	removeTimeout = time.Minute
 )
 
-// An Engine is a Docker engine, and the containers that this run has on it. It
-// may be used by several goroutines at once.
+// An Engine manages the containers of this run on a Docker engine. It is safe for concurrent use.
 type Engine struct {
 	docker   *dockertest.Pool
 	run      string
 	lifetime time.Duration
 
 	mu   sync.Mutex
-	free map[string][]*Group // those that no test has, by image; guarded by mu
+	free map[string][]*Group // the groups that no test uses, keyed by image; guarded by mu
 	used int                 // how many containers have been started; guarded by mu
 }
 
-// Find returns the Docker engine that DOCKER_HOST names, or else the one that
-// listens in the default place. Its containers are stopped after lifetime at
-// the latest. What earlier runs have left behind is removed.
+// Find returns the Docker engine at the address in the environment variable DOCKER_HOST, or at the default address. The
+// containers of this run get the given lifetime. Find removes a container of an earlier run if the container's lifetime
+// is over.
 //
-// Its error matches [ErrNoEngine] if there is none. An engine that is there, or
-// was named, and does not answer well is another error.
+// If there is no engine, the error matches [ErrNoEngine]. If an engine exists but does not work, Find returns a
+// different error. It also returns a different error if the environment contains the address of an engine that does not
+// answer.
 func Find(lifetime time.Duration) (*Engine, error) {
 	docker, err := dockertest.NewPool("")
 	if err != nil {
@@ -65,11 +70,11 @@ func Find(lifetime time.Duration) (*Engine, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), pingTimeout)
 	defer cancel()
 	if err := docker.Client.PingWithContext(ctx); err != nil {
-		where := docker.Client.Endpoint()
+		endpoint := docker.Client.Endpoint()
 		if !named() && (errors.Is(err, dc.ErrConnectionRefused) || errors.Is(err, syscall.ENOENT)) {
-			return nil, fmt.Errorf("%w at %s", ErrNoEngine, where)
+			return nil, fmt.Errorf("%w at %s", ErrNoEngine, endpoint)
 		}
-		return nil, fmt.Errorf("the Docker engine at %s does not work: %w", where, err)
+		return nil, fmt.Errorf("the Docker engine at %s does not work: %w", endpoint, err)
 	}
 	e := &Engine{
 		docker:   docker,
@@ -80,7 +85,7 @@ func Find(lifetime time.Duration) (*Engine, error) {
 	return e, e.sweep()
 }
 
-// named reports whether the environment says where the engine is.
+// named reports whether an environment variable selects a Docker engine.
 func named() bool {
 	for _, name := range []string{"DOCKER_HOST", "DOCKER_URL", "DOCKER_MACHINE_NAME"} {
 		if os.Getenv(name) != "" {
@@ -90,8 +95,7 @@ func named() bool {
 	return false
 }
 
-// Need makes sure that the engine has the images, pulling those that it lacks.
-// The error names the first that is missing and cannot be pulled.
+// Need pulls the images that the engine does not have. The error names the first image that cannot be pulled.
 func (e *Engine) Need(images ...string) error {
 	for _, image := range images {
 		_, err := e.docker.Client.InspectImage(image)
@@ -116,7 +120,7 @@ func (e *Engine) pull(image string) error {
 	return nil
 }
 
-// split cuts an image's name into repository and tag.
+// split splits the name of an image into repository and tag.
 func split(image string) (repository, tag string) {
 	i := strings.LastIndexByte(image, ':')
 	return image[:i], image[i+1:]
@@ -124,9 +128,9 @@ func split(image string) (repository, tag string) {
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
-// Lease returns servers of an image for the test t alone, and takes them back, in good health,
-// when t ends. It never waits for those that another test has: that one may wait for its own
-// subtests, and those for a place among the tests that run side by side.
+// Lease returns a group of servers that only the test t uses. When t ends, the servers are repaired and can be used by
+// another test. Lease never waits for the servers of another test, because that could cause a deadlock. The other test
+// may wait for its subtests, and these subtests cannot start while too many tests run in parallel.
 func (e *Engine) Lease(t TB, image string) *Group {
 	t.Helper()
 	e.mu.Lock()
@@ -136,7 +140,7 @@ func (e *Engine) Lease(t TB, image string) *Group {
 		g, e.free[image] = free[len(free)-1], free[:len(free)-1]
 	}
 	t.Cleanup(func() {
-		g.heal()
+		g.repair()
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.free[image] = append(e.free[image], g)
@@ -144,8 +148,8 @@ func (e *Engine) Lease(t TB, image string) *Group {
 	return g
 }
 
-// Close removes every container of this run. It returns how many there have
-// been, and how many are left all the same.
+// Close removes all containers of this run. It returns how many containers were started, and how many could not be
+// removed.
 func (e *Engine) Close() (used, left int, err error) {
 	err = e.purge(e.run)
 	mine, listErr := e.list(runLabel + "=" + e.run)
@@ -154,7 +158,7 @@ func (e *Engine) Close() (used, left int, err error) {
 	return e.used, len(mine), errors.Join(err, listErr)
 }
 
-// list returns the containers with the label, also those that do not run.
+// list returns all containers with the label, including stopped containers.
 func (e *Engine) list(label string) ([]dc.APIContainers, error) {
 	containers, err := e.docker.Client.ListContainers(dc.ListContainersOptions{
 		All:     true,
@@ -166,44 +170,55 @@ func (e *Engine) list(label string) ([]dc.APIContainers, error) {
 	return containers, nil
 }
 
-// purge removes the containers of a run, all at once.
+// purge removes the containers of a run.
 func (e *Engine) purge(run string) error {
 	containers, err := e.list(runLabel + "=" + run)
 	if err != nil {
 		return err
 	}
-	errs := make([]error, len(containers))
-	var group sync.WaitGroup
-	for i, c := range containers {
-		group.Go(func() { errs[i] = e.remove(c.ID) })
-	}
-	group.Wait()
-	return errors.Join(errs...)
+	return e.removeAll(containers)
 }
 
-// sweep removes what runs that are over have left behind.
+// sweep removes the containers of earlier runs whose lifetime is over.
 func (e *Engine) sweep() error {
 	containers, err := e.list(deadlineLabel)
 	if err != nil {
 		return err
 	}
-	var errs []error
-	for _, c := range containers {
+	return e.removeAll(slices.DeleteFunc(containers, func(c dc.APIContainers) bool {
 		deadline, err := strconv.ParseInt(c.Labels[deadlineLabel], 10, 64)
-		if err != nil || time.Now().Unix() > deadline {
-			errs = append(errs, e.remove(c.ID))
-		}
-	}
-	return errors.Join(errs...)
+		return err == nil && time.Now().Unix() <= deadline
+	}))
 }
 
-// remove removes a container, whatever its state, and its volumes. One that is
-// not there is no error.
-func (e *Engine) remove(idOrName string) error {
-	err := e.docker.Client.RemoveContainer(dc.RemoveContainerOptions{ID: idOrName, Force: true, RemoveVolumes: true})
-	var gone *dc.NoSuchContainer
-	if err != nil && !errors.As(err, &gone) {
-		return fmt.Errorf("removing container %s: %w", idOrName, err)
+// removeAll removes containers, a few at a time: an engine that stops many containers at once on a busy machine can hang
+// forever. After the first error, removeAll returns without removing the other containers.
+func (e *Engine) removeAll(containers []dc.APIContainers) error {
+	group, ctx := errgroup.WithContext(context.Background())
+	group.SetLimit(removals)
+	for _, c := range containers {
+		group.Go(func() error { return e.remove(ctx, c.ID) })
 	}
-	return nil
+	return group.Wait()
+}
+
+// remove removes a container and its volumes, even if the container is running. If the container does not exist, remove
+// returns nil.
+func (e *Engine) remove(ctx context.Context, idOrName string) error {
+	limited, cancel := context.WithTimeout(ctx, removeTimeout)
+	defer cancel()
+	err := e.docker.Client.RemoveContainer(dc.RemoveContainerOptions{
+		ID:            idOrName,
+		Force:         true,
+		RemoveVolumes: true,
+		Context:       limited,
+	})
+	var gone *dc.NoSuchContainer
+	switch {
+	case err == nil, errors.As(err, &gone):
+		return nil
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("the Docker engine has not removed container %s within %v: restart the engine", idOrName, removeTimeout)
+	}
+	return fmt.Errorf("removing container %s: %w", idOrName, err)
 }

@@ -1,39 +1,40 @@
 package servers
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 )
 
-// Max is how many servers a [Group] has at most.
+// Max is the maximum number of servers in a [Group].
 const Max = 5
 
-// durable is the place of the server that keeps its data over a kill: the last,
-// so that only a test that asks for it, or for all, meets it.
+// durable is the index of the server that keeps its data when it is killed. This is the last server. So a test uses it
+// only if the test needs all servers or calls [Group.NodesAndDurable].
 const durable = Max - 1
 
-// TB is what this package uses of a testing.TB.
+// TB contains the methods of testing.TB that this package uses.
 type TB interface {
 	Helper()
 	Cleanup(func())
 	Fatal(args ...any)
 }
 
-// A Group is the servers of one image. They are started when they are first
-// asked for. The test that has leased it uses it from one goroutine.
+// A Group contains the servers of one image. Each server is started when it is needed for the first time. A Group is
+// not safe for concurrent use.
 type Group struct {
 	engine  *Engine
 	image   string
-	servers [Max]*Server // nil where none was started yet
+	servers [Max]*Server // nil if the server has not been started yet
 }
 
 // Image returns the image's name.
 func (g *Group) Image() string { return g.image }
 
-// Nodes returns n servers, in good health, without any key, script, statistics
-// or settings of an earlier test. Of five the last is durable.
+// Nodes returns n running servers, without keys, scripts, statistics or settings of earlier tests. If n is 5, the last
+// server keeps its data when it is killed.
 func (g *Group) Nodes(t TB, n int) []*Server {
 	t.Helper()
 	places := make([]int, n)
@@ -43,8 +44,7 @@ func (g *Group) Nodes(t TB, n int) []*Server {
 	return g.take(t, places)
 }
 
-// NodesAndDurable returns n servers like [Group.Nodes], of which the last keeps
-// its data when it is killed and started again.
+// NodesAndDurable is like [Group.Nodes], but the last of the n servers always keeps its data when it is killed.
 func (g *Group) NodesAndDurable(t TB, n int) []*Server {
 	t.Helper()
 	places := make([]int, n)
@@ -55,7 +55,7 @@ func (g *Group) NodesAndDurable(t TB, n int) []*Server {
 	return g.take(t, places)
 }
 
-// take returns the servers at the given places.
+// take returns the servers with the given indices.
 func (g *Group) take(t TB, places []int) []*Server {
 	t.Helper()
 	servers := make([]*Server, len(places))
@@ -74,34 +74,33 @@ func (g *Group) take(t TB, places []int) []*Server {
 	return slices.Clone(servers)
 }
 
-// ready returns s as good as new, or a new server in its place.
+// ready repairs and resets s. If s is nil or cannot be repaired, ready starts a new server instead.
 func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	if s != nil {
-		if s.heal() == nil && s.reset() == nil {
+		if s.repair() == nil && s.reset() == nil {
 			return s, nil
 		}
-		if err := g.engine.remove(s.id()); err != nil {
+		if err := g.engine.remove(context.Background(), s.id()); err != nil {
 			return s, err
 		}
 	}
-	keeps := nothing
+	keeps := noPersistence
 	if durable {
-		keeps = everything
+		keeps = fullPersistence
 	}
 	s, err := g.engine.start(g.image, keeps)
 	if err != nil {
 		return nil, err
 	}
-	return s, s.reset() // of what it was asked while it started
+	return s, s.reset() // removes the statistics of the commands that the server received while it started
 }
 
-// heal undoes what the test has done to the servers. One that does not come
-// back is replaced when it is needed next.
-func (g *Group) heal() {
+// repair ends all faults of the servers. If a server does not recover, ready replaces it when a test needs it again.
+func (g *Group) repair() {
 	var group sync.WaitGroup
 	for _, s := range g.servers {
 		if s != nil {
-			group.Go(func() { s.heal() })
+			group.Go(func() { s.repair() })
 		}
 	}
 	group.Wait()

@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// Guard starts a process that removes this run's containers as soon as this
-// process has ended without doing so: by a panic, a signal, or SIGKILL. The
-// program is this one, with the given addition to its environment; it must call
-// [KeepGuard] with the argument that follows its name.
+// Guard starts a separate guard process. If the program crashes, for example because of a panic or SIGKILL, the guard
+// process removes the containers of this run.
 //
-// The function it returns ends the guard and waits until it has.
+// The guard process runs the same program. The argument environment is an additional environment variable for the guard
+// process, in the form KEY=value. If this variable is set, the program must call [KeepGuard] with os.Args[1].
+//
+// The function stop ends the guard process, and waits until it has ended.
 func (e *Engine) Guard(environment string) (stop func() error, err error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -23,7 +24,7 @@ func (e *Engine) Guard(environment string) (stop func() error, err error) {
 	}
 	guard := exec.Command(program, e.run)
 	guard.Env = append(os.Environ(), environment)
-	end, err := guard.StdinPipe() // whatever ends this process closes it
+	end, err := guard.StdinPipe() // the system closes this pipe when this process ends
 	if err != nil {
 		return nil, fmt.Errorf("starting the guard: %w", err)
 	}
@@ -36,10 +37,11 @@ func (e *Engine) Guard(environment string) (stop func() error, err error) {
 	}, nil
 }
 
-// KeepGuard is the guard's process: it waits for the end of its standard input,
-// and then removes the containers of the given run.
+// KeepGuard is the main function of the guard's process. It waits until its standard input ends, and then removes the
+// containers of the given run.
 func KeepGuard(run string) error {
-	// The signals that end a program at the terminal reach all its processes.
+	// A terminal sends these signals to all processes of this run. The guard must ignore them, because it must run for
+	// longer than the other processes.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	io.Copy(io.Discard, os.Stdin)
 	e, err := Find(0)
@@ -54,6 +56,6 @@ func KeepGuard(run string) error {
 		if err != nil || len(left) == 0 {
 			return err
 		}
-		time.Sleep(time.Second) // the engine may still be creating what it was asked for
+		time.Sleep(time.Second) // the engine may still be creating a container
 	}
 }

@@ -10,7 +10,7 @@ import (
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
-// Install puts a program into /bin of the server's container, which is a host of its own.
+// Install copies a program to /bin in the server's container, so that Run can start it there.
 func (s *Server) Install(file string) error {
 	program, err := os.ReadFile(file)
 	if err != nil {
@@ -21,14 +21,14 @@ func (s *Server) Install(file string) error {
 	if err := w.WriteHeader(&tar.Header{Name: filepath.Base(file), Mode: 0o755, Size: int64(len(program))}); err != nil {
 		return err
 	}
-	w.Write(program) // to memory: it does not fail
+	w.Write(program) // a write to memory does not fail
 	if err := w.Close(); err != nil {
 		return err
 	}
 	return s.engine.docker.Client.UploadToContainer(s.id(), dc.UploadToContainerOptions{InputStream: &archive, Path: "/bin"})
 }
 
-// Run runs a shell script on the server's host, and returns what it prints and its exit status.
+// Run runs a shell script in the server's container. It returns the output and the exit status.
 func (s *Server) Run(script string) (output string, status int, err error) {
 	var out bytes.Buffer
 	status, err = s.resource.Exec([]string{"sh", "-c", script}, dockertest.ExecOptions{StdOut: &out, StdErr: &out})

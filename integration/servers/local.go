@@ -2,44 +2,32 @@ package servers
 
 import (
 	"fmt"
-	"path/filepath"
 	"runtime"
 
 	"github.com/ory/dockertest/v3"
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
-// StartLocal starts a server of the image for measurements: on this machine's own
-// network, so that nothing stands between it and a client, and on the Unix socket
-// that [Socket] names in dir, which must be absolute and which the server's user must
-// be able to write to. It returns when the server answers. The engine must run on this
-// machine's own system. The server is removed with all others by [Engine.Close], but not
-// emptied by anyone.
-func (e *Engine) StartLocal(image, dir string) (*Server, error) {
+// StartLocal starts a server of the image for measurements, and returns when the server answers. The server uses the
+// network of this machine directly, so that no proxy delays its clients. This works only if the Docker engine runs
+// directly on this machine, and not in a virtual machine. [Engine.Close] removes the server.
+func (e *Engine) StartLocal(image string) (*Server, error) {
 	port, err := freePort()
 	if err != nil {
 		return nil, err
 	}
-	inside := "/sockets/" + filepath.Base(Socket(dir, port))
 	resource, err := e.launch(image, &dockertest.RunOptions{
-		Cmd: []string{
-			"--save", "", "--appendonly", "no", "--bind", "127.0.0.1", "--port", port,
-			"--unixsocket", inside, "--unixsocketperm", "777",
-		},
-	}, func(config *dc.HostConfig) {
-		config.NetworkMode = "host"
-		config.Binds = []string{dir + ":/sockets"}
-	})
+		Cmd: []string{"--save", "", "--appendonly", "no", "--bind", "127.0.0.1", "--port", port},
+	}, func(config *dc.HostConfig) { config.NetworkMode = "host" })
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{engine: e, resource: resource, port: port}
-	s.expire()
 	return s, s.await()
 }
 
-// Confine has the server run on the given cores alone, as in "0" or "0-1"; on any if
-// that is "".
+// Confine makes the server run only on the given cores, such as "0" or "0-1". If cores is "", the server can use all
+// cores.
 func (s *Server) Confine(cores string) error {
 	if cores == "" {
 		cores = fmt.Sprintf("0-%d", runtime.NumCPU()-1)
@@ -49,6 +37,3 @@ func (s *Server) Confine(cores string) error {
 	}
 	return nil
 }
-
-// Socket returns the path of the Unix socket, in dir, of the server on the port.
-func Socket(dir, port string) string { return filepath.Join(dir, port+".sock") }

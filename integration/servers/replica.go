@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -8,15 +9,14 @@ import (
 	"sync"
 )
 
-// Spare returns n servers of the image that are the test's own, for what an emptied server would
-// remember: snapshots, and of whom it was a replica. They are removed when the test ends, and are
-// no part of the group.
+// Spare starts n servers that are not part of the group, and removes them when the test ends. Use these servers for
+// tests whose effects cannot be undone, such as snapshots or a replication history.
 func (g *Group) Spare(t TB, n int) []*Server {
 	t.Helper()
-	return g.spare(t, n, nothing)
+	return g.spare(t, n, noPersistence)
 }
 
-// spare is Spare for servers with these options.
+// spare is like Spare, but starts the servers with the given options.
 func (g *Group) spare(t TB, n int, options []string) []*Server {
 	t.Helper()
 	servers, errs := make([]*Server, n), make([]error, n)
@@ -30,7 +30,7 @@ func (g *Group) spare(t TB, n int, options []string) []*Server {
 	t.Cleanup(func() {
 		inParallel(func(i int) {
 			if servers[i] != nil {
-				g.engine.remove(servers[i].id())
+				g.engine.remove(context.Background(), servers[i].id())
 			}
 		})
 	})
@@ -41,10 +41,9 @@ func (g *Group) spare(t TB, n int, options []string) []*Server {
 	return servers
 }
 
-// Follow makes the server a replica of another, and returns when it has all that the
-// other has.
+// Follow makes the server a replica of primary, and returns when the server has received all data.
 func (s *Server) Follow(primary *Server) error {
-	host, err := primary.Inside()
+	host, err := primary.ContainerIP()
 	if err != nil {
 		return err
 	}
@@ -54,7 +53,7 @@ func (s *Server) Follow(primary *Server) error {
 	return retry(func() error {
 		info, err := s.Info("replication")
 		if err == nil && (info["master_link_status"] != "up" || info["master_sync_in_progress"] != "0") {
-			err = fmt.Errorf("%s is no replica of %s: %v", s.Addr(), primary.Addr(), info)
+			err = fmt.Errorf("%s is not a replica of %s yet: %v", s.Addr(), primary.Addr(), info)
 		}
 		return err
 	})
@@ -66,7 +65,7 @@ func (s *Server) Promote() error {
 	return err
 }
 
-// Info returns what the server tells of itself in one section.
+// Info returns the fields of one section of the server's reply to INFO.
 func (s *Server) Info(section string) (map[string]string, error) {
 	reply, err := s.Do("INFO", section)
 	if err != nil {
@@ -82,19 +81,19 @@ func (s *Server) Info(section string) (map[string]string, error) {
 	return info, nil
 }
 
-// Sentinel starts a Sentinel beside the server, that knows the given one as "mymaster", and returns
-// its address when it can be reached. It ends with the server.
+// Sentinel starts a Sentinel in the server's container. The Sentinel monitors master under the name "mymaster". It ends
+// when the container stops. When the Sentinel accepts connections, the method returns its address.
 func (s *Server) Sentinel(master *Server) (addr string, err error) {
-	address, err := master.Inside()
+	address, err := master.ContainerIP()
 	if err != nil {
 		return "", err
 	}
 	config := "port 26379\nsentinel monitor mymaster " + address + " 6379 1\n"
 	start := "printf '" + config + "' >/tmp/sentinel.conf && $(command -v valkey-server || command -v redis-server) /tmp/sentinel.conf --sentinel --daemonize yes"
-	if said, status, err := s.Run(start); err != nil || status != 0 {
-		return "", errors.Join(fmt.Errorf("the Sentinel cannot be started: exit status %d, %s", status, said), err)
+	if output, status, err := s.Run(start); err != nil || status != 0 {
+		return "", errors.Join(fmt.Errorf("the Sentinel cannot be started: exit status %d, %s", status, output), err)
 	}
-	own, err := s.Inside()
+	own, err := s.ContainerIP()
 	if err != nil {
 		return "", err
 	}
@@ -108,8 +107,8 @@ func (s *Server) Sentinel(master *Server) (addr string, err error) {
 	})
 }
 
-// Inside returns the address, without a port, on which other containers reach the server.
-func (s *Server) Inside() (string, error) {
+// ContainerIP returns the IP address at which other containers can connect to the server.
+func (s *Server) ContainerIP() (string, error) {
 	container, err := s.engine.docker.Client.InspectContainer(s.id())
 	if err != nil {
 		return "", err

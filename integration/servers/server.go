@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -19,35 +20,34 @@ const (
 	pollInterval  = 10 * time.Millisecond
 	adminTimeout  = 5 * time.Second
 
-	// Ports are chosen below those that the system gives to clients: else one
-	// of them could take a server's port while the server is down.
+	// The ports of the servers are below the range from which the system assigns ports to clients. Otherwise, a client
+	// could occupy the port of a server that is down.
 	minPort, maxPort = 20000, 32000
 
-	network = "bridge" // that every container is in by default
+	network = "bridge" // the default network of all containers
 )
 
-// A Server is one server in its container. Its methods may be called by one
-// goroutine at a time.
+// A Server is a Redis or Valkey server in its own container. It is not safe for concurrent use.
 type Server struct {
 	engine   *Engine
 	resource *dockertest.Resource
 	port     string
-	settings map[string]string // the original ones, by the names that CONFIG uses
+	settings map[string]string // the original settings; the keys are the parameters of CONFIG
 
-	// What was done to it.
-	paused, down, cut bool
+	// These fields describe the current faults of the server.
+	paused, down, disconnected bool
 }
 
-// pauseAttempts is how often the engine is asked to pause a server at most.
+// pauseAttempts is how often Pause tries to pause a container before it gives up.
 const pauseAttempts = 10
 
-// What a server keeps when it is killed.
+// These options determine which data a server keeps when it is killed.
 var (
-	nothing    = []string{"--save", "", "--appendonly", "no"}
-	everything = []string{"--save", "", "--appendonly", "yes", "--appendfsync", "always"}
+	noPersistence   = []string{"--save", "", "--appendonly", "no"}
+	fullPersistence = []string{"--save", "", "--appendonly", "yes", "--appendfsync", "always"}
 )
 
-// start starts a server of the image with these options, and returns when it answers.
+// start starts a server of the image with the given options, and returns when the server answers.
 func (e *Engine) start(image string, options []string) (*Server, error) {
 	var err error
 	for range startAttempts {
@@ -62,43 +62,41 @@ func (e *Engine) start(image string, options []string) (*Server, error) {
 	return nil, err
 }
 
-// create creates and starts the container. If that fails nothing of it is left.
+// create creates and starts the container. If it fails, it leaves no container behind.
 func (e *Engine) create(image string, options []string) (*Server, error) {
 	port, err := freePort()
 	if err != nil {
 		return nil, err
 	}
 	resource, err := e.launch(image, &dockertest.RunOptions{
-		Cmd:          append([]string{"--repl-diskless-sync-delay", "0"}, options...), // replicas do not wait for others
+		Cmd:          append([]string{"--repl-diskless-sync-delay", "0"}, options...), // do not wait for more replicas
 		PortBindings: map[dc.Port][]dc.PortBinding{"6379/tcp": {{HostIP: "127.0.0.1", HostPort: port}}},
 	}, nil)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{engine: e, resource: resource, port: port}
-	s.expire()
-	return s, nil
+	return &Server{engine: e, resource: resource, port: port}, nil
 }
 
-// launch creates and starts a container of the image as the options and host say, and
-// makes it known as this run's.
+// launch creates and starts a container of the image, with the labels of this run. The function host can change the
+// host configuration of the container. It may be nil.
 func (e *Engine) launch(image string, options *dockertest.RunOptions, host func(*dc.HostConfig)) (*dockertest.Resource, error) {
-	options.Name = fmt.Sprintf("redlatch-%s-%x", e.run, rand.Uint64()) // random, so that no two containers have the same name
+	options.Name = fmt.Sprintf("redlatch-%s-%x", e.run, rand.Uint64()) // random, so that names are unique
 	options.Repository, options.Tag = split(image)
 	options.Labels = map[string]string{
 		runLabel:      e.run,
 		deadlineLabel: strconv.FormatInt(time.Now().Add(e.lifetime).Unix(), 10),
 	}
 	resource, err := e.docker.RunWithOptions(options, func(config *dc.HostConfig) {
-		config.PublishAllPorts = false // a random port would change whenever it is started again
-		config.AutoRemove = false      // it is killed and started again
+		config.PublishAllPorts = false // a random port would change at each start
+		config.AutoRemove = false      // the container must remain after a kill, so that it can be started again
 		config.RestartPolicy = dc.NeverRestart()
 		if host != nil {
 			host(config)
 		}
 	})
 	if err != nil {
-		e.remove(options.Name)
+		e.remove(context.Background(), options.Name)
 		return nil, fmt.Errorf("starting a container: %w", err)
 	}
 	e.mu.Lock()
@@ -107,7 +105,7 @@ func (e *Engine) launch(image string, options *dockertest.RunOptions, host func(
 	return resource, nil
 }
 
-// freePort returns a port of this machine that nobody listens on just now.
+// freePort returns a port of this machine that is not in use.
 func freePort() (string, error) {
 	var err error
 	for range 100 {
@@ -125,12 +123,6 @@ func portTaken(err error) bool {
 		strings.Contains(err.Error(), "address already in use"))
 }
 
-// expire makes the engine stop the container when its lifetime is over, even if
-// this process is gone. It does not outlast the container's end.
-func (s *Server) expire() {
-	s.resource.Expire(uint(s.engine.lifetime / time.Second)) // it has no error to return
-}
-
 // await waits until the server answers.
 func (s *Server) await() error {
 	return retry(func() error {
@@ -142,9 +134,9 @@ func (s *Server) await() error {
 	})
 }
 
-// retry calls f until it returns nil, for as long as a server may take to start. It returns the last error.
+// retry calls f repeatedly, until f returns nil or startTimeout has passed. It returns the last error of f.
 func retry(f func() error) error {
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(pollInterval) { // there is nothing to be told by
+	for deadline := time.Now().Add(startTimeout); ; time.Sleep(pollInterval) { // polls: there is no notification
 		if err := f(); err == nil || time.Now().After(deadline) {
 			return err
 		}
@@ -153,12 +145,11 @@ func retry(f func() error) error {
 
 func (s *Server) id() string { return s.resource.Container.ID }
 
-// Addr returns the address on which the server can be reached. It stays the
-// same whatever is done to the server.
+// Addr returns the address of the server. The address does not change when the server restarts.
 func (s *Server) Addr() string { return net.JoinHostPort("127.0.0.1", s.port) }
 
-// Do sends one command on a connection of its own and returns the reply, as
-// redigo does. It takes a few seconds at most.
+// Do sends a command on a new connection and returns the reply, like the method Do of redigo. It times out after a few
+// seconds.
 func (s *Server) Do(command string, args ...any) (any, error) {
 	conn, err := s.dial()
 	if err != nil {
@@ -188,8 +179,8 @@ func (s *Server) send(commands ...[]any) error {
 	return nil
 }
 
-// reset deletes the server's keys, scripts, users and statistics. It restores the settings that the server had at the first call of
-// reset.
+// reset deletes the server's keys, scripts, users and statistics. It restores the settings that the server had at the
+// first call of reset.
 func (s *Server) reset() error {
 	settings, err := redis.StringMap(s.Do("CONFIG", "GET", "*"))
 	if err != nil {
@@ -216,14 +207,14 @@ func (s *Server) reset() error {
 	return s.send(append(commands, []any{"CONFIG", "RESETSTAT"})...)
 }
 
-// heal undoes what was done to the server.
-func (s *Server) heal() error {
+// repair ends the faults of the server.
+func (s *Server) repair() error {
 	if s.paused {
 		if err := s.Unpause(); err != nil {
 			return err
 		}
 	}
-	if s.cut {
+	if s.disconnected {
 		if err := s.Connect(); err != nil {
 			return err
 		}
@@ -234,12 +225,11 @@ func (s *Server) heal() error {
 	return nil
 }
 
-// Pause stops the server's process: connections to it succeed, and commands are
-// not answered.
+// Pause suspends the server's process. Clients can still connect, but receive no replies.
 func (s *Server) Pause() error {
 	s.paused = true
 	var err error
-	for range pauseAttempts { // now and then the engine cannot, on a busy machine
+	for range pauseAttempts { // on a busy machine, the engine sometimes fails to pause a container
 		if err = s.engine.docker.Client.PauseContainer(s.id()); err == nil {
 			return nil
 		}
@@ -248,7 +238,7 @@ func (s *Server) Pause() error {
 	return err
 }
 
-// Unpause lets it go on, and returns when it answers.
+// Unpause resumes a paused server, and returns when the server answers.
 func (s *Server) Unpause() error {
 	if err := s.engine.docker.Client.UnpauseContainer(s.id()); err != nil {
 		return err
@@ -257,17 +247,16 @@ func (s *Server) Unpause() error {
 	return s.await()
 }
 
-// Kill kills the server's process: connections are refused. What it knew is
-// lost, unless it is durable.
+// Kill kills the server's process, so that connections are refused. Only a durable server keeps its data.
 func (s *Server) Kill() error {
 	s.down = true
 	return s.engine.docker.Client.KillContainer(dc.KillContainerOptions{ID: s.id(), Signal: dc.SIGKILL})
 }
 
-// Vanish ends all connections to the server and makes it refuse new ones, as if it had been killed. Unlike a killed server, it keeps
-// its address. Docker gives the address of a killed server to the next one that it starts, and clients would then mistake the new
-// server for the old one.
-func (s *Server) Vanish() error {
+// RefuseConnections closes all connections to the server, and makes the server refuse new connections. Use it instead
+// of Kill if clients connect to the IP address of the container. Docker can assign the IP address of a killed container
+// to a new container, and clients would then mistake the new server for the old server.
+func (s *Server) RefuseConnections() error {
 	commands := [][]any{{"CONFIG", "SET", "port", 0}}
 	for _, kind := range []string{"normal", "pubsub", "replica"} {
 		commands = append(commands, []any{"CLIENT", "KILL", "TYPE", kind})
@@ -275,28 +264,27 @@ func (s *Server) Vanish() error {
 	return s.send(commands...)
 }
 
-// Start starts a killed server again, and returns when it answers.
+// Start starts a killed server again, and returns when the server answers.
 func (s *Server) Start() error {
 	if err := s.engine.docker.Client.StartContainer(s.id(), nil); err != nil {
 		return err
 	}
-	s.expire()
 	s.down = false
 	return s.await()
 }
 
-// Disconnect cuts the server off from the network: connections end, or are
-// refused. It keeps its data.
+// Disconnect disconnects the server from the network. Existing connections break, and new connections are refused. The
+// server keeps its data.
 func (s *Server) Disconnect() error {
-	s.cut = true
+	s.disconnected = true
 	return s.engine.docker.Client.DisconnectNetwork(network, dc.NetworkConnectionOptions{Container: s.id()})
 }
 
-// Connect undoes Disconnect, and returns when the server answers.
+// Connect connects the server to the network again, and returns when the server answers.
 func (s *Server) Connect() error {
 	if err := s.engine.docker.Client.ConnectNetwork(network, dc.NetworkConnectionOptions{Container: s.id()}); err != nil {
 		return err
 	}
-	s.cut = false
+	s.disconnected = false
 	return s.await()
 }

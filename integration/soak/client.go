@@ -25,19 +25,17 @@ import (
 )
 
 const (
-	workers = 2 // of a client
+	workers = 2 // the number of workers of each client
 
-	// settling is how long a process may take at a pace of 1 to end, once its workers have
-	// stopped. Releases are retried in the background until the key must have expired, and a
-	// second longer.
-	settling = longestExpiry + 10*time.Second
+	// exitTimeout is how long a client process may take to end after its workers have stopped, at a pace of 1. During
+	// this time, redlatch retries releases in the background, until a second after the expiry of the lock.
+	exitTimeout = longestExpiry + 10*time.Second
 )
 
-// Client is the process of a client: some workers that share a Locker. It writes a line
-// of JSON about every call to its standard output. Each line of its standard input is a
-// new [Pace]. The client ends when its input does, which is when the round is over or the
-// process that started the client is gone. Its arguments are its number, a seed, the pace,
-// and the addresses of the nodes.
+// Client is the main function of a client process. It runs workers that share a Locker, and writes a line of JSON about
+// every call to its standard output. Each line of its standard input is a new [Pace]. Client returns when its standard
+// input is closed. This happens when the round is over or the parent process has ended. The arguments are the number of
+// the client, a seed, the pace, and the addresses of the nodes.
 func Client(args []string) error {
 	number, seed, addresses := args[0], args[1], args[3:]
 	id, err := strconv.ParseUint(number, 10, 64)
@@ -52,10 +50,10 @@ func Client(args []string) error {
 	if err := setPace(&pace, args[2]); err != nil {
 		return err
 	}
-	logging.Disable() // go-redis tells of every fault
+	logging.Disable() // go-redis would log every fault
 	before := runtime.NumGoroutine()
-	tell := teller(os.Stdout)
-	locker, disconnect := connect(id, addresses, tell)
+	send := newSender(os.Stdout)
+	locker, disconnect := connect(id, addresses, send)
 	var stop atomic.Bool
 	var group sync.WaitGroup
 	for i := range uint64(workers) {
@@ -64,7 +62,7 @@ func Client(args []string) error {
 			seed:   begin + (id*workers+i)<<32,
 			locker: locker,
 			pace:   &pace,
-			tell:   tell,
+			send:   send,
 		}
 		group.Go(func() { w.work(&stop) })
 	}
@@ -75,37 +73,37 @@ func Client(args []string) error {
 	}
 	stop.Store(true)
 	group.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), Pace(pace.Load()).of(settling))
+	ctx, cancel := context.WithTimeout(context.Background(), Pace(pace.Load()).of(exitTimeout))
 	defer cancel()
-	closed := locker.Close(ctx) // all is well by now, so that the nodes confirm everything
+	closed := locker.Close(ctx) // the faults have ended, so the nodes confirm all releases
 	disconnect()
 	after := runtime.NumGoroutine()
 	for ; after > before && ctx.Err() == nil; after = runtime.NumGoroutine() {
-		time.Sleep(10 * time.Millisecond) // goroutines tell nobody when they end
+		time.Sleep(10 * time.Millisecond) // polls, because the runtime does not report the end of a goroutine
 	}
-	tell(line{Flat: map[string]int{"before": before, "after": after}})
+	send(message{Goroutines: map[string]int{"before": before, "after": after}})
 	return closed
 }
 
-// setPace parses a line of a client's input.
+// setPace sets the pace to the number in text.
 func setPace(pace *atomic.Int64, text string) error {
 	p, err := strconv.ParseInt(text, 10, 64)
 	pace.Store(p)
 	return err
 }
 
-// connect returns a Locker on the nodes, by one of two client libraries, and a
-// function that closes its connections.
-func connect(id uint64, addresses []string, tell func(line)) (*redlatch.Locker, func()) {
+// connect returns a Locker for the nodes, and a function that closes its connections. Clients with an even id use
+// redigo. Clients with an odd id use go-redis.
+func connect(id uint64, addresses []string, send func(message)) (*redlatch.Locker, func()) {
 	var pools []pool.Pool
 	var closers []io.Closer
 	for _, address := range addresses {
 		if id%2 == 0 {
 			p := &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", address) }}
-			pools, closers = append(pools, telling{redigo.NewPool(p).(node), tell}), append(closers, p)
+			pools, closers = append(pools, reportingNode{redigo.NewPool(p).(node), send}), append(closers, p)
 		} else {
 			c := goredis9.NewClient(&goredis9.Options{Addr: address})
-			pools, closers = append(pools, telling{goredis.NewPool(c).(node), tell}), append(closers, c)
+			pools, closers = append(pools, reportingNode{goredis.NewPool(c).(node), send}), append(closers, c)
 		}
 	}
 	return redlatch.New(pools...), func() {
@@ -115,10 +113,12 @@ func connect(id uint64, addresses []string, tell func(line)) (*redlatch.Locker, 
 	}
 }
 
-// A telling node tells of the looks that it has not answered.
-type telling struct {
+// A reportingNode reports values that may remain in the node's wait queue. A waiting client sends requests that add its
+// value to the queue. If the node has not answered such a request, or the client has sent it twice, the request can
+// reach the node late. The node then adds the value again after the client has left the queue.
+type reportingNode struct {
 	node
-	tell func(line)
+	send func(message)
 }
 
 type node interface {
@@ -127,29 +127,28 @@ type node interface {
 	pool.Identified
 }
 
-func (p telling) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	a, err := p.node.Ask(ctx, req)
+func (n reportingNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	a, err := n.node.Ask(ctx, req)
 	if req.Wait && (a.Resent || err != nil && !errors.Is(err, pool.ErrNotSent)) {
-		p.tell(line{Stays: req.Value})
+		n.send(message{MayRemain: req.Value})
 	}
 	return a, err
 }
 
-// teller returns a function that writes lines to w, each at once and whole: a process
-// that is killed has told of every call that has returned, but of the one whose line
-// it was about to write.
-func teller(w io.Writer) func(line) {
+// newSender returns a function that writes each message to w at once, as a line of JSON. So if a process is killed,
+// only the last message can be missing.
+func newSender(w io.Writer) func(message) {
 	var mu sync.Mutex
-	return func(l line) {
-		text, err := json.Marshal(l)
+	return func(m message) {
+		text, err := json.Marshal(m)
 		if err != nil {
-			panic(err) // there is nothing in it that could not be written
+			panic(err) // a message contains only values that JSON can represent
 		}
 		mu.Lock()
 		defer mu.Unlock()
 		if _, err := w.Write(append(text, '\n')); err != nil {
 			fmt.Fprintln(os.Stderr, "soak:", err)
-			os.Exit(1) // nobody is there to hear
+			os.Exit(1) // the parent process has ended
 		}
 	}
 }

@@ -1,22 +1,21 @@
-// Package soak lets processes contend for locks on real servers while faults befall
-// servers, network and processes at random, and judges what the processes saw.
+// Package soak tests locks on real servers while servers, the network and clients fail at random.
 //
-// [Run] is one round: a crew of client processes (see [Client]), each with workers that lock, hold, extend and unlock as its seed has
-// it, or have redlatch renew the lock; proxies between each client and each server; and what goes wrong, as the round's seed has it, in
-// a minority of the servers at a time. Then the faults end, every worker has to acquire a lock, and the clients end.
+// [Run] runs one round. Several client processes (see [Client]) contend for locks. Each client has several workers,
+// which acquire, extend and release locks in a random order, or let redlatch renew the locks. Each client connects to
+// each server through a proxy. At any time, faults affect at most one client and a minority of the servers. When all
+// faults have ended, every worker must acquire a lock. Then the clients end.
 //
-// What must hold:
+// A round succeeds if
 //
-//   - no two holders of a lock at any time (package history);
-//   - there is an order of all calls, each at a moment between its start and its end,
-//     in which one lock is one object that is free or has one owner ([Judge]);
-//   - every call returns by its bound;
-//   - in the end there is no key, no goroutine and no connection more than before.
+//   - no lock has two holders at any time (package history);
+//   - the calls are linearizable ([Check]): each call takes effect at a moment between its start and its end, and at
+//     each moment, a lock has at most one owner;
+//   - every call returns in time;
+//   - at the end of the round, no keys, goroutines or connections are left.
 //
-// A busy machine slows a round down and fails nothing: [Run] measures the round trips
-// to the nodes first, and chooses a [Pace] by which every timeout is long beside them.
+// A busy machine makes a round slower, but does not make it fail. [Run] first measures the round trips to the servers,
+// and chooses a [Pace] at which all timeouts are much longer than the round trips.
 //
-// All times are those of one clock, which all processes of a machine share. The seed
-// decides what is done, and in which order; how long the machine takes for it differs
-// from run to run, so a seed makes a failure likely, and not certain.
+// All processes read the same clock. The seed determines the actions and their order. The timing differs from run to
+// run. So if a round fails, another round with the same seed is likely to fail, too, but not certain to fail.
 package soak

@@ -11,87 +11,88 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// faultLimit is how long a fault may take to begin or to end: longer means that the
-// test's own machinery has failed.
+// faultLimit is how long a fault may take to begin or to end. If a fault takes longer to begin or to end, the test
+// environment does not work.
 const faultLimit = time.Minute
 
-// A fault befalls a node or a process, and comes to an end.
+// A fault is a temporary failure of a node, of its network or of a client process.
 type fault struct {
 	kind       string
 	begin, end func() error
-	lasts      time.Duration
+	duration   time.Duration
 
-	// least is how long it lasts even if all faults are to end.
-	least time.Duration
+	// minDuration is the minimum duration of the fault. The fault lasts for this time even if the round ends all other
+	// faults.
+	minDuration time.Duration
 }
 
-// An adversary has faults befall nodes and clients until it is told to stop.
-type adversary struct {
-	seed  uint64
-	nodes []*servers.Server // the last is durable
-	ways  [][]*way          // of each client to each node
-	crew  *crew
-	pace  Pace
-	log   *log
-	busy  []sync.Mutex // by node: a fault befalls it
+// A faultInjector causes faults of nodes and clients.
+type faultInjector struct {
+	seed    uint64
+	nodes   []*servers.Server // the last node keeps its data when it is killed
+	links   [][]*link         // the proxies, indexed by client and node
+	clients *clients
+	pace    Pace
+	log     *log
+	busy    []sync.Mutex // one mutex for each node; locked while the node has a fault
 }
 
-// run returns when ctx has ended, and all faults have. As many nodes as a majority
-// can do without suffer at a time, but at least one; and one of the clients.
-func (a *adversary) run(ctx context.Context) {
-	a.busy = make([]sync.Mutex, len(a.nodes))
+// run causes faults until ctx is done, and returns when all faults have ended. At any time, at most one client and a
+// minority of the nodes have a fault. If there are fewer than three nodes, one of them can have a fault.
+func (fi *faultInjector) run(ctx context.Context) {
+	fi.busy = make([]sync.Mutex, len(fi.nodes))
 	var group sync.WaitGroup
-	for i := range max(1, (len(a.nodes)-1)/2) {
-		r := rand.New(rand.NewPCG(a.seed, uint64(i)))
+	for i := range max(1, (len(fi.nodes)-1)/2) {
+		r := rand.New(rand.NewPCG(fi.seed, uint64(i)))
 		group.Go(func() {
 			for ctx.Err() == nil {
-				pause(ctx, a.between(r, 0, 500*time.Millisecond))
-				node := r.IntN(len(a.nodes))
-				f := a.onNode(r, node)
-				a.busy[node].Lock() // of several that suffer, each is another
-				a.inflict(ctx, fmt.Sprintf("node #%d", node), f)
-				a.busy[node].Unlock()
+				pause(ctx, fi.between(r, 0, 500*time.Millisecond))
+				node := r.IntN(len(fi.nodes))
+				f := fi.nodeFault(r, node)
+				fi.busy[node].Lock() // a node has only one fault at a time
+				fi.inject(ctx, fmt.Sprintf("node #%d", node), f)
+				fi.busy[node].Unlock()
 			}
 		})
 	}
-	r := rand.New(rand.NewPCG(a.seed, 1<<32))
+	r := rand.New(rand.NewPCG(fi.seed, 1<<32))
 	group.Go(func() {
 		for ctx.Err() == nil {
-			pause(ctx, a.between(r, 100*time.Millisecond, 1500*time.Millisecond))
-			slot := r.IntN(len(a.ways))
-			a.inflict(ctx, fmt.Sprintf("client #%d", slot), a.onClient(r, slot))
+			pause(ctx, fi.between(r, 100*time.Millisecond, 1500*time.Millisecond))
+			slot := r.IntN(len(fi.links))
+			fi.inject(ctx, fmt.Sprintf("client #%d", slot), fi.clientFault(r, slot))
 		}
 	})
 	group.Wait()
 }
 
-// inflict has the fault befall somebody, unless ctx has ended.
-func (a *adversary) inflict(ctx context.Context, whom string, f fault) {
+// inject begins a fault, waits for its duration, and ends it. It does nothing if ctx is done.
+func (fi *faultInjector) inject(ctx context.Context, target string, f fault) {
 	if ctx.Err() != nil {
 		return
 	}
-	a.log.fault(f.kind, "%s: %s", whom, f.kind)
+	fi.log.fault(f.kind, "%s: %s", target, f.kind)
 	if err := within(faultLimit, f.begin); err != nil {
-		a.log.violate("the fault %q on %s did not begin: %v", f.kind, whom, err)
+		fi.log.addViolation("the fault %q on %s did not begin: %v", f.kind, target, err)
 	}
 	began := Clock()
-	pause(ctx, f.lasts)
-	time.Sleep(f.least - (Clock() - began))
+	pause(ctx, f.duration)
+	time.Sleep(f.minDuration - (Clock() - began))
 	if f.end == nil {
 		return
 	}
-	a.log.event("%s: %s ends", whom, f.kind)
+	fi.log.event("%s: %s ends", target, f.kind)
 	if err := within(faultLimit, f.end); err != nil {
-		a.log.violate("the fault %q on %s did not end: %v", f.kind, whom, err)
+		fi.log.addViolation("the fault %q on %s did not end: %v", f.kind, target, err)
 	}
-	a.log.event("%s: is well", whom)
+	fi.log.event("%s: has recovered", target)
 }
 
-// onNode returns a random fault of a node that a configuration survives.
-func (a *adversary) onNode(r *rand.Rand, node int) fault {
-	s := a.nodes[node]
-	durable := node == len(a.nodes)-1
-	f := fault{lasts: a.between(r, 50*time.Millisecond, 1200*time.Millisecond)}
+// nodeFault returns a random fault for a node.
+func (fi *faultInjector) nodeFault(r *rand.Rand, node int) fault {
+	s := fi.nodes[node]
+	durable := node == len(fi.nodes)-1
+	f := fault{duration: fi.between(r, 50*time.Millisecond, 1200*time.Millisecond)}
 	switch r.IntN(10) {
 	case 0, 1:
 		f.kind, f.begin, f.end = "pause", s.Pause, s.Unpause
@@ -100,59 +101,59 @@ func (a *adversary) onNode(r *rand.Rand, node int) fault {
 	case 3, 4:
 		f.kind, f.begin, f.end = "restart with data", s.Kill, s.Start
 		if !durable {
-			// A node that has forgotten what it said must say nothing until everything
-			// that it may have said is over (S12). What is extended meanwhile is
-			// extended by others.
-			f.kind, f.least = "restart without data", a.pace.of(longestExpiry+100*time.Millisecond)
+			// A node that has lost its data must not answer until all locks that it has granted before have expired.
+			// Meanwhile, the holders can extend these locks on the other nodes.
+			f.kind, f.minDuration = "restart without data", fi.pace.of(longestExpiry+100*time.Millisecond)
 		}
 	case 5:
-		ways := a.waysTo(r, node)
-		f.kind, f.begin, f.end = "refusal", each(ways, (*way).refuse), each(ways, (*way).accept)
+		links := fi.linksTo(r, node)
+		f.kind, f.begin, f.end = "refusal", each(links, (*link).refuse), each(links, (*link).accept)
 	default:
-		ways := a.waysTo(r, node)
-		kind, toxics := randomToxics(r, a.pace)
+		links := fi.linksTo(r, node)
+		kind, toxics := randomToxics(r, fi.pace)
 		f.kind = kind
-		f.begin = each(ways, func(w *way) error { return eachOf(toxics, w.add) })
-		f.end = each(ways, (*way).clear)
+		f.begin = each(links, func(l *link) error { return eachOf(toxics, l.add) })
+		f.end = each(links, (*link).clear)
 	}
 	return f
 }
 
-// waysTo returns the ways of all clients to the node, or that of one.
-func (a *adversary) waysTo(r *rand.Rand, node int) []*way {
-	var ways []*way
-	for _, w := range a.ways {
-		ways = append(ways, w[node])
+// linksTo returns the proxies between a node and all clients. In a third of all cases, it returns only the proxy
+// between the node and a random client.
+func (fi *faultInjector) linksTo(r *rand.Rand, node int) []*link {
+	var links []*link
+	for _, ofClient := range fi.links {
+		links = append(links, ofClient[node])
 	}
 	if r.IntN(3) == 0 {
-		i := r.IntN(len(ways))
-		return ways[i : i+1]
+		i := r.IntN(len(links))
+		return links[i : i+1]
 	}
-	return ways
+	return links
 }
 
-// onClient returns a random fault of a client's process.
-func (a *adversary) onClient(r *rand.Rand, slot int) fault {
+// clientFault returns a random fault for a client process.
+func (fi *faultInjector) clientFault(r *rand.Rand, slot int) fault {
 	if r.IntN(3) == 0 {
-		return fault{kind: "client killed", begin: func() error { return a.crew.replace(slot) }}
+		return fault{kind: "client killed", begin: func() error { return fi.clients.replace(slot) }}
 	}
 	return fault{
 		kind:  "client stopped",
-		begin: func() error { return a.crew.stop(slot) },
-		end:   func() error { return a.crew.cont(slot) },
-		lasts: a.between(r, 100*time.Millisecond, 2*longestExpiry), // half of them outlast any lock
+		begin: func() error { return fi.clients.stop(slot) },
+		end:   func() error { return fi.clients.resume(slot) },
+		// About half of these faults last for longer than any lock.
+		duration: fi.between(r, 100*time.Millisecond, 2*longestExpiry),
 	}
 }
 
-// between returns how long a random time of from or more, and less than to, lasts at the
-// round's pace.
-func (a *adversary) between(r *rand.Rand, from, to time.Duration) time.Duration {
-	return a.pace.of(between(r, from, to))
+// The method between returns a random duration in the interval [from, to), multiplied by the pace of the round.
+func (fi *faultInjector) between(r *rand.Rand, from, to time.Duration) time.Duration {
+	return fi.pace.of(between(r, from, to))
 }
 
-// each returns a function that does the same to all ways, one after the other.
-func each(ways []*way, do func(*way) error) func() error {
-	return func() error { return eachOf(ways, do) }
+// This function returns a function that calls do for every proxy, one after the other.
+func each(links []*link, do func(*link) error) func() error {
+	return func() error { return eachOf(links, do) }
 }
 
 func eachOf[T any](all []T, do func(T) error) error {
@@ -163,9 +164,10 @@ func eachOf[T any](all []T, do func(T) error) error {
 	return errors.Join(errs...)
 }
 
-// within returns what do returns, or an error if that takes longer than limit.
+// The function within calls another function and returns its error. If the call takes longer than limit, within returns
+// an error and does not wait any longer.
 func within(limit time.Duration, do func() error) error {
-	done := make(chan error, 1) // if it comes too late nobody listens
+	done := make(chan error, 1) // buffered, because no receiver is left after a timeout
 	go func() { done <- do() }()
 	select {
 	case err := <-done:
@@ -175,7 +177,7 @@ func within(limit time.Duration, do func() error) error {
 	}
 }
 
-// pause waits for as long, or until ctx ends.
+// pause waits until the duration d has passed or ctx is done.
 func pause(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -9,26 +9,26 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// late is how much later than its bound a call may return: it is about calls that hang,
-// and a machine may be busy.
-const late = 10 * time.Second
+// tolerance is how much longer a call may take than expected. It is long, because a busy machine can delay a call, and
+// the test only has to find calls that hang.
+const tolerance = 10 * time.Second
 
-// A log is what is known of a round, by times that count from its beginning. It may be
-// used by several goroutines at once.
+// A log records the history of a round. All times are measured from the beginning of the round. A log is safe for
+// concurrent use.
 type log struct {
-	start time.Duration // by the clock that all share
+	start time.Duration // the time of Clock at the beginning of the round
 
 	mu         sync.Mutex
 	calls      []history.Call  // guarded by mu
-	events     []history.Event // what befell nodes and clients; guarded by mu
+	events     []history.Event // the faults of nodes and clients; guarded by mu
 	violations []string        // guarded by mu
 	stats      Stats           // guarded by mu
 }
 
-// Stats are the figures of one round, or of several.
+// Stats contains the statistics of one or more rounds.
 type Stats struct {
 	Rounds, Calls, Locks, Extensions, Failed int
-	Handovers                                int  // locks that were had after another had expired
+	AfterExpiry                              int  // locks acquired after the previous holder's lock had expired
 	Pace                                     Pace // the slowest
 	Longest                                  time.Duration
 	LongestCall                              string
@@ -36,14 +36,14 @@ type Stats struct {
 	Verdicts                                 map[string]int
 }
 
-// Add returns the figures of both.
+// Add returns the sum of s and o.
 func (s Stats) Add(o Stats) Stats {
 	s.Rounds += o.Rounds
 	s.Calls += o.Calls
 	s.Locks += o.Locks
 	s.Extensions += o.Extensions
 	s.Failed += o.Failed
-	s.Handovers += o.Handovers
+	s.AfterExpiry += o.AfterExpiry
 	s.Pace = max(s.Pace, o.Pace)
 	if o.Longest > s.Longest {
 		s.Longest, s.LongestCall = o.Longest, o.LongestCall
@@ -66,10 +66,10 @@ func newLog() *log {
 	return &log{start: Clock(), stats: Stats{Rounds: 1, Faults: make(map[string]int), Verdicts: make(map[string]int)}}
 }
 
-// now returns the time.
+// now returns the time since the beginning of the round.
 func (l *log) now() time.Duration { return Clock() - l.start }
 
-// call notes a call, whose times are those of the clock.
+// call records a call. The times in c must be times of Clock.
 func (l *log) call(c history.Call) {
 	c.Start, c.End = c.Start-l.start, c.End-l.start
 	if c.Until != 0 {
@@ -89,20 +89,21 @@ func (l *log) call(c history.Call) {
 	}
 }
 
-// took notes how long a call took, during which its process ran, and how long it may
-// have taken.
-func (l *log) took(c history.Call, took, bound time.Duration) {
+// checkDuration records a violation if a call took much longer than bound. The argument took is the duration of the
+// call without the time for which its process was stopped.
+func (l *log) checkDuration(c history.Call, took, bound time.Duration) {
 	l.mu.Lock()
 	if took > l.stats.Longest {
 		l.stats.Longest, l.stats.LongestCall = took, c.Op.String()
 	}
 	l.mu.Unlock()
-	if took > bound+late {
-		l.violate("%s of %q by %s took %v, with a bound of %v: %s", c.Op, c.Name, c.Client, took, bound, c.Err)
+	if took > bound+tolerance {
+		l.addViolation("%s of %q by %s took %v, but at most %v is expected: %s", c.Op, c.Name, c.Client, took, bound, c.Err)
 	}
 }
 
-// fault notes that a fault of the kind begins, and how.
+// fault records that a fault begins. The statistics contain the kind of the fault, and the history contains the
+// formatted text.
 func (l *log) fault(kind, format string, args ...any) {
 	l.mu.Lock()
 	l.stats.Faults[kind]++
@@ -110,7 +111,7 @@ func (l *log) fault(kind, format string, args ...any) {
 	l.event(format, args...)
 }
 
-// pace notes the pace from now on.
+// pace records the pace that applies from now on.
 func (l *log) pace(p Pace) {
 	l.mu.Lock()
 	l.stats.Pace = p
@@ -118,22 +119,23 @@ func (l *log) pace(p Pace) {
 	l.event("the pace is %v", p)
 }
 
-// event notes what befalls nodes and clients, and comes to its end.
+// event records the beginning or the end of a fault, or another event of the round.
 func (l *log) event(format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = append(l.events, history.Event{At: l.now(), Column: faults, Text: fmt.Sprintf(format, args...)})
 }
 
-// violate notes that a rule was broken.
-func (l *log) violate(format string, args ...any) {
+// addViolation records that a rule was broken.
+func (l *log) addViolation(format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.violations = append(l.violations, fmt.Sprintf(format, args...))
 }
 
-// locksSince returns which of the workers have got a lock by a call since the given time.
-func (l *log) locksSince(at time.Duration) map[string]bool {
+// workersLockedSince returns the workers that have acquired a lock since the given time. It ignores calls of Lock that
+// began earlier.
+func (l *log) workersLockedSince(at time.Duration) map[string]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	got := make(map[string]bool)
@@ -145,7 +147,7 @@ func (l *log) locksSince(at time.Duration) map[string]bool {
 	return got
 }
 
-// figures returns the figures so far.
+// figures returns the current statistics.
 func (l *log) figures() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()

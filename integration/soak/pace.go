@@ -10,40 +10,39 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// A Pace is the factor by which a round is slower than on a quiet machine. It applies to the
-// expiries and node timeouts of the locks, to the durations of the faults, and to the length
-// of the round. Without it, the node timeouts of 50 to 150 ms would be shorter than the round
-// trips on a busy machine, and no client could acquire a lock.
+// A Pace is the factor by which a round is slower than on a quiet machine. It applies to the expiries and node timeouts
+// of the locks, to the durations of the faults, and to the length of the round. At a pace of 1, the node timeouts are
+// 50 to 150 ms. On a busy machine, round trips can take longer than that. Without a slower pace, no client could then
+// acquire a lock.
 type Pace int64
 
-// of returns d at this pace.
 func (p Pace) of(d time.Duration) time.Duration { return time.Duration(p) * d }
 
 // String returns the pace as [Client] parses it.
 func (p Pace) String() string { return strconv.FormatInt(int64(p), 10) }
 
-// margin is the least ratio of the shortest node timeout to the slowest round trip.
+// margin is the minimum ratio of the node timeouts to the slowest round trip.
 const margin = 3
 
-// slowestStart is the slowest pace at which a round begins. One slow round trip would otherwise
-// make it last for minutes.
+// slowestStart is the slowest pace at which a round can begin. Without this limit, one slow round trip could make the
+// round last for minutes.
 const slowestStart = 16
 
-// paceFor returns the pace that the slowest round trip asks for.
+// paceFor returns the pace that a round needs if the slowest round trip takes the given time.
 func paceFor(slowest time.Duration) Pace {
 	return Pace(1 + margin*slowest/(shortestExpiry/timeoutShare))
 }
 
-// measure makes round trips to the nodes, on new connections and for all clients at once,
-// until ctx is cancelled and each way was used. It returns the duration of the slowest one
-// that succeeded.
-func measure(ctx context.Context, ways [][]*way) (slowest time.Duration) {
+// measure repeatedly makes round trips to the nodes through the proxies of all clients. Each round trip uses a new
+// connection. measure stops when ctx is done and it has used every proxy. It returns the duration of the slowest
+// successful round trip.
+func measure(ctx context.Context, links [][]*link) (slowest time.Duration) {
 	var mu sync.Mutex
 	var group sync.WaitGroup
-	for _, some := range ways {
+	for _, ofClient := range links {
 		group.Go(func() {
-			for i := 0; i < len(some) || ctx.Err() == nil; i++ {
-				took, err := roundTrip(some[i%len(some)].addr)
+			for i := 0; i < len(ofClient) || ctx.Err() == nil; i++ {
+				took, err := roundTrip(ofClient[i%len(ofClient)].addr)
 				mu.Lock()
 				if err == nil {
 					slowest = max(slowest, took)
@@ -60,7 +59,7 @@ func measure(ctx context.Context, ways [][]*way) (slowest time.Duration) {
 // roundTrip returns how long it takes to connect to the address and to receive a reply.
 func roundTrip(addr string) (time.Duration, error) {
 	start := Clock()
-	conn, err := redis.Dial("tcp", addr, redis.DialConnectTimeout(patience), redis.DialReadTimeout(patience))
+	conn, err := redis.Dial("tcp", addr, redis.DialConnectTimeout(recoveryTimeout), redis.DialReadTimeout(recoveryTimeout))
 	if err != nil {
 		return 0, err
 	}

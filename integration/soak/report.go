@@ -16,18 +16,18 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// faults is the column of what befell nodes and clients.
+// The constant faults is the name of the column that shows the faults of nodes and clients.
 const faults = "faults"
 
-// conclude has the round judged. Its error says what was wrong.
+// conclude checks the history of the round. Its error describes all violations.
 func (l *log) conclude() (Stats, error) {
 	l.mu.Lock()
 	calls := slices.Clone(l.calls)
 	l.mu.Unlock()
-	v := Judge(calls, judging)
+	v := Check(calls, checkTimeout)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.stats.Handovers = handovers(calls)
+	l.stats.AfterExpiry = lockedAfterExpiry(calls)
 	l.stats.Verdicts[string(v.Order)]++
 	var wrong []string
 	for _, violation := range l.violations {
@@ -37,7 +37,7 @@ func (l *log) conclude() (Stats, error) {
 		wrong = append(wrong, err.Error(), l.show(v))
 	}
 	if v.Order == porcupine.Illegal {
-		wrong = append(wrong, v.draw())
+		wrong = append(wrong, v.visualize())
 	}
 	if len(wrong) == 0 {
 		return l.stats, nil
@@ -45,8 +45,8 @@ func (l *log) conclude() (Stats, error) {
 	return l.stats, errors.New(strings.Join(wrong, "\n"))
 }
 
-// handovers returns how many locks were had after another that was not unlocked.
-func handovers(calls []history.Call) int {
+// lockedAfterExpiry returns how many locks were acquired although the previous holder had not released them.
+func lockedAfterExpiry(calls []history.Call) int {
 	byEnd := slices.Clone(calls)
 	slices.SortStableFunc(byEnd, func(a, b history.Call) int { return int(a.End - b.End) })
 	unlocked := make(map[string]bool) // by value
@@ -56,7 +56,7 @@ func handovers(calls []history.Call) int {
 		}
 	}
 	n := 0
-	last := make(map[string]string) // by name: the value of who had it last
+	last := make(map[string]string) // the value of the last holder of each lock
 	for _, c := range byEnd {
 		if c.Op == history.Lock && c.OK {
 			if previous, found := last[c.Name]; found && !unlocked[previous] {
@@ -68,22 +68,22 @@ func handovers(calls []history.Call) int {
 	return n
 }
 
-// show returns the part of the history that v is about, as a table.
+// show returns a table of the events around the first violation in v.
 func (l *log) show(v Verdict) string {
 	if len(v.Overlaps) > 0 {
 		o := v.Overlaps[0]
 		return l.table(o.First.Name, o.First.From, min(o.First.To, o.Second.To))
 	}
-	if op, found := v.stuck(); found {
+	if op, found := v.unplaced(); found {
 		s, longest := op.Input.(step), l.stats.Pace.of(longestExpiry)
-		return fmt.Sprintf("this one fits nowhere: %s %s\n", s.call, brief(s.value)) +
+		return fmt.Sprintf("this call cannot be part of any order: %s %s\n", s.call, shortValue(s.value)) +
 			l.table(s.name, time.Duration(op.Call), min(time.Duration(op.Return), time.Duration(op.Call)+longest)+longest/2)
 	}
 	return ""
 }
 
-// table returns what was done about a lock from a while before until a moment after,
-// and what befell nodes and clients meanwhile. Calls that got no lock are left out.
+// table returns a table of the calls for a lock, and of the faults of nodes and clients. The table covers the given
+// period, one second before it, and a tenth of a second after it. It omits attempts that did not acquire the lock.
 func (l *log) table(name string, from, to time.Duration) string {
 	from, to = from-time.Second, to+100*time.Millisecond
 	var events []history.Event
@@ -101,11 +101,11 @@ func (l *log) table(name string, from, to time.Duration) string {
 		if c.Name != name || c.Op == history.Lock && !c.OK {
 			continue
 		}
-		value := brief(c.Value)
+		value := shortValue(c.Value)
 		add(c.Start, c.Client, "%s…", c.Op)
 		switch {
 		case !c.OK:
-			add(c.End, c.Client, "%s %s: %s", c.Op, value, shorten(strings.TrimPrefix(c.Err, "redlatch: "), 30))
+			add(c.End, c.Client, "%s %s: %s", c.Op, value, truncate(strings.TrimPrefix(c.Err, "redlatch: "), 30))
 		case c.Until > 0:
 			add(c.End, c.Client, "%s %s until %v", c.Op, value, c.Until.Round(time.Microsecond))
 		default:
@@ -122,8 +122,9 @@ func (l *log) table(name string, from, to time.Duration) string {
 	return b.String()
 }
 
-// draw draws the calls, and how far they can be put in order, and returns where.
-func (v Verdict) draw() string {
+// visualize writes a visualization of the calls to a temporary file and returns the name of the file. The visualization
+// also shows the longest valid order of calls that porcupine has found.
+func (v Verdict) visualize() string {
 	file, err := os.CreateTemp("", "redlatch-soak-*.html")
 	if err != nil {
 		return err.Error()
@@ -132,11 +133,11 @@ func (v Verdict) draw() string {
 	if err := porcupine.Visualize(model, v.info, file); err != nil {
 		return err.Error()
 	}
-	return "drawn in " + file.Name()
+	return "visualization: " + file.Name()
 }
 
-// left returns which keys the nodes have.
-func left(nodes []*servers.Server) string {
+// describeKeys describes the keys on the nodes.
+func describeKeys(nodes []*servers.Server) string {
 	var all []string
 	for i, s := range nodes {
 		names, err := redis.Strings(s.Do("KEYS", "*"))
@@ -147,42 +148,42 @@ func left(nodes []*servers.Server) string {
 			value, _ := redis.String(s.Do("GET", name))
 			ttl, _ := redis.Int(s.Do("PTTL", name))
 			waiters, _ := redis.Strings(s.Do("ZRANGE", name, 0, -1))
-			all = append(all, fmt.Sprintf("node #%d: %q is %q%q for %d ms", i, name, value, waiters, ttl))
+			all = append(all, fmt.Sprintf("node #%d: the key %q has the value %q%q, and expires in %d ms", i, name, value, waiters, ttl))
 		}
 	}
 	return strings.Join(all, "; ")
 }
 
-// fieldOf returns what follows the field's name in a line of text.
+// fieldOf returns the rest of the line that begins with name, or "" if text has no such line.
 func fieldOf(text, name string) string {
-	for line := range strings.Lines(text) {
-		if value, found := strings.CutPrefix(line, name); found {
+	for l := range strings.Lines(text) {
+		if value, found := strings.CutPrefix(l, name); found {
 			return strings.TrimSpace(value)
 		}
 	}
 	return ""
 }
 
-// String returns the figures as a table.
+// String returns the statistics as a table.
 func (s Stats) String() string {
 	var b strings.Builder
 	row := func(what string, value any) { fmt.Fprintf(&b, "  %-28s %v\n", what, value) }
 	row("rounds", s.Rounds)
 	row("calls", s.Calls)
-	row("locks granted", s.Locks)
+	row("locks acquired", s.Locks)
 	row("extensions", s.Extensions)
 	row("calls failed", s.Failed)
-	row("handovers after expiry", s.Handovers)
+	row("locked after expiry", s.AfterExpiry)
 	row("slowest pace", s.Pace)
 	row("longest call", fmt.Sprintf("%v (%s)", s.Longest.Round(time.Millisecond), s.LongestCall))
-	row("is there an order", counts(s.Verdicts))
+	row("linearizable", counts(s.Verdicts))
 	for _, kind := range sorted(s.Faults) {
 		row("fault: "+kind, s.Faults[kind])
 	}
 	return b.String()
 }
 
-// Line returns the figures in a line.
+// Line returns the most important statistics in one line.
 func (s Stats) Line() string {
 	return fmt.Sprintf("%d calls, %d locks, faults: %s", s.Calls, s.Locks, counts(s.Faults))
 }

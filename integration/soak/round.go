@@ -17,154 +17,156 @@ import (
 )
 
 const (
-	// places is how many processes contend at a time.
-	places = 4
+	// slots is the number of client processes that run at the same time.
+	slots = 4
 
-	// patience is how long a round waits, at a pace of 1, for what must happen after the
-	// faults.
-	patience = 20 * time.Second
+	// recoveryTimeout is the time limit for each condition that a round checks after the faults have ended, at a pace
+	// of 1.
+	recoveryTimeout = 20 * time.Second
 
-	// measuring is how long a round measures the machine before the clients start.
-	measuring = 500 * time.Millisecond
+	// measuringTime is how long a round measures round trips before the clients start.
+	measuringTime = 500 * time.Millisecond
 
-	// judging is how long may be looked for an order of the calls.
-	judging = 2 * time.Minute
+	// checkTimeout is the time limit for checking whether the calls are linearizable.
+	checkTimeout = 2 * time.Minute
 )
 
-// A Round is what one round is to be.
+// A Round contains the settings of one round.
 type Round struct {
 	Seed        uint64
-	Nodes       []*servers.Server // the last is durable
-	Length      time.Duration     // of the time in which there are faults, at a pace of 1
-	Environment string            // what to add to this program's to make it be a Client
+	Nodes       []*servers.Server // the last node keeps its data when it is killed
+	Length      time.Duration     // how long faults occur, at a pace of 1
+	Environment string            // an environment variable, as KEY=value, that makes this program call Client
 
-	// Progress is called when the round begins, with a function that returns its
-	// figures so far.
+	// Progress is called when the round begins. Its argument is a function that returns the current statistics of the
+	// round.
 	Progress func(func() Stats)
 }
 
-// Run plays a round. When it returns, nothing of it is left. Its error says which rule
-// was broken, and shows what led to it; or why the round could not be played.
+// Run runs a round. When it returns, all processes and proxies of the round have ended. The error describes each
+// violation and the events that led to it, or the reason why the round could not be run.
 func Run(t servers.TB, r Round) (Stats, error) {
 	t.Helper()
 	l := newLog()
 	r.Progress(l.figures)
-	ways, closeWays, err := newWays(r.Nodes)
-	defer closeWays()
+	links, closeLinks, err := newLinks(r.Nodes)
+	defer closeLinks()
 	if err != nil {
 		return l.figures(), err
 	}
-	measured, cancel := context.WithTimeout(context.Background(), measuring)
+	measured, cancel := context.WithTimeout(context.Background(), measuringTime)
 	defer cancel()
-	pace := min(slowestStart, paceFor(measure(measured, ways)))
+	pace := min(slowestStart, paceFor(measure(measured, links)))
 	l.pace(pace)
-	c := &crew{environment: r.Environment, seed: r.Seed, ways: ways, pace: pace, log: l, dead: make(map[string]bool), stays: make(map[string]bool)}
-	defer c.kill()
-	for place := range places {
-		if err := c.join(place); err != nil {
+	c := &clients{environment: r.Environment, seed: r.Seed, links: links, pace: pace, log: l, killed: make(map[string]bool), mayRemain: make(map[string]bool)}
+	defer c.killAll()
+	for slot := range slots {
+		if err := c.start(slot); err != nil {
 			return l.figures(), err
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), pace.of(r.Length))
 	defer cancel()
-	(&adversary{seed: r.Seed, nodes: r.Nodes, ways: ways, crew: c, pace: pace, log: l}).run(ctx)
-	l.event("all is well")
-	pace = calm(c, l, pace)
-	c.dismiss()
-	aftermath(r.Nodes, c, l, pace)
+	(&faultInjector{seed: r.Seed, nodes: r.Nodes, links: links, clients: c, pace: pace, log: l}).run(ctx)
+	l.event("all faults have ended")
+	pace = awaitRecovery(c, l, pace)
+	c.stopAll()
+	checkNodes(r.Nodes, c, l, pace)
 	return l.conclude()
 }
 
-// newWays returns the ways of each client to each node, and a function that closes them.
-func newWays(nodes []*servers.Server) (ways [][]*way, closeAll func(), err error) {
-	ways = make([][]*way, places)
+// newLinks starts a proxy between each client and each node. The function closeAll stops all proxies.
+func newLinks(nodes []*servers.Server) (links [][]*link, closeAll func(), err error) {
+	links = make([][]*link, slots)
 	closeAll = func() {
-		for _, some := range ways {
-			eachOf(some, (*way).refuse)
+		for _, ofClient := range links {
+			eachOf(ofClient, (*link).refuse)
 		}
 	}
-	for place := range ways {
+	for slot := range links {
 		for _, s := range nodes {
-			w, err := newWay(s.Addr())
+			l, err := newLink(s.Addr())
 			if err != nil {
-				return ways, closeAll, err
+				return links, closeAll, err
 			}
-			ways[place] = append(ways[place], w)
+			links[slot] = append(links[slot], l)
 		}
 	}
-	return ways, closeAll, nil
+	return links, closeAll, nil
 }
 
-// calm waits until every worker has acquired a lock after the faults. If round trips have
-// become too slow for the pace, calm gives the clients a slower one and waits again. It
-// returns the last pace.
-func calm(c *crew, l *log, pace Pace) Pace {
+// awaitRecovery waits until every worker has acquired a lock after the faults. If round trips have become too slow for
+// the pace, awaitRecovery gives the clients a slower pace and waits again. It returns the last pace.
+func awaitRecovery(c *clients, l *log, pace Pace) Pace {
 	since := l.now()
-	hungry := func() (names []string) {
-		got := l.locksSince(since)
-		return slices.DeleteFunc(c.present(), func(name string) bool { return got[name] })
+	withoutLock := func() (names []string) {
+		got := l.workersLockedSince(since)
+		return slices.DeleteFunc(c.workerNames(), func(name string) bool { return got[name] })
 	}
 	for {
 		ctx, cancel := context.WithCancel(context.Background())
 		needed := make(chan Pace, 1)
-		go func() { needed <- paceFor(measure(ctx, c.ways)) }()
-		fed := eventually(pace, func() bool { return len(hungry()) == 0 })
+		go func() { needed <- paceFor(measure(ctx, c.links)) }()
+		allLocked := eventually(pace, func() bool { return len(withoutLock()) == 0 })
 		cancel()
 		switch slower := <-needed; {
-		case fed:
+		case allLocked:
 			return pace
 		case slower <= pace:
-			l.violate("all has been well for %v, and these have got no lock since: %v", l.now()-since, hungry())
+			l.addViolation("%v after all faults have ended, these clients have not acquired a lock: %v", l.now()-since, withoutLock())
 			return pace
 		default:
-			pace = min(slower, 2*pace) // the slowest round trip may have been the only slow one
+			pace = min(slower, 2*pace) // at most twice as slow, because only one round trip may have been slow
 			c.slowDown(pace)
 		}
 	}
 }
 
-// aftermath checks the nodes when all clients have ended.
-func aftermath(nodes []*servers.Server, c *crew, l *log, pace Pace) {
+// checkNodes checks the nodes after all clients have ended.
+func checkNodes(nodes []*servers.Server, c *clients, l *log, pace Pace) {
 	ended := time.Now()
-	keys := func(s *servers.Server) (int, error) { return keys(s, c.leaves) }
+	keys := func(s *servers.Server) (int, error) { return keys(s, c.leavesQueue) }
 	if !eventually(pace, func() bool { return sumOf(nodes, keys) == 0 }) {
-		l.violate("%v after the last client has ended, there are keys on the nodes: %s", time.Since(ended), left(nodes))
+		l.addViolation("%v after the last client has ended, the nodes still have keys: %s", time.Since(ended), describeKeys(nodes))
 	}
-	if err := freshClient(nodes, keys, pace); err != nil {
-		l.violate("a fresh client: %v", err)
+	if err := checkWithNewClient(nodes, keys, pace); err != nil {
+		l.addViolation("a new client: %v", err)
 	}
 	if !eventually(pace, func() bool { return sumOf(nodes, connections) == 0 }) {
-		l.violate("nobody is there any more, and the nodes have %d connections", sumOf(nodes, connections))
+		l.addViolation("all clients have disconnected, but the nodes still have %d connections", sumOf(nodes, connections))
 	}
 }
 
-// freshClient locks all locks, each by one try, and unlocks them; nothing is left of
-// them long before they would expire.
-func freshClient(nodes []*servers.Server, keys func(*servers.Server) (int, error), pace Pace) (err error) {
+// checkWithNewClient acquires and releases each lock. The first attempt must succeed, because no other client is
+// running. The nodes must then delete all keys of the locks. The expiry is so long that the keys cannot expire during
+// this check.
+func checkWithNewClient(nodes []*servers.Server, keys func(*servers.Server) (int, error), pace Pace) (err error) {
 	var pools []pool.Pool
 	for _, s := range nodes {
 		p := &redis.Pool{MaxIdle: 1, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", s.Addr()) }}
 		defer p.Close()
 		pools = append(pools, redigo.NewPool(p))
 	}
-	expiry := pace.of(2 * patience)
+	expiry := pace.of(2 * recoveryTimeout)
 	locker := redlatch.New(pools...).With(redlatch.WithExpiry(expiry), redlatch.WithNodeTimeout(expiry/timeoutShare))
 	for _, name := range names {
 		m := locker.NewMutex(name)
 		if failed := m.TryLock(context.Background()); failed != nil {
-			err = errors.Join(err, fmt.Errorf("locking %q by one try: %w", name, failed))
+			err = errors.Join(err, fmt.Errorf("trying to lock %q: %w", name, failed))
 		} else if failed := m.Unlock(context.Background()); failed != nil {
 			err = errors.Join(err, fmt.Errorf("unlocking %q: %w", name, failed))
 		}
 	}
-	// With its connections: Unlock has not waited for nodes that were slower to connect.
+	// Do not close the pools yet. If a connection to a node is slow, this node releases the locks only after Unlock has
+	// returned.
 	if !eventually(pace, func() bool { return sumOf(nodes, keys) == 0 }) {
-		err = errors.Join(err, fmt.Errorf("it has left keys on the nodes: %s", left(nodes)))
+		err = errors.Join(err, fmt.Errorf("after Unlock, the nodes still have keys: %s", describeKeys(nodes)))
 	}
 	return err
 }
 
-// sumOf returns the sum of what count returns for each node; -1 if one has no answer.
+// sumOf calls the function count for each node, and returns the sum of the results. It returns -1 if count fails for a
+// node.
 func sumOf(nodes []*servers.Server, count func(*servers.Server) (int, error)) int {
 	sum := 0
 	for _, s := range nodes {
@@ -177,27 +179,27 @@ func sumOf(nodes []*servers.Server, count func(*servers.Server) (int, error)) in
 	return sum
 }
 
-// keys returns how many keys a node has, without the lines in which nobody stands by a value
-// that could not leave.
-func keys(s *servers.Server, leaves func(value string) bool) (int, error) {
+// The function keys returns how many keys of locks a node has. It ignores a wait queue if leavesQueue returns false for
+// all values in the queue.
+func keys(s *servers.Server, leavesQueue func(value string) bool) (int, error) {
 	names, err := redis.Strings(s.Do("KEYS", "*"))
 	n := 0
 	for _, name := range names {
 		if strings.HasPrefix(name, "{redlatch}:") {
-			continue // no lock's: the server's own name, and marks of configurations
+			continue // this key belongs to the server and not to a lock
 		}
 		members, err := redis.Strings(s.Do("ZRANGE", name, 0, -1))
 		if err != nil || slices.ContainsFunc(members, func(member string) bool {
 			_, value, _ := strings.Cut(member, " ")
-			return leaves(value)
+			return leavesQueue(value)
 		}) {
-			n++ // no line at all, or one in which others stand
+			n++ // the key is not a wait queue, or the queue contains a client that should have left it
 		}
 	}
 	return n, err
 }
 
-// connections returns how many connections a node has, besides the one that asks.
+// connections returns the number of connections to a node. It does not count its own connection.
 func connections(s *servers.Server) (int, error) {
 	text, err := redis.String(s.Do("INFO", "clients"))
 	if err != nil {
@@ -208,13 +210,13 @@ func connections(s *servers.Server) (int, error) {
 	return n - 1, err
 }
 
-// eventually waits until it is so, and returns whether it came to be.
+// eventually waits until the given condition is true, and returns true. If that takes too long, it returns false.
 func eventually(pace Pace, is func() bool) bool {
 	for start := time.Now(); !is(); {
-		if time.Since(start) > pace.of(patience) {
+		if time.Since(start) > pace.of(recoveryTimeout) {
 			return false
 		}
-		time.Sleep(10 * time.Millisecond) // servers tell nobody
+		time.Sleep(10 * time.Millisecond) // polls, because servers do not notify clients of this
 	}
 	return true
 }

@@ -11,48 +11,51 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// names are the locks for which all workers contend: fewer than there are workers.
+// names contains the names of the locks for which all workers contend. There are fewer locks than workers.
 var names = []string{"red", "green", "blue"}
 
-// expiries are the expiries of the locks, at a pace of 1.
+// expiries contains the expiries of the locks, at a pace of 1.
 var expiries = []time.Duration{shortestExpiry, 800 * time.Millisecond, longestExpiry}
 
 const (
 	shortestExpiry = 500 * time.Millisecond
 	longestExpiry  = 1500 * time.Millisecond
 
-	// A node timeout is the expiry divided by timeoutShare: 50 to 150 ms, at a pace of 1.
+	// The node timeout of a lock is its expiry divided by timeoutShare. At a pace of 1, the node timeouts are 50 to 150
+	// ms.
 	timeoutShare = 10
 )
 
-// A line is a report of a client: about a call that begins, a call that has ended, the client's own
-// end, or a value that it leaves behind.
-type line struct {
-	Begin *history.Call  `json:",omitempty"`
-	Call  *history.Call  `json:",omitempty"`
-	Bound time.Duration  `json:",omitempty"` // how long the call may take
-	Flat  map[string]int `json:",omitempty"` // the process's goroutines, "before" and "after"
+// A message is a report of a client process. It reports the beginning or the end of a call, the end of the process, or
+// a value that may remain in a wait queue.
+type message struct {
+	Begin      *history.Call  `json:",omitempty"`
+	Call       *history.Call  `json:",omitempty"`
+	Bound      time.Duration  `json:",omitempty"` // how long the call may take
+	Goroutines map[string]int `json:",omitempty"` // the numbers of goroutines "before" and "after" the workers ran
 
-	// Stays is a value that may keep its place in a wait queue. Either a node has not answered the client, and may still add the
-	// value; or the lock is never released, and a node has not granted it.
-	Stays string `json:",omitempty"`
+	// MayRemain is a value that may remain in a wait queue. One reason is a node that has not answered the client, and
+	// adds the value later. Another reason is a client that never releases its lock: the value then remains on nodes
+	// that have not granted the lock.
+	MayRemain string `json:",omitempty"`
 }
 
 // A worker acquires, holds and releases locks, one after the other, and reports every call.
 type worker struct {
-	name   string
-	seed   uint64
-	locker *redlatch.Locker
-	pace   *atomic.Int64 // a Pace
-	tell   func(line)
-	mine   map[string]*redlatch.Mutex // the latest Mutex for each name and expiry
+	name    string
+	seed    uint64
+	locker  *redlatch.Locker
+	pace    *atomic.Int64 // a Pace
+	send    func(message)
+	mutexes map[string]*redlatch.Mutex // the latest Mutex for each name and expiry
 }
 
-// work takes turns until stop is set.
+// work calls turn repeatedly until stop is true.
 func (w *worker) work(stop *atomic.Bool) {
-	w.mine = make(map[string]*redlatch.Mutex)
+	w.mutexes = make(map[string]*redlatch.Mutex)
 	for turn := uint64(0); !stop.Load(); turn++ {
-		// A source for each turn: what was drawn before depends on real time.
+		// Each turn has its own source of random numbers, because the number of calls in earlier turns depends on the
+		// timing.
 		w.turn(rand.New(rand.NewPCG(w.seed, turn)))
 	}
 }
@@ -60,14 +63,14 @@ func (w *worker) work(stop *atomic.Bool) {
 // turn tries to acquire a lock. If it succeeds, it uses and releases the lock.
 func (w *worker) turn(r *rand.Rand) {
 	time.Sleep(between(r, 0, 20*time.Millisecond)) // so that other clients can acquire the lock
-	name, expiry := names[r.IntN(len(names))], w.slowly(expiries[r.IntN(len(expiries))])
-	patience, waits := w.slowly(between(r, 10*time.Millisecond, time.Second)), r.IntN(3) != 0
-	bound := patience
+	name, expiry := names[r.IntN(len(names))], w.atPace(expiries[r.IntN(len(expiries))])
+	maxWait, waits := w.atPace(between(r, 10*time.Millisecond, time.Second)), r.IntN(3) != 0
+	bound := maxWait
 	if !waits {
 		bound = w.bound(expiry)
 	}
 	if r.IntN(8) == 0 {
-		w.renewed(r, name, expiry, patience, bound, waits)
+		w.renewedTurn(r, name, expiry, maxWait, bound, waits)
 		return
 	}
 	m := w.mutex(r, name, expiry)
@@ -75,7 +78,7 @@ func (w *worker) turn(r *rand.Rand) {
 	if !waits {
 		lock = m.TryLock
 	}
-	if !w.call(history.Lock, m, patience, bound, lock) {
+	if !w.call(history.Lock, m, maxWait, bound, lock) {
 		return
 	}
 	for range r.IntN(4) {
@@ -89,9 +92,9 @@ func (w *worker) turn(r *rand.Rand) {
 	}
 	switch r.IntN(32) {
 	case 0: // never unlocked
-		w.tell(line{Stays: m.Value()})
+		w.send(message{MayRemain: m.Value()})
 		return
-	case 1: // the worker sleeps beyond the expiry, and does not notice
+	case 1: // the worker sleeps for longer than the expiry, and then still tries to use the lock
 		time.Sleep(between(r, expiry, expiry*5/4))
 		w.call(history.Valid, m, w.limit(r), w.bound(expiry), dropin.Of(m).Valid)
 		w.call(history.Extend, m, w.limit(r), w.bound(expiry), m.Extend)
@@ -103,16 +106,17 @@ func (w *worker) turn(r *rand.Rand) {
 	}
 }
 
-// renewed is a turn with a lock of Hold. While the context is not cancelled, the lock is held until Held.Until: the worker
-// reports that as an Extend.
-func (w *worker) renewed(r *rand.Rand, name string, expiry, patience, bound time.Duration, waits bool) {
+// renewedTurn is like turn, but redlatch renews the lock in the background (see Locker.Hold). The worker repeatedly
+// checks the context of the lock. If the context is not cancelled, the worker must hold the lock until the time that
+// m.Until returns. The worker reports such a check as a successful Extend.
+func (w *worker) renewedTurn(r *rand.Rand, name string, expiry, maxWait, bound time.Duration, waits bool) {
 	options := w.options(r, expiry)
 	if !waits {
 		options = append(options, redlatch.WithNoWait())
 	}
 	var held *redlatch.Held
 	var m *redlatch.Mutex
-	locked := w.report(history.Call{Name: name, Op: history.Lock}, patience, bound, func(ctx context.Context) (*redlatch.Mutex, error) {
+	locked := w.report(history.Call{Name: name, Op: history.Lock}, maxWait, bound, func(ctx context.Context) (*redlatch.Mutex, error) {
 		var err error
 		if held, err = w.locker.Hold(ctx, name, options...); err == nil {
 			m = redlatch.FromContext(held.Context())
@@ -132,14 +136,14 @@ func (w *worker) renewed(r *rand.Rand, name string, expiry, patience, bound time
 // mutex returns the latest mutex with the given name and expiry, or a new one.
 func (w *worker) mutex(r *rand.Rand, name string, expiry time.Duration) *redlatch.Mutex {
 	key := name + expiry.String()
-	if w.mine[key] == nil || r.IntN(2) == 0 {
-		w.mine[key] = w.locker.NewMutex(name, w.options(r, expiry)...)
+	if w.mutexes[key] == nil || r.IntN(2) == 0 {
+		w.mutexes[key] = w.locker.NewMutex(name, w.options(r, expiry)...)
 	}
-	return w.mine[key]
+	return w.mutexes[key]
 }
 
-// options returns the options of a lock. Some locks poll, and some ask the nodes in another order. Values begin with the worker's
-// name.
+// options returns random options for a lock. Some locks poll, and some locks send their requests to the nodes in random
+// order. The value of each lock begins with the worker's name.
 func (w *worker) options(r *rand.Rand, expiry time.Duration) []redlatch.Option {
 	polls, shuffles := r.IntN(2) == 0, r.IntN(2) == 0
 	return []redlatch.Option{
@@ -154,7 +158,8 @@ func (w *worker) options(r *rand.Rand, expiry time.Duration) []redlatch.Option {
 	}
 }
 
-// hold lets time pass: mostly little, sometimes much of the expiry.
+// hold waits while the worker holds the lock. It usually waits for a short time, and sometimes for up to half of the
+// expiry.
 func (w *worker) hold(r *rand.Rand, expiry time.Duration) {
 	if r.IntN(16) == 0 {
 		time.Sleep(between(r, 0, expiry/2))
@@ -163,22 +168,22 @@ func (w *worker) hold(r *rand.Rand, expiry time.Duration) {
 	time.Sleep(between(r, 0, 20*time.Millisecond))
 }
 
-// limit returns how long a caller's context lasts; 0 if it does not end.
+// limit returns a random timeout for the context of a call, or 0 for no timeout.
 func (w *worker) limit(r *rand.Rand) time.Duration {
 	if r.IntN(2) == 0 {
 		return 0
 	}
-	return w.slowly(between(r, time.Millisecond, 200*time.Millisecond))
+	return w.atPace(between(r, time.Millisecond, 200*time.Millisecond))
 }
 
-// slowly returns how long d lasts at the present pace.
-func (w *worker) slowly(d time.Duration) time.Duration { return Pace(w.pace.Load()).of(d) }
+// atPace returns d multiplied by the current pace.
+func (w *worker) atPace(d time.Duration) time.Duration { return Pace(w.pace.Load()).of(d) }
 
-// bound returns how long a call on nodes that keep silent may take: a node timeout to
-// be decided, and as long again to hear and to undo what decides nothing.
+// bound returns how long a call may take if nodes do not answer. The result is certain after one node timeout. A second
+// node timeout may pass while the call waits for late replies, or releases the lock after a failed attempt.
 func (w *worker) bound(expiry time.Duration) time.Duration { return 2 * expiry / timeoutShare }
 
-// call makes and reports a call of a method of m.
+// This method calls a method of m, and reports the call.
 func (w *worker) call(op history.Op, m *redlatch.Mutex, limit, bound time.Duration, do func(context.Context) error) bool {
 	c := history.Call{Name: m.Name(), Op: op}
 	if op != history.Lock {
@@ -187,12 +192,12 @@ func (w *worker) call(op history.Op, m *redlatch.Mutex, limit, bound time.Durati
 	return w.report(c, limit, bound, func(ctx context.Context) (*redlatch.Mutex, error) { return m, do(ctx) })
 }
 
-// report makes a call, reports it, and returns whether it has succeeded. The context of the call ends after limit, unless limit
-// is 0. Do returns the mutex that has the lock.
+// report calls the function do, reports this call, and returns whether it has succeeded. If limit is not 0, the context
+// of the call times out after limit. The function do returns the mutex that holds the lock.
 func (w *worker) report(c history.Call, limit, bound time.Duration, do func(context.Context) (*redlatch.Mutex, error)) bool {
 	ctx := context.Background()
 	c.Client, c.Start = w.name, Clock()
-	w.tell(line{Begin: &c})
+	w.send(message{Begin: &c})
 	if limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
@@ -202,21 +207,21 @@ func (w *worker) report(c history.Call, limit, bound time.Duration, do func(cont
 	c.End, c.OK = Clock(), err == nil
 	switch {
 	case err != nil:
-		c.Err = shorten(err.Error(), 200)
+		c.Err = truncate(err.Error(), 200)
 	case c.Op == history.Lock || c.Op == history.Extend:
 		c.Value, c.Until = m.Value(), onClock(m.Until())
 	}
-	w.tell(line{Call: &c, Bound: bound})
+	w.send(message{Call: &c, Bound: bound})
 	return c.OK
 }
 
-// between returns a random time of from or more, and less than to.
+// The function between returns a random duration in the interval [from, to).
 func between(r *rand.Rand, from, to time.Duration) time.Duration {
 	return from + time.Duration(r.Int64N(int64(to-from)))
 }
 
-// shorten returns the first n bytes of s.
-func shorten(s string, n int) string { return s[:min(n, len(s))] }
+// truncate returns the first n bytes of s.
+func truncate(s string, n int) string { return s[:min(n, len(s))] }
 
-// brief returns the beginning of a value, which contains the name of the worker.
-func brief(value string) string { return shorten(value, 8) }
+// shortValue returns the beginning of a value, which contains the name of the worker.
+func shortValue(value string) string { return truncate(value, 8) }

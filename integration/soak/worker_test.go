@@ -13,15 +13,15 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// play lets workers contend, each on the node that is returned for it, until they have
-// acquired 50 locks and every kind of call has succeeded. It returns all calls.
-func play(t *testing.T, node func(i int) pool.Pool) []history.Call {
+// runWorkers runs 8 workers until they have acquired 50 locks and every kind of call has succeeded. The function node
+// returns the node that worker i uses. runWorkers returns all calls.
+func runWorkers(t *testing.T, node func(i int) pool.Pool) []history.Call {
 	t.Helper()
 	var mu sync.Mutex
-	var calls []history.Call        // guarded by mu
-	did := make(map[history.Op]int) // the calls that succeeded; guarded by mu
-	enough := make(chan struct{})
-	closeEnough := sync.OnceFunc(func() { close(enough) })
+	var calls []history.Call              // guarded by mu
+	succeeded := make(map[history.Op]int) // the calls that succeeded; guarded by mu
+	done := make(chan struct{})
+	closeDone := sync.OnceFunc(func() { close(done) })
 	var stop atomic.Bool
 	var pace atomic.Int64
 	pace.Store(1)
@@ -32,23 +32,23 @@ func play(t *testing.T, node func(i int) pool.Pool) []history.Call {
 			seed:   uint64(i),
 			locker: redlatch.New(node(i)),
 			pace:   &pace,
-			tell: func(l line) {
-				if l.Call != nil {
+			send: func(m message) {
+				if m.Call != nil {
 					mu.Lock()
 					defer mu.Unlock()
-					calls = append(calls, *l.Call)
-					if l.Call.OK {
-						did[l.Call.Op]++
+					calls = append(calls, *m.Call)
+					if m.Call.OK {
+						succeeded[m.Call.Op]++
 					}
-					if did[history.Lock] >= 50 && len(did) == int(history.Valid-history.Lock)+1 {
-						closeEnough()
+					if succeeded[history.Lock] >= 50 && len(succeeded) == int(history.Valid-history.Lock)+1 {
+						closeDone()
 					}
 				}
 			},
 		}
 		group.Go(func() { w.work(&stop) })
 	}
-	<-enough
+	<-done
 	stop.Store(true)
 	group.Wait()
 	return calls
@@ -56,20 +56,20 @@ func play(t *testing.T, node func(i int) pool.Pool) []history.Call {
 
 func TestWorkersOnOneNode(t *testing.T) {
 	node := memory.New()
-	calls := play(t, func(int) pool.Pool { return node })
-	if err := Judge(calls, time.Minute).Err(); err != nil {
+	calls := runWorkers(t, func(int) pool.Pool { return node })
+	if err := Check(calls, time.Minute).Err(); err != nil {
 		t.Error(err)
 	}
 }
 
-// Workers that do not exclude each other are noticed, by both judges.
-func TestWorkersOnDifferentNodesAreNoticed(t *testing.T) {
-	calls := play(t, func(int) pool.Pool { return memory.New() })
-	v := Judge(calls, time.Minute)
+// Check reports workers that do not exclude each other: their locks overlap, and the calls are not linearizable.
+func TestWorkersOnDifferentNodesAreReported(t *testing.T) {
+	calls := runWorkers(t, func(int) pool.Pool { return memory.New() })
+	v := Check(calls, time.Minute)
 	if len(v.Overlaps) == 0 {
-		t.Error("got no two holders")
+		t.Error("got no overlaps")
 	}
 	if v.Order != "Illegal" {
-		t.Errorf("got order %s", v.Order)
+		t.Errorf("got order %s, want Illegal", v.Order)
 	}
 }

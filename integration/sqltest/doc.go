@@ -1,4 +1,4 @@
-// Package sqltest tests package fence on SQL databases: on SQLite, which is part of the
-// program, and on PostgreSQL if the environment variable REDLATCH_POSTGRES says where that is
-// (host=… user=… dbname=…, or a URL). Its example_test.go shows how a program uses both.
+// Package sqltest tests package fence on SQL databases. It always tests SQLite, which runs in the test program. It also
+// tests PostgreSQL if the environment variable REDLATCH_POSTGRES contains its address (host=… user=… dbname=…, or a
+// URL). The file example_test.go shows how a program uses a lock and a database together.
 package sqltest

@@ -12,7 +12,8 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// The database rejects the write of a client that has lost the lock.
+// payInterest changes accounts while it holds a lock. If a later holder of the lock has already written, the database
+// rejects the write.
 func payInterest(ctx context.Context, locker *redlatch.Locker, database *sql.DB) error {
 	return locker.Do(ctx, "accounts", func(ctx context.Context) error {
 		tx, err := database.BeginTx(ctx, nil)
@@ -37,7 +38,7 @@ func payInterest(ctx context.Context, locker *redlatch.Locker, database *sql.DB)
 }
 
 func TestPayInterest(t *testing.T) {
-	onEach(t, func(t *testing.T, db *sql.DB) {
+	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		if err := set(db, 1, 100); err != nil {
 			t.Fatal(err)
 		}

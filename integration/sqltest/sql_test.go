@@ -15,14 +15,14 @@ import (
 	"github.com/redlatch/redlatch/fence"
 )
 
-// onEach runs a test on every database there is, with the tables empty.
-func onEach(t *testing.T, f func(t *testing.T, db *sql.DB)) {
+// onEachDatabase runs the test on every available database, with new tables.
+func onEachDatabase(t *testing.T, f func(t *testing.T, db *sql.DB)) {
 	file := filepath.Join(t.TempDir(), "db")
 	databases := map[string][2]string{
 		"SQLite": {"sqlite", "file:" + file + "?_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_txlock=immediate"},
 	}
-	if where := os.Getenv("REDLATCH_POSTGRES"); where != "" {
-		databases["PostgreSQL"] = [2]string{"pgx", where}
+	if address := os.Getenv("REDLATCH_POSTGRES"); address != "" {
+		databases["PostgreSQL"] = [2]string{"pgx", address}
 	}
 	for name, d := range databases {
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +46,8 @@ func onEach(t *testing.T, f func(t *testing.T, db *sql.DB)) {
 	}
 }
 
-// set is what somebody who holds the lock does, in a transaction.
+// set changes the balance in a transaction, like the holder of a lock with the fencing token n. The transaction also
+// checks this token.
 func set(db *sql.DB, n uint64, balance int) error {
 	ctx := context.Background()
 	tx, err := db.BeginTx(ctx, nil)
@@ -63,7 +64,7 @@ func set(db *sql.DB, n uint64, balance int) error {
 	return tx.Commit()
 }
 
-// wantBalance checks what was written last.
+// wantBalance checks the balance in the database.
 func wantBalance(t *testing.T, db *sql.DB, want int) {
 	t.Helper()
 	var got int
@@ -72,8 +73,8 @@ func wantBalance(t *testing.T, db *sql.DB, want int) {
 	}
 }
 
-func TestSQLRefusesWhoComesLate(t *testing.T) {
-	onEach(t, func(t *testing.T, db *sql.DB) {
+func TestSQLRejectsStaleTokens(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		for i, n := range []uint64{1, 1, 5, 5, 1 << 52} {
 			if err := set(db, n, i); err != nil {
 				t.Errorf("%d: %v", n, err)
@@ -83,21 +84,21 @@ func TestSQLRefusesWhoComesLate(t *testing.T) {
 		err := set(db, 1<<52-1, 100)
 		var stale *fence.StaleError
 		if !errors.Is(err, fence.ErrStale) || !errors.As(err, &stale) || stale.Fence != 1<<52-1 || stale.Highest != 1<<52 {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want a StaleError", err)
 		}
 		if err := set(db, 0, 100); !errors.Is(err, fence.ErrNone) {
-			t.Errorf("without a fence: %v", err)
+			t.Errorf("without a fencing token: got %v, want ErrNone", err)
 		}
 		if err := set(db, 1<<63, 100); err == nil || errors.Is(err, fence.ErrStale) {
-			t.Errorf("a fence that is too great for the table: %v", err)
+			t.Errorf("a fencing token that is too great for the table: got %v, want an error other than ErrStale", err)
 		}
 		wantBalance(t, db, 4)
 	})
 }
 
-// A transaction that is rolled back has not been there; and each resource has a fence of its own.
+// If a transaction is rolled back, its fencing token is not stored. Each resource has its own tokens.
 func TestSQLIsPartOfTheTransaction(t *testing.T) {
-	onEach(t, func(t *testing.T, db *sql.DB) {
+	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		ctx := context.Background()
 		tx, err := db.BeginTx(ctx, nil)
 		if err != nil {
@@ -107,10 +108,10 @@ func TestSQLIsPartOfTheTransaction(t *testing.T) {
 			t.Error(err)
 		}
 		if err := fence.SQL(ctx, tx, "account 7", 9); !errors.Is(err, fence.ErrStale) {
-			t.Errorf("after 10, in the same transaction: %v", err)
+			t.Errorf("a lower token in the same transaction: got %v, want ErrStale", err)
 		}
 		if err := fence.SQL(ctx, tx, "account 8", 9); err != nil {
-			t.Errorf("another resource: %v", err)
+			t.Errorf("a lower token for another resource: %v", err)
 		}
 		if err := tx.Rollback(); err != nil {
 			t.Fatal(err)
@@ -122,21 +123,21 @@ func TestSQLIsPartOfTheTransaction(t *testing.T) {
 }
 
 func TestSQLWithoutItsTable(t *testing.T) {
-	onEach(t, func(t *testing.T, db *sql.DB) {
+	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		if _, err := db.Exec(`DROP TABLE redlatch_fences`); err != nil {
 			t.Fatal(err)
 		}
 		if err := set(db, 1, 1); err == nil || errors.Is(err, fence.ErrStale) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want an error other than ErrStale", err)
 		}
 		wantBalance(t, db, 0)
 	})
 }
 
-// Many come at once, in any order: what is there at the end is of the highest fence, and nobody was
-// refused who had to be let in, or let in after a higher one.
+// Several holders write at the same time. At the end, the database contains the write with the highest fencing token.
+// The database rejects a write only if an earlier write had a higher token.
 func TestSQLConcurrently(t *testing.T) {
-	onEach(t, func(t *testing.T, db *sql.DB) {
+	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		const holders, writes = 8, 20
 		var group sync.WaitGroup
 		for h := 1; h <= holders; h++ {
@@ -160,9 +161,9 @@ func TestSQLConcurrently(t *testing.T) {
 	})
 }
 
-// One statement compares, records and writes, where the row has a column for the fence.
+// If a row has a column for the fencing token, one statement can compare the token, store it, and write the data.
 func TestSQLInOneStatement(t *testing.T) {
-	onEach(t, func(t *testing.T, db *sql.DB) {
+	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		write := func(n uint64, balance int) int64 {
 			result, err := db.Exec(`UPDATE account SET balance = $1, fence = $2 WHERE id = 7 AND fence <= $2`, balance, int64(n))
 			if err != nil {
@@ -180,17 +181,17 @@ func TestSQLInOneStatement(t *testing.T) {
 			balance  int
 		}{{5, 1, 0}, {5, 1, 1}, {4, 0, 1}, {6, 1, 3}} {
 			if got := write(step.fence, i); got != step.affected {
-				t.Errorf("step %d: %d rows, want %d", i, got, step.affected)
+				t.Errorf("step %d: got %d changed rows, want %d", i, got, step.affected)
 			}
 			wantBalance(t, db, step.balance)
 		}
 	})
 }
 
-// A transaction that is under way holds up the others, and who was late when it was over is
-// refused then.
-func TestSQLWaitsForWhoIsThere(t *testing.T) {
-	onEach(t, func(t *testing.T, db *sql.DB) {
+// A write waits until an earlier transaction has ended. If the transaction had a higher fencing token, the database
+// then rejects the write.
+func TestSQLWaitsForTransaction(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		ctx := context.Background()
 		tx, err := db.BeginTx(ctx, nil)
 		if err != nil {
@@ -199,21 +200,21 @@ func TestSQLWaitsForWhoIsThere(t *testing.T) {
 		if err := fence.SQL(ctx, tx, "account 7", 10); err != nil {
 			t.Fatal(err)
 		}
-		late := make(chan error, 1)
-		go func() { late <- set(db, 9, 9) }()
+		result := make(chan error, 1)
+		go func() { result <- set(db, 9, 9) }()
 		if _, err := tx.Exec(`UPDATE account SET balance = 10 WHERE id = 7`); err != nil {
 			t.Error(err)
 		}
 		select {
-		case err := <-late:
-			t.Errorf("it did not wait: %v", err)
+		case err := <-result:
+			t.Errorf("the write has not waited for the transaction: %v", err)
 		default:
 		}
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		if err := <-late; !errors.Is(err, fence.ErrStale) {
-			t.Errorf("got %v", err)
+		if err := <-result; !errors.Is(err, fence.ErrStale) {
+			t.Errorf("got %v, want ErrStale", err)
 		}
 		wantBalance(t, db, 10)
 		if err := set(db, 11, 11); err != nil {

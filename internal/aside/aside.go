@@ -1,4 +1,5 @@
-// Package aside bounds calls that know no bounds.
+// Package aside runs calls in separate goroutines, so that the caller returns in time even if a
+// call hangs.
 package aside
 
 import (
@@ -9,26 +10,28 @@ import (
 	"time"
 )
 
-// Max is how many calls of a Group may become overdue before another one returns. It is more than one because a client library may
-// hang on one dead connection after another before it dials a new one. As long as calls return, any number may be overdue.
+// Max is the number of overdue calls after which Run starts no further calls. When any call
+// returns, the Group starts to count the overdue calls from zero again. Max is greater than one
+// because a client library can hang on several dead connections before it dials a new one.
 const Max = 16
 
-// ErrFull is returned by Run if Max calls have become overdue since the last one returned.
+// ErrFull is returned by Run if Max calls are overdue.
 var ErrFull = errors.New("too many earlier calls have not returned yet")
 
-// A Group is the calls to one node.
+// A Group counts the overdue calls to one node. A call is overdue if it has not returned although
+// its context is done.
 type Group struct {
-	overdue atomic.Int32 // calls that have become overdue since one returned
+	overdue atomic.Int32 // the number of calls that have become overdue since a call last returned
 }
 
-// Run makes the call in a goroutine of its own, and returns what it returns; or,
-// when ctx ends before that, the error of ctx. Whatever the call then returns,
-// whenever it does, is given to late, in that goroutine.
+// Run runs call in a separate goroutine and returns its result. If ctx is done first, Run returns
+// the error of ctx. When call returns later, its value is passed to the function late.
 //
-// At the deadline of ctx, Run calls patience, unless that is nil, and waits for so much longer.
+// If extraWait is not nil, Run keeps waiting after the deadline of ctx, for the duration that
+// extraWait returns.
 //
-// If many calls become overdue and none returns, no further one is made.
-func Run[T any](ctx context.Context, g *Group, patience func() time.Duration, call func() (T, error), late func(T)) (T, error) {
+// If too many calls are overdue, Run returns [ErrFull] without running call.
+func Run[T any](ctx context.Context, g *Group, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
 	var none T
 	if g.overdue.Load() >= Max {
 		return none, ErrFull
@@ -48,31 +51,31 @@ func Run[T any](ctx context.Context, g *Group, patience func() time.Duration, ca
 		return r.value, r.err
 	case <-ctx.Done():
 	}
-	if patience != nil && ctx.Err() == context.DeadlineExceeded {
+	if extraWait != nil && ctx.Err() == context.DeadlineExceeded {
 		select {
 		case <-r.done:
-		case <-time.After(patience()):
+		case <-time.After(extraWait()):
 		}
 	}
-	if r.leave(g) {
+	if r.abandon(g) {
 		return none, ctx.Err()
 	}
-	return r.value, r.err // just in time
+	return r.value, r.err // the result has arrived just in time
 }
 
 type result[T any] struct {
-	mu    sync.Mutex
-	left  bool // nobody waits any more; guarded by mu
-	done  chan struct{}
-	value T // written before done is closed
-	err   error
+	mu        sync.Mutex
+	abandoned bool // Run has returned without the result; guarded by mu
+	done      chan struct{}
+	value     T // written before done is closed
+	err       error
 }
 
-// set tells whoever waits, and reports whether somebody does.
+// set stores the result. It returns false if Run has already returned.
 func (r *result[T]) set(value T, err error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.left {
+	if r.abandoned {
 		return false
 	}
 	r.value, r.err = value, err
@@ -80,8 +83,9 @@ func (r *result[T]) set(value T, err error) bool {
 	return true
 }
 
-// leave stops waiting, unless the result has come meanwhile.
-func (r *result[T]) leave(g *Group) bool {
+// abandon records that Run returns without the result. It returns false if the result has already
+// arrived.
+func (r *result[T]) abandon(g *Group) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	select {
@@ -89,7 +93,7 @@ func (r *result[T]) leave(g *Group) bool {
 		return false
 	default:
 	}
-	r.left = true
+	r.abandoned = true
 	g.overdue.Add(1)
 	return true
 }

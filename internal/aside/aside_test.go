@@ -28,10 +28,10 @@ func TestRunReturnsWithTheContext(t *testing.T) {
 			return 7, nil
 		}, func(n int) { lately <- n })
 		if got != 0 || !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
-			t.Errorf("got %d, %v after %v, want the end of the context after 1s", got, err, time.Since(start))
+			t.Errorf("got %d, %v after %v, want 0, context.DeadlineExceeded after 1s", got, err, time.Since(start))
 		}
 		if n := <-lately; n != 7 || time.Since(start) != time.Minute {
-			t.Errorf("late was given %d after %v, want 7 after 1m", n, time.Since(start))
+			t.Errorf("late received %d after %v, want 7 after 1m", n, time.Since(start))
 		}
 	})
 }
@@ -50,7 +50,7 @@ func TestOverdueCallsAreBounded(t *testing.T) {
 		}
 		for range Max {
 			if err := run(ctx); !errors.Is(err, context.Canceled) {
-				t.Fatalf("got %v, want the end of the context", err)
+				t.Fatalf("got %v, want context.Canceled", err)
 			}
 		}
 		if err := run(t.Context()); err != ErrFull {
@@ -58,13 +58,14 @@ func TestOverdueCallsAreBounded(t *testing.T) {
 		}
 		time.Sleep(time.Minute + time.Second)
 		if err := run(t.Context()); err != nil {
-			t.Errorf("when they have returned: %v", err)
+			t.Errorf("after the calls have returned: got %v", err)
 		}
 	})
 }
 
-// With patience, Run returns what a call returns soon after the deadline, but not what it returns later, nor after a cancellation.
-func TestPatience(t *testing.T) {
+// With extraWait, Run also returns the result of a call that returns shortly after the deadline. If
+// the context is cancelled, Run returns immediately.
+func TestExtraWait(t *testing.T) {
 	for _, test := range []struct {
 		late   time.Duration
 		cancel bool

@@ -1,5 +1,5 @@
-// Package driver is what the drivers for the client libraries have in common: the
-// bounds of a call, and what its errors mean.
+// Package driver contains the code that the drivers for all client libraries share. It applies
+// timeouts, converts errors, sends commands in batches and receives notifications.
 package driver
 
 import (
@@ -14,24 +14,25 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Within returns ctx with the timeout, if that is not 0.
-func Within(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+// WithTimeout returns ctx with the given timeout. A timeout of 0 means no timeout.
+func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if timeout == 0 {
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, timeout)
 }
 
-// Ended reports whether ctx has ended. What has the same deadline, as a connection
-// may, may notice it before ctx does.
+// Ended reports whether ctx is done or its deadline has passed. If a connection has the same
+// deadline as ctx, it can time out a moment before ctx is done.
 func Ended(ctx context.Context) bool {
 	end, ok := ctx.Deadline()
 	return ctx.Err() != nil || ok && !time.Now().Before(end)
 }
 
-// Ending returns the error of a call that was ended by ctx or else by timeout: that
-// of ctx, or one that matches [pool.ErrNoAnswer].
-func Ending(ctx context.Context, timeout time.Duration) error {
+// EndError returns the error of a call that has stopped because ctx is done or the timeout has
+// passed. It returns the error of ctx if ctx is done, or else an error that matches
+// [pool.ErrNoAnswer].
+func EndError(ctx context.Context, timeout time.Duration) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -41,8 +42,8 @@ func Ending(ctx context.Context, timeout time.Duration) error {
 	return pool.NoAnswer(timeout)
 }
 
-// Broken reports whether err is of a connection that the server closed: it then
-// matches [pool.ErrClosed] as a driver returns it.
+// Broken reports whether err means that the server has closed the connection. Use [Closed] to
+// convert such an error.
 func Broken(err error) bool {
 	for _, broken := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, syscall.ECONNABORTED} {
 		if errors.Is(err, broken) {
@@ -52,12 +53,12 @@ func Broken(err error) bool {
 	return false
 }
 
-// Closed returns err, which is Broken, so that it matches [pool.ErrClosed], too, and
-// says so.
+// Closed wraps err so that it also matches [pool.ErrClosed].
 func Closed(err error) error { return &closed{err} }
 
-// ClientClosed returns err so that it matches [pool.ErrClientClosed], too, if it is the error of a client that the program has
-// closed. The client libraries do not export these errors in all of their versions.
+// ClientClosed wraps an error of a closed client so that it also matches [pool.ErrClientClosed]. It
+// returns other errors unchanged. ClientClosed compares the text of err, because some versions of
+// the client libraries do not export these errors.
 func ClientClosed(err error) error {
 	if err == nil {
 		return nil
@@ -76,13 +77,14 @@ func (e *clientClosed) Error() string        { return e.err.Error() }
 func (e *clientClosed) Unwrap() error        { return e.err }
 func (e *clientClosed) Is(target error) bool { return target == pool.ErrClientClosed }
 
-// ReadOnly reports whether err is the error reply of a server that has become a replica.
+// ReadOnly reports whether err is the error reply READONLY. A server sends this reply if it has
+// become a replica.
 func ReadOnly(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "READONLY ")
 }
 
-// Replaced returns err, which is ReadOnly, so that it matches [pool.ErrClosed], too: the driver, or the
-// client library, has closed the connection.
+// Replaced wraps a READONLY error so that it also matches [pool.ErrClosed]. The caller then repeats
+// the command on another connection.
 func Replaced(err error) error { return &replaced{err} }
 
 type replaced struct{ err error }

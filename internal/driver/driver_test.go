@@ -16,29 +16,29 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-func TestWithin(t *testing.T) {
+func TestWithTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := driver.Within(t.Context(), 0)
+		ctx, cancel := driver.WithTimeout(t.Context(), 0)
 		cancel()
 		if ctx != t.Context() {
 			t.Errorf("got %v without a timeout, want the context itself", ctx)
 		}
-		ctx, cancel = driver.Within(t.Context(), time.Second)
+		ctx, cancel = driver.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		start := time.Now()
 		<-ctx.Done()
 		if got := time.Since(start); got != time.Second {
-			t.Errorf("it ended after %v, want 1s", got)
+			t.Errorf("the context ended after %v, want 1s", got)
 		}
 	})
 }
 
-// noticed is a context at its deadline that does not say so yet.
+// noticed is a context whose deadline has passed, but whose Err is still nil.
 type noticed struct{ context.Context }
 
 func (noticed) Err() error { return nil }
 
-func TestEnding(t *testing.T) {
+func TestEndError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -62,8 +62,8 @@ func TestEnding(t *testing.T) {
 			if got := driver.Ended(c.ctx); got != c.ended {
 				t.Errorf("%s: Ended: got %v, want %v", c.name, got, c.ended)
 			}
-			if got := driver.Ending(c.ctx, time.Minute); !errors.Is(got, c.want) {
-				t.Errorf("%s: Ending: got %v, want %v", c.name, got, c.want)
+			if got := driver.EndError(c.ctx, time.Minute); !errors.Is(got, c.want) {
+				t.Errorf("%s: EndError: got %v, want %v", c.name, got, c.want)
 			}
 		}
 	})
@@ -75,15 +75,15 @@ func TestBroken(t *testing.T) {
 		&net.OpError{Op: "read", Err: os.NewSyscallError("read", syscall.ECONNRESET)}, syscall.EPIPE, syscall.ECONNABORTED,
 	} {
 		if !driver.Broken(err) {
-			t.Errorf("%v: got false", err)
+			t.Errorf("%v: got false, want true", err)
 		}
 		if closed := driver.Closed(err); !errors.Is(closed, pool.ErrClosed) || !errors.Is(closed, err) {
-			t.Errorf("%v: got %v, want what matches it and ErrClosed", err, closed)
+			t.Errorf("%v: got %v, want an error that matches it and ErrClosed", err, closed)
 		}
 	}
 	for _, err := range []error{nil, context.Canceled, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, errors.New("EOF")} {
 		if driver.Broken(err) {
-			t.Errorf("%v: got true", err)
+			t.Errorf("%v: got true, want false", err)
 		}
 	}
 }

@@ -2,7 +2,7 @@ package driver
 
 import "github.com/redlatch/redlatch/pool"
 
-// A Node is the node behind a client.
+// A Node is a [pool.Redis] that is identified by its client.
 type Node struct {
 	*pool.Redis
 	client any
@@ -13,12 +13,12 @@ var (
 	_ pool.Identified = (*Node)(nil)
 )
 
-// NewNode returns the node to which c sends its commands, through the given client.
-// C is always back in time.
+// NewNode returns a node that sends its commands through c. The methods of c must return when their
+// context is done or their timeout has passed.
 func NewNode(client any, c pool.Commander) *Node { return &Node{pool.NewRedis(c), client} }
 
 // Bounded implements [pool.Bounded].
 func (n *Node) Bounded() bool { return true }
 
-// ID implements [pool.Identified]: two nodes over one client are the same.
+// ID implements [pool.Identified]. Two nodes have the same ID if they use the same client.
 func (n *Node) ID() any { return n.client }

@@ -13,41 +13,42 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Wire is a connection that has asked to subscribe to one channel, and is used for
-// nothing else.
-type Wire interface {
-	// Receive waits for what the server says next, and for so long at most. Kind is
-	// "subscribe", or "message", or anything else that shows that the server is there.
-	// It is called in one goroutine. After Close it returns an error.
+// A PubSubConn is a connection that is used only for a subscription to one channel. The
+// subscription has been requested, but the server may not have confirmed it yet.
+type PubSubConn interface {
+	// Receive returns the next event on the connection. It waits for at most the timeout. The kind
+	// of the event is "subscribe" or "message". Events of other kinds only show that the server
+	// still replies. Only one goroutine calls Receive. After Close, Receive returns an error.
 	Receive(timeout time.Duration) (kind, payload string, err error)
 
-	// Ping makes the server say something. It may wait until it has. It is called in one
-	// goroutine, another than Receive's.
+	// Ping sends a PING, and may wait for the reply. One goroutine calls Ping while another
+	// goroutine calls Receive.
 	Ping() error
 
-	// Close ends everything. It is called once, while any of the others may be under way.
+	// Close closes the connection. It is called once, possibly while Receive and Ping are running.
 	Close()
 }
 
 const (
 	pingInterval = 15 * time.Second
 
-	// silence is how long a server may say nothing that is sent a PING every now and then.
-	silence = 2*pingInterval + pingInterval/2
+	// unresponsiveAfter is how long a server may fail to reply to pings before the connection is considered
+	// dead.
+	unresponsiveAfter = 2*pingInterval + pingInterval/2
 )
 
-var errSilent = fmt.Errorf("%w: it has not been heard of for %v", pool.ErrClosed, silence)
+var errUnresponsive = fmt.Errorf("%w: the server has not replied for %v", pool.ErrClosed, unresponsiveAfter)
 
-// Subscribe is what [pool.Subscriber] asks for, on the wire that open makes. As open
-// may know no bounds it runs aside, in g. Explain puts an error that the wire has
-// received into the words of package pool.
-func Subscribe(ctx context.Context, g *aside.Group, open func() (Wire, error), explain func(error) error, subscribed func(), message func(string)) error {
+// Subscribe implements [pool.Subscriber] for the connection that the function open returns. It
+// calls open through [aside.Run] with the group g, because open may ignore ctx. The function
+// explain converts an error of the connection into an error of package pool.
+func Subscribe(ctx context.Context, g *aside.Group, open func() (PubSubConn, error), explain func(error) error, subscribed func(), message func(string)) error {
 	if err := ctx.Err(); err != nil {
 		return pool.NotSent(err)
 	}
-	wire, err := aside.Run(ctx, g, nil, open, func(w Wire) {
-		if w != nil {
-			w.Close()
+	conn, err := aside.Run(ctx, g, nil, open, func(conn PubSubConn) {
+		if conn != nil {
+			conn.Close()
 		}
 	})
 	switch {
@@ -57,21 +58,21 @@ func Subscribe(ctx context.Context, g *aside.Group, open func() (Wire, error), e
 		return pool.NotSent(err)
 	}
 	alive, cancel := context.WithCancel(ctx)
-	var keepers sync.WaitGroup
-	defer keepers.Wait()
+	var goroutines sync.WaitGroup
+	defer goroutines.Wait()
 	defer cancel()
-	keepers.Go(func() {
+	goroutines.Go(func() {
 		<-alive.Done()
-		wire.Close()
+		conn.Close()
 	})
-	keepers.Go(func() { ping(alive, wire) })
+	goroutines.Go(func() { ping(alive, conn) })
 	for up := false; ; {
-		kind, payload, err := wire.Receive(silence)
+		kind, payload, err := conn.Receive(unresponsiveAfter)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case timedOut(err):
-			return errSilent
+			return errUnresponsive
 		case err != nil:
 			return explain(err)
 		case kind == "subscribe" && !up:
@@ -83,9 +84,8 @@ func Subscribe(ctx context.Context, g *aside.Group, open func() (Wire, error), e
 	}
 }
 
-// ping has the server say something every now and then. A ping that fails is noticed
-// by who receives.
-func ping(ctx context.Context, wire Wire) {
+// ping sends a PING at regular intervals. It ignores errors, because Receive reports them as well.
+func ping(ctx context.Context, conn PubSubConn) {
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
 	for {
@@ -93,7 +93,7 @@ func ping(ctx context.Context, wire Wire) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			wire.Ping()
+			conn.Ping()
 		}
 	}
 }

@@ -15,21 +15,21 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// fakeWire is a connection in virtual time.
-type fakeWire struct {
-	says   chan string // "kind payload"
+// A fakeConn is a simulated connection that uses the fake clock of testing/synctest.
+type fakeConn struct {
+	events chan string // "kind payload"
 	pings  int
-	dead   bool // it does not answer
+	dead   bool // the server does not answer pings
 	closed chan struct{}
 }
 
-func newFakeWire() *fakeWire {
-	return &fakeWire{says: make(chan string, 10), closed: make(chan struct{})}
+func newFakeConn() *fakeConn {
+	return &fakeConn{events: make(chan string, 10), closed: make(chan struct{})}
 }
 
-func (w *fakeWire) Receive(timeout time.Duration) (kind, payload string, err error) {
+func (w *fakeConn) Receive(timeout time.Duration) (kind, payload string, err error) {
 	select {
-	case s := <-w.says:
+	case s := <-w.events:
 		fmt.Sscanf(s, "%s %s", &kind, &payload)
 		if kind == "error" {
 			return "", "", errors.New(payload)
@@ -42,39 +42,40 @@ func (w *fakeWire) Receive(timeout time.Duration) (kind, payload string, err err
 	}
 }
 
-func (w *fakeWire) Ping() error {
+func (w *fakeConn) Ping() error {
 	w.pings++
 	if w.dead {
-		<-w.closed // as one that waits for the reply
+		<-w.closed // Ping waits for the reply
 		return os.ErrClosed
 	}
-	w.says <- "pong"
+	w.events <- "pong"
 	return nil
 }
 
-func (w *fakeWire) Close() { close(w.closed) }
+func (w *fakeConn) Close() { close(w.closed) }
 
-// subscribe has w subscribe, and returns what was heard, and why it ended.
-func subscribe(ctx context.Context, open func() (driver.Wire, error)) (heard []string, err error) {
+// subscribe calls [driver.Subscribe]. It returns the recorded calls of subscribed and message, and
+// the error of Subscribe.
+func subscribe(ctx context.Context, open func() (driver.PubSubConn, error)) (calls []string, err error) {
 	explain := func(err error) error { return fmt.Errorf("explained: %w", err) }
 	err = driver.Subscribe(ctx, new(aside.Group), open, explain,
-		func() { heard = append(heard, "up") }, func(payload string) { heard = append(heard, payload) })
-	return heard, err
+		func() { calls = append(calls, "up") }, func(payload string) { calls = append(calls, payload) })
+	return calls, err
 }
 
-func opened(w *fakeWire) func() (driver.Wire, error) {
-	return func() (driver.Wire, error) { return w, nil }
+func opened(w *fakeConn) func() (driver.PubSubConn, error) {
+	return func() (driver.PubSubConn, error) { return w, nil }
 }
 
 func TestSubscribe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFakeWire()
+		w := newFakeConn()
 		for _, s := range []string{"message early", "subscribe", "message a", "pong", "subscribe", "message b", "error oh", "message late"} {
-			w.says <- s
+			w.events <- s
 		}
-		heard, err := subscribe(t.Context(), opened(w))
-		if want := []string{"up", "a", "b"}; !slices.Equal(heard, want) {
-			t.Errorf("heard %q, want %q", heard, want)
+		calls, err := subscribe(t.Context(), opened(w))
+		if want := []string{"up", "a", "b"}; !slices.Equal(calls, want) {
+			t.Errorf("received %q, want %q", calls, want)
 		}
 		if err == nil || err.Error() != "explained: oh" {
 			t.Errorf("got %v", err)
@@ -83,11 +84,11 @@ func TestSubscribe(t *testing.T) {
 	})
 }
 
-// A server that answers the pings may say nothing else for as long as it likes; one that
-// does not is found dead within a minute.
-func TestSubscribeToSilence(t *testing.T) {
+// A subscription lasts as long as the server replies to pings, even if no messages arrive. If the
+// server does not reply to pings, Subscribe returns within a minute.
+func TestSubscribeToIdleServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFakeWire()
+		w := newFakeConn()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		if _, err := subscribe(ctx, opened(w)); !errors.Is(err, context.DeadlineExceeded) || w.pings < 60 {
@@ -95,7 +96,7 @@ func TestSubscribeToSilence(t *testing.T) {
 		}
 		<-w.closed
 
-		w = newFakeWire()
+		w = newFakeConn()
 		w.dead = true
 		start := time.Now()
 		_, err := subscribe(t.Context(), opened(w))
@@ -110,25 +111,25 @@ func TestSubscribeWithinTheContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		w, start := newFakeWire(), time.Now()
-		_, err := subscribe(ctx, func() (driver.Wire, error) {
-			time.Sleep(time.Minute) // as a dial function that knows no context
+		w, start := newFakeConn(), time.Now()
+		_, err := subscribe(ctx, func() (driver.PubSubConn, error) {
+			time.Sleep(time.Minute) // like a dial function that ignores the context
 			return w, nil
 		})
 		if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, pool.ErrNotSent) || took != time.Second {
 			t.Errorf("got %v after %v", err, took)
 		}
-		<-w.closed // in the end
+		<-w.closed // the connection is closed after open returns
 		if took := time.Since(start); took != time.Minute {
 			t.Errorf("the connection was closed after %v", took)
 		}
 
-		none := func() (driver.Wire, error) { return nil, pool.ErrNoNotifications }
+		none := func() (driver.PubSubConn, error) { return nil, pool.ErrNoNotifications }
 		if _, err := subscribe(t.Context(), none); !errors.Is(err, pool.ErrNoNotifications) || !errors.Is(err, pool.ErrNotSent) {
 			t.Errorf("got %v", err)
 		}
 		if _, err := subscribe(ctx, opened(nil)); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v of a context that has ended", err)
+			t.Errorf("got %v for a context that is done", err)
 		}
 	})
 }

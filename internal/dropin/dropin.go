@@ -1,5 +1,5 @@
-// Package dropin gives the drop-in for redsync access to settings of a redlatch.Mutex that only redsync has. The drop-in is a
-// module of its own. The simulator and tests use this package, too.
+// Package dropin gives the drop-in replacement for redsync access to internals of a redlatch.Mutex. The replacement
+// needs this package because it is a separate module. The simulator and tests also use the package.
 package dropin
 
 import (
@@ -10,74 +10,82 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// Of returns the internals of a *redlatch.Mutex. Package redlatch sets this variable, because this package cannot import it.
+// Of returns the internals of a *redlatch.Mutex. Package redlatch sets this variable, because package dropin cannot
+// import redlatch.
 var Of func(mutex any) Mutex
 
 // A Mutex contains internals of a *redlatch.Mutex.
 type Mutex struct {
 	Settings *Settings        // may be changed while no method of the mutex runs
-	Machine  *machine.Machine // its clock and source of chance; may be changed likewise
+	Machine  *machine.Machine // provides the clock and random numbers; may be changed while no method of the mutex runs
 
-	// Valid returns nil if a quorum of the nodes has the lock's key with its value. The error is that of Extend.
+	// Valid returns nil if a quorum of the nodes has the lock's key with its value. Otherwise, it returns the same kind
+	// of error as Extend.
 	Valid func(context.Context) error
 
-	// Reacquire acquires a lock again that has expired, if it is free. Lost is the error of Extend, which Reacquire returns if
-	// the mutex has no lock to acquire again.
+	// Reacquire acquires an expired lock again, unless another client holds it. The argument lost is the error that
+	// Extend has returned. If the mutex has no expired lock, Reacquire returns this error.
 	Reacquire func(ctx context.Context, lost error) error
 }
 
-// Settings are the settings that only redsync has. With the zero value, a mutex works like any other of redlatch.
+// Settings contains settings that the drop-in replacement for redsync needs. If all fields are zero, the mutex behaves
+// like any other redlatch.Mutex.
 type Settings struct {
-	// Err is set if an option of redsync has an invalid argument. Each call of the mutex then fails with it.
+	// Err is set if an option of redsync has an invalid argument. Each method of the mutex then fails for this reason.
 	Err error
 
-	// Tries is the maximum number of times that Lock asks for the lock. 0 means no limit.
+	// Tries is the maximum number of times that Lock tries to acquire the lock. 0 means no limit.
 	Tries int
 
-	// Delay returns how long to wait after a try. Its argument is the number of tries so far, from 1. Nil means a random time.
+	// Delay returns how long to wait after a try. Its argument is the number of tries so far, from 1. If Delay is nil,
+	// the delays are random.
 	Delay func(tries int) time.Duration
 
-	// TimeoutFactor is the node timeout as a share of the expiry. 0 means the node timeout of redlatch.
+	// TimeoutFactor sets the node timeout to a fraction of the expiry. 0 has no effect.
 	TimeoutFactor float64
 
-	// Generate returns the value that identifies the holder of a lock. Nil means a value of redlatch.
+	// Generate returns the value that identifies the holder of a lock. If Generate is nil, redlatch generates the
+	// value.
 	Generate func() (string, error)
 
-	// OneValue makes all tries of a Lock use the same value. Other clients may use that value as well.
+	// OneValue makes all tries of one Lock call use the same value. Other clients may use this value as well.
 	OneValue bool
 
-	// SetNXOnExtend makes Extend set the key again on a node that has lost it. The node then counts as having extended the
-	// lock.
+	// SetNXOnExtend makes Extend set the key again on a node that has lost it. The node then counts as having extended
+	// the lock.
 	SetNXOnExtend bool
 
-	// Shuffle makes each call begin with a random node.
+	// Shuffle makes each call send its first request to a random node.
 	Shuffle bool
 
-	// Shares makes Lock and Unlock leave a busy lock to clients of redsync, too, which only poll.
+	// Shares gives clients of redsync a chance to acquire a lock that is always in demand. For a short time in every
+	// few seconds, clients with Shares do not acquire a lock that was just released.
 	Shares bool
 
-	// WholeValidity does not subtract the 2 ms of expiry precision from Until.
+	// WholeValidity makes Until 2 ms later, as in redsync. By default, redlatch subtracts 2 ms, because keys and clocks
+	// are not exact to the millisecond.
 	WholeValidity bool
 
-	// AnyName allows a lock to have the name of a helper key of another lock.
+	// AnyName allows lock names that redlatch reserves for its helper keys.
 	AnyName bool
 }
 
-// A Failure is an error of a mutex that contains answers of nodes.
+// A Failure is an error that contains the answers of the nodes.
 type Failure interface {
 	error
 
-	// Taken reports whether other clients may have the lock on a quorum of the nodes. Like redsync, it does not count nodes
-	// that cannot be reached.
+	// Taken reports whether other clients may have the lock on a quorum of the nodes. Like redsync, it does not count
+	// nodes that cannot be reached.
 	Taken() bool
 }
 
-// A redlatch.NodeError has one of these errors as its Err if the node has answered, but does not have the key with the client's
-// value.
+// If a node has answered that it does not have the client's key, the Err of its redlatch.NodeError is one of these
+// errors.
 var (
 	ErrOther  = errors.New("another client holds the lock")
 	ErrAbsent = errors.New("its key has expired, or was deleted")
 )
 
-// ErrExpired is in the error of Extend if Until had passed before the call. No node was asked then.
-var ErrExpired = errors.New("it has expired")
+// ErrExpired is matched by the error of Extend if the lock had already expired before the call. Extend then sends no
+// request.
+var ErrExpired = errors.New("the lock has expired")

@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// refusal returns the server's error reply in err, or nil.
+// refusal returns the error reply of the server that err wraps, or nil if err wraps no error reply.
 func (c Client) refusal(err error) error {
 	var coded interface {
 		error
@@ -23,8 +23,8 @@ func (c Client) refusal(err error) error {
 	return coded
 }
 
-// explain puts go-redis's errors into the words of package pool. The command may
-// have had an effect as often as sent says; bounded is ctx with the timeout.
+// explain converts an error of go-redis into an error of package pool. The parameter sent is the
+// number of attempts that may have had an effect. The context bounded is ctx with the timeout.
 func (c *commander) explain(ctx, bounded context.Context, timeout time.Duration, sent int, err error) error {
 	refusal := c.client.refusal(err)
 	switch {
@@ -32,14 +32,14 @@ func (c *commander) explain(ctx, bounded context.Context, timeout time.Duration,
 		err = &pool.ServerError{Message: "redirected too often: " + refusal.Error(), Err: err}
 	case refusal != nil:
 		err = &pool.ServerError{Message: refusal.Error(), Err: err}
-	case sent == 0 && ctx.Err() == nil && !isTimeout(err): // it could not connect
+	case sent == 0 && ctx.Err() == nil && !isTimeout(err): // the client could not connect
 		err = driver.ClientClosed(err)
 	case driver.Ended(bounded):
-		err = driver.Ending(ctx, timeout) // the reason for whatever error that is
+		err = driver.EndError(ctx, timeout) // the deadline has caused err
 	case sent != 0 && driver.Broken(err):
 		err = driver.Closed(err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		err = ownTimeout{err}
+		err = clientTimeout{err}
 	}
 	if driver.ReadOnly(refusal) {
 		err = driver.Replaced(err) // go-redis has closed the connection
@@ -50,16 +50,16 @@ func (c *commander) explain(ctx, bounded context.Context, timeout time.Duration,
 	return err
 }
 
-// isTimeout reports whether err says no more than that a context has ended, or a timeout is over.
+// isTimeout reports whether err only means that a timeout has passed or that a context is done.
 func isTimeout(err error) bool {
 	var network net.Error
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.As(err, &network) && network.Timeout()
 }
 
-// An ownTimeout is the error of a timeout that is the client's own, as that of
-// its dialer. It does not match the errors of contexts, as the errors of package
-// net do: the caller's is in good health. Its type is found by errors.As.
-type ownTimeout struct{ err error }
+// A clientTimeout is the error of a call that has exceeded one of the client's own timeouts, such
+// as DialTimeout. It never matches context.DeadlineExceeded, because the caller's context is not
+// done. Use errors.As to find the original error.
+type clientTimeout struct{ err error }
 
-func (e ownTimeout) Error() string      { return e.err.Error() }
-func (e ownTimeout) As(target any) bool { return errors.As(e.err, target) }
+func (e clientTimeout) Error() string      { return e.err.Error() }
+func (e clientTimeout) As(target any) bool { return errors.As(e.err, target) }

@@ -1,15 +1,16 @@
-// Package goredis is what the drivers for the versions of go-redis have in
-// common. It imports none of them: a driver describes its version by a [Client].
+// Package goredis contains the code that the drivers for all versions of go-redis share. It does
+// not import go-redis. Instead, each driver describes its version of go-redis with a [Client].
 //
-// Two things set go-redis apart from other libraries. It sends a command again
-// by itself when a reply does not come, and a SET NX that has won is then told
-// that the key is taken: every sending is therefore counted, by a mark in the
-// command. And most of its versions wait on, whatever becomes of the context:
-// every command is therefore sent in a goroutine of its own, which is not waited
-// for beyond the deadline.
+// Go-redis differs from other client libraries in two ways. First, it sends a command again if it
+// receives no reply. If the first attempt of a SET NX has acquired the lock, the second attempt
+// fails because the key exists. So the driver adds a mark to each command. The mark counts how
+// often the command is sent. Second, most versions keep waiting for a reply after the context is
+// done. So the driver sends each command in a separate goroutine, and stops waiting for that
+// goroutine when the context is done.
 package goredis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,68 +21,83 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Client is a client of go-redis, as the driver for its version describes it.
+// A Client describes a client of one version of go-redis.
 type Client struct {
-	ID   any        // two clients are one if their IDs are equal
-	Nil  error      // redis.Nil: the error of a nil reply
-	Idle func() int // how many connections are idle
+	ID   any        // identifies the client
+	Nil  error      // redis.Nil, the error for a nil reply
+	Idle func() int // returns the number of idle connections
 
-	// Command returns a command made of args, which it keeps, and the function
-	// that sends it and returns its reply: within ctx, as far as that is in the
-	// client's power. The command is nil if it must not be looked at meanwhile; a
-	// sending that was refused, and that go-redis repeats by itself as it does
-	// when a cluster redirects it, then counts as one that may have had an effect.
+	// Command returns a command with the given arguments, and a function that sends the command and
+	// returns the reply. The command uses the slice args itself, not a copy. The function send
+	// returns when ctx is done if go-redis supports that.
+	//
+	// The result cmd is nil if the command must not be accessed while it is being sent. In this
+	// case, the driver cannot see which attempts the server has refused, for example with a
+	// redirection of a Redis Cluster. It then assumes that these attempts may have had an effect.
 	Command func(ctx context.Context, args []any) (cmd Command, send func() (any, error))
 
-	Subscribe Subscribe // nil if it does not
+	// Pipeline creates a pipeline. The function add appends a command to the pipeline, and exec
+	// sends the pipeline. The field Pipeline is nil if the client may use several servers.
+	Pipeline func(ctx context.Context) (add func(args []any) Result, exec func() error)
+
+	Subscribe Subscribe // nil if the client does not support subscriptions
 
 	// Cluster means that the client follows the redirections of a Redis Cluster.
 	Cluster bool
 
-	// Dial connects to the server, closes the connection, and returns the error. It may be nil.
+	// Dial opens a connection to the server, closes it, and returns the error of this attempt. Dial
+	// may be nil.
 	Dial func(ctx context.Context) error
 }
 
-// Subscribe connects, and asks to subscribe to a channel; within ctx, as far as that is
-// in the client's power.
-type Subscribe func(ctx context.Context, channel string) (driver.Wire, error)
+// Subscribe opens a connection and requests a subscription to the channel. It returns when ctx is
+// done if go-redis supports that.
+type Subscribe func(ctx context.Context, channel string) (driver.PubSubConn, error)
 
-// A Command is a *redis.Cmd. Its error is that of the last attempt to send the
-// command, or nil if go-redis did not keep that error. The driver clears the
-// error at each attempt.
+// A Command is a *redis.Cmd. Err returns the error of the last attempt to send the command, or nil
+// if go-redis has not stored this error. The driver clears the error at each attempt.
 type Command interface {
 	Err() error
 	SetErr(error)
 }
 
-// NewNode returns the node behind c.
-func NewNode(c Client) *driver.Node { return driver.NewNode(c.ID, &commander{client: c}) }
+// A Result is a *redis.Cmd in a pipeline.
+type Result interface{ Result() (any, error) }
+
+// NewNode returns a node that uses the client c.
+func NewNode(c Client) *driver.Node {
+	cm := &commander{client: c}
+	if c.Pipeline == nil {
+		return driver.NewNode(c.ID, cm)
+	}
+	return driver.NewNode(c.ID, driver.Batching(cm))
+}
 
 type commander struct {
 	client Client
 	aside  aside.Group
 }
 
-var _ pool.Subscriber = (*commander)(nil)
+var _ driver.Batcher = (*commander)(nil)
 
 // Idle implements [pool.Commander].
 func (c *commander) Idle() int { return c.client.Idle() }
 
-// Do implements [pool.Commander]. After it has returned, whatever it returned, a
-// command that can be marked is not sent any more.
+// Do implements [pool.Commander]. After Do has returned, go-redis cannot send the command again if
+// the command has a mark.
 func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, pool.NotSent(err)
 	}
-	last := c.lastPart(ctx, timeout)
-	bounded, cancel := driver.Within(ctx, timeout-last)
+	reserved := c.reservedTime(ctx, timeout)
+	bounded, cancel := driver.WithTimeout(ctx, timeout-reserved)
 	defer cancel()
 	args, m := marked(args)
 	cmd, send := c.client.Command(bounded, args)
 	m.watch(cmd, c.client.refusal)
-	reply, err = aside.Run(bounded, &c.aside, func() time.Duration { return m.patience(last) }, func() (any, error) {
+	reply, err = aside.Run(bounded, &c.aside, func() time.Duration { return m.extraWait(reserved) }, func() (any, error) {
 		reply, err := send()
-		if reply == nil && err == nil { // version 8 makes no attempt at all if MaxRetries is less than -1
+		if reply == nil && err == nil { // go-redis v8 sends nothing if MaxRetries is less than -1
 			err = errNoAttempt
 		}
 		return reply, err
@@ -95,21 +111,59 @@ func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) 
 		return reply, resent, nil
 	}
 	if sent == 0 {
-		err = c.whyNotSent(ctx, last, err)
+		err = c.whyNotSent(ctx, reserved, err)
 	}
 	return nil, resent, c.explain(ctx, bounded, timeout, sent, err)
 }
 
-// lastPart returns the part of the timeout in which to find out why nothing was sent until then; 0 if that is not possible.
-func (c *commander) lastPart(ctx context.Context, timeout time.Duration) time.Duration {
+// DoAll implements [driver.Batcher].
+func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [][]any, begin func() error) []driver.Result {
+	reserved := c.reservedTime(ctx, timeout)
+	bounded, cancel := driver.WithTimeout(ctx, timeout-reserved)
+	defer cancel()
+	sent := 0
+	add, exec := c.client.Pipeline(bounded)
+	cmds := []Result{add(withSendHook(commands[0], func() error {
+		err := begin()
+		if err == nil {
+			sent = 1
+		}
+		return err
+	}))}
+	for _, args := range commands[1:] {
+		cmds = append(cmds, add(args))
+	}
+	failure := exec()
+	var reason error // why the client has sent nothing
+	if sent == 0 {
+		reason = c.whyNotSent(ctx, reserved, failure)
+	}
+	results := make([]driver.Result, len(cmds))
+	for i, cmd := range cmds {
+		reply, err := cmd.Result()
+		switch {
+		case errors.Is(err, c.client.Nil):
+			err = nil
+		case err != nil, reply == nil: // if go-redis v9.0 cannot connect, only exec returns the error
+			err = c.explain(ctx, bounded, timeout, sent, cmp.Or(reason, err, failure, errNoAttempt))
+		}
+		results[i] = driver.Result{Reply: reply, Err: err}
+	}
+	return results
+}
+
+// reservedTime returns the part of the timeout that is reserved for [commander.whyNotSent]. It
+// returns 0 if Dial is nil, or if the deadline of ctx is earlier than the timeout.
+func (c *commander) reservedTime(ctx context.Context, timeout time.Duration) time.Duration {
 	if end, ok := ctx.Deadline(); c.client.Dial == nil || ok && time.Until(end) <= timeout {
 		return 0
 	}
 	return timeout / 10
 }
 
-// whyNotSent returns why the client cannot connect to the server, if that is known by the end of the given time. The client itself
-// dials several times, and does not return the reason if the context ends meanwhile.
+// whyNotSent returns the reason why the client cannot connect to the server. If it does not find a
+// reason within the time left, it returns err. The client does not report the reason itself.
+// Instead, it dials until the context is done, and then returns the error of the context.
 func (c *commander) whyNotSent(ctx context.Context, left time.Duration, err error) error {
 	if left == 0 || !isTimeout(err) {
 		return err
@@ -128,11 +182,11 @@ func (c *commander) Subscribe(ctx context.Context, channel string, subscribed fu
 	if c.client.Subscribe == nil {
 		return pool.ErrNoNotifications
 	}
-	open := func() (driver.Wire, error) { return c.client.Subscribe(ctx, channel) }
+	open := func() (driver.PubSubConn, error) { return c.client.Subscribe(ctx, channel) }
 	explain := func(err error) error { return c.explain(ctx, ctx, 0, 1, err) }
 	return driver.Subscribe(ctx, &c.aside, open, explain, subscribed, message)
 }
 
-var errNoAttempt = errors.New("go-redis: there was neither a reply nor an error: is MaxRetries less than -1?")
+var errNoAttempt = errors.New("go-redis returned neither a reply nor an error: check that MaxRetries is at least -1")
 
-var errOverdue = fmt.Errorf("go-redis: %d calls to this server are overdue: do the client's dialer, hooks and reads have a timeout?", aside.Max)
+var errOverdue = fmt.Errorf("go-redis: %d calls to this server are overdue: set a timeout for the client's dialer, hooks and reads", aside.Max)

@@ -17,7 +17,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// reply is an error reply of go-redis's.
+// A reply is an error reply of a server, as go-redis returns it.
 type reply string
 
 func (r reply) Error() string { return string(r) }
@@ -25,7 +25,7 @@ func (reply) RedisError()     {}
 
 const errNil = reply("redis: nil")
 
-// command is a command of go-redis's.
+// A command simulates a *redis.Cmd.
 type command struct {
 	args  []any
 	value any
@@ -35,7 +35,7 @@ type command struct {
 func (c *command) Err() error       { return c.err }
 func (c *command) SetErr(err error) { c.err = err }
 
-// send writes the command into a connection's buffer.
+// send writes the command to the buffer of a connection.
 func (c *command) send() error {
 	for _, arg := range c.args {
 		if m, ok := arg.(encoding.BinaryMarshaler); ok {
@@ -47,7 +47,7 @@ func (c *command) send() error {
 	return nil
 }
 
-// client returns the driver of a client that processes its commands like that.
+// client returns a commander that sends its commands with the function process.
 func client(process func(ctx context.Context, c *command)) *commander {
 	return &commander{client: Client{
 		Nil: errNil,
@@ -61,8 +61,9 @@ func client(process func(ctx context.Context, c *command)) *commander {
 	}}
 }
 
-// attempts is a client that sends a command as often as there are errors, and
-// keeps the last one, or each.
+// attempts returns a commander whose client makes one attempt for each of the given errors. If keep
+// is true, the client stores the error of each attempt in the command. Otherwise, it stores only
+// the last error.
 func attempts(value any, keep bool, errs ...error) *commander {
 	return client(func(_ context.Context, c *command) {
 		var err error
@@ -94,7 +95,7 @@ func TestResent(t *testing.T) {
 		{"loading, then redirected", attempts("OK", true, loading, moved, nil), set, false},
 		{"redirected, then lost", attempts("OK", true, moved, io.EOF, nil), set, true},
 		{"lost, then redirected", attempts("OK", true, io.EOF, moved, nil), set, true},
-		{"nil is no refusal", attempts("OK", true, errNil, nil), set, true},
+		{"nil is not a refusal", attempts("OK", true, errNil, nil), set, true},
 		{"refusals are not kept", attempts("OK", false, moved, nil), set, true},
 		{"a script", attempts("OK", true, io.EOF, nil), []any{"EVALSHA", "hash", int64(1), "name"}, true},
 		{"no mark", attempts("OK", true, nil), []any{"GET", "name"}, true},
@@ -106,10 +107,11 @@ func TestResent(t *testing.T) {
 	}
 }
 
-// An attempt whose error is not kept is not taken for the one before it.
+// If go-redis does not store the error of an attempt, the driver must not use an older error
+// instead.
 func TestStaleRefusal(t *testing.T) {
 	d := client(func(_ context.Context, c *command) {
-		c.err = reply("MOVED 1 127.0.0.1:1") // to a connection's greeting: nothing was sent yet
+		c.err = reply("MOVED 1 127.0.0.1:1") // the reply to the greeting, which the client sends before the command
 		c.send()
 		c.send()
 		c.value, c.err = "OK", nil
@@ -119,7 +121,7 @@ func TestStaleRefusal(t *testing.T) {
 	}
 }
 
-// Of a command that must not be looked at every sending counts.
+// If the command must not be accessed, the driver also counts attempts that the server has refused.
 func TestNoCommand(t *testing.T) {
 	d := attempts("OK", true, reply("MOVED 1 127.0.0.1:1"), nil)
 	command := d.client.Command
@@ -132,7 +134,7 @@ func TestNoCommand(t *testing.T) {
 	}
 }
 
-func TestMarkIsNoKey(t *testing.T) {
+func TestMarkIsNotAKey(t *testing.T) {
 	for _, c := range []struct {
 		args []any
 		want int
@@ -180,8 +182,8 @@ func TestErrors(t *testing.T) {
 		{"reset", attempts(nil, true, syscall.ECONNRESET), []error{pool.ErrClosed}, nil, false},
 		{"closed while dialling", unsent(io.EOF), []error{io.EOF, pool.ErrNotSent}, []error{pool.ErrClosed}, false},
 		{"no attempt", unsent(nil), []error{errNoAttempt, pool.ErrNotSent}, nil, false},
-		{"a timeout of its own", attempts(nil, true, timeout), []error{timeout}, []error{pool.ErrNoAnswer, context.DeadlineExceeded}, false},
-		{"a context of its own", unsent(context.DeadlineExceeded), []error{pool.ErrNotSent}, []error{pool.ErrNoAnswer, context.DeadlineExceeded}, false},
+		{"timeout of the client itself", attempts(nil, true, timeout), []error{timeout}, []error{pool.ErrNoAnswer, context.DeadlineExceeded}, false},
+		{"context of the client itself", unsent(context.DeadlineExceeded), []error{pool.ErrNotSent}, []error{pool.ErrNoAnswer, context.DeadlineExceeded}, false},
 	} {
 		_, _, err := c.driver.Do(t.Context(), time.Minute, set...)
 		for _, want := range c.is {
@@ -191,28 +193,29 @@ func TestErrors(t *testing.T) {
 		}
 		for _, not := range c.isNot {
 			if errors.Is(err, not) {
-				t.Errorf("%s: got %v, which matches %v", c.name, err, not)
+				t.Errorf("%s: got %v, want an error that does not match %v", c.name, err, not)
 			}
 		}
 		var r *pool.ServerError
 		if errors.As(err, &r) != c.refusals {
-			t.Errorf("%s: got %v, a refusal: %v", c.name, err, !c.refusals)
+			t.Errorf("%s: got %v, which is a ServerError: %v", c.name, err, !c.refusals)
 		}
 	}
 }
 
-// The error of a timeout of the client's own is found by its type.
-func TestOwnTimeout(t *testing.T) {
+// If one of the client's own timeouts has passed, errors.As finds the original error.
+func TestClientTimeout(t *testing.T) {
 	dial := &net.OpError{Op: "dial", Err: context.DeadlineExceeded}
 	_, _, err := client(func(_ context.Context, c *command) { c.err = dial }).Do(t.Context(), 0, set...)
 	var got *net.OpError
 	if !errors.As(err, &got) || got != dial || errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a *net.OpError that does not match DeadlineExceeded", err)
 	}
 }
 
-// stubborn is a client that knows no context, and sends a command every minute.
-func stubborn(sent *int) *commander {
+// slowClient returns a commander whose client ignores the context. The client makes three attempts
+// to send a command, one each minute.
+func slowClient(sent *int) *commander {
 	return client(func(_ context.Context, c *command) {
 		for range 3 {
 			time.Sleep(time.Minute)
@@ -243,7 +246,7 @@ func TestGivenUp(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), c.context)
 				defer cancel()
 				start, sent := time.Now(), 0
-				_, resent, err := stubborn(&sent).Do(ctx, c.timeout, set...)
+				_, resent, err := slowClient(&sent).Do(ctx, c.timeout, set...)
 				want := c.context
 				if c.timeout > 0 {
 					want = min(want, c.timeout)
@@ -257,7 +260,7 @@ func TestGivenUp(t *testing.T) {
 					}
 				}
 				if errors.Is(err, pool.ErrNotSent) && c.sent > 0 {
-					t.Errorf("got %v, after %d sendings", err, c.sent)
+					t.Errorf("got %v after %d attempts", err, c.sent)
 				}
 				time.Sleep(time.Hour)
 				synctest.Wait()
@@ -278,13 +281,13 @@ func TestOverdueCallsAreBounded(t *testing.T) {
 			}
 		}
 		if _, _, err := d.Do(t.Context(), time.Second, set...); !errors.Is(err, errOverdue) || !errors.Is(err, pool.ErrNotSent) {
-			t.Errorf("got %v, want %v, and that it matches ErrNotSent", err, errOverdue)
+			t.Errorf("got %v, want %v and ErrNotSent", err, errOverdue)
 		}
 		time.Sleep(time.Hour)
 	})
 }
 
-// If nothing was sent until shortly before the timeout, the error says why the client cannot connect.
+// If the client cannot connect before the timeout, the error contains the reason.
 func TestWhyNotSent(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	for _, test := range []struct {
@@ -303,14 +306,14 @@ func TestWhyNotSent(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), test.context)
 			defer cancel()
 			sent := 0
-			c := stubborn(&sent)
+			c := slowClient(&sent)
 			c.client.Dial = test.dial
 			start := time.Now()
 			_, _, err := c.Do(ctx, 2*time.Second, set...)
 			if took := time.Since(start); !errors.Is(err, test.want) || !errors.Is(err, pool.ErrNotSent) || took > min(2*time.Second, test.context) {
 				t.Errorf("%s: got %v after %v, want %v", test.name, err, took, test.want)
 			}
-			time.Sleep(2 * time.Hour) // until no goroutine is left
+			time.Sleep(2 * time.Hour) // until all goroutines have ended
 		})
 	}
 }

@@ -9,56 +9,65 @@ import (
 	"time"
 )
 
-// A mark is an argument of a command that notices when the command is sent:
-// every version of go-redis, for every kind of client, calls its MarshalBinary
-// each time that it writes the command into a connection's buffer.
+// A mark is a command argument that counts how often the command is sent. All clients of all
+// versions of go-redis call MarshalBinary each time they write the command to the buffer of a
+// connection.
 type mark struct {
 	text string
 
 	mu      sync.Mutex
-	cmd     Command           // guarded by mu; nil if it must not be looked at
-	refusal func(error) error // tells whether an error is a server's refusal
-	sent    int               // sendings that may have had an effect, or unknown; guarded by mu
+	cmd     Command           // nil if the command must not be accessed; guarded by mu
+	refusal func(error) error // returns the error reply that an error wraps, or nil
+	sent    int               // the number of attempts that may have had an effect, or unknown; guarded by mu
 	closed  bool              // guarded by mu
 }
 
-// unknown is the number of sendings of a command that has no mark.
+// unknown stands for the number of attempts if a command has no mark.
 const unknown = -1
 
-// marked returns a copy of args in which one is marked. It must not be a key, by
-// which go-redis may have to find the server; so there is none in a command of
-// two words. Nor is there one in SCRIPT, which some versions send to many
-// servers at a time.
+// marked returns a copy of args in which a mark replaces one of the arguments. If the command
+// cannot have a mark, all arguments stay the same.
 func marked(args []any) ([]any, *mark) {
-	i := len(args) - 1
-	name, _ := args[0].(string)
-	switch strings.ToUpper(name) {
-	case "EVAL", "EVALSHA":
-		i = 1 // the last may be a key
-	case "SCRIPT":
-		i = 0
-	}
-	if i == 0 || len(args) == 2 {
-		return slices.Clone(args), &mark{sent: unknown}
+	args = slices.Clone(args)
+	i := markable(args)
+	if i == 0 {
+		return args, &mark{sent: unknown}
 	}
 	m := &mark{text: fmt.Sprint(args[i])}
-	args = slices.Clone(args)
 	args[i] = m
 	return args, m
 }
 
-// watch makes the mark not count the sendings that were refused.
+// markable returns the index of the argument that a mark can replace, or 0 if there is no such
+// argument. A mark must not replace a key, because go-redis may need the key to find the server. So
+// a command with only two words cannot have a mark. The command SCRIPT cannot have a mark either,
+// because some versions of go-redis send it to several servers at the same time.
+func markable(args []any) int {
+	name, _ := args[0].(string)
+	switch strings.ToUpper(name) {
+	case "EVAL", "EVALSHA":
+		return 1 // the last argument can be a key
+	case "SCRIPT":
+		return 0
+	}
+	if len(args) == 2 {
+		return 0
+	}
+	return len(args) - 1
+}
+
+// watch makes the mark count only attempts that the server has not refused.
 func (m *mark) watch(cmd Command, refusal func(error) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.cmd, m.refusal = cmd, refusal
 }
 
-var errClosed = errors.New("go-redis: the command was given up meanwhile, and is not sent any more")
+var errClosed = errors.New("go-redis: the call was cancelled, so the command is not sent")
 
-// MarshalBinary implements encoding.BinaryMarshaler. When it fails go-redis
-// closes the connection; what it has written is less than a command, which no
-// server executes.
+// MarshalBinary implements encoding.BinaryMarshaler. If MarshalBinary returns an error, go-redis
+// closes the connection. The server has then received only a part of the command, and does not
+// execute it.
 func (m *mark) MarshalBinary() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -72,8 +81,9 @@ func (m *mark) MarshalBinary() ([]byte, error) {
 	return []byte(m.text), nil
 }
 
-// refused reports whether the attempt before was refused, and forgets that: of
-// the next one go-redis may keep nothing. The caller holds mu.
+// refused reports whether the server has refused the previous attempt. It also clears the error of
+// the command, so that the next call of refused does not use an outdated error. The caller holds
+// mu.
 func (m *mark) refused() bool {
 	if m.cmd == nil {
 		return false
@@ -83,24 +93,46 @@ func (m *mark) refused() bool {
 	return m.refusal(err) != nil
 }
 
-// patience returns last if the command was sent, so that the reply may still come, or else 0.
-func (m *mark) patience(last time.Duration) time.Duration {
+// extraWait returns how long to wait for the reply after the deadline. It returns its argument if
+// the command was sent, or else 0.
+func (m *mark) extraWait(reserved time.Duration) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sent == 0 {
 		return 0
 	}
-	return last
+	return reserved
 }
 
-// String returns what the argument was, for hooks that print commands.
+// String returns the original argument, so that hooks can print the command.
 func (m *mark) String() string { return m.text }
 
-// close ends all sending, and returns how many sendings there were that may have
-// had an effect, with the one that was answered.
+// close prevents further attempts to send the command. It returns the number of attempts that may
+// have had an effect.
 func (m *mark) close() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.closed = true
 	return m.sent
 }
+
+// A sendHook is an argument of the first command in a pipeline. It calls the function begin when
+// the pipeline is sent.
+type sendHook struct {
+	text  string
+	begin func() error
+}
+
+// withSendHook returns a copy of args in which a sendHook replaces one of the arguments.
+func withSendHook(args []any, begin func() error) []any {
+	args = slices.Clone(args)
+	i := markable(args)
+	args[i] = sendHook{fmt.Sprint(args[i]), begin}
+	return args
+}
+
+// MarshalBinary implements encoding.BinaryMarshaler.
+func (h sendHook) MarshalBinary() ([]byte, error) { return []byte(h.text), h.begin() }
+
+// String returns the original argument, so that hooks can print the command.
+func (h sendHook) String() string { return h.text }

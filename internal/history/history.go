@@ -1,8 +1,7 @@
-// Package history is what clients saw of a lock, and the judge of it: whether two of
-// them ever had it at once.
+// Package history analyzes the recorded calls of clients that use a lock. It detects whether two clients ever held the
+// lock at the same time.
 //
-// It knows nothing of nodes, and so judges the simulator's clients and those of real
-// servers alike.
+// The package does not depend on a server. So it can check clients of simulated servers and clients of real servers.
 package history
 
 import (
@@ -12,7 +11,7 @@ import (
 	"time"
 )
 
-// An Op is what a client calls.
+// An Op is a method that a client calls.
 type Op uint8
 
 const (
@@ -37,53 +36,51 @@ func (op Op) String() string {
 	return fmt.Sprintf("Op(%d)", uint8(op))
 }
 
-// A Call is one call, as its caller saw it. All times are read from one monotonic
-// clock, the same for all callers, and count from the same moment.
+// A Call records one call of a method from the caller's point of view. All times are readings of the same monotonic
+// clock, and count from the same moment.
 type Call struct {
 	Client string
-	Name   string // of the lock
-	Value  string // whose lock the call is about: of a Lock that succeeded, its value
+	Name   string // the name of the lock
+	Value  string // the value of the lock that the call has acquired, extended, released or checked
 	Op     Op
 	OK     bool
 
-	// Start is read before the call, and End after it.
+	// Start is the time before the call, and End is the time after it.
 	Start, End time.Duration
 
-	// Until is when the caller considers the lock lost, after a Lock or Extend that
-	// succeeded.
+	// Until is the time at which the lock expires for the caller. Only a successful Lock or Extend sets it.
 	Until time.Duration
 
 	Err string `json:",omitempty"`
 }
 
-// A Hold is a time in which a client considered a lock its own.
+// A Hold is a period in which a client held a lock, from the client's point of view.
 type Hold struct {
 	Client, Name, Value string
 
-	// From is when the call that brought it returned. To is Until, or when Unlock
-	// was called; From at the least.
+	// From is the time at which the client had acquired the lock. To is the time at which the lock expired, or at which
+	// the client called Unlock, whichever was earlier. To is never before From.
 	From, To time.Duration
 }
 
-// String returns whose hold it is, and when.
+// String describes the hold.
 func (h Hold) String() string {
 	return fmt.Sprintf("%s held %q as %s from %v to %v", h.Client, h.Name, h.Value, h.From, h.To)
 }
 
-// Holds returns the holds that the calls amount to, by their beginning. A lock that
-// was extended in time is one hold, however often; one that was extended after it had
-// ended is two.
+// Holds returns the holds that result from the calls, ordered by their beginning. An Extend prolongs a hold. If the
+// hold has already ended, the Extend begins a new one.
 func Holds(calls []Call) []Hold {
 	byEnd := slices.Clone(calls)
 	slices.SortStableFunc(byEnd, func(a, b Call) int { return cmp.Compare(a.End, b.End) })
-	unlocked := make(map[string]time.Duration) // by value: when Unlock was first called
+	unlocked := make(map[string]time.Duration) // for each value of a lock: when Unlock was first called
 	for _, c := range byEnd {
 		if at, found := unlocked[c.Value]; c.Op == Unlock && (!found || c.Start < at) {
 			unlocked[c.Value] = c.Start
 		}
 	}
 	var holds []Hold
-	last := make(map[string]int) // by value: its latest hold
+	last := make(map[string]int) // for each value of a lock: the index of its latest hold
 	for _, c := range byEnd {
 		if !c.OK || c.Op != Lock && c.Op != Extend {
 			continue
@@ -93,7 +90,7 @@ func Holds(calls []Call) []Hold {
 			to = min(to, at)
 		}
 		if i, found := last[c.Value]; found && c.End <= holds[i].To {
-			holds[i].To = max(to, c.End) // a shorter one, too, from when the caller knows
+			holds[i].To = max(to, c.End) // Extend can also shorten the hold, but not to a time before Extend returns
 			continue
 		}
 		last[c.Value] = len(holds)
@@ -102,20 +99,20 @@ func Holds(calls []Call) []Hold {
 	return holds
 }
 
-// An Overlap is two holds of one lock at the same time.
+// An Overlap consists of two holds of the same lock that overlap in time.
 type Overlap struct{ First, Second Hold }
 
-// String tells both.
+// String describes both holds.
 func (o Overlap) String() string {
 	return fmt.Sprintf("two holders for %v:\n  %v\n  %v", min(o.First.To, o.Second.To)-o.Second.From, o.First, o.Second)
 }
 
-// Overlaps returns every two holds of one lock, by different values, that share a
-// moment. Holds that only touch do not.
+// Overlaps returns all pairs of overlapping holds that have the same lock but different values. Two holds do not
+// overlap if one ends exactly when the other begins.
 func Overlaps(holds []Hold) []Overlap {
 	byFrom := slices.Clone(holds)
 	slices.SortStableFunc(byFrom, func(a, b Hold) int { return cmp.Compare(a.From, b.From) })
-	open := make(map[string][]Hold) // by name: those that may not be over
+	open := make(map[string][]Hold) // for each name of a lock: the holds that may not have ended yet
 	var overlaps []Overlap
 	for _, h := range byFrom {
 		still := open[h.Name][:0]

@@ -9,22 +9,22 @@ import (
 	"unicode/utf8"
 )
 
-// An Event is something that happened, to be shown in the column of whom it happened to.
+// An Event is one line of a table. Column is the name of the client or node to which the event belongs.
 type Event struct {
 	At     time.Duration
 	Column string
 	Text   string
 }
 
-// gap is between two columns, and widest is the width of the widest.
+// gap separates two columns. maxWidth is the greatest width of a column, but does not apply to the last column.
 const (
-	gap    = "  "
-	widest = 48
+	gap      = "  "
+	maxWidth = 48
 )
 
-// Table writes the events, a line each and in order of time, with a column for each
-// of the given names. Those of other columns are left out, and so is what is longer than a
-// column is wide, except in the last.
+// Table writes the events as a table, in chronological order. The table has a line for each event, and a column for
+// each of the given names. Table leaves out events that belong to other columns. It shortens long texts in all columns
+// except the last one.
 func Table(w io.Writer, columns []string, events []Event) error {
 	events = slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return !slices.Contains(columns, e.Column) })
 	slices.SortStableFunc(events, func(a, b Event) int { return int(a.At - b.At) })
@@ -39,7 +39,7 @@ func Table(w io.Writer, columns []string, events []Event) error {
 		row[0] = e.At.Round(time.Microsecond).String()
 		row[1+slices.Index(columns, e.Column)] = e.Text
 		for i := range row[:len(row)-1] {
-			row[i] = cut(row[i])
+			row[i] = truncate(row[i])
 			width[i] = max(width[i], utf8.RuneCountInString(row[i]))
 		}
 		rows = append(rows, row)
@@ -56,10 +56,10 @@ func Table(w io.Writer, columns []string, events []Event) error {
 	return nil
 }
 
-// cut shortens a text to the width of the widest column.
-func cut(text string) string {
-	if utf8.RuneCountInString(text) <= widest {
+// truncate shortens a text to maxWidth characters.
+func truncate(text string) string {
+	if utf8.RuneCountInString(text) <= maxWidth {
 		return text
 	}
-	return string([]rune(text)[:widest-1]) + "…"
+	return string([]rune(text)[:maxWidth-1]) + "…"
 }

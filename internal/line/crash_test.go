@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// If the next process in the wait queue has crashed, the one after it acquires the lock at once.
+// If the next process in the wait queue has crashed, the process after it acquires the lock at once.
 func TestCrashedProcessIsSkipped(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -23,7 +23,7 @@ func TestCrashedProcessIsSkipped(t *testing.T) {
 		processes[2].Crash()
 		synctest.Wait()
 		w.Must(held.Unlock(w.Context()))
-		w.Took(0, func() { w.WantHolder(all[1:], 0) })
+		w.WantDuration(0, func() { w.WantHolder(all[1:], 0) })
 		w.Must(all[1].Unlock(w.Context()))
 		w.WantHolder(all[3:], 0)
 		w.Must(all[3].Unlock(w.Context()))
@@ -33,11 +33,15 @@ func TestCrashedProcessIsSkipped(t *testing.T) {
 	})
 }
 
-// A notified process that does not respond, and whose connections stay open, delays the next by the reservation, and
-// then until the next asks by itself: after 2 seconds if that client knew that it was second, else after 10.
+// The nodes hand the lock to a process that hangs, but whose connections stay open. The nodes reserve the lock for this
+// process for a short time. After that, the next process acquires the lock with its next request. If the next process
+// has learned that it is second in the queue, it sends a request every 2 seconds. Otherwise, it sends a request after
+// 10 seconds at the latest.
 func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		for _, quick := range []int{0, 10} { // so many clients hold the lock before, too briefly for the others to learn their new places
+		// The first clients in the queue hold the lock only briefly, so the other clients do not learn their new
+		// places. quick is the number of these first clients.
+		for _, quick := range []int{0, 10} {
 			held := w.Lock(locktest.NoTimers...)
 			all, processes := queueProcesses(w, quick+4, locktest.NoTimers...)
 			for _, g := range all[:quick] {
@@ -58,7 +62,7 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 				most = 10 * time.Second
 			}
 			if took := time.Since(start); took < pool.Reservation || took > most+pool.Reservation {
-				w.Errorf("the next client has the lock after %v", took)
+				w.Errorf("the next client acquired the lock after %v", took)
 			}
 			w.Shutdown(processes[0]) // its acquire arrives now
 			<-all[0].Done
@@ -74,8 +78,9 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 	})
 }
 
-// Under random faults of connections, notifications and holders, no two clients hold the lock at once, every client
-// that waits acquires it in the end, and neither keys nor places in wait queues are left.
+// This test injects random faults into connections, notifications and holders. Two clients must never hold the lock at
+// the same time, and every waiting client must acquire it in the end. After that, no keys and no places in wait queues
+// may be left.
 func TestWaitingUnderRandomFaults(t *testing.T) {
 	for _, n := range []int{1, 3, 5} {
 		for seed := range uint64(8) {
@@ -86,11 +91,11 @@ func TestWaitingUnderRandomFaults(t *testing.T) {
 	}
 }
 
-// waitUnderFaults plays one random scenario of TestWaitingUnderRandomFaults.
+// waitUnderFaults runs one random scenario of TestWaitingUnderRandomFaults.
 func waitUnderFaults(w *locktest.World, random *rand.Rand) {
 	var mu sync.Mutex // guards random and until
 	var until time.Time
-	chance := func(n int) int {
+	randomInt := func(n int) int {
 		mu.Lock()
 		defer mu.Unlock()
 		return random.IntN(n)
@@ -105,8 +110,8 @@ func waitUnderFaults(w *locktest.World, random *rand.Rand) {
 			wait.Go(func() {
 				for range 6 {
 					ctx, cancel := context.Background(), context.CancelFunc(func() {})
-					if chance(4) == 0 {
-						ctx, cancel = context.WithTimeout(ctx, time.Duration(chance(1000))*time.Millisecond)
+					if randomInt(4) == 0 {
+						ctx, cancel = context.WithTimeout(ctx, time.Duration(randomInt(1000))*time.Millisecond)
 					}
 					err := m.Lock(ctx)
 					cancel()
@@ -123,8 +128,8 @@ func waitUnderFaults(w *locktest.World, random *rand.Rand) {
 					}
 					until = m.Until()
 					mu.Unlock()
-					time.Sleep(time.Duration(chance(50)) * time.Millisecond)
-					if chance(8) == 0 {
+					time.Sleep(time.Duration(randomInt(50)) * time.Millisecond)
+					if randomInt(8) == 0 {
 						time.Sleep(time.Until(m.Until()) + time.Millisecond) // longer than the lock lasts
 					}
 					mu.Lock()
@@ -141,45 +146,45 @@ func waitUnderFaults(w *locktest.World, random *rand.Rand) {
 	go func() { wait.Wait(); close(done) }()
 	start := time.Now()
 	for over := false; !over; {
-		p := processes[chance(len(processes))]
-		link := p.Links[chance(len(p.Links))]
+		p := processes[randomInt(len(processes))]
+		link := p.Links[randomInt(len(p.Links))]
 		healthy := time.Since(start) > time.Minute // no more faults from then on
-		switch f := chance(8); {
+		switch f := randomInt(8); {
 		case healthy:
-			link.Thaw()
-			link.Mute(false)
-			link.Deafen(nil)
+			link.Resume()
+			link.DropNotifications(false)
+			link.FailListen(nil)
 			link.Delay(0, 0)
 			link.Refuse(nil)
 		case f == 0:
 			link.Hang()
 		case f == 1:
-			link.Mute(true)
+			link.DropNotifications(true)
 		case f == 2:
-			link.Deafen(locktest.ErrDown)
+			link.FailListen(locktest.ErrDown)
 		case f == 3:
 			link.LoseReplies(1)
 		case f == 4:
-			link.Delay(time.Duration(chance(20))*time.Millisecond, time.Duration(chance(20))*time.Millisecond)
+			link.Delay(time.Duration(randomInt(20))*time.Millisecond, time.Duration(randomInt(20))*time.Millisecond)
 		default:
-			link.Thaw()
-			link.Mute(false)
-			link.Deafen(nil)
+			link.Resume()
+			link.DropNotifications(false)
+			link.FailListen(nil)
 		}
 		select {
 		case <-done:
 			over = true
-		case <-time.After(time.Duration(chance(40)) * time.Millisecond):
+		case <-time.After(time.Duration(randomInt(40)) * time.Millisecond):
 		}
 		if time.Since(start) > 10*time.Minute {
-			w.Fatal("a client still waits after 10 minutes")
+			w.Fatal("a client is still waiting after 10 minutes")
 		}
 	}
 	for _, p := range processes {
 		for _, link := range p.Links {
 			link.LoseReplies(0)
 			link.Delay(0, 0)
-			link.Mute(false)
+			link.DropNotifications(false)
 		}
 		w.Shutdown(p)
 	}

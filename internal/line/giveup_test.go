@@ -24,21 +24,22 @@ func TestLockGivesUp(t *testing.T) {
 		for i := range w.Nodes {
 			w.Sent(i)
 		}
-		w.Took(6*time.Second, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
+		w.WantDuration(6*time.Second, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
 		if want := []int{1, 2, 3}; !slices.Equal(tries, want) {
 			w.Errorf("the delay function was called with %v, want %v", tries, want)
 		}
-		// Some acquires are to enter the wait queue, and the release leaves it. One is sent whenever the process was silent for 0.7 s.
+		// The client sends additional acquires to join the wait queue, and whenever its process has sent nothing for
+		// 0.7 s. The release removes the client from the queue.
 		for i := range w.Nodes {
 			got := w.Sent(i)
 			if n := len(got) - 1; n < 4 || n > 4+2+len(w.Nodes)+9 || !slices.Equal(got, append(slices.Repeat([]pool.Op{pool.Acquire}, n), pool.Release)) {
-				w.Errorf("node %d received %v", i, got)
+				w.Errorf("node %d received %v, want several acquires and one release", i, got)
 			}
 		}
 	})
 }
 
-// Two tries of a Lock are 50 to 250 ms apart, unless the user has chosen other delays.
+// By default, Lock waits for 50 to 250 ms between two tries.
 func TestDefaultDelays(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Take(0)
@@ -46,31 +47,31 @@ func TestDefaultDelays(t *testing.T) {
 		start := time.Now()
 		w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken)
 		if took := time.Since(start); took < 31*50*time.Millisecond || took > 31*250*time.Millisecond {
-			w.Errorf("31 delays took %v", took)
+			w.Errorf("31 delays took %v, want 50 to 250 ms each", took)
 		}
-		// The nodes notify the client. So it asks only four times a second, since the holder may be a client that knows no
-		// wait queues.
+		// The client waits for a notification, so it asks only four times a second. These requests are needed because
+		// the holder may not use wait queues.
 		if got := len(w.Sent(0)); got < 32/2 || got > 32 {
-			w.Errorf("%d requests in %v", got, time.Since(start))
+			w.Errorf("got %d requests in %v, want 16 to 32", got, time.Since(start))
 		}
 	})
 }
 
-// The first try of a Lock takes no place in a wait queue, and later ones do.
+// The first try of Lock does not join the wait queue. Later tries join it.
 func TestFirstTryDoesNotQueue(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Take(0)
 		w.NewMutex(locktest.WithTries(3)).Lock(w.Context())
 		for i, req := range w.Faulty[0].Requests() {
 			if req.Op == pool.Acquire && req.Wait != (i > 0) {
-				w.Errorf("request %d asks for a place in the wait queue: %v", i, req.Wait)
+				w.Errorf("request %d: got Wait = %v, want it for all but the first", i, req.Wait)
 			}
 		}
 	})
 }
 
-// Lock gives up after the same delays as redsync does, at whatever place in the wait queue, and asks the nodes at
-// the last try. So it acquires a lock that was released just before.
+// Lock fails after the same delays as in redsync, whatever the client's place in the wait queue is. The last try sends
+// a request to the nodes, so it succeeds if the lock was released just before.
 func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		for place := 1; place <= 3; place++ {
@@ -86,10 +87,10 @@ func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 				if freed {
 					time.AfterFunc(600*time.Millisecond-time.Microsecond, w.Free)
 				}
-				w.Took(600*time.Millisecond, func() {
+				w.WantDuration(600*time.Millisecond, func() {
 					err := m.Lock(w.Context())
 					if (err == nil) != freed {
-						w.Errorf("place %d, freed in time: %v: %v", place, freed, err)
+						w.Errorf("place %d, lock freed before the last try: %v: got error %v", place, freed, err)
 					}
 					if !freed {
 						w.WantErr(err, redlatch.ErrTaken)
@@ -104,14 +105,15 @@ func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 					w.Must(m.Unlock(w.Context()))
 				}
 				time.Sleep(time.Second)
-				for i := range processes { // Free notifies no client, so the clients before it may still wait
+				for i := range processes { // Free notifies no client, so clients further ahead may still wait
 					if all[i].Returned() {
 						w.Must(all[i].Err)
 						w.Must(all[i].Unlock(w.Context()))
 						time.Sleep(10 * time.Millisecond) // until the next client has the lock
 					}
 				}
-				for _, p := range slices.Backward(append(processes, p)) { // the last first, so that none is notified
+				// Close the last client first, so that no client is notified.
+				for _, p := range slices.Backward(append(processes, p)) {
 					w.Must(p.Close(context.Background()))
 				}
 				w.WantNoKeys()
@@ -121,7 +123,7 @@ func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 	})
 }
 
-// Lost subscriptions and notifications use up no tries.
+// Lost subscriptions and notifications do not count as tries.
 func TestNotificationsUseUpNoTries(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock()
@@ -134,13 +136,13 @@ func TestNotificationsUseUpNoTries(t *testing.T) {
 		for range 10 {
 			time.Sleep(50 * time.Millisecond)
 			for _, link := range p.Links {
-				link.Deafen(locktest.ErrDown) // which breaks the subscription
-				link.Deafen(nil)
+				link.FailListen(locktest.ErrDown) // which breaks the subscription
+				link.FailListen(nil)
 			}
 		}
 		<-g.Done
 		if !slices.Equal(tries, []int{1, 2}) {
-			w.Errorf("the delay function was called with %v", tries)
+			w.Errorf("the delay function was called with %v, want [1 2]", tries)
 		}
 		w.WantErr(g.Err, redlatch.ErrTaken)
 		if g.Took != 2*time.Second {
@@ -166,15 +168,15 @@ func TestLockWaitsUntilItsContextEnds(t *testing.T) {
 			<-g.Done
 			w.WantErr(g.Err, context.DeadlineExceeded, redlatch.ErrTaken)
 			if g.Took != 20*time.Second {
-				w.Errorf("Lock waited for %v, and returned %v", g.Took, g.Err)
+				w.Errorf("Lock waited for %v, want 20s; it returned %v", g.Took, g.Err)
 			}
 		}
 		w.WantNoQueues()
 	})
 }
 
-// A client whose context is cancelled leaves the wait queues, and the next client is notified. If the nodes hand
-// over the lock at the same moment, the next client still acquires it at once.
+// A client whose context is cancelled leaves the wait queues, and the next client is notified. If the nodes hand the
+// lock to the cancelled client at the same moment, the next client still acquires it at once.
 func TestCancelledClientLeavesTheQueues(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for _, late := range []bool{false, true} {
@@ -194,7 +196,7 @@ func TestCancelledClientLeavesTheQueues(t *testing.T) {
 					w.Error("Lock has returned before the notification")
 				}
 			}
-			w.Took(0, func() {
+			w.WantDuration(0, func() {
 				cancel()
 				<-first.Done
 			})
@@ -203,7 +205,7 @@ func TestCancelledClientLeavesTheQueues(t *testing.T) {
 				w.Must(held.Unlock(w.Context()))
 			}
 			for i, g := range rest {
-				w.Took(0, func() { w.WantHolder(rest[i:], 0) })
+				w.WantDuration(0, func() { w.WantHolder(rest[i:], 0) })
 				w.Must(g.Unlock(w.Context()))
 			}
 			time.Sleep(time.Second)
@@ -213,8 +215,8 @@ func TestCancelledClientLeavesTheQueues(t *testing.T) {
 	})
 }
 
-// If the lock is handed to a client whose last try is already under way, and that try fails, the next client is
-// notified.
+// The nodes hand the lock to a client whose last try is already under way. If this try fails, the nodes notify the next
+// client.
 func TestHandoffDuringTheLastTry(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -230,7 +232,7 @@ func TestHandoffDuringTheLastTry(t *testing.T) {
 		start := time.Now()
 		<-rest[0].Done
 		if took := time.Since(start); took > 20*time.Millisecond {
-			w.Errorf("the next client has the lock after %v", took)
+			w.Errorf("the next client acquired the lock after %v, want at most 20ms", took)
 		}
 		<-first.Done
 		w.WantErr(first.Err, redlatch.ErrTaken)
@@ -241,7 +243,8 @@ func TestHandoffDuringTheLastTry(t *testing.T) {
 	})
 }
 
-// A client that has given up also leaves the wait queue of a node that was unresponsive for longer than the expiry.
+// A client gives up while one node is unresponsive. When this node recovers, the client is removed from the node's wait
+// queue, even if the recovery takes longer than the expiry.
 func TestQueueIsLeftWhenItsNodeRecovers(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -255,15 +258,14 @@ func TestQueueIsLeftWhenItsNodeRecovers(t *testing.T) {
 		cancel()
 		<-g.Done
 		time.Sleep(2 * locktest.Expiry)
-		p.Links[2].Thaw()
+		p.Links[2].Resume()
 		time.Sleep(time.Second)
 		w.WantNoQueues()
 		w.Must(held.Unlock(w.Context()))
 	})
 }
 
-// If Lock gives up while an acquire waits to be sent, here behind a slow hook, that acquire leaves no key and no
-// place in a wait queue.
+// If Lock gives up while a slow hook delays its acquire, the acquire leaves no key and no place in a wait queue.
 func TestUnsentAcquireIsReleased(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -287,7 +289,8 @@ func TestUnsentAcquireIsReleased(t *testing.T) {
 	})
 }
 
-// The longest wait counts from the call, and one last question follows it.
+// The limit of WithMaxWait counts from the call of Lock, even if the servers hang. When the limit is reached, Lock
+// makes one last try.
 func TestMaxWaitOfAServerThatHangs(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -296,13 +299,13 @@ func TestMaxWaitOfAServerThatHangs(t *testing.T) {
 		start := time.Now()
 		w.WantErr(w.NewMutex(redlatch.WithMaxWait(time.Second)).Lock(w.Context()), redlatch.ErrNoQuorum)
 		if took := time.Since(start); took > time.Second+locktest.NodeTimeout {
-			w.Errorf("it took %v", took)
+			w.Errorf("Lock took %v, want at most 1s and the node timeout", took)
 		}
 	})
 }
 
-// If ctx ends while a waiting client asks, the error says what was known before.
-func TestWaitEndsDuringAQuestion(t *testing.T) {
+// If ctx ends while a waiting client asks the nodes, the error still tells why the previous try failed.
+func TestWaitEndsDuringARequest(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Take(w.All()...)
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second+10*time.Millisecond)

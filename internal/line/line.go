@@ -1,8 +1,9 @@
-// Package line has goroutines wait for a lock: first in a queue of this process, and then, one goroutine for each lock, in the
-// wait queues of the nodes.
+// Package line contains the code that waits for locks. Each process has a queue of the goroutines that wait for a lock.
+// Only the first goroutine in this queue also joins the wait queues on the lock servers. The code calls a lock server a
+// node.
 //
-// Its invariant: a goroutine that has stopped waiting has no place in any queue and, unless it has won the lock, no key on any
-// node that can be reached.
+// Invariant: when a goroutine stops waiting, it leaves all wait queues. If it has not acquired the lock, it also
+// releases its keys on all nodes that can be reached.
 package line
 
 import (
@@ -13,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Line is where the goroutines of one Locker wait.
+// A Line manages all goroutines that wait for locks of one Locker.
 type Line struct {
 	nodes        *round.Nodes
 	closed       <-chan struct{}
@@ -21,55 +22,58 @@ type Line struct {
 	subscription subscription
 }
 
-// New returns the line of a Locker with the given nodes, whose waits end when closed is closed.
+// New returns a Line for a Locker that uses the given nodes. When the caller closes the given channel, all waiting
+// calls return an error.
 func New(nodes *round.Nodes, closed <-chan struct{}) *Line {
 	return &Line{nodes: nodes, closed: closed, subscription: subscription{nodes: nodes}}
 }
 
-// Busy reports whether a goroutine had better call Wait at once, rather than ask the nodes for the lock of this name first: it is
-// likely to be taken.
+// Busy reports whether the lock with the given name is probably taken. If it returns true, the caller should call Wait
+// at once, without first trying to acquire the lock.
 func (l *Line) Busy(name string) bool { return l.queue.busy(name) }
 
-// Close ends the subscription to the nodes' notifications for good.
+// Close ends the subscription to notifications from the nodes. After that, no new subscription can begin.
 func (l *Line) Close() { l.subscription.close() }
 
-// A Lock is what a goroutine waits for. Its methods are called by that goroutine alone.
+// A Lock represents a lock that a goroutine waits for. Only this goroutine calls the methods.
 type Lock interface {
-	// Claim begins an attempt to acquire the lock under a new value. The other methods speak of the latest claim.
+	// Claim begins a new attempt to acquire the lock. The other methods apply to the latest attempt.
 	Claim() (*round.Claim, error)
 
-	// Question returns the question by which the claim acquires or releases the lock.
-	Question(op pool.Op) round.Question
+	// Request returns the request for the operation op, which is Acquire or Release.
+	Request(op pool.Op) round.Request
 
-	// Acquire asks the nodes for the lock, and judges their answers.
-	Acquire(ctx context.Context, q round.Question) Outcome
+	// Acquire sends q to the nodes, and returns the outcome.
+	Acquire(ctx context.Context, q round.Request) Outcome
 
-	// Abort releases what the claim may have set on the nodes, whose latest answers are o, and returns why it has failed.
+	// Abort releases the keys that the failed attempt may have set on the nodes, and returns the reason for the
+	// failure. The argument o is the outcome of the latest Acquire.
 	Abort(ctx context.Context, o *Outcome) error
 
-	// Failed returns the error of a goroutine that stops waiting since ctx has ended, or the Locker was closed. Last is why it
-	// has not acquired the lock before; nil if that is not known.
+	// Failed returns the error for a goroutine that stops waiting because ctx has ended or the Locker was closed. The
+	// argument last is the error of the latest attempt to acquire the lock, or nil if no attempt has failed yet.
 	Failed(ctx context.Context, last error) error
 
-	// Waits is called once, when it is known that the goroutine has to wait. Last is as above.
-	Waits(ctx context.Context, last error)
+	// ReportWait is called once, when the goroutine begins to wait. The argument last has the same meaning as in
+	// Failed.
+	ReportWait(ctx context.Context, last error)
 
-	// RetryDelay returns how long to wait after the given try, which counts from 1.
+	// RetryDelay returns how long to wait after the try with the given number. The first try has the number 1.
 	RetryDelay(try int) time.Duration
 }
 
-// An Outcome is what has come of asking the nodes for a lock.
+// An Outcome is the result of an attempt to acquire a lock.
 type Outcome struct {
 	round.Tally
-	Round   *round.Round // nil if the only node was asked directly
+	Round   *round.Round // nil if Nodes.Direct is true
 	Elapsed time.Duration
-	Won     bool  // the lock is held
-	Err     error // if it is not, why
+	Won     bool  // the lock was acquired
+	Err     error // why the attempt has failed, if Won is false
 
-	Hopeless bool // no later question can succeed before the user changes something
+	Permanent bool // every retry would fail for the same reason
 }
 
-// Settings are those of one call that waits.
+// Settings configures one call that waits for a lock.
 type Settings struct {
 	Name    string
 	Expiry  time.Duration
@@ -77,11 +81,11 @@ type Settings struct {
 	Tries   int
 	MaxWait time.Duration // after this time, the call makes one last try
 
-	// Polls means that the user has chosen the delays between tries. Then the first client in a wait queue asks again after
-	// each, although the nodes notify it.
-	Polls bool
+	// CustomDelays means that the user has set the delays between tries. The first client in a wait queue then sends a
+	// request after each delay, even if the nodes notify it when the lock is released.
+	CustomDelays bool
 
-	Shares bool // gives clients that only poll their turns on a busy lock
+	Shares bool // from time to time, the call lets polling clients acquire the lock first
 
 	Random func(n time.Duration) time.Duration // returns a random duration from 0 up to n
 }

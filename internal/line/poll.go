@@ -8,25 +8,27 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Poll tries to acquire the lock until it succeeds, the tries are used up, ctx has ended, or the Locker is closed. Between two tries
-// it waits for the retry delay, and has no place in any queue. It returns nil if lock has won.
+// Poll tries to acquire the lock until it succeeds, the tries are used up, ctx has ended, or the Locker is closed.
+// Between two tries, it waits for the retry delay. It does not join any wait queue. It returns nil if the lock was
+// acquired.
 func (l *Line) Poll(ctx context.Context, lock Lock, s Settings) error {
 	return l.poll(ctx, lock, s, 1, time.Now().Add(s.MaxWait))
 }
 
-// poll is Poll from the given try on. The first try after until is the last.
+// poll is like Poll, but begins with try number n. The argument until is a deadline, after which poll makes only one
+// more try.
 func (l *Line) poll(ctx context.Context, lock Lock, s Settings, n int, until time.Time) error {
 	for ; ; n++ {
 		if s.Shares && !l.leaveFree(ctx, until) {
-			return lock.Failed(ctx, l.queue.reason(s.Name))
+			return lock.Failed(ctx, l.queue.lastFailure(s.Name))
 		}
 		last := n >= s.Tries || !time.Now().Before(until)
-		hopeless, err := l.try(ctx, lock, s.Name, n > 1) // the first try is the plain command, which usually wins
-		if err == nil || hopeless || last || ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		permanent, err := l.try(ctx, lock, s.Name, n > 1) // the first try sends a plain SET, which usually succeeds
+		if err == nil || permanent || last || ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			return err
 		}
 		if n == 1 {
-			lock.Waits(ctx, err)
+			lock.ReportWait(ctx, err)
 		}
 		if !pause(ctx, l.closed, min(lock.RetryDelay(n), time.Until(until))) {
 			return lock.Failed(ctx, err)
@@ -34,22 +36,23 @@ func (l *Line) poll(ctx context.Context, lock Lock, s Settings, n int, until tim
 	}
 }
 
-// try tries to acquire the lock once. Explain is as in a pool.Request, and hopeless as in an Outcome.
-func (l *Line) try(ctx context.Context, lock Lock, name string, explain bool) (hopeless bool, err error) {
+// try makes one attempt to acquire the lock. See [pool.Request] for the meaning of explain, and [Outcome] for the
+// meaning of permanent.
+func (l *Line) try(ctx context.Context, lock Lock, name string, explain bool) (permanent bool, err error) {
 	if _, err := lock.Claim(); err != nil {
 		return true, err
 	}
-	q := lock.Question(pool.Acquire)
+	q := lock.Request(pool.Acquire)
 	q.Explain = explain
 	o := lock.Acquire(ctx, q)
 	if o.Won {
 		return false, nil
 	}
-	l.queue.saw(name, &o.Tally)
-	return o.Hopeless, lock.Abort(ctx, &o)
+	l.queue.recordPoller(name, &o.Tally)
+	return o.Permanent, lock.Abort(ctx, &o)
 }
 
-// pause waits for the delay. It returns false if ctx ends or closed is closed. Closed may be nil.
+// pause waits for the given delay. It returns false if ctx ends or the given channel is closed. The channel may be nil.
 func pause(ctx context.Context, closed <-chan struct{}, delay time.Duration) bool {
 	if delay > 0 {
 		timer := time.NewTimer(delay)

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// withoutQueues returns a pool that uses p as a node without wait queues.
+// withoutQueues returns a pool that works like p, but does not support wait queues.
 func withoutQueues(p pool.Pool) pool.Pool {
 	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
 		req.Wait, req.Again, req.HandOver, req.Next, req.Explain = false, false, false, "", req.Explain || req.Wait
@@ -21,19 +21,19 @@ func withoutQueues(p pool.Pool) pool.Pool {
 	})
 }
 
-// withoutNotifications returns a pool that uses p as a node that has wait queues and sends no notifications.
+// withoutNotifications returns a pool that works like p, but sends no notifications.
 func withoutNotifications(p pool.Pool) pool.Pool {
 	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) { return p.Ask(ctx, req) })
 }
 
-// A client that is not notified keeps its place in the wait queues. It acquires the lock one poll after the release,
-// or one retry delay after it if there are no queues.
+// A client that receives no notifications keeps its place in the wait queues, and polls. So it acquires the lock soon
+// after the release. If the nodes do not support wait queues, it acquires the lock after its retry delay.
 func TestHandoffWithoutNotifications(t *testing.T) {
 	const delay = 70 * time.Millisecond
 	refused := func(err error) func(w *locktest.World, p *locktest.Process) {
 		return func(w *locktest.World, p *locktest.Process) {
 			for _, link := range p.Links {
-				link.Deafen(err)
+				link.FailListen(err)
 			}
 		}
 	}
@@ -48,14 +48,14 @@ func TestHandoffWithoutNotifications(t *testing.T) {
 	}
 	for _, test := range []struct {
 		fault string
-		most  time.Duration // for the handoff, if the client has waited for half a second
+		most  time.Duration // how long the handoff may take if the client has waited for half a second
 		make  func(w *locktest.World, p *locktest.Process)
 	}{
 		{"broken subscription", 26 * time.Millisecond, refused(locktest.ErrDown)},
 		{"refused subscription", 26 * time.Millisecond, refused(pool.ErrNoNotifications)},
 		{"lost notifications", delay, func(w *locktest.World, p *locktest.Process) {
 			for _, link := range p.Links {
-				link.Mute(true)
+				link.DropNotifications(true)
 			}
 		}},
 		{"no notifications", 26 * time.Millisecond, locker(withoutNotifications)},
@@ -74,7 +74,7 @@ func TestHandoffWithoutNotifications(t *testing.T) {
 					<-g.Done
 					w.Must(g.Err)
 					if took := time.Since(start); took > test.most {
-						w.Errorf("the handoff took %v, want %v at most", took, test.most)
+						w.Errorf("the handoff took %v, want at most %v", took, test.most)
 					}
 					w.Must(g.Unlock(w.Context()))
 					time.Sleep(time.Second)
@@ -91,38 +91,38 @@ func TestHandoffWithNotificationsOfAMinority(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		held := w.Lock()
 		p := w.NewProcess()
-		p.Links[0].Mute(true)
-		p.Links[1].Deafen(pool.ErrNoNotifications)
-		p.Links[2].Deafen(pool.ErrNoNotifications)
+		p.Links[0].DropNotifications(true)
+		p.Links[1].FailListen(pool.ErrNoNotifications)
+		p.Links[2].FailListen(pool.ErrNoNotifications)
 		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
 		time.Sleep(time.Second + 10*time.Microsecond)
 		start := time.Now()
 		w.Must(held.Unlock(w.Context()))
 		<-g.Done
 		if took := time.Since(start); took > 50*time.Millisecond {
-			w.Errorf("it took %v", took)
+			w.Errorf("the handoff took %v, want at most 50ms", took)
 		}
 	})
 }
 
-// A client that receives the notification of one node asks all nodes a moment later.
+// If only one node notifies a waiting client, the client sends a request to all nodes a moment later.
 func TestHandoffWithOneNotification(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
 		p := w.NewProcess()
-		p.Links[1].Mute(true)
-		p.Links[2].Mute(true)
+		p.Links[1].DropNotifications(true)
+		p.Links[2].DropNotifications(true)
 		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
 		time.Sleep(time.Second)
-		w.Took(time.Millisecond, func() {
+		w.WantDuration(time.Millisecond, func() {
 			w.Must(held.Unlock(w.Context()))
 			<-g.Done
 		})
 	})
 }
 
-// The first client in the wait queue polls after a twentieth of the time that it has waited, and after 1 to 50 ms.
-// The others ask at their retry delays.
+// If the nodes send no notifications, the first client in the wait queue polls. The interval is a twentieth of its
+// waiting time, but at least 1 ms and at most 50 ms. The other clients send a request after each retry delay.
 func TestPolling(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)

@@ -12,12 +12,13 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/locktest"
+	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// The goroutines of a process acquire the lock in the order of their calls, and a handoff costs as many requests
-// with 50 waiting goroutines as with two.
+// The goroutines of a process acquire the lock in the order of their calls. If 50 goroutines are waiting, a handoff
+// needs no more requests than with two waiting goroutines.
 func TestGoroutinesAcquireInOrder(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		cost := func(waiters int) (most int) {
@@ -76,7 +77,8 @@ func TestGoroutinesThatShareAMutexAcquireInOrder(t *testing.T) {
 	})
 }
 
-// A goroutine that waits behind another one gives up after its tries, and asks the nodes at the last one.
+// A goroutine that waits behind another goroutine gives up when its tries are used up. Its last try sends a request to
+// the nodes.
 func TestQueuedGoroutineUsesUpItsTries(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Take(w.All()...)
@@ -86,7 +88,7 @@ func TestQueuedGoroutineUsesUpItsTries(t *testing.T) {
 			tries = append(tries, try)
 			return time.Duration(try) * time.Second
 		})
-		w.Took(6*time.Second, func() {
+		w.WantDuration(6*time.Second, func() {
 			w.WantErr(w.NewMutex(locktest.WithTries(4), delay).Lock(w.Context()), redlatch.ErrTaken)
 		})
 		if want := []int{1, 2, 3}; !slices.Equal(tries, want) {
@@ -96,7 +98,7 @@ func TestQueuedGoroutineUsesUpItsTries(t *testing.T) {
 			w.Free()
 		})
 		m := w.NewMutex(locktest.WithTries(4), delay)
-		w.Took(6*time.Second, func() { w.Must(m.Lock(w.Context())) })
+		w.WantDuration(6*time.Second, func() { w.Must(m.Lock(w.Context())) })
 		if first.Returned() {
 			w.Errorf("the first Lock has returned %v", first.Err)
 		}
@@ -105,7 +107,7 @@ func TestQueuedGoroutineUsesUpItsTries(t *testing.T) {
 	})
 }
 
-// If a goroutine stops waiting behind another one, its error contains the reason for which the other goroutine waits.
+// If a goroutine gives up while it waits behind another goroutine, its error tells why the other goroutine still waits.
 func TestErrorOfAQueuedGoroutine(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, want := range []error{redlatch.ErrTaken, redlatch.ErrNoQuorum} {
@@ -121,21 +123,21 @@ func TestErrorOfAQueuedGoroutine(t *testing.T) {
 				<-g.Done
 				w.WantErr(g.Err, want)
 				if g.Took != time.Second || errors.Is(g.Err, context.DeadlineExceeded) || want != redlatch.ErrTaken && errors.Is(g.Err, redlatch.ErrTaken) {
-					w.Errorf("after %v: %v", g.Took, g.Err)
+					w.Errorf("Lock returned after %v, want 1s; the error is %v", g.Took, g.Err)
 				}
 			}
 		}
 	})
 }
 
-// With a retry delay of 0, a goroutine behind another one waits for 1 ms between tries, since it asks no node in
-// between.
+// The tries of a goroutine that waits behind another goroutine send no requests. So with a retry delay of 0, the
+// goroutine waits for 1 ms between two tries. Otherwise, it would run in a busy loop.
 func TestQueuedGoroutineWithoutRetryDelay(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock()
 		first := w.StartLock(w.NewMutex())
 		m := w.NewMutex(locktest.WithTries(32), locktest.WithRetryDelay(0))
-		w.Took(31*time.Millisecond, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
+		w.WantDuration(31*time.Millisecond, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
 		second := w.StartLock(w.NewMutex(locktest.WithRetryDelay(-1)))
 		time.Sleep(time.Second)
 		w.Must(held.Unlock(w.Context()))
@@ -146,8 +148,8 @@ func TestQueuedGoroutineWithoutRetryDelay(t *testing.T) {
 	})
 }
 
-// A goroutine whose context is cancelled has left every wait queue when Lock returns, and the next goroutine is the
-// first at once.
+// If the context of a waiting goroutine is cancelled, the goroutine leaves every wait queue before Lock returns. The
+// next goroutine then takes its place at once.
 func TestCancelledGoroutineLeavesTheQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		options := []redlatch.Option{locktest.WithRetryDelay(time.Hour)}
@@ -159,7 +161,7 @@ func TestCancelledGoroutineLeavesTheQueue(t *testing.T) {
 		}
 		last := w.StartLock(w.NewMutex(options...))
 		time.Sleep(time.Second)
-		w.Took(0, func() {
+		w.WantDuration(0, func() {
 			cancel()
 			for _, g := range all {
 				<-g.Done
@@ -174,14 +176,48 @@ func TestCancelledGoroutineLeavesTheQueue(t *testing.T) {
 	})
 }
 
-// A panic in the retry delay function leaves no place in a wait queue, whether the nodes were asked before or not.
+// A randomCounter is a machine.Real that counts how many random numbers it has returned. A waiting goroutine needs one
+// random number for each retry delay.
+type randomCounter struct {
+	machine.Real
+	count atomic.Int32
+}
+
+func (d *randomCounter) N(n time.Duration) time.Duration {
+	d.count.Add(1)
+	return d.Real.N(n)
+}
+
+// If two goroutines of a process wait for a lock, the second one sleeps until the first one stops waiting.
+func TestGoroutineInTheQueueSleeps(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		held := w.Lock()
+		first := w.StartLock(w.NewMutex())
+		time.Sleep(time.Second)
+		var d randomCounter
+		second := w.StartLock(w.NewMutex(locktest.OnMachine(&d)))
+		time.Sleep(time.Second)
+		before := d.count.Load()
+		time.Sleep(5 * time.Second)
+		if got := d.count.Load(); got != before {
+			w.Errorf("the second goroutine woke up %d times", got-before)
+		}
+		w.Must(held.Unlock(w.Context()))
+		w.WantHolder([]*locktest.Waiter{first, second}, 0)
+		w.Must(first.Unlock(w.Context()))
+		w.WantHolder([]*locktest.Waiter{second}, 0)
+		w.Must(second.Unlock(w.Context()))
+	})
+}
+
+// If the retry delay function panics, the goroutine still leaves all wait queues.
 func TestPanicWhileWaiting(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for _, at := range []int{1, 2} {
 			for before := range 2 {
 				held := w.Lock()
 				first := w.QueueGoroutines(w.Locker, before)
-				time.Sleep(10 * time.Millisecond) // until the nodes notify it
+				time.Sleep(10 * time.Millisecond) // until the nodes can notify the first goroutine
 				func() {
 					defer func() {
 						if recover() == nil {
@@ -197,7 +233,7 @@ func TestPanicWhileWaiting(t *testing.T) {
 				}()
 				synctest.Wait()
 				for i, node := range w.Nodes {
-					if queue := node.Lines()[locktest.Name]; len(queue) != before {
+					if queue := node.Queues()[locktest.Name]; len(queue) != before {
 						w.Errorf("the wait queue %q of node %d has the wrong length", queue, i)
 					}
 				}
@@ -213,8 +249,9 @@ func TestPanicWhileWaiting(t *testing.T) {
 	})
 }
 
-// A goroutine that has to wait behind another one releases the nodes that have granted it the lock, even if they
-// answer late, so that the first goroutine can acquire them.
+// Some nodes may have granted the lock to a goroutine that must then wait behind another goroutine. This goroutine
+// releases the lock on these nodes, so that the first goroutine can acquire it there. This also applies to a node that
+// grants the lock late.
 func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &locktest.World{T: t, Nodes: []*memory.Node{memory.New(), memory.New()}}
@@ -239,7 +276,7 @@ func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
 		w.Nodes[0].Clear()
 		<-all[0].Done
 		if all[0].Took > 1300*time.Millisecond {
-			t.Errorf("it took %v", all[0].Took)
+			t.Errorf("Lock took %v, want at most 1.3s", all[0].Took)
 		}
 		w.Must(all[0].Unlock(w.Context()))
 		<-all[1].Done
@@ -251,25 +288,26 @@ func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
 
 var errRandom = errors.New("no randomness")
 
-// A Lock whose value cannot be generated fails at once, also if the lock is contended.
+// If no value can be generated, Lock fails at once, even if the lock is contended.
 func TestWaitWithoutValue(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Take(0)
-		w.WantErr(w.NewMutex(locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken) // after that the lock is known to be contended
+		// After this call, the lock counts as contended.
+		w.WantErr(w.NewMutex(locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
 		m := w.NewMutex(locktest.WithGenValueFunc(func() (string, error) { return "", errRandom }))
-		w.Took(0, func() { w.WantErr(m.Lock(w.Context()), errRandom) })
+		w.WantDuration(0, func() { w.WantErr(m.Lock(w.Context()), errRandom) })
 		w.WantKeys("another")
 		w.WantNoQueues()
 	})
 }
 
-// Lock begins with a plain acquire if the lock is not contended. For 10 seconds after a goroutine of this process
-// has waited for it, Lock takes a place in the wait queues at once.
+// If a lock is not contended, Lock begins with a plain acquire. If a goroutine of this process has waited for the lock
+// in the last 10 seconds, Lock joins the wait queues at once.
 func TestContendedLockIsQueuedForAtOnce(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		want := func(what string, waits bool) {
 			w.Helper()
-			w.Faulty[0].Forget()
+			w.Faulty[0].ClearRequests()
 			m := w.NewMutex(locktest.NoTimers...)
 			w.Must(m.Lock(w.Context()))
 			synctest.Wait()
@@ -300,7 +338,7 @@ func TestContendedLockIsQueuedForAtOnce(t *testing.T) {
 	})
 }
 
-// However many goroutines wait for a mutex, its holder extends and releases the lock in one round trip.
+// The holder of a mutex needs one round trip to extend the lock, and one to release it, however many goroutines wait.
 func TestWaitingGoroutinesDoNotDelayTheHolder(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{1, 3} {
@@ -317,10 +355,10 @@ func TestWaitingGoroutinesDoNotDelayTheHolder(t *testing.T) {
 					}
 					time.Sleep(time.Second)
 					for range 10 {
-						w.Took(20*time.Millisecond, func() { w.Must(m.Extend(w.Context())) })
-						w.Took(20*time.Millisecond, func() { w.Must(locktest.Valid(m)) })
+						w.WantDuration(20*time.Millisecond, func() { w.Must(m.Extend(w.Context())) })
+						w.WantDuration(20*time.Millisecond, func() { w.Must(locktest.Valid(m)) })
 					}
-					w.Took(20*time.Millisecond, func() { w.Must(m.Unlock(w.Context())) })
+					w.WantDuration(20*time.Millisecond, func() { w.Must(m.Unlock(w.Context())) })
 				})
 			})
 		}

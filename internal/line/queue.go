@@ -7,41 +7,42 @@ import (
 	"time"
 )
 
-// A processQueue is the order in which goroutines of this process wait for the locks of one Locker, by name: first
-// come, first served. The first goroutine waits at the nodes, and the others cost the nodes nothing.
+// A processQueue contains the goroutines that wait for locks of one Locker, in the order in which they began to wait.
+// For each lock, only the first goroutine sends requests to the nodes.
 type processQueue struct {
-	mu     sync.Mutex
-	byName map[string][]*place // in their order; guarded by mu
-	why    map[string]error    // the latest reason why a lock was not acquired, by name; guarded by mu
+	mu       sync.Mutex
+	byName   map[string][]*place // the waiting goroutines for each lock name; guarded by mu
+	failures map[string]error    // the error of the latest attempt for each lock name; guarded by mu
 
-	seen [64]sighting // by a hash of the name: names with the same hash share one
+	observations [64]observation // indexed by a hash of the lock name; names with the same hash share an element
 }
 
-// A sighting tells what goroutines of this process have seen of a lock recently, as times in Unix nanoseconds.
-type sighting struct {
-	contended atomic.Int64 // until then, the lock is likely to be taken
-	polled    atomic.Int64 // until then, clients that only poll are likely to want it
+// An observation records what this process has recently found out about a lock. The fields are times in Unix
+// nanoseconds.
+type observation struct {
+	contended atomic.Int64 // until this time, the lock is probably taken
+	polled    atomic.Int64 // until this time, other clients probably poll for the lock
 }
 
-// A place is that of a waiting goroutine.
+// A place represents one waiting goroutine in a processQueue.
 type place struct {
 	name  string
-	first chan struct{} // closed when the place is the first
+	first chan struct{} // closed when the goroutine is the first in the queue
 }
 
-// remembersContention is how long a lock is likely to be taken after a goroutine has waited for it.
-const remembersContention = 10 * time.Second
+// contentionTTL is how long a lock counts as busy after a goroutine had to wait for it.
+const contentionTTL = 10 * time.Second
 
-func (q *processQueue) slot(name string) *sighting {
+func (q *processQueue) slot(name string) *observation {
 	hash := uint32(2166136261) // FNV-1a
 	for i := range len(name) {
 		hash = (hash ^ uint32(name[i])) * 16777619
 	}
-	return &q.seen[hash%uint32(len(q.seen))]
+	return &q.observations[hash%uint32(len(q.observations))]
 }
 
-// busy reports whether a goroutine had better take a place at once, rather than ask the nodes: other goroutines wait
-// already, or the lock is likely to be taken.
+// busy reports whether the lock is probably taken, or other goroutines already wait for it. In both cases, a new
+// goroutine should join the queue at once, without first trying to acquire the lock.
 func (q *processQueue) busy(name string) bool {
 	if until := q.slot(name).contended.Load(); until != 0 && time.Now().UnixNano() < until {
 		return true
@@ -51,13 +52,22 @@ func (q *processQueue) busy(name string) bool {
 	return len(q.byName[name]) > 0
 }
 
-// enter returns a new place at the end of a name's queue.
+// recordWait records whether the latest call of Wait for this lock had to wait.
+func (q *processQueue) recordWait(name string, waited bool) {
+	until := int64(0)
+	if waited {
+		until = time.Now().Add(contentionTTL).UnixNano()
+	}
+	q.slot(name).contended.Store(until)
+}
+
+// enter adds a new place to the end of the lock's queue, and returns this place.
 func (q *processQueue) enter(name string) *place {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	p := &place{name: name, first: make(chan struct{})}
 	if q.byName == nil {
-		q.byName, q.why = make(map[string][]*place), make(map[string]error)
+		q.byName, q.failures = make(map[string][]*place), make(map[string]error)
 	}
 	q.byName[name] = append(q.byName[name], p)
 	if len(q.byName[name]) == 1 {
@@ -66,7 +76,6 @@ func (q *processQueue) enter(name string) *place {
 	return p
 }
 
-// isFirst reports whether the place is the first.
 func (p *place) isFirst() bool {
 	select {
 	case <-p.first:
@@ -76,24 +85,23 @@ func (p *place) isFirst() bool {
 	}
 }
 
-// tell records why a goroutine has not acquired the lock. Goroutines behind it in the queue ask no node, and report the same
-// reason.
-func (q *processQueue) tell(name string, why error) {
+// recordFailure records the error of the latest attempt to acquire the lock. Goroutines further back in the queue send
+// no requests themselves. When they give up, their errors contain the recorded error.
+func (q *processQueue) recordFailure(name string, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.why[name] = why
+	q.failures[name] = err
 }
 
-// reason returns the error that tell has recorded last, or nil if no waiting goroutine has asked the nodes yet.
-func (q *processQueue) reason(name string) error {
+// lastFailure returns the latest error that recordFailure has recorded, or nil if there is none.
+func (q *processQueue) lastFailure(name string) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.why[name]
+	return q.failures[name]
 }
 
-// leave gives up a place, unless it was given up before.
+// leave removes the place from its queue. It does nothing if the place was already removed.
 func (q *processQueue) leave(p *place) {
-	q.slot(p.name).contended.Store(time.Now().Add(remembersContention).UnixNano())
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	places := q.byName[p.name]
@@ -106,7 +114,7 @@ func (q *processQueue) leave(p *place) {
 	switch {
 	case len(places) == 0:
 		delete(q.byName, p.name)
-		delete(q.why, p.name)
+		delete(q.failures, p.name)
 	case i == 0:
 		close(places[0].first)
 	}

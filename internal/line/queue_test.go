@@ -11,8 +11,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// queueProcesses has n new processes wait for the lock in this order, and returns when they know their places in the
-// wait queues.
+// queueProcesses makes n new processes wait for the lock, one after the other. It returns when each process has learned
+// its place in the wait queues.
 func queueProcesses(w *locktest.World, n int, options ...redlatch.Option) (all []*locktest.Waiter, processes []*locktest.Process) {
 	for range n {
 		p := w.NewProcess()
@@ -24,8 +24,7 @@ func queueProcesses(w *locktest.World, n int, options ...redlatch.Option) (all [
 	return all, processes
 }
 
-// The client that has waited longest acquires the lock at once when it is released. The others send nothing, however
-// many they are.
+// When the lock is released, the client that has waited longest acquires it at once. The other clients send nothing.
 func TestLongestWaitingClientAcquiresFirst(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		for _, waiters := range []int{2, 20} {
@@ -34,16 +33,16 @@ func TestLongestWaitingClientAcquiresFirst(t *testing.T) {
 			for i, g := range all {
 				for _, p := range processes {
 					for _, link := range p.Links {
-						link.Forget()
+						link.ClearRequests()
 					}
 				}
 				w.Must(held.Unlock(w.Context()))
-				w.Took(0, func() { w.WantHolder(all[i:], 0) })
+				w.WantDuration(0, func() { w.WantHolder(all[i:], 0) })
 				held = g.Mutex
 				time.Sleep(10 * time.Millisecond)
 				for k, p := range processes {
 					want := 0
-					if k == i || k == i-1 { // the new holder and the one before
+					if k == i || k == i-1 { // the new holder and the previous holder
 						want = 1
 					}
 					for node, link := range p.Links {
@@ -60,13 +59,13 @@ func TestLongestWaitingClientAcquiresFirst(t *testing.T) {
 	})
 }
 
-// A handoff takes half a round trip for the release, half of one for the notification, and one for the acquire.
+// A handoff takes two round trips: one for the release and the notification, and one for the acquire.
 func TestHandoffTime(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
-		const there, back = 3 * time.Millisecond, 5 * time.Millisecond
+		const requestDelay, answerDelay = 3 * time.Millisecond, 5 * time.Millisecond
 		p := w.NewProcess()
 		for _, link := range append(w.Faulty, p.Links...) {
-			link.Delay(there, back)
+			link.Delay(requestDelay, answerDelay)
 		}
 		held := w.Lock(locktest.NoTimers...)
 		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
@@ -75,14 +74,14 @@ func TestHandoffTime(t *testing.T) {
 		go held.Unlock(w.Context())
 		<-g.Done
 		w.Must(g.Err)
-		if took, want := time.Since(start), there+back+there+back; took != want {
+		if took, want := time.Since(start), requestDelay+answerDelay+requestDelay+answerDelay; took != want {
 			w.Errorf("the handoff took %v, want %v", took, want)
 		}
 	})
 }
 
-// After a handoff, Until counts from before the client has sent its acquire, and not from the notification nor from
-// the answers.
+// After a handoff, Until counts from the time at which the new holder has sent its acquire. It does not count from the
+// notification or from the answers.
 func TestUntilAfterAHandoff(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -95,7 +94,8 @@ func TestUntilAfterAHandoff(t *testing.T) {
 		start := time.Now()
 		w.Must(held.Unlock(w.Context()))
 		<-g.Done
-		if got, want := g.Until(), start.Add(50*time.Millisecond).Add(locktest.Validity); !got.Equal(want) { // the notification arrives after 50 ms
+		// The notification arrives after 50 ms.
+		if got, want := g.Until(), start.Add(50*time.Millisecond).Add(locktest.Validity); !got.Equal(want) {
 			w.Errorf("Until is %v after the acquire, want %v", got.Sub(start.Add(50*time.Millisecond)), locktest.Validity)
 		}
 		time.Sleep(time.Until(g.Until()) - time.Millisecond)
@@ -103,7 +103,7 @@ func TestUntilAfterAHandoff(t *testing.T) {
 	})
 }
 
-// The wait queues are ordered by the times at which Lock was called, however long the first try takes.
+// Clients wait in the order in which they have called Lock, however long their first try takes.
 func TestQueueIsOrderedByTheTimeOfTheCall(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -123,8 +123,8 @@ func TestQueueIsOrderedByTheTimeOfTheCall(t *testing.T) {
 	})
 }
 
-// If the wait queues of the nodes differ in order, a client that is the first in one of them acquires the lock when
-// the holder's key has expired.
+// Two clients are in a different order in the wait queues of different nodes. When the holder's key has expired, one of
+// them still acquires the lock soon.
 func TestQueuesInDifferentOrder(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Lock(redlatch.WithExpiry(11500 * time.Millisecond))
@@ -140,8 +140,8 @@ func TestQueuesInDifferentOrder(t *testing.T) {
 			processes = append(processes, p)
 		}
 		time.Sleep(time.Second)
-		if lines := w.Nodes[0].Lines()[locktest.Name]; len(lines) != 2 || lines[0] == w.Nodes[1].Lines()[locktest.Name][0] {
-			w.Fatalf("the wait queues are %q and %q, want different orders", lines, w.Nodes[1].Lines()[locktest.Name])
+		if queues := w.Nodes[0].Queues()[locktest.Name]; len(queues) != 2 || queues[0] == w.Nodes[1].Queues()[locktest.Name][0] {
+			w.Fatalf("the wait queues are %q and %q, want different orders", queues, w.Nodes[1].Queues()[locktest.Name])
 		}
 		for _, p := range processes {
 			for _, link := range p.Links {
@@ -153,19 +153,19 @@ func TestQueuesInDifferentOrder(t *testing.T) {
 		case <-all[1].Done:
 		}
 		if took := time.Since(end); took < 0 || took > 100*time.Millisecond {
-			w.Errorf("a client has the lock %v after the expiry", took)
+			w.Errorf("a client acquired the lock %v after the expiry, want 0 to 100ms", took)
 		}
 	})
 }
 
-// A waiting client keeps its value if one node is slower than the others.
+// A waiting client keeps using the same value if one node is slower than the others.
 func TestWaitWithASlowNode(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
 		p := w.NewProcess()
 		w.FindQueues(p)
 		for _, link := range p.Links {
-			link.Deafen(locktest.ErrDown)
+			link.FailListen(locktest.ErrDown)
 		}
 		p.Links[2].Delay(100*time.Millisecond, 100*time.Millisecond)
 		generated := 0
@@ -187,7 +187,7 @@ func TestWaitWithASlowNode(t *testing.T) {
 	})
 }
 
-// A client that was notified, and whose acquire is not answered, asks again and acquires the lock.
+// If a client is notified, but its acquire is not answered, it asks again and acquires the lock.
 func TestUnansweredAcquireAfterAHandoff(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -201,7 +201,7 @@ func TestUnansweredAcquireAfterAHandoff(t *testing.T) {
 		<-first.Done
 		w.Must(first.Err)
 		if took := time.Since(start); took < locktest.NodeTimeout || took > 4*locktest.NodeTimeout {
-			w.Errorf("the client has the lock after %v", took)
+			w.Errorf("the client acquired the lock after %v", took)
 		}
 		w.WantHolder([]*locktest.Waiter{first, rest[0]}, 0)
 		w.Must(first.Unlock(w.Context()))
@@ -211,17 +211,18 @@ func TestUnansweredAcquireAfterAHandoff(t *testing.T) {
 	})
 }
 
-// A waiting client that needs one more node asks when the first of the other clients' keys has expired.
+// If a waiting client needs the vote of only one more node, it asks again as soon as the first key of another client
+// has expired.
 func TestLockWhenOneOfTwoExpires(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1, 2)
 		w.Nodes[1].Ask(context.Background(), pool.Request{Op: pool.Extend, Name: locktest.Name, Value: "another", Expiry: time.Second})
-		w.Took(time.Second+time.Millisecond, func() { w.Must(w.NewMutex(locktest.NoTimers...).Lock(w.Context())) })
+		w.WantDuration(time.Second+time.Millisecond, func() { w.Must(w.NewMutex(locktest.NoTimers...).Lock(w.Context())) })
 	})
 }
 
-// If the holder never releases the lock, the first client in the wait queue acquires it as soon as the key has
-// expired, also if the holder has extended it.
+// If the holder never releases the lock, the first client in the wait queue acquires it as soon as the key has expired,
+// even if the holder has extended the lock.
 func TestHolderThatNeverUnlocks(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		for _, extended := range []time.Duration{0, 3 * time.Second} {
@@ -238,7 +239,7 @@ func TestHolderThatNeverUnlocks(t *testing.T) {
 				<-g.Done
 				w.WantHolder(all[i:], 0)
 				if late := time.Since(end); late < 0 || late > 2*time.Millisecond {
-					w.Errorf("client %d has the lock %v after the expiry", i, late)
+					w.Errorf("client %d acquired the lock %v after the expiry", i, late)
 				}
 				if i < 1 {
 					end = time.Now().Add(locktest.Expiry)
@@ -253,7 +254,7 @@ func TestHolderThatNeverUnlocks(t *testing.T) {
 	})
 }
 
-// If the holder knows no wait queues, and only deletes its key, the first client in the queue acquires the lock
+// If the holder does not use wait queues, and only deletes its key, the first client in the queue acquires the lock
 // within a retry delay.
 func TestHolderWithoutQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
@@ -264,7 +265,7 @@ func TestHolderWithoutQueue(t *testing.T) {
 		start := time.Now()
 		<-all[0].Done
 		if took := time.Since(start); took > 70*time.Millisecond {
-			w.Errorf("it took %v", took)
+			w.Errorf("the handoff took %v, want at most 70ms", took)
 		}
 		w.WantHolder(all, 0)
 		w.Must(all[0].Unlock(w.Context()))
@@ -282,11 +283,11 @@ func TestWaitingForAJointConfiguration(t *testing.T) {
 		all := []*locktest.Waiter{w.StartLock(other.NewMutex(locktest.Name, locktest.NoTimers...))}
 		time.Sleep(10 * time.Millisecond)
 		w.Must(held.Unlock(w.Context()))
-		w.Took(0, func() { w.WantHolder(all, 0) })
+		w.WantDuration(0, func() { w.WantHolder(all, 0) })
 		all = []*locktest.Waiter{w.StartLock(old.NewMutex(locktest.Name, locktest.NoTimers...)), w.StartLock(next.NewMutex(locktest.Name)), all[0]}
 		time.Sleep(10 * time.Millisecond)
 		w.Must(all[2].Unlock(w.Context()))
-		w.Took(0, func() { w.WantHolder(all[:1], 0) })
+		w.WantDuration(0, func() { w.WantHolder(all[:1], 0) })
 		w.Must(all[0].Unlock(w.Context()))
 		<-all[1].Done
 		w.Must(all[1].Err)
@@ -296,15 +297,15 @@ func TestWaitingForAJointConfiguration(t *testing.T) {
 	})
 }
 
-// Several nodes report the next client in their wait queues, so that the holder can hand the lock to the same client on
-// all of them. A single node chooses the next client itself.
+// If there are several nodes, each node reports the next client in its wait queue. With these reports, the holder can
+// hand the lock to the same client on all nodes. A single node chooses the next client itself.
 func TestNextClientIsReportedBySeveralNodes(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Take(w.All()...)
 		w.WantErr(w.NewMutex(locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
-		asked := slices.ContainsFunc(w.Faulty[0].Requests(), func(req pool.Request) bool { return req.TellNext })
+		asked := slices.ContainsFunc(w.Faulty[0].Requests(), func(req pool.Request) bool { return req.ReportNext })
 		if asked != (len(w.Nodes) > 1) {
-			w.Errorf("the client has asked for the next one: %v", asked)
+			w.Errorf("the client has asked for the next client in the queue: %v", asked)
 		}
 	})
 }

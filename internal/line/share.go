@@ -8,27 +8,28 @@ import (
 	"github.com/redlatch/redlatch/internal/round"
 )
 
-// Clients of redsync only poll. They never find a busy lock free while other clients hand it to each other in a wait queue. So a
-// call with Settings.Shares does two things for them:
+// Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
+// of redsync never find the lock free. So calls with Settings.Shares follow two rules:
 //
-//   - It leaves a busy lock free in the first 150 ms of every 5 s, by the clock of its machine: most waiting clients of redsync
-//     poll in that time.
-//   - When it finds that such a client has the lock, the calls of this process poll as well, for a minute. Then all clients have
-//     the same chance.
+//   - In the first 150 ms of every 5 s, these calls do not acquire a busy lock. Most waiting clients of redsync poll at
+//     least once in 150 ms.
+//   - If a client that only polls holds the lock, all calls in this process also poll for the next minute. So all
+//     clients have the same chance to acquire the lock.
 const (
-	freeEvery       = 5 * time.Second
-	freeFor         = 150 * time.Millisecond // redsync polls after 50 to 250 ms
-	remembersPoller = time.Minute
+	freeEvery = 5 * time.Second
+	freeFor   = 150 * time.Millisecond // clients of redsync poll every 50 to 250 ms
+	pollerTTL = time.Minute
 )
 
-// HandsOver reports whether a release by a client that shares the lock hands it to the next client in the wait queue. Otherwise it
-// leaves the lock free.
+// HandsOver reports whether a release should hand the lock to the next client in the wait queue. If it returns false,
+// the release should leave the lock free. Only clients with Settings.Shares need this method.
 func (l *Line) HandsOver(name string) bool {
 	now := time.Now()
 	return !l.queue.polled(name) && afterFree(now) == now
 }
 
-// afterFree returns the first time from t on at which clients that share a busy lock acquire it.
+// afterFree returns the earliest time at which a call with Settings.Shares may acquire a busy lock. The result is t or
+// a later time.
 func afterFree(t time.Time) time.Time {
 	if since := time.Duration(t.UnixNano()) % freeEvery; since < freeFor {
 		return t.Add(freeFor - since)
@@ -36,8 +37,9 @@ func afterFree(t time.Time) time.Time {
 	return t
 }
 
-// leaveFree waits while clients that share a busy lock leave it free, unless ctx or until ends before that. It returns false if
-// ctx or the line has ended.
+// leaveFree waits for the end of a period in which calls with Settings.Shares must not acquire the lock. The argument
+// until is a deadline. If the period ends after this deadline, or after the deadline of ctx, leaveFree does not wait.
+// It returns false if ctx has ended or the Locker was closed.
 func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 	end := afterFree(time.Now())
 	if deadline, ok := ctx.Deadline(); until.Before(end) || ok && deadline.Before(end) {
@@ -46,16 +48,16 @@ func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 	return pause(ctx, l.closed, time.Until(end))
 }
 
-// saw remembers that a client which only polls has the lock, if t shows one.
-func (q *processQueue) saw(name string, t *round.Tally) {
+// recordPoller checks the answers in t. If a client that only polls holds the lock, recordPoller records this.
+func (q *processQueue) recordPoller(name string, t *round.Tally) {
 	for _, a := range t.Answers {
 		if a.Owner != "" && !owner.IsOurs(a.Owner) {
-			q.slot(name).polled.Store(time.Now().Add(remembersPoller).UnixNano())
+			q.slot(name).polled.Store(time.Now().Add(pollerTTL).UnixNano())
 		}
 	}
 }
 
-// polled reports whether a client that only polls has had the lock recently.
+// polled reports whether a client that only polls has held the lock in the last minute.
 func (q *processQueue) polled(name string) bool {
 	return time.Now().UnixNano() < q.slot(name).polled.Load()
 }

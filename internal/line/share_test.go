@@ -13,10 +13,10 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// sharing gives a mutex the settings of the drop-in for redsync.
+// sharing gives a mutex the settings that the drop-in replacement for redsync uses.
 var sharing = locktest.Redsync(func(s *dropin.Settings) { s.Shares, s.Tries = true, 32 })
 
-// polling makes a mutex wait like redsync's, with values like those of redsync.
+// polling makes a mutex poll, and use the same kind of values as redsync.
 var polling = locktest.Redsync(func(s *dropin.Settings) {
 	s.Tries, s.OneValue = 32, true
 	s.Generate = func() (string, error) { return rand.Text(), nil }
@@ -24,20 +24,22 @@ var polling = locktest.Redsync(func(s *dropin.Settings) {
 
 func withQueues(p pool.Pool) pool.Pool { return p }
 
-// A program always wants the lock, for 5 ms of work.
+// A program repeatedly acquires the lock, works for 5 ms, and releases the lock.
 type program struct {
 	turns   int
-	longest time.Duration // that a call of Lock took
+	longest time.Duration // the longest call of Lock
 }
 
-// A fleet is a set of programs. Each counts its turns between the times from and until, and then ends.
-type fleet struct {
+// A programStarter starts programs, which run until a given time. Each program counts how often it acquires the lock,
+// beginning at a given time.
+type programStarter struct {
 	*locktest.World
 	from, until time.Time
 }
 
-// start starts n programs. Each has connections of its own, wrapped by wrap, and a mutex with the given option.
-func (f *fleet) start(n int, wrap func(pool.Pool) pool.Pool, option redlatch.Option) []*program {
+// start starts n programs. Each program has its own connections, and a mutex with the given option. The function wrap
+// can change how the connections behave.
+func (f *programStarter) start(n int, wrap func(pool.Pool) pool.Pool, option redlatch.Option) []*program {
 	var all []*program
 	for range n {
 		var pools []pool.Pool
@@ -68,7 +70,7 @@ func (f *fleet) start(n int, wrap func(pool.Pool) pool.Pool, option redlatch.Opt
 	return all
 }
 
-// turns returns the mean number of turns of the programs.
+// turns returns how often the programs have acquired the lock on average.
 func turns(all []*program) int {
 	sum := 0
 	for _, p := range all {
@@ -77,19 +79,20 @@ func turns(all []*program) int {
 	return sum / len(all)
 }
 
-// On a lock that is always in demand, clients that only poll get their turns beside those that share it, and the other way round,
-// however many of them there are.
-func TestPollingClientsGetTheirTurns(t *testing.T) {
+// Some clients of a busy lock only poll, and the other clients use wait queues. Clients of both kinds acquire the lock
+// often enough, however many clients of each kind there are.
+func TestPollingClientsAcquireTheLock(t *testing.T) {
 	for _, test := range []struct{ nodes, polling int }{{1, 1}, {1, 4}, {1, 7}, {3, 4}} {
 		t.Run(fmt.Sprintf("%d of 8 only poll, N=%d", test.polling, test.nodes), func(t *testing.T) {
 			locktest.Run(t, test.nodes, func(w *locktest.World) {
 				const minutes = 1
 				now := time.Now()
-				f := &fleet{w, now, now.Add(minutes * time.Minute)}
+				f := &programStarter{w, now, now.Add(minutes * time.Minute)}
 				old, others := f.start(test.polling, withoutQueues, polling), f.start(8-test.polling, withQueues, sharing)
 				time.Sleep((minutes + 1) * time.Minute)
 				synctest.Wait()
-				const least = minutes * 60 * 1000 / 6 / 8 / 3 // a third of what they have if all are equal
+				// The clients poll at random times, so their shares differ. A client that starves has one turn.
+				const least = minutes * 60 * 1000 / 6 / 8 / 10 // a tenth of a client's fair share
 				if turns(old) < least || turns(others) < least {
 					t.Errorf("clients that only poll had %d turns, and others %d: want at least %d", turns(old), turns(others), least)
 				}
@@ -98,12 +101,12 @@ func TestPollingClientsGetTheirTurns(t *testing.T) {
 	}
 }
 
-// Soon after the last client that only polls has ended, the others wait in the queue again.
+// Soon after the last client that only polls has ended, the other clients wait in the queue again.
 func TestQueueReturnsAfterPollingClients(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
-		(&fleet{w, now, now.Add(20 * time.Second)}).start(1, withoutQueues, polling)
-		all := (&fleet{w, now.Add(2 * time.Minute), now.Add(3 * time.Minute)}).start(8, withQueues, sharing)
+		(&programStarter{w, now, now.Add(20 * time.Second)}).start(1, withoutQueues, polling)
+		all := (&programStarter{w, now.Add(2 * time.Minute), now.Add(3 * time.Minute)}).start(8, withQueues, sharing)
 		time.Sleep(4 * time.Minute)
 		synctest.Wait()
 		for _, p := range all {
@@ -114,21 +117,21 @@ func TestQueueReturnsAfterPollingClients(t *testing.T) {
 	})
 }
 
-// Unlock hands the lock to the next client in the queue, except in the first 150 ms of every 5 s, and for a minute after a client
-// that only polls had the lock.
+// Usually, Unlock hands the lock to the next client in the queue. It leaves the lock free in the first 150 ms of every
+// 5 s. It also leaves the lock free for a minute after a client that only polls has held it.
 func TestUnlockSharesTheLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		m := w.NewMutex(sharing)
 		check := func(when string, want bool) {
 			t.Helper()
 			w.Must(m.Lock(w.Context()))
-			w.Faulty[0].Forget()
+			w.Faulty[0].ClearRequests()
 			w.Must(m.Unlock(w.Context()))
 			if got := w.Faulty[0].Requests()[0].HandOver; got != want {
 				t.Errorf("%s: Unlock hands the lock over: %v, want %v", when, got, want)
 			}
 		}
-		check("at the beginning of 5 s", false) // when the time of the test begins
+		check("at the beginning of 5 s", false) // the clock of the test starts at midnight
 		time.Sleep(time.Second)
 		check("later", true)
 

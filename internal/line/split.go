@@ -11,21 +11,22 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// maxSplits is the number of split votes in a row after which Try fails, and after which a waiting client that leads releases its
-// votes.
+// A vote is split if several clients have acquired the lock on some nodes, but no client has a quorum. After a split
+// vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, Try
+// fails, and a waiting client releases its votes even if it has the most.
 const maxSplits = 8
 
-// Try acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split the votes
-// of the nodes, so that none has a quorum. Then all of them release their votes and try again: the client with the most votes at
-// once, and the others later.
+// Try acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
+// the vote, so that none of them has a quorum. All clients then release their votes. The client with the most votes
+// tries again at once, and the other clients try again after random delays.
 func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration) error {
 	for splits := 1; ; splits++ {
 		c, err := lock.Claim()
 		if err != nil {
 			return err
 		}
-		q := lock.Question(pool.Acquire)
-		q.Explain = true // so that the nodes name the holder
+		q := lock.Request(pool.Acquire)
+		q.Explain = true // so that the answers contain the value of the holder
 		o := lock.Acquire(ctx, q)
 		if o.Won {
 			return nil
@@ -40,7 +41,7 @@ func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) 
 		case behind:
 			base := max(o.Elapsed, minPoll)
 			delay = base + random(base*time.Duration(splits))
-		default: // another client may have the lock, or too few nodes answer
+		default: // another client may hold the lock, or too few nodes answer
 			return err
 		}
 		if !pause(ctx, l.closed, delay) {
@@ -49,18 +50,20 @@ func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) 
 	}
 }
 
-// resolve decides, after a question in vain, what becomes of the nodes that the claim may have taken, and whether to ask again soon.
-// The client keeps its places in the wait queues, by the same value, if that is possible.
+// resolve is called after a failed attempt to acquire the lock. It decides whether the client keeps or releases its
+// votes, and whether the client soon asks the nodes again. If possible, the client keeps using the same value, because
+// its places in the wait queues belong to this value.
 func (w *waiter) resolve(ctx context.Context) {
 	o := &w.last
 	base := max(o.Elapsed, minPoll)
-	mine := o.Votes.Yes | w.claim.Granted() // a node may have answered after the question was over
+	mine := o.Votes.Yes | w.claim.Granted() // a node may have granted the lock after the attempt had failed
 	switch {
-	case o.Verdict == quorum.Won, w.line.nodes.Direct && o.NoVote != 0: // but too late, or not as asked
-		w.drop(ctx, false)
+	// The lock was granted too late, or without the required fencing token or restart guard.
+	case o.Verdict == quorum.Won, w.line.nodes.Direct && o.NoVote != 0:
+		w.release(ctx, false)
 		return
 	case mine == 0 && w.reusable():
-		if unsure(&o.Tally) {
+		if mayHaveGranted(&o.Tally) {
 			w.askSoon(base)
 		} else {
 			w.splits = 0
@@ -70,13 +73,13 @@ func (w *waiter) resolve(ctx context.Context) {
 	standing := standingOf(&o.Tally, w.line.nodes, w.claim.Value, mine)
 	switch {
 	case !w.reusable():
-		w.drop(ctx, false)
+		w.release(ctx, false)
 	case standing == leads && w.splits < maxSplits:
 		w.splits++
 		w.view.soon = time.Now().Add(base/2 + w.Random(base))
 		return
-	case !w.line.nodes.Release(ctx, w.claim, w.lock.Question(pool.Release), mine, round.Patience(w.Timeout, o.Elapsed)):
-		w.drop(ctx, false)
+	case !w.line.nodes.Release(ctx, w.claim, w.lock.Request(pool.Release), mine, round.RemainingDeadline(w.Timeout, o.Elapsed)):
+		w.release(ctx, false)
 	}
 	if standing == taken || mine == 0 {
 		w.splits = 0
@@ -85,15 +88,15 @@ func (w *waiter) resolve(ctx context.Context) {
 	w.askSoon(base)
 }
 
-// askSoon has the client ask again soon, and then ever later, each time after a random delay: clients that have split the votes
-// do not ask at the same time again.
+// askSoon makes the client ask the nodes again after a random delay. Because the delay is random, clients that have
+// split a vote do not all ask again at the same time. The delay grows with each split vote.
 func (w *waiter) askSoon(base time.Duration) {
 	w.splits++
 	w.view.soon = time.Now().Add(base + w.Random(base<<min(w.splits, 8)))
 }
 
-// unsure reports whether a node may have granted the lock without an answer.
-func unsure(t *round.Tally) bool {
+// mayHaveGranted reports whether a node that has not answered may have granted the lock.
+func mayHaveGranted(t *round.Tally) bool {
 	for _, i := range t.Unknown.Nodes() {
 		if !node.Refused(t.Errs[i]) {
 			return true
@@ -102,9 +105,11 @@ func unsure(t *round.Tally) bool {
 	return false
 }
 
-// reusable reports whether the next question can use the same value, although acquires of it may still be under way: no release of the
-// value is (S1), and a node that holds it treats it as acquired anew. A node without a wait queue would refuse it, or count the key from
-// an earlier time. Where it is not known whether a node has a queue, the value is reused only if the node does not have the key.
+// reusable reports whether the next attempt can use the same value. When reusable is called, acquires with this value
+// may still be under way. All releases of this value have ended (S1). If a node has wait queues, it accepts an acquire
+// even if its key already holds the value, and renews the whole expiry. A node without wait queues would refuse this
+// acquire, or report success although the key expires earlier. If it is unknown whether a node has wait queues, the
+// client can reuse the value only if the node certainly does not have the client's key.
 func (w *waiter) reusable() bool {
 	o := &w.last
 	for i, n := range w.line.nodes.All {
@@ -121,23 +126,25 @@ func (w *waiter) reusable() bool {
 	return true
 }
 
-// A standing is that of a client after a question in vain.
+// A standing is the rank of a client among the clients that try to acquire the same lock.
 type standing int
 
 const (
-	taken   standing = iota // another client may have the lock, or too few nodes answer
-	leads                   // the votes are split, and no client has more of them
-	behind                  // the votes are split, and another client has more
-	unknown                 // the votes are split, and it is not known how
+	taken   standing = iota // another client may hold the lock, or too few nodes answer
+	leads                   // the vote is split, and this client ranks first
+	behind                  // the vote is split, and another client ranks first
+	unknown                 // the vote is split, and a node does not report the client that has its vote
 )
 
-// standingOf returns the standing of a client that has some of the nodes, by the given value. All clients that share the nodes come to
-// about the same result; the one that leads keeps its votes, and the others release theirs.
+// standingOf returns the standing of the client with the given value. The set mine contains the nodes that have voted
+// for this client. The client with the most votes ranks first. If several clients have the most votes, the lowest
+// random value decides. After a split vote, all clients usually compute the same ranking, so only one of them keeps its
+// votes.
 func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) standing {
 	switch {
-	case t.Answers == nil: // the first try does not ask which clients have the other nodes
+	case t.Answers == nil: // the first try does not request the values of other clients
 		return leads
-	case ns.Rule.Judge(quorum.Votes{Yes: mine | t.Other}) != quorum.Won: // too few nodes answer for any client
+	case ns.Rule.Judge(quorum.Votes{Yes: mine | t.Other}) != quorum.Won: // the nodes that answer are not a quorum
 		return taken
 	}
 	owners := make(map[string]quorum.Set)
@@ -149,13 +156,14 @@ func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) 
 		owners[other] = owners[other].With(i)
 	}
 	result := leads
-	unheard := quorum.First(len(ns.All)) &^ (mine | t.Votes.No)
+	unanswered := quorum.First(len(ns.All)) &^ (mine | t.Votes.No)
 	for other, nodes := range owners {
-		if ns.Rule.Judge(quorum.Votes{Yes: nodes | unheard}) == quorum.Won {
+		if ns.Rule.Judge(quorum.Votes{Yes: nodes | unanswered}) == quorum.Won {
 			return taken
 		}
 		n := nodes.Len()
-		// The text of a value may name the host, and one host must not always win.
+		// Values can begin with a host name. Compare only their random parts, because otherwise the same host would
+		// always win.
 		if n > mine.Len() || n == mine.Len() && owner.Random(other) < owner.Random(value) {
 			result = behind
 		}

@@ -16,8 +16,9 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// splitVotes has one process for each node wait for the lock, each of which is nearest to a node of its own: so each
-// acquires that node first, and none has a quorum.
+// splitVotes starts as many processes as there are nodes. All of them try to acquire the lock at the same time. The
+// first request of each process arrives at a different node. So each process has the vote of one node, and none of them
+// has a quorum.
 func splitVotes(w *locktest.World, wrap func(pool.Pool) pool.Pool, options ...redlatch.Option) (all []*locktest.Waiter, processes []*locktest.Process) {
 	const near, further = time.Millisecond, 2 * time.Millisecond
 	for i := range w.Nodes {
@@ -69,7 +70,7 @@ func TestSplitVoteIsResolved(t *testing.T) {
 								}
 							}
 							if took := time.Since(start); took > time.Second {
-								w.Fatalf("after %v no client has the lock", took)
+								w.Fatalf("after %v, no client has acquired the lock", took)
 							}
 						}
 						w.Must(holder.Unlock(w.Context()))
@@ -86,7 +87,7 @@ func TestSplitVoteIsResolved(t *testing.T) {
 	}
 }
 
-// The client with the most nodes keeps them, and the others release theirs.
+// If the votes are split, the client with the most votes keeps its votes, and the other clients release their votes.
 func TestSplitVoteGoesToTheClientWithMostNodes(t *testing.T) {
 	locktest.Run(t, 4, func(w *locktest.World) {
 		most, least := w.NewProcess(), w.NewProcess()
@@ -106,12 +107,12 @@ func TestSplitVoteGoesToTheClientWithMostNodes(t *testing.T) {
 		b := w.StartLock(least.NewMutex(locktest.Name, locktest.NoTimers...))
 		time.Sleep(20 * time.Millisecond)
 		if !hasReleased(least) {
-			w.Error("the client with fewer nodes keeps them")
+			w.Error("the client with fewer votes has not released them")
 		}
 		<-a.Done
 		w.WantHolder([]*locktest.Waiter{a, b}, 0)
 		if hasReleased(most) {
-			w.Error("the client with more nodes has released them")
+			w.Error("the client with more votes has released them")
 		}
 		w.Must(a.Unlock(w.Context()))
 		<-b.Done
@@ -123,7 +124,6 @@ func TestSplitVoteGoesToTheClientWithMostNodes(t *testing.T) {
 	})
 }
 
-// hasReleased reports whether p has sent a release.
 func hasReleased(p *locktest.Process) bool {
 	for _, link := range p.Links {
 		for _, req := range link.Requests() {
@@ -135,13 +135,13 @@ func hasReleased(p *locktest.Process) bool {
 	return false
 }
 
-// If two clients have the same number of nodes, one of them keeps its nodes, and the other releases its own.
+// If two clients have the same number of votes, exactly one of them releases its votes.
 func TestEvenlySplitVote(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {
 		all, processes := splitVotes(w, func(p pool.Pool) pool.Pool { return p }, locktest.NoTimers...)
 		time.Sleep(20 * time.Millisecond)
 		if hasReleased(processes[0]) == hasReleased(processes[1]) {
-			w.Errorf("both clients have released their nodes, or neither has: %v", hasReleased(processes[0]))
+			w.Errorf("both clients have released their votes, or neither has: %v", hasReleased(processes[0]))
 		}
 		first := 0
 		if hasReleased(processes[0]) {
@@ -154,8 +154,8 @@ func TestEvenlySplitVote(t *testing.T) {
 	})
 }
 
-// If too few nodes answer for a quorum, a waiting client releases the nodes that it has, and does not ask more
-// often.
+// If the nodes that answer are not a quorum, a waiting client releases its votes, and does not send more requests than
+// usual.
 func TestVotesAreReleasedWithoutAQuorum(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[1].Refuse(locktest.ErrDown)
@@ -173,7 +173,7 @@ func TestVotesAreReleasedWithoutAQuorum(t *testing.T) {
 	})
 }
 
-// Clients that have split the votes ask again soon, however long their retry delays are, and although the nodes have no wait
+// Clients that have split the vote ask again soon, even if their retry delays are long and the nodes have no wait
 // queues.
 func TestSplitVoteIsResolvedBetweenTries(t *testing.T) {
 	for _, n := range []int{2, 3, 4, 5} {
@@ -198,11 +198,11 @@ func TestSplitVoteIsResolvedBetweenTries(t *testing.T) {
 	}
 }
 
-// A client that leads a split vote asks eight more times before it releases its nodes.
+// If a client ranks first in a split vote, it sends eight more requests before it releases its votes.
 func TestLeadingClientReleasesItsVotesInTheEnd(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.FindQueues(&locktest.Process{Locker: w.Locker})
-		for i, value := range []string{"~a", "~b"} { // after every generated value
+		for i, value := range []string{"~a", "~b"} { // greater than every generated value
 			w.Nodes[i+1].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour})
 			w.Faulty[i+1].Delay(0, time.Millisecond) // so that the client's own node answers first
 		}
@@ -211,13 +211,14 @@ func TestLeadingClientReleasesItsVotesInTheEnd(t *testing.T) {
 		defer cancel()
 		w.WantErr(w.NewMutex(locktest.NoTimers...).Lock(ctx), redlatch.ErrTaken)
 		if got := slices.Index(w.Sent(0), pool.Release); got != 9 {
-			w.Errorf("the client has released its node after %d questions, want 9", got)
+			w.Errorf("the client has released its vote after %d requests, want 9", got)
 		}
 	})
 }
 
-// If a node grants the lock after the others have refused it, the waiting client releases the node, and keeps its places in the wait
-// queues. If the node answers so late that the client no longer waits for it, the client releases the node after the next question.
+// One node grants the lock after the other nodes have refused it. The waiting client then releases the lock on this
+// node, and keeps its places in the wait queues. If the answer of this node arrives very late, the client releases the
+// lock there after its next request.
 func TestLateVoteIsReleased(t *testing.T) {
 	for _, test := range []struct {
 		delay  time.Duration
@@ -232,15 +233,15 @@ func TestLateVoteIsReleased(t *testing.T) {
 				values++
 				return fmt.Sprint("value ", values), nil
 			})))
-			time.Sleep(time.Second) // Lock does not wait for the late answer to its first question
+			time.Sleep(time.Second) // Lock does not wait for the late answer to its first request
 			w.Sent(0)
 			time.Sleep(2 * time.Second)
 			sent := w.Sent(0)
 			if n := len(slices.DeleteFunc(slices.Clone(sent), func(op pool.Op) bool { return op != pool.Release })); n < 3 {
-				w.Errorf("%v: the client has released the node %d times in 2 s, want at least 3", test.delay, n)
+				w.Errorf("%v: the client has released its vote %d times in 2 s, want at least 3", test.delay, n)
 			}
 			if test.inTime && (len(slices.Compact(slices.Clone(sent))) != len(sent) || values > 1) {
-				w.Errorf("%v: the client has sent %v and used %d values, want one release after each question, and one value", test.delay, sent, values)
+				w.Errorf("%v: the client has sent %v and used %d values, want one release after each acquire, and one value", test.delay, sent, values)
 			}
 			w.Must(w.Locker.Close(context.Background()))
 			<-g.Done
@@ -249,7 +250,7 @@ func TestLateVoteIsReleased(t *testing.T) {
 	}
 }
 
-// A distantNode is a node to and from which each message takes a random time: between least and twice as long.
+// A distantNode delays each message by a random duration between least and 2*least.
 type distantNode struct {
 	*memory.Node
 	least  time.Duration
@@ -258,7 +259,7 @@ type distantNode struct {
 	asked  int
 }
 
-func (f *distantNode) way() time.Duration {
+func (f *distantNode) delay() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.least + time.Duration(f.random.Int64N(int64(f.least)))
@@ -268,21 +269,21 @@ func (f *distantNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, e
 	f.mu.Lock()
 	f.asked++
 	f.mu.Unlock()
-	time.Sleep(f.way())
+	time.Sleep(f.delay())
 	a, err := f.Node.Ask(context.WithoutCancel(ctx), req)
-	time.Sleep(f.way())
+	time.Sleep(f.delay())
 	return a, err
 }
 
 func (f *distantNode) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	return f.Node.Listen(ctx, inbox, up, func(value string) {
-		d := f.way()
+		d := f.delay()
 		time.AfterFunc(d, func() { handed(value) })
 	})
 }
 
-// contendOnDistantNodes has clients acquire and release a lock in a number of rounds. It returns how long that took,
-// and how many requests it cost.
+// contendOnDistantNodes makes each client acquire and release the same lock several times. It returns how long this
+// took in total, and how many requests the clients sent.
 func contendOnDistantNodes(t *testing.T, nodes, clients, rounds int, least time.Duration, seed uint64) (took time.Duration, asked int) {
 	synctest.Test(t, func(t *testing.T) {
 		var all []*memory.Node
@@ -328,21 +329,22 @@ func contendOnDistantNodes(t *testing.T, nodes, clients, rounds int, least time.
 	return took, asked
 }
 
-// Clients that contend for a lock on five distant nodes all acquire it, in at most one and a half times the time
-// that they need on one node.
+// Several clients contend for a lock on distant nodes. With five nodes, they need at most 1.5 times as long as with one
+// node.
 func TestContentionOnManyNodes(t *testing.T) {
-	for _, least := range []time.Duration{time.Millisecond, 5 * time.Millisecond} { // a round trip takes 2 to 4 ms, or 10 to 20
+	// A round trip takes 2 to 4 ms, or 10 to 20 ms.
+	for _, least := range []time.Duration{time.Millisecond, 5 * time.Millisecond} {
 		var alone, many time.Duration
 		for seed := range uint64(5) {
 			one, _ := contendOnDistantNodes(t, 1, 20, 3, least, seed)
 			five, asked := contendOnDistantNodes(t, 5, 20, 3, least, seed)
 			alone, many = alone+one, many+five
 			if most := 8 * 20 * 3 * 5; asked > most {
-				t.Errorf("%v, seed %d: %d requests, want %d at most", least, seed, asked, most)
+				t.Errorf("%v, seed %d: %d requests, want at most %d", least, seed, asked, most)
 			}
 		}
 		if many > alone*3/2 {
-			t.Errorf("%v: it took %v with five nodes, and %v with one", least, many, alone)
+			t.Errorf("%v: contention took %v with five nodes, and %v with one", least, many, alone)
 		}
 	}
 }

@@ -8,14 +8,19 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// Of several clients that have split the votes, one leads: the one with the most nodes and, among equals, the one with the
-// lowest value.
+// If several clients have split the vote, the client with the most votes ranks first. If two clients have the same
+// number of votes, the client with the lower value ranks first.
 func TestStanding(t *testing.T) {
 	for _, test := range []struct {
 		rule string
 
-		// One letter for each node: m is the client's own, - has failed, ? has not answered, * has the key of another client
-		// and does not tell whose. Any other letter is the value of another client.
+		// Each character describes one node:
+		//
+		//	m    this client has acquired the lock there
+		//	-    the node has failed
+		//	?    the node has not answered
+		//	*    another client has the key, but the node does not report its value
+		//	x    the client with the value x has the key; the same applies to other letters
 		nodes string
 		want  standing
 	}{
@@ -28,7 +33,7 @@ func TestStanding(t *testing.T) {
 		{"another client may have a quorum with a node that has not answered", "mx?", taken},
 		{"a failed node is no vote for another client", "mx-", leads},
 		{"no client has a quorum if too few nodes answer", "m--", taken},
-		{"the standing is unknown if a node does not tell its client", "mx*", unknown},
+		{"the standing is unknown if a node does not report the value of its client", "mx*", unknown},
 	} {
 		var mine quorum.Set
 		tally := &round.Tally{Answers: make([]pool.Answer, len(test.nodes))}
@@ -52,11 +57,12 @@ func TestStanding(t *testing.T) {
 		}
 	}
 	if got := standingOf(&round.Tally{}, testNodes(3), "m", 0); got != leads {
-		t.Errorf("a client leads if it has not asked which clients have the other nodes: got %v", got)
+		t.Errorf("a client that has not asked for the other clients' values: got %v, want leads", got)
 	}
 }
 
-// The names in the values do not decide which client leads among equals. So no host always wins.
+// If two clients have the same number of votes, the host names in their values do not decide which client ranks first.
+// Otherwise, the same host would always win.
 func TestStandingDoesNotDependOnNames(t *testing.T) {
 	const low, high = "/1/AAAAAAAAAAAAAAAAAAAAAAA=", "/1/zzzzzzzzzzzzzzzzzzzzzzw="
 	for _, test := range []struct {

@@ -14,40 +14,43 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A subscription receives the nodes' notifications for all waiting goroutines of a Locker: by one connection to each node.
-// It begins with the first goroutine that waits, and ends a while after the last.
+// A subscription receives the notifications for all waiting goroutines of a Locker. It uses one connection to each
+// node. It begins when a goroutine has to wait, and ends ten seconds after the last goroutine has stopped waiting.
 type subscription struct {
 	nodes *round.Nodes
 
-	mu      sync.Mutex
-	inbox   string             // the name that the nodes send notifications to; guarded by mu
-	waiters map[string]*waiter // by value; guarded by mu
-	stop    context.CancelFunc // ends the subscription; nil if there is none; guarded by mu
-	renew   []func()           // by node: ends its subscription, so that it is made again; nil if there is none; guarded by mu
-	unused  *time.Timer        // will stop it; guarded by mu
-	closed  bool               // for good; guarded by mu
+	mu        sync.Mutex
+	inbox     string             // the channel on which the nodes notify this process; guarded by mu
+	waiters   map[string]*waiter // maps the value of each claim to the goroutine that waits with it; guarded by mu
+	stop      context.CancelFunc // ends the subscription; nil if there is none; guarded by mu
+	cancels   []func()           // for each node, a function that ends the subscription, or nil; guarded by mu
+	idleTimer *time.Timer        // ends the subscription when no goroutine has waited for a while; guarded by mu
+	closed    bool               // no new subscription may begin; guarded by mu
 
-	asked atomic.Int64 // when a waiter last asked the nodes, in Unix nanoseconds
+	lastAsked atomic.Int64 // when a goroutine last asked the nodes for a lock, in Unix nanoseconds
 }
 
 const (
-	// unusedFor is how long the subscription lasts after the last goroutine has stopped waiting: the next one may come
-	// soon.
-	unusedFor = 10 * time.Second
+	// idleTimeout is how long the subscription lasts after the last goroutine has stopped waiting. The subscription
+	// does not end at once, because another goroutine may soon begin to wait.
+	idleTimeout = 10 * time.Second
 
-	// A subscription that has ended is made again after minRetry, and then after twice as long each time, up to maxRetry; and after
-	// refusedRetry if the node refuses it. If the node seems to send no notifications, the delay grows up to refusedRetry: after a
-	// failover, the test message may have been sent to the old master.
+	// A broken subscription is renewed after minRetry. The delay doubles with each failure, up to maxRetry. If the node
+	// refuses the subscription, the delay is refusedRetry. If the node seems to send no notifications, the delay grows
+	// from minRetry to refusedRetry. It begins at minRetry because the cause may be temporary: during a failover, the
+	// message that tests the subscription may go to the old master.
 	minRetry     = 50 * time.Millisecond
 	maxRetry     = 5 * time.Second
 	refusedRetry = time.Minute
 
-	// maxSilence is how long all waiters of a process wait for notifications. Then one of them asks the nodes: after a
-	// failover, the connection may lead to a server that sends none.
-	maxSilence = 700 * time.Millisecond
+	// If this process has sent no request for a lock during askInterval, one of the waiting goroutines sends one. The
+	// answer shows whether the subscription still works. After a failover, the subscription may still lead to the old
+	// master.
+	askInterval = 700 * time.Millisecond
 )
 
-// add has the nodes notify w when they hand a lock to value. It returns the inbox to name in requests.
+// add registers w for notifications. A node notifies w when it hands a lock to the client with the given value. add
+// returns the inbox, which all requests of w must contain.
 func (s *subscription) add(w *waiter, value string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,9 +58,9 @@ func (s *subscription) add(w *waiter, value string) string {
 		s.waiters = make(map[string]*waiter)
 	}
 	s.waiters[value] = w
-	if s.unused != nil {
-		s.unused.Stop()
-		s.unused = nil
+	if s.idleTimer != nil {
+		s.idleTimer.Stop()
+		s.idleTimer = nil
 	}
 	if s.stop == nil {
 		s.subscribe()
@@ -73,7 +76,7 @@ func (s *subscription) remove(value string) {
 	if len(s.waiters) > 0 || s.stop == nil {
 		return
 	}
-	s.unused = time.AfterFunc(unusedFor, func() {
+	s.idleTimer = time.AfterFunc(idleTimeout, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if len(s.waiters) == 0 {
@@ -82,7 +85,7 @@ func (s *subscription) remove(value string) {
 	})
 }
 
-// subscribe subscribes to every node that sends notifications. The caller holds mu.
+// subscribe subscribes to the notifications of every node that can send them. The caller holds mu.
 func (s *subscription) subscribe() {
 	if s.closed {
 		return
@@ -91,7 +94,7 @@ func (s *subscription) subscribe() {
 	s.inbox = inbox
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stop = cancel
-	s.renew = make([]func(), len(s.nodes.All))
+	s.cancels = make([]func(), len(s.nodes.All))
 	notify := false
 	for i, n := range s.nodes.All {
 		if l, ok := n.Pool().(pool.Listener); ok {
@@ -100,7 +103,7 @@ func (s *subscription) subscribe() {
 		}
 	}
 	if notify {
-		s.nodes.Background.Go(func() { s.breakSilence(ctx) })
+		s.nodes.Background.Go(func() { s.askPeriodically(ctx) })
 	}
 }
 
@@ -112,11 +115,11 @@ func (s *subscription) listen(ctx context.Context, i int, l pool.Listener, inbox
 		once, cancel := context.WithCancel(ctx)
 		err := l.Listen(once, inbox, func() {
 			up = true
-			s.notifies(i, inbox, cancel)
-		}, func(value string) { s.notified(i, value) })
+			s.setNotifying(i, inbox, cancel)
+		}, func(value string) { s.dispatch(i, value) })
 		cancel()
 		if up {
-			s.notifies(i, inbox, nil)
+			s.setNotifying(i, inbox, nil)
 			retry = minRetry
 		}
 		longest := maxRetry
@@ -133,33 +136,34 @@ func (s *subscription) listen(ctx context.Context, i int, l pool.Listener, inbox
 	}
 }
 
-// forgotten is called when node i has answered that it has no subscription to the inbox. If there was one, another server has taken
-// the place of the node's server.
-func (s *subscription) forgotten(i int) {
+// subscriptionLost is called when node i has reported that it has no subscription to the inbox. If there was a
+// subscription before, another server has taken the node's place, for example in a failover.
+func (s *subscription) subscriptionLost(i int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stop != nil && s.renew[i] != nil {
-		s.renew[i]()
-		s.setRenew(i, nil)
+	if s.stop != nil && s.cancels[i] != nil {
+		s.cancels[i]()
+		s.setCancel(i, nil)
 		s.nodes.All[i].Replaced()
 	}
 }
 
-// breakSilence has a waiter ask the nodes whenever none has for a while, until ctx ends.
-func (s *subscription) breakSilence(ctx context.Context) {
-	for pause(ctx, nil, maxSilence) {
-		if time.Since(time.Unix(0, s.asked.Load())) < maxSilence {
+// askPeriodically makes one waiter send a request whenever the process has sent no request during askInterval. It
+// returns when ctx ends.
+func (s *subscription) askPeriodically(ctx context.Context) {
+	for pause(ctx, nil, askInterval) {
+		if time.Since(time.Unix(0, s.lastAsked.Load())) < askInterval {
 			continue
 		}
 		s.mu.Lock()
-		if slices.ContainsFunc(s.renew, func(renew func()) bool { return renew != nil }) {
-			any := "" // the least value, so that a simulation can be replayed
+		if slices.ContainsFunc(s.cancels, func(cancel func()) bool { return cancel != nil }) {
+			lowest := "" // the lowest value, so that simulations are reproducible
 			for value := range s.waiters {
-				if any == "" || value < any {
-					any = value
+				if lowest == "" || value < lowest {
+					lowest = value
 				}
 			}
-			if w := s.waiters[any]; w != nil {
+			if w := s.waiters[lowest]; w != nil {
 				w.askAgain()
 			}
 		}
@@ -167,36 +171,37 @@ func (s *subscription) breakSilence(ctx context.Context) {
 	}
 }
 
-// notifies notes whether node i sends notifications to the inbox: renew ends the subscription, and is nil if there is none.
-func (s *subscription) notifies(i int, inbox string, renew func()) {
+// setNotifying records whether node i sends notifications to the inbox. The function cancel ends the subscription. It
+// is nil if there is no subscription.
+func (s *subscription) setNotifying(i int, inbox string, cancel func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stop != nil && s.inbox == inbox { // otherwise the subscription has been replaced meanwhile
-		s.setRenew(i, renew)
+	if s.stop != nil && s.inbox == inbox { // otherwise a newer subscription has replaced this one
+		s.setCancel(i, cancel)
 	}
 }
 
-// setRenew sets the function that ends the subscription of node i, or nil if there is no subscription. A change makes all waiters ask
-// the nodes again, because their places in the wait queues depend on the subscription, and notifications may have been lost. The
-// caller holds mu.
-func (s *subscription) setRenew(i int, renew func()) {
-	if renew == nil && s.renew[i] == nil {
+// setCancel records the function that ends the subscription to node i, or nil if there is no subscription. If the
+// subscription has begun or ended, all waiters ask the nodes again, because notifications may have been lost. The new
+// requests also tell the nodes whether the waiters receive notifications. The caller holds mu.
+func (s *subscription) setCancel(i int, cancel func()) {
+	if cancel == nil && s.cancels[i] == nil {
 		return
 	}
-	s.renew[i] = renew
-	s.nodes.All[i].Notifies.Store(renew != nil)
+	s.cancels[i] = cancel
+	s.nodes.All[i].Notifies.Store(cancel != nil)
 	for _, w := range s.waiters {
 		w.askAgain()
 	}
 }
 
-// notified is called when node i has handed a lock to value. If no goroutine waits by that value any more, its release is on
-// its way, and hands the lock on.
-func (s *subscription) notified(i int, value string) {
+// dispatch is called when node i has handed a lock to the client with the given value. If this client no longer waits,
+// its release is already under way, and the node then hands the lock to the next client.
+func (s *subscription) dispatch(i int, value string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if w := s.waiters[value]; w != nil {
-		w.notified(i)
+		w.notify(i)
 	}
 }
 
@@ -212,13 +217,13 @@ func (s *subscription) end() {
 	}
 }
 
-// close ends the subscription for good.
+// close ends the subscription, and prevents new ones.
 func (s *subscription) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
 	s.end()
-	if s.unused != nil {
-		s.unused.Stop()
+	if s.idleTimer != nil {
+		s.idleTimer.Stop()
 	}
 }

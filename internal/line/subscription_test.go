@@ -16,17 +16,17 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// A listener is a node that counts its subscriptions. It can delay their beginning and their end.
+// A listener is a node that counts its subscriptions. It can delay the beginning and the end of a subscription.
 type listener struct {
 	*memory.Node
-	late time.Duration // how long a subscription takes to begin
-	slow time.Duration // how long a subscription takes to end
+	beginDelay time.Duration // how long a subscription takes to begin
+	endDelay   time.Duration // how long a subscription takes to end
 
 	mu    sync.Mutex
 	now   int            // how many subscriptions there are; guarded by mu
-	begun int            // how many there have been; guarded by mu
-	err   error          // with which new subscriptions fail; guarded by mu
-	end   []func()       // end the subscriptions; guarded by mu
+	begun int            // how many subscriptions there have been in total; guarded by mu
+	err   error          // the error of new subscriptions; nil if they succeed; guarded by mu
+	end   []func()       // functions that end the subscriptions; guarded by mu
 	asked []pool.Request // guarded by mu
 }
 
@@ -52,17 +52,17 @@ func (l *listener) Listen(ctx context.Context, inbox string, up func(), handed f
 	if err != nil {
 		return err
 	}
-	time.Sleep(l.late)
+	time.Sleep(l.beginDelay)
 	err = node.Listen(ctx, inbox, up, handed)
-	time.Sleep(l.slow)
+	time.Sleep(l.endDelay)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.now--
 	return err
 }
 
-// breaks ends all subscriptions, and has new ones fail with err, unless that is nil.
-func (l *listener) breaks(err error) {
+// endAll ends all subscriptions. New subscriptions fail with err, unless err is nil.
+func (l *listener) endAll(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.err = err
@@ -72,14 +72,14 @@ func (l *listener) breaks(err error) {
 	l.end = nil
 }
 
-// want checks how many subscriptions there are, and how many there have been.
+// want checks the number of current subscriptions, and the number of all subscriptions so far.
 func (l *listener) want(t *testing.T, now, begun int) {
 	t.Helper()
 	synctest.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.now != now || l.begun != begun {
-		t.Errorf("%d subscriptions of %d, want %d of %d", l.now, l.begun, now, begun)
+		t.Errorf("got %d subscriptions now and %d in all, want %d and %d", l.now, l.begun, now, begun)
 	}
 }
 
@@ -93,7 +93,7 @@ func (l *listener) sent() []pool.Request {
 	return asked
 }
 
-// runListeners runs f with a Locker on n listeners.
+// runListeners runs f with a Locker that uses n listeners.
 func runListeners(t *testing.T, n int, f func(w *locktest.World, listeners []*listener)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &locktest.World{T: t}
@@ -109,8 +109,8 @@ func runListeners(t *testing.T, n int, f func(w *locktest.World, listeners []*li
 	})
 }
 
-// A Locker has one subscription to each node, however many goroutines wait and for whatever locks: from the first
-// wait until 10 seconds after the last.
+// A Locker has one subscription to each node for all goroutines and locks. The subscription begins when a goroutine has
+// to wait, and ends 10 seconds after the last goroutine has stopped waiting.
 func TestOneSubscriptionForEachNode(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprintf("N=%d", n), func(t *testing.T) {
@@ -151,7 +151,8 @@ func TestOneSubscriptionForEachNode(t *testing.T) {
 	}
 }
 
-// Each wait that begins within the 10 seconds prolongs the subscription.
+// When the last goroutine has stopped waiting, the subscription continues for 10 seconds. If another goroutine begins
+// to wait in this time, the Locker uses the same subscription.
 func TestSubscriptionOutlastsTheLastWait(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		contended := func() {
@@ -177,8 +178,9 @@ func TestSubscriptionOutlastsTheLastWait(t *testing.T) {
 	})
 }
 
-// After a failover that has closed no connection, a process is subscribed to the old master. It notices that within a second,
-// even if all of its clients are further back in the wait queue, and the new master then notifies them in order.
+// If a failover does not close the connections, a waiting process is still subscribed to the old master. The process
+// notices this within a second, even if it is not the first in the wait queue. The new master then notifies the waiting
+// processes in order.
 func TestSubscriptionToAnOldMaster(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, first []*listener) {
 		before, after := w.Nodes[0], memory.New()
@@ -214,19 +216,21 @@ func TestSubscriptionToAnOldMaster(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range all {
-			w.Took(0, func() { w.WantHolder(all[i:], 0) })
+			w.WantDuration(0, func() { w.WantHolder(all[i:], 0) })
 			w.Must(all[i].Unlock(w.Context()))
 		}
 	})
 }
 
-// When another server has taken a server's place, its answer tells the client that the subscription is lost. The client asks again at
-// once, and says that it is not notified, even if the old subscription ends slowly. It asks once more when the new subscription has begun.
+// If another server replaces the node's server, the new server reports that it has no subscription. The client then
+// asks again at once, and tells the server that it receives no notifications. It does not wait until the old
+// subscription has ended. The client asks once more when the new subscription has begun.
 func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l, after := listeners[0], memory.New()
-		l.slow = time.Second
-		for _, value := range []string{"holder", "first in line"} { // a client further back does not poll
+		l.endDelay = time.Second
+		// The client must not be the first in the queue, or it would poll.
+		for _, value := range []string{"holder", "first in the queue"} {
 			if _, err := after.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour, Wait: true}); err != nil {
 				t.Fatal(err)
 			}
@@ -238,14 +242,14 @@ func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 		l.mu.Lock()
 		l.Node = after
 		l.mu.Unlock()
-		for _, want := range [][]bool{{true, false}, {true}} { // before the old subscription has ended, and after
+		for _, want := range [][]bool{{true, false}, {true}} { // before and after the end of the old subscription
 			time.Sleep(time.Second)
-			var said []bool
+			var listens []bool
 			for _, req := range l.sent() {
-				said = append(said, req.Listens)
+				listens = append(listens, req.Listens)
 			}
-			if !slices.Equal(said, want) {
-				t.Errorf("the client has said whether it is notified: %v, want %v", said, want)
+			if !slices.Equal(listens, want) {
+				t.Errorf("the requests have Listens = %v, want %v", listens, want)
 			}
 		}
 		after.Clear()
@@ -253,8 +257,8 @@ func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 	})
 }
 
-// A replica that is promoted may lack the latest releases. A waiting client notices the failover, and the process repeats them, but not
-// the release of a value that may be in use again.
+// A promoted replica may have missed the latest releases. When a waiting client notices the failover, its process sends
+// these releases again. It does not repeat the release of a value that may be in use again.
 func TestReleasesAreRepeatedAfterAFailover(t *testing.T) {
 	for _, reused := range []bool{false, true} {
 		runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
@@ -289,11 +293,12 @@ func TestReleasesAreRepeatedAfterAFailover(t *testing.T) {
 	}
 }
 
-// A subscription that ends late does not change what clients tell the node about the next one.
+// An old subscription ends after a new subscription has begun. The requests must still report that the client has a
+// subscription.
 func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l := listeners[0]
-		l.late, l.slow = time.Millisecond, time.Second
+		l.beginDelay, l.endDelay = time.Millisecond, time.Second
 		w.Take(0)
 		ctx, cancel := context.WithCancel(context.Background())
 		g := w.StartLockContext(ctx, w.NewMutex())
@@ -304,7 +309,7 @@ func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 		g = w.StartLock(m)
 		for _, req := range l.sent() {
 			if req.Listens {
-				w.Errorf("the client claims to be notified before the subscription has begun: %+v", req)
+				w.Errorf("the subscription has not begun, but a request has Listens: %+v", req)
 			}
 		}
 		time.Sleep(2 * time.Second)
@@ -312,11 +317,11 @@ func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 		time.Sleep(time.Second)
 		sent := l.sent()
 		if len(sent) > 4 || len(sent) < 3 {
-			w.Errorf("the client asks %d times in a second, want 3 or 4", len(sent))
+			w.Errorf("the client asked %d times in a second, want 3 or 4", len(sent))
 		}
 		for _, req := range sent {
 			if !req.Listens {
-				w.Errorf("the client does not say that it is notified: %+v", req)
+				w.Errorf("the subscription has begun, but a request lacks Listens: %+v", req)
 			}
 		}
 		w.Nodes[0].Clear()
@@ -324,9 +329,9 @@ func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 	})
 }
 
-// When a subscription breaks, and when there is a new one, every waiting client asks its nodes again. Failed
-// subscriptions are retried after delays that grow to 5 seconds, or to a minute if the node sends no notifications. If the node
-// refuses a subscription, it is retried after a minute.
+// When a subscription breaks or begins, every waiting client asks the node again. If a subscription has broken, the
+// Locker tries to renew it after delays that grow to 5 seconds. The delays grow to a minute if the node sends no
+// notifications. If the node refuses the subscription, the Locker tries again after a minute.
 func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l := listeners[0]
@@ -350,7 +355,7 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 			}
 		}
 		l.sent()
-		l.breaks(errors.New("broken"))
+		l.endAll(errors.New("broken"))
 		time.Sleep(10 * time.Millisecond)
 		l.want(t, 0, 1)
 		wantAsked(false)
@@ -363,28 +368,28 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 		if n := begun(); n < 9 || n > 12 { // after 50 ms, 100 ms, … 5 s, 5 s
 			t.Errorf("%d subscriptions were tried in 20 s, want 9 to 12", n)
 		}
-		l.breaks(pool.ErrNoNotifications)
+		l.endAll(pool.ErrNoNotifications)
 		time.Sleep(10 * time.Minute)
 		before := begun()
 		time.Sleep(10 * time.Minute)
 		if n := begun() - before; n != 10 {
 			t.Errorf("%d subscriptions were tried in 10 minutes, want 10", n)
 		}
-		l.breaks(nil)
+		l.endAll(nil)
 		time.Sleep(time.Minute)
 		before = begun()
-		l.breaks(errors.Join(pool.ErrNoNotifications, &pool.ServerError{Message: "NOPERM no permissions"}))
+		l.endAll(errors.Join(pool.ErrNoNotifications, &pool.ServerError{Message: "NOPERM no permissions"}))
 		time.Sleep(59 * time.Second)
-		l.want(t, 0, before+1) // after 50 ms, since a subscription has worked
-		l.breaks(nil)
+		l.want(t, 0, before+1) // one try, after 50 ms, because the last subscription had worked
+		l.endAll(nil)
 		l.sent()
 		before = begun()
 		time.Sleep(time.Minute)
 		l.want(t, 1, before+1)
 		wantAsked(true)
-		l.breaks(errors.New("broken"))
-		l.breaks(nil)
-		time.Sleep(60 * time.Millisecond) // the delays begin at 50 ms again, since a subscription has worked
+		l.endAll(errors.New("broken"))
+		l.endAll(nil)
+		time.Sleep(60 * time.Millisecond) // the delays begin at 50 ms again, because the last subscription had worked
 		l.want(t, 1, before+2)
 		w.Must(w.Locker.Close(context.Background()))
 	})
@@ -393,36 +398,37 @@ func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 // Close waits until all subscriptions have ended.
 func TestCloseWaitsForSubscriptions(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
-		listeners[0].slow = time.Second
+		listeners[0].endDelay = time.Second
 		w.Take(0)
 		w.StartLock(w.NewMutex())
-		w.Took(time.Second, func() { w.Must(w.Locker.Close(context.Background())) })
+		w.WantDuration(time.Second, func() { w.Must(w.Locker.Close(context.Background())) })
 		listeners[0].want(t, 0, 1)
 	})
 }
 
-// A waiting client tells the node whether it receives notifications, and tells it again when that changes.
-func TestClientTellsWhetherItIsNotified(t *testing.T) {
+// In each request, a waiting client tells the node whether it receives notifications. When this changes, the client
+// sends a new request.
+func TestRequestReportsTheSubscription(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
 		p := w.NewProcess()
-		p.Links[0].Deafen(locktest.ErrDown)
+		p.Links[0].FailListen(locktest.ErrDown)
 		g := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
-		says := func(want bool) {
+		wantListens := func(want bool) {
 			t.Helper()
 			time.Sleep(10 * time.Second) // a failed subscription is retried every 5 s
 			all := p.Links[0].Requests()
 			if got := all[len(all)-1].Listens; got != want {
-				w.Errorf("the client says that it is notified: %v, want %v", got, want)
+				w.Errorf("the request has Listens = %v, want %v", got, want)
 			}
 		}
-		says(false)
-		p.Links[0].Deafen(nil)
-		says(true)
-		p.Links[0].Deafen(locktest.ErrDown)
-		says(false)
-		p.Links[0].Deafen(nil)
-		says(true)
+		wantListens(false)
+		p.Links[0].FailListen(nil)
+		wantListens(true)
+		p.Links[0].FailListen(locktest.ErrDown)
+		wantListens(false)
+		p.Links[0].FailListen(nil)
+		wantListens(true)
 		w.Must(held.Unlock(w.Context()))
 		w.WantHolder([]*locktest.Waiter{g}, 0)
 	})

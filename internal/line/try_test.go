@@ -15,8 +15,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// If clients that do not wait split the votes, the client with the most votes acquires the lock at its second attempt, and the
-// others fail with ErrTaken.
+// Several clients that use WithNoWait split the votes. The client that ranks first acquires the lock at its second
+// attempt, and the other clients fail with ErrTaken.
 func TestSplitVoteOfClientsThatDoNotWait(t *testing.T) {
 	for _, n := range []int{2, 3, 5} {
 		locktest.Run(t, n, func(w *locktest.World) {
@@ -28,16 +28,17 @@ func TestSplitVoteOfClientsThatDoNotWait(t *testing.T) {
 				case g.Err != nil:
 					w.WantErr(g.Err, redlatch.ErrTaken)
 				case winner != nil:
-					w.Error("two clients have the lock")
+					w.Error("two clients hold the lock")
 				default:
 					winner = g
 				}
 			}
 			if winner == nil {
-				w.Fatal("no client has the lock")
+				w.Fatal("no client has acquired the lock")
 			}
-			if want := 8 * time.Millisecond; winner.Took != want { // two questions of 3 ms each, and the release of the nearest node
-				w.Errorf("%d nodes: it took %v, want %v", n, winner.Took, want)
+			// The winner sends two requests, which take 3 ms each, and one release to the nearest node.
+			if want := 8 * time.Millisecond; winner.Took != want {
+				w.Errorf("%d nodes: TryLock took %v, want %v", n, winner.Took, want)
 			}
 			w.Must(winner.Unlock(w.Context()))
 			w.WantNoKeys()
@@ -45,7 +46,8 @@ func TestSplitVoteOfClientsThatDoNotWait(t *testing.T) {
 	}
 }
 
-// If several clients try at the same moment, one of them acquires the lock, however long their messages take.
+// If several clients try to acquire the lock at the same moment, one of them succeeds, however long their messages
+// take.
 func TestOneOfSeveralClientsThatDoNotWaitWins(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		for seed := range uint64(50) {
@@ -69,7 +71,7 @@ func TestOneOfSeveralClientsThatDoNotWaitWins(t *testing.T) {
 					}
 				}
 				if won != 1 {
-					w.Errorf("N=%d, seed %d: %d clients have the lock, want 1", n, seed, won)
+					w.Errorf("N=%d, seed %d: %d clients have acquired the lock, want 1", n, seed, won)
 				}
 			})
 		}
@@ -83,7 +85,7 @@ func TestTryOfALockThatIsHeld(t *testing.T) {
 		w.Must(holder.Lock(w.Context()))
 		synctest.Wait()
 		var err error
-		w.Took(0, func() { err = w.NewMutex().TryLock(w.Context()) })
+		w.WantDuration(0, func() { err = w.NewMutex().TryLock(w.Context()) })
 		w.WantErr(err, redlatch.ErrTaken)
 		const owner = "web-1, process 4711"
 		if n := strings.Count(err.Error(), owner); n != 1 {
@@ -117,8 +119,9 @@ func TestTryWithoutAQuorum(t *testing.T) {
 	})
 }
 
-// splitTry makes a client try to acquire the lock while other clients have votes of the three nodes, which they keep. Each answer
-// takes 100 ms.
+// splitTry makes other clients acquire the lock on single nodes. The argument others contains the value of the client
+// for each node, or "" for a free node. Then splitTry starts a call that tries to acquire the lock without waiting.
+// Each answer takes 100 ms.
 func splitTry(ctx context.Context, w *locktest.World, others ...string) *locktest.Waiter {
 	for i, value := range others {
 		if value != "" {
@@ -129,14 +132,14 @@ func splitTry(ctx context.Context, w *locktest.World, others ...string) *locktes
 	return w.StartLockContext(ctx, w.NewMutex(redlatch.WithNoWait()))
 }
 
-// TryLock fails after nine split votes: crashed clients may have left the other keys.
+// TryLock fails after nine split votes, because the other keys may belong to clients that have crashed.
 func TestTryGivesUpAfterSplitVotes(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		g := splitTry(context.Background(), w, "a", "b", "c")
 		<-g.Done
 		w.WantErr(g.Err, redlatch.ErrTaken)
 		if most := (9 + 8 + 36) * 100 * time.Millisecond; g.Took > most {
-			w.Errorf("it took %v, want at most %v", g.Took, most)
+			w.Errorf("TryLock took %v, want at most %v", g.Took, most)
 		}
 		if got := len(w.Sent(0)); got != 9 {
 			w.Errorf("the client asked %d times, want 9", got)
@@ -144,13 +147,13 @@ func TestTryGivesUpAfterSplitVotes(t *testing.T) {
 	})
 }
 
-// If the context ends while a client waits after a split vote, TryLock returns at once, and sends nothing more.
+// If the context ends while TryLock waits after a split vote, TryLock returns at once, and sends nothing more.
 func TestContextEndsAfterASplitVote(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		ctx, cancel := context.WithCancel(context.Background())
 		g := splitTry(ctx, w, "a", "b", "c")
-		time.Sleep(150 * time.Millisecond) // a client without votes waits until at least 200 ms
-		w.Took(0, func() {
+		time.Sleep(150 * time.Millisecond) // a client without votes asks again after 200 ms at the earliest
+		w.WantDuration(0, func() {
 			cancel()
 			<-g.Done
 		})
@@ -162,10 +165,11 @@ func TestContextEndsAfterASplitVote(t *testing.T) {
 	})
 }
 
-// If the Locker is closed after a split vote, TryLock returns when its votes are released, and Close waits for that.
+// If the Locker is closed after a split vote, TryLock releases its votes and returns. Close waits until TryLock has
+// returned.
 func TestCloseAfterASplitVote(t *testing.T) {
 	for _, test := range []struct {
-		others []string // the values of the other clients: the one with the lowest value leads
+		others []string // the values of the other clients; the client with the lowest value ranks first
 		took   time.Duration
 		want   []pool.Op // what node 0 receives
 	}{
@@ -175,7 +179,7 @@ func TestCloseAfterASplitVote(t *testing.T) {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			g := splitTry(context.Background(), w, test.others...)
 			time.Sleep(150 * time.Millisecond)
-			w.Took(test.took, func() { w.Must(w.Locker.Close(context.Background())) })
+			w.WantDuration(test.took, func() { w.Must(w.Locker.Close(context.Background())) })
 			if !g.Returned() {
 				w.Fatal("TryLock has not returned")
 			}

@@ -13,13 +13,13 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Lock that uses one value for all its tries takes no place in a wait queue, since other clients may use that
+// If Lock uses one value for all its tries, it does not join a wait queue, because other clients may use the same
 // value.
 func TestOneValueForAllTriesDoesNotQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Take(w.All()...)
 		m := w.NewMutex(locktest.WithOneValue(), locktest.WithTries(4), locktest.WithRetryDelay(100*time.Millisecond))
-		w.Took(300*time.Millisecond, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
+		w.WantDuration(300*time.Millisecond, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
 		synctest.Wait()
 		for _, req := range w.Faulty[0].Requests() {
 			if req.Wait || req.Value != w.Faulty[0].Requests()[0].Value {
@@ -30,8 +30,8 @@ func TestOneValueForAllTriesDoesNotQueue(t *testing.T) {
 	})
 }
 
-// A waiting client uses its value again if every node that granted the lock has confirmed the release, and else a
-// new one.
+// A waiting client reuses its value if every node that had granted the lock has confirmed the release. Otherwise it
+// uses a new value.
 func TestReleasedValueIsReused(t *testing.T) {
 	for _, confirmed := range []bool{true, false} {
 		locktest.Run(t, 2, func(w *locktest.World) {
@@ -59,7 +59,7 @@ func TestReleasedValueIsReused(t *testing.T) {
 			time.Sleep(time.Second)
 			mu.Lock()
 			if (again > 0) != confirmed || others == 0 {
-				w.Errorf("confirmed: %v: %d acquires by a value that was released before, and %d by others", confirmed, again, others)
+				w.Errorf("confirmed: %v: got %d acquires with a released value, and %d with others", confirmed, again, others)
 			}
 			confirmed = true
 			mu.Unlock()
@@ -73,22 +73,23 @@ func TestReleasedValueIsReused(t *testing.T) {
 	}
 }
 
-// A server may be replaced by a replica that lacks a release, and so has the key of a client that has released it. With the restart guard,
-// Extend does not count that key: the server may have voted for another client since.
-func TestRevivedKeyIsNoVote(t *testing.T) {
+// A replica that has missed a release can replace a server. The released key then exists again. With the restart guard,
+// Extend does not count this key as a vote, because the node may have voted for another client after the release.
+func TestRevivedKeyIsNotAVote(t *testing.T) {
 	tests := map[string][]redlatch.Option{
 		"a waiting client":        nil,
 		"one value for all tries": {locktest.WithOneValue()},
 	}
 	for name, options := range tests {
 		t.Run(name, func(t *testing.T) {
-			locktest.Run(t, 3, func(w *locktest.World) { revivedKeyIsNoVote(w, options...) })
+			locktest.Run(t, 3, func(w *locktest.World) { revivedKeyIsNotAVote(w, options...) })
 		})
 	}
 }
 
-// revivedKeyIsNoVote has a client acquire and release node 0, and then win the lock on the other nodes by the same value.
-func revivedKeyIsNoVote(w *locktest.World, options ...redlatch.Option) {
+// revivedKeyIsNotAVote makes a client acquire and release the key on node 0, and then acquire the lock on the other
+// nodes with the same value.
+func revivedKeyIsNotAVote(w *locktest.World, options ...redlatch.Option) {
 	ask := func(i int, op pool.Op, value string) {
 		a, err := w.Nodes[i].Ask(context.Background(), pool.Request{Op: op, Name: locktest.Name, Value: value, Expiry: locktest.Expiry})
 		if err != nil || a.State != pool.Yes {
@@ -98,7 +99,7 @@ func revivedKeyIsNoVote(w *locktest.World, options ...redlatch.Option) {
 	w.FindQueues(&locktest.Process{Locker: w.Locker})
 	w.Take(1, 2)
 	g := w.StartLock(w.NewMutex(append(options, redlatch.WithRestartGuard(locktest.Expiry))...))
-	time.Sleep(time.Second) // it acquires node 0 again and again, and releases it
+	time.Sleep(time.Second) // the client acquires and releases the key on node 0 again and again
 	ask(0, pool.Acquire, "a third client's")
 	ask(1, pool.Release, "another")
 	ask(2, pool.Release, "another")
@@ -116,7 +117,8 @@ func revivedKeyIsNoVote(w *locktest.World, options ...redlatch.Option) {
 	w.WantNoKeys()
 }
 
-// A lock whose validity is over when the nodes have granted it is released, and the next try uses a new value.
+// If the nodes grant a lock so late that it is no longer valid, the client releases it, and the next try uses a new
+// value.
 func TestLockWonTooLateIsReleased(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock()
@@ -125,7 +127,7 @@ func TestLockWonTooLateIsReleased(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		for _, link := range p.Links {
 			link.Delay(0, 19500*time.Microsecond)
-			link.Forget()
+			link.ClearRequests()
 		}
 		w.Must(held.Unlock(w.Context()))
 		<-g.Done
@@ -150,8 +152,8 @@ func TestLockWonTooLateIsReleased(t *testing.T) {
 	})
 }
 
-// After an unanswered acquire the next try uses a new value if it is not known whether the node has wait queues. A
-// node without them would refuse the value, or count the key of the earlier acquire.
+// A node has not answered an acquire, and the client does not know whether the node supports wait queues. The next try
+// then uses a new value. If it used the old value, the key of the first acquire could make the next acquire fail.
 func TestUnansweredValueIsNotReused(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].LoseReplies(1)
@@ -169,8 +171,9 @@ func TestUnansweredValueIsNotReused(t *testing.T) {
 	})
 }
 
-// A node can serve an acquire late, when the client has given up and the node has confirmed a release. The client then
-// releases the lock once more, even if the node had answered a later acquire of the same value.
+// A node can run an unanswered acquire very late, even after the client has given up and the node has confirmed a
+// release. The client must then release the lock again. This also applies if the node has answered a later acquire with
+// the same value.
 func TestUnansweredAcquiresAreReleased(t *testing.T) {
 	for _, answersLater := range []bool{false, true} {
 		locktest.Run(t, 1, func(w *locktest.World) {
@@ -181,7 +184,8 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 				w.Take(0)
 				p.Links[0].LoseReplies(1)
 			}
-			ctx, cancel := context.WithTimeout(context.Background(), 5*locktest.NodeTimeout) // for at least two acquires
+			// The context lasts long enough for two acquires.
+			ctx, cancel := context.WithTimeout(context.Background(), 5*locktest.NodeTimeout)
 			defer cancel()
 			w.WantErr(p.NewMutex(locktest.Name).Lock(ctx), context.DeadlineExceeded)
 			p.Links[0].LoseReplies(0)
@@ -196,7 +200,8 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 				if a, err := w.Nodes[0].Ask(context.Background(), late); err != nil || a.State != pool.Yes {
 					w.Fatal(a, err)
 				}
-				for begun := time.Now(); len(w.Nodes[0].Keys()) > 1 && time.Since(begun) < time.Second; { // FindQueues has set a key, too
+				// FindQueues has set a key, too.
+				for begun := time.Now(); len(w.Nodes[0].Keys()) > 1 && time.Since(begun) < time.Second; {
 					time.Sleep(time.Millisecond)
 				}
 			}

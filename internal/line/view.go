@@ -10,38 +10,38 @@ import (
 )
 
 const (
-	// The first client in a wait queue that the nodes cannot notify asks again after this share of the time that it has waited,
-	// within these bounds.
+	// If the nodes do not notify the first client in a wait queue, the client polls. The delay between two polls is
+	// 1/pollShare of the time for which the client has waited, but at least minPoll and at most maxPoll.
 	pollShare = 20
 	minPoll   = time.Millisecond
 	maxPoll   = 50 * time.Millisecond
 
-	// tryEvery is how often the first client in a wait queue asks although the nodes notify it: the holder may be a client that
-	// knows no queues.
+	// The first client in a wait queue asks for the lock every tryEvery, even without a notification. If the holder
+	// does not use wait queues, for example because it uses redsync, its release causes no notification.
 	tryEvery = 250 * time.Millisecond
 
-	// A client further back, which the nodes notify, asks after this time for each client before it, and after maxWatch or its
-	// expiry at the latest. Its turn may have come without a notification; and it has to know of a key that was set since, before
-	// that key expires.
+	// Clients further back in the wait queue also ask without a notification, because notifications can be lost. These
+	// clients must also find out when a new holder's key expires. The delay is watchEach for each client ahead in the
+	// queue, but at most maxWatch, and at most the expiry of the waiting client.
 	watchEach = 2 * time.Second
 	maxWatch  = 10 * time.Second
 
-	// expiryEach is how much later for each client before it a client asks when the key must have expired. Those before it may
-	// have left.
+	// When the holder's key must have expired, the first client in the wait queue asks at once. Each other client asks
+	// expiryEach later than the client ahead of it, because the clients ahead may have stopped waiting.
 	expiryEach = 50 * time.Millisecond
 )
 
-// A view is what the nodes have told a waiting client by their latest answers.
+// A view summarizes the latest answers of the nodes to a waiting client.
 type view struct {
-	at       time.Time // when they had answered; zero if they were not asked yet
-	place    int       // in their wait queues: 1 is the first; pool.Joined if it is not known; 0 if no node has a queue
-	notified bool      // so many nodes notify the client that they are a quorum
-	free     time.Time // when a quorum of keys must have expired; zero if that is not known
-	soon     time.Time // when to ask again since no client may have the lock; zero if another has it
+	at       time.Time // when the nodes answered; zero before the first request
+	place    int       // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
+	notified bool      // a quorum of the nodes notifies the client
+	free     time.Time // when the keys on a quorum of the nodes must have expired; zero if unknown
+	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 }
 
-// look returns the view that t gives a waiting client at the time now.
-func (l *Line) look(t *round.Tally, now time.Time) view {
+// newView summarizes the answers in t. The argument now is the time at which the last answer arrived.
+func (l *Line) newView(t *round.Tally, now time.Time) view {
 	v := view{at: now}
 	var notifying, gone quorum.Set
 	type end struct {
@@ -54,7 +54,7 @@ func (l *Line) look(t *round.Tally, now time.Time) view {
 		case t.Votes.Yes.Has(i):
 			gone = gone.With(i)
 		case a.State == pool.Other && a.TTL > 0:
-			// The node has measured the time to live before now, in whole milliseconds.
+			// The node reports whole milliseconds, so the key can last up to a millisecond longer.
 			ends = append(ends, end{i, now.Add(a.TTL).Add(time.Millisecond)})
 		}
 		if a.State != pool.Other || a.Place == 0 {
@@ -80,14 +80,16 @@ func (l *Line) look(t *round.Tally, now time.Time) view {
 	return v
 }
 
-// quiet reports whether a try may pass without a question to the nodes: they notify the client when its turn comes, and next tells
-// when to look for what no node notifies. Polls is as in Settings.
-func (v *view) quiet(polls bool) bool {
-	return v.notified && (v.place > 1 || v.place == 1 && !polls)
+// skipsTry reports whether a try needs no request, because the nodes notify the client when it can acquire the lock.
+// Some events cause no notification, so the client also sends a request at the time that next returns. The argument
+// customDelays is the field CustomDelays of the Settings.
+func (v *view) skipsTry(customDelays bool) bool {
+	return v.notified && (v.place > 1 || v.place == 1 && !customDelays)
 }
 
-// next returns when a client that has waited since then asks again, whatever its tries are.
-func (v *view) next(since time.Time, expiry time.Duration, polls bool) time.Time {
+// next returns the time at which the client must ask the nodes again, even if no try is due. The argument since is the
+// time at which the client began to wait.
+func (v *view) next(since time.Time, expiry time.Duration, customDelays bool) time.Time {
 	next := v.at.Add(min(maxWatch, max(expiry, tryEvery)))
 	earlier := func(at time.Time) {
 		if !at.IsZero() && at.Before(next) {
@@ -98,19 +100,19 @@ func (v *view) next(since time.Time, expiry time.Duration, polls bool) time.Time
 	switch {
 	case v.notified && v.place > 1:
 		earlier(v.at.Add(time.Duration(v.place-1) * watchEach))
-	case v.quiet(polls):
+	case v.skipsTry(customDelays):
 		earlier(v.at.Add(tryEvery))
 	case v.place != 0 && !v.notified && v.place <= 1:
 		earlier(v.at.Add(min(max(v.at.Sub(since)/pollShare, minPoll), maxPoll)))
 	}
-	if !v.free.IsZero() { // clients before it ask first
+	if !v.free.IsZero() { // clients further ahead in the queue ask first
 		earlier(v.free.Add(time.Duration(max(v.place-1, 0)) * expiryEach))
 	}
 	return next
 }
 
-// sooner has the client ask again after the given time, if that was not to be sooner.
-func (v *view) sooner(after time.Duration) {
+// askWithin makes the client ask again after the given time at the latest.
+func (v *view) askWithin(after time.Duration) {
 	if at := time.Now().Add(after); v.soon.IsZero() || at.Before(v.soon) {
 		v.soon = at
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// testNodes returns n nodes, of which a majority decides.
+// testNodes returns n nodes. A majority of these nodes is a quorum.
 func testNodes(n int) *round.Nodes {
 	ns := &round.Nodes{Rule: quorum.Majority(quorum.First(n)), Background: new(tasks.Group)}
 	for range n {
@@ -22,7 +22,7 @@ func testNodes(n int) *round.Nodes {
 	return ns
 }
 
-func TestNextQuestion(t *testing.T) {
+func TestNextRequest(t *testing.T) {
 	const ms, never = time.Millisecond, -1
 	now := time.Now()
 	after := func(d time.Duration) time.Time {
@@ -32,19 +32,19 @@ func TestNextQuestion(t *testing.T) {
 		return now.Add(d)
 	}
 	for _, test := range []struct {
-		rule       string
-		place      int
-		notified   bool
-		polls      bool
-		free, soon time.Duration // after the latest answers, or never
-		waited     time.Duration
-		expiry     time.Duration
-		want       time.Duration // after the latest answers
+		rule         string
+		place        int
+		notified     bool
+		customDelays bool
+		free, soon   time.Duration // after the latest answers, or never
+		waited       time.Duration
+		expiry       time.Duration
+		want         time.Duration // after the latest answers
 	}{
 		{"the first client asks four times a second although it is notified", 1, true, false, never, never, time.Second, 8 * time.Second, 250 * ms},
 		{"the first client asks at its retry delays alone if the user has chosen them", 1, true, true, never, never, time.Second, 8 * time.Second, 8 * time.Second},
 		{"the second client asks after two seconds", 2, true, false, never, never, time.Second, 8 * time.Second, 2 * time.Second},
-		{"the second client asks after two seconds with retry delays of the user's, too", 2, true, true, never, never, time.Second, 8 * time.Second, 2 * time.Second},
+		{"the second client asks after two seconds, even if the user has chosen the retry delays", 2, true, true, never, never, time.Second, 8 * time.Second, 2 * time.Second},
 		{"the fourth client asks after six seconds", 4, true, false, never, never, time.Second, 8 * time.Second, 6 * time.Second},
 		{"a client far back asks after its expiry", 9, true, false, never, never, time.Second, 8 * time.Second, 8 * time.Second},
 		{"a client far back with a long expiry asks after ten seconds", 9, true, false, never, never, time.Second, time.Hour, 10 * time.Second},
@@ -63,31 +63,31 @@ func TestNextQuestion(t *testing.T) {
 		{"a client asks at the earliest of these times", 1, true, false, 20 * ms, 30 * ms, time.Second, 8 * time.Second, 20 * ms},
 	} {
 		v := view{at: now, place: test.place, notified: test.notified, free: after(test.free), soon: after(test.soon)}
-		if got := v.next(now.Add(-test.waited), test.expiry, test.polls).Sub(now); got != test.want {
+		if got := v.next(now.Add(-test.waited), test.expiry, test.customDelays).Sub(now); got != test.want {
 			t.Errorf("%s: got %v, want %v", test.rule, got, test.want)
 		}
 	}
 }
 
-func TestTryWithoutQuestion(t *testing.T) {
+func TestTryWithoutRequest(t *testing.T) {
 	for _, test := range []struct {
-		rule     string
-		place    int
-		notified bool
-		polls    bool
-		want     bool
+		rule         string
+		place        int
+		notified     bool
+		customDelays bool
+		want         bool
 	}{
-		{"the first client lets its tries pass if it is notified", 1, true, false, true},
+		{"the first client sends no request for a try if it is notified", 1, true, false, true},
 		{"the first client asks at each try if the user has chosen the retry delays", 1, true, true, false},
-		{"the second client lets its tries pass if it is notified", 2, true, false, true},
-		{"the second client lets its tries pass with retry delays of the user's, too", 2, true, true, true},
+		{"the second client sends no request for a try if it is notified", 2, true, false, true},
+		{"the second client sends no request for a try, even if the user has chosen the retry delays", 2, true, true, true},
 		{"a client that is not notified asks at each try", 2, false, false, false},
 		{"the first client asks at each try if it is not notified", 1, false, false, false},
 		{"a client that does not know its place asks at each try", pool.Joined, true, false, false},
 		{"a client without a wait queue asks at each try", 0, true, false, false},
 	} {
 		v := view{place: test.place, notified: test.notified}
-		if got := v.quiet(test.polls); got != test.want {
+		if got := v.skipsTry(test.customDelays); got != test.want {
 			t.Errorf("%s: got %v, want %v", test.rule, got, test.want)
 		}
 	}
@@ -108,11 +108,11 @@ func TestViewOfAnswers(t *testing.T) {
 	}{
 		{"the place is the best of all nodes", []pool.Answer{other(3, 0), other(2, 0), other(4, 0)}, 0, view{place: 2}},
 		{"a known place is better than an unknown one", []pool.Answer{other(pool.Joined, 0), other(3, 0), other(pool.Joined, 0)}, 0, view{place: 3}},
-		{"no node may know the place", []pool.Answer{other(0, 0), other(pool.Joined, 0), other(0, 0)}, 0, view{place: pool.Joined}},
-		{"no node may have a wait queue", []pool.Answer{other(0, 0), other(0, 0), other(0, 0)}, 7, view{}},
-		{"a node that has granted the lock says nothing of the place", []pool.Answer{mine, other(2, 0), other(2, 0)}, 7, view{place: 2, notified: true}},
+		{"the place may be unknown on all nodes", []pool.Answer{other(0, 0), other(pool.Joined, 0), other(0, 0)}, 0, view{place: pool.Joined}},
+		{"there may be no wait queues", []pool.Answer{other(0, 0), other(0, 0), other(0, 0)}, 7, view{}},
+		{"a node that has granted the lock does not report a place", []pool.Answer{mine, other(2, 0), other(2, 0)}, 7, view{place: 2, notified: true}},
 		{"notifications of a quorum are enough", []pool.Answer{other(1, 0), other(1, 0), other(1, 0)}, 3, view{place: 1, notified: true}},
-		{"notifications of a minority are not", []pool.Answer{other(1, 0), other(1, 0), other(1, 0)}, 4, view{place: 1}},
+		{"notifications of a minority are not enough", []pool.Answer{other(1, 0), other(1, 0), other(1, 0)}, 4, view{place: 1}},
 		{"the lock is free when a quorum of keys has expired", []pool.Answer{other(1, 9*ms), other(1, 3*ms), other(1, 5*ms)}, 0, view{place: 1, free: now.Add(6 * ms)}},
 		{"the client's own nodes need not expire", []pool.Answer{other(1, 9*ms), mine, other(1, 5*ms)}, 0, view{place: 1, free: now.Add(6 * ms)}},
 		{"nothing is known if too few nodes report when their keys expire", []pool.Answer{other(1, 0), other(1, 0), other(1, 5*ms)}, 0, view{place: 1}},
@@ -124,19 +124,19 @@ func TestViewOfAnswers(t *testing.T) {
 			l.nodes.All[i].Notifies.Store(test.notifying.Has(i))
 		}
 		test.want.at = now
-		if got := l.look(tally, now); got != test.want {
+		if got := l.newView(tally, now); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", test.rule, got, test.want)
 		}
 	}
 }
 
-func TestEarlierQuestionStays(t *testing.T) {
+func TestAskWithinKeepsEarlierTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var v view
 		for _, test := range []struct{ after, want time.Duration }{{20, 20}, {30, 20}, {10, 10}} {
-			v.sooner(test.after)
+			v.askWithin(test.after)
 			if got := time.Until(v.soon); got != test.want {
-				t.Errorf("a question after %v: the next one is due after %v, want %v", test.after, got, test.want)
+				t.Errorf("after askWithin(%v): the next request is due after %v, want %v", test.after, got, test.want)
 			}
 		}
 	})

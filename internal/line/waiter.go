@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
@@ -10,44 +11,46 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A waiter is a goroutine that waits for a lock. When it is the first in the queue of its process, it waits in the queues of
-// the nodes, and asks them for the lock:
+// A waiter is a goroutine that waits for a lock. As soon as it is the first in the queue of its process, it joins the
+// wait queues of the nodes. From then on, it asks the nodes for the lock at these times:
 //
-//	when                                     why
-//	nodes have notified it                   they have handed it the lock
-//	the key must have expired                nodes send no notification then: the first in a queue asks first
-//	four times a second, or at each try      it is the first, and the release of a client that knows no queues sends
-//	                                         no notification
-//	soon, and then ever later (up to 50 ms)  it is the first, and nodes cannot notify it
-//	a subscription has begun, or has ended   notifications may have been lost
-//	no waiter of the process has for 0.7 s   the nodes may have been replaced by servers that know no subscription
-//	after a round trip or two                several clients have split the votes, and none had a quorum
+//	when                                                why
+//	a node has notified it                              the node has handed the lock to it
+//	the holder's key must have expired                  nodes send no notification when a key expires
+//	4 times a second, or at each try, if first in line  the holder may not use wait queues
+//	after 1 to 50 ms, if first in line                  only if the nodes cannot notify it
+//	a subscription has begun or ended                   notifications may have been lost
+//	its process has sent no request for 0.7 s           a failover may have ended the subscription
+//	one or two round trips after a split vote           no client has a quorum
 //
-// Its methods are called by that goroutine, unless they say otherwise.
+// Only this goroutine calls the methods, unless their comments say otherwise.
 type waiter struct {
 	Settings
 	line  *Line
 	lock  Lock
-	since time.Time // when it began to wait
+	since time.Time // when the goroutine began to wait
 
-	claim  *round.Claim // nil if the next try needs a new value
-	listed bool         // the subscription knows the claim
-	last   Outcome      // of the latest question
-	view   view         // what the nodes have told by it
+	claim      *round.Claim // nil if the next try needs a new value
+	registered bool         // the claim is registered with the subscription
+	last       Outcome      // of the latest attempt
+	view       view         // summarizes the answers in last
 
-	splits int // how often in a row the votes were split, and no client had a quorum
+	waited bool // the lock was taken, or other goroutines were already waiting for it
 
-	try   int       // the number of the current try
-	tick  time.Time // when the next try is due
-	until time.Time // when the last try is due, because of MaxWait
+	splits int // how often in a row the vote was split
 
-	// While it waits at the nodes.
-	handed chan int      // nodes that have handed it the lock; has room for each twice
-	again  chan struct{} // it had better ask again; holds one such message
+	try     int       // the number of the current try
+	nextTry time.Time // when the next try is due
+	until   time.Time // when the last try is due, because of MaxWait
+
+	// These are used while the goroutine waits in the wait queues of the nodes.
+	handed chan int      // receives the nodes that have handed the lock to this goroutine; has room for each node twice
+	again  chan struct{} // signals that the goroutine must ask the nodes again; has room for one signal
 }
 
-// Wait blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. Of a first try that the
-// caller has made, c is the claim and first the outcome; else they are nil. Wait returns nil if lock has won.
+// Wait blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil
+// if the lock was acquired. If the caller has already tried to acquire the lock, c is the claim of that try, and first
+// is its outcome. Otherwise, c and first are nil.
 func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, first *Outcome) error {
 	if first == nil && s.Shares && l.queue.polled(s.Name) {
 		return l.Poll(ctx, lock, s)
@@ -57,30 +60,41 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 		w.since = w.since.Add(-first.Elapsed)
 	}
 	w.until = w.since.Add(s.MaxWait)
-	w.tried()
+	w.countTry()
 	p := l.queue.enter(s.Name)
-	defer l.queue.leave(p) // last, and also if a function of the user's panics
-	defer w.drop(ctx, true)
+	defer l.queue.leave(p) // runs last, even if a function of the user panics
+	defer w.release(ctx, true)
 	if first != nil {
 		w.last = *first
-		l.queue.tell(s.Name, first.Err)
-		w.claim.Unsure, w.claim.Reused = first.Unknown != 0, true
+		l.queue.recordFailure(s.Name, first.Err)
+		w.claim.Unanswered, w.claim.Reused = first.Unknown != 0, true
 		if p.isFirst() {
 			w.resolve(ctx)
-		} else { // the first needs the nodes that this try has taken, or may have
-			w.drop(ctx, false)
+		} else { // the first goroutine in the queue needs the votes that this try may have received
+			w.release(ctx, false)
 		}
 	}
-	lock.Waits(ctx, w.last.Err)
+	if first != nil || !p.isFirst() {
+		w.reportWait(ctx)
+	}
 	err := w.queue(ctx, p)
 	if err == nil {
 		w.end()
 	}
+	l.queue.recordWait(s.Name, w.waited)
 	return err
 }
 
-// tried counts a try, and determines when the next one is due, if there is one.
-func (w *waiter) tried() {
+// reportWait calls the ReportWait method of the Lock, but only once.
+func (w *waiter) reportWait(ctx context.Context) {
+	if !w.waited {
+		w.waited = true
+		w.lock.ReportWait(ctx, w.last.Err)
+	}
+}
+
+// countTry counts a try, and sets the time of the next one.
+func (w *waiter) countTry() {
 	w.try++
 	if !time.Now().Before(w.until) {
 		w.try = w.Tries
@@ -89,33 +103,42 @@ func (w *waiter) tried() {
 		return
 	}
 	delay := w.lock.RetryDelay(w.try)
-	if w.view.at.IsZero() || w.quiet() {
-		delay = max(delay, minPoll) // no answer is waited for in between
+	if w.view.at.IsZero() || w.skipsTry() {
+		delay = max(delay, minPoll) // a delay of 0 without a request would be a busy loop
 	}
-	w.tick = time.Now().Add(delay)
-	if w.until.Before(w.tick) {
-		w.tick = w.until
+	w.nextTry = time.Now().Add(delay)
+	if w.until.Before(w.nextTry) {
+		w.nextTry = w.until
 	}
 }
 
-// quiet reports whether a try may pass without a question to the nodes.
-func (w *waiter) quiet() bool { return w.view.quiet(w.Polls) }
+// skipsTry reports whether a try needs no request to the nodes.
+func (w *waiter) skipsTry() bool { return w.view.skipsTry(w.CustomDelays) }
 
-// queue waits in this process until the place is the first, and then at the nodes.
+// queue waits until the goroutine is the first in the queue of this process. Then it waits in the wait queues of the
+// nodes.
 func (w *waiter) queue(ctx context.Context, p *place) error {
+	// If the tries are unlimited, the timer is needed only for the end of MaxWait.
+	unlimited := w.Tries == math.MaxInt && !w.CustomDelays
+	if unlimited {
+		w.nextTry = w.until
+	}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		if !time.Now().Before(w.tick) {
-			if w.tried(); w.try >= w.Tries {
+		if !time.Now().Before(w.nextTry) {
+			if w.countTry(); w.try >= w.Tries {
 				_, err := w.line.try(ctx, w.lock, w.Name, true)
 				return err
 			}
 		}
-		timer.Reset(time.Until(w.tick))
+		timer.Reset(time.Until(w.nextTry))
 		select {
 		case <-p.first:
-			return w.stand(ctx, p)
+			if unlimited {
+				w.countTry()
+			}
+			return w.waitAtNodes(ctx, p)
 		case <-timer.C:
 		case <-ctx.Done():
 		case <-w.line.closed:
@@ -125,28 +148,28 @@ func (w *waiter) queue(ctx context.Context, p *place) error {
 	return w.failed(ctx)
 }
 
-// failed returns the error of a goroutine that stops waiting. Another goroutine of this process may have received the latest
-// answers.
+// failed returns the error for a goroutine that stops waiting. The error tells why the latest attempt to acquire the
+// lock failed, even if another goroutine of this process has made that attempt.
 func (w *waiter) failed(ctx context.Context) error {
-	return w.lock.Failed(ctx, w.line.queue.reason(w.Name))
+	return w.lock.Failed(ctx, w.line.queue.lastFailure(w.Name))
 }
 
-// stand waits in the queues of the nodes.
-func (w *waiter) stand(ctx context.Context, p *place) error {
+// waitAtNodes waits in the wait queues of the nodes.
+func (w *waiter) waitAtNodes(ctx context.Context, p *place) error {
 	if w.Shares && !w.line.leaveFree(ctx, w.until) {
 		return w.failed(ctx)
 	}
-	// There is room for every notification that may come while the waiter asks. One without room makes no difference: the waiter
-	// will ask.
+	// The channels have room for every notification that may arrive while the goroutine asks the nodes. If a channel is
+	// full, the goroutine asks again anyway.
 	w.handed, w.again = make(chan int, 2*len(w.line.nodes.All)), make(chan struct{}, 1)
 	for {
 		last := w.try >= w.Tries
 		select {
-		case <-w.line.closed: // perhaps before Close could know that this goroutine waits
+		case <-w.line.closed: // the Locker may have been closed before this goroutine began to wait
 			return w.failed(ctx)
 		default:
 		}
-		if w.polls() {
+		if w.mustPoll() {
 			return w.poll(ctx, p)
 		}
 		if err := w.ask(ctx); err != nil {
@@ -155,36 +178,39 @@ func (w *waiter) stand(ctx context.Context, p *place) error {
 		switch {
 		case w.last.Won:
 			return nil
-		case last || w.last.Hopeless || w.last.Ended || !time.Now().Before(w.until):
+		case last || w.last.Permanent || w.last.Ended || !time.Now().Before(w.until):
 			w.end()
 			err := w.lock.Abort(ctx, &w.last)
-			if w.last.Ended && w.line.queue.reason(w.Name) != nil { // use that reason: this question was interrupted, and has few answers
+			// This attempt was interrupted, so the error of an earlier attempt is more useful.
+			if w.last.Ended && w.line.queue.lastFailure(w.Name) != nil {
 				return w.failed(ctx)
 			}
 			return err
 		}
-		w.line.queue.tell(w.Name, w.last.Err)
+		w.line.queue.recordFailure(w.Name, w.last.Err)
+		w.reportWait(ctx)
 		w.resolve(ctx)
-		if !w.polls() && !w.rest(ctx) {
+		if !w.mustPoll() && !w.waitForEvent(ctx) {
 			return w.failed(ctx)
 		}
 	}
 }
 
-// polls reports whether the waiter had better poll than stand in a queue.
-func (w *waiter) polls() bool { return w.Shares && w.line.queue.polled(w.Name) }
+// mustPoll reports whether the goroutine must poll instead of waiting in a queue, because other clients also poll for
+// the lock.
+func (w *waiter) mustPoll() bool { return w.Shares && w.line.queue.polled(w.Name) }
 
-// poll gives up its places in all queues, and polls from the next try on.
+// poll leaves all queues, and polls from the next try on.
 func (w *waiter) poll(ctx context.Context, p *place) error {
-	w.drop(ctx, true)
+	w.release(ctx, true)
 	w.line.queue.leave(p)
-	if !pause(ctx, w.line.closed, time.Until(w.tick)) {
+	if !pause(ctx, w.line.closed, time.Until(w.nextTry)) {
 		return w.failed(ctx)
 	}
 	return w.line.poll(ctx, w.lock, w.Settings, w.try+1, w.until)
 }
 
-// ask asks the nodes for the lock, and takes a place in the queues of those that refuse.
+// ask asks the nodes for the lock, and joins the wait queues of the nodes on which another client holds the lock.
 func (w *waiter) ask(ctx context.Context) error {
 	if w.claim == nil {
 		c, err := w.lock.Claim()
@@ -194,82 +220,85 @@ func (w *waiter) ask(ctx context.Context) error {
 		w.claim = c
 	}
 	c := w.claim
-	q := w.lock.Question(pool.Acquire)
-	q.Wait, q.Again, q.TellNext = true, c.Queued, len(w.line.nodes.All) > 1
-	if !w.listed { // before a node can hand it the lock
-		w.listed, c.Inbox = true, w.line.subscription.add(w, c.Value)
+	q := w.lock.Request(pool.Acquire)
+	q.Wait, q.Again, q.ReportNext = true, c.Queued, len(w.line.nodes.All) > 1
+	if !w.registered { // before a node can hand the lock to this goroutine
+		w.registered, c.Inbox = true, w.line.subscription.add(w, c.Value)
 	}
 	queued := c.Queued
 	c.Queued = true // before another goroutine can use the claim
 	q.Inbox, q.Waited = c.Inbox, time.Since(w.since)
 	q.Reused, c.Reused = c.Reused, true
 	for len(w.handed) > 0 {
-		<-w.handed // this question is the reaction
+		<-w.handed // the request below already responds to these notifications
 	}
 	w.last = w.lock.Acquire(ctx, q)
-	w.line.subscription.asked.Store(time.Now().UnixNano())
+	w.line.subscription.lastAsked.Store(time.Now().UnixNano())
 	if w.last.Won { // from now on other goroutines may use the claim
 		return nil
 	}
-	w.line.queue.saw(w.Name, &w.last.Tally)
-	c.Unsure, c.Queued = c.Unsure || w.last.Unknown != 0, queued || w.reached()
+	w.line.queue.recordPoller(w.Name, &w.last.Tally)
+	c.Unanswered, c.Queued = c.Unanswered || w.last.Unknown != 0, queued || w.reached()
 	if o := &w.last; !o.Ended && o.Round != nil { // the nodes that have not answered yet may have granted the lock
-		o.Round.Linger(ctx, &o.Tally, round.Patience(w.Timeout, o.Elapsed))
+		o.Round.WaitForRemaining(ctx, &o.Tally, round.RemainingDeadline(w.Timeout, o.Elapsed))
 	}
 	for i, a := range w.last.Answers {
-		if a.Unheard {
-			w.line.subscription.forgotten(i)
+		if a.NotSubscribed {
+			w.line.subscription.subscriptionLost(i)
 		}
 	}
-	w.view = w.line.look(&w.last.Tally, time.Now())
+	w.view = w.line.newView(&w.last.Tally, time.Now())
 	return nil
 }
 
-// drop releases what the claim may have taken, and leaves the queues of the nodes. If forGood is true, the nodes hand the lock to
-// the next client.
-func (w *waiter) drop(ctx context.Context, forGood bool) {
+// release releases the keys that the claim may have set, and leaves the wait queues of the nodes. If handOver is true,
+// the nodes hand the lock to the next client.
+func (w *waiter) release(ctx context.Context, handOver bool) {
 	if c := w.claim; c != nil {
 		w.end()
-		w.line.nodes.Abort(ctx, c, w.lock.Question(pool.Release), &w.last.Tally, round.Patience(w.Timeout, w.last.Elapsed), forGood)
+		w.line.nodes.Abort(ctx, c, w.lock.Request(pool.Release), &w.last.Tally, round.RemainingDeadline(w.Timeout, w.last.Elapsed), handOver)
 	}
 }
 
-// end ends the use of the claim.
+// end discards the claim, and unregisters it from the subscription.
 func (w *waiter) end() {
-	if w.listed {
+	if w.registered {
 		w.line.subscription.remove(w.claim.Value)
 	}
-	w.claim, w.listed = nil, false
+	w.claim, w.registered = nil, false
 }
 
-// reached reports whether a node may have received the latest question.
+// reached reports whether a node may have received the latest request.
 func (w *waiter) reached() bool {
 	for i := range w.line.nodes.All {
-		if !node.Nothing(w.last.Tally.Err(i)) {
+		if !node.NoEffect(w.last.Tally.Err(i)) {
 			return true
 		}
 	}
 	return false
 }
 
-// rest waits until there is a reason to ask again. It returns false if ctx has ended, or the Locker was closed.
-func (w *waiter) rest(ctx context.Context) bool {
+// waitForEvent waits until the goroutine must ask the nodes again. It returns false if ctx has ended, or the Locker was
+// closed.
+func (w *waiter) waitForEvent(ctx context.Context) bool {
 	var handed quorum.Set
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for ctx.Err() == nil { // what is due at the same time is done in this order: give up, count a try, ask
-		at, counts := w.view.next(w.since, w.Expiry, w.Polls), false
+	// If ctx has ended, the goroutine gives up. If a try and another request are due at the same time, the try comes
+	// first.
+	for ctx.Err() == nil {
+		at, counts := w.view.next(w.since, w.Expiry, w.CustomDelays), false
 		if w.Shares {
 			at = afterFree(at)
 		}
-		if !w.tick.After(at) {
-			at, counts = w.tick, true
+		if !w.nextTry.After(at) {
+			at, counts = w.nextTry, true
 		}
 		if !time.Now().Before(at) {
 			if counts {
-				w.tried()
+				w.countTry()
 			}
-			if !counts || w.try >= w.Tries || !w.quiet() {
+			if !counts || w.try >= w.Tries || !w.skipsTry() {
 				return true
 			}
 			continue
@@ -281,9 +310,9 @@ func (w *waiter) rest(ctx context.Context) bool {
 			if w.line.nodes.Rule.Judge(quorum.Votes{Yes: handed}) == quorum.Won {
 				return true
 			}
-			w.view.sooner(max(2*w.last.Elapsed, minPoll)) // the other nodes will not be much later
+			w.view.askWithin(max(2*w.last.Elapsed, minPoll)) // the notifications of the other nodes will arrive soon
 		case <-w.again:
-			w.view.sooner(minPoll) // as may the other nodes
+			w.view.askWithin(minPoll) // the other subscriptions may change at the same time
 		case <-timer.C:
 		case <-ctx.Done():
 		case <-w.line.closed:
@@ -301,8 +330,8 @@ func (w *waiter) askAgain() {
 	}
 }
 
-// notified is called when node i has handed the waiter the lock. Any goroutine may call it.
-func (w *waiter) notified(i int) {
+// notify is called when node i has handed the lock to this waiter. Any goroutine may call it.
+func (w *waiter) notify(i int) {
 	select {
 	case w.handed <- i:
 	default:

@@ -19,7 +19,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// Each bit stands for an option that the mutex is given. Without it, the default applies.
+// Each bit selects an option for the mutex. Without the bit, the default applies.
 const (
 	givenExpiry = 1 << iota
 	givenTimeout
@@ -34,7 +34,7 @@ const (
 	givenValue
 	givenNil
 
-	// These are settings of the drop-in for redsync, which checks the range of the factor.
+	// These are settings of the drop-in replacement for redsync. The replacement itself checks the range of the factor.
 	givenFactor
 	givenGenerator
 	givenFailingGenerator
@@ -44,20 +44,20 @@ const (
 	withLostReplies
 )
 
-// The arguments of FuzzOptions, without the pools.
+// arguments contains the arguments of FuzzOptions, except the arguments that determine the pools.
 type arguments struct {
 	given                  uint32
 	expiry, timeout, guard time.Duration
 	length                 time.Duration // the argument of WithMaxWait, WithMinHold, WithMaxHold and WithGrace
 	drift, factor          float64
-	text                   string // of the owner, and the value
+	text                   string // for the owner and the value
 }
 
-// For any options and pools: if the configuration cannot work, every call returns an error and sends nothing. If it
-// can work, the mutex acquires, extends and releases the lock on every node, and the lock is valid for at most its
-// expiry less the drift.
+// FuzzOptions tests a mutex with arbitrary options and pools. If the configuration is invalid, every call must return
+// an error, and must not send a request. If the configuration is valid, the mutex must acquire, extend and release the
+// lock on every node. The lock must not be valid for longer than its expiry minus the clock drift.
 //
-// Each two bytes of odd replace one pool by nil, or by another one of the pools.
+// The argument odd consists of pairs of bytes. Each pair replaces one pool by nil or by another pool.
 func FuzzOptions(f *testing.F) {
 	add := func(a arguments, nodes uint8, odd ...byte) {
 		f.Add(a.given, int64(a.expiry), int64(a.timeout), int64(a.guard), int64(a.length), a.drift, a.factor, a.text, nodes, odd)
@@ -113,23 +113,23 @@ func FuzzOptions(f *testing.F) {
 	})
 }
 
-// settings are the options of a mutex, and what its calls must return.
+// settings contains the options of a mutex, and the expected results of its calls.
 type settings struct {
 	*testing.T
 	arguments
 	nodes   []*memory.Node
-	used    []*memory.Node // those that are in the configuration
+	used    []*memory.Node // the nodes in the configuration
 	faulty  []*pooltest.Faulty
 	locker  *redlatch.Locker
 	options []redlatch.Option
 
-	bad       bool  // the configuration cannot work
-	valueless error // why no value can be generated
+	bad       bool  // the configuration is invalid
+	valueless error // the error if no value can be generated
 }
 
 func (s *settings) is(bits uint32) bool { return s.given&bits != 0 }
 
-// configure makes the pools, and a Locker with them.
+// configure creates the pools, and a Locker that uses them.
 func (s *settings) configure(nodes int, odd []byte) {
 	pools := make([]pool.Pool, nodes)
 	for i := range pools {
@@ -157,13 +157,13 @@ func (s *settings) configure(nodes int, odd []byte) {
 		s.locker, s.bad = redlatch.New(pools...), unusable(pools)
 		return
 	}
-	// If there are several pools, some are in both halves.
+	// If there are several pools, some of them are in both the old and the new set.
 	old, new := pools[:(nodes+1)/2], pools[nodes/3:]
 	s.locker = redlatch.NewJoint(old, new)
 	s.bad = unusable(old) || unusable(new) || len(s.used) > 64
 }
 
-// unusable reports whether these pools are an invalid configuration.
+// unusable reports whether a Locker must reject these pools.
 func unusable(pools []pool.Pool) bool {
 	for i, p := range pools {
 		if p == nil || p == pool.Pool((*memory.Node)(nil)) || slices.Contains(pools[:i], p) {
@@ -175,7 +175,7 @@ func unusable(pools []pool.Pool) bool {
 
 var errNoValue = errors.New("no value")
 
-// choose returns the options. It sets arguments that no option uses to their defaults.
+// choose sets the options. If no option uses an argument, choose sets the argument to its default.
 func (s *settings) choose() {
 	give := func(bit uint32, option redlatch.Option, works bool) {
 		if s.is(bit) {
@@ -192,7 +192,7 @@ func (s *settings) choose() {
 	if !s.is(givenTimeout) {
 		s.timeout = 0
 	}
-	least := s.expiry // of the restart guard
+	least := s.expiry // the shortest valid restart guard
 	if s.is(givenMinHold) {
 		least = max(least, s.length)
 	}
@@ -203,7 +203,7 @@ func (s *settings) choose() {
 	give(givenNoWait, redlatch.WithNoWait(), true)
 	give(givenMinHold, redlatch.WithMinHold(s.length), s.length >= 0)
 	give(givenMaxHold, redlatch.WithMaxHold(s.length), s.length >= 0)
-	if s.length <= 0 || s.length > s.expiry-s.expiry/3 { // else it depends on the node timeout, too
+	if s.length <= 0 || s.length > s.expiry-s.expiry/3 { // for other lengths, the node timeout also matters
 		give(givenGrace, redlatch.WithGrace(s.length), s.length == 0)
 	}
 	give(givenGuard, redlatch.WithRestartGuard(s.guard), s.guard == 0 || s.guard >= least)
@@ -224,7 +224,7 @@ func (s *settings) choose() {
 	}
 }
 
-// wantErr checks that a call has failed with this error, and that no pool was asked.
+// wantErr checks that a call has returned an error that matches, and that no pool has received a request.
 func (s *settings) wantErr(call string, err, match error) {
 	s.Helper()
 	if !errors.Is(err, match) {
@@ -252,7 +252,7 @@ func (s *settings) refuses(m *redlatch.Mutex) {
 	s.wantErr("Hold", err, redlatch.ErrConfig)
 }
 
-// works checks that m acquires, extends and releases the lock, and that Do does, too.
+// works checks that m acquires, extends and releases the lock, and that Do works.
 func (s *settings) works(m *redlatch.Mutex) {
 	if s.is(givenValue) && m.Value() != s.text || !m.Until().IsZero() {
 		s.Errorf("before Lock the value is %q until %v", m.Value(), m.Until())
@@ -298,27 +298,27 @@ func (s *settings) must(call string, err error) {
 	}
 }
 
-// wantHeld checks that m, which was locked or extended at start, is valid for no longer than allowed, and that its
-// key is on every node.
+// wantHeld checks that m holds the lock, and that its key is on every node. The lock was acquired or extended at the
+// time start, and must not be valid for longer than allowed.
 func (s *settings) wantHeld(m *redlatch.Mutex, start time.Time) {
 	s.Helper()
 	expiry := s.expiry.Truncate(time.Millisecond)
 	share := new(big.Float).SetPrec(200).Sub(big.NewFloat(1).SetPrec(200), big.NewFloat(s.drift))
 	most, _ := share.Mul(share, new(big.Float).SetInt64(int64(expiry))).Int64()
-	most += 1 + int64(expiry)>>52 // what is lost in a float64
+	most += 1 + int64(expiry)>>52 // the rounding error of a float64
 	if got := m.Until().Sub(start); got <= 0 || got > time.Duration(most) {
-		s.Fatalf("it is valid for %v, want more than 0 and at most %v", got, time.Duration(most))
+		s.Fatalf("the lock is valid for %v, want more than 0 and at most %v", got, time.Duration(most))
 	}
 	s.wantKeys(m.Value())
 }
 
-// nodeTimeout returns the node timeout.
 func (s *settings) nodeTimeout() time.Duration {
 	switch {
 	case s.timeout > 0:
 		return s.timeout
 	case s.is(givenFactor) && s.factor > 0 && s.factor <= 1:
-		return time.Duration(min(max(1, float64(s.expiry)*s.factor), math.MaxInt64-1024)) // the greatest float64 that fits into a Duration
+		// The greatest float64 that fits into a Duration is a little less than math.MaxInt64.
+		return time.Duration(min(max(1, float64(s.expiry)*s.factor), math.MaxInt64-1024))
 	}
 	return min(max(s.expiry/20, 50*time.Millisecond), s.expiry/2, time.Second)
 }
@@ -336,7 +336,7 @@ func (s *settings) wantTimeout() {
 	}
 }
 
-// wantKeys checks that every node has the key with this value, or no key if it is "".
+// wantKeys checks that every node has the key with the given value. If the value is "", no node may have the key.
 func (s *settings) wantKeys(value string) {
 	s.Helper()
 	synctest.Wait()
@@ -347,8 +347,8 @@ func (s *settings) wantKeys(value string) {
 	}
 }
 
-// losesReplies checks that a Lock of which all replies were lost fails, and that its keys are released long before
-// they expire.
+// losesReplies checks that TryLock fails if all replies are lost, and that its keys are released long before they
+// expire.
 func (s *settings) losesReplies(m *redlatch.Mutex) {
 	timeout := s.nodeTimeout()
 	if timeout > 365*24*time.Hour {

@@ -1,7 +1,7 @@
-// Package locktest is what the tests of the lock's packages share: nodes in memory with faults to inject, other
-// processes that use the same nodes, and checks of what is left there.
+// Package locktest contains helpers for tests of locks. It simulates nodes with faults, and several processes that use
+// these nodes.
 //
-// Its tests run in virtual time, so that they can want exact durations.
+// The tests run in virtual time, so they can check exact durations.
 package locktest
 
 import (
@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// Name is that of the lock which a World's methods speak of.
+	// Name is the name of the lock that the methods of a World use.
 	Name = "the lock"
 
 	Expiry      = 8 * time.Second        // the default expiry
@@ -26,10 +26,11 @@ const (
 	Validity    = Expiry - Expiry/100 - 2*time.Millisecond
 )
 
-// Sizes are the numbers of nodes with which most tests run.
+// Sizes contains the numbers of nodes that most tests use.
 var Sizes = []int{1, 2, 3, 5}
 
-// A World is a test's nodes and a Locker that uses them, in the virtual time of a synctest bubble.
+// A World contains the nodes of a test, and a Locker that uses them. The test runs in the virtual time of a synctest
+// bubble.
 type World struct {
 	*testing.T
 	Nodes  []*memory.Node
@@ -37,23 +38,23 @@ type World struct {
 	Locker *redlatch.Locker
 }
 
-// Run runs f in a World of n nodes, whose driver keeps to contexts and timeouts. Afterwards Run repairs all connections, and
-// the test fails if a goroutine is left after two hours.
+// Run calls f with a World of n nodes. The driver respects contexts and timeouts. After f has returned, Run repairs all
+// connections. The test fails if a goroutine is still running two hours later.
 func Run(t *testing.T, n int, f func(w *World)) {
 	t.Helper()
 	run(t, n, pooltest.Wrap, f)
 }
 
-// RunUnbounded is Run with a driver that ignores contexts and timeouts.
+// RunUnbounded is like Run, but its driver ignores contexts and timeouts.
 func RunUnbounded(t *testing.T, n int, f func(w *World)) {
 	t.Helper()
-	run(t, n, pooltest.Deaf, f)
+	run(t, n, pooltest.WrapUnbounded, f)
 }
 
-// Drivers are Run and RunUnbounded, for tests in which the driver must make no difference.
+// Drivers contains Run and RunUnbounded, for tests that must pass with both drivers.
 var Drivers = map[string]func(t *testing.T, n int, f func(w *World)){"bounded": Run, "unbounded": RunUnbounded}
 
-// RunEach runs f in a World of each size, as a subtest.
+// RunEach runs f in a subtest for each of the given numbers of nodes.
 func RunEach(t *testing.T, sizes []int, f func(w *World)) {
 	for _, n := range sizes {
 		t.Run(fmt.Sprintf("N=%d", n), func(t *testing.T) { Run(t, n, f) })
@@ -73,9 +74,9 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *W
 		for _, faulty := range w.Faulty {
 			faulty.LoseReplies(0)
 			faulty.Delay(0, 0)
-			faulty.Thaw()
+			faulty.Resume()
 		}
-		time.Sleep(2 * time.Hour) // a goroutine that does not end by then makes the bubble panic
+		time.Sleep(2 * time.Hour) // if a goroutine is still running after that, synctest panics
 	})
 }
 
@@ -97,8 +98,8 @@ func (w *World) Pools(nodes ...int) []pool.Pool {
 	return pools
 }
 
-// Upgrade returns the Lockers of an upgrade from node 0 alone to the nodes 0, 1 and 2: of the old configuration, of the joint one,
-// and of the new one.
+// Upgrade returns three Lockers for an upgrade from node 0 to the nodes 0, 1 and 2. The first uses the old
+// configuration, the second the joint configuration, and the third the new configuration.
 func (w *World) Upgrade() (old, joint, next *redlatch.Locker) {
 	one, three := w.Pools(0), w.Pools(0, 1, 2)
 	return redlatch.New(one...), redlatch.NewJoint(one, three), redlatch.New(three...)
@@ -119,29 +120,30 @@ func (w *World) Lock(options ...redlatch.Option) *redlatch.Mutex {
 	return m
 }
 
-// Take sets the key of another client on the given nodes. It expires after an hour.
+// Take makes another client acquire the lock on the given nodes, for an hour.
 func (w *World) Take(nodes ...int) {
 	w.Helper()
 	for _, i := range nodes {
 		a, err := w.Nodes[i].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: Name, Value: "another", Expiry: time.Hour})
 		if err != nil || a.State != pool.Yes {
-			w.Fatalf("node %d could not be taken: %v, %v", i, a.State, err)
+			w.Fatalf("cannot acquire the lock on node %d: got %v, %v", i, a.State, err)
 		}
 	}
 }
 
-// Free deletes the key that Take has set on all nodes. As with a client that knows no wait queues, no waiting client is notified.
+// Free releases the lock that Take has acquired on all nodes. It does not notify waiting clients, because it behaves
+// like a client without wait queues.
 func (w *World) Free() {
 	w.Helper()
 	for i, node := range w.Nodes {
 		a, err := node.Ask(context.Background(), pool.Request{Op: pool.Release, Name: Name, Value: "another"})
 		if err != nil || a.State != pool.Yes {
-			w.Fatalf("node %d could not be freed: %v, %v", i, a.State, err)
+			w.Fatalf("cannot release the lock on node %d: got %v, %v", i, a.State, err)
 		}
 	}
 }
 
-// LoseData deletes everything on the given nodes, once all requests under way have arrived.
+// LoseData deletes all data on the given nodes, after pending requests have arrived there.
 func (w *World) LoseData(nodes []*memory.Node) {
 	synctest.Wait()
 	for _, node := range nodes {
@@ -156,17 +158,17 @@ func (w *World) Sent(i int) []pool.Op {
 	for _, req := range w.Faulty[i].Requests() {
 		ops = append(ops, req.Op)
 	}
-	w.Faulty[i].Forget()
+	w.Faulty[i].ClearRequests()
 	return ops
 }
 
-// A PoolFunc is a function as a pool. The lock cannot rely on it to return in time.
+// A PoolFunc is a pool that calls a function. The function may return after the timeout of the request.
 type PoolFunc func(context.Context, pool.Request) (pool.Answer, error)
 
 // Ask calls f.
 func (f PoolFunc) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) { return f(ctx, req) }
 
-// A BoundedFunc is a function as a pool that always returns in time.
+// A BoundedFunc is a pool that calls a function. The function must always return in time.
 type BoundedFunc func(context.Context, pool.Request) (pool.Answer, error)
 
 // Ask calls f.

@@ -9,37 +9,39 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// Redsync returns an option that calls change with the settings that only the drop-in for redsync has.
+// Redsync returns an option for settings that redsync has, and redlatch does not. The given function sets them.
 func Redsync(change func(*dropin.Settings)) redlatch.Option {
 	return func(m *redlatch.Mutex) { change(dropin.Of(m).Settings) }
 }
 
-// WithTries sets the maximum number of times that Lock asks for the lock.
+// WithTries limits how many times Lock tries to acquire the lock.
 func WithTries(tries int) redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Tries = tries })
 }
 
-// WithRetryDelay sets how long Lock waits between two tries, unless a node hands it the lock before.
+// WithRetryDelay sets how long Lock waits between two tries. If a node hands the lock to the client earlier, Lock
+// returns earlier.
 func WithRetryDelay(delay time.Duration) redlatch.Option {
 	return WithRetryDelayFunc(func(int) time.Duration { return delay })
 }
 
-// WithRetryDelayFunc is like WithRetryDelay. The function receives the number of tries so far.
+// WithRetryDelayFunc is like WithRetryDelay, but calls a function for each delay. The function receives the number of
+// tries so far.
 func WithRetryDelayFunc(delay func(tries int) time.Duration) redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Delay = delay })
 }
 
-// WithTimeoutFactor sets the node timeout as a share of the expiry.
+// WithTimeoutFactor sets the node timeout to factor times the expiry.
 func WithTimeoutFactor(factor float64) redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.TimeoutFactor = factor })
 }
 
-// WithGenValueFunc sets the function that returns the value of each lock.
+// WithGenValueFunc sets the function that generates the value of each lock.
 func WithGenValueFunc(generate func() (string, error)) redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Generate = generate })
 }
 
-// WithOneValue makes all tries of a call use one value.
+// WithOneValue makes all tries of a call use the same value.
 func WithOneValue() redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.OneValue = true })
 }
@@ -49,18 +51,18 @@ func WithSetNXOnExtend() redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.SetNXOnExtend = true })
 }
 
-// WithShufflePools makes each call begin with a random node.
+// WithShufflePools makes each call send its first request to a random node.
 func WithShufflePools() redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Shuffle = true })
 }
 
-// OnMachine sets the machine, and so the clock, of a mutex.
+// OnMachine sets the machine of a mutex. The machine provides the clock and random numbers.
 func OnMachine(other machine.Machine) redlatch.Option {
 	return func(m *redlatch.Mutex) { *dropin.Of(m).Machine = other }
 }
 
-// NoTimers are options with a retry delay and an expiry that are longer than any test. A waiting client then asks only if it is
-// notified, or if another client's key expires.
+// NoTimers contains a retry delay and an expiry that are longer than any test. So tests with these options show that
+// waiting clients do not depend on retries.
 var NoTimers = []redlatch.Option{WithRetryDelay(time.Hour), redlatch.WithExpiry(2 * time.Hour)}
 
 // Valid returns nil if a quorum of the nodes has the lock's key with the value of m.

@@ -14,13 +14,13 @@ import (
 // ErrDown is the error of a node that refuses connections.
 var ErrDown = errors.New("connection refused")
 
-// A Process is another Locker on the nodes of a World, with connections of its own.
+// A Process simulates another process that uses the nodes of a World. It has its own Locker and its own connections.
 type Process struct {
 	*redlatch.Locker
 	Links []*pooltest.Faulty // one for each node
 }
 
-// NewProcess returns a new Process.
+// NewProcess returns a new Process that uses the nodes of w.
 func (w *World) NewProcess() *Process {
 	p := &Process{}
 	var pools []pool.Pool
@@ -32,26 +32,27 @@ func (w *World) NewProcess() *Process {
 	return p
 }
 
-// Crash breaks all connections of the process, and refuses new ones.
+// Crash breaks all connections of the process, and prevents new ones.
 func (p *Process) Crash() {
 	for _, link := range p.Links {
 		link.Refuse(ErrDown)
-		link.Deafen(ErrDown)
+		link.FailListen(ErrDown)
 	}
 }
 
-// Shutdown repairs the connections of p, and closes its Locker, which sends all pending releases.
+// Shutdown repairs the connections of p, and closes its Locker. Closing the Locker sends all pending releases.
 func (w *World) Shutdown(p *Process) {
 	w.Helper()
 	for _, link := range p.Links {
 		link.Refuse(nil)
-		link.Deafen(nil)
-		link.Thaw()
+		link.FailListen(nil)
+		link.Resume()
 	}
 	w.Must(p.Close(context.Background()))
 }
 
-// FindQueues has p wait in vain for another lock, so that p knows that the nodes keep wait queues.
+// FindQueues makes p wait for a lock that another client holds. From the answers of the nodes, p learns that they
+// support wait queues.
 func (w *World) FindQueues(p *Process) {
 	w.Helper()
 	for _, node := range w.Nodes {
@@ -60,27 +61,27 @@ func (w *World) FindQueues(p *Process) {
 	w.WantErr(p.NewMutex("another", WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
 	synctest.Wait()
 	for _, link := range p.Links {
-		link.Forget()
+		link.ClearRequests()
 	}
 }
 
-// A Waiter is a call of Lock in a goroutine of its own.
+// A Waiter is a call of Lock in a new goroutine.
 type Waiter struct {
 	*redlatch.Mutex
 	Started time.Time
 	Done    chan struct{} // closed when Lock has returned
-	Err     error         // the result; valid after Done
-	Took    time.Duration // valid after Done
+	Err     error         // the result of Lock, once Done is closed
+	Took    time.Duration // the duration of Lock, once Done is closed
 }
 
-// StartLock calls m.Lock in a new goroutine, and returns when that waits or has returned.
+// StartLock calls m.Lock in a new goroutine. It returns as soon as this call waits for the lock, or has returned.
 func (w *World) StartLock(m *redlatch.Mutex) *Waiter {
 	return w.StartLockContext(context.Background(), m)
 }
 
-// StartLockContext is StartLock with a context.
+// StartLockContext is like StartLock, but passes ctx to Lock.
 func (w *World) StartLockContext(ctx context.Context, m *redlatch.Mutex) *Waiter {
-	synctest.Wait() // calls that were started before come first
+	synctest.Wait() // earlier calls must join the queue first
 	g := &Waiter{Mutex: m, Started: time.Now(), Done: make(chan struct{})}
 	go func() {
 		defer close(g.Done)
@@ -91,7 +92,8 @@ func (w *World) StartLockContext(ctx context.Context, m *redlatch.Mutex) *Waiter
 	return g
 }
 
-// QueueGoroutines has n goroutines of one Locker wait for the lock, in this order.
+// QueueGoroutines starts n goroutines that wait for the lock. All of them use the same Locker, and they begin to wait
+// one after the other.
 func (w *World) QueueGoroutines(l *redlatch.Locker, n int, options ...redlatch.Option) []*Waiter {
 	var all []*Waiter
 	for range n {
@@ -111,7 +113,7 @@ func (g *Waiter) Returned() bool {
 	}
 }
 
-// WantHolder checks that, of these calls, the one with the given index has acquired the lock, and that the others still wait.
+// WantHolder checks that only the call with the given index has acquired the lock, and that the other calls still wait.
 func (w *World) WantHolder(all []*Waiter, holder int) {
 	w.Helper()
 	for i, g := range all {

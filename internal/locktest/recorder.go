@@ -14,7 +14,7 @@ import (
 type Recorder struct {
 	mu     sync.Mutex
 	events []redlatch.Event  // guarded by mu
-	holds  map[uint64]uint64 // the number that Take gives to each hold; guarded by mu
+	holds  map[uint64]uint64 // maps each HoldID to the number that replaces it in Take; guarded by mu
 }
 
 // Hook records e.
@@ -24,7 +24,8 @@ func (r *Recorder) Hook(_ context.Context, e redlatch.Event) {
 	r.events = append(r.events, e)
 }
 
-// Take returns the events since the last call. It numbers the holds from 1 in the order of their first events.
+// Take returns the events since the last call. It replaces the HoldIDs by the numbers 1, 2, 3 and so on, in the order
+// in which they first appear.
 func (r *Recorder) Take() []redlatch.Event {
 	synctest.Wait()
 	r.mu.Lock()
@@ -52,7 +53,8 @@ func (r *Recorder) TakeKinds() []redlatch.EventKind {
 	return kinds
 }
 
-// WantEvents checks the events since the last Take: every field, and whether each error matches the wanted one.
+// WantEvents checks all fields of the events since the last call of Take. The errors only have to match the wanted
+// errors.
 func (w *World) WantEvents(r *Recorder, want ...redlatch.Event) {
 	w.Helper()
 	got := r.Take()

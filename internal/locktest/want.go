@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// Must checks the result of a call that has to succeed.
+// Must checks that a call has succeeded.
 func (w *World) Must(err error) {
 	w.Helper()
 	if err != nil {
@@ -18,7 +18,7 @@ func (w *World) Must(err error) {
 	}
 }
 
-// WantErr checks that a call has failed with an error that matches all of these.
+// WantErr checks that a call has failed with an error that matches all given errors.
 func (w *World) WantErr(err error, matches ...error) {
 	w.Helper()
 	if err == nil {
@@ -31,17 +31,17 @@ func (w *World) WantErr(err error, matches ...error) {
 	}
 }
 
-// Took checks that f takes exactly the given time.
-func (w *World) Took(want time.Duration, f func()) {
+// WantDuration checks that f takes exactly the given time.
+func (w *World) WantDuration(want time.Duration, f func()) {
 	w.Helper()
 	start := time.Now()
 	f()
 	if got := time.Since(start); got != want {
-		w.Errorf("it took %v, want %v", got, want)
+		w.Errorf("the call took %v, want %v", got, want)
 	}
 }
 
-// WantKeys checks the value of the lock's key on each node: "" if there is no key.
+// WantKeys checks the value of the lock's key on each node. The value "" means that the node has no such key.
 func (w *World) WantKeys(values ...string) {
 	w.Helper()
 	synctest.Wait()
@@ -63,13 +63,14 @@ func (w *World) WantNoQueues() {
 	w.Helper()
 	synctest.Wait()
 	for i, node := range w.Nodes {
-		if queues := node.Lines(); len(queues) != 0 {
+		if queues := node.Queues(); len(queues) != 0 {
 			w.Errorf("node %d has the wait queues %q, want none", i, queues)
 		}
 	}
 }
 
-// WantGoroutines checks that there are at most so many goroutines. The runtime counts goroutines for a moment after their end.
+// WantGoroutines checks that there are at most the given number of goroutines. It waits for a moment, because the
+// runtime still counts goroutines that have just ended.
 func (w *World) WantGoroutines(most int) {
 	w.Helper()
 	for range 100_000 {
@@ -81,7 +82,7 @@ func (w *World) WantGoroutines(most int) {
 	w.Fatalf("%d goroutines, want at most %d", runtime.NumGoroutine(), most)
 }
 
-// WantEnded checks that ctx was cancelled, with a cause that matches all of these.
+// WantEnded checks that ctx was cancelled, with a cause that matches all given errors.
 func (w *World) WantEnded(ctx context.Context, causes ...error) {
 	w.Helper()
 	if ctx.Err() == nil {

@@ -2,23 +2,24 @@ package machine
 
 import "time"
 
-// A Deadline is a point in time by both clocks of a machine. It has passed by whichever clock is later: the monotonic clock stands still
-// while a machine sleeps, and the wall clock can be set back. The zero value has passed.
+// A Deadline is a point in time that is checked on two clocks: the monotonic clock and the wall clock of a machine. It
+// has passed as soon as one of them has reached it. One clock alone is not reliable. The monotonic clock stands still
+// while the machine is suspended, and the wall clock can be set back. The zero Deadline has already passed.
 type Deadline struct {
 	mono time.Time // with a monotonic reading
-	wall time.Time // without
+	wall time.Time // without a monotonic reading
 }
 
-// NewDeadline returns the deadline at t, which has a monotonic reading.
+// NewDeadline returns the deadline at the time t. The time t must have a monotonic reading.
 func NewDeadline(t time.Time) Deadline { return Deadline{mono: t, wall: t.Round(0)} }
 
-// Time returns the time from which the deadline was made.
+// Time returns the deadline as a time.Time with a monotonic reading.
 func (d Deadline) Time() time.Time { return d.mono }
 
 // IsZero reports whether d is the zero value.
 func (d Deadline) IsZero() bool { return d.mono.IsZero() }
 
-// Before returns the deadline that is earlier by the given time.
+// Before returns a deadline that is earlier than d by the given duration.
 func (d Deadline) Before(by time.Duration) Deadline {
 	return Deadline{mono: d.mono.Add(-by), wall: d.wall.Add(-by)}
 }

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// A deadline has passed by whichever clock is later: the monotonic
-// clock stands still while the machine is suspended, and the wall clock can be set back.
+// A deadline has passed when one of the two clocks has reached it.
 func TestDeadline(t *testing.T) {
 	now := time.Now()
 	past, future := now.Add(-time.Nanosecond), now.Add(time.Nanosecond)
@@ -24,7 +23,7 @@ func TestDeadline(t *testing.T) {
 		{"the zero deadline", Deadline{}, true},
 	} {
 		if got := test.d.Passed(now); got != test.want {
-			t.Errorf("%s: passed is %v, want %v", test.name, got, test.want)
+			t.Errorf("%s: Passed returned %v, want %v", test.name, got, test.want)
 		}
 	}
 }

@@ -1,5 +1,4 @@
-// Package machine is what a lock takes from the machine that it runs on: the time, and
-// chance. The simulator has machines of its own.
+// Package machine provides the current time and random numbers to a lock. The simulator replaces both of them.
 package machine
 
 import (
@@ -7,17 +6,16 @@ import (
 	"time"
 )
 
-// A Machine may be used by several goroutines at once.
+// A Machine provides the current time and random numbers. It is safe for concurrent use.
 type Machine interface {
-	// Now returns the time by both clocks, the monotonic and the wall clock, like
-	// time.Now.
+	// Now returns the current time, like time.Now. The result has a monotonic reading and a wall clock reading.
 	Now() time.Time
 
-	// Left returns how long it is until one of the clocks shows t: 0 or less if one
-	// already does.
+	// Left returns the time that is left until the monotonic clock or the wall clock reaches t. The result is 0 or less
+	// if one of them has already reached t.
 	Left(t time.Time) time.Duration
 
-	// N returns a random duration from 0 up to n, which is more than 0, and without n.
+	// N returns a random duration that is at least 0 and less than n. The argument n must be greater than 0.
 	N(n time.Duration) time.Duration
 }
 
@@ -26,7 +24,7 @@ type Real struct{}
 
 var _ Machine = Real{}
 
-// Now is time.Now.
+// Now implements Machine.
 func (Real) Now() time.Time { return time.Now() }
 
 // Left implements Machine.
@@ -35,5 +33,5 @@ func (Real) Left(t time.Time) time.Duration {
 	return min(t.Sub(now), t.Round(0).Sub(now.Round(0)))
 }
 
-// N is rand.N.
+// N implements Machine.
 func (Real) N(n time.Duration) time.Duration { return rand.N(n) }

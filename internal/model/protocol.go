@@ -1,46 +1,49 @@
-// Package model checks the protocol of the lock in every order of events. Its world is small: up to three clients, three nodes, and
-// a clock that counts in ticks. The search visits every state that this world can reach. If a promise can be broken, the search finds
-// the shortest way.
+// Package model is a model checker for the protocol of the distributed lock. It simulates a small world with up to
+// three clients, up to three nodes, and a clock that counts in ticks. The search visits every state that this world can
+// reach. If the lock can break one of its promises, the search finds the shortest sequence of events that breaks a
+// promise.
 //
-// The protocol is the list of rules in this file. Four decisions keep it small:
+// The list of rules in this file describes the protocol. Four simplifications keep the model small:
 //
-//   - A client locks once. A program that locks again is another client here, since each lock has a value of its own.
-//   - A message has no state. After it was sent, it may arrive at any time, several times, or never. If an answer is lost, the
-//     client does not count it.
-//   - A client that is paused takes no step. Every client can be paused at any point.
-//   - A lock lasts two ticks, so that a message can take half of that time. A way may therefore need a long delay in reality.
+//   - A client acquires the lock only once. If a program acquires the lock twice, the model treats it as two clients.
+//   - The model does not store any messages. After a client has sent a message, the message may arrive at any time,
+//     several times, or never.
+//   - Pauses are not events. A client can take its next step at any time, so the model includes pauses of any length.
+//   - A lock expires after two ticks. So a delayed message takes at least half of the expiry, which is much longer than
+//     in reality.
 package model
 
 const (
-	expiry  = 2 // a key expires after so many ticks, and so does a lock that was not extended
+	expiry  = 2 // the time to live of a key and the validity of a lock, in ticks
 	minHold = 3 // the time of WithMinHold, in ticks
 )
 
-// A rule is something that can happen next. If its text names {client} or {node}, it can happen to each of them.
+// A rule describes an event that can happen next. If the text contains {client} or {node}, the event can happen to each
+// client or node.
 type rule struct {
 	text string
-	code string           // the file and the function that do this in redlatch
-	do   func(*step) bool // changes the state; or returns false if the rule cannot happen, and then no change counts
+	code string           // the file and the function of redlatch that implement the rule
+	do   func(*step) bool // changes the state; if it returns false, the event cannot happen, and the changes are lost
 }
 
 var protocol = []rule{
 	{"half of the expiry passes", "", (*step).tick},
 
-	// A client acts.
-	{"{client} uses {configuration}", "locker.go NewJoint", (*step).moveOn},
-	{"{client} uses {configuration}", "locker.go NewJoint", (*step).moveBack},
+	// A client takes a step.
+	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toNextConfig},
+	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toPreviousConfig},
 	{"{client} asks the nodes for the lock", "lock.go ask", (*step).ask},
-	{"{client} HOLDS the lock", "lock.go take", (*step).take},
+	{"{client} HOLDS the lock", "lock.go setLease", (*step).holdLock},
 	{"{client} asks the nodes to extend the lock", "lock.go extend", (*step).askToExtend},
 	{"{client} has extended the lock", "lock.go prolong", (*step).extended},
-	{"{client} has done its work, and asks the nodes to retain the lock", "do.go end", (*step).askToRetain},
+	{"{client} finishes its work, and asks the nodes to retain the lock", "do.go end", (*step).askToRetain},
 	{"{client} has RETAINED the lock", "lock.go release", (*step).retained},
 	{"{client} unlocks", "lock.go endHold", (*step).unlock},
 	{"{client} gives up", "lock.go abort", (*step).giveUp},
 
 	// A message of a client arrives at a node.
 	{"{node} grants the lock to {client}", "pool/scripts/vote.lua", (*step).grant},
-	{"{client} takes the fencing token of {node}, and tells it to the others", "internal/round/fence.go RaiseFence", (*step).takeToken},
+	{"{client} takes the fencing token of {node}, and sends it to the other nodes", "internal/round/fence.go RaiseFence", (*step).takeToken},
 	{"{node} extends the lock of {client}", "pool/scripts/extend.lua", (*step).extend},
 	{"{node} lacks the key of {client}, which sets it again", "internal/round/lane.go restore", (*step).restore},
 	{"{node} retains the lock for {client}", "pool/scripts/retain.lua", (*step).retain},
@@ -48,80 +51,82 @@ var protocol = []rule{
 	{"{node} receives the release of its key, and reserves the lock for {client}", "pool/scripts/handover.lua", (*step).handOver},
 }
 
-// A state is all that decides what can happen next.
+// A state describes the whole world at one moment. It determines which events can happen next.
 type state struct {
 	nodes   [3]node
 	clients [3]client
 
-	last   int8  // the greatest fencing token of a holder so far
-	issued int8  // the greatest fencing token that a node has issued so far
-	before int8  // the same before the latest tick
-	used   uint8 // the configurations that clients have used since the latest tick, one bit for each
+	lastToken    int8  // the greatest fencing token of all holders so far
+	lastIssued   int8  // the greatest fencing token that any node has issued so far
+	issuedBefore int8  // the value of lastIssued before the latest tick
+	usedConfigs  uint8 // the configurations that clients have used since the latest tick, one bit for each
 }
 
-// A node is one server, as far as one lock is concerned.
+// A node contains the data that one server stores for the lock.
 type node struct {
-	owner    int8 // the client whose value the key has, from 1; 0 if there is no key
-	retained bool // the key has the value by which the owner retains the lock
+	owner    int8 // the number of the client that has set the key, from 1; 0 if there is no key
+	retained bool // the key has a new value, because the owner retains the lock after its work
 	ttl      int8 // ticks until the key expires
-	kept     int8 // for how many ticks the node has kept its data, as far as the restart guard knows
-	token    int8 // its counter of fencing tokens; 0 if there is none
+	dataAge  int8 // the age of the node's data in ticks, according to the restart guard
+	token    int8 // the counter of fencing tokens; 0 if there is none
 
-	answers [3]answer // to each client
-	back    [3]bool   // each client has released the node while it waited, and the node has not granted the lock to it since
-	copies  [3]int8   // ticks until the key of each client expires in a replica or a snapshot that lacks all later writes
+	answers [3]answer // the latest answer to each client
+	// For each client: it has deleted its key on the node while it waited for the lock, and has not set it again since.
+	releasedWaiting [3]bool
+	// For each client: ticks until its key expires in an old copy of the data, such as a replica or a snapshot.
+	oldKeys [3]int8
 }
 
-// An answer is what a node has confirmed since the client has asked.
+// An answer is the answer of a node to the latest request of a client.
 type answer struct {
 	yes   bool
-	token int8 // the node issues greater fencing tokens only
+	token int8 // after this answer, the node issues only greater fencing tokens
 }
 
 type client struct {
-	phase   phase
-	config  int8 // an index into World.Configurations
-	until   int8 // ticks until its lock is over, counted from before the client has asked for it
-	next    int8 // what until becomes if a quorum confirms the latest question
-	extends bool // it has sent an extension
-	token   int8 // the fencing token of its lock
-	after   int8 // the greatest token of a holder when the client first asked
+	phase         phase
+	config        int8 // an index into World.Configurations
+	until         int8 // ticks until the lock expires, starting when the client sends its request
+	nextUntil     int8 // the next value of until, if a quorum confirms the latest request
+	extends       bool // the client has asked the nodes to extend the lock
+	token         int8 // the fencing token of the client's lock
+	previousToken int8 // the greatest fencing token of all holders when the client first asked for the lock
 }
 
 type phase int8
 
 const (
 	idle      phase = iota
-	asking          // for the lock, once or again and again
-	raising         // a quorum has granted the lock, and the client tells its fencing token to the nodes
+	asking          // the client asks for the lock, once or repeatedly
+	raising         // a quorum has granted the lock, and the client sends its fencing token to the nodes
 	holding         // Lock has returned, or the function of Do runs
-	retaining       // the function of Do has returned
-	retained        // Do has returned, and the time of WithMinHold is not over
-	over            // the lock was released or lost, or the client has given up
+	retaining       // the function of Do has returned, and the client asks the nodes to retain the lock
+	retained        // Do has returned, and the lock is retained because of WithMinHold
+	ended           // the lock was released or lost, or the client has given up
 )
 
-// A step is a rule that happens to a client and a node, if the rule names them.
+// A step applies a rule to a client and a node.
 type step struct {
 	*World
 	*state
-	rule   rule
-	client *client
-	id     int8 // the number of the client, from 1
-	node   *node
-	at     int // the number of the node, from 0
+	rule      rule
+	client    *client
+	clientID  int8 // the number of the client, from 1
+	node      *node
+	nodeIndex int // the number of the node, from 0
 
-	broken string // the promise that the step breaks
+	broken string // the promise that the step breaks, or empty
 }
 
-// ask begins a try. A client that waits tries again and again, with the same value.
+// ask begins an attempt to acquire the lock. A client that waits can make many attempts, always with the same value.
 func (s *step) ask() bool {
 	switch {
 	case s.client.phase > asking:
 		return false
-	case s.id > 1 && s.clients[s.id-2].phase == idle: // clients are alike, so one order is enough
+	case s.clientID > 1 && s.clients[s.clientID-2].phase == idle: // equivalent clients begin in a fixed order
 		return false
 	case s.client.phase == idle:
-		s.client.after = s.last
+		s.client.previousToken = s.lastToken
 	}
 	s.client.phase, s.client.until = asking, expiry
 	s.forgetAnswers()
@@ -131,13 +136,13 @@ func (s *step) ask() bool {
 // grant sets the key if there is none, or if the node has reserved the lock for the client.
 func (s *step) grant() bool {
 	reserved := s.client.phase == asking && s.hasKey()
-	if s.client.phase == idle || !s.uses() || s.node.owner != 0 && !reserved || s.node.kept < s.Guards[s.id-1] {
+	if s.client.phase == idle || !s.usesNode() || s.node.owner != 0 && !reserved || s.node.dataAge < s.Guards[s.clientID-1] {
 		return false
 	}
 	s.setKey(expiry)
-	s.node.back[s.id-1] = false
+	s.node.releasedWaiting[s.clientID-1] = false
 	if s.Tokens > 0 {
-		s.count(s.latest() + 1)
+		s.issueToken(s.latestToken() + 1)
 	}
 	if s.client.phase == asking || s.client.phase == raising {
 		*s.answer() = answer{true, s.node.token}
@@ -145,23 +150,25 @@ func (s *step) grant() bool {
 	return true
 }
 
-// latest returns the greatest fencing token that the node may have issued. Tokens are times on the clocks of nodes. The clock of a
-// node without a counter is ahead of all tokens; the clocks of the others may be a tick behind.
-func (s *step) latest() int8 {
+// latestToken returns the greatest fencing token that the node may have issued. Nodes derive tokens from their clocks.
+// If a node has no counter, its clock is ahead of all tokens. Otherwise, its clock may be a tick behind.
+func (s *step) latestToken() int8 {
 	switch {
 	case s.node.token == 0 && s.ClocksDiffer:
 		return 0
 	case s.node.token == 0:
-		return s.issued
-	case s.CountsAlone:
+		return s.lastIssued
+	case s.IgnoresClock:
 		return s.node.token
 	}
-	return max(s.node.token, s.before)
+	return max(s.node.token, s.issuedBefore)
 }
 
-func (s *step) count(token int8) { s.node.token, s.issued = token, max(s.issued, token) }
+// issueToken records that the node has issued a fencing token.
+func (s *step) issueToken(token int8) { s.node.token, s.lastIssued = token, max(s.lastIssued, token) }
 
-// takeToken ends the first round of a lock with a fencing token. The token is the greatest of those that a quorum has issued.
+// takeToken chooses the fencing token of a lock after the first round of requests. This is the greatest token that the
+// nodes of a quorum have issued.
 func (s *step) takeToken() bool {
 	greatest := *s.answer()
 	if s.Tokens == 0 || s.client.phase != asking || !greatest.yes || !s.quorum(func(a answer) bool { return a.token <= greatest.token }) {
@@ -171,8 +178,9 @@ func (s *step) takeToken() bool {
 	return true
 }
 
-// take is when Lock returns. Only this step can break a promise.
-func (s *step) take() bool {
+// holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step can
+// break a promise.
+func (s *step) holdLock() bool {
 	switch {
 	case s.client.phase == asking && s.Tokens == 0 && s.quorum(nil):
 	case s.client.phase == raising && (s.NoWriteBack || s.quorum(func(a answer) bool { return a.token >= s.client.token })):
@@ -188,15 +196,15 @@ func (s *step) take() bool {
 			s.broken = NotRetained
 		}
 	}
-	if s.Tokens > 0 && (s.client.token <= s.client.after || s.client.token <= s.last && !s.Overlap) {
+	if s.Tokens > 0 && (s.client.token <= s.client.previousToken || s.client.token <= s.lastToken && !s.Overlap) {
 		s.broken = TokenFalls
 	}
-	s.client.phase, s.last = holding, max(s.last, s.client.token)
+	s.client.phase, s.lastToken = holding, max(s.lastToken, s.client.token)
 	s.forgetAnswers()
 	return true
 }
 
-// The promises that take can break.
+// The promises that holdLock can break.
 const (
 	TwoHolders  = "two clients hold the lock"
 	NotRetained = "a client acquires a lock that another one has retained"
@@ -205,7 +213,7 @@ const (
 
 func (s *step) askToExtend() bool {
 	s.client.extends = true
-	return s.client.phase == holding && s.askToKeep(expiry)
+	return s.client.phase == holding && s.askToSetTTL(expiry)
 }
 
 func (s *step) askToRetain() bool {
@@ -213,127 +221,132 @@ func (s *step) askToRetain() bool {
 		return false
 	}
 	s.client.phase = retaining
-	return s.askToKeep(minHold)
+	return s.askToSetTTL(minHold)
 }
 
-// askToKeep asks the nodes to keep the key for the given time.
-func (s *step) askToKeep(ticks int8) bool {
-	s.client.next = ticks
+// askToSetTTL asks the nodes to keep the key for the given number of ticks.
+func (s *step) askToSetTTL(ticks int8) bool {
+	s.client.nextUntil = ticks
 	s.forgetAnswers()
 	return true
 }
 
-func (s *step) extended() bool { return s.client.phase == holding && s.kept() }
+func (s *step) extended() bool { return s.client.phase == holding && s.confirmed() }
 
 func (s *step) retained() bool {
 	if s.client.phase != retaining {
 		return false
 	}
 	s.client.phase = retained
-	return s.kept()
+	return s.confirmed()
 }
 
-// kept reports whether a quorum keeps the key as the client has asked.
-func (s *step) kept() bool {
-	kept := s.client.next > 0 && s.quorum(nil)
-	s.client.until, s.client.next = s.client.next, 0
+// confirmed reports whether a quorum has confirmed the client's latest request to keep the key.
+func (s *step) confirmed() bool {
+	confirmed := s.client.nextUntil > 0 && s.quorum(nil)
+	s.client.until, s.client.nextUntil = s.client.nextUntil, 0
 	s.forgetAnswers()
-	return kept
+	return confirmed
 }
 
-// extend sets the time to live of the client's own key. The node learns the fencing token of the lock. If the client had released the node
-// while it waited, the key may be an old one, and the restart guard applies.
+// extend renews the client's own key on a node. The node also learns the fencing token of the lock. If the client has
+// deleted this key while it waited for the lock, a fault may have restored the old key. In this case, the client can
+// extend the key only if the restart guard allows it.
 func (s *step) extend() bool {
-	old := s.node.back[s.id-1] && s.node.kept < s.Guards[s.id-1] && !s.CountsOldKeys
+	old := s.node.releasedWaiting[s.clientID-1] && s.node.dataAge < s.Guards[s.clientID-1] && !s.CountsOldKeys
 	if !s.client.extends || !s.hasKey() || old {
 		return false
 	}
-	s.keep()
+	s.setOwnKey()
 	return s.confirm()
 }
 
-// restore sets the key on a node that has lost it. Only with WithSetNXOnExtend, an option of the drop-in, the node counts as one that
-// has extended the lock.
+// restore sets the client's key again on a node that has lost it. This counts as an extension of the lock only if the
+// client uses WithSetNXOnExtend, an option of the drop-in for redsync.
 func (s *step) restore() bool {
-	guarded := s.node.kept < s.Guards[s.id-1] && !s.UnguardedTopUp
-	if !s.client.extends || !s.uses() || s.node.owner != 0 || guarded {
+	guarded := s.node.dataAge < s.Guards[s.clientID-1] && !s.UnguardedRepair
+	if !s.client.extends || !s.usesNode() || s.node.owner != 0 || guarded {
 		return false
 	}
-	s.keep()
+	s.setOwnKey()
 	return !s.SetNXOnExtend || s.confirm()
 }
 
-// keep gives the node the key of a lock that the client has, and the fencing token.
-func (s *step) keep() {
+// setOwnKey sets the client's key on the node. The node also learns the fencing token of the lock.
+func (s *step) setOwnKey() {
 	s.setKey(expiry)
 	if s.Tokens > 0 {
-		s.count(max(s.latest(), s.client.token))
+		s.issueToken(max(s.latestToken(), s.client.token))
 	}
 }
 
+// confirm records that the node has confirmed the client's latest request.
 func (s *step) confirm() bool {
-	if s.client.phase == raising || s.client.phase == holding && s.client.next > 0 {
+	if s.client.phase == raising || s.client.phase == holding && s.client.nextUntil > 0 {
 		*s.answer() = answer{true, s.client.token}
 	}
 	return true
 }
 
-// retain gives the key another value, so that no late message of the client can change it.
+// retain gives the key another value, so that late messages of the client cannot change the key.
 func (s *step) retain() bool {
 	if s.client.phase != retaining && s.client.phase != retained || !s.hasKey() {
 		return false
 	}
-	s.setKey(max(s.client.next, s.client.until))
+	s.setKey(max(s.client.nextUntil, s.client.until))
 	s.node.retained = !s.RetainsOldValue
 	s.answer().yes = s.client.phase == retaining
 	return true
 }
 
-func (s *step) unlock() bool { return s.client.phase == holding && s.end() }
+func (s *step) unlock() bool { return s.client.phase == holding && s.endLock() }
 
 func (s *step) giveUp() bool {
-	return (s.client.phase == asking || s.client.phase == raising || s.client.phase == retaining) && s.end()
+	return (s.client.phase == asking || s.client.phase == raising || s.client.phase == retaining) && s.endLock()
 }
 
-// end ends the try, or the lock. Keys stay until their releases arrive, or until they expire.
-func (s *step) end() bool {
-	*s.client = client{phase: over, config: s.client.config, extends: s.client.extends}
+// endLock ends the client's attempt to acquire the lock, or its use of the lock. The client's keys remain on the nodes
+// until the releases arrive, or until the keys expire.
+func (s *step) endLock() bool {
+	*s.client = client{phase: ended, config: s.client.config, extends: s.client.extends}
 	s.forgetAnswers()
 	return true
 }
 
-// release deletes the client's own key. A client that waits may release a node, too, and uses the same value again.
+// release deletes the client's own key on a node. If ReleasesWhileWaiting is true, a client can also delete its key
+// while it waits for the lock. Afterwards, the client uses the same value again.
 func (s *step) release() bool {
-	waits := s.GivesBack && s.client.phase == asking
-	if s.client.phase != over && !waits || s.node.owner == 0 || s.node.owner != s.id && !s.ReleasesAny {
+	waits := s.ReleasesWhileWaiting && s.client.phase == asking
+	if s.client.phase != ended && !waits || s.node.owner == 0 || s.node.owner != s.clientID && !s.ReleasesAny {
 		return false
 	}
 	s.node.deleteKey()
 	*s.answer() = answer{}
-	s.node.back[s.id-1] = waits
+	s.node.releasedWaiting[s.clientID-1] = waits
 	return true
 }
 
-// handOver sets the key for a client that waits, which has to ask for the lock soon.
+// handOver reserves the lock for a client that waits. The reservation expires after a tick if the client does not claim
+// the lock.
 func (s *step) handOver() bool {
-	if s.client.phase != asking || s.node.owner == 0 || s.node.retained || s.clients[s.node.owner-1].phase != over {
+	if s.client.phase != asking || s.node.owner == 0 || s.node.retained || s.clients[s.node.owner-1].phase != ended {
 		return false
 	}
 	s.setKey(1)
 	return true
 }
 
-func (s *step) moveOn() bool   { return s.move(+1) }
-func (s *step) moveBack() bool { return s.move(-1) }
+func (s *step) toNextConfig() bool     { return s.move(+1) }
+func (s *step) toPreviousConfig() bool { return s.move(-1) }
 
-// move changes the configuration of a client before it locks, by one step. No other client may use the configuration behind the one that
-// it leaves, or have used that since the latest tick.
+// move changes the configuration of a client by one step, before the client asks for the lock. This is not allowed if
+// another client uses a configuration that is two steps away from the new one, or has used it since the latest tick.
 func (s *step) move(by int8) bool {
 	to, behind := s.client.config+by, s.client.config-by
 	if s.client.phase != idle || to < 0 || int(to) >= len(s.Configurations) {
 		return false
 	}
-	used := s.used
+	used := s.usedConfigs
 	if s.MovesFast {
 		used = s.inUse()
 	}
@@ -341,44 +354,44 @@ func (s *step) move(by int8) bool {
 		return false
 	}
 	s.client.config = to
-	s.used |= 1 << to
+	s.usedConfigs |= 1 << to
 	return true
 }
 
-// inUse returns the configurations that clients use, one bit for each.
+// inUse returns the configurations that clients use at the moment. The result has one bit for each configuration.
 func (s *state) inUse() (used uint8) {
 	for _, c := range s.clients {
-		if c.phase != over {
+		if c.phase != ended {
 			used |= 1 << c.config
 		}
 	}
 	return used
 }
 
-// tick lets time pass, on all clocks alike.
+// tick lets half of the expiry pass on all clocks.
 func (s *step) tick() bool {
 	for i := range s.nodes {
 		n := &s.nodes[i]
-		n.age()
-		n.kept = min(n.kept+1, minHold) // no guard is longer
-		for c := range n.copies {
-			n.copies[c] = max(0, n.copies[c]-1)
+		n.tick()
+		n.dataAge = min(n.dataAge+1, minHold) // no restart guard is longer than minHold
+		for c := range n.oldKeys {
+			n.oldKeys[c] = max(0, n.oldKeys[c]-1)
 		}
 	}
 	for i := range s.clients {
 		c := &s.clients[i]
-		c.until, c.next = max(0, c.until-1), max(0, c.next-1)
-		if c.until == 0 && c.phase != idle && !(s.Overstays && c.phase == holding) {
-			s.client, s.id = c, int8(i+1)
-			s.end()
+		c.until, c.nextUntil = max(0, c.until-1), max(0, c.nextUntil-1)
+		if c.until == 0 && c.phase != idle && !(s.IgnoresUntil && c.phase == holding) {
+			s.client, s.clientID = c, int8(i+1)
+			s.endLock()
 		}
 	}
-	s.before, s.used = s.issued, s.inUse()
+	s.issuedBefore, s.usedConfigs = s.lastIssued, s.inUse()
 	return true
 }
 
-// age lets a tick pass for the key.
-func (n *node) age() {
+// tick reduces the time to live of the key by a tick.
+func (n *node) tick() {
 	if n.ttl = max(0, n.ttl-1); n.ttl == 0 {
 		n.deleteKey()
 	}
@@ -386,33 +399,32 @@ func (n *node) age() {
 
 func (n *node) deleteKey() { n.owner, n.retained, n.ttl = 0, false, 0 }
 
-// setKey gives the key the client's value and a time to live.
+// setKey sets the key to the client's value, with the given time to live.
 func (s *step) setKey(ttl int8) {
-	s.node.owner, s.node.retained, s.node.ttl = s.id, false, ttl
+	s.node.owner, s.node.retained, s.node.ttl = s.clientID, false, ttl
 	if s.OldKeys {
-		s.node.copies[s.id-1] = ttl
+		s.node.oldKeys[s.clientID-1] = ttl
 	}
 }
 
 // hasKey reports whether the key has the client's value.
 func (s *step) hasKey() bool {
-	return !s.node.retained && (s.node.owner == s.id || s.SameValue && s.node.owner != 0)
+	return !s.node.retained && (s.node.owner == s.clientID || s.SameValue && s.node.owner != 0)
 }
 
-// uses reports whether the client uses the node.
-func (s *step) uses() bool { return s.Configurations[s.client.config].has(s.at) }
+func (s *step) usesNode() bool { return s.Configurations[s.client.config].has(s.nodeIndex) }
 
-// answer returns that of the node to the client.
-func (s *step) answer() *answer { return &s.node.answers[s.id-1] }
+// answer returns the node's answer to the client.
+func (s *step) answer() *answer { return &s.node.answers[s.clientID-1] }
 
 func (s *step) forgetAnswers() {
 	for i := range s.nodes {
-		s.nodes[i].answers[s.id-1] = answer{}
+		s.nodes[i].answers[s.clientID-1] = answer{}
 	}
 }
 
-// quorum reports whether the client has a majority of each group of its configuration. Only answers for which counts returns true are
-// votes; nil stands for all.
+// quorum reports whether the client has the votes of a majority in each group of its configuration. If counts is not
+// nil, quorum ignores all answers for which counts returns false.
 func (s *step) quorum(counts func(answer) bool) bool {
 	for _, group := range s.Configurations[s.client.config] {
 		votes, needed := 0, len(group)/2+1
@@ -420,7 +432,7 @@ func (s *step) quorum(counts func(answer) bool) bool {
 			needed = (len(group) + 1) / 2
 		}
 		for _, name := range group {
-			if a := s.nodes[name-'a'].answers[s.id-1]; a.yes && (counts == nil || counts(a)) {
+			if a := s.nodes[name-'a'].answers[s.clientID-1]; a.yes && (counts == nil || counts(a)) {
 				votes++
 			}
 		}

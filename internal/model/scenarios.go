@@ -4,15 +4,15 @@ import "flag"
 
 var all = flag.Bool("model.all", false, "also search the worlds that take longer than a second")
 
-// A Scenario is a world, and what the search is expected to find.
+// A Scenario is a world, with the expected result of a search in this world.
 type Scenario struct {
 	Name  string
 	large bool // the search takes longer than a second
 	World
-	Broken string // a promise, or empty if the world keeps them all
+	Broken string // the promise that the lock breaks in this world, or empty
 }
 
-// Selected returns the scenarios that a test is to play: the quick ones, or with the flag -model.all all of them.
+// Selected returns the scenarios that a test should run. Without the flag -model.all, it leaves out the slow ones.
 func Selected(scenarios []Scenario) (selected []Scenario) {
 	for _, sc := range scenarios {
 		if *all || !sc.large {
@@ -24,54 +24,55 @@ func Selected(scenarios []Scenario) (selected []Scenario) {
 
 func guards(ticks int8) [3]int8 { return [3]int8{ticks, ticks, ticks} }
 
-var restarts = []rule{restart, forget, promote}
+var restarts = []rule{restart, restartEmpty, promote}
 
-// Promises are worlds that keep what redlatch promises.
+// Promises is a list of worlds in which redlatch keeps all its promises.
 var Promises = []Scenario{
 	{"one node", false, World{Clients: 3, Configurations: one}, ""},
 	{"one node, WithMinHold", false, World{Clients: 3, Configurations: one, Retains: true}, ""},
 	{"one node, restart guard", false, World{Clients: 3, Configurations: one, Guards: guards(expiry), OldKeys: true, Faults: restarts}, ""},
 	{"one node, restart guard, WithMinHold", false, World{Clients: 3, Configurations: one, Retains: true, Guards: guards(minHold), OldKeys: true, Faults: restarts}, ""},
 	{"one node, restart guard, fencing tokens", true, World{Clients: 3, Configurations: one, Tokens: 4, Guards: guards(expiry), OldKeys: true, Faults: restarts}, ""},
-	{"one node, fencing tokens although two clients hold the lock", true, World{Clients: 3, Configurations: one, Tokens: 4, Overlap: true, Faults: []rule{lose}}, ""},
+	{"one node, fencing tokens although two clients hold the lock", true, World{Clients: 3, Configurations: one, Tokens: 4, Overlap: true, Faults: []rule{loseData}}, ""},
 	{"two nodes", false, World{Clients: 2, Configurations: two}, ""},
 	{"three nodes", false, World{Clients: 3, Configurations: three}, ""},
 	{"three nodes, WithMinHold", false, World{Clients: 3, Configurations: three, Retains: true}, ""},
 	{"three nodes, fencing tokens", true, World{Clients: 3, Configurations: three, Tokens: 4}, ""},
 	{"three nodes, restart guard", true, World{Clients: 2, Configurations: three, Guards: guards(expiry), OldKeys: true, Faults: restarts}, ""},
-	{"three nodes, restart guard, nodes given back", true, World{Clients: 2, Configurations: three, GivesBack: true, Guards: guards(expiry), Faults: []rule{revive}}, ""},
-	{"three nodes, restart guard, three clients", true, World{Clients: 3, Configurations: three, Guards: guards(expiry), Faults: []rule{forget}}, ""},
-	{"three nodes, restart guard, WithMinHold", false, World{Clients: 2, Configurations: three, Retains: true, Guards: guards(minHold), Faults: []rule{forget}}, ""},
-	{"three nodes, restart guard, WithSetNXOnExtend", false, World{Clients: 2, Configurations: three, SetNXOnExtend: true, Guards: guards(expiry), Faults: []rule{forget}}, ""},
-	{"three nodes, restart guard, fencing tokens", true, World{Clients: 2, Configurations: three, Tokens: 4, Guards: guards(expiry), Faults: []rule{forget}}, ""},
+	{"three nodes, restart guard, clients release nodes while they wait", true, World{Clients: 2, Configurations: three, ReleasesWhileWaiting: true, Guards: guards(expiry), Faults: []rule{undoRelease}}, ""},
+	{"three nodes, restart guard, three clients", true, World{Clients: 3, Configurations: three, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
+	{"three nodes, restart guard, WithMinHold", false, World{Clients: 2, Configurations: three, Retains: true, Guards: guards(minHold), Faults: []rule{restartEmpty}}, ""},
+	{"three nodes, restart guard, WithSetNXOnExtend", false, World{Clients: 2, Configurations: three, SetNXOnExtend: true, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
+	{"three nodes, restart guard, fencing tokens", true, World{Clients: 2, Configurations: three, Tokens: 4, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
 	{"from one node to three and back", true, World{Clients: 3, Configurations: moves}, ""},
 	{"from one node to three and back, WithMinHold", false, World{Clients: 2, Configurations: moves, Retains: true}, ""},
-	{"from one node to three and back, restart guard", true, World{Clients: 2, Configurations: moves, Guards: guards(expiry), Faults: []rule{forget}}, ""},
+	{"from one node to three and back, restart guard", true, World{Clients: 2, Configurations: moves, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
 	{"from one node to three and back, fencing tokens", true, World{Clients: 2, Configurations: moves, Tokens: 4}, ""},
 }
 
-// Assumptions are worlds in which one of the assumptions does not hold that docs/correctness.md names.
+// Assumptions lists worlds in which one of redlatch's assumptions does not hold. In each of these worlds, redlatch
+// breaks a promise.
 var Assumptions = []Scenario{
 	{"The clock of a server is set forward", false, World{Clients: 2, Configurations: one, Faults: []rule{setForward}}, TwoHolders},
-	{"Both clocks of a client are wrong", false, World{Clients: 2, Configurations: one, Faults: []rule{standStill}}, TwoHolders},
-	{"A holder goes on after `Until`", false, World{Clients: 2, Configurations: one, Overstays: true}, TwoHolders},
-	{"A node loses a confirmed key", false, World{Clients: 2, Configurations: three, Faults: []rule{forget}}, TwoHolders},
+	{"Both clocks of a client are wrong", false, World{Clients: 2, Configurations: one, Faults: []rule{stopClocks}}, TwoHolders},
+	{"A holder continues after `Until`", false, World{Clients: 2, Configurations: one, IgnoresUntil: true}, TwoHolders},
+	{"A node loses a confirmed key", false, World{Clients: 2, Configurations: three, Faults: []rule{restartEmpty}}, TwoHolders},
 	{"Two clients use the same value", false, World{Clients: 2, Configurations: one, SameValue: true}, TwoHolders},
-	{"One client does not use the restart guard", false, World{Clients: 2, Configurations: one, Faults: []rule{forget}, Guards: [3]int8{expiry, 0}}, TwoHolders},
-	{"The restart guard of one client is shorter than the expiry of another", false, World{Clients: 2, Configurations: one, Faults: []rule{forget}, Guards: [3]int8{expiry, expiry - 1}}, TwoHolders},
-	{"The restart guard of one client is shorter than `WithMinHold` of another", false, World{Clients: 2, Configurations: one, Retains: true, Faults: []rule{forget}, Guards: [3]int8{minHold, expiry}}, NotRetained},
+	{"One client does not use the restart guard", false, World{Clients: 2, Configurations: one, Faults: []rule{restartEmpty}, Guards: [3]int8{expiry, 0}}, TwoHolders},
+	{"The restart guard of one client is shorter than the expiry of another", false, World{Clients: 2, Configurations: one, Faults: []rule{restartEmpty}, Guards: [3]int8{expiry, expiry - 1}}, TwoHolders},
+	{"The restart guard of one client is shorter than `WithMinHold` of another", false, World{Clients: 2, Configurations: one, Retains: true, Faults: []rule{restartEmpty}, Guards: [3]int8{minHold, expiry}}, NotRetained},
 	{"Clients use configurations that are two steps apart", false, World{Clients: 2, Configurations: moves, SkipsJoint: true}, TwoHolders},
-	{"The clock of a node that has lost its counter is behind the fencing tokens", false, World{Clients: 2, Configurations: one, Tokens: 3, ClocksDiffer: true, Faults: []rule{forget}, Guards: guards(expiry)}, TokenFalls},
-	{"Clients move on in less time than the clocks of nodes differ by", true, World{Clients: 2, Configurations: back, Tokens: 3, MovesFast: true}, TokenFalls},
+	{"The clock of a node that has lost its counter is behind the fencing tokens", false, World{Clients: 2, Configurations: one, Tokens: 3, ClocksDiffer: true, Faults: []rule{restartEmpty}, Guards: guards(expiry)}, TokenFalls},
+	{"Clients change their configuration in less time than the clocks of nodes differ by", true, World{Clients: 2, Configurations: movesBack, Tokens: 3, MovesFast: true}, TokenFalls},
 }
 
-// Errors are worlds with one error in the protocol each, which redlatch does not have.
+// Errors lists worlds in which the protocol has a deliberate error. Redlatch itself has none of these errors.
 var Errors = []Scenario{
 	{"half of the nodes are a quorum", false, World{Clients: 2, Configurations: two, HalfIsEnough: true}, TwoHolders},
 	{"a release deletes the key of any client", false, World{Clients: 3, Configurations: one, ReleasesAny: true}, TwoHolders},
 	{"an old renewal shortens a retained lock", false, World{Clients: 2, Configurations: one, Retains: true, RetainsOldValue: true}, NotRetained},
-	{"A lost key is set again without the restart guard", false, World{Clients: 2, Configurations: three, UnguardedTopUp: true, SetNXOnExtend: true, Faults: []rule{forget}, Guards: guards(expiry)}, TwoHolders},
-	{"an extension counts an old key", true, World{Clients: 2, Configurations: three, GivesBack: true, CountsOldKeys: true, Guards: guards(expiry), Faults: []rule{revive}}, TwoHolders},
+	{"a lost key is set again without the restart guard", false, World{Clients: 2, Configurations: three, UnguardedRepair: true, SetNXOnExtend: true, Faults: []rule{restartEmpty}, Guards: guards(expiry)}, TwoHolders},
+	{"an extension counts an old key", true, World{Clients: 2, Configurations: three, ReleasesWhileWaiting: true, CountsOldKeys: true, Guards: guards(expiry), Faults: []rule{undoRelease}}, TwoHolders},
 	{"fencing tokens are not written back", false, World{Clients: 2, Configurations: three, Tokens: 3, NoWriteBack: true}, TokenFalls},
-	{"fencing tokens do not follow the clock", true, World{Clients: 2, Configurations: back, Tokens: 3, CountsAlone: true}, TokenFalls},
+	{"fencing tokens do not follow the clock", true, World{Clients: 2, Configurations: movesBack, Tokens: 3, IgnoresClock: true}, TokenFalls},
 }

@@ -7,47 +7,48 @@ import (
 	"strings"
 )
 
-// An Event is a rule that has happened.
+// An Event is an event that has happened in a world.
 type Event struct {
 	Rule   string
-	Client int // from 1, if the rule names a client
-	Node   int // from 0, if the rule names a node
+	Client int // the number of the client, counted from 1, if the event concerns a client
+	Node   int // the number of the node, counted from 0, if the event concerns a node
 
-	Configuration Configuration // that the client uses
+	Configuration Configuration // the configuration that the client uses
 }
 
-// String returns what has happened to whom.
+// String describes the event.
 func (e Event) String() string {
 	client, node := string(rune('0'+e.Client)), string(rune('a'+e.Node))
 	return strings.NewReplacer("{client}", "client "+client, "{node}", "node "+node, "{configuration}", e.Configuration.String()).Replace(e.Rule)
 }
 
-// A Result is what a search has found.
+// A Result is the result of a search.
 type Result struct {
-	States int     // that were visited
-	Broken string  // a promise that can be broken, or empty
-	Way    []Event // the shortest one to that
+	States int     // the number of states that the search has visited
+	Broken string  // a promise that the lock can break; empty if there is none
+	Events []Event // the shortest sequence of events that breaks the promise
 }
 
-// Search visits every state that the world can reach, the nearest first.
+// Search visits every state that the world can reach, in a breadth-first search. It stops at the first broken promise.
 func (w *World) Search() Result {
 	start := state{}
 	for i := range start.nodes {
-		start.nodes[i].kept = minHold
+		start.nodes[i].dataAge = minHold
 	}
 	for i := w.Clients; i < len(start.clients); i++ {
-		start.clients[i].phase = over
+		start.clients[i].phase = ended
 	}
-	start.used = start.inUse()
+	start.usedConfigs = start.inUse()
 
-	before := map[uint64]uint64{w.hash(&start): 0} // of each state that was visited, the one from which it was reached first
+	// This map contains the predecessor of each visited state. States are represented by their hashes.
+	before := map[uint64]uint64{w.hash(&start): 0}
 	for level := []state{start}; len(level) > 0; {
 		var next []state
 		for i := range level {
 			from := w.hash(&level[i])
 			for s := range w.steps(&level[i]) {
 				if s.broken != "" {
-					return Result{len(before), s.broken, w.way(start, before, from)}
+					return Result{len(before), s.broken, w.eventsTo(start, before, from)}
 				}
 				to := w.hash(s.state)
 				if _, visited := before[to]; !visited {
@@ -61,19 +62,19 @@ func (w *World) Search() Result {
 	return Result{States: len(before)}
 }
 
-// steps yields all that can happen in a state. A step is valid until the next one.
+// steps yields every step that can happen in a state. Callers must not keep a step, because the iterator reuses it.
 func (w *World) steps(from *state) iter.Seq[*step] {
 	return func(yield func(*step) bool) {
 		s := &step{World: w, state: new(state)}
 		for _, r := range slices.Backward(append(w.Faults[:len(w.Faults):len(w.Faults)], protocol...)) {
-			clients, nodes := w.named(&r)
-			for id := range clients {
-				for at := range nodes {
+			clients, nodes := w.targets(&r)
+			for client := range clients {
+				for node := range nodes {
 					*s.state = *from
 					s.rule, s.broken = r, ""
-					s.client, s.id = &s.clients[id], int8(id+1)
-					s.node, s.at = &s.nodes[at], at
-					if r.do(s) && s.issued <= w.Tokens && !yield(s) {
+					s.client, s.clientID = &s.clients[client], int8(client+1)
+					s.node, s.nodeIndex = &s.nodes[node], node
+					if r.do(s) && s.lastIssued <= w.Tokens && !yield(s) {
 						return
 					}
 				}
@@ -82,8 +83,8 @@ func (w *World) steps(from *state) iter.Seq[*step] {
 	}
 }
 
-// named returns how many clients and nodes a rule is about, one after the other.
-func (w *World) named(r *rule) (clients, nodes int) {
+// targets returns how many clients and how many nodes a rule applies to.
+func (w *World) targets(r *rule) (clients, nodes int) {
 	clients, nodes = 1, 1
 	if strings.Contains(r.text, "{client}") {
 		clients = w.Clients
@@ -96,9 +97,10 @@ func (w *World) named(r *rule) (clients, nodes int) {
 	return clients, nodes
 }
 
-// way returns the events that lead to a promise that is broken in the next step after the last state.
-func (w *World) way(start state, before map[uint64]uint64, last uint64) (way []Event) {
-	states := []uint64{0} // in reverse; the 0 stands for the last step
+// eventsTo returns the sequence of events that breaks a promise. The sequence leads from start to the state last, and
+// ends with the event that breaks the promise.
+func (w *World) eventsTo(start state, before map[uint64]uint64, last uint64) (events []Event) {
+	states := []uint64{0} // in reverse order; 0 stands for the state after the promise is broken
 	for h := last; before[h] != 0; h = before[h] {
 		states = append(states, h)
 	}
@@ -106,25 +108,25 @@ func (w *World) way(start state, before map[uint64]uint64, last uint64) (way []E
 	for _, h := range slices.Backward(states) {
 		for s := range w.steps(&now) {
 			if w.hash(s.state) == h || h == 0 && s.broken != "" {
-				way = append(way, Event{s.rule.text, int(s.id), s.at, w.Configurations[s.client.config]})
+				events = append(events, Event{s.rule.text, int(s.clientID), s.nodeIndex, w.Configurations[s.client.config]})
 				now = *s.state
 				break
 			}
 		}
 	}
-	return way
+	return events
 }
 
 var seed = maphash.MakeSeed()
 
-// hash returns the same number for states that differ only in the names of nodes that are alike.
+// hash returns a hash of the state. Two states have the same hash if they differ only in the order of equivalent nodes.
 func (w *World) hash(s *state) uint64 {
 	rest := *s
 	rest.nodes = [3]node{}
 	sum := maphash.Comparable(seed, rest)
 	for i, n := range s.nodes {
 		h := maphash.Comparable(seed, n)
-		if i == 0 && len(w.Configurations) > 1 { // some configurations have only this one
+		if i == 0 && len(w.Configurations) > 1 { // some configurations contain only node a, so node a is special
 			h *= 3
 		}
 		sum += h

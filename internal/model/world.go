@@ -2,50 +2,51 @@ package model
 
 import "strings"
 
-// A World says which clients and nodes there are, how clients lock, and what goes wrong.
+// A World describes the situation that a search explores: the clients and their configurations, the options of the
+// lock, and the possible faults.
 type World struct {
 	Clients        int
-	Configurations []Configuration // clients can change to the next one, and to the one before
+	Configurations []Configuration // a client can change to the next or the previous configuration
 
-	Tokens        int8    // WithFence, unless 0; the search ends where a node issues a greater fencing token
-	Retains       bool    // WithMinHold
-	Guards        [3]int8 // WithRestartGuard of each client, in ticks
-	SetNXOnExtend bool    // an option of the drop-in: see restore
-	OldKeys       bool    // nodes have replicas or snapshots that lack the latest writes
-	GivesBack     bool    // a client that waits releases nodes, and uses its value again
-	Faults        []rule
+	Tokens               int8    // the greatest fencing token that the search explores; 0: clients do not use WithFence
+	Retains              bool    // clients use WithMinHold
+	Guards               [3]int8 // the duration of each client's restart guard, in ticks
+	SetNXOnExtend        bool    // clients use this option of the drop-in for redsync: see restore
+	OldKeys              bool    // nodes have replicas or snapshots that lack the latest writes
+	ReleasesWhileWaiting bool    // a client can delete its keys while it waits, and use the same value again
+	Faults               []rule
 
-	// Assumptions that do not hold.
+	// Each of these fields violates an assumption.
 	SameValue    bool // all clients use the same value
-	Overstays    bool // a holder goes on after Until
+	IgnoresUntil bool // a client still uses the lock after the time that Until returns
 	SkipsJoint   bool // clients use configurations that are two steps apart
-	MovesFast    bool // clients change their configurations in less time than the clocks of nodes differ by
-	ClocksDiffer bool // the clock of a node that has lost its counter is behind the fencing tokens
+	MovesFast    bool // clients change their configuration too quickly while the clocks of nodes differ
+	ClocksDiffer bool // if a node loses its counter, its clock is behind the latest fencing token
 	Overlap      bool // two clients may hold the lock, and only fencing tokens are checked
 
-	// Errors in the protocol.
+	// Each of these fields adds an error to the protocol.
 	HalfIsEnough    bool // half of the nodes are a quorum
 	ReleasesAny     bool // a release deletes the key of any client
-	RetainsOldValue bool // a retained lock keeps its value
-	UnguardedTopUp  bool // the restart guard does not apply when a client sets its key again
-	CountsOldKeys   bool // the restart guard does not apply when a client extends a lock on a node that it gave back
-	NoWriteBack     bool // nodes that have issued a lower fencing token do not learn that of the lock
-	CountsAlone     bool // a node issues fencing tokens by its counter, and not by its clock as well
+	RetainsOldValue bool // the key of a retained lock keeps its value
+	UnguardedRepair bool // the restart guard does not apply when a client sets its key again
+	CountsOldKeys   bool // the restart guard does not apply when a client extends an old key: see extend
+	NoWriteBack     bool // nodes that have issued a lower fencing token do not learn the token of the lock
+	IgnoresClock    bool // a node derives fencing tokens only from its counter, and not from its clock
 }
 
-// A Configuration lists groups of nodes. A client needs a majority of every group: New(a) is {"a"}, New(a, b, c) is {"abc"}, and
-// NewJoint({a}, {a, b, c}) is {"a", "abc"}.
+// A Configuration lists groups of nodes. A client needs a majority of every group. For example, {"abc"} stands for
+// New(a, b, c), and {"a", "abc"} stands for NewJoint({a}, {a, b, c}).
 type Configuration []string
 
 var (
-	one   = []Configuration{{"a"}}
-	two   = []Configuration{{"ab"}}
-	three = []Configuration{{"abc"}}
-	moves = []Configuration{{"a"}, {"a", "abc"}, {"abc"}}
-	back  = []Configuration{{"abc"}, {"a", "abc"}, {"a"}}
+	one       = []Configuration{{"a"}}
+	two       = []Configuration{{"ab"}}
+	three     = []Configuration{{"abc"}}
+	moves     = []Configuration{{"a"}, {"a", "abc"}, {"abc"}}
+	movesBack = []Configuration{{"abc"}, {"a", "abc"}, {"a"}}
 )
 
-// String returns the call that makes the configuration.
+// String returns the call that creates the configuration.
 func (c Configuration) String() string {
 	if len(c) == 1 {
 		return "New(" + strings.Join(strings.Split(c[0], ""), ", ") + ")"
@@ -53,48 +54,48 @@ func (c Configuration) String() string {
 	return "NewJoint(" + c[0] + "; " + strings.Join(strings.Split(c[1], ""), ", ") + ")"
 }
 
-// has reports whether a node is in the configuration. The last group has all of its nodes.
+// has reports whether a node is in the configuration. The last group contains all nodes of the configuration.
 func (c Configuration) has(node int) bool { return strings.Contains(c[len(c)-1], "abc"[node:node+1]) }
 
-// A fault can happen at any time, any number of times.
+// The following faults can happen at any time, and any number of times.
 var (
 	restart = rule{"{node} restarts with its data", "", func(s *step) bool {
-		s.node.kept = 0
+		s.node.dataAge = 0
 		return true
 	}}
-	forget = rule{"{node} restarts without its data", "", func(s *step) bool {
-		s.node.lose()
-		s.node.kept = 0
+	restartEmpty = rule{"{node} restarts without its data", "", func(s *step) bool {
+		s.node.loseData()
+		s.node.dataAge = 0
 		return true
 	}}
 	promote = rule{"{node} is replaced by a replica that lacks the latest writes, and has an old key of {client}", "", func(s *step) bool {
-		return s.node.copies[s.id-1] > 0 && s.replace()
+		return s.node.oldKeys[s.clientID-1] > 0 && s.replace()
 	}}
-	revive = rule{"{node} is replaced by a replica that lacks its release by {client}", "", func(s *step) bool {
-		return s.node.back[s.id-1] && s.replace()
+	undoRelease = rule{"{node} is replaced by a replica that lacks its release by {client}", "", func(s *step) bool {
+		return s.node.releasedWaiting[s.clientID-1] && s.replace()
 	}}
-	lose = rule{"{node} loses its data while it is up", "", func(s *step) bool {
-		s.node.lose()
+	loseData = rule{"{node} loses its data without a restart", "", func(s *step) bool {
+		s.node.loseData()
 		return true
 	}}
 	setForward = rule{"the clock of {node} is set forward by half of the expiry", "", func(s *step) bool {
-		s.node.age()
+		s.node.tick()
 		return true
 	}}
-	standStill = rule{"both clocks of {client} stand still for half of the expiry", "", func(s *step) bool {
+	stopClocks = rule{"both clocks of {client} stop for half of the expiry", "", func(s *step) bool {
 		s.client.until++
 		return s.client.phase == holding && s.client.until <= expiry
 	}}
 )
 
-// replace puts a replica in the place of the node, which has only an old key of the client.
+// replace replaces the node with a replica that has only an old key of the client.
 func (s *step) replace() bool {
-	s.node.lose()
-	s.node.owner, s.node.ttl, s.node.kept = s.id, 1, 0
+	s.node.loseData()
+	s.node.owner, s.node.ttl, s.node.dataAge = s.clientID, 1, 0
 	return true
 }
 
-func (n *node) lose() {
+func (n *node) loseData() {
 	n.deleteKey()
 	n.token = 0
 }

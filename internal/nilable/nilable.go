@@ -1,13 +1,12 @@
-// Package nilable finds nil in interfaces.
+// Package nilable reports whether an interface contains nil.
 package nilable
 
 import "reflect"
 
-// IsNil reports whether v is nil, or a nil pointer, map, function, slice or
-// channel in an interface's clothes.
+// IsNil reports whether v is nil, or contains a nil pointer, map, function, slice or channel.
 func IsNil(v any) bool { return IsNilValue(reflect.ValueOf(v)) }
 
-// IsNilValue is IsNil for a value by reflection.
+// IsNilValue is like IsNil, but takes a [reflect.Value].
 func IsNilValue(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Invalid:

@@ -15,8 +15,8 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// The hooks receive one NodeFailed when a node begins to refuse connections, one NodeRecovered when it works again,
-// and Degraded for each call in between.
+// When a node begins to refuse connections, the hooks receive one NodeFailed. When the node works again, they receive
+// one NodeRecovered. In between, they receive Degraded for each call.
 func TestEventsOfANodeThatRefuses(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -24,7 +24,7 @@ func TestEventsOfANodeThatRefuses(t *testing.T) {
 		cycle := func() {
 			w.Helper()
 			w.Must(m.Lock(w.Context()))
-			synctest.Wait() // the failing node's answer may be the last
+			synctest.Wait() // the failing node may answer last
 			w.Must(m.Extend(w.Context()))
 			synctest.Wait()
 			w.Must(m.Unlock(w.Context()))
@@ -58,23 +58,23 @@ func TestEventsOfANodeThatRefuses(t *testing.T) {
 		}
 		kinds := count(recorder.Take())
 		if kinds[redlatch.NodeFailed] != 1 || kinds[redlatch.NodeRecovered] != 0 || kinds[redlatch.Degraded] < 5 || kinds[redlatch.Acquired] != 2 {
-			t.Errorf("while it fails: got the events %v", kinds)
+			t.Errorf("while the node fails: got the events %v", kinds)
 		}
 		w.Faulty[2].Refuse(nil)
 		cycle()
 		cycle()
 		kinds = count(recorder.Take())
 		if kinds[redlatch.NodeFailed] != 0 || kinds[redlatch.NodeRecovered] != 1 || kinds[redlatch.Degraded] > 1 || kinds[redlatch.Acquired] != 2 {
-			t.Errorf("when it has recovered: got the events %v", kinds)
+			t.Errorf("after the node has recovered: got the events %v", kinds)
 		}
 		cycle()
 		if kinds = count(recorder.Take()); len(kinds) != 3 {
-			t.Errorf("later: got the events %v", kinds)
+			t.Errorf("later: got the events %v, want three kinds", kinds)
 		}
 	})
 }
 
-// The hooks receive the failure of each node before the failure of the call.
+// If a call fails because nodes have failed, the hooks receive NodeFailed for each node before AcquireFailed.
 func TestEventsWhenAllNodesRefuse(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -119,8 +119,8 @@ func TestEventsWhenAllNodesRefuse(t *testing.T) {
 	})
 }
 
-// The hooks receive NodeFailed when the node timeout has passed, even if the call has returned before. If the driver
-// overruns the timeout, the next call reports the node.
+// If a node does not respond, the hooks receive NodeFailed after the node timeout, even if the call has already
+// returned. If the driver does not return in time, the next call reports the failure.
 func TestEventsOfAnUnresponsiveNode(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {
@@ -137,14 +137,14 @@ func TestEventsOfAnUnresponsiveNode(t *testing.T) {
 					w.WantEvents(&recorder)
 					w.Must(m.Extend(w.Context()))
 					if failed := recorder.Take(); len(failed) != 3 || failed[0].Kind != redlatch.NodeFailed || failed[0].Node != 1 || !errors.Is(failed[0].Err, pool.ErrNoAnswer) {
-						t.Errorf("got the events %v", failed)
+						t.Errorf("got the events %v, want NodeFailed and two others", failed)
 					}
 					w.Must(m.Extend(w.Context()))
 				}
 				w.WantEvents(&recorder,
 					redlatch.Event{Kind: redlatch.Extended, HoldID: 1, Until: time.Now().Add(locktest.Validity)},
 					redlatch.Event{Kind: redlatch.Degraded, HoldID: 1, Err: pool.ErrNoAnswer})
-				w.Faulty[1].Thaw()
+				w.Faulty[1].Resume()
 				time.Sleep(2 * time.Second)
 				w.Must(m.Extend(w.Context()))
 				synctest.Wait()
@@ -159,7 +159,7 @@ func TestEventsOfAnUnresponsiveNode(t *testing.T) {
 					}
 				}
 				if recovered != 1 || degraded > 1 {
-					t.Errorf("it recovered %d times, and then failed %d times", recovered, degraded)
+					t.Errorf("got %d NodeRecovered and %d Degraded, want 1 and at most 1", recovered, degraded)
 				}
 				w.Must(m.Unlock(w.Context()))
 			})
@@ -167,7 +167,7 @@ func TestEventsOfAnUnresponsiveNode(t *testing.T) {
 	}
 }
 
-// If no node responds, the call reports all of them when the node timeout has passed, whatever the driver does.
+// If no node responds, the hooks receive NodeFailed for every node after the node timeout. This works with any driver.
 func TestEventsWhenAllNodesAreUnresponsive(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{1, 3} {
@@ -190,7 +190,7 @@ func TestEventsWhenAllNodesAreUnresponsive(t *testing.T) {
 						}
 					}
 					if failed != n || refused != 1 {
-						t.Errorf("%d nodes failed and %d calls, want %d and 1", failed, refused, n)
+						t.Errorf("got %d NodeFailed and %d AcquireFailed, want %d and 1", failed, refused, n)
 					}
 				})
 			})
@@ -198,9 +198,9 @@ func TestEventsWhenAllNodesAreUnresponsive(t *testing.T) {
 	}
 }
 
-// A node has not failed if the caller's context was cancelled before the node answered, or if there was nothing to
-// ask it.
-func TestCancelledCallsAreNoNodeFailures(t *testing.T) {
+// If the caller's context was cancelled before a node answered, the node has not failed, and the hooks do not receive
+// NodeFailed. The same applies if there was nothing to send.
+func TestCancelledCallsAreNotNodeFailures(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
 		m := w.NewMutex(redlatch.WithHooks(recorder.Hook))
@@ -214,7 +214,7 @@ func TestCancelledCallsAreNoNodeFailures(t *testing.T) {
 		w.WantErr(m.Lock(ctx), context.DeadlineExceeded)
 		w.Must(m.Lock(w.Context()))
 		w.Must(m.Unlock(w.Context()))
-		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotHeld) // sends nothing, since no node has the key
+		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotHeld) // sends nothing, because no node has the key
 		for _, e := range recorder.Take() {
 			if e.Kind == redlatch.NodeFailed || e.Kind == redlatch.NodeRecovered || e.Kind == redlatch.Degraded {
 				t.Error(locktest.Describe(e))
@@ -223,8 +223,7 @@ func TestCancelledCallsAreNoNodeFailures(t *testing.T) {
 	})
 }
 
-// Failures and recoveries of a node are reported in turn, even if the node changes while a hook runs, and the hook
-// may use the node.
+// Failures and recoveries of a node are reported alternately, even if the state of the node changes while a hook runs.
 func TestNodeEventsAlternate(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -263,7 +262,7 @@ func TestNodeEventsAlternate(t *testing.T) {
 	})
 }
 
-// A failure that a mutex without hooks has met is reported by the next mutex with hooks.
+// If a node fails during a call without hooks, the next call with hooks reports the failure.
 func TestNodeEventsNeedHooks(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -278,12 +277,12 @@ func TestNodeEventsNeedHooks(t *testing.T) {
 			}
 		}
 		if failed != 1 {
-			t.Errorf("it failed %d times, want once", failed)
+			t.Errorf("got %d NodeFailed, want 1", failed)
 		}
 	})
 }
 
-// A call that has failed is not reported as degraded too.
+// If a call fails, its hooks receive the failure of the call, but not Degraded.
 func TestFailedCallsAreNotDegraded(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -305,7 +304,7 @@ func TestFailedCallsAreNotDegraded(t *testing.T) {
 	})
 }
 
-// The failure of a node is reported before the failure of the call, even if a hook is slow.
+// The hooks receive NodeFailed before AcquireFailed, even if a hook is slow.
 func TestNodeEventPrecedesItsConsequence(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -320,14 +319,14 @@ func TestNodeEventPrecedesItsConsequence(t *testing.T) {
 		w.WantErr(w.NewMutex(redlatch.WithHooks(slow, recorder.Hook)).TryLock(w.Context()), locktest.ErrDown)
 		events := recorder.Take()
 		if last := events[len(events)-1]; last.Kind != redlatch.AcquireFailed || len(events) != len(w.Nodes)+1 {
-			t.Errorf("got the events %v", events)
+			t.Errorf("got the events %v, want NodeFailed for each node, and then AcquireFailed", events)
 		}
 	})
 }
 
-// An acquire that is not sent, since an earlier lock of its value is still being released, is no failure of the
-// node.
-func TestPendingReleaseIsNoNodeFailure(t *testing.T) {
+// An acquire is not sent if an earlier lock with the same value is still being released. The hooks then do not receive
+// NodeFailed, because the node has not failed.
+func TestPendingReleaseIsNotANodeFailure(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		var recorder locktest.Recorder
 		m := w.NewMutex(locktest.WithOneValue(), redlatch.WithHooks(recorder.Hook), locktest.WithGenValueFunc(func() (string, error) { return "one", nil }))
@@ -338,7 +337,7 @@ func TestPendingReleaseIsNoNodeFailure(t *testing.T) {
 		w.WantEvents(&recorder, redlatch.Event{Kind: redlatch.NodeFailed, Err: locktest.ErrDown}, redlatch.Event{Kind: redlatch.ReleaseFailed, HoldID: 1, Held: 1, Err: locktest.ErrDown})
 		w.Faulty[0].Refuse(nil)
 		w.Must(w.Locker.NewMutex("another", redlatch.WithHooks(recorder.Hook)).Lock(w.Context()))
-		recorder.Take() // among others NodeRecovered
+		recorder.Take() // includes NodeRecovered
 		w.Faulty[0].Delay(50*time.Millisecond, 50*time.Millisecond)
 		time.Sleep(75 * time.Millisecond) // the pending release is under way
 		w.Faulty[0].Delay(0, 0)
@@ -351,8 +350,8 @@ func TestPendingReleaseIsNoNodeFailure(t *testing.T) {
 	})
 }
 
-// A node that refuses one operation and serves another has not recovered. If the node did not answer at all, or
-// refused every operation for a while, any answer shows that it has recovered.
+// If a node refuses one operation, it has not recovered when it serves another operation. But if it did not answer at
+// all, or temporarily refused every operation, it has recovered as soon as it serves any operation.
 func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder
@@ -390,7 +389,7 @@ func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
 	})
 }
 
-// A node that issues no fencing tokens has not recovered when it serves another operation.
+// If a node cannot issue a fencing token, it has failed. It has not recovered when it serves another operation.
 func TestNodeWithoutFencingTokensHasNotRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder

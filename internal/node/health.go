@@ -11,8 +11,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Unanswered reports whether err means that a node has not answered in time. Refusals, broken connections and
-// the like are answers.
+// Unanswered reports whether err means that a node has not answered in time. It returns false for error replies and
+// broken connections.
 func Unanswered(err error) bool {
 	if err == nil {
 		return false
@@ -23,7 +23,7 @@ func Unanswered(err error) bool {
 		errors.As(err, &network) && network.Timeout()
 }
 
-// Refused reports whether err is a refusal, in the server's words.
+// Refused reports whether the server has replied with an error.
 func Refused(err error) bool {
 	if err == nil {
 		return false
@@ -32,39 +32,42 @@ func Refused(err error) bool {
 	return errors.As(err, &refusal)
 }
 
-// refusedWith reports whether err is a refusal that contains a text, in lower case.
+// refusedWith reports whether err is an error reply that contains the given text. The text must be in lower case, but
+// the reply need not be.
 func refusedWith(err error, text string) bool {
 	var refusal *pool.ServerError
 	return errors.As(err, &refusal) && strings.Contains(strings.ToLower(refusal.Message), text)
 }
 
-// Nothing reports whether a request that has failed with err has had no effect: it was not sent, or the server refuses all such
-// requests. Another refusal is no proof, because a proxy may refuse a command after its server has run it.
-func Nothing(err error) bool {
-	_, lasting := pool.Remedy(err)
-	return lasting || errors.Is(err, pool.ErrNotSent)
+// NoEffect reports whether a request that has failed with err certainly had no effect. This is the case if the request
+// was not sent, or if the server refuses all such requests. Other error replies do not prove this, because a proxy can
+// return an error after its server has run the command.
+func NoEffect(err error) bool {
+	_, permanent := pool.Remedy(err)
+	return permanent || errors.Is(err, pool.ErrNotSent)
 }
 
-// ErrNoVote is matched by the error of a node that has set the lock's key, but not as it was asked to: without
-// a fencing token, or without the restart guard. So the node has no vote.
-var ErrNoVote = errors.New("has the key, but no vote")
+// ErrNoVote is matched by the error of a node whose vote does not count. Such a node has served a request, but does not
+// support a feature that the request requires, such as a fencing token.
+var ErrNoVote = errors.New("the vote of this server does not count")
 
-// A health is what was last reported of a node: that it fails, or that it works.
+// A health records whether a node works, and which state was last reported.
 type health struct {
 	failing atomic.Bool // err is not nil; written under mu
 
 	mu        sync.Mutex
-	err       error   // what the node has last failed with; nil if it works; guarded by mu
-	op        pool.Op // what the node did last, or failed to do; guarded by mu
+	err       error   // the latest error of the node; nil if it works; guarded by mu
+	op        pool.Op // the operation that has led to err; guarded by mu
 	reported  bool    // the last report was a failure; guarded by mu
-	reporting bool    // a goroutine reports, also what changes meanwhile; guarded by mu
+	reporting bool    // a goroutine is calling report, and will also report later changes; guarded by mu
 }
 
-// Observe notes the outcome of op, which is nil if the node has served it. If the node has begun to fail, or has
-// recovered, Observe calls report with the error, or with nil: once for each change, one change after the other.
+// Observe records the result of op. The argument err is nil if the node has served the request. If the node has begun
+// to fail, Observe calls report with the error. If the node has recovered, Observe calls report with nil. Each change
+// is reported once, and two calls of report never run at the same time.
 //
-// A node that refuses one operation and serves another is still failing, unless it refused all of them for a
-// while.
+// A node that refuses one operation and serves another is still failing. But if it has temporarily refused all
+// operations, it has recovered as soon as it serves one.
 func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
 	h := &n.health
 	if err == nil && !h.failing.Load() {
@@ -88,19 +91,20 @@ func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
 	}
 }
 
-// unlocked calls report with mu not locked. The caller holds it.
+// unlocked calls report while mu is unlocked. The caller holds mu.
 func (h *health) unlocked(report func(error), err error) {
 	h.mu.Unlock()
 	defer h.mu.Lock()
 	report(err)
 }
 
-// busy reports whether the server refuses every operation for a while: it loads its data, or runs a long script.
+// busy reports whether err shows that the server temporarily refuses all operations, because it is loading its data or
+// running a long script.
 func busy(err error) bool {
 	return refusedWith(err, "loading") || refusedWith(err, "busy ")
 }
 
-// Failure returns the error with which the node fails, as far as Observe was told, or nil if it works.
+// Failure returns the latest error that Observe has recorded, or nil if the node works.
 func (n *Node) Failure() error {
 	h := &n.health
 	if !h.failing.Load() {

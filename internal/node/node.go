@@ -1,7 +1,6 @@
-// Package node is one server as all locks of a Locker see it: whether it answers, and which releases
-// are pending there.
+// Package node sends requests to one lock server. It records whether the server answers, and retries pending releases.
 //
-// Its invariant: whatever a request may have set on the server is released, or has expired.
+// Invariant: every key that a request may have set on the server is released, or has expired.
 package node
 
 import (
@@ -18,66 +17,65 @@ import (
 )
 
 const (
-	// A node that no call has wanted to ask for this long is no longer taken for unresponsive: the next
-	// call asks it like any other node.
-	remembered = time.Second
+	// If no call has needed an unresponsive node for unresponsiveTTL, the node no longer counts as unresponsive. The
+	// next call sends a request to it, as to any other node.
+	unresponsiveTTL = time.Second
 
-	// A node is slow if at least minAsked requests are under way there, and the first of them has been
-	// for longer than minSlow, and for slowFactor times as long as an answer usually takes.
+	// A node is slow if at least minAsked requests are under way, and the oldest of them has taken unusually long. This
+	// means longer than minSlow, and longer than slowFactor times the average duration of a request.
 	minAsked   = 8
 	minSlow    = 5 * time.Millisecond
 	slowFactor = 8
 
-	// maxOverdue is how many requests may become overdue at the only node of a Locker, without an answer to
-	// any request, before it is asked no more.
+	// If a Locker has only one node, the node counts as unresponsive after maxOverdue requests in a row have timed out.
 	maxOverdue = 16
 )
 
-// A Node is one pool as all mutexes of a Locker see it. It may be used by several goroutines at once.
+// A Node sends requests to one lock server. All mutexes of a Locker share its Nodes. A Node is safe for concurrent use.
 //
-// A node that has not answered a request in time is unresponsive. Calls do not ask it, so that no round
-// waits for it, and neither goroutines nor connections nor keys pile up there. Instead one goroutine
-// maintains the node: it sends one probe at a time, which changes nothing, and retries the pending
-// releases. The goroutine starts when there is something to do and ends when there is nothing.
+// A node is unresponsive if it has not answered a request in time. Calls send no requests to such a node, so they do
+// not wait for it, and no goroutines, connections or keys accumulate. Instead, one goroutine maintains the node. It
+// sends one probe at a time, and retries pending releases. A probe changes nothing on the server. The goroutine ends
+// when there is no more work.
 //
-// Before the node timeout has shown that a node is unresponsive, it is slow as soon as several requests
-// wait there. Calls do not ask a slow node either if the other nodes can decide without it.
+// A node is slow if several requests wait unusually long for its answers. This shows a problem before the node timeout
+// has passed. Calls send no requests to a slow node if the other nodes are enough for a quorum.
 type Node struct {
 	pool    pool.Pool
-	bounded bool         // its pool always returns in time
-	only    bool         // the only node of its Locker: it is asked as long as that leaves little behind
+	bounded bool         // the pool always returns in time
+	only    bool         // the Locker has no other node: see maxOverdue
 	queue   atomic.Int32 // a QueueState
 
 	served   atomic.Bool // the node has answered a request
 	scripted atomic.Bool // the node has run a script
 
-	// Notifies means that the node notifies waiters which it has handed a lock.
+	// Notifies means that the node notifies waiting clients of this process when it hands a lock to them.
 	Notifies atomic.Bool
 
 	mu           sync.Mutex
-	asked        []inquiry     // requests under way, the earliest first; guarded by mu
-	overdue      int           // requests that have become overdue since the last answer, and are no longer in asked; guarded by mu
-	watched      bool          // a timer will look for overdue requests; guarded by mu
-	usual        time.Duration // a moving average of how long an answer takes; guarded by mu
-	unresponsive time.Time     // since when the node has not answered; zero if it answers; guarded by mu
-	probe        pool.Request  // sent to an unresponsive node; guarded by mu
-	wanted       time.Time     // when a call last wanted to ask the unresponsive node; guarded by mu
-	releases     []release     // pending; guarded by mu
-	sending      *release      // the pending release that is being sent; guarded by mu
-	maintained   bool          // the goroutine runs; guarded by mu
-	done         []done        // the latest releases that were confirmed; guarded by mu
-	oldest       int           // where the next one goes once done is full; guarded by mu
-	pending      atomic.Bool   // releases is not empty, or sending is not nil; written under mu
+	active       []activeRequest    // requests under way, the earliest first; guarded by mu
+	overdue      int                // how many requests have timed out since the last answer; guarded by mu
+	watched      bool               // a timer is set that will check for overdue requests; guarded by mu
+	latency      time.Duration      // a moving average of how long an answer takes; guarded by mu
+	unresponsive time.Time          // when the node stopped answering; zero if it answers; guarded by mu
+	probe        pool.Request       // sent to an unresponsive node; guarded by mu
+	wanted       time.Time          // when a call last needed the node while it was unresponsive; guarded by mu
+	releases     []release          // pending; guarded by mu
+	sending      *release           // the pending release that is being sent; guarded by mu
+	maintained   bool               // the goroutine that maintains the node is running; guarded by mu
+	confirmed    []confirmedRelease // the latest confirmed releases; guarded by mu
+	oldest       int                // the index of the oldest confirmed release, once confirmed is full; guarded by mu
+	pending      atomic.Bool        // releases is not empty, or sending is not nil; written under mu
 
 	health health
 
-	wake chan struct{} // tells the goroutine of a new pending release; holds one such message
+	wake chan struct{} // signals a new pending release to the maintaining goroutine; has room for one signal
 
 	background *tasks.Group
 }
 
-// A QueueState tells whether a node keeps wait queues. That is not known of a Redis server before it has
-// answered a waiter: it may forbid the scripts.
+// A QueueState tells whether a node supports wait queues. A Redis server may forbid the scripts that implement them, so
+// the state is unknown until the node has answered a waiting client.
 type QueueState int32
 
 const (
@@ -86,14 +84,14 @@ const (
 	QueueMissing
 )
 
-// An inquiry is a request that is under way.
-type inquiry struct {
+// An activeRequest is a request that is under way.
+type activeRequest struct {
 	sent time.Time
 	req  pool.Request
 }
 
-// New returns the node behind p. Only means that the Locker has no other node. What the node does in the
-// background is a task of background.
+// New returns the Node for p. Pass true for only if the Locker has no other node. The node runs its background work in
+// the group background.
 func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 	n := &Node{pool: p, only: only, background: background, wake: make(chan struct{}, 1)}
 	if b, ok := p.(pool.Bounded); ok {
@@ -102,15 +100,18 @@ func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 	return n
 }
 
-// Pool returns the pool that the node was made from.
+// Pool returns the pool of the node.
 func (n *Node) Pool() pool.Pool { return n.pool }
 
-// Hopeless reports whether the node, which has failed with err, will not serve any request before the user changes something. A
-// node that has served this client is not hopeless, because rights are reloaded and passwords change. There are three exceptions:
-// a client that was closed, a client that knows no cluster, for which one server has some of the locks, and a node that has never
-// run a script, and may refuse all.
-func (n *Node) Hopeless(err error) bool {
-	if _, lasting := pool.Remedy(err); !lasting {
+// Permanent reports whether the node, which has returned err, will refuse all further requests until the user solves
+// the problem. If the node has served this client before, most problems are temporary, because an administrator may be
+// changing permissions or passwords. These problems are always permanent:
+//
+//   - The client was closed.
+//   - The client does not support clusters, but the server belongs to a cluster.
+//   - The server forbids scripts, and has never run a script for this client.
+func (n *Node) Permanent(err error) bool {
+	if _, permanent := pool.Remedy(err); !permanent {
 		return false
 	}
 	return !n.served.Load() || errors.Is(err, pool.ErrClientClosed) || refusedWith(err, "moved ") ||
@@ -120,11 +121,11 @@ func (n *Node) Hopeless(err error) bool {
 // Bounded reports whether Ask always returns in time.
 func (n *Node) Bounded() bool { return n.bounded }
 
-// Queue tells whether the node keeps wait queues, as far as that is known.
+// Queue reports whether the node supports wait queues, as far as this is known.
 func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
-// Ask sends req and returns the answer, as a [pool.Pool] does. No pending release of the same value
-// deletes what an acquire sets.
+// Ask sends req and returns the answer, like the method Ask of a [pool.Pool]. If req is an acquire, Ask suspends
+// pending releases of the same value, so that they do not delete the new key.
 func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if !n.pending.Load() {
 		return n.send(ctx, req)
@@ -135,12 +136,12 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	a, err := n.send(ctx, req)
 	won := req.Op == pool.Acquire && err == nil && a.State == pool.Yes
 	if req.Op == pool.Release || req.Op == pool.Acquire && !won {
-		n.resume(req) // now, so that they do not take the lock from its own release
+		n.resume(req) // before this request, a pending release could have deleted the lock's key
 	}
 	return a, err
 }
 
-// send sends req, and notes whether the node keeps wait queues.
+// send sends req, and records whether the node supports wait queues.
 func (n *Node) send(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	a, err := n.observe(ctx, req)
 	if err == nil && !n.scripted.Load() {
@@ -151,15 +152,15 @@ func (n *Node) send(ctx context.Context, req pool.Request) (pool.Answer, error) 
 	case !req.Wait || err != nil:
 	case a.Place != 0:
 		n.queue.Store(int32(QueueKept))
-	default: // a node that has kept queues refuses them for the moment
+	default: // if the node has supported queues before, it refuses them only temporarily
 		n.queue.CompareAndSwap(int32(QueueUnknown), int32(QueueMissing))
 	}
 	return a, err
 }
 
-// observe sends req, and notes whether the node answers in time.
+// observe sends req, and records whether the node answers in time.
 func (n *Node) observe(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if n.only && n.bounded { // no call decides anything by its health
+	if n.only && n.bounded { // calls use this node whether it is healthy or not
 		return n.pool.Ask(ctx, req)
 	}
 	start := n.begin(req)
@@ -168,20 +169,20 @@ func (n *Node) observe(ctx context.Context, req pool.Request) (pool.Answer, erro
 	return a, err
 }
 
-// begin notes that req is being sent, and returns the time.
+// begin records that req is being sent, and returns the time.
 func (n *Node) begin(req pool.Request) time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	n.asked = append(n.asked, inquiry{now, req})
+	n.active = append(n.active, activeRequest{now, req})
 	if !n.bounded && !n.watched {
 		n.watch(req.Timeout)
 	}
 	return now
 }
 
-// watch looks for overdue requests after the given time, and as long as requests are under way. One timer
-// serves all requests, and answers do not stop it. The caller holds mu.
+// watch checks for overdue requests after the given time. It repeats the check as long as requests are under way. One
+// timer serves all requests, and continues to run when an answer arrives. The caller holds mu.
 func (n *Node) watch(after time.Duration) {
 	n.watched = true
 	time.AfterFunc(after, func() {
@@ -190,23 +191,23 @@ func (n *Node) watch(after time.Duration) {
 		n.watched = false
 		now := time.Now()
 		n.expire(now)
-		if len(n.asked) > 0 {
-			n.watch(max(0, n.asked[0].req.Timeout-now.Sub(n.asked[0].sent)))
+		if len(n.active) > 0 {
+			n.watch(max(0, n.active[0].req.Timeout-now.Sub(n.active[0].sent)))
 		}
 	})
 }
 
-// end notes that req, which was sent at start, is no longer under way.
+// end records the result of req, which was sent at start.
 func (n *Node) end(start time.Time, req pool.Request, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if i := slices.Index(n.asked, inquiry{start, req}); i >= 0 {
-		n.asked = slices.Delete(n.asked, i, i+1)
+	if i := slices.Index(n.active, activeRequest{start, req}); i >= 0 {
+		n.active = slices.Delete(n.active, i, i+1)
 	}
 	now := time.Now()
 	if err == nil {
 		n.overdue = 0
-		n.usual += (now.Sub(start) - n.usual) / slowFactor
+		n.latency += (now.Sub(start) - n.latency) / slowFactor
 	}
 	if Unanswered(err) {
 		n.noAnswer(now, req)
@@ -218,27 +219,27 @@ func (n *Node) Condition(now time.Time) (unresponsive, slow bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.expire(now)
-	slow = len(n.asked) >= minAsked && now.Sub(n.asked[0].sent) > max(minSlow, slowFactor*n.usual)
+	slow = len(n.active) >= minAsked && now.Sub(n.active[0].sent) > max(minSlow, slowFactor*n.latency)
 	return !n.unresponsive.IsZero(), slow
 }
 
-// expire notes that the node has not answered requests whose timeout is over. A pool that is not bounded
-// reports that late, or never. The caller holds mu.
+// expire finds requests whose timeout has passed, and records that the node has not answered them. If a pool is not
+// bounded, it may report a timeout late, or never. The caller holds mu.
 func (n *Node) expire(now time.Time) {
 	if n.bounded {
 		return
 	}
-	n.asked = slices.DeleteFunc(n.asked, func(i inquiry) bool {
-		over := now.Sub(i.sent) >= i.req.Timeout
+	n.active = slices.DeleteFunc(n.active, func(r activeRequest) bool {
+		over := now.Sub(r.sent) >= r.req.Timeout
 		if over {
 			n.overdue++
-			n.noAnswer(now, i.req)
+			n.noAnswer(now, r.req)
 		}
 		return over
 	})
 }
 
-// noAnswer notes that the node has not answered req. The caller holds mu.
+// noAnswer records that the node has not answered req in time. The caller holds mu.
 func (n *Node) noAnswer(now time.Time, req pool.Request) {
 	n.wanted = now
 	if !n.unresponsive.IsZero() || n.only && n.overdue < maxOverdue {
@@ -250,8 +251,8 @@ func (n *Node) noAnswer(now time.Time, req pool.Request) {
 	n.maintain()
 }
 
-// Unavailable returns nil if calls may ask the node, and an error that says why not if they may not. It is
-// the error of a request that was not sent.
+// Unavailable returns nil if calls may send requests to the node. Otherwise, it returns the reason, as an error that
+// matches [pool.ErrNotSent].
 func (n *Node) Unavailable() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -265,7 +266,7 @@ func (n *Node) Unavailable() error {
 	return pool.NotSent(fmt.Errorf("%w for %v: the node is asked again after it has answered a probe", pool.ErrNoAnswer, now.Sub(n.unresponsive).Round(time.Millisecond)))
 }
 
-// maintain makes sure that the goroutine runs which maintains the node. The caller holds mu.
+// maintain starts the goroutine that maintains the node, unless this goroutine is already running. The caller holds mu.
 func (n *Node) maintain() {
 	if n.maintained {
 		return
@@ -295,13 +296,13 @@ func (n *Node) pause(wait time.Duration) {
 	}
 }
 
-// step sends the one request that is due. It returns how long to wait before the next step, and whether
-// there is one.
+// step sends the probe or the pending release that is due, if any. It returns how long to wait before the next step,
+// and whether there is a next step.
 func (n *Node) step() (wait time.Duration, more bool) {
 	n.mu.Lock()
 	now := time.Now()
 	n.dropExpired(now)
-	if !n.unresponsive.IsZero() && len(n.releases) == 0 && now.Sub(n.wanted) > remembered {
+	if !n.unresponsive.IsZero() && len(n.releases) == 0 && now.Sub(n.wanted) > unresponsiveTTL {
 		n.unresponsive = time.Time{}
 	}
 	if !n.unresponsive.IsZero() {
@@ -332,7 +333,7 @@ func (n *Node) sendProbe(probe pool.Request) time.Duration {
 	start := time.Now()
 	_, err := n.pool.Ask(context.Background(), probe)
 	if Unanswered(err) {
-		return minBackoff - time.Since(start) // Ask may have returned at once
+		return minBackoff - time.Since(start) // Ask may have returned early
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -10,63 +10,66 @@ import (
 )
 
 const (
-	// A release that has failed is retried after minBackoff, and then after twice as long each time, up to
-	// maxBackoff.
+	// A failed release is retried after minBackoff. The delay doubles with each failure, up to maxBackoff.
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
 
-	// An acquire that a node has not answered may take effect when the node recovers, and its key then
-	// lasts for the expiry. So the release stays pending as long as the node is unresponsive, but no longer
-	// than this.
+	// A node may run an unanswered acquire when it recovers. The new key then lasts for the whole expiry. So the
+	// release stays pending while the node is unresponsive, but it is dropped when maxUnresponsive has passed after the
+	// expiry.
 	maxUnresponsive = time.Minute
 
-	// Reordered is how soon an acquire takes effect that its release has overtaken.
+	// A release can overtake its acquire on the way to the server. Reordered is the longest possible delay of the
+	// acquire in this case.
 	Reordered = 5 * time.Millisecond
 
-	// maxReleases is how many pending releases are kept for a node. Keys beyond that expire by themselves.
+	// maxReleases is the maximum number of pending releases for a node. If there are more, the oldest release is
+	// dropped, and its key remains until it expires.
 	maxReleases = 1024
 )
 
-// Confirmations is how often a node has to confirm that a key is gone before the key counts as released.
+// Confirmations is how many times a node must confirm that a key is gone before the key counts as released.
 type Confirmations int
 
 const (
 	// Once is enough if the node has answered the acquire.
 	Once Confirmations = 1
-	// Thrice is needed if the node has not answered the acquire, which may take effect after the first
-	// release: soon if the release has overtaken it, or after a node timeout if the node was slow.
+	// Thrice is needed if the node has not answered the acquire. In this case, the node may run the acquire after the
+	// first release. This happens soon if the release has overtaken the acquire, or up to a node timeout later if the
+	// node is slow.
 	Thrice Confirmations = 3
 )
 
-// A release is one that the node has not confirmed.
+// A release is a pending release: the node has not confirmed it yet.
 type release struct {
 	req     pool.Request
-	due     time.Time     // it is not sent before
-	until   time.Time     // the key has expired then; expired tells whether the release is still sent
-	last    time.Time     // until is not postponed beyond this
-	backoff time.Duration // how long the last failure has delayed it
-	times   Confirmations // still needed
+	due     time.Time     // when to send it
+	until   time.Time     // when the key must have expired; see the method expired
+	last    time.Time     // when the release is dropped in any case
+	backoff time.Duration // the delay after the latest failure
+	times   Confirmations // how many confirmations are still needed
 
-	// suspended means that the value is being acquired again, or has been. So the key must not be released
-	// on behalf of an earlier acquire.
+	// suspended means that the release is not retried now. A client has acquired a new lock with the same value, or is
+	// trying to, and the release must not delete the new key.
 	suspended bool
 }
 
-// expired reports whether the release has become superfluous, or has failed for too long.
+// expired reports whether the release is no longer needed, or has failed for too long.
 func (r *release) expired(now time.Time, unresponsive bool) bool {
 	// The node may still run the acquire when it recovers.
 	hangs := unresponsive && r.times > Once
-	// A place in the wait queue lasts longer than the key, and the release may have had to wait for many others.
+	// The release must also remove the client from the wait queue, which lasts longer than the key. Other pending
+	// releases may have delayed this release.
 	late := r.req.Again && r.backoff < maxBackoff
 	return !now.Before(r.last) || !now.Before(r.until) && !hangs && !late
 }
 
-func (r *release) of(req pool.Request) bool {
+func (r *release) matches(req pool.Request) bool {
 	return r.req.Name == req.Name && r.req.Value == req.Value
 }
 
-// before reports whether the release is sent before another one: by the time when it is due, and at the same
-// time by an order that does not depend on which call came first.
+// before reports whether r must be sent before the other release. If both are due at the same time, the release with
+// the lower value is sent first. So the order does not depend on the order of the calls.
 func (r *release) before(other *release) bool {
 	if c := r.due.Compare(other.due); c != 0 {
 		return c < 0
@@ -74,16 +77,16 @@ func (r *release) before(other *release) bool {
 	return r.req.Value < other.req.Value
 }
 
-// merge makes the release stand for an earlier one with the same request as well.
+// merge combines the release with an earlier release that has the same request.
 func (r *release) merge(earlier release) {
 	r.req.Reused, r.times = true, max(r.times, earlier.times)
 }
 
-// ErrReleasing is the error of an acquire that is not sent while a release of the same value is.
-var ErrReleasing = pool.NotSent(errors.New("not asked, since an earlier lock of the same value is still being released there"))
+// ErrReleasing is the error of an acquire that is not sent, because a release of the same value is being sent.
+var ErrReleasing = pool.NotSent(errors.New("not asked: an earlier lock with the same value is still being released on this server"))
 
-// Release sends req in the background: after the given time, as soon as the node can be reached, and until the
-// node has confirmed it as often as needed, or the key has expired.
+// Release sends req in the background when the given delay has passed, and the node can be reached. It repeats req
+// until the node has confirmed the release the given number of times, or the key has expired.
 func (n *Node) Release(req pool.Request, times Confirmations, after time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -91,11 +94,11 @@ func (n *Node) Release(req pool.Request, times Confirmations, after time.Duratio
 	r := release{
 		req:   req,
 		due:   now.Add(after),
-		until: now.Add(req.Expiry).Add(remembered), // the sum may be more than a Duration holds
+		until: now.Add(req.Expiry).Add(unresponsiveTTL), // two additions, because Expiry plus TTL could overflow
 		last:  now.Add(req.Expiry).Add(maxUnresponsive),
 		times: times,
 	}
-	if i := n.sameRelease(r); i >= 0 { // else a client that retries one value would add more and more
+	if i := n.sameRelease(r); i >= 0 { // otherwise, retries with the same value would add more and more releases
 		r.merge(n.releases[i])
 		n.releases = slices.Delete(n.releases, i, i+1)
 	}
@@ -104,15 +107,15 @@ func (n *Node) Release(req pool.Request, times Confirmations, after time.Duratio
 	}
 	n.releases = append(n.releases, r)
 	n.pending.Store(true)
-	n.remind()
+	n.wakeMaintainer()
 }
 
-// remind has the goroutine look at the pending releases. The caller holds mu.
-func (n *Node) remind() {
+// wakeMaintainer makes the goroutine that maintains the node check the pending releases. The caller holds mu.
+func (n *Node) wakeMaintainer() {
 	n.maintain()
 	select {
 	case n.wake <- struct{}{}:
-	default: // it will look anyway
+	default: // a signal is already waiting
 	}
 }
 
@@ -135,18 +138,17 @@ func (n *Node) nextRelease() int {
 	return next
 }
 
-// dropExpired removes the releases that have become superfluous. The caller holds mu.
+// dropExpired removes the releases that are no longer needed, or have failed for too long. The caller holds mu.
 func (n *Node) dropExpired(now time.Time) {
 	n.releases = slices.DeleteFunc(n.releases, func(r release) bool { return r.expired(now, !n.unresponsive.IsZero()) })
 	n.pending.Store(len(n.releases) > 0)
 }
 
-// postpone extends the time in which releases are sent that may be needed after the key has expired. The
-// caller holds mu.
+// postpone keeps releases pending for longer if their acquires may still take effect. The caller holds mu.
 func (n *Node) postpone(now time.Time) {
 	for i := range n.releases {
 		if r := &n.releases[i]; r.times > Once {
-			r.until = now.Add(r.req.Expiry).Add(remembered)
+			r.until = now.Add(r.req.Expiry).Add(unresponsiveTTL)
 		}
 	}
 }
@@ -156,11 +158,11 @@ func (n *Node) postpone(now time.Time) {
 func (n *Node) suspend(req pool.Request) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.sending != nil && n.sending.of(req) {
+	if n.sending != nil && n.sending.matches(req) {
 		return false
 	}
 	for i := range n.releases {
-		n.releases[i].suspended = n.releases[i].suspended || n.releases[i].of(req)
+		n.releases[i].suspended = n.releases[i].suspended || n.releases[i].matches(req)
 	}
 	return true
 }
@@ -170,22 +172,22 @@ func (n *Node) resume(req pool.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i := range n.releases {
-		n.releases[i].suspended = n.releases[i].suspended && !n.releases[i].of(req)
+		n.releases[i].suspended = n.releases[i].suspended && !n.releases[i].matches(req)
 	}
-	n.remind()
+	n.wakeMaintainer()
 }
 
-// retry sends a pending release, and keeps it if that did not settle it.
+// retry sends a pending release. If the release is not complete after that, it stays pending.
 func (n *Node) retry(r release) {
 	a, err := n.send(context.Background(), r.req)
 	now := time.Now()
-	settled := r.settle(a, err, now) || n.Hopeless(err)
+	complete := r.recordAnswer(a, err, now) || n.Permanent(err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.sending = nil
-	if i := n.sameRelease(r); !settled && i >= 0 { // another call has added it meanwhile
+	if i := n.sameRelease(r); !complete && i >= 0 { // another call has added the same release meanwhile
 		n.releases[i].merge(r)
-	} else if !settled {
+	} else if !complete {
 		n.releases = append(n.releases, r)
 	}
 	if Unanswered(err) { // every request that the node has not answered may still take effect
@@ -194,12 +196,12 @@ func (n *Node) retry(r release) {
 	n.pending.Store(len(n.releases) > 0)
 }
 
-// settle notes how the node has answered the release, and reports whether that has settled it. If not, the
-// release is due again later.
-func (r *release) settle(a pool.Answer, err error, now time.Time) bool {
+// recordAnswer records how the node has answered the release, and reports whether the release is complete. If the
+// release is not complete, recordAnswer also sets the time of the next attempt.
+func (r *release) recordAnswer(a pool.Answer, err error, now time.Time) bool {
 	soon := min(Reordered, r.req.Timeout)
 	switch {
-	case err != nil || a.Queued: // a server may refuse for a while: it is loading, or busy, or not yet a master
+	case err != nil || a.Queued: // the server may be loading, busy, or not yet a master
 		r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
 		r.due = now.Add(r.backoff)
 		return false

@@ -18,10 +18,11 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// An acquire that an unresponsive node has received takes effect when the node recovers. Its key is released then,
-// even if the node serves the release before the acquire.
+// If an unresponsive node has received an acquire, it sets the key when it recovers. The key is then released, even if
+// the node runs the release before the acquire.
 func TestLockIsReleasedWhenItsNodeRecovers(t *testing.T) {
-	// The longest are longer than the expiry: but a key that the node sets when it recovers lasts from then on.
+	// Some of these durations are longer than the expiry. They matter because the expiry begins only when the node sets
+	// the key.
 	for _, hang := range []time.Duration{time.Millisecond, 500 * time.Millisecond, 2 * time.Second, 7 * time.Second, 12 * time.Second, time.Minute} {
 		t.Run(hang.String(), func(t *testing.T) {
 			locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -33,11 +34,11 @@ func TestLockIsReleasedWhenItsNodeRecovers(t *testing.T) {
 				start := time.Now()
 				w.WantErr(w.NewMutex().TryLock(ctx), context.DeadlineExceeded)
 				if got := time.Since(start); got != 300*time.Millisecond {
-					w.Errorf("it took %v, want the context's 300ms", got)
+					w.Errorf("TryLock took %v, want the context's 300ms", got)
 				}
 				time.Sleep(hang)
 				for _, faulty := range w.Faulty {
-					faulty.Thaw()
+					faulty.Resume()
 				}
 				time.Sleep(time.Second)
 				w.WantNoKeys()
@@ -61,7 +62,7 @@ func TestManyLocksAreReleasedWhenTheirNodeRecovers(t *testing.T) {
 		group.Wait()
 		time.Sleep(30 * time.Second)
 		for _, faulty := range w.Faulty {
-			faulty.Thaw()
+			faulty.Resume()
 		}
 		time.Sleep(time.Second)
 		for i, node := range w.Nodes {
@@ -72,7 +73,7 @@ func TestManyLocksAreReleasedWhenTheirNodeRecovers(t *testing.T) {
 	})
 }
 
-// If a node stays unresponsive, its pending releases are dropped after a while.
+// If a node stays unresponsive, its pending releases are dropped a minute after the expiry.
 func TestReleasesAreDroppedIfTheNodeDoesNotRecover(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -92,13 +93,13 @@ func TestReleasesAreDroppedIfTheNodeDoesNotRecover(t *testing.T) {
 	})
 }
 
-// A Lock that fails by the node timeout leaves no keys when the nodes recover.
+// If Lock fails because no node has answered in time, no keys are left after the nodes have recovered.
 func TestLockIsReleasedAfterTheNodeTimeout(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
 			faulty.Hang()
 		}
-		w.Took(locktest.NodeTimeout, func() {
+		w.WantDuration(locktest.NodeTimeout, func() {
 			err := w.NewMutex().TryLock(w.Context())
 			w.WantErr(err, redlatch.ErrNoQuorum, pool.ErrNoAnswer)
 			if errors.Is(err, context.DeadlineExceeded) {
@@ -107,14 +108,14 @@ func TestLockIsReleasedAfterTheNodeTimeout(t *testing.T) {
 		})
 		time.Sleep(2 * time.Second)
 		for _, faulty := range w.Faulty {
-			faulty.Thaw()
+			faulty.Resume()
 		}
 		time.Sleep(time.Second)
 		w.WantNoKeys()
 	})
 }
 
-// On a single node the release may overtake the acquire. So the release is repeated soon.
+// With a single node, the release can overtake the acquire. So the release is repeated soon.
 func TestOvertakingReleaseIsRepeatedSoon(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
@@ -134,7 +135,8 @@ func TestOvertakingReleaseIsRepeatedSoon(t *testing.T) {
 	})
 }
 
-// An acquire that takes effect after its release is released again: because it arrives late, or since its connection has broken.
+// An acquire can arrive at the node after its release, for example if its connection has broken. The lock is then
+// released again.
 func TestLateAcquireIsReleased(t *testing.T) {
 	for fault, inject := range map[string]func(*pooltest.Faulty){
 		"late":   func(f *pooltest.Faulty) { f.Delay(locktest.NodeTimeout+200*time.Millisecond, 0) },
@@ -151,14 +153,14 @@ func TestLateAcquireIsReleased(t *testing.T) {
 				w.Faulty[0].Delay(0, 0)
 				time.Sleep(2 * time.Second)
 				if got := w.Nodes[0].Keys()[locktest.Name]; got != "" {
-					w.Errorf("node 0 has the key %q", got)
+					w.Errorf("node 0 has the key %q, want none", got)
 				}
 			})
 		})
 	}
 }
 
-// An acquire whose reply was lost is released.
+// If the reply to an acquire is lost, the lock is released.
 func TestLockWithLostReplyIsReleased(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -170,7 +172,7 @@ func TestLockWithLostReplyIsReleased(t *testing.T) {
 	})
 }
 
-// An acquire with the longest possible expiry is released, too, if its reply was lost.
+// An acquire with the longest possible expiry is also released if its reply is lost.
 func TestLongestLockWithLostReplyIsReleased(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -182,7 +184,7 @@ func TestLongestLockWithLostReplyIsReleased(t *testing.T) {
 	})
 }
 
-// If no node can be reached, Unlock fails, and the release is retried in the background.
+// If Unlock can reach no node, it fails, and the release is retried in the background.
 func TestUnlockIsRetriedInTheBackground(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
@@ -200,7 +202,7 @@ func TestUnlockIsRetriedInTheBackground(t *testing.T) {
 	})
 }
 
-// A release that a busy server refuses is retried.
+// If a busy server refuses a release, the release is retried.
 func TestRefusedReleaseIsRetried(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -239,7 +241,7 @@ func TestRefusedReleaseIsRetried(t *testing.T) {
 	}
 }
 
-// A release that always fails is retried until the key has expired, and no longer.
+// A release that always fails is retried only until the key has expired.
 func TestReleaseIsRetriedUntilTheKeyExpires(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()

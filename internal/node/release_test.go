@@ -8,7 +8,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-func TestReleaseIsSettled(t *testing.T) {
+func TestReleaseIsComplete(t *testing.T) {
 	const ms, timeout = time.Millisecond, 400 * time.Millisecond
 	now := time.Now()
 	refused := errors.New("refused")
@@ -20,27 +20,27 @@ func TestReleaseIsSettled(t *testing.T) {
 		state   pool.State
 		err     error
 
-		settled bool
-		due     time.Duration // if it is not settled, when it is due again
-		left    Confirmations // and how many confirmations it needs then
+		complete bool
+		due      time.Duration // when the release is due again, if it is not complete
+		left     Confirmations // how many confirmations the release still needs
 	}{
 		{"one confirmation is enough if the node has answered the acquire", Once, false, 0, pool.Absent, nil, true, 0, 0},
-		{"a release that finds the key is settled", Thrice, false, 0, pool.Yes, nil, true, 0, 0},
+		{"a release that finds the key is complete", Thrice, false, 0, pool.Yes, nil, true, 0, 0},
 		{"a release that finds the key of one acquire is repeated soon for the others", Thrice, true, 0, pool.Yes, nil, false, 5 * ms, 3},
 		{"the first release without a key is repeated soon", Thrice, false, 0, pool.Absent, nil, false, 5 * ms, 2},
 		{"the second release without a key is repeated after the node timeout", 2, false, 0, pool.Absent, nil, false, timeout, 1},
-		{"the key of another client is as good as none", Thrice, false, 0, pool.Other, nil, false, 5 * ms, 2},
+		{"the key of another client counts as a missing key", Thrice, false, 0, pool.Other, nil, false, 5 * ms, 2},
 		{"a release that fails is repeated after 50 ms", Once, false, 0, 0, refused, false, 50 * ms, 1},
-		{"and then after twice as long", Once, false, 50 * ms, 0, refused, false, 100 * ms, 1},
-		{"but after a second at the latest", Thrice, false, 800 * ms, 0, refused, false, time.Second, 3},
+		{"the next repetition follows after twice as long", Once, false, 50 * ms, 0, refused, false, 100 * ms, 1},
+		{"a release that fails again and again is repeated after a second at the latest", Thrice, false, 800 * ms, 0, refused, false, time.Second, 3},
 	} {
 		r := release{req: pool.Request{Timeout: timeout, Reused: test.reused}, times: test.times, backoff: test.backoff}
-		settled := r.settle(pool.Answer{State: test.state}, test.err, now)
-		if settled != test.settled {
-			t.Errorf("%s: settled is %v, want %v", test.rule, settled, test.settled)
+		complete := r.recordAnswer(pool.Answer{State: test.state}, test.err, now)
+		if complete != test.complete {
+			t.Errorf("%s: complete is %v, want %v", test.rule, complete, test.complete)
 		}
-		if !settled && (r.due.Sub(now) != test.due || r.times != test.left) {
-			t.Errorf("%s: it is due after %v and needs %d confirmations, want %v and %d", test.rule, r.due.Sub(now), r.times, test.due, test.left)
+		if !complete && (r.due.Sub(now) != test.due || r.times != test.left) {
+			t.Errorf("%s: the release is due after %v and needs %d confirmations, want %v and %d", test.rule, r.due.Sub(now), r.times, test.due, test.left)
 		}
 	}
 }
@@ -59,11 +59,11 @@ func TestReleaseExpires(t *testing.T) {
 		{"a release is needed until the key has expired", 1, time.Hour, Once, false, 0, false, false},
 		{"a release has expired with the key", 0, time.Hour, Once, false, 0, false, true},
 		{"a node that has answered the acquire needs no release after that, even if it is unresponsive", 0, time.Hour, Once, false, 0, true, true},
-		{"an unresponsive node may still serve the acquire", 0, time.Hour, Thrice, false, 0, true, false},
+		{"an unresponsive node may still run the acquire", 0, time.Hour, Thrice, false, 0, true, false},
 		{"the place in the wait queue lasts longer than the key", 0, time.Hour, Once, true, maxBackoff / 2, false, false},
 		{"a node that has refused the release again and again may have lost the queue", 0, time.Hour, Once, true, maxBackoff, false, true},
-		{"a node that responds has served the acquire by then", 0, time.Hour, Thrice, false, 0, false, true},
-		{"no release lasts for ever", 1, 0, Thrice, true, 0, true, true},
+		{"a node that responds has run the acquire by the time when the key must have expired", 0, time.Hour, Thrice, false, 0, false, true},
+		{"a release is dropped in any case after its last time", 1, 0, Thrice, true, 0, true, true},
 	} {
 		r := release{req: pool.Request{Again: test.queued}, until: now.Add(test.until), last: now.Add(test.last), times: test.times, backoff: test.backoff}
 		if got := r.expired(now, test.unresponsive); got != test.want {
@@ -72,8 +72,8 @@ func TestReleaseExpires(t *testing.T) {
 	}
 }
 
-// The release that is due first is sent first. At the same time the order is that of the values, and not that of the calls, so that a
-// simulation can be repeated.
+// The release that is due first is sent first. If several releases are due at the same time, they are sent in the order
+// of their values. So the order does not depend on the order of the calls, and simulations are reproducible.
 func TestReleaseOrder(t *testing.T) {
 	now := time.Now()
 	of := func(value string, due time.Duration) *release {
@@ -90,7 +90,7 @@ func TestReleaseOrder(t *testing.T) {
 		}
 	}
 	if r := of("a", 0); r.before(r) {
-		t.Error("a release is before itself")
+		t.Error("a release sorts before itself")
 	}
 }
 
@@ -104,11 +104,11 @@ func TestNextRelease(t *testing.T) {
 		releases []release
 		want     int
 	}{
-		{"there may be none", nil, -1},
+		{"there may be no release", nil, -1},
 		{"the first may be due first", []release{at(1, false), at(2, false), at(3, false)}, 0},
 		{"a later one may be due first", []release{at(3, false), at(1, false), at(2, false)}, 1},
 		{"a suspended release is not due", []release{at(1, true), at(3, false), at(2, false)}, 2},
-		{"all may be suspended", []release{at(1, true)}, -1},
+		{"all releases may be suspended", []release{at(1, true)}, -1},
 	} {
 		n := &Node{releases: test.releases}
 		if got := n.nextRelease(); got != test.want {

@@ -7,45 +7,48 @@ import (
 )
 
 const (
-	// remembersReleases is how long a node remembers a release. A replica that is promoted lacks the latest ones, usually those of
-	// less than a second, and it takes the clients up to another second to notice that.
-	remembersReleases = 3 * time.Second
+	// confirmedTTL is how long a Node remembers a confirmed release. When a replica is promoted, it may have missed the
+	// releases of the last second. Clients notice the failover up to a second later.
+	confirmedTTL = 3 * time.Second
 
-	// mostRemembered is how many releases a node remembers. The keys of others expire by themselves.
-	mostRemembered = 256
+	// maxConfirmed is the maximum number of confirmed releases that a Node remembers. If a promoted replica has missed
+	// older releases, their keys remain until they expire.
+	maxConfirmed = 256
 )
 
-// A done is a release that was confirmed.
-type done struct {
+// A confirmedRelease is a release that the node has confirmed.
+type confirmedRelease struct {
 	req pool.Request
 	at  time.Time
 }
 
-// Remember records a confirmed release of a value that no client uses again.
-func (n *Node) Remember(req pool.Request) {
-	if !n.Notifies.Load() { // nobody would notice that the server was replaced
+// RecordRelease records a confirmed release, so that Replaced can repeat it. No client may reuse the value of the
+// release.
+func (n *Node) RecordRelease(req pool.Request) {
+	if !n.Notifies.Load() { // without notifications, the client does not notice that the server was replaced
 		return
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	d := done{req, time.Now()}
-	if len(n.done) < mostRemembered {
-		n.done = append(n.done, d)
+	d := confirmedRelease{req, time.Now()}
+	if len(n.confirmed) < maxConfirmed {
+		n.confirmed = append(n.confirmed, d)
 		return
 	}
-	n.done[n.oldest] = d
-	n.oldest = (n.oldest + 1) % mostRemembered
+	n.confirmed[n.oldest] = d
+	n.oldest = (n.oldest + 1) % maxConfirmed
 }
 
-// Replaced is called when another server has taken the place of the node's server, such as a replica that was promoted. It may lack
-// the latest releases, and keep their locks until they expire. So the node sends them again.
+// Replaced is called when another server has replaced the node's server, for example when a replica was promoted. The
+// new server may have missed the latest releases. So Replaced sends them again. Otherwise, the released locks would
+// stay taken until they expire.
 func (n *Node) Replaced() {
 	n.mu.Lock()
-	again := n.done
-	n.done, n.oldest = nil, 0
+	again := n.confirmed
+	n.confirmed, n.oldest = nil, 0
 	n.mu.Unlock()
 	for _, d := range again {
-		if time.Since(d.at) < remembersReleases {
+		if time.Since(d.at) < confirmedTTL {
 			n.Release(d.req, Once, 0)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 var constantValue = locktest.WithGenValueFunc(func() (string, error) { return "constant", nil })
 
-// losesFirstAcquire returns a pool that loses the first acquire, and sends everything else to node.
+// losesFirstAcquire returns a pool that loses the first acquire, and sends all other requests to node.
 func losesFirstAcquire(node pool.Pool) pool.Pool {
 	var lost atomic.Bool
 	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
@@ -27,7 +27,8 @@ func losesFirstAcquire(node pool.Pool) pool.Pool {
 	})
 }
 
-// A mutex that always uses the same value finds the lock taken by itself. The failed try does not release that lock.
+// A mutex that always uses the same value tries to acquire a lock that it already holds. This attempt fails, but the
+// mutex still holds the lock.
 func TestRefusedTryKeepsTheLockOfTheSameValue(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range locktest.Sizes {
@@ -53,8 +54,9 @@ func TestRefusedTryKeepsTheLockOfTheSameValue(t *testing.T) {
 	}
 }
 
-// If a value is acquired again while a release of it is pending, the release does not delete the new lock.
-func TestPendingReleaseSparesALaterLock(t *testing.T) {
+// A client acquires a lock with a value whose earlier release is still pending. The pending release must not delete the
+// new key.
+func TestPendingReleaseKeepsALaterLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var pools []pool.Pool
 		for _, node := range w.Nodes {
@@ -66,7 +68,7 @@ func TestPendingReleaseSparesALaterLock(t *testing.T) {
 			time.Sleep(time.Second / 5)
 			for i, node := range w.Nodes {
 				if got := node.Keys()[locktest.Name]; got != "constant" {
-					w.Fatalf("node %d has the key %q", i, got)
+					w.Fatalf("node %d has the key %q, want constant", i, got)
 				}
 			}
 		}
@@ -78,7 +80,8 @@ func TestPendingReleaseSparesALaterLock(t *testing.T) {
 	})
 }
 
-// The earlier acquire is still released after the later one has failed, or was unlocked.
+// While a client acquires or holds a lock, pending releases of the same value are suspended. They continue when the
+// acquire has failed, or when the lock was released.
 func TestPendingReleaseResumesAfterALaterLock(t *testing.T) {
 	late := func(w *locktest.World) {
 		a, err := w.Nodes[0].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "constant", Expiry: locktest.Expiry})
@@ -90,7 +93,7 @@ func TestPendingReleaseResumesAfterALaterLock(t *testing.T) {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			l := redlatch.New(losesFirstAcquire(w.Nodes[0]))
 			w.WantErr(l.NewMutex(locktest.Name, constantValue).TryLock(w.Context()), pool.ErrClosed)
-			synctest.Wait() // until the release is answered: no acquire of the same value is sent before
+			synctest.Wait() // waits until the node has answered the release
 			w.Take(0)
 			w.WantErr(l.NewMutex(locktest.Name, constantValue).TryLock(w.Context()), redlatch.ErrTaken)
 			w.Nodes[0].Clear()
@@ -112,7 +115,7 @@ func TestPendingReleaseResumesAfterALaterLock(t *testing.T) {
 				return pool.Answer{}, &pool.ServerError{Message: "LOADING"}
 			}))
 			w.WantErr(l.NewMutex(locktest.Name, constantValue).TryLock(w.Context()), pool.ErrClosed)
-			synctest.Wait() // until the release is answered: no acquire of the same value is sent before
+			synctest.Wait() // waits until the node has answered the release
 			w.WantErr(l.NewMutex(locktest.Name, constantValue).TryLock(w.Context()), redlatch.ErrNoQuorum)
 			time.Sleep(100 * time.Millisecond)
 			late(w)
@@ -132,7 +135,7 @@ func TestPendingReleaseResumesAfterALaterLock(t *testing.T) {
 	})
 }
 
-// Several failed acquires of one value are released by one pending release.
+// If several acquires with the same value fail, one pending release is enough for all of them.
 func TestPendingReleasesOfOneValueAreMerged(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].Hang()
@@ -141,13 +144,13 @@ func TestPendingReleasesOfOneValueAreMerged(t *testing.T) {
 			tries.Go(func() {
 				time.Sleep(time.Duration(i) * 90 * time.Millisecond)
 				if err := w.NewMutex(constantValue).TryLock(w.Context()); err == nil {
-					w.Error("TryLock has succeeded, though the node does not respond")
+					w.Error("TryLock has succeeded, although the node does not respond")
 				}
 			})
 		}
 		tries.Wait()
-		w.Faulty[0].Forget()
-		w.Faulty[0].Thaw()
+		w.Faulty[0].ClearRequests()
+		w.Faulty[0].Resume()
 		time.Sleep(time.Minute)
 		w.WantNoKeys()
 		if got := len(w.Faulty[0].Requests()); got < 3 || got > 4 {
@@ -156,7 +159,8 @@ func TestPendingReleasesOfOneValueAreMerged(t *testing.T) {
 	})
 }
 
-// An acquire fails while a release of the same value is under way, since either may take effect last.
+// An acquire fails while a release of the same value is under way, because the node could run the two requests in any
+// order.
 func TestAcquireFailsDuringAReleaseOfItsValue(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		l := redlatch.New(losesFirstAcquire(w.Faulty[0]))
@@ -174,8 +178,8 @@ func TestAcquireFailsDuringAReleaseOfItsValue(t *testing.T) {
 	})
 }
 
-// If a value is acquired again, each node receives the release of the failed acquire first, even if the node was
-// slow to answer.
+// A client fails to acquire a lock, and tries again with the same value. Each node receives the release of the first
+// attempt before the second acquire, even if the node answers slowly.
 func TestAcquireFollowsTheReleaseOfItsValue(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		m := w.NewMutex(constantValue)

@@ -15,9 +15,9 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Even before the node timeout shows that a node is unresponsive, it is asked little while the other nodes can
-// decide without it.
-func TestSlowNodeIsSpared(t *testing.T) {
+// A node that does not respond receives only a few requests, even before the node timeout has passed. This applies if
+// the other nodes are a quorum.
+func TestSlowNodeIsSkipped(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {
 			run(t, 3, func(w *locktest.World) {
@@ -40,7 +40,7 @@ func TestSlowNodeIsSpared(t *testing.T) {
 				if acquires > 10 {
 					w.Errorf("the node received %d acquires, want at most 10", acquires)
 				}
-				w.Faulty[2].Thaw()
+				w.Faulty[2].Resume()
 				time.Sleep(3 * time.Second)
 				w.WantNoKeys()
 			})
@@ -48,7 +48,7 @@ func TestSlowNodeIsSpared(t *testing.T) {
 	}
 }
 
-// Slow nodes are asked if the others cannot decide without them.
+// Slow nodes still receive requests if the other nodes are not a quorum.
 func TestSlowMajorityIsAsked(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		for _, faulty := range w.Faulty[:2] {
@@ -58,11 +58,11 @@ func TestSlowMajorityIsAsked(t *testing.T) {
 			go w.Locker.NewMutex("other").TryLock(w.Context())
 		}
 		time.Sleep(20 * time.Millisecond)
-		w.Took(50*time.Millisecond, func() { w.Lock() })
+		w.WantDuration(50*time.Millisecond, func() { w.Lock() })
 	})
 }
 
-// A node whose answers always take 20 ms is not slow when they do.
+// If the answers of a node always take 20 ms, the node does not count as slow.
 func TestDistantNodeIsNotSlow(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Delay(10*time.Millisecond, 10*time.Millisecond)
@@ -76,12 +76,12 @@ func TestDistantNodeIsNotSlow(t *testing.T) {
 			time.Sleep(2 * time.Millisecond)
 		}
 		if got := len(w.Sent(2)); got != 20 {
-			w.Errorf("it received %d requests, want 20", got)
+			w.Errorf("the node received %d requests, want 20", got)
 		}
 	})
 }
 
-// The hooks receive no failure of a node that is only slow.
+// If a node is slow, but answers in time, the hooks do not receive NodeFailed.
 func TestSlowNodeHasNotFailed(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -104,7 +104,8 @@ func TestSlowNodeHasNotFailed(t *testing.T) {
 }
 
 // A node is slow when eight requests are under way and the first of them was sent more than 5 ms ago. A node is
-// unresponsive when one request is overdue, but the only node of a Locker only when sixteen are.
+// unresponsive when one request has timed out. If it is the only node of a Locker, it is unresponsive when sixteen
+// requests have timed out.
 func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 	const timeout = 50 * time.Millisecond
 	for _, test := range []struct {
@@ -136,7 +137,7 @@ func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 				time.Sleep(test.after)
 				unresponsive, slow := n.Condition(time.Now())
 				if unresponsive != test.unresponsive || slow != test.slow {
-					t.Errorf("unresponsive: %v, slow: %v", unresponsive, slow)
+					t.Errorf("got unresponsive = %v and slow = %v", unresponsive, slow)
 				}
 				close(ended)
 				background.Wait(t.Context())

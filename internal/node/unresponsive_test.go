@@ -15,16 +15,16 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// If a driver reports at once that a node does not answer, the probes are still 50 ms apart, and calls do not add
-// any.
+// Even if a driver reports at once that a node does not answer, at least 50 ms pass between two probes. Calls cause no
+// additional probes.
 func TestProbesAreSpaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
-		hasty := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
+		unanswered := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
 			asked.Add(1)
 			return pool.Answer{}, pool.NoAnswer(0)
 		})
-		m := redlatch.New(memory.New(), memory.New(), hasty).NewMutex(locktest.Name)
+		m := redlatch.New(memory.New(), memory.New(), unanswered).NewMutex(locktest.Name)
 		if err := m.Lock(t.Context()); err != nil {
 			t.Error(err)
 		}
@@ -34,13 +34,13 @@ func TestProbesAreSpaced(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		if got := asked.Load(); got < 20 || got > 60 {
-			t.Errorf("it received %d requests, want 20 to 60", got)
+			t.Errorf("the node received %d requests, want 20 to 60", got)
 		}
 	})
 }
 
-// An unresponsive node receives one probe at a time, which changes nothing. Neither goroutines nor keys accumulate.
-// When the node recovers, it takes part in locks again.
+// An unresponsive node receives only probes, one at a time. A probe changes nothing on the node. Neither goroutines nor
+// keys accumulate. When the node recovers, it grants locks again.
 func TestUnresponsiveNodeIsProbed(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestUnresponsiveNodeIsProbed(t *testing.T) {
 				w.Must(w.Lock().Unlock(w.Context()))
 				time.Sleep(locktest.NodeTimeout + 1)
 				synctest.Wait()
-				w.Faulty[2].Forget()
+				w.Faulty[2].ClearRequests()
 				before := runtime.NumGoroutine()
 				start := time.Now()
 				for range 500 {
@@ -63,27 +63,27 @@ func TestUnresponsiveNodeIsProbed(t *testing.T) {
 				asked := w.Faulty[2].Requests()
 				for _, req := range asked {
 					if req.Op != pool.Check {
-						w.Errorf("the node received %v, want probes alone", req.Op)
+						w.Errorf("the node received %v, want only probes", req.Op)
 					}
 				}
 				if most := int(time.Since(start)/locktest.NodeTimeout) + 2; len(asked) > most {
 					w.Errorf("the node received %d probes in %v, want at most %d", len(asked), time.Since(start), most)
 				}
-				w.Faulty[2].Forget()
-				w.Faulty[2].Thaw()
+				w.Faulty[2].ClearRequests()
+				w.Faulty[2].Resume()
 				time.Sleep(2 * time.Second)
 				w.WantNoKeys()
 				if got := len(w.Sent(2)); got > 4 {
 					w.Errorf("the node received %d requests when it recovered, want a probe and the releases of the first lock", got)
 				}
-				m := w.Lock() // the node takes part in it
+				m := w.Lock() // the node grants this lock, too
 				w.WantKeys(m.Value(), m.Value(), m.Value())
 			})
 		})
 	}
 }
 
-// If a driver never returns from one command, the node is asked again after a while.
+// Even if a driver never returns from one command, the node receives requests again after a while.
 func TestNodeRecoversFromAStuckCommand(t *testing.T) {
 	locktest.RunUnbounded(t, 3, func(w *locktest.World) {
 		w.Faulty[2].LoseReplies(1)
@@ -94,7 +94,8 @@ func TestNodeRecoversFromAStuckCommand(t *testing.T) {
 	})
 }
 
-// The probes end when no call has wanted to ask the node for a while. The next call asks it like any other node.
+// An unresponsive node receives probes only as long as calls need it. After that, the next call sends a normal request
+// to the node.
 func TestUnusedNodeIsNotProbed(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Hang()
@@ -103,11 +104,11 @@ func TestUnusedNodeIsNotProbed(t *testing.T) {
 		w.Sent(2)
 		time.Sleep(5 * time.Second)
 		if got := w.Sent(2); len(got) != 0 {
-			w.Errorf("the node still receives %v, though no call needs it", got)
+			w.Errorf("the node still receives %v, although no call needs it", got)
 		}
-		w.Faulty[2].Thaw()
+		w.Faulty[2].Resume()
 		time.Sleep(10 * time.Second)
-		w.Faulty[2].Forget()
+		w.Faulty[2].ClearRequests()
 		m := w.Lock()
 		w.WantKeys(m.Value(), m.Value(), m.Value())
 		if got := w.Sent(2); len(got) != 1 || got[0] != pool.Acquire {
@@ -128,8 +129,8 @@ func TestMajorityUnresponsive(t *testing.T) {
 					for _, faulty := range w.Faulty[n/2:] {
 						faulty.Hang()
 					}
-					w.Took(timeout, func() { w.WantErr(m.Extend(w.Context()), redlatch.ErrNoQuorum, pool.ErrNoAnswer) })
-					for range 5 { // now the nodes are known not to respond
+					w.WantDuration(timeout, func() { w.WantErr(m.Extend(w.Context()), redlatch.ErrNoQuorum, pool.ErrNoAnswer) })
+					for range 5 { // the nodes now count as unresponsive
 						start := time.Now()
 						w.WantErr(m.Extend(w.Context()), pool.ErrNoAnswer)
 						w.WantErr(locktest.Valid(m), pool.ErrNoAnswer)
@@ -146,7 +147,7 @@ func TestMajorityUnresponsive(t *testing.T) {
 						w.Errorf("Unlock took %v, want at most the context's 50ms", got)
 					}
 					for _, faulty := range w.Faulty {
-						faulty.Thaw()
+						faulty.Resume()
 					}
 					time.Sleep(3 * time.Second)
 					w.WantNoKeys()
@@ -156,8 +157,7 @@ func TestMajorityUnresponsive(t *testing.T) {
 	}
 }
 
-// If the only node does not respond, a call returns after the node timeout, or when its context ends if that is
-// sooner.
+// If the only node does not respond, a call returns after the node timeout, or earlier if its context ends.
 func TestOnlyNodeUnresponsive(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {
@@ -169,7 +169,7 @@ func TestOnlyNodeUnresponsive(t *testing.T) {
 					start := time.Now()
 					w.WantErr(call(context.Background()))
 					if got := time.Since(start); got > locktest.NodeTimeout {
-						w.Errorf("it took %v, want at most the node timeout of %v", got, locktest.NodeTimeout)
+						w.Errorf("the call took %v, want at most the node timeout of %v", got, locktest.NodeTimeout)
 					}
 				}
 				for _, call := range calls {
@@ -177,7 +177,7 @@ func TestOnlyNodeUnresponsive(t *testing.T) {
 					start := time.Now()
 					w.WantErr(call(ctx))
 					if got := time.Since(start); got > 30*time.Millisecond {
-						w.Errorf("it took %v, want at most the context's 30ms", got)
+						w.Errorf("the call took %v, want at most the context's 30ms", got)
 					}
 					cancel()
 				}
@@ -186,19 +186,19 @@ func TestOnlyNodeUnresponsive(t *testing.T) {
 	}
 }
 
-// The only node is asked by every call, however long it has not answered.
+// Every call asks the only node, even if the node has not answered for a long time.
 func TestOnlyNodeIsAlwaysAsked(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {
 			run(t, 1, func(w *locktest.World) {
 				w.Faulty[0].Hang()
-				w.Took(2*locktest.NodeTimeout, func() {
+				w.WantDuration(2*locktest.NodeTimeout, func() {
 					for range 2 {
 						w.WantErr(w.Locker.NewMutex("other").TryLock(w.Context()), pool.ErrNoAnswer)
 					}
 				})
-				time.AfterFunc(locktest.NodeTimeout/2, w.Faulty[0].Thaw)
-				w.Took(locktest.NodeTimeout/2, func() { w.Must(w.NewMutex().TryLock(w.Context())) })
+				time.AfterFunc(locktest.NodeTimeout/2, w.Faulty[0].Resume)
+				w.WantDuration(locktest.NodeTimeout/2, func() { w.Must(w.NewMutex().TryLock(w.Context())) })
 			})
 		})
 	}
@@ -213,9 +213,9 @@ func TestStuckDriverLeavesFewGoroutines(t *testing.T) {
 			w.WantErr(w.NewMutex().TryLock(w.Context()), pool.ErrNoAnswer)
 			w.WantGoroutines(before + 40)
 		}
-		w.Faulty[0].Thaw()
+		w.Faulty[0].Resume()
 		time.Sleep(3 * time.Second)
 		w.WantNoKeys()
-		w.Took(0, func() { w.Must(w.Lock().Unlock(w.Context())) })
+		w.WantDuration(0, func() { w.Must(w.Lock().Unlock(w.Context())) })
 	})
 }

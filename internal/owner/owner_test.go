@@ -43,7 +43,7 @@ func TestProcess(t *testing.T) {
 	}
 }
 
-// IsRetained returns false for a lock that is held, whatever the text of its owner is.
+// IsRetained returns false for the value of a lock that is still held, whatever text the value contains.
 func TestRetained(t *testing.T) {
 	for _, text := range []string{"", "web-1/4711", "retained", "==/retained"} {
 		source := NewSource(text)
@@ -57,7 +57,7 @@ func TestRetained(t *testing.T) {
 	}
 }
 
-// Clients of redsync only poll, so a value must tell whether a client of redlatch has generated it.
+// Clients of redsync only poll. So redlatch must recognize whether one of its own clients has generated a value.
 func TestIsOurs(t *testing.T) {
 	const random, redsyncs = "Pf/iQm3kUuOe1mYxZ5xGwA4=", "Pf/iQm3kUuOe1mYxZ5xGwA=="
 	for value, want := range map[string]bool{
@@ -103,7 +103,7 @@ func TestValuesShareAnAllocation(t *testing.T) {
 			source.Next()
 		}
 	})
-	if allocations > 2 { // one more than without the race detector
+	if allocations > 2 { // the race detector adds one
 		t.Errorf("16 values cost %v allocations, want 1", allocations)
 	}
 }

@@ -1,5 +1,5 @@
-// Package readings makes times of which the monotonic reading and the wall clock's are
-// chosen, for machines that are made up.
+// Package readings creates values of time.Time for simulated machines. Their monotonic reading and their wall clock
+// reading can be chosen independently.
 package readings
 
 import (
@@ -7,16 +7,15 @@ import (
 	"unsafe"
 )
 
-// With returns the time with the monotonic reading of one time and the wall clock's
-// reading of another. Both need to have both readings. Only the runtime makes times of which
-// the one can be chosen without the other.
+// With returns a time with the monotonic reading of mono and the wall clock reading of wall. Both arguments must have a
+// monotonic reading. Package time has no such function.
 func With(mono, wall time.Time) time.Time {
 	(*layout)(unsafe.Pointer(&wall)).mono = (*layout)(unsafe.Pointer(&mono)).mono
 	return wall
 }
 
-// layout is how a time.Time with a monotonic reading is laid out. A test shows that it
-// still is.
+// layout is the memory layout of a time.Time with a monotonic reading. TestWith fails if a new release of Go changes
+// this layout.
 type layout struct {
 	wall uint64
 	mono int64

@@ -9,25 +9,26 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// Compatibility tells whether a configuration can be used at the same time as one's own.
+// A Compatibility tells whether our client and a client with another configuration exclude each other.
 type Compatibility uint8
 
 const (
 	Unreadable  Compatibility = iota // the text is not a configuration that this version can read
-	Unknown                          // the text may name our nodes by names they had before
-	Compatible                       // clients of both exclude each other
-	Conflicting                      // a client of each can hold the same lock at the same time
+	Unknown                          // the text may contain earlier names of our nodes
+	Compatible                       // clients with the two configurations exclude each other
+	Conflicting                      // clients with the two configurations can hold the same lock at the same time
 )
 
-// Names returns the names of each node: the current one, then earlier ones.
+// Names returns a list of names for each node. The first name in each list is the current one, and the others are
+// earlier names.
 func (r *Registry) Names() [][]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.names) // the names of one node are never changed in place
+	return slices.Clone(r.names) // the inner slices are replaced, but never changed
 }
 
-// learn records the nodes' current names.
-func (r *Registry) learn(registered []pool.Registrations) {
+// recordNames records the nodes' current names.
+func (r *Registry) recordNames(registered []pool.Registrations) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, node := range registered {
@@ -35,7 +36,8 @@ func (r *Registry) learn(registered []pool.Registrations) {
 	}
 }
 
-// withName returns the names of a node whose current name is name. An empty name changes nothing.
+// withName moves or adds name to the front of names, and returns the result. If name is empty, it returns names
+// unchanged.
 func withName(names []string, name string) []string {
 	if name == "" || len(names) > 0 && names[0] == name {
 		return names
@@ -49,11 +51,11 @@ type Directory struct {
 	rule   quorum.Rule
 	nodes  int
 	byName map[string]int // current and earlier names
-	unsure quorum.Set     // nodes that others may have registered by a name that we do not know
+	unsure quorum.Set     // nodes that may have had a name that we do not know
 }
 
-// NewDirectory returns the Directory of a client with the given rule. names are the nodes' known
-// names, registered is what the nodes have just answered.
+// NewDirectory returns the Directory of a client with the given rule. The argument names contains the known names of
+// each node, and registered contains the latest answer of each node.
 func NewDirectory(rule quorum.Rule, names [][]string, registered []pool.Registrations) *Directory {
 	d := &Directory{rule: rule, nodes: len(names), byName: make(map[string]int)}
 	for i, known := range names {
@@ -61,21 +63,22 @@ func NewDirectory(rule quorum.Rule, names [][]string, registered []pool.Registra
 		for _, name := range withName(known, now.Name) {
 			d.byName[name] = i
 		}
-		// An earlier name, or a name that the node did not confirm, was learned long enough ago.
-		settled := len(known) > 1 || len(known) == 1 && now.Name == ""
-		// Other clients learn a new name within interval, and what they had registered before
-		// that expires after ttl.
-		if !settled && (now.Name == "" || now.Age < ttl+interval) {
+		// Other clients also know a name that we have known for a while. This can be an earlier name, or the name of a
+		// node that has not answered now.
+		wellKnown := len(known) > 1 || len(known) == 1 && now.Name == ""
+		// Other clients learn a new name within one interval. After that, their registrations with the earlier name
+		// expire within ttl.
+		if !wellKnown && (now.Name == "" || now.Age < ttl+interval) {
 			d.unsure = d.unsure.With(i)
 		}
 	}
 	return d
 }
 
-// Compare tells whether the registered configuration can be used at the same time as ours.
+// Compare tells whether the configuration in text is compatible with our own.
 func (d *Directory) Compare(text string) Compatibility {
 	rule, labels, ok := d.parse(text)
-	var named quorum.Set // of our nodes
+	var named quorum.Set // our nodes that the other configuration contains
 	for i := range d.nodes {
 		if labels[i] != "" {
 			named = named.With(i)
@@ -86,14 +89,15 @@ func (d *Directory) Compare(text string) Compatibility {
 		return Unreadable
 	case quorum.Exclude(d.rule, rule):
 		return Compatible
-	case len(labels) > d.nodes && d.unsure&^named != 0: // an unknown name may be that of an unsure node
+	case len(labels) > d.nodes && d.unsure&^named != 0: // an unknown name may belong to an unsure node
 		return Unknown
 	}
 	return Conflicting
 }
 
-// Text returns the registered configuration with our nodes by their indices, and others by their
-// names: "majority(#0,#1,name)". A text that is not a configuration is quoted.
+// Text returns a readable form of a registered configuration. It replaces the names of our nodes by their indices, and
+// keeps the names of other nodes: "majority(#0,#1,name)". If text is not a configuration, the result is the quoted
+// text.
 func (d *Directory) Text(text string) string {
 	rule, labels, ok := d.parse(text)
 	if !ok {
@@ -102,8 +106,8 @@ func (d *Directory) Text(text string) string {
 	return rule.Text(labels)
 }
 
-// parse returns the rule of a configuration, and a label for each of its nodes. The first labels
-// are those of our nodes, empty for a node that the configuration does not name.
+// parse returns the rule of a configuration, and a label for each of its nodes. The first labels belong to our nodes.
+// The label of a node is empty if the configuration does not contain the node.
 func (d *Directory) parse(text string) (rule quorum.Rule, labels []string, ok bool) {
 	labels = make([]string, d.nodes)
 	rule, ok = quorum.Parse(text, func(name string) (int, bool) {

@@ -1,8 +1,8 @@
-// Package registry tells clients which configurations other clients use on the same servers,
-// so that a client notices others that can hold the same lock at the same time.
+// Package registry finds clients that use the same lock servers with a conflicting configuration. Such clients could
+// hold the same lock at the same time.
 //
-// Invariant: a client with a single server writes nothing there, unless a client of another
-// configuration has registered with that server.
+// Invariant: a client with a single server writes nothing to this server, unless a client with another configuration is
+// registered there.
 package registry
 
 import (
@@ -22,49 +22,48 @@ const (
 	// interval is the shortest time between two registrations of one client.
 	interval = time.Minute
 
-	// ttl is the time after which a server forgets a registration. A client that locks, or
-	// extends, all the time stays registered even if two registrations in a row fail. And ttl
-	// is shorter than rolling a fleet from one configuration to the next takes, so that the
-	// configuration before the last one is forgotten by then.
+	// ttl is the time after which a server forgets a registration. A client that is in use registers again every
+	// minute, so it stays registered even if two registrations in a row fail. During an upgrade to other servers, each
+	// step takes longer than ttl. So the registrations of the first step have expired before the third step begins.
 	ttl = 3 * time.Minute
 
 	// reportInterval is the time after which the same conflict is reported again.
 	reportInterval = 10 * time.Minute
 
-	// maxNames is the number of names remembered for each node.
+	// maxNames is the maximum number of names that a Registry remembers for each node.
 	maxNames = 8
 )
 
-// A Registry registers the configuration of one client with its nodes, and reads those of other
-// clients. It is safe for concurrent use.
+// A Registry registers the configuration of one client on its nodes, and reads the configurations of other clients
+// there. It is safe for concurrent use.
 type Registry struct {
 	rule         quorum.Rule
 	nodes        []pool.Registrar // empty if a node cannot keep registrations
 	unresponsive func(node int) bool
 	start        func(task func())
 
-	last atomic.Int64 // when Due last returned true, or first was called, in Unix nanoseconds
+	last atomic.Int64 // when Due last returned true, or was first called, in Unix nanoseconds
 
 	mu       sync.Mutex
-	names    [][]string           // by node: its name, then its earlier names; guarded by mu
+	names    [][]string           // for each node, its current name and then its earlier names; guarded by mu
 	reported map[string]time.Time // when a configuration was last reported as a conflict; guarded by mu
 
-	asking []atomic.Bool // by node: a request is under way
+	asking []atomic.Bool // for each node, whether a request is under way
 }
 
-// A Conflict is a configuration that other clients use, and that does not exclude the Registry's
-// own: a client of each can hold the same lock at the same time.
+// A Conflict is a configuration of other clients that conflicts with the configuration of the Registry. Clients with
+// the two configurations can hold the same lock at the same time.
 type Conflict struct {
-	Node          int    // where the configuration was found
+	Node          int    // the node on which the configuration was found
 	Configuration string // nodes of the Registry appear by index: "majority(#0)"
 }
 
-// New returns the Registry of a client whose lock is decided by rule on the given pools.
-// unresponsive reports whether a node does not answer at present. start runs a task in a
-// goroutine of its own.
+// New returns the Registry of a client that uses the given pools. The rule decides which votes are a quorum. The
+// function unresponsive reports whether a node currently does not respond. The function start runs a task in a new
+// goroutine.
 //
-// Nothing is registered unless every pool is a [pool.Registrar]: a configuration is made of the
-// names of all its nodes.
+// If any pool is not a [pool.Registrar], the Registry registers nothing, because a configuration contains the names of
+// all its nodes.
 func New(rule quorum.Rule, pools []pool.Pool, unresponsive func(node int) bool, start func(task func())) *Registry {
 	r := &Registry{
 		rule: rule, unresponsive: unresponsive, start: start,
@@ -81,9 +80,9 @@ func New(rule quorum.Rule, pools []pool.Pool, unresponsive func(node int) bool, 
 	return r
 }
 
-// Due reports whether to call [Registry.Exchange], now that a lock was acquired or extended at
-// now. It returns true once a minute at most. With a single node, the first call returns false,
-// so a program that acquires one lock and ends sends the commands of that lock and no others.
+// Due reports whether the caller should call [Registry.Exchange]. Call Due whenever a lock was acquired or extended. It
+// returns true at most once a minute. With a single node, the first call returns false, so that a short program sends
+// no additional commands.
 func (r *Registry) Due(now time.Time) bool {
 	last, at := r.last.Load(), now.UnixNano()
 	if len(r.nodes) == 0 || !due(last, at) || !r.last.CompareAndSwap(last, at) {
@@ -92,40 +91,40 @@ func (r *Registry) Due(now time.Time) bool {
 	return last != 0 || len(r.nodes) > 1
 }
 
-// due reports whether the interval after last is over at now. Both are Unix nanoseconds.
+// due reports whether at least one interval has passed between last and now. Both times are in Unix nanoseconds.
 func due(last, now int64) bool {
 	return now-last >= int64(interval) || now < last // now < last: the clock was set back
 }
 
-// Exchange registers the configuration with every node, and returns the conflicts found there
-// that were not reported recently. It blocks until all nodes have answered or ctx ends.
+// Exchange registers the configuration on every node, and returns the conflicts that it finds there. It leaves out
+// conflicts that were reported recently. It blocks until all nodes have answered or ctx ends.
 //
-// With a single node, Exchange registers only if a client of another configuration is registered.
+// With a single node, Exchange registers the configuration only if another configuration is already registered there.
 func (r *Registry) Exchange(ctx context.Context) []Conflict {
-	// The names come first: a configuration registered with outdated names would look like a
-	// conflict to clients that know only the current names.
+	// Ask for the names of the nodes first. If the configuration contained outdated names, other clients would report
+	// it as a conflict.
 	registered := r.ask(ctx, "")
-	r.learn(registered)
+	r.recordNames(registered)
 	if own := r.text(); own != "" && (len(r.nodes) > 1 || inUse(registered[0], own)) {
 		r.ask(ctx, own)
 	}
 	return r.conflicts(registered)
 }
 
-// inUse reports whether clients use another configuration than own.
+// inUse reports whether any client has registered a configuration that differs from own.
 func inUse(registered pool.Registrations, own string) bool {
 	return slices.ContainsFunc(registered.Configurations, func(text string) bool { return text != own })
 }
 
-// ask registers a configuration with every node, none if text is empty, and returns the
-// registrations of each. They are empty for a node that fails or does not answer before ctx ends.
+// ask registers the configuration text on every node. If text is empty, it registers nothing. It returns the
+// registrations on each node. If a node fails, or does not answer before ctx ends, its element in the result is empty.
 func (r *Registry) ask(ctx context.Context, text string) []pool.Registrations {
 	type answer struct {
 		node int
 		pool.Registrations
 	}
 	registered := make([]pool.Registrations, len(r.nodes))
-	answers := make(chan answer, len(r.nodes)) // one each: a late answer never blocks its goroutine
+	answers := make(chan answer, len(r.nodes)) // has room for every answer, so that a late one does not block
 	waiting := 0
 	for i, node := range r.nodes {
 		if r.unresponsive(i) || !r.asking[i].CompareAndSwap(false, true) {
@@ -142,15 +141,15 @@ func (r *Registry) ask(ctx context.Context, text string) []pool.Registrations {
 		select {
 		case a := <-answers:
 			registered[a.node] = a.Registrations
-		case <-ctx.Done(): // a driver may ignore it
+		case <-ctx.Done(): // a driver may ignore ctx
 			return registered
 		}
 	}
 	return registered
 }
 
-// registration returns the request that registers text with node i. Unless the node has a name,
-// the request gives it one; with an empty text and a single node, the request only reads.
+// registration returns the request that registers text on node i. If the node has no name, the request also sets a new
+// name. If text is empty, and there is only one node, the request only reads the registrations.
 func (r *Registry) registration(i int, text string) pool.Registration {
 	if text == "" && len(r.nodes) == 1 {
 		return pool.Registration{}
@@ -158,13 +157,14 @@ func (r *Registry) registration(i int, text string) pool.Registration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.names[i]) == 0 {
-		return pool.Registration{Configuration: text, Lasts: ttl, Name: strings.ToLower(rand.Text()[:12])}
+		return pool.Registration{Configuration: text, TTL: ttl, Name: strings.ToLower(rand.Text()[:12])}
 	}
-	return pool.Registration{Configuration: text, Lasts: ttl, Name: r.names[i][0], Known: true} // so a node that lost its data keeps its name
+	// If the node has lost its data, the request sets the known name again.
+	return pool.Registration{Configuration: text, TTL: ttl, Name: r.names[i][0], Known: true}
 }
 
-// text returns the configuration in terms of the nodes' names. It is empty if a node has no name,
-// or if two nodes have the same name.
+// text returns the configuration with the names of the nodes. The result is empty if a node has no name, or if two
+// nodes have the same name.
 func (r *Registry) text() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -178,8 +178,7 @@ func (r *Registry) text() string {
 	return r.rule.Text(current)
 }
 
-// conflicts returns the conflicts among the registrations of each node, except those that were
-// reported recently.
+// conflicts returns the conflicts among the given registrations. It leaves out conflicts that were reported recently.
 func (r *Registry) conflicts(registered []pool.Registrations) []Conflict {
 	directory := NewDirectory(r.rule, r.Names(), registered)
 	r.mu.Lock()

@@ -17,12 +17,12 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A node in memory that counts the requests about registrations, and may hang or refuse them.
+// A node is a memory.Node that counts the calls of Register. It can also hang during these calls, or refuse them.
 type node struct {
 	*memory.Node
 	mu      sync.Mutex
 	count   int           // guarded by mu
-	hung    chan struct{} // requests block until it is closed, whatever their context; guarded by mu
+	hung    chan struct{} // requests block until this channel is closed, even if their contexts end; guarded by mu
 	refusal error         // guarded by mu
 }
 
@@ -40,7 +40,7 @@ func (n *node) Register(ctx context.Context, r pool.Registration) (pool.Registra
 	return n.Node.Register(ctx, r)
 }
 
-// A world has nodes, and what the hooks of clients were told about conflicts.
+// A world contains nodes, and the conflicts that hooks have received.
 type world struct {
 	*testing.T
 	nodes []*node
@@ -68,8 +68,8 @@ func (w *world) pools(nodes ...int) (pools []pool.Pool) {
 	return pools
 }
 
-// lock acquires and releases a lock, waits for the background work that this starts, and returns
-// the conflicts that the client's hooks were told.
+// lock acquires and releases a lock. Then it waits until no background work is left, and returns the conflicts that the
+// hooks have received.
 func (w *world) lock(l *redlatch.Locker) []string {
 	w.Helper()
 	m := l.NewMutex("lock", redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
@@ -100,7 +100,7 @@ func (w *world) wantNone(client string, conflicts []string) {
 	}
 }
 
-// registered returns what node i keeps.
+// registered returns the registrations on node i.
 func (w *world) registered(i int) pool.Registrations {
 	w.Helper()
 	r, err := w.nodes[i].Node.Register(w.Context(), pool.Registration{})
@@ -110,7 +110,7 @@ func (w *world) registered(i int) pool.Registrations {
 	return r
 }
 
-// register has another client register a text with node i.
+// register sends the registration of another client to node i.
 func (w *world) register(i int, r pool.Registration) {
 	w.Helper()
 	if _, err := w.nodes[i].Node.Register(w.Context(), r); err != nil {
@@ -146,8 +146,8 @@ func TestClientsOfSeveralNodesRegister(t *testing.T) {
 	})
 }
 
-// R19: a client with a single node leaves nothing there, however long it is in use.
-func TestSingleNodeIsLeftAlone(t *testing.T) {
+// A client with a single node stores no registration there, however long the client runs.
+func TestSingleNodeStoresNoRegistration(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		l := redlatch.New(w.pools(0)...)
 		w.lock(l)
@@ -166,54 +166,55 @@ func TestSingleNodeIsLeftAlone(t *testing.T) {
 	})
 }
 
-// An upgrade from one node to three has left a client of the one node behind.
-func TestClientLeftBehindIsFound(t *testing.T) {
+// After an upgrade from one node to three nodes, a client that still uses only the first node is reported as a
+// conflict.
+func TestOldConfigurationIsReported(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		old, next := redlatch.New(w.pools(0)...), redlatch.New(w.pools(0, 1, 2)...)
 		w.lock(old)
 		w.wantNone("next", w.lock(next))
 		if err := next.Check(w.Context()).Err(); err != nil {
-			t.Errorf("before the old client looks: %v", err)
+			t.Errorf("before the old client has registered: %v", err)
 		}
 		time.Sleep(time.Minute)
-		if got := w.lock(old); len(got) != 1 || !strings.Contains(got[0], "does not exclude majority(#0), the one of this client") {
-			t.Errorf("old client: got conflicts %q", got)
+		if got := w.lock(old); len(got) != 1 || !strings.Contains(got[0], "does not exclude majority(#0): both can hold") {
+			t.Errorf("old client: got conflicts %q, want one", got)
 		}
-		const want = "lock: redlatch: clients on node #0 use the configuration majority(#0), which does not exclude majority(#0,#1,#2), the one of this client: both can hold the lock at the same time; see docs/upgrade.md"
+		const want = "lock: redlatch: clients on node #0 use the configuration majority(#0), which does not exclude majority(#0,#1,#2): both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md"
 		if got := w.lock(next); !slices.Equal(got, []string{want}) {
 			t.Errorf("next client: got conflicts %q, want %q", got, want)
 		}
 		if err := next.Check(w.Context()).Err(); err == nil || !strings.Contains(err.Error(), "clients use majority(#0), registered on #0") {
-			t.Errorf("Check: got %v", err)
+			t.Errorf("Check: got %v, want the conflict", err)
 		}
 
-		time.Sleep(5 * time.Minute) // the next clients are gone
+		time.Sleep(5 * time.Minute) // the registrations of the next client have expired
 		w.lock(old)
 		time.Sleep(3 * time.Minute)
 		if seen := w.registered(0).Configurations; len(seen) != 0 {
-			t.Errorf("alone again, the old client registers %q", seen)
+			t.Errorf("the old client is alone again, but registers %q", seen)
 		}
 	})
 }
 
-// Neighbouring steps of an upgrade are no conflict. Steps that are two apart are reported once, and
-// again after ten minutes if the conflict lasts.
+// The configurations of two consecutive steps of an upgrade do not conflict. If clients use the configurations of two
+// steps that are further apart, the conflict is reported once. It is reported again after ten minutes if it persists.
 func TestConflictIsReportedOnce(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		old, joint, next := redlatch.New(w.pools(0)...), redlatch.NewJoint(w.pools(0), w.pools(0, 1, 2)), redlatch.New(w.pools(1, 2, 0)...)
 		w.lock(old)
 		w.wantNone("joint", w.lock(joint))
 		time.Sleep(time.Minute)
-		w.wantNone("old", w.lock(old)) // it registers, since it finds the joint configuration
+		w.wantNone("old", w.lock(old)) // the old client registers, because it finds the joint configuration
 		w.wantNone("joint", w.lock(joint))
-		const want = "lock: redlatch: clients on node #2 use the configuration majority(#2), which does not exclude majority(#0,#1,#2), the one of this client: both can hold the lock at the same time; see docs/upgrade.md"
+		const want = "lock: redlatch: clients on node #2 use the configuration majority(#2), which does not exclude majority(#0,#1,#2): both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md"
 		if got := w.lock(next); !slices.Equal(got, []string{want}) {
 			t.Errorf("next client: got conflicts %q, want %q", got, want)
 		}
 		time.Sleep(time.Minute)
 		w.wantNone("joint", w.lock(joint))
-		if got := w.lock(old); len(got) != 1 || !strings.Contains(got[0], "does not exclude majority(#0), the one of this client") {
-			t.Errorf("old client: got conflicts %q", got)
+		if got := w.lock(old); len(got) != 1 || !strings.Contains(got[0], "does not exclude majority(#0): both can hold") {
+			t.Errorf("old client: got conflicts %q, want one", got)
 		}
 		for range 8 {
 			time.Sleep(time.Minute)
@@ -230,14 +231,14 @@ func TestConflictIsReportedOnce(t *testing.T) {
 	})
 }
 
-// An Extend registers as well as a Lock, both once a minute at most, and neither after Close.
+// Both Lock and Extend register the configuration, but at most once a minute. After Close, they register nothing.
 func TestRegistrationIsRareAndEndsWithClose(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		l := redlatch.New(w.pools(0, 1)...)
 		for range 10 {
 			w.lock(l)
 		}
-		w.wantRequests(0, 2) // one for the name, one with the configuration
+		w.wantRequests(0, 2) // the first sets the name, and the second registers the configuration
 		m := l.NewMutex("lock", redlatch.WithExpiry(time.Hour))
 		if err := m.Lock(w.Context()); err != nil {
 			t.Fatal(err)
@@ -262,8 +263,9 @@ func TestRegistrationIsRareAndEndsWithClose(t *testing.T) {
 	})
 }
 
-// A node that lost its data gets its name back from a client that knows it. If the first client to
-// come does not know the name, the outdated registrations on other nodes are no conflict.
+// If a node has lost its data, it has also lost its name. A client that knows this name sets it again. If a new client
+// sets another name first, registrations with the earlier name remain on the other nodes. They are not reported as
+// conflicts.
 func TestNodeThatLostItsName(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		l := redlatch.New(w.pools(0, 1, 2)...)
@@ -293,15 +295,15 @@ func TestUnreadableRegistrationsAreIgnored(t *testing.T) {
 		w.lock(l)
 		time.Sleep(3 * time.Minute) // the nodes' names are no longer new
 		for _, text := range []string{"x", "majority()", "majority(", "majority(a,a)", "majority((a))", "joint(majority(a))", "minority(a)", "joint(majority(a),x)", "majority(a),majority(b)"} {
-			w.register(0, pool.Registration{Configuration: text, Lasts: time.Hour})
+			w.register(0, pool.Registration{Configuration: text, TTL: time.Hour})
 		}
 		var many []string
 		for i := range 65 {
 			many = append(many, fmt.Sprint("n", i))
 		}
-		w.register(0, pool.Registration{Configuration: "majority(" + strings.Join(many, ",") + ")", Lasts: time.Hour})
+		w.register(0, pool.Registration{Configuration: "majority(" + strings.Join(many, ",") + ")", TTL: time.Hour})
 		w.wantNone("the", w.lock(l))
-		w.register(0, pool.Registration{Configuration: "majority(a)", Lasts: time.Hour})
+		w.register(0, pool.Registration{Configuration: "majority(a)", TTL: time.Hour})
 		time.Sleep(time.Minute)
 		if got := w.lock(l); len(got) != 1 || !strings.Contains(got[0], "majority(a)") {
 			t.Errorf("got conflicts %q, want one with majority(a)", got)
@@ -309,7 +311,8 @@ func TestUnreadableRegistrationsAreIgnored(t *testing.T) {
 	})
 }
 
-// A node whose driver never returns does not delay Lock, and is not asked again meanwhile.
+// If the driver of a node hangs during a registration, Lock is not delayed. The node receives no other registration
+// until the driver returns.
 func TestRegistrationWithOneNodeHung(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		hung := make(chan struct{})
@@ -335,7 +338,7 @@ func TestRegistrationWithOneNodeHung(t *testing.T) {
 	})
 }
 
-// A server may allow registrations later.
+// If a server refuses a registration, the client tries again later.
 func TestForbiddenRegistration(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		w.nodes[0].refusal = &pool.ServerError{Message: "NOPERM this user has no permissions to run the 'zadd' command"}
@@ -353,7 +356,7 @@ func TestForbiddenRegistration(t *testing.T) {
 	})
 }
 
-// asker is a pool that keeps no registrations.
+// An asker is a pool that does not support registrations.
 type asker struct{ pool.Pool }
 
 func TestNothingIsRegisteredIfOneNodeKeepsNoRegistrations(t *testing.T) {
@@ -363,7 +366,7 @@ func TestNothingIsRegisteredIfOneNodeKeepsNoRegistrations(t *testing.T) {
 	})
 }
 
-// A server that was made from the data of another has the other's name.
+// If a server was created from a copy of another server's data, both servers have the same name.
 func TestNothingIsRegisteredIfTwoNodesHaveOneName(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		for i := range w.nodes {
@@ -374,8 +377,8 @@ func TestNothingIsRegisteredIfTwoNodesHaveOneName(t *testing.T) {
 		if seen := w.registered(0).Configurations; len(seen) != 0 {
 			t.Errorf("got registrations %q, want none", seen)
 		}
-		if err := l.Check(context.Background()).Err(); err == nil || !strings.Contains(err.Error(), "this server has the name of #0, same") {
-			t.Errorf("Check: got %v", err)
+		if err := l.Check(context.Background()).Err(); err == nil || !strings.Contains(err.Error(), "this server has the same name as #0, same") {
+			t.Errorf("Check: got %v, want the common name", err)
 		}
 	})
 }

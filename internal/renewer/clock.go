@@ -6,19 +6,19 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// leap is by how much a wall clock runs ahead of the monotonic one if it was set, or the machine was suspended, and does not just run a
-// little faster.
+// The wall clock can gain time on the monotonic clock between two checks. If it gains at least leap, the wall clock was
+// set forward, or the machine was suspended. If it gains less, the wall clock only runs slightly fast.
 const leap = time.Millisecond
 
-// A clock compares the two clocks of a machine on which locks are kept.
+// A clock compares the wall clock of a machine with its monotonic clock.
 type clock struct {
 	machine machine.Machine
 	locks   int
-	start   time.Time     // when it was first looked at
-	ahead   time.Duration // by how much the wall clock has run ahead since
+	start   time.Time     // the time of the first reading
+	ahead   time.Duration // how much the wall clock has gained on the monotonic clock since start
 }
 
-// clock returns the clock of a machine. The caller holds mu.
+// clock returns the clock of the given machine. If there is none, it creates the clock. The caller holds mu.
 func (r *Renewer) clock(of machine.Machine) *clock {
 	for _, c := range r.clocks {
 		if c.machine == of {
@@ -30,7 +30,7 @@ func (r *Renewer) clock(of machine.Machine) *clock {
 	return c
 }
 
-// clocksLeapt reports whether a wall clock has run ahead since the last call. The caller holds mu.
+// clocksLeapt reports whether a wall clock has leapt ahead since the last call. The caller holds mu.
 func (r *Renewer) clocksLeapt() bool {
 	leapt := false
 	for _, c := range r.clocks {

@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch/internal/readings"
 )
 
-// A suspendable machine has a wall clock that can be set. After a suspension the wall clock is ahead of the
-// monotonic one.
+// A suspendable is a machine whose wall clock can be set. Tests set the wall clock forward to simulate a suspension,
+// because the monotonic clock does not run while a machine is suspended.
 type suspendable struct {
 	start time.Time // in the bubble's time
 	ahead atomic.Int64
@@ -37,12 +37,12 @@ func (s *suspendable) Left(t time.Time) time.Duration {
 	return min(t.Sub(now), t.Round(0).Sub(now.Round(0)))
 }
 
-// set sets the wall clock forward, or back.
+// set sets the wall clock forward, or back if by is negative.
 func (s *suspendable) set(by time.Duration) { s.ahead.Add(int64(by)) }
 
-var origin = time.Now() // with both readings, which times in a bubble have not
+var origin = time.Now() // has a monotonic reading, unlike the times in a synctest bubble
 
-// A shifted machine has clocks that are ahead.
+// A shifted is a machine whose clocks are ahead of the real clocks.
 type shifted time.Duration
 
 var _ machine.Machine = shifted(0)
@@ -51,18 +51,18 @@ func (s shifted) Now() time.Time                  { return time.Now().Add(time.D
 func (s shifted) Left(t time.Time) time.Duration  { return t.Sub(s.Now()) }
 func (s shifted) N(n time.Duration) time.Duration { return n / 2 }
 
-// within checks that f takes the given time at most.
+// within checks that f takes at most the given time.
 func within(w *locktest.World, most time.Duration, f func()) {
 	w.Helper()
 	start := time.Now()
 	f()
 	if got := time.Since(start); got > most {
-		w.Errorf("it took %v, want %v at most", got, most)
+		w.Errorf("the function took %v, want at most %v", got, most)
 	}
 }
 
-// A lock has expired when either clock says so: the monotonic clock stands still while the machine is suspended, and
-// the wall clock can be set back.
+// A lock has expired as soon as the monotonic clock or the wall clock shows that its time is over. Both clocks are
+// needed, because the monotonic clock does not run while the machine is suspended, and the wall clock can be set back.
 func TestLockExpiresByEitherClock(t *testing.T) {
 	const valid = locktest.Validity
 	for _, test := range []struct {
@@ -89,8 +89,8 @@ func TestLockExpiresByEitherClock(t *testing.T) {
 	}
 }
 
-// If a lock has expired while the machine was suspended, the context's Err says so at once, and the context is
-// cancelled within 100 ms.
+// A lock expires while the machine is suspended. When the machine resumes, the Err method of the context returns an
+// error at once. The Done channel is closed within 100 ms.
 func TestLockExpiresDuringSuspension(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, asks := range []bool{false, true} {
@@ -120,8 +120,7 @@ func TestLockExpiresDuringSuspension(t *testing.T) {
 	})
 }
 
-// Do returns ErrLost if the lock has expired during a suspension, even if the function has not looked at its
-// context.
+// Do returns ErrLost if the lock has expired during a suspension, even if the function has not checked its context.
 func TestDoReturnsAfterSuspension(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -145,8 +144,8 @@ func TestDoReturnsAfterSuspension(t *testing.T) {
 	})
 }
 
-// The lock is kept if the wall clock is set back, runs slightly fast, or is set forward by less than the lock is
-// still valid.
+// The lock is not lost if the wall clock is set back, or runs slightly fast. The lock is not lost either if the wall
+// clock is set forward by less than the remaining validity.
 func TestClockIsSet(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -164,7 +163,7 @@ func TestClockIsSet(t *testing.T) {
 	})
 }
 
-// If the wall clock runs fast, the renewals follow it.
+// If the wall clock runs fast, the lock is renewed more often.
 func TestClockIsFast(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -183,7 +182,8 @@ func TestClockIsFast(t *testing.T) {
 	})
 }
 
-// Many small differences of the wall clock add up: the loss of the lock is noticed in time, although nothing is due.
+// If the wall clock runs slightly fast, the small differences add up. So Do notices in time that the lock has expired,
+// although no renewal is due.
 func TestClockIsSlightlyFast(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -206,7 +206,7 @@ func TestClockIsSlightlyFast(t *testing.T) {
 	})
 }
 
-// A clock that is set affects only the locks of its own machine.
+// If the clock of one machine is set, the locks of other machines are not affected.
 func TestLocksOfTwoMachines(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -231,7 +231,7 @@ func TestLocksOfTwoMachines(t *testing.T) {
 	})
 }
 
-// A lock is still looked after when other locks of its machine, and of other machines, have ended.
+// A Renewer continues to renew a lock after other locks have been released, on the same machine or on another machine.
 func TestOtherLocksEnd(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s, other := &suspendable{start: time.Now()}, &suspendable{start: time.Now()}
@@ -249,7 +249,7 @@ func TestOtherLocksEnd(t *testing.T) {
 	})
 }
 
-// A lock is retained for its whole time even if the wall clock is set while the function runs.
+// With WithMinHold, a lock is retained for the whole duration, even if the wall clock is set while the function runs.
 func TestMinHoldWhenTheWallClockIsSet(t *testing.T) {
 	for _, by := range []time.Duration{locktest.Validity / 2, -time.Hour} {
 		locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {

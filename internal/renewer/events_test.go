@@ -12,7 +12,8 @@ import (
 	"github.com/redlatch/redlatch/internal/locktest"
 )
 
-// The hooks receive an event for each renewal and each failed one, and one Lost at the end.
+// The hooks receive an event for each renewal, whether it succeeds or fails. When the lock is lost, they receive one
+// Lost event.
 func TestEventsOfRenewals(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var mu sync.Mutex
@@ -63,8 +64,8 @@ func TestEventsOfRenewals(t *testing.T) {
 	})
 }
 
-// The hooks receive Acquired, Extended and Released with the number of the lock. If the lock is lost, Lost has the
-// time for which it was held, and the failed release has none.
+// The hooks receive Acquired, Extended and Released with the same HoldID. If the lock is lost, the event Lost contains
+// how long the lock was held. The following ReleaseFailed does not contain this duration.
 func TestEventsOfDo(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -103,7 +104,7 @@ func TestEventsOfDo(t *testing.T) {
 				t.Error(locktest.Describe(e))
 			}
 			if e, failed := kinds[redlatch.ExtendFailed]; failed != (lost == locktest.ErrDown) || failed && (e.HoldID != kinds[redlatch.Lost].HoldID || !errors.Is(e.Err, lost)) {
-				t.Error(locktest.Describe(e)) // Lost reports the renewal that has found the loss
+				t.Error(locktest.Describe(e)) // the renewal that finds the loss reports only Lost
 			}
 			if e := kinds[redlatch.ReleaseFailed]; e.HoldID != kinds[redlatch.Lost].HoldID || e.Held != 0 || e.Err == nil {
 				t.Error(locktest.Describe(e))

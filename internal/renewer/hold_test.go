@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/internal/locktest"
 )
 
-// The lock of a Held is held until Release, even if the context of Hold has ended.
+// After Hold, the lock is held until Release is called, even if the context that was passed to Hold has ended.
 func TestHold(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		type key struct{}
@@ -38,7 +38,7 @@ func TestHold(t *testing.T) {
 	})
 }
 
-// Hold returns the errors of Lock.
+// Hold returns the same errors as Lock.
 func TestHoldFails(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		w.Take(w.All()...)
@@ -60,13 +60,13 @@ func TestHoldFails(t *testing.T) {
 	})
 }
 
-// If the lock of a Held is lost, its context is cancelled, and each Release returns ErrLost.
+// If the lock is lost, the context of the Held is cancelled, and each call of Release returns ErrLost.
 func TestHoldLosesTheLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)
 		w.Must(err)
 		w.LoseData(w.Nodes)
-		w.Took(locktest.Expiry/3, func() { <-held.Context().Done() })
+		w.WantDuration(locktest.Expiry/3, func() { <-held.Context().Done() })
 		w.WantEnded(held.Context(), redlatch.ErrLost)
 		first := held.Release()
 		w.WantErr(first, redlatch.ErrLost)
@@ -76,7 +76,7 @@ func TestHoldLosesTheLock(t *testing.T) {
 	})
 }
 
-// Release retains the lock for the rest of the time of WithMinHold.
+// After Release, the lock stays taken until the duration of WithMinHold has passed.
 func TestHoldIsRetained(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name, redlatch.WithMinHold(time.Minute))
@@ -110,8 +110,8 @@ func TestHoldIsGarbageCollected(t *testing.T) {
 	})
 }
 
-// lead runs Lead in a process until stop is called. Terms receives the context of each run of the function, and result the
-// error of Lead.
+// lead calls Lead in a new goroutine, until stop is called. The channel terms receives a context whenever Lead calls
+// its function. The channel result receives the error of Lead.
 func lead(w *locktest.World, l *redlatch.Locker, options ...redlatch.Option) (terms chan context.Context, stop func(), result chan error) {
 	terms, result = make(chan context.Context, 100), make(chan error, 1)
 	ctx, stop := context.WithCancel(context.Background())
@@ -126,8 +126,8 @@ func lead(w *locktest.World, l *redlatch.Locker, options ...redlatch.Option) (te
 	return terms, stop, result
 }
 
-// When the leader stops, another process leads at once. When the leader dies, another process leads after the expiry at the
-// latest, but not before the context of the dead leader has ended.
+// When the leader stops, another process becomes the leader at once. When the leader crashes, another process becomes
+// the leader after the expiry at the latest.
 func TestLeadersFollowEachOther(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		first, second, third := w.NewProcess(), w.NewProcess(), w.NewProcess()
@@ -136,9 +136,9 @@ func TestLeadersFollowEachOther(t *testing.T) {
 		c, stopThird, lastResult := lead(w, third.Locker)
 		time.Sleep(time.Minute)
 		if len(a) != 1 || len(b) != 0 || len(c) != 0 {
-			w.Fatalf("%d, %d and %d processes lead, want the first", len(a), len(b), len(c))
+			w.Fatalf("the processes have led %d, %d and %d times, want 1, 0 and 0", len(a), len(b), len(c))
 		}
-		w.Took(0, func() {
+		w.WantDuration(0, func() {
 			stop()
 			w.WantErr(<-result, context.Canceled)
 			<-b
@@ -157,7 +157,7 @@ func TestLeadersFollowEachOther(t *testing.T) {
 	})
 }
 
-// A leader that has lost the lock leads again, but only after its function has returned.
+// A leader that has lost the lock can become the leader again, but only after its function has returned.
 func TestLeaderLosesTheLock(t *testing.T) {
 	for name, end := range map[string]struct {
 		lose  func(w *locktest.World)
@@ -195,7 +195,8 @@ func TestLeaderLosesTheLock(t *testing.T) {
 	}
 }
 
-// Lead returns errors that a further attempt would not change. If servers fail, it tries again.
+// If servers fail, Lead tries again. It returns an error when the context ends, the Locker is closed, or the wait for
+// the lock has reached its limit.
 func TestLeadFails(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		nothing := func(context.Context) error { return nil }
@@ -210,7 +211,7 @@ func TestLeadFails(t *testing.T) {
 		w.Must(w.Locker.Lead(w.Context(), locktest.Name, nothing, redlatch.WithNoWait()))
 		w.Take(w.All()...)
 		w.WantErr(w.Locker.Lead(w.Context(), locktest.Name, nothing, redlatch.WithNoWait()), redlatch.ErrTaken)
-		w.Took(time.Second, func() {
+		w.WantDuration(time.Second, func() {
 			w.WantErr(w.Locker.Lead(w.Context(), locktest.Name, nothing, redlatch.WithMaxWait(time.Second)), redlatch.ErrTaken)
 		})
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
@@ -221,8 +222,9 @@ func TestLeadFails(t *testing.T) {
 	})
 }
 
-// The context of a former term keeps its fencing token, and its Mutex does not release the lock of the next term.
-func TestTermsHaveTokensOfTheirOwn(t *testing.T) {
+// Each term of a leader has its own Mutex with its own fencing token. The Mutex of an earlier term does not release the
+// lock of the current term.
+func TestEachTermHasItsOwnToken(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var first *redlatch.Mutex
 		var token uint64
@@ -243,7 +245,7 @@ func TestTermsHaveTokensOfTheirOwn(t *testing.T) {
 	})
 }
 
-// Close waits for a Lead that stands by.
+// If Lead is pausing between two terms, Close waits until Lead has returned.
 func TestCloseWaitsForLead(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		returned := false
@@ -251,7 +253,7 @@ func TestCloseWaitsForLead(t *testing.T) {
 			w.Locker.Lead(w.Context(), locktest.Name, func(ctx context.Context) error { <-ctx.Done(); return nil }, redlatch.WithMaxHold(time.Minute))
 			returned = true
 		}()
-		time.Sleep(time.Minute + time.Millisecond) // it waits for its next attempt
+		time.Sleep(time.Minute + time.Millisecond) // Lead pauses before its next attempt
 		w.Must(w.Locker.Close(w.Context()))
 		synctest.Wait()
 		if !returned {
@@ -260,7 +262,8 @@ func TestCloseWaitsForLead(t *testing.T) {
 	})
 }
 
-// A second Release waits for the first one, also in virtual time.
+// If Release is called twice at the same time, the second call waits for the first call. While it waits, the virtual
+// time of a test continues.
 func TestTwoReleasesAtOnce(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)
@@ -274,7 +277,7 @@ func TestTwoReleasesAtOnce(t *testing.T) {
 	})
 }
 
-// A leader that stops at once after the longest hold leads again.
+// If the function of a leader returns as soon as the limit of WithMaxHold is reached, Lead calls the function again.
 func TestLeadAgainAfterMaxHold(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		terms, done := 0, errors.New("that is enough")
@@ -286,7 +289,7 @@ func TestLeadAgainAfterMaxHold(t *testing.T) {
 			return ctx.Err()
 		}, redlatch.WithMaxHold(time.Minute))
 		if err != done || terms != 3 {
-			w.Errorf("got %v after %d terms", err, terms)
+			w.Errorf("got %v after %d terms, want the function's error after 3", err, terms)
 		}
 	})
 }

@@ -16,12 +16,13 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Do renews the lock after each third of its expiry, and Until counts from before the renewal.
+// Do renews the lock after each third of its expiry. After a renewal, Until counts from the time at which the renewal
+// has begun.
 func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
-		const way = 100 * time.Millisecond
+		const delay = 100 * time.Millisecond
 		for _, faulty := range w.Faulty {
-			faulty.Delay(way, way)
+			faulty.Delay(delay, delay)
 		}
 		start := time.Now()
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -30,18 +31,18 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 			for i := range 10 {
 				due := start.Add(time.Duration(i) * (locktest.Expiry / 3))
 				if got := m.Until(); !got.Equal(due.Add(locktest.Validity)) {
-					t.Fatalf("it is valid until %v, want %v", got, due.Add(locktest.Validity))
+					t.Fatalf("the lock is valid until %v, want %v", got, due.Add(locktest.Validity))
 				}
 				next := due.Add(locktest.Expiry / 3)
 				time.Sleep(time.Until(next) - 1)
 				if sent := w.Sent(0); len(sent) != 0 {
-					t.Errorf("the node received %v", sent)
+					t.Errorf("the node received %v, want nothing", sent)
 				}
 				time.Sleep(time.Nanosecond)
 				if sent := w.Sent(0); !slices.Equal(sent, []pool.Op{pool.Extend}) {
-					t.Errorf("the node received %v", sent)
+					t.Errorf("the node received %v, want one extend", sent)
 				}
-				time.Sleep(2 * way)
+				time.Sleep(2 * delay)
 				synctest.Wait()
 			}
 			w.WantHeld(ctx)
@@ -50,22 +51,22 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 	})
 }
 
-// A lock with a short expiry is renewed in time, too.
+// A lock with a short expiry is also renewed in time.
 func TestRenewalOfAShortLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(context.Context) error {
 			w.Sent(0)
 			time.Sleep(time.Second - 1)
 			if got := len(w.Sent(0)); got != 19 {
-				t.Errorf("%d renewals in a second, want one every 50 ms", got)
+				t.Errorf("got %d renewals in a second, want one every 50 ms", got)
 			}
 			return nil
 		}, redlatch.WithExpiry(150*time.Millisecond)))
 	})
 }
 
-// If the function extends the lock itself, no renewal is due for another third of the expiry. The function may also
-// choose a shorter expiry.
+// If the function extends the lock itself, the next renewal is due a third of the expiry later. The function can also
+// set a shorter expiry.
 func TestExtendPostponesTheRenewal(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -87,7 +88,7 @@ func TestExtendPostponesTheRenewal(t *testing.T) {
 	})
 }
 
-// If a minority loses its data, the lock is kept, and the next renewal sets the key there again.
+// If a minority of the nodes loses its data, the lock is kept, and the next renewal sets the key on these nodes again.
 func TestRenewalRepairsNodes(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -97,7 +98,7 @@ func TestRenewalRepairsNodes(t *testing.T) {
 			w.WantHeld(ctx)
 			for i, node := range w.Nodes {
 				if got := node.Keys()[locktest.Name]; got != redlatch.FromContext(ctx).Value() {
-					t.Errorf("node %d has %q", i, got)
+					t.Errorf("node %d has the key %q, want the value of the lock", i, got)
 				}
 			}
 			return nil
@@ -105,7 +106,7 @@ func TestRenewalRepairsNodes(t *testing.T) {
 	})
 }
 
-// Each renewal tells the nodes the lock's fencing token.
+// Each renewal sends the lock's fencing token to the nodes.
 func TestRenewalCarriesTheFencingToken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -133,7 +134,7 @@ func TestRenewalCarriesTheFencingToken(t *testing.T) {
 	})
 }
 
-// A renewal that fails is retried, and the lock is kept if one succeeds before it expires.
+// If a renewal fails, it is retried. The lock is kept if a retry succeeds before the lock expires.
 func TestFailedRenewalIsRetried(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for range 20 {
@@ -160,8 +161,8 @@ func TestFailedRenewalIsRetried(t *testing.T) {
 	})
 }
 
-// If a majority does not respond, the context is cancelled exactly when the lock expires, whatever the driver does,
-// and Do returns soon after the function.
+// If a majority of the nodes does not respond, the context is cancelled exactly when the lock expires. Do returns soon
+// after the function has returned. This works with any driver.
 func TestContextEndsWithTheLock(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{1, 3, 5} {
@@ -181,10 +182,10 @@ func TestContextEndsWithTheLock(t *testing.T) {
 					})
 					w.WantErr(err, redlatch.ErrLost, pool.ErrNoAnswer)
 					if !ended.Equal(until) {
-						t.Errorf("the context has ended at %v, want %v", ended, until)
+						t.Errorf("the context was cancelled at %v, want %v", ended, until)
 					}
 					if got := time.Since(returned); got > 20*time.Millisecond {
-						t.Errorf("Do has returned after %v", got)
+						t.Errorf("Do returned %v after the function, want at most 20ms", got)
 					}
 				})
 			})
@@ -192,8 +193,8 @@ func TestContextEndsWithTheLock(t *testing.T) {
 	}
 }
 
-// WithGrace has the context cancelled that much before the lock expires, so that the function has time to stop and
-// the lock can still be released.
+// With WithGrace, the context is cancelled before the lock expires, so that the function has time to stop and the lock
+// can still be released.
 func TestContextEndsBeforeTheLockByTheGrace(t *testing.T) {
 	const grace = 3 * time.Second
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -211,7 +212,7 @@ func TestContextEndsBeforeTheLockByTheGrace(t *testing.T) {
 				t.Errorf("the context was cancelled %v before the end, want %v", got, grace)
 			}
 			for _, faulty := range w.Faulty {
-				faulty.Thaw()
+				faulty.Resume()
 			}
 			return nil
 		}, redlatch.WithGrace(grace))
@@ -224,7 +225,7 @@ func TestContextEndsBeforeTheLockByTheGrace(t *testing.T) {
 	})
 }
 
-// A minority that does not respond delays no renewal.
+// If a minority of the nodes does not respond, renewals are not delayed.
 func TestRenewalWithAMinorityUnresponsive(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{3, 5} {
@@ -239,7 +240,7 @@ func TestRenewalWithAMinorityUnresponsive(t *testing.T) {
 							w.WantHeld(ctx)
 							synctest.Wait()
 							if got := time.Until(redlatch.FromContext(ctx).Until()); got != locktest.Validity {
-								t.Fatalf("it is valid for %v, want %v", got, locktest.Validity)
+								t.Fatalf("the lock is valid for %v, want %v", got, locktest.Validity)
 							}
 						}
 						return nil
@@ -271,21 +272,21 @@ func TestContextEndsBeforeTheNextHolder(t *testing.T) {
 		next := w.NewProcess()
 		w.Must(next.NewMutex(locktest.Name).Lock(w.Context()))
 		if !lost {
-			t.Error("the context of the holder before is not cancelled")
+			t.Error("the context of the previous holder is not cancelled")
 		}
 		if got := time.Since(start); got < locktest.Expiry || got > locktest.Expiry+10*time.Millisecond {
-			t.Errorf("the next holder has the lock after %v, want %v", got, locktest.Expiry)
+			t.Errorf("the next holder acquired the lock after %v, want %v", got, locktest.Expiry)
 		}
 		group.Wait()
 	})
 }
 
-// Do keeps a thousand locks on distant servers, since as many renewals are under way at once as are due.
+// A process can hold a thousand locks on distant servers, because it sends the renewals in parallel.
 func TestRenewalsOnDistantServers(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		const locks, expiry, way = 1000, 4 * time.Second, 100 * time.Millisecond
+		const locks, expiry, delay = 1000, 4 * time.Second, 100 * time.Millisecond
 		for _, faulty := range w.Faulty {
-			faulty.Delay(way, way)
+			faulty.Delay(delay, delay)
 		}
 		var lost atomic.Int64
 		var group sync.WaitGroup
@@ -310,8 +311,8 @@ func TestRenewalsOnDistantServers(t *testing.T) {
 	})
 }
 
-// Each lock costs one command for each renewal, and at most two more goroutines while that is under way, also if the
-// node does not respond and when it recovers.
+// Each renewal needs one command, and at most two goroutines at a time. This also applies while the node does not
+// respond, and when it recovers.
 func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 	const locks = 500
 	for driver, run := range locktest.Drivers {
@@ -338,9 +339,9 @@ func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 				}
 				synctest.Wait()
 				if got := runtime.NumGoroutine() - before - locks; got > 5 {
-					t.Errorf("%d goroutines besides those of the functions, want at most 5", got)
+					t.Errorf("got %d goroutines in addition to those of the functions, want at most 5", got)
 				}
-				w.Faulty[0].Forget()
+				w.Faulty[0].ClearRequests()
 				w.Faulty[0].Delay(time.Millisecond, 0)
 				for range 3 {
 					time.Sleep(locktest.Expiry / 3)
@@ -348,20 +349,20 @@ func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 				}
 				time.Sleep(time.Second)
 				if got := len(w.Sent(0)); got != 3*locks {
-					t.Errorf("%d commands, want %d", got, 3*locks)
+					t.Errorf("got %d commands, want %d", got, 3*locks)
 				}
 				w.Faulty[0].Hang()
 				for range 20 {
 					time.Sleep(200 * time.Millisecond)
 					w.WantGoroutines(before + 3*locks + 5)
 				}
-				w.Faulty[0].Thaw()
+				w.Faulty[0].Resume()
 				time.Sleep(locktest.Expiry)
 				w.WantGoroutines(before + 3*locks + 5)
 				close(release)
 				group.Wait()
 				if got := kept.Load(); got != locks {
-					t.Errorf("%d locks were kept", got)
+					t.Errorf("%d locks were kept, want all", got)
 				}
 				synctest.Wait()
 				w.WantGoroutines(before)

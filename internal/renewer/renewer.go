@@ -1,6 +1,6 @@
-// Package renewer calls back for each lock that is kept when something is due for it: a renewal, or its end.
+// Package renewer calls a function when a lock must be renewed, and when a lock has expired.
 //
-// Its invariant: nothing that it does blocks, so that no server and no connection can delay a callback.
+// Invariant: nothing in this package blocks, so no server and no connection can delay these calls.
 package renewer
 
 import (
@@ -12,48 +12,48 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// A Renewer serves all locks of a Locker with one timer, however many there are. The zero value has none. It may be used by
-// several goroutines at once.
+// A Renewer serves all locks of a Locker with one timer. The zero value is ready to use. A Renewer is safe for
+// concurrent use.
 //
-// A timer stands still while the machine is suspended. So a Renewer also looks at the clocks ten times a second, and calls back
-// for every lock when a wall clock has run ahead.
+// The timer does not run while the machine is suspended. So a Renewer also checks the clocks ten times a second. If a
+// wall clock has jumped forward, the Renewer calls the functions of all locks.
 type Renewer struct {
 	mu     sync.Mutex
 	locks  byDue       // guarded by mu
-	clocks []*clock    // of the locks' machines; guarded by mu
+	clocks []*clock    // the clocks of the locks' machines; guarded by mu
 	timer  *time.Timer // guarded by mu
 	at     time.Time   // when the timer fires; zero if it is not set; guarded by mu
 }
 
-// A Lock is one that is kept. It is made by [NewLock].
+// A Lock is a lock that a Renewer monitors. Use [NewLock] to create one.
 type Lock struct {
-	machine machine.Machine
-	attend  func()
+	machine  machine.Machine
+	callback func()
 
-	// Guarded by the mu of the Renewer.
+	// The mu of the Renewer guards these fields.
 	due   time.Time
-	index int // among the Renewer's locks; -1 if it is not there
+	index int // the index in the Renewer's locks; -1 if the lock is not there
 }
 
-// glance is how often a Renewer looks at the clocks.
-const glance = 100 * time.Millisecond
+// clockInterval is the time between two checks of the clocks.
+const clockInterval = 100 * time.Millisecond
 
-// NewLock returns a lock that is kept on the given machine. A Renewer calls attend when something is due. Attend must not block; it
-// calls Due.
-func NewLock(m machine.Machine, attend func()) *Lock {
-	return &Lock{machine: m, attend: attend, index: -1}
+// NewLock returns a Lock that is held on the given machine. When the lock is due, the Renewer calls callback. This
+// function must not block, and must call Due to set the time of its next call.
+func NewLock(m machine.Machine, callback func()) *Lock {
+	return &Lock{machine: m, callback: callback, index: -1}
 }
 
-// Add begins to call back for l.
+// Add adds l to the locks of the Renewer.
 func (r *Renewer) Add(l *Lock) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.clock(l.machine).locks++
-	l.due = time.Now().Add(glance)
+	l.due = time.Now().Add(clockInterval)
 	heap.Push(&r.locks, l)
 }
 
-// Remove ends the callbacks for l, if there are any.
+// Remove removes l from the locks of the Renewer. It does nothing if l was not added.
 func (r *Renewer) Remove(l *Lock) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -71,7 +71,7 @@ func (r *Renewer) Remove(l *Lock) {
 	}
 }
 
-// Due has the Renewer call back for l after the given time, if l was added.
+// Due makes the Renewer call the function of l after the given time. It does nothing if l was not added.
 func (r *Renewer) Due(l *Lock, left time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,14 +79,15 @@ func (r *Renewer) Due(l *Lock, left time.Duration) {
 		return
 	}
 	now := time.Now()
-	l.due = now.Add(max(left, 1)) // so that step comes to its end
+	l.due = now.Add(max(left, 1)) // otherwise the loop in step might not end
 	heap.Fix(&r.locks, l.index)
 	r.set(now)
 }
 
-// set sets the timer for the lock that is due first, unless the timer fires before. The caller holds mu.
+// set sets the timer for the lock that is due first. It does nothing if the timer already fires earlier. The caller
+// holds mu.
 func (r *Renewer) set(now time.Time) {
-	at := now.Add(glance)
+	at := now.Add(clockInterval)
 	if due := r.locks[0].due; due.Before(at) {
 		at = due
 	}
@@ -101,38 +102,38 @@ func (r *Renewer) set(now time.Time) {
 	r.at = at
 }
 
-// step calls back for the locks that are due.
+// step calls the functions of the locks that are due.
 func (r *Renewer) step() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.at = time.Time{}
 	if r.clocksLeapt() {
 		for _, l := range slices.Clone(r.locks) {
-			r.attend(l)
+			r.call(l)
 		}
 	}
 	now := time.Now()
 	for len(r.locks) > 0 && !now.Before(r.locks[0].due) {
-		r.attend(r.locks[0])
+		r.call(r.locks[0])
 	}
 	if len(r.locks) > 0 {
 		r.set(time.Now())
 	}
 }
 
-// attend calls back for l. The caller holds mu, which is free meanwhile.
-func (r *Renewer) attend(l *Lock) {
-	if l.index < 0 { // it was removed meanwhile
+// call calls the function of l. The caller holds mu, but mu is unlocked while the function runs.
+func (r *Renewer) call(l *Lock) {
+	if l.index < 0 { // l was removed meanwhile
 		return
 	}
-	l.due = time.Now().Add(glance) // until Due is called
+	l.due = time.Now().Add(clockInterval) // until Due is called
 	heap.Fix(&r.locks, l.index)
 	r.mu.Unlock()
-	l.attend()
+	l.callback()
 	r.mu.Lock()
 }
 
-// byDue is a heap of locks by the time when they are due.
+// byDue is a heap of locks. The lock that is due first is at the top.
 type byDue []*Lock
 
 var _ heap.Interface = (*byDue)(nil)
@@ -154,7 +155,7 @@ func (ls *byDue) Pop() any {
 	last := len(*ls) - 1
 	l := (*ls)[last]
 	l.index = -1
-	(*ls)[last] = nil // for the collector
+	(*ls)[last] = nil // for the garbage collector
 	*ls = (*ls)[:last]
 	return l
 }

@@ -6,14 +6,14 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// Locks on one machine share a clock, which goes with the last of them.
+// Locks on the same machine share a clock. The clock is removed when the last lock is removed.
 func TestLocksOfAMachineShareAClock(t *testing.T) {
 	var r Renewer
 	var locks []*Lock
 	for range 3 {
 		l := NewLock(machine.Real{}, func() {})
 		r.Add(l)
-		r.Due(l, glance)
+		r.Due(l, clockInterval)
 		locks = append(locks, l)
 	}
 	if len(r.clocks) != 1 {
@@ -23,6 +23,6 @@ func TestLocksOfAMachineShareAClock(t *testing.T) {
 		r.Remove(l)
 	}
 	if len(r.clocks) != 0 {
-		t.Errorf("%d clocks are left", len(r.clocks))
+		t.Errorf("%d clocks are left, want none", len(r.clocks))
 	}
 }

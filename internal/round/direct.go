@@ -8,8 +8,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// askDirectly is Ask for a single node: the caller's goroutine sends one command.
-func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Question) Tally {
+// askDirectly implements Ask for a single node. The caller's goroutine sends the command itself.
+func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	n := ns.All[0]
 	q.Listens = q.Wait && n.Notifies.Load()
 	var start time.Time
@@ -25,18 +25,19 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Question) Tally {
 	}
 	switch {
 	case q.Op == pool.Release:
-		a = c.released(a)
+		a = c.correctRelease(a)
 		switch {
-		case c.Unsure:
+		case c.Unanswered:
 			n.Release(q.Request, node.Thrice, 0)
 		case err != nil || a.Queued:
 			n.Release(q.Request, node.Once, 0)
 		}
-	case q.Op == pool.Extend && q.Restore && err == nil && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid(): // so that its Until is known
-		again := q.restoring()
+	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
+	case q.Op == pool.Extend && q.Restore && err == nil && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid():
+		again := q.restoreRequest()
 		again.Timeout = max(1, q.Timeout-time.Since(start))
 		a, err = n.Ask(ctx, again)
-		if !c.Owner.Holds() { // unlocked meanwhile: the release may have come before the key
+		if !c.Owner.Holds() { // Unlock was called meanwhile, and its release may have arrived before the key was set
 			again.Op, again.Timeout = pool.Release, q.Timeout
 			n.Release(again, node.Thrice, 0)
 		}
@@ -53,24 +54,25 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Question) Tally {
 	return t
 }
 
-// released returns the meaning of a, the answer to a release. If the release was sent more than once, and the lock had not
-// expired, a key that is gone, or that another client has, was released by the first sending, whose reply was lost.
-func (c *Claim) released(a pool.Answer) pool.Answer {
+// correctRelease corrects the answer to a release that was sent more than once. If the client's key is gone although
+// the lock has not expired, the first release has deleted the key, and only its reply was lost.
+func (c *Claim) correctRelease(a pool.Answer) pool.Answer {
 	if (a.State == pool.Absent || a.State == pool.Other) && a.Resent && c.Owner.Valid() {
 		a.State = pool.Yes
 	}
 	return a
 }
 
-// confirmations returns how often the only node has to confirm the release of an acquire that was answered like this; 0 if
-// there is nothing to release.
+// confirmations returns how many times the only node must confirm the release of a failed acquire. The argument
+// acquired is the result of this acquire. If there is nothing to release, confirmations returns 0.
 func (c *Claim) confirmations(n *node.Node, acquired *Tally) node.Confirmations {
 	switch {
-	case c.Unsure:
+	case c.Unanswered:
 		return node.Thrice
 	case acquired.Votes.Yes|acquired.NoVote != 0:
 		return node.Once
-	case acquired.Unknown != 0 && node.Refused(acquired.Errs[0]): // a proxy may answer so after its server has run the command
+	// A proxy can return an error although its server has run the command.
+	case acquired.Unknown != 0 && node.Refused(acquired.Errs[0]):
 		return node.Once
 	case acquired.Unknown != 0:
 		return node.Thrice

@@ -11,16 +11,18 @@ import (
 )
 
 var (
-	errNoFence   = fmt.Errorf("%w, because its pool issues no fencing tokens: use a driver of redlatch, or leave out WithFence", node.ErrNoVote)
-	errNoRetain  = fmt.Errorf("%w, because its pool cannot retain locks: use a driver of redlatch, or leave out WithMinHold", node.ErrNoVote)
-	errNotRaised = fmt.Errorf("%w, because it cannot raise its counter of fencing tokens now", node.ErrNoVote)
-	errNoGuard   = fmt.Errorf("%w, because its pool has no restart guard: use a driver of redlatch, or leave out WithRestartGuard", node.ErrNoVote)
+	errNoFence   = fmt.Errorf("%w: its pool issues no fencing tokens; use a driver of redlatch, or leave out WithFence", node.ErrNoVote)
+	errNoRetain  = fmt.Errorf("%w: its pool cannot retain locks; use a driver of redlatch, or leave out WithMinHold", node.ErrNoVote)
+	errNotRaised = fmt.Errorf("%w: it cannot raise its counter of fencing tokens now", node.ErrNoVote)
+	errNoGuard   = fmt.Errorf("%w: its pool has no restart guard; use a driver of redlatch, or leave out WithRestartGuard", node.ErrNoVote)
 )
 
-// noVote returns why a is no vote, although the node has granted req, or nil if it is a vote.
+// noVote returns an error if the node has served req, but does not support a feature that req requires. This can be a
+// fencing token, the restart guard, or the retention of a released lock. Such an answer does not count as a vote.
 //
-// The node keeps its key for as long as the lock is held, and may extend it. That keeps out other clients, and clients that
-// want a fencing token or the restart guard do not count the node either.
+// While the lock is held, the key stays on the node, and later extensions count as votes. This is safe, because the key
+// excludes other clients. If another client requires a fencing token or the restart guard, the node has no vote for
+// that client either.
 func noVote(req *pool.Request, a pool.Answer) error {
 	switch {
 	case a.State != pool.Yes:
@@ -37,25 +39,32 @@ func noVote(req *pool.Request, a pool.Answer) error {
 	return nil
 }
 
-// RaiseFence makes sure, before the claim has the lock, that a quorum of its nodes will issue greater fencing tokens only:
-// nodes that have issued a lower token than that of the claim learn it by extend, which q has to be. The next client that wins
-// the lock needs one of these nodes, and gets it only after the claim's key is gone there. So that node has learned the token
-// before, and issues a greater one.
+// RaiseFence makes sure that later holders receive greater fencing tokens than this claim. The client does not hold the
+// lock until RaiseFence has succeeded.
 //
-// A node counts, too, if it grants the lock only now; else one node that hangs between the two rounds would make the lock fail.
+// The request q is an extend that contains the token of the claim. RaiseFence sends it to the nodes that have issued
+// lower tokens. It succeeds if a quorum of the nodes has granted the lock, and will issue only greater tokens. The next
+// holder needs the vote of at least one of these nodes. Such a node grants the lock only after the key of this claim is
+// gone, and it knows the token by then.
 //
-// Nothing but the counters changes: an extend sets no key where there is none, whenever it arrives. If the Verdict is not
-// quorum.Won, the claim must not have the lock. T and r are those of the acquire; t gets the answers that arrive meanwhile. Behind
-// are the nodes that had to learn the token.
-func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Question, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
-	level := t.level(q.Fence)
-	if ns.Rule.Judge(quorum.Votes{Yes: level}) == quorum.Won {
+// Nodes that grant the lock while RaiseFence runs count as well. Otherwise, Lock would fail if a single node stopped
+// responding between the acquire and the extend.
+//
+// The extend may arrive late, but it never sets a missing key. If the Verdict of raised is not quorum.Won, the client
+// must not use the lock.
+//
+// The arguments t and r are the Tally and the Round of the acquire. Late answers to the acquire are added to t. The
+// result behind contains the nodes that had issued lower tokens.
+func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
+	upToDate := t.upToDate(q.Fence)
+	if ns.Rule.Judge(quorum.Votes{Yes: upToDate}) == quorum.Won {
 		return Tally{Verdict: quorum.Won}, 0
 	}
-	// A node that has not answered the acquire may be one that issues no tokens, and would confirm all the same.
-	behind = t.Votes.Yes &^ level
+	// Send no extend to nodes that have not answered the acquire. Such a node may grant the lock without the restart
+	// guard. It would then confirm the extend, although its vote must not count.
+	behind = t.Votes.Yes &^ upToDate
 	second := ns.newRound(ctx, c, q)
-	second.answers = r.answers // one loop waits for the answers of both rounds
+	second.answers = r.answers // one loop waits for the answers to both requests
 	defer second.timer.Stop()
 	raised = second.send(ctx, behind)
 	verdict := quorum.Pending
@@ -73,32 +82,34 @@ func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Question, t *Tally,
 			raised.count(a.node, a.Answer, a.err)
 		default:
 			t.countLate(a)
-			level = t.level(q.Fence)
-			if i := a.node; t.Votes.Yes.Has(i) && !level.Has(i) {
+			upToDate = t.upToDate(q.Fence)
+			if i := a.node; t.Votes.Yes.Has(i) && !upToDate.Has(i) {
 				behind = behind.With(i)
-				second.sendToo(i, &raised)
+				second.sendToSkipped(i, &raised)
 			}
 		}
-		verdict = ns.Rule.Judge(quorum.Votes{Yes: raised.Votes.Yes | level, No: t.Votes.No | raised.Votes.No&behind})
+		verdict = ns.Rule.Judge(quorum.Votes{Yes: raised.Votes.Yes | upToDate, No: t.Votes.No | raised.Votes.No&behind})
 	}
 	raised.Verdict = verdict
 	return raised, behind
 }
 
-// level returns the nodes that have granted the lock, and issue only tokens greater than the given one.
-func (t *Tally) level(fence uint64) quorum.Set {
-	var level quorum.Set
+// upToDate returns the nodes that have granted the lock, and will issue only fencing tokens greater than the given
+// token.
+func (t *Tally) upToDate(fence uint64) quorum.Set {
+	var upToDate quorum.Set
 	for _, i := range t.Votes.Yes.Nodes() {
 		if t.fences[i] >= fence {
-			level = level.With(i)
+			upToDate = upToDate.With(i)
 		}
 	}
-	return level
+	return upToDate
 }
 
-// countLate enters an answer that has arrived after the round was decided. After the node timeout it does not count.
+// countLate counts an answer that has arrived after its round was decided. If the node timeout has passed, countLate
+// records an error instead of the answer.
 func (t *Tally) countLate(a answer) {
-	if t.Heard(a.node) {
+	if t.Counted(a.node) {
 		return
 	}
 	if timeout := a.round.q.Timeout; time.Since(a.round.start) >= timeout {
@@ -107,8 +118,8 @@ func (t *Tally) countLate(a answer) {
 	t.count(a.node, a.Answer, a.err)
 }
 
-// sendToo sends the question to a node that send had left out.
-func (r *Round) sendToo(i int, t *Tally) {
+// sendToSkipped sends the request to node i, after the method send has skipped this node.
+func (r *Round) sendToSkipped(i int, t *Tally) {
 	t.Votes.No &^= 1 << i
 	t.Errs[i] = nil
 	if err, done := r.sendTo(i); done {

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Each holder has a greater fencing token than the holder before, in any process.
+// Each holder receives a greater fencing token than the previous holder, even in another process.
 func TestFencingTokensRise(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		r := risingTokens{World: w}
@@ -26,7 +26,7 @@ func TestFencingTokensRise(t *testing.T) {
 	})
 }
 
-// A lock without WithFence has no fencing token, and does not reset those of other clients.
+// A lock without WithFence has no fencing token, and does not affect the tokens of other locks.
 func TestFencingTokensRiseAmongLocksWithoutThem(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		r := risingTokens{World: w}
@@ -34,19 +34,19 @@ func TestFencingTokensRiseAmongLocksWithoutThem(t *testing.T) {
 		for range 5 {
 			r.next(lockAndUnlock(w, fenced))
 			if fence := lockAndUnlock(w, plain); fence != 0 {
-				w.Errorf("a lock without WithFence has the token %d", fence)
+				w.Errorf("a lock without WithFence has the token %d, want none", fence)
 			}
 		}
 	})
 }
 
-// Fence returns 0 before the first lock, and for a lock that was acquired by another mutex. Otherwise it returns the
-// token of the latest lock.
+// Fence returns the fencing token of the latest lock that the mutex has acquired. If the mutex has not acquired a lock,
+// Fence returns 0, even if the mutex uses the lock of another mutex.
 func TestFenceIsZeroWithoutToken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.NewMutex(redlatch.WithFence())
 		if got := m.Fence(); got != 0 {
-			w.Errorf("before the first lock Fence returns %d", got)
+			w.Errorf("before the first lock, Fence returns %d, want 0", got)
 		}
 		w.Must(m.Lock(w.Context()))
 		fence := m.Fence()
@@ -55,11 +55,11 @@ func TestFenceIsZeroWithoutToken(t *testing.T) {
 		}
 		byValue := w.NewMutex(redlatch.WithFence(), redlatch.WithValue(m.Value()))
 		if got := byValue.Fence(); got != 0 {
-			w.Errorf("for a lock by WithValue Fence returns %d", got)
+			w.Errorf("for a lock by WithValue, Fence returns %d, want 0", got)
 		}
 		w.Must(byValue.Extend(w.Context()))
 		if got := byValue.Fence(); got != 0 {
-			w.Errorf("after Extend of a lock by WithValue Fence returns %d", got)
+			w.Errorf("after Extend of a lock by WithValue, Fence returns %d, want 0", got)
 		}
 		w.WantErr(m.TryLock(w.Context()), redlatch.ErrTaken)
 		w.Must(m.Extend(w.Context()))
@@ -70,7 +70,7 @@ func TestFenceIsZeroWithoutToken(t *testing.T) {
 	})
 }
 
-// If all nodes have issued the same tokens before, a lock with WithFence sends no more commands than one without.
+// If the fencing tokens of all nodes are equal, a lock with WithFence needs no more commands than a lock without it.
 func TestFencingTokenCostsNoSecondRound(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, options := range [][]redlatch.Option{{redlatch.WithFence()}, {}} {
@@ -81,22 +81,23 @@ func TestFencingTokenCostsNoSecondRound(t *testing.T) {
 			for i, faulty := range w.Faulty {
 				for _, req := range faulty.Requests() {
 					if req.Op != pool.Acquire && req.Op != pool.Release {
-						w.Errorf("node %d received %v", i, req.Op)
+						w.Errorf("node %d received %v, want only acquires and releases", i, req.Op)
 					}
 					if want := req.Op == pool.Acquire && len(options) > 0; req.Fenced != want || req.Fence != 0 {
-						w.Errorf("node %d was asked for a token by %v: %v, want %v; and was told the token %d", i, req.Op, req.Fenced, want, req.Fence)
+						w.Errorf("node %d, %v: got Fenced = %v, want %v; got Fence = %d, want 0", i, req.Op, req.Fenced, want, req.Fence)
 					}
 				}
 				if n := len(faulty.Requests()); n != 6 {
 					w.Errorf("node %d received %d requests, want 6", i, n)
 				}
-				faulty.Forget()
+				faulty.ClearRequests()
 			}
 		}
 	})
 }
 
-// Fencing tokens rise while minorities lose their data in restarts, during locks and between them.
+// Fencing tokens keep rising even if a minority of the nodes loses its data in a restart. The restart can happen while
+// a client holds the lock, or between two locks.
 func TestFencingTokensRiseOverRestarts(t *testing.T) {
 	for seed := range uint64(20) {
 		locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
@@ -107,7 +108,7 @@ func TestFencingTokensRiseOverRestarts(t *testing.T) {
 				m := lockers[random.IntN(len(lockers))].NewMutex(locktest.Name, redlatch.WithFence())
 				w.Must(m.Lock(w.Context()))
 				r.next(m.Fence())
-				if random.IntN(2) == 0 && len(w.Nodes) > 1 { // nodes with the key, or without it
+				if random.IntN(2) == 0 && len(w.Nodes) > 1 { // these nodes may have had the key, or not
 					restartMinority(w, random)
 					w.Must(m.Extend(w.Context()))
 					synctest.Wait()
@@ -122,7 +123,7 @@ func TestFencingTokensRiseOverRestarts(t *testing.T) {
 	}
 }
 
-// restartMinority has a random minority restart without its data, or the only node.
+// restartMinority restarts a random minority of the nodes, or the only node. The restarted nodes lose their data.
 func restartMinority(w *locktest.World, random *rand.Rand) {
 	lost := random.Perm(len(w.Nodes))[:max(1, random.IntN(len(w.Nodes)/2+1))]
 	for _, i := range lost {
@@ -135,8 +136,8 @@ func restartMinority(w *locktest.World, random *rand.Rand) {
 	}
 }
 
-// Fencing tokens rise while clients move through a joint configuration and back, and nodes are slow or lose their
-// data.
+// Fencing tokens keep rising while clients switch from the old configuration to the joint one, then to the new one, and
+// back again. This also holds if nodes are slow or lose their data.
 func TestFencingTokensRiseOverJointConfigurations(t *testing.T) {
 	for _, sides := range [][2][]int{{{0}, {0, 1, 2}}, {{0, 1, 2}, {3, 4, 5}}, {{0, 1, 2}, {0, 1, 2, 3, 4}}} {
 		t.Run(fmt.Sprint(sides), func(t *testing.T) {
@@ -153,7 +154,8 @@ func TestFencingTokensRiseOverJointConfigurations(t *testing.T) {
 							r.next(lockAndUnlock(w, steps[pair[random.IntN(2)]].NewMutex(locktest.Name, redlatch.WithFence())))
 							w.Faulty[late].Delay(0, 0)
 							time.Sleep(20 * time.Millisecond)
-							if i := random.IntN(6); i > 0 { // possibly the only node of a configuration; but never node 0
+							// Node 0 can be the only node of a configuration, so it keeps its data.
+							if i := random.IntN(6); i > 0 {
 								w.Nodes[i].Clear()
 								time.Sleep(restartTime)
 							}
@@ -165,9 +167,9 @@ func TestFencingTokensRiseOverJointConfigurations(t *testing.T) {
 	}
 }
 
-// Fencing tokens rise on the way back to a single node that took no part in the latest locks, even if no client has
-// used the joint configuration in between. This holds if each step takes longer than a second.
-func TestFencingTokensRiseOnTheWayBack(t *testing.T) {
+// Clients switch back to a single node that has not granted the latest locks. They do not use the joint configuration
+// in between. Fencing tokens still rise if more than a second passes before each switch.
+func TestFencingTokensRiseAfterMovingBack(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		one, three := redlatch.New(w.Pools(0)...), redlatch.New(w.Pools(0, 1, 2)...)
 		r := risingTokens{World: w}
@@ -183,8 +185,8 @@ func TestFencingTokensRiseOnTheWayBack(t *testing.T) {
 	})
 }
 
-// Extend tells every node the lock's fencing token, so that a node that has lost it, or never knew it, issues a
-// greater one.
+// Extend sends the lock's fencing token to every node. So all nodes issue greater tokens after that, even nodes that
+// have lost their data.
 func TestExtendCarriesTheFencingToken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock(redlatch.WithFence())
@@ -200,14 +202,14 @@ func TestExtendCarriesTheFencingToken(t *testing.T) {
 		for i, faulty := range w.Faulty {
 			for _, req := range faulty.Requests() {
 				if req.Fence != m.Fence() || req.Fenced {
-					w.Errorf("node %d received %v with the token %d, and was asked for a new one: %v; want %d, and no new one", i, req.Op, req.Fence, req.Fenced, m.Fence())
+					w.Errorf("node %d, %v: got Fence = %d and Fenced = %v, want %d and false", i, req.Op, req.Fence, req.Fenced, m.Fence())
 				}
 			}
 		}
 		last := m.Fence()
 		w.Must(m.Unlock(w.Context()))
 		synctest.Wait()
-		for i, node := range w.Nodes { // at the same time, so that the token is not from the clock
+		for i, node := range w.Nodes { // the clock has not advanced, so the token comes from the counter
 			a, _ := node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "v", Expiry: time.Second, Fenced: true})
 			if a.Fence != last+1 {
 				w.Errorf("node %d issues the token %d next, want %d", i, a.Fence, last+1)
@@ -216,7 +218,7 @@ func TestExtendCarriesTheFencingToken(t *testing.T) {
 	})
 }
 
-// A client that has waited for the lock has a greater fencing token than the holder before.
+// A client that has waited for the lock receives a greater fencing token than the previous holder.
 func TestWaitingClientReceivesAFencingToken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		r := risingTokens{World: w}
@@ -242,7 +244,7 @@ func TestWaitingClientReceivesAFencingToken(t *testing.T) {
 				}
 			}
 			if next < 0 {
-				w.Fatalf("no client has acquired the lock; %d wait", len(all))
+				w.Fatalf("no client has acquired the lock; %d clients are waiting", len(all))
 			}
 			w.Must(all[next].Err)
 			r.next(all[next].Fence())

@@ -11,7 +11,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// quarantine returns an alteration by which the nodes for which f returns true refuse to vote, as after a restart.
+// quarantine returns an alter function that simulates the restart guard. If f returns true for a node, the node grants
+// no locks, as after a restart.
 func quarantine(f func(i int) bool) alter {
 	return func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
 		if req.Op == pool.Acquire && req.Guard > 0 && f(i) {
@@ -23,7 +24,8 @@ func quarantine(f func(i int) bool) alter {
 	}
 }
 
-// Every acquire carries the restart guard, also those of a waiting client, and no other request does.
+// Every acquire contains the restart guard, even if the client has waited for the lock. Other requests do not contain
+// it.
 func TestAcquiresCarryTheGuard(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		const d = time.Minute
@@ -52,11 +54,11 @@ func TestAcquiresCarryTheGuard(t *testing.T) {
 	})
 }
 
-// Nodes in quarantine have no vote. If too few others are left, the error says so, and a waiting client acquires the
-// lock when the quarantine is over.
+// After a restart, the restart guard keeps a node in quarantine, and the node grants no locks. If the other nodes are
+// not a quorum, TryLock fails with ErrQuarantined. A waiting client acquires the lock when the quarantine has ended.
 func TestNodesInQuarantine(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
-		var quarantined atomic.Int32 // so many nodes, from node 0 on
+		var quarantined atomic.Int32 // the nodes with lower numbers are in quarantine
 		quarantined.Store(int32(len(w.Nodes)+1) / 2)
 		l := altered(w, quarantine(func(i int) bool { return i < int(quarantined.Load()) }))
 		guard := redlatch.WithRestartGuard(locktest.Expiry)
@@ -82,7 +84,7 @@ func TestNodesInQuarantine(t *testing.T) {
 	})
 }
 
-// Extend restores the key on a node only after the restart guard lets the node vote.
+// If a node has no key, Extend sets the key there, but only when the restart guard allows the node to grant locks.
 func TestRepairCarriesTheGuard(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var quarantined atomic.Bool
@@ -101,8 +103,9 @@ func TestRepairCarriesTheGuard(t *testing.T) {
 	})
 }
 
-// A node that restores the key without the restart guard has no vote for the extension.
-func TestRestoredWithoutGuardIsNoVote(t *testing.T) {
+// If a node sets a lost key again without checking the restart guard, its answer does not count as a vote for the
+// extension.
+func TestKeyRestoredWithoutGuardIsNotAVote(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		l := altered(w, withoutSupport(func(i int) bool { return i == 2 }))
 		m := l.NewMutex(locktest.Name, redlatch.WithRestartGuard(locktest.Expiry), locktest.WithSetNXOnExtend())
@@ -117,9 +120,9 @@ func TestRestoredWithoutGuardIsNoVote(t *testing.T) {
 	})
 }
 
-// Node c has voted for the second client, and forgets that in a restart. If the first client, which holds the lock
-// by a and b, could restore its key on c then, it would extend the lock by b and c, while the second client acquires
-// the lock by a and the vote of c.
+// The first client holds the lock on the nodes a and b. Node c has voted for the second client, but loses this vote in
+// a restart. After that, the first client must not set its key on c. Otherwise, the first client could extend the lock
+// with the votes of b and c, and the second client could acquire the lock with the votes of a and c.
 func TestForgottenVoteIsNotReplaced(t *testing.T) {
 	const a, c = 0, 2
 	for what, options := range map[string][]redlatch.Option{

@@ -10,12 +10,13 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// An alter function decides what happens to a request to node i, and what the client receives: ask sends the
-// request.
+// An alter function handles a request to node i, and returns the answer that the client receives. It can call ask to
+// send the request to the node.
 type alter func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error)
 
-// altered returns a Locker on the nodes of w whose requests and answers pass through f. With fencing tokens the last
-// node answers first, so that setDifferentCounters leaves all others behind.
+// altered returns a Locker that uses the nodes of w, and passes each request to f. If a request asks for a fencing
+// token, the last node answers first. After setDifferentCounters, this node also issues the greatest token, so all
+// other nodes have issued lower tokens.
 func altered(w *locktest.World, f alter) *redlatch.Locker {
 	var pools []pool.Pool
 	for i, faulty := range w.Faulty {
@@ -29,8 +30,8 @@ func altered(w *locktest.World, f alter) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// withoutSupport returns an alteration by which the nodes for which f returns true grant locks without a fencing
-// token and without the restart guard.
+// withoutSupport returns an alter function. If f returns true for a node, the node supports neither fencing tokens nor
+// the restart guard.
 func withoutSupport(f func(i int) bool) alter {
 	return func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
 		a, err := ask()
@@ -43,11 +44,11 @@ func withoutSupport(f func(i int) bool) alter {
 
 var errRefused = &pool.ServerError{Message: "NOPERM this user has no permissions to run this command"}
 
-// restartTime is how long a node that has lost its data is down: long enough for its clock to pass all tokens that
-// it has issued.
+// restartTime is how long a node is down after it has lost its data. This is long enough for the clock of the node to
+// pass all fencing tokens that the node has issued.
 const restartTime = time.Second
 
-// risingTokens checks that each fencing token is greater than the one before.
+// risingTokens checks that each fencing token is greater than the previous token.
 type risingTokens struct {
 	*locktest.World
 	last uint64
@@ -56,7 +57,7 @@ type risingTokens struct {
 func (r *risingTokens) next(fence uint64) {
 	r.Helper()
 	if fence <= r.last {
-		r.Errorf("a holder has the token %d after a holder with %d", fence, r.last)
+		r.Errorf("got the token %d after %d, want a greater one", fence, r.last)
 	}
 	r.last = max(r.last, fence)
 }
@@ -73,7 +74,7 @@ func lockAndUnlock(w *locktest.World, m *redlatch.Mutex) uint64 {
 	return fence
 }
 
-// setCounter sets the latest fencing token that node i knows.
+// setCounter makes node i issue only fencing tokens that are greater than last.
 func setCounter(w *locktest.World, i int, last uint64) {
 	w.Helper()
 	req := pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "counts", Expiry: time.Second, Fence: last}
@@ -84,6 +85,6 @@ func setCounter(w *locktest.World, i int, last uint64) {
 	w.Nodes[i].Ask(context.Background(), req)
 }
 
-// tokenAhead returns a fencing token that no clock reaches during a test, so that the counters alone decide which
-// tokens the nodes issue.
+// tokenAhead returns a fencing token that no clock reaches during a test. If the counters of the nodes begin at this
+// token, their clocks do not affect the next tokens.
 func tokenAhead(n uint64) uint64 { return uint64(time.Now().Add(time.Hour).UnixMicro()) + n }

@@ -11,59 +11,62 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// Lanes have one lane for each node. A claim that is released and the next claim of the same mutex share them, as do
-// claims of the same value.
+// Lanes contains one lane for each node. After a release, the next claim of the same mutex uses the same lanes. Claims
+// with the same value also share their lanes.
 type Lanes []lane
 
-// A lane sends the commands about one value to one node, one at a time and in the order in which they were issued. So a
-// release never overtakes the acquire that it undoes. Its goroutine starts with the first command and ends with the last.
+// A lane is a queue of commands for one node. A goroutine sends the commands one at a time, in the order in which they
+// were added. So a release never overtakes the acquire of the same lock. The goroutine ends when the queue is empty.
 type lane struct {
 	mu    sync.Mutex
-	busy  bool   // the goroutine runs; guarded by mu
-	queue []task // what it has to do next; guarded by mu
+	busy  bool   // the goroutine is running; guarded by mu
+	queue []task // the next tasks of the goroutine; guarded by mu
 
-	// The latest claim whose acquire was sent here, or was not, and what has come of that. So nothing is released that
-	// cannot be there. Guarded by mu.
+	// The latest claim that has tried to acquire the lock on this node, and the state of this acquire. Together, these
+	// fields show whether there may be a key to release. They are guarded by mu.
 	claim *Claim
 	state state
 
-	queued  bool // the value has been in the node's wait queue, and may still be; guarded by mu
-	granted bool // the node's latest answer was that the claim has the key; guarded by mu
+	queued  bool // the claim's value may be in the node's wait queue; guarded by mu
+	granted bool // according to the node's latest answer, the claim has the key; guarded by mu
 
-	// The value that the node has released, and has not granted since; guarded by mu. A client may use it again.
-	givenBack string
+	// The value in the latest release that the node has confirmed. The field becomes empty when the node grants the
+	// lock again, because clients can reuse values. It is guarded by mu.
+	releasedValue string
 }
 
-// A task of a lane is to ask the node a round's question, or to repair the node.
+// A task is a request that a lane sends to its node. If repair is true, the request is an acquire that sets a lost key
+// again. Otherwise, it is the request of the Round.
 type task struct {
 	*Round
 	repair bool
 }
 
-// A state is what has come of an acquire on one node.
+// A state is the state of an acquire on one node.
 type state uint8
 
 const (
-	stateGranted state = iota // the node has answered it, and may have the key; or another lane has sent it
-	stateUnknown              // the node has not answered it yet, or has not in time
+	stateGranted state = iota // the node has granted the lock, or another lane has sent the acquire
+	stateUnknown              // the node has not answered in time, or not yet
 	stateNothing              // the node has refused the lock, or was not asked
-	stateRefused              // the node has refused the command. A proxy may do so after its server has run it
+	stateRefused              // the node has returned an error; a proxy's server may still have run the command
 )
 
-var errNothingThere = pool.NotSent(errors.New("nothing to release: the lock was not acquired there"))
+var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
 
-var errSlow = pool.NotSent(errors.New("not asked, since it has not answered what it was asked before"))
+var errSlow = pool.NotSent(errors.New("not asked: it has not answered earlier requests"))
 
-// sendTo sends the question to node i, after every command that was sent there before. The answer goes to r.answers,
-// and done is false. If it is known already that nothing is to be sent, done is true, and err is the answer.
+// sendTo sends the request to node i, after all earlier commands of the lane. The answer arrives on r.answers. If there
+// is a reason not to send the request, sendTo returns this reason, and done is true.
 func (r *Round) sendTo(i int) (err error, done bool) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// A release waits in the lane even if the node does not answer: the acquire that it undoes is under way, or waits
-	// there, too. When the release is due, it is known whether there is anything to release.
+	// If the lane is busy, a release joins the queue even if the node does not respond. The acquire of the same lock
+	// may still be in the queue, or under way. When the release is due, the state of this acquire shows whether there
+	// is anything to release.
 	if !l.busy || r.q.Op != pool.Release {
-		if err := r.unsent(i); err != nil {
+		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
 		}
 	}
@@ -71,8 +74,9 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	return nil, false
 }
 
-// repair sets the key on node i, which had lost it when the others extended the lock: after every command that was sent
-// there before. That adds no vote to r, nor to any round before the next.
+// repair sets the key again on node i, which had no key when the other nodes extended the lock. The request is sent
+// after all earlier commands in the node's lane. The node's answer is not a vote for this extension, but the node can
+// vote for later ones.
 func (r *Round) repair(i int) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
@@ -80,10 +84,10 @@ func (r *Round) repair(i int) {
 	r.enqueue(i, task{r, true})
 }
 
-// enqueue has node i's lane do t. The caller holds the lane's mu.
+// enqueue adds t to the lane of node i. The caller holds the lane's mu.
 func (r *Round) enqueue(i int, t task) {
 	l := &r.claim.Lanes[i]
-	if n := len(l.queue); n > 0 && l.queue[n-1].repeatedBy(t) { // the waiting client has given up that answer
+	if n := len(l.queue); n > 0 && l.queue[n-1].repeatedBy(t) { // only the latest try needs to be sent
 		l.queue[n-1] = t
 		return
 	}
@@ -96,12 +100,12 @@ func (r *Round) enqueue(i int, t task) {
 	go l.work(i, t)
 }
 
-// repeatedBy reports whether a later task makes this one superfluous: both are tries of one waiting client.
+// repeatedBy reports whether a later task replaces this one, because both are tries of the same waiting client.
 func (t task) repeatedBy(later task) bool {
 	return t.q.Wait && later.q.Wait && t.claim == later.claim
 }
 
-// work does t, and then the tasks that were queued in node i's lane meanwhile.
+// work runs t, and then the other tasks in the lane of node i.
 func (l *lane) work(i int, t task) {
 	defer t.nodes.Background.End()
 	for {
@@ -118,40 +122,41 @@ func (l *lane) work(i int, t task) {
 	}
 }
 
-// do does one task of node i's lane.
+// do runs one task in the lane of node i.
 func (t task) do(i int) {
 	if t.repair {
 		t.restore(i)
 		return
 	}
 	a, err := t.ask(i)
-	t.observe(t.ctx, i, err) // first: a caller that fails for this reason has been told the reason
+	t.observe(t.ctx, i, err) // hooks must receive the error before the call can return it
 	t.answers <- answer{t.Round, i, a, err}
-	if t.q.Op == pool.Extend && err == nil && a.State == pool.Absent && t.lacks(i) {
+	if t.q.Op == pool.Extend && err == nil && a.State == pool.Absent && t.recordMissingKey(i) {
 		t.restore(i)
 	}
 }
 
-// unsent returns nil if the question is to be sent to node i, and else what to answer. The caller holds the lane's mu.
-func (r *Round) unsent(i int) error {
+// reasonNotToSend returns the reason why the request must not be sent to node i, or nil if it must be sent. The caller
+// holds the lane's mu.
+func (r *Round) reasonNotToSend(i int) error {
 	l, n := &r.claim.Lanes[i], r.nodes.All[i]
 	state := l.stateOf(r.claim)
-	if r.q.Op == pool.Release && l.nothingFor(r) {
-		return errNothingThere
+	if r.q.Op == pool.Release && l.nothingToRelease(r) {
+		return errNothingToRelease
 	}
 	err := n.Unavailable()
 	if err == nil && r.slow.Has(i) {
 		err = errSlow
 	}
 	if err == nil && r.q.Op != pool.Release && time.Since(r.start) >= r.q.Timeout {
-		err = pool.NotSent(pool.NoAnswer(r.q.Timeout)) // it has waited in the lane for so long
+		err = pool.NotSent(pool.NoAnswer(r.q.Timeout)) // the request has waited in the lane until now
 	}
 	if err == nil {
 		return nil
 	}
 	switch r.q.Op {
 	case pool.Acquire:
-		if l.claim != r.claim { // else the state is that of the acquire before
+		if l.claim != r.claim { // otherwise the state of the previous acquire remains
 			l.claim, l.state = r.claim, stateNothing
 		}
 	case pool.Release:
@@ -160,26 +165,28 @@ func (r *Round) unsent(i int) error {
 	return err
 }
 
-// ask sends the question to node i, and notes what has come of it.
+// ask sends the request to node i, and records the result.
 func (r *Round) ask(i int) (pool.Answer, error) {
 	l, n := &r.claim.Lanes[i], r.nodes.All[i]
 	l.mu.Lock()
 	state := l.stateOf(r.claim)
-	if err := r.unsent(i); err != nil {
+	if err := r.reasonNotToSend(i); err != nil {
 		l.mu.Unlock()
 		return pool.Answer{}, err
 	}
 	before := stateNothing
 	if r.q.Op == pool.Acquire {
-		if l.claim == r.claim { // a waiting client asks again and again
+		if l.claim == r.claim { // a waiting client sends several acquires
 			before = l.state
 		}
 		l.claim, l.state = r.claim, stateUnknown
 	}
 	l.mu.Unlock()
-	if r.q.Op == pool.Extend && r.q.RestoreGuard > 0 && l.hasGivenBack(r.claim.Value) {
-		// If the node has the key all the same, it has handed the lock to this client, or was replaced by a replica that lacks the
-		// release. Such a replica may have lost a vote for another client, so the restart guard has to allow this vote.
+	if r.q.Op == pool.Extend && r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
+		// The node has already confirmed a release of this value. If it still has the key, there are two possible
+		// reasons. Either the node has handed the lock to this client, or a replica that has missed the release has
+		// replaced the node. Such a replica may also have forgotten a vote for another client. So the node may vote for
+		// this client only if the restart guard allows it.
 		if a, err := r.restore(i); err != nil {
 			return a, err
 		}
@@ -187,27 +194,28 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	req := r.q.Request
 	req.Listens = req.Wait && n.Notifies.Load()
 
-	// The node gets its whole timeout, however long the command has waited in the lane: a shorter one would say nothing
-	// about the node's health. The round keeps its own time.
+	// The request has the whole node timeout, even if it has waited in the lane. With a shorter timeout, a missing
+	// answer would not show that the node is unresponsive. The round has its own timer.
 	a, err := n.Ask(r.ctx, req)
 	switch r.q.Op {
 	case pool.Acquire:
-		l.settle(r.claim, before, a, err)
-		if r.q.Wait && !node.Nothing(err) && n.Queue() != node.QueueMissing {
-			l.joined()
+		l.recordAcquire(r.claim, before, a, err)
+		if r.q.Wait && !node.NoEffect(err) && n.Queue() != node.QueueMissing {
+			l.recordQueued()
 		}
 		if err == nil {
 			err = noVote(&req, a)
 		}
 	case pool.Extend:
-		if r.q.Restore && err == nil && a.State == pool.Absent && r.claim.Owner.Valid() { // so that its Until is known
+		// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
+		if r.q.Restore && err == nil && a.State == pool.Absent && r.claim.Owner.Valid() {
 			a, err = r.restore(i)
 		}
 	case pool.Release:
 		if err == nil {
-			l.released(r.claim.Value)
+			l.recordReleased(r.claim.Value)
 		}
-		a = r.claim.released(a)
+		a = r.claim.correctRelease(a)
 		r.confirm(n, state, a, err)
 		if err == nil {
 			err = noVote(&req, a)
@@ -216,7 +224,8 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	return a, err
 }
 
-// confirm makes sure that a release takes effect on n, where the acquire's state was this one.
+// confirm repeats a release in the background if the node may still have the key, or may set it later. The argument
+// acquire is the state of the lock's acquire. The arguments a and err are the node's answer to the release.
 func (r *Round) confirm(n *node.Node, acquire state, a pool.Answer, err error) {
 	switch {
 	case err != nil || a.Queued:
@@ -229,45 +238,47 @@ func (r *Round) confirm(n *node.Node, acquire state, a pool.Answer, err error) {
 	}
 }
 
-// restore sets the key on node i, which has lost it, if the lock is still held. The node's lane calls it, so that the node
-// receives a later release after this request.
+// restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. The goroutine
+// of the node's lane calls restore, so a later release is sent after this request.
 func (r *Round) restore(i int) (pool.Answer, error) {
-	req := r.q.restoring()
+	req := r.q.restoreRequest()
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	before := l.stateOf(r.claim)
-	l.claim, l.state = r.claim, stateUnknown // it stays so if the node does not answer
+	l.claim, l.state = r.claim, stateUnknown // this state remains if the node does not answer
 	l.mu.Unlock()
-	// An unlock ends the hold first, and its release comes after this.
+	// Unlock marks the lock as released before it sends the release. So if the lock is still marked as held here, the
+	// release will be sent after this request.
 	if !r.claim.Owner.Holds() {
 		return pool.Answer{State: pool.Absent}, nil
 	}
 	a, err := r.nodes.All[i].Ask(r.ctx, req)
-	// A refusal says nothing about an earlier acquire: if the node has never answered that, the key may be the claim's.
-	l.settle(r.claim, before, a, err)
+	// If the node refuses the request because it has a key, the state of the earlier acquire remains. If the node has
+	// never answered the earlier acquire, this key may belong to the claim.
+	l.recordAcquire(r.claim, before, a, err)
 	if err == nil {
 		err = noVote(&req, a)
 	}
 	return a, err
 }
 
-// restoring returns the request that sets a key again which extend has found to be missing. It asks for no fencing token,
-// since the lock has one; the node learns that token, as by extend.
+// restoreRequest returns the request that sets a missing key again. The request contains the fencing token of the lock,
+// as an extend does, and does not ask for a new token.
 //
-// The restart guard applies, as to every acquire: a node that has lost its data may have voted for another client before,
-// and that client may be about to win by this vote.
-func (q *Question) restoring() pool.Request {
+// The restart guard applies to this request, as it does to every acquire. A node that has lost its data may have voted
+// for another client before. That client may still acquire the lock with this vote.
+func (q *Request) restoreRequest() pool.Request {
 	req := q.Request
 	req.Op, req.Guard = pool.Acquire, q.RestoreGuard
 	return req
 }
 
-// nothingFor reports whether there is nothing to release. The caller holds mu.
-func (l *lane) nothingFor(r *Round) bool {
+// nothingToRelease reports whether the claim of r has nothing to release on the node. The caller holds mu.
+func (l *lane) nothingToRelease(r *Round) bool {
 	return l.stateOf(r.claim) == stateNothing && !(r.q.Again && l.queued)
 }
 
-// Granted returns the nodes whose latest answer was that the claim has the lock there.
+// Granted returns the nodes on which the claim has the key, according to their latest answers.
 func (c *Claim) Granted() quorum.Set {
 	var granted quorum.Set
 	for i := range c.Lanes {
@@ -281,7 +292,8 @@ func (c *Claim) Granted() quorum.Set {
 	return granted
 }
 
-// stateOf returns what has come of a claim's acquire, as far as that is known. The caller holds mu.
+// stateOf returns the state of the claim's acquire on this node. If another lane has sent the acquire, the result is
+// stateGranted. The caller holds mu.
 func (l *lane) stateOf(c *Claim) state {
 	if l.claim == c {
 		return l.state
@@ -289,8 +301,9 @@ func (l *lane) stateOf(c *Claim) state {
 	return stateGranted
 }
 
-// settle notes how a claim's acquire was answered. If the acquire has had no effect, the state is that of those before.
-func (l *lane) settle(c *Claim, before state, a pool.Answer, err error) {
+// recordAcquire records the answer to an acquire of the claim. The argument before is the state before this acquire.
+// This state remains if the acquire has had no effect.
+func (l *lane) recordAcquire(c *Claim, before state, a pool.Answer, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.claim != c {
@@ -298,13 +311,13 @@ func (l *lane) settle(c *Claim, before state, a pool.Answer, err error) {
 	}
 	if err == nil {
 		if l.granted = a.State == pool.Yes; l.granted {
-			l.givenBack = ""
+			l.releasedValue = ""
 		}
 	}
 	switch {
-	case err == nil && a.State != pool.Yes, node.Nothing(err):
+	case err == nil && a.State != pool.Yes, node.NoEffect(err):
 		l.state = before
-	case before == stateUnknown: // that one may take effect after this one was released
+	case before == stateUnknown: // an earlier acquire may still take effect after this one was released
 	case err == nil:
 		l.state = stateGranted
 	case node.Refused(err):
@@ -312,28 +325,28 @@ func (l *lane) settle(c *Claim, before state, a pool.Answer, err error) {
 	}
 }
 
-// joined notes that the value may be in the node's wait queue.
-func (l *lane) joined() {
+// recordQueued records that the value may be in the node's wait queue.
+func (l *lane) recordQueued() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.queued = true
 }
 
-// released notes that the node no longer has a key with the value.
-func (l *lane) released(value string) {
+// recordReleased records that the node no longer has a key with the value.
+func (l *lane) recordReleased(value string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.granted, l.givenBack = false, value
+	l.granted, l.releasedValue = false, value
 }
 
-// hasGivenBack reports whether the node has released the value, and has not granted it since.
-func (l *lane) hasGivenBack(value string) bool {
+// hasReleased reports whether the node has confirmed a release of the value, and has not granted the lock since.
+func (l *lane) hasReleased(value string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.givenBack == value
+	return l.releasedValue == value
 }
 
-// confirmations returns how often a node has to confirm the release of an acquire.
+// confirmations returns how many times a node must confirm the release of an acquire in this state.
 func (s state) confirmations() node.Confirmations {
 	if s == stateUnknown {
 		return node.Thrice
@@ -341,9 +354,9 @@ func (s state) confirmations() node.Confirmations {
 	return node.Once
 }
 
-// lacks notes that node i had no key when the question was to extend it. It returns true if it is known by now that the
-// key is to be set there again.
-func (r *Round) lacks(i int) bool {
+// recordMissingKey records that node i had no key to extend. It returns true if the other nodes have already extended
+// the lock. The caller must then set the key on node i again.
+func (r *Round) recordMissingKey(i int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.over {
@@ -352,7 +365,7 @@ func (r *Round) lacks(i int) bool {
 	return r.won
 }
 
-// end notes how the round has ended, and returns the nodes on which the key is to be set again.
+// end records whether the round has extended the lock, and returns the nodes on which the key must be set again.
 func (r *Round) end(won bool) quorum.Set {
 	r.mu.Lock()
 	defer r.mu.Unlock()

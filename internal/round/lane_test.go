@@ -25,7 +25,8 @@ func TestReleaseDoesNotOvertakeAcquire(t *testing.T) {
 	})
 }
 
-// A node receives the release after the request that restores its key.
+// Extend can set a missing key on a node. The node receives the release after this request, even if the request is
+// slow.
 func TestReleaseDoesNotOvertakeRepair(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[0].Refuse(locktest.ErrDown)
@@ -42,7 +43,7 @@ func TestReleaseDoesNotOvertakeRepair(t *testing.T) {
 	})
 }
 
-// A node receives the acquire of the next Lock after the release of the Unlock before.
+// A node receives the acquire of the next Lock after the release of the previous Unlock.
 func TestAcquireDoesNotOvertakeRelease(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		m := w.Lock()
@@ -60,7 +61,7 @@ func TestAcquireDoesNotOvertakeRelease(t *testing.T) {
 	})
 }
 
-// If a driver does not return from an acquire, the release is sent when the driver returns, however long that takes.
+// If a driver hangs during an acquire, the release is sent when the driver returns, however long this takes.
 func TestReleaseFollowsAnAcquireThatIsStuck(t *testing.T) {
 	locktest.RunUnbounded(t, 3, func(w *locktest.World) {
 		w.Faulty[0].Hang()
@@ -69,7 +70,7 @@ func TestReleaseFollowsAnAcquireThatIsStuck(t *testing.T) {
 		w.Must(m.Unlock(w.Context()))
 		w.Must(w.Lock().Unlock(w.Context()))
 		time.Sleep(time.Minute)
-		w.Faulty[0].Thaw()
+		w.Faulty[0].Resume()
 		w.WantNoKeys()
 	})
 }
@@ -79,15 +80,16 @@ func TestSlowNodeReceivesTheLockAfterwards(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Delay(50*time.Millisecond, 50*time.Millisecond)
 		m := w.NewMutex()
-		w.Took(0, func() { w.Must(m.Lock(w.Context())) })
+		w.WantDuration(0, func() { w.Must(m.Lock(w.Context())) })
 		w.WantKeys(m.Value(), m.Value(), "")
 		time.Sleep(time.Second)
 		w.WantKeys(m.Value(), m.Value(), m.Value())
 	})
 }
 
-// The commands of one mutex to one node are sent one after the other. A command that has waited for the node timeout is not sent. The
-// others have the whole timeout, since a shorter one would say nothing about the node.
+// A mutex sends its commands to a node one after the other. If a command has already waited for the whole node timeout,
+// it is not sent. Each command that is sent has the whole node timeout. With a shorter timeout, a missing answer would
+// not show that the node is unresponsive.
 func TestCommandsToOneNodeWaitForEachOther(t *testing.T) {
 	for _, test := range []struct {
 		delay time.Duration
@@ -120,15 +122,15 @@ func TestCommandsToOneNodeWaitForEachOther(t *testing.T) {
 	}
 }
 
-// If a node answers more slowly than a waiting client asks, it receives the client's latest question, and not all of them.
-func TestSlowNodeReceivesTheLatestQuestion(t *testing.T) {
+// If a waiting client asks faster than a slow node answers, the node receives only the latest request.
+func TestSlowNodeReceivesTheLatestRequest(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(w.All()...)
 		start := time.Now()
 		l := altered(w, func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
 			if i == 2 && req.Wait {
 				if age := time.Since(start) - req.Waited; age > 100*time.Millisecond { // the client asks every 50 ms
-					t.Errorf("node 2 receives a question that is %v old", age)
+					t.Errorf("node 2 received a request that is %v old, want at most 100ms", age)
 				}
 				time.Sleep(150 * time.Millisecond)
 			}
@@ -140,7 +142,7 @@ func TestSlowNodeReceivesTheLatestQuestion(t *testing.T) {
 	})
 }
 
-// The commands of a call have the values of its context, but are not cancelled with it.
+// The context of a command has the values of the caller's context, but is not cancelled with it.
 func TestCommandsOutliveTheContext(t *testing.T) {
 	type key struct{}
 	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), key{}, "trace"))
@@ -149,7 +151,7 @@ func TestCommandsOutliveTheContext(t *testing.T) {
 	for range 3 {
 		pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
 			if ctx.Value(key{}) != "trace" || ctx.Done() != nil {
-				t.Errorf("%v has a context with the value %v, which can be cancelled: %v", req.Op, ctx.Value(key{}), ctx.Done() != nil)
+				t.Errorf("%v: got a context with the value %v, want trace; it can be cancelled: %v", req.Op, ctx.Value(key{}), ctx.Done() != nil)
 			}
 			return pool.Answer{State: pool.Yes}, nil
 		}))
@@ -163,7 +165,7 @@ func TestCommandsOutliveTheContext(t *testing.T) {
 	}
 }
 
-// Concurrent calls of Extend do not wait for each other, although nodes without the key wait for the result of both.
+// Concurrent calls of Extend do not wait for each other, even if nodes have lost the key.
 func TestConcurrentExtends(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		locktest.Run(t, n, func(w *locktest.World) {
@@ -173,7 +175,7 @@ func TestConcurrentExtends(t *testing.T) {
 				node.Clear()
 			}
 			for range 2000 {
-				w.Took(0, func() {
+				w.WantDuration(0, func() {
 					var group sync.WaitGroup
 					for range 2 {
 						group.Go(func() { w.WantErr(m.Extend(w.Context()), redlatch.ErrLost) })
@@ -185,7 +187,8 @@ func TestConcurrentExtends(t *testing.T) {
 	}
 }
 
-// If a Lock overtakes an Unlock of the same mutex, the events of the Unlock belong to the earlier lock.
+// Lock and Unlock of the same mutex can run at the same time. The events of Unlock then have the HoldID of the earlier
+// lock.
 func TestEventsOfConcurrentUnlockAndLock(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var recorder locktest.Recorder

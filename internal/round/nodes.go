@@ -10,36 +10,36 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// Nodes are the nodes of a Locker, and the rule by which their votes decide.
+// Nodes contains the nodes of a Locker, and the rule that decides whether their votes are a quorum.
 type Nodes struct {
 	All        []*node.Node
 	Rule       quorum.Rule
-	Background *tasks.Group // runs what is not finished when a call returns
+	Background *tasks.Group // runs work that continues after a call has returned
 
-	// Direct means that there is one node, whose pool always returns in time. So the caller's goroutine
-	// asks it, and needs no lane.
+	// Direct means that there is only one node, and that its pool always returns in time. The caller's goroutine then
+	// sends the requests itself, without a lane.
 	Direct bool
 }
 
-// slow returns the slow nodes, if the others can decide without them.
+// slow returns the slow nodes. If the other nodes are not enough for a quorum, it returns an empty set.
 func (ns *Nodes) slow(now time.Time) quorum.Set {
-	var slow, away quorum.Set
+	var slow, unavailable quorum.Set
 	for i, n := range ns.All {
 		isUnresponsive, isSlow := n.Condition(now)
 		if isSlow {
 			slow = slow.With(i)
 		}
 		if isSlow || isUnresponsive {
-			away = away.With(i)
+			unavailable = unavailable.With(i)
 		}
 	}
-	if ns.Rule.Judge(quorum.Votes{No: away}) == quorum.Lost {
+	if ns.Rule.Judge(quorum.Votes{No: unavailable}) == quorum.Lost {
 		return 0
 	}
 	return slow
 }
 
-// NewLanes returns the lanes of a claim; nil if the only node is asked directly.
+// NewLanes returns the lanes for a claim, or nil if Direct is true.
 func (ns *Nodes) NewLanes() Lanes {
 	if ns.Direct {
 		return nil
@@ -47,45 +47,47 @@ func (ns *Nodes) NewLanes() Lanes {
 	return make(Lanes, len(ns.All))
 }
 
-// A Claim is an attempt to acquire a lock under one value and, if that succeeds, the lock. Its fields do not
-// change while another goroutine uses it.
+// A Claim represents an attempt to acquire a lock. If the attempt succeeds, the Claim represents the lock until its
+// release. All requests of a Claim contain the same value. The fields of a Claim do not change while another goroutine
+// uses it.
 type Claim struct {
 	Owner Owner
 	Value string
 	Lanes Lanes
 
-	Next   string // the client that the nodes hand the lock to; "" if each node chooses one
-	Inbox  string // where the nodes notify this client while it waits
-	Queued bool   // the value has been in the nodes' wait queues, and may still be
+	Next   string // the client to which the nodes hand the lock; "" if each node chooses one
+	Inbox  string // the channel on which the nodes notify this client while it waits
+	Queued bool   // the value may be in the nodes' wait queues
 	Reused bool   // several acquires of the value may be under way
 
-	// Unsure means that the only node has not answered an acquire of the value, and that a later acquire
-	// was sent. Of several nodes their lanes know.
-	Unsure bool
+	// Unanswered means that the only node has left an acquire with this value unanswered. With several nodes, the lanes
+	// record such acquires.
+	Unanswered bool
 }
 
-// An Owner is the client to which a claim belongs. Its methods may be called by several goroutines at once.
+// An Owner is the client to which a claim belongs. Its methods are safe for concurrent use.
 type Owner interface {
-	// Holds reports whether the lock is held: it was not released, and is not known to have expired.
+	// Holds reports whether the client holds the lock. It returns false if the lock was released, or is known to have
+	// expired.
 	Holds() bool
 
-	// Valid reports whether the lock is known not to have expired.
+	// Valid reports whether the lock is still valid. It returns false if the expiry is unknown.
 	Valid() bool
 
-	// Observe receives what has come of op on node i: nil if the node has served it.
+	// Observe receives the result of op on node i. The argument err is nil if the node has served the request.
 	Observe(ctx context.Context, i int, op pool.Op, err error)
 }
 
-// A Question is a request to every node.
-type Question struct {
+// A Request is a request to every node.
+type Request struct {
 	pool.Request
 
-	// Restore means that an extend sets the key again on a node that has lost it, and that this node counts as
-	// one that has extended the lock.
+	// Restore makes an extend set the key again on a node that has lost it. The node then counts as having extended the
+	// lock.
 	Restore bool
 
-	// RestoreGuard is the Guard of the acquire that sets the key again on a node that has lost it.
+	// RestoreGuard is the restart guard for the request that sets a lost key again.
 	RestoreGuard time.Duration
 
-	First int // the node that is asked first
+	First int // the node that receives the request first
 }

@@ -18,8 +18,9 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// The fencing token is the greatest that any node of the quorum has issued. The nodes of the quorum that have issued
-// a lower one learn it, and no others. Then every quorum issues a greater one.
+// Each node of a quorum issues a fencing token, and the greatest of them is the token of the lock. Lock sends this
+// token to the nodes of the quorum that have issued lower tokens, and to no other nodes. After that, the next lock
+// receives a greater token, whichever quorum grants it.
 func TestTokenIsRaisedOnNodesBehind(t *testing.T) {
 	for _, size := range []struct{ nodes, levels int }{{3, 3}, {5, 2}} {
 		t.Run(fmt.Sprintf("N=%d", size.nodes), func(t *testing.T) {
@@ -28,9 +29,9 @@ func TestTokenIsRaisedOnNodesBehind(t *testing.T) {
 				for _, first := range sets {
 					for _, second := range sets {
 						if size.nodes > 3 && (first&second).Len() > 1 {
-							continue // the interesting quorums share one node
+							continue // quorums that share one node are the critical case
 						}
-						locktest.Run(t, size.nodes, func(w *locktest.World) { raises(w, pattern, size.levels, first, second) })
+						locktest.Run(t, size.nodes, func(w *locktest.World) { testRaise(w, pattern, size.levels, first, second) })
 					}
 				}
 			}
@@ -49,9 +50,10 @@ func quorums(nodes int) []quorum.Set {
 	return sets
 }
 
-// raises checks one case of TestTokenIsRaisedOnNodesBehind: the digits of pattern, in base levels, are the counters
-// of the nodes, first is the quorum that answers first, and second is the quorum of the next lock.
-func raises(w *locktest.World, pattern, levels int, first, second quorum.Set) {
+// testRaise checks one case of TestTokenIsRaisedOnNodesBehind. The digits of pattern encode the counters of the nodes,
+// and levels is the base of these digits. The arguments first and second are the quorums that grant the first lock and
+// the next lock.
+func testRaise(w *locktest.World, pattern, levels int, first, second quorum.Set) {
 	w.Helper()
 	base := tokenAhead(0)
 	counted := make([]uint64, len(w.Nodes))
@@ -73,15 +75,15 @@ func raises(w *locktest.World, pattern, levels int, first, second quorum.Set) {
 	}
 	time.Sleep(100 * time.Millisecond)
 	for i, faulty := range w.Faulty {
-		var told []uint64
+		var tokens []uint64
 		for _, req := range faulty.Requests() {
 			if req.Op == pool.Extend {
-				told = append(told, req.Fence)
+				tokens = append(tokens, req.Fence)
 			}
 		}
 		wants := first.Has(i) && counted[i] < highest
-		if wants != (len(told) == 1) || wants && told[0] != highest+1 || len(told) > 1 {
-			w.Errorf("counters %d, quorum %v: node %d was told the tokens %d", counted, first.Nodes(), i, told)
+		if wants != (len(tokens) == 1) || wants && tokens[0] != highest+1 || len(tokens) > 1 {
+			w.Errorf("counters %d, quorum %v: node %d received the tokens %d", counted, first.Nodes(), i, tokens)
 		}
 		faulty.Delay(0, 0)
 	}
@@ -100,7 +102,8 @@ func raises(w *locktest.World, pattern, levels int, first, second quorum.Set) {
 	}
 }
 
-// Until counts from before the acquire, however long it takes to raise the fencing token on the nodes.
+// Until counts from the start of the acquire, even if some nodes must still confirm the fencing token after the
+// acquire.
 func TestRaisingATokenDoesNotPostponeUntil(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {
 		for i, faulty := range w.Faulty {
@@ -109,14 +112,15 @@ func TestRaisingATokenDoesNotPostponeUntil(t *testing.T) {
 		}
 		m := w.NewMutex(redlatch.WithFence())
 		start := time.Now()
-		w.Took(100*time.Millisecond, func() { w.Must(m.Lock(w.Context())) })
+		w.WantDuration(100*time.Millisecond, func() { w.Must(m.Lock(w.Context())) })
 		if want := start.Add(locktest.Validity); !m.Until().Equal(want) {
 			w.Errorf("Until is %v after the start, want %v", m.Until().Sub(start), locktest.Validity)
 		}
 	})
 }
 
-// setDifferentCounters gives each node a different counter, so that every quorum has nodes that are behind.
+// setDifferentCounters gives each node a different counter. So in every quorum, some nodes issue lower fencing tokens
+// than others.
 func setDifferentCounters(w *locktest.World) {
 	w.Helper()
 	for i := range w.Nodes {
@@ -124,11 +128,11 @@ func setDifferentCounters(w *locktest.World) {
 	}
 }
 
-// raiseFaults are the ways in which the Extend that raises a fencing token may fail.
+// raiseFaults contains faults of the extend with which Lock sends a greater fencing token to a node.
 var raiseFaults = map[string]struct {
 	f     alter
 	match error
-	known bool // the nodes have learned the token all the same, so that the next Lock succeeds
+	known bool // the nodes have received the token, so the next Lock succeeds
 }{
 	"lost": {func(_ int, req pool.Request, _ func() (pool.Answer, error)) (pool.Answer, error) {
 		time.Sleep(req.Timeout)
@@ -155,8 +159,8 @@ var raiseFaults = map[string]struct {
 	}, dropin.ErrAbsent, false},
 }
 
-// If no quorum confirms the fencing token, Lock fails and leaves no keys. A client that waits acquires the lock when
-// the nodes work again.
+// If no quorum confirms the fencing token, Lock fails and leaves no keys. A waiting client acquires the lock when the
+// nodes work again.
 func TestLockFailsIfItsTokenIsNotRaised(t *testing.T) {
 	for what, fault := range raiseFaults {
 		t.Run(what, func(t *testing.T) {
@@ -174,10 +178,10 @@ func TestLockFailsIfItsTokenIsNotRaised(t *testing.T) {
 				err := m.TryLock(w.Context())
 				w.WantErr(err, redlatch.ErrNoQuorum, fault.match)
 				if !strings.Contains(err.Error(), "no quorum has confirmed the fencing token") {
-					w.Errorf("the error is %q", err)
+					w.Errorf("got the error %q, want one about the fencing token", err)
 				}
 				if m.Fence() != 0 || m.Value() != "" {
-					w.Errorf("the mutex has the token %d and the value %q", m.Fence(), m.Value())
+					w.Errorf("the mutex has the token %d and the value %q, want none", m.Fence(), m.Value())
 				}
 				time.Sleep(2 * time.Second)
 				w.WantNoKeys()
@@ -202,7 +206,7 @@ func TestLockFailsIfItsTokenIsNotRaised(t *testing.T) {
 	}
 }
 
-// A quorum that knows the fencing token is enough, even if a minority refuses to learn it.
+// Lock succeeds if a quorum has confirmed the fencing token, even if a minority has refused it.
 func TestTokenIsRaisedOnAQuorum(t *testing.T) {
 	locktest.Run(t, 5, func(w *locktest.World) {
 		for i := range w.Nodes {
@@ -217,7 +221,8 @@ func TestTokenIsRaisedOnAQuorum(t *testing.T) {
 			}
 			return ask()
 		})
-		w.WantErr(l.NewMutex(locktest.Name, redlatch.WithFence()).TryLock(w.Context()), redlatch.ErrNoQuorum, errRefused) // only nodes 1 and 2 know the token, and they are not a quorum
+		// Only the nodes 1 and 2 know the token, and they are not a quorum.
+		w.WantErr(l.NewMutex(locktest.Name, redlatch.WithFence()).TryLock(w.Context()), redlatch.ErrNoQuorum, errRefused)
 		time.Sleep(time.Second)
 		w.Faulty[3].Refuse(nil)
 		time.Sleep(2 * time.Second)
@@ -228,8 +233,9 @@ func TestTokenIsRaisedOnAQuorum(t *testing.T) {
 	})
 }
 
-// If a node becomes unresponsive between the two rounds, another node that grants the lock a little later takes its
-// place, whether that node has issued a greater token or has to learn this one.
+// One node of the quorum becomes unresponsive after the acquire, before it has confirmed the fencing token. Another
+// node that grants the lock a little later can take its place. This works whether the other node has issued a lower
+// token or a greater one.
 func TestTokenIsRaisedOnALateNode(t *testing.T) {
 	for _, counts := range [][]uint64{{20, 10, 0}, {20, 10, 30}} {
 		locktest.Run(t, 3, func(w *locktest.World) {
@@ -257,13 +263,13 @@ func TestTokenIsRaisedOnALateNode(t *testing.T) {
 				w.Fatal(err)
 			}
 			if m.Fence() <= first {
-				w.Errorf("the tokens are %d and %d", first, m.Fence())
+				w.Errorf("got the tokens %d and %d, want the second one to be greater", first, m.Fence())
 			}
 		})
 	}
 }
 
-// If the context ends while the fencing token is being raised, Lock returns at once and leaves no keys.
+// If the context ends while nodes must still confirm the fencing token, Lock returns at once and leaves no keys.
 func TestContextEndsWhileATokenIsRaised(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		for _, lock := range []func(*redlatch.Mutex, context.Context) error{(*redlatch.Mutex).TryLock, (*redlatch.Mutex).Lock} {
@@ -276,7 +282,7 @@ func TestContextEndsWhileATokenIsRaised(t *testing.T) {
 			})
 			ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 			m := l.NewMutex(locktest.Name, redlatch.WithFence())
-			w.Took(50*time.Millisecond, func() { w.WantErr(lock(m, ctx), context.DeadlineExceeded) })
+			w.WantDuration(50*time.Millisecond, func() { w.WantErr(lock(m, ctx), context.DeadlineExceeded) })
 			cancel()
 			time.Sleep(time.Second)
 			w.WantNoKeys()
@@ -284,7 +290,7 @@ func TestContextEndsWhileATokenIsRaised(t *testing.T) {
 	})
 }
 
-// Lock fails if the lock has expired when its fencing token is known to a quorum.
+// Lock fails if the lock expires before a quorum has confirmed the fencing token.
 func TestRaisingATokenTakesTooLong(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		setDifferentCounters(w)
@@ -296,15 +302,15 @@ func TestRaisingATokenTakesTooLong(t *testing.T) {
 		err := m.TryLock(w.Context())
 		w.WantErr(err, redlatch.ErrNoQuorum)
 		if !strings.Contains(err.Error(), "after the lock had expired") {
-			w.Errorf("the error is %q", err)
+			w.Errorf("got the error %q, want one about the expiry", err)
 		}
 		time.Sleep(2 * time.Second)
 		w.WantNoKeys()
 	})
 }
 
-// The Extend that raises a fencing token sets no keys, even with WithSetNXOnExtend and a mutex that holds another
-// lock by WithValue.
+// Lock sends the fencing token to some nodes in an extend. This extend never sets a missing key, even if the mutex uses
+// WithSetNXOnExtend and WithValue.
 func TestRaisingATokenSetsNoKey(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		setDifferentCounters(w)
@@ -328,7 +334,8 @@ func TestRaisingATokenSetsNoKey(t *testing.T) {
 	})
 }
 
-// A node that extends the lock, but cannot raise its counter now, has not confirmed the token. Another node can.
+// If a node extends the lock, but cannot raise its counter, it has not confirmed the fencing token. Another node can
+// confirm the token instead.
 func TestExtendedAndNotRaised(t *testing.T) {
 	for refusing, want := range map[int]error{1: nil, 2: redlatch.ErrNoQuorum} {
 		locktest.Run(t, 3, func(w *locktest.World) {

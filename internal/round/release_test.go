@@ -15,7 +15,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A Lock that has failed leaves no key on the nodes that granted the lock.
+// If Lock fails, it leaves no keys on the nodes that have granted the lock.
 func TestFailedLockLeavesNothing(t *testing.T) {
 	locktest.Run(t, 5, func(w *locktest.World) {
 		w.Take(1, 2, 3)
@@ -24,8 +24,7 @@ func TestFailedLockLeavesNothing(t *testing.T) {
 	})
 }
 
-// A cancelled Lock leaves no key on a node that granted the lock, refused it, or did not respond, and no key when
-// the last one recovers.
+// If Lock is cancelled, it leaves no keys. This also applies to a node that did not respond, and has recovered later.
 func TestCancelledLockLeavesNothing(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1)
@@ -33,19 +32,19 @@ func TestCancelledLockLeavesNothing(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(100*time.Millisecond, cancel)
 		m := w.NewMutex()
-		w.Took(100*time.Millisecond, func() {
+		w.WantDuration(100*time.Millisecond, func() {
 			w.WantErr(m.Lock(ctx), context.Canceled)
 		})
 		w.WantKeys("", "another", "")
 		time.Sleep(2 * time.Second)
-		w.Faulty[2].Thaw()
+		w.Faulty[2].Resume()
 		time.Sleep(2 * time.Second)
 		w.WantKeys("", "another", "")
 	})
 }
 
-// If a node stops responding while a client waits, the client asks it no more. When the client gives up, its earlier acquire is still
-// released as soon as the node recovers.
+// If a node stops responding while a client waits, the client sends no more requests to this node. After the client has
+// given up, its earlier acquire is still released as soon as the node recovers.
 func TestCancelledWaitLeavesNothing(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.FindQueues(&locktest.Process{Locker: w.Locker})
@@ -54,7 +53,7 @@ func TestCancelledWaitLeavesNothing(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 		defer cancel()
 		w.WantErr(w.NewMutex().Lock(ctx), context.DeadlineExceeded)
-		w.Faulty[2].Thaw()
+		w.Faulty[2].Resume()
 		time.Sleep(2 * time.Second)
 		w.WantKeys("", "another", "")
 	})
@@ -76,8 +75,8 @@ func TestNothingSentNothingReleased(t *testing.T) {
 	})
 }
 
-// An acquire that the server has refused with an error is released once, since a proxy may answer so after its
-// server has run the command.
+// If the server replies to an acquire with an error, the client releases the lock once, because a proxy can return an
+// error after its server has run the command.
 func TestRefusedAcquireIsReleasedOnce(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -95,7 +94,7 @@ func TestRefusedAcquireIsReleasedOnce(t *testing.T) {
 			err := redlatch.New(pools...).NewMutex(locktest.Name).TryLock(t.Context())
 			var refusal *pool.ServerError
 			if !errors.As(err, &refusal) || refusal.Message != "upstream failure" {
-				t.Errorf("N=%d: got %v", n, err)
+				t.Errorf("N=%d: got %v, want the server's error", n, err)
 			}
 			time.Sleep(time.Minute)
 			if got := releases.Load(); got != int64(n) {
@@ -105,7 +104,7 @@ func TestRefusedAcquireIsReleasedOnce(t *testing.T) {
 	}
 }
 
-// A Lock that has failed does not wait for nodes that are much slower than the others.
+// If Lock fails, it does not wait for nodes that are much slower than the others.
 func TestFailedLockDoesNotWaitForSlowNodes(t *testing.T) {
 	for fault, inject := range map[string]func(*pooltest.Faulty){
 		"slow":         func(f *pooltest.Faulty) { f.Delay(0, 300*time.Millisecond) },
@@ -115,13 +114,13 @@ func TestFailedLockDoesNotWaitForSlowNodes(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {
 				w.Take(1, 2)
 				inject(w.Faulty[0])
-				w.Took(20*time.Millisecond, func() { w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrTaken) })
+				w.WantDuration(20*time.Millisecond, func() { w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrTaken) })
 			})
 		})
 	}
 }
 
-// Unlock waits for a node that is about as quick as the quorum, but not for one that is much slower.
+// Unlock waits for a node that is about as fast as the quorum. It does not wait for a node that is much slower.
 func TestUnlockWaitsForNodesOfSimilarSpeed(t *testing.T) {
 	for _, test := range []struct{ slow, want time.Duration }{
 		{25 * time.Millisecond, 25 * time.Millisecond},
@@ -133,13 +132,13 @@ func TestUnlockWaitsForNodesOfSimilarSpeed(t *testing.T) {
 			for i, delay := range []time.Duration{10 * time.Millisecond, 10 * time.Millisecond, test.slow} {
 				w.Faulty[i].Delay(0, delay)
 			}
-			w.Took(test.want, func() { w.Must(m.Unlock(w.Context())) })
+			w.WantDuration(test.want, func() { w.Must(m.Unlock(w.Context())) })
 		})
 	}
 }
 
-// If a release was sent twice, since the first reply was lost, and the second finds no key, the first has released
-// the lock: unless the lock had expired.
+// If the reply to a release is lost, the driver sends the release again, and the second release finds no key. Unlock
+// still succeeds, unless the lock had expired.
 func TestReleaseSentTwice(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// Extend sets the key on nodes that missed the acquire. From then on they count.
+// Extend sets the key on nodes that have missed the acquire. These nodes can vote for later extensions.
 func TestExtendRepairs(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		for _, faulty := range w.Faulty[:len(w.Nodes)/2] {
@@ -27,10 +27,11 @@ func TestExtendRepairs(t *testing.T) {
 		for i := range w.Nodes {
 			synctest.Wait()
 			if got := w.Nodes[i].Keys()[locktest.Name]; got != m.Value() {
-				w.Errorf("node %d has the key %q", i, got)
+				w.Errorf("node %d has the key %q, want that of the lock", i, got)
 			}
 		}
-		for i := range (len(w.Nodes) + 1) / 2 { // a minority of the others may lose its data now
+		// The lock now survives if a minority of the nodes loses its data.
+		for i := range (len(w.Nodes) + 1) / 2 {
 			w.Nodes[len(w.Nodes)-1-i].Clear()
 			if i < len(w.Nodes)/2 {
 				w.Must(locktest.Valid(m))
@@ -40,7 +41,7 @@ func TestExtendRepairs(t *testing.T) {
 	})
 }
 
-// Extend also repairs a node that is so slow that the others always decide before it answers.
+// Extend also sets a missing key on a node that always answers after the other nodes have decided.
 func TestExtendRepairsTheSlowestNode(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Refuse(locktest.ErrDown)
@@ -48,7 +49,7 @@ func TestExtendRepairsTheSlowestNode(t *testing.T) {
 		synctest.Wait()
 		w.Faulty[2].Refuse(nil)
 		w.Faulty[2].Delay(50*time.Millisecond, 50*time.Millisecond)
-		w.Took(0, func() { w.Must(m.Extend(w.Context())) })
+		w.WantDuration(0, func() { w.Must(m.Extend(w.Context())) })
 		time.Sleep(time.Second)
 		w.WantKeys(m.Value(), m.Value(), m.Value())
 		w.Must(m.Unlock(w.Context()))
@@ -57,7 +58,7 @@ func TestExtendRepairsTheSlowestNode(t *testing.T) {
 	})
 }
 
-// Extend also repairs the nodes of a lock that the mutex has by WithValue.
+// With WithValue, a mutex can extend the lock of another mutex. Extend also sets missing keys of such a lock.
 func TestExtendRepairsWithValue(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		first := w.Lock()
@@ -74,9 +75,9 @@ func TestExtendRepairsWithValue(t *testing.T) {
 	})
 }
 
-// A node that is repaired has no vote for the extension. Of three nodes two have granted the lock, and one of these
-// loses its data: no quorum is left, though the others could set the key.
-func TestRepairIsNoVote(t *testing.T) {
+// If Extend finds no key on a node, the node does not vote for the extension. Two of three nodes have granted the lock,
+// and one of them loses its data. So no quorum is left, although Extend could set the missing keys.
+func TestRepairIsNotAVote(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Refuse(locktest.ErrDown)
 		m := w.Lock()
@@ -86,12 +87,12 @@ func TestRepairIsNoVote(t *testing.T) {
 		w.Nodes[1].Clear()
 		w.WantErr(m.Extend(w.Context()), redlatch.ErrLost)
 		time.Sleep(time.Second)
-		w.WantKeys(m.Value(), "", "") // Extend has set no new keys, which would keep out other clients
+		w.WantKeys(m.Value(), "", "") // Extend has set no new keys, which would block other clients
 		w.WantErr(m.Extend(w.Context()), redlatch.ErrLost)
 	})
 }
 
-// Extend does not touch a node that has the key of another client.
+// Extend does not change the key of another client.
 func TestRepairLeavesKeysOfOtherClients(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(2)
@@ -103,7 +104,8 @@ func TestRepairLeavesKeysOfOtherClients(t *testing.T) {
 	})
 }
 
-// If another client acquires the lock on a node just before it is repaired, Unlock sends that node no release.
+// Extend tries to set a missing key on a node, but another client has just acquired the lock there. Unlock then sends
+// no release to this node.
 func TestRefusedRepairIsNotReleased(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Refuse(locktest.ErrDown)
@@ -123,15 +125,15 @@ func TestRefusedRepairIsNotReleased(t *testing.T) {
 	})
 }
 
-// A node is unresponsive during the acquire, and again during the repair. When it recovers, the acquire may set the
-// key and refuse the repair. Unlock still releases the key.
+// A node answers neither the acquire nor the later request that sets the missing key. When the node recovers, it runs
+// both requests, and refuses the second request because the key exists. Unlock must still release the key.
 func TestRepairRefusedByItsOwnKey(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[0].Hang()
 		m := w.Lock()
-		time.Sleep(3 * time.Second) // until the node is asked like any other
+		time.Sleep(3 * time.Second) // until calls ask the node again
 		w.Must(m.Extend(w.Context()))
-		w.Faulty[0].Thaw() // the node serves the latest request first
+		w.Faulty[0].Resume() // the node serves the latest request first
 		synctest.Wait()
 		w.WantKeys(m.Value(), m.Value(), m.Value())
 		w.Must(m.Unlock(w.Context()))
@@ -140,7 +142,7 @@ func TestRepairRefusedByItsOwnKey(t *testing.T) {
 	})
 }
 
-// An Unlock right after Extend releases the lock on the node that is being repaired, too.
+// If Unlock is called while Extend is still setting a missing key on a node, Unlock also releases this key.
 func TestUnlockDuringRepair(t *testing.T) {
 	for range 300 {
 		locktest.Run(t, 3, func(w *locktest.World) {
@@ -158,8 +160,8 @@ func TestUnlockDuringRepair(t *testing.T) {
 	}
 }
 
-// With WithSetNXOnExtend, Extend sets the key again on nodes that have lost it, and counts them, unless the lock was
-// released.
+// With WithSetNXOnExtend, Extend sets the key again on nodes that have lost it, and counts their votes. If the lock was
+// released, Extend sets no keys.
 func TestSetNXOnExtend(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock(locktest.WithSetNXOnExtend())
@@ -170,12 +172,13 @@ func TestSetNXOnExtend(t *testing.T) {
 		w.Must(m.Extend(w.Context()))
 		w.Must(locktest.Valid(m))
 		w.Must(m.Unlock(w.Context()))
-		w.WantErr(m.Extend(w.Context()), redlatch.ErrNotHeld) // since the lock was released
+		w.WantErr(m.Extend(w.Context()), redlatch.ErrNotHeld) // because the lock was released
 		w.WantNoKeys()
 	})
 }
 
-// Unlock releases a key that Extend has set by WithSetNXOnExtend, even if the node's reply was lost.
+// If Extend has set a lost key again because of WithSetNXOnExtend, Unlock releases this key. This also applies if the
+// node's reply to Extend was lost.
 func TestSetNXOnExtendIsReleased(t *testing.T) {
 	for answer, inject := range map[string]func(*pooltest.Faulty){
 		"answered": func(*pooltest.Faulty) {},
@@ -201,19 +204,19 @@ func TestSetNXOnExtendIsReleased(t *testing.T) {
 	}
 }
 
-// On a single node the two commands share the node timeout.
+// With a single node, the extend and the request that sets the key again share the node timeout.
 func TestSetNXOnExtendIsBounded(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		m := w.Lock(locktest.WithSetNXOnExtend())
 		w.Nodes[0].Clear()
 		w.Faulty[0].Delay(0, 300*time.Millisecond)
 		time.AfterFunc(time.Millisecond, w.Faulty[0].Hang)
-		w.Took(locktest.NodeTimeout, func() { w.WantErr(m.Extend(w.Context()), pool.ErrNoAnswer) })
+		w.WantDuration(locktest.NodeTimeout, func() { w.WantErr(m.Extend(w.Context()), pool.ErrNoAnswer) })
 	})
 }
 
-// WithSetNXOnExtend sets no key for a lock that the mutex has not acquired, for one that has expired, or on a node
-// that has the key of another client.
+// With WithSetNXOnExtend, Extend sets lost keys again only while the mutex holds the lock. It does not replace the key
+// of another client.
 func TestSetNXOnExtendOnlyWhileHeld(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.WantErr(w.NewMutex(locktest.WithSetNXOnExtend()).Extend(w.Context()), redlatch.ErrNotHeld)
@@ -233,7 +236,8 @@ func TestSetNXOnExtendOnlyWhileHeld(t *testing.T) {
 	})
 }
 
-// After its first Extend, WithSetNXOnExtend also applies to a lock that the mutex has by WithValue.
+// With WithValue, a mutex can extend the lock of another mutex. After the first Extend, WithSetNXOnExtend also applies
+// to this lock.
 func TestSetNXOnExtendWithValue(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.NewMutex(locktest.WithSetNXOnExtend(), redlatch.WithValue(w.Lock().Value()))
@@ -243,7 +247,7 @@ func TestSetNXOnExtendWithValue(t *testing.T) {
 	})
 }
 
-// An Unlock while Extend sets the key again releases the lock.
+// If Unlock is called while Extend sets the key again, the lock is released.
 func TestUnlockDuringSetNXOnExtend(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock(locktest.WithSetNXOnExtend())

@@ -1,6 +1,6 @@
-// Package round asks every node the same question, and judges the answers as soon as they have decided it.
+// Package round sends a request to every node, and decides as early as possible whether the request has succeeded.
 //
-// Its invariants: a verdict never changes, and on no node does a release overtake the acquire that it undoes.
+// Invariants: a verdict never changes, and no release overtakes its acquire on any node.
 package round
 
 import (
@@ -13,25 +13,25 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Round is a question that was sent to every node.
+// A Round is a request that was sent to every node.
 type Round struct {
 	nodes   *Nodes
 	claim   *Claim
-	queued  bool // Queued of the claim when the question was sent
-	q       Question
-	start   time.Time   // answers are waited for until q.Timeout after
-	answers chan answer // has room for every answer: a late one blocks no goroutine
-	timer   *time.Timer // of the goroutine that waits for answers
-	slow    quorum.Set  // nodes that are not asked, since they are slow
+	queued  bool // the value of claim.Queued when the request was sent
+	q       Request
+	start   time.Time   // when the round began; the node timeout counts from this time
+	answers chan answer // has room for every answer, so that a late answer does not block its goroutine
+	timer   *time.Timer // ends the wait for answers
+	slow    quorum.Set  // nodes that are not asked, because they are slow
 
-	// Of an extend.
+	// Only an extend uses these fields.
 	mu   sync.Mutex
 	over bool       // the nodes have decided, or the caller has given up; guarded by mu
 	won  bool       // the nodes have extended the lock; guarded by mu
-	lost quorum.Set // nodes that had no key, before the round was over; guarded by mu
+	lost quorum.Set // nodes that had no key; guarded by mu
 
-	// ctx has the values of the caller's context, and not its end: a command that was sent is finished, so that
-	// its effect is known.
+	// ctx has the values of the caller's context, but is not cancelled with it. So a command that was sent is always
+	// finished, and its effect is known.
 	ctx context.Context
 }
 
@@ -42,14 +42,14 @@ type answer struct {
 	err error
 }
 
-// settling is how long a failed call waits at least for the nodes to confirm the release of what it has acquired, and
-// for the reasons of the other nodes. Healthy nodes answer long before.
-const settling = 20 * time.Millisecond
+// Before a failed call returns, it waits until the remaining nodes have confirmed the release, or have reported their
+// errors. The time limit for this wait is at least minRemainingWait. Healthy nodes answer much faster.
+const minRemainingWait = 20 * time.Millisecond
 
-// Ask sends q to the nodes, and returns their answers as soon as they have decided, or ctx has ended. What is still
-// under way then is finished in the background, within the node timeout; Linger waits for it. The Round is nil if
-// the only node was asked directly.
-func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Question) (Tally, *Round) {
+// Ask sends q to the nodes. It returns their answers as soon as these answers decide whether the request has succeeded,
+// or when ctx ends. Requests that are still under way continue in the background, until the node timeout at the latest.
+// WaitForRemaining waits for their answers. The Round is nil if Direct is true.
+func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 	if ns.Direct {
 		return ns.askDirectly(ctx, c, q), nil
 	}
@@ -61,13 +61,13 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Question) (Tally, *Round) 
 			r.repair(i)
 		}
 	}
-	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // the release after a failed acquire takes its time anyway
-		r.Linger(ctx, &t, Patience(q.Timeout, time.Since(r.start)))
+	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, the release waits for these nodes
+		r.WaitForRemaining(ctx, &t, RemainingDeadline(q.Timeout, time.Since(r.start)))
 	}
 	return t, r
 }
 
-// decide waits until the nodes have decided, the node timeout has passed, or ctx has ended.
+// decide waits until there is a verdict, the node timeout has passed, or ctx has ended.
 func (r *Round) decide(ctx context.Context, t *Tally) {
 	for t.Verdict == quorum.Pending && !t.Ended {
 		a, why := r.next(ctx)
@@ -82,9 +82,9 @@ func (r *Round) decide(ctx context.Context, t *Tally) {
 	}
 }
 
-// Linger waits for the nodes that have not been counted yet: until the given time, or the end of ctx. The verdict is
-// known by then; these nodes tell why the others are missing, or confirm what they were sent.
-func (r *Round) Linger(ctx context.Context, t *Tally, until time.Time) {
+// WaitForRemaining waits for the nodes that had not answered when the round was decided. It stops waiting at the given
+// time, or when ctx ends. The additional answers complete the error of a failed call, or confirm a release.
+func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time) {
 	r.timer.Reset(time.Until(until))
 	defer r.timer.Stop()
 	for !t.complete() {
@@ -92,31 +92,32 @@ func (r *Round) Linger(ctx context.Context, t *Tally, until time.Time) {
 		switch {
 		case why != answered:
 			return
-		case a.round == r: // else it is one of RaiseFence
+		case a.round == r: // otherwise it is an answer to RaiseFence
 			t.count(a.node, a.Answer, a.err)
 		}
 	}
 }
 
-// LingerForPeers waits until the nodes that are about as quick as those that have decided the round have answered, too.
-// It does not wait for slow nodes.
-func (r *Round) LingerForPeers(ctx context.Context, t *Tally) {
+// WaitForPeers waits for the remaining nodes, but for at most twice as long as the round has taken. It does not wait
+// for nodes that are known to be slow.
+func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 	now := time.Now()
 	for _, i := range r.nodes.slow(now).Nodes() {
-		if !t.Heard(i) {
+		if !t.Counted(i) {
 			t.count(i, pool.Answer{}, errSlow)
 		}
 	}
-	r.Linger(ctx, t, now.Add(2*now.Sub(r.start)))
+	r.WaitForRemaining(ctx, t, now.Add(2*now.Sub(r.start)))
 }
 
-// Patience returns until when a call that was decided within elapsed waits for nodes that decide nothing: not for those
-// that are much slower than the others.
-func Patience(timeout, elapsed time.Duration) time.Time {
-	return time.Now().Add(min(timeout, max(settling, 2*elapsed)))
+// RemainingDeadline returns the time at which a call should stop waiting for the remaining nodes, after the other nodes
+// have decided. The argument elapsed is how long the other nodes took. A call does not wait for nodes that are much
+// slower than that.
+func RemainingDeadline(timeout, elapsed time.Duration) time.Time {
+	return time.Now().Add(min(timeout, max(minRemainingWait, 2*elapsed)))
 }
 
-// A reason is why the wait for an answer has ended.
+// A reason tells why the wait for an answer has ended.
 type reason int
 
 const (
@@ -125,7 +126,8 @@ const (
 	ended
 )
 
-// next waits for the next answer, the timer, or the end of ctx. Answers that are there come first.
+// next waits until an answer arrives, the timer fires, or ctx ends. If an answer has already arrived, next returns this
+// answer at once.
 func (r *Round) next(ctx context.Context) (answer, reason) {
 	select {
 	case a := <-r.answers:
@@ -142,10 +144,10 @@ func (r *Round) next(ctx context.Context) (answer, reason) {
 	}
 }
 
-// giveUp counts the nodes that have not answered in time.
+// giveUp records an error for each node that has not answered within the node timeout.
 func (r *Round) giveUp(ctx context.Context, t *Tally) {
 	for i := range r.nodes.All {
-		if !t.Heard(i) {
+		if !t.Counted(i) {
 			err := pool.NoAnswer(r.q.Timeout)
 			t.count(i, pool.Answer{}, err)
 			r.observe(ctx, i, err)
@@ -153,69 +155,69 @@ func (r *Round) giveUp(ctx context.Context, t *Tally) {
 	}
 }
 
-// askSome sends q to some of the nodes. The others are counted as nodes that have no key of the claim.
-func (ns *Nodes) askSome(ctx context.Context, c *Claim, q Question, some quorum.Set) (Tally, *Round) {
+// askSome sends q only to the given nodes. The other nodes count as if the claim had no key there.
+func (ns *Nodes) askSome(ctx context.Context, c *Claim, q Request, some quorum.Set) (Tally, *Round) {
 	r := ns.newRound(ctx, c, q)
 	return r.send(ctx, some), r
 }
 
-func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Question) *Round {
+func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
 	room := len(ns.All)
 	if q.Fenced {
-		room *= 2 // for those of RaiseFence
+		room *= 2 // for the answers to RaiseFence
 	}
 	return &Round{
 		nodes:   ns,
 		claim:   c,
 		queued:  c.Queued,
 		q:       q,
-		start:   time.Now(), // the node timeout counts from before the first command
+		start:   time.Now(), // the node timeout begins before the first command is sent
 		answers: make(chan answer, room),
-		timer:   time.NewTimer(q.Timeout), // drivers know the timeout, too: this is for those that overrun it
+		timer:   time.NewTimer(q.Timeout), // for drivers that exceed the timeout of the request
 		ctx:     context.WithoutCancel(ctx),
 	}
 }
 
-// send sends the question to some of the nodes.
+// send sends the request to the given nodes.
 func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
 	r.slow = ns.slow(r.start)
 	t := ns.newTally(&r.q.Request)
-	var spared quorum.Set
+	var skipped quorum.Set
 	for k := range ns.All {
 		i := (r.q.First + k) % len(ns.All)
-		err, done := errNothingThere, true
+		err, done := errNothingToRelease, true
 		if some.Has(i) {
 			err, done = r.sendTo(i)
 		}
 		if done {
 			t.count(i, pool.Answer{}, err)
-			spared = spared.With(i)
+			skipped = skipped.With(i)
 		}
 	}
-	for _, i := range spared.Nodes() { // after the others have been asked
+	for _, i := range skipped.Nodes() { // after all requests were sent
 		r.observe(ctx, i, t.Errs[i])
 	}
 	return t
 }
 
-// observe tells the claim's owner what has come of the question on node i, unless the node was not asked for a reason that
-// says nothing about its health.
+// observe reports the result of the request on node i to the owner of the claim. It ignores errors that do not show
+// whether the node works, for example if there was nothing to release.
 func (r *Round) observe(ctx context.Context, i int, err error) { r.claim.observe(ctx, i, r.q.Op, err) }
 
 func (c *Claim) observe(ctx context.Context, i int, op pool.Op, err error) {
-	if err != errNothingThere && err != node.ErrReleasing && err != errSlow {
+	if err != errNothingToRelease && err != node.ErrReleasing && err != errSlow {
 		c.Owner.Observe(ctx, i, op, err)
 	}
 }
 
-// Abort releases, by q, what an acquire that has failed may have set: on every node that has granted the lock or has not
-// answered, even if the caller's context has ended. It also takes the claim out of the nodes' wait queues. Abort waits for the
-// nodes until the given time, or the end of ctx; what they have not confirmed by then is released in the background.
+// Abort sends the release q to every node that may have set a key for a failed acquire, even if the caller's context
+// has ended. It also removes the claim from the nodes' wait queues. Abort waits for the answers until the given time,
+// or until ctx ends. The remaining releases continue in the background.
 //
-// The nodes hand the key to the first client in their wait queues if handOver is true, or if there is one node: several
-// nodes would hardly choose the same client.
-func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Question, acquired *Tally, until time.Time, handOver bool) {
+// If handOver is true, or if there is only one node, each node hands the lock to the first client in its wait queue.
+// Otherwise, the nodes only delete the key, because they might choose different clients.
+func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally, until time.Time, handOver bool) {
 	q.Reused, q.HandOver, q.Again, q.Inbox = c.Reused, handOver || ns.Direct, c.Queued, c.Inbox
 	if ns.Direct {
 		if times := c.confirmations(ns.All[0], acquired); times > 0 {
@@ -225,28 +227,28 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Question, acquired *Tall
 	}
 	t, r := ns.askSome(ctx, c, q, quorum.First(len(ns.All)))
 	for i, err := range acquired.Errs {
-		if node.Unanswered(err) && !t.Heard(i) { // nor will it answer this
+		if node.Unanswered(err) && !t.Counted(i) { // the node will not answer the release either
 			t.count(i, pool.Answer{}, err)
 		}
 	}
-	r.Linger(ctx, &t, until)
+	r.WaitForRemaining(ctx, &t, until)
 }
 
-// Remember records a confirmed release, by q, of a value that no client uses again. If a server is replaced by one that lacks the
-// release, the node sends it again.
-func (ns *Nodes) Remember(q Question) {
+// RecordRelease records that the nodes have confirmed the release q. If a replica that has missed this release later
+// replaces a server, the release is sent again. No client may reuse the value in q.
+func (ns *Nodes) RecordRelease(q Request) {
 	for _, n := range ns.All {
-		n.Remember(q.Request)
+		n.RecordRelease(q.Request)
 	}
 }
 
-// Release releases the claim, by q, on the nodes that have granted it, and reports whether all of them have confirmed that. Then
-// the value can be used again, since no release of it is under way.
-func (ns *Nodes) Release(ctx context.Context, c *Claim, q Question, granted quorum.Set, until time.Time) bool {
+// Release sends the release q to the nodes that have granted the lock, and reports whether all of them have confirmed
+// it. If the result is true, no release of the value is under way, so the client can reuse the value.
+func (ns *Nodes) Release(ctx context.Context, c *Claim, q Request, granted quorum.Set, until time.Time) bool {
 	t, r := ns.askSome(ctx, c, q, granted)
-	r.Linger(ctx, &t, until)
+	r.WaitForRemaining(ctx, &t, until)
 	for _, i := range granted.Nodes() {
-		if !t.Heard(i) || t.Err(i) != nil {
+		if !t.Counted(i) || t.Err(i) != nil {
 			return false
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// If a minority issues no fencing tokens, locks with WithFence work. The minority has no vote, and its keys are
-// released with the others.
+// Locks with WithFence work even if a minority of the nodes does not issue fencing tokens. The votes of these nodes do
+// not count, but Unlock also deletes their keys.
 func TestMinorityWithoutFencingTokens(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		most := (len(w.Nodes) - 1) / 2
@@ -32,7 +32,7 @@ func TestMinorityWithoutFencingTokens(t *testing.T) {
 	})
 }
 
-// A node that issues no fencing tokens cannot confirm one, even if its Extend succeeds.
+// If a node does not issue fencing tokens, it cannot confirm a token either, even if it extends the lock.
 func TestNodeWithoutFencingTokensConfirmsNone(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		setCounter(w, 0, tokenAhead(10))
@@ -52,8 +52,9 @@ func TestNodeWithoutFencingTokensConfirmsNone(t *testing.T) {
 	})
 }
 
-// If too many nodes issue no fencing tokens, or have no restart guard, a lock that needs them fails, and the error
-// says what to do. It leaves no keys and no places in wait queues. Locks without these options work.
+// Some nodes support neither fencing tokens nor the restart guard. If a lock requires one of these features, and too
+// many nodes lack it, Lock fails, and the error contains the remedy. Lock then leaves no keys and no places in wait
+// queues. Other locks work.
 func TestMajorityWithoutSupport(t *testing.T) {
 	for what, option := range map[string]redlatch.Option{
 		"leave out WithFence":        redlatch.WithFence(),
@@ -67,14 +68,14 @@ func TestMajorityWithoutSupport(t *testing.T) {
 				err := m.Lock(w.Context())
 				w.WantErr(err, redlatch.ErrNoQuorum)
 				if n := strings.Count(err.Error(), what); n == 0 {
-					w.Errorf("the error does not say %q: %v", what, err)
+					w.Errorf("the error does not contain %q: %v", what, err)
 				}
 				var node *redlatch.NodeError
 				if !errors.As(err, &node) || node.Node >= enough {
-					w.Errorf("the error names %v", node)
+					w.Errorf("the error names %v, want a node without support", node)
 				}
 				if m.Value() != "" {
-					w.Errorf("the mutex has the value %q", m.Value())
+					w.Errorf("the mutex has the value %q, want none", m.Value())
 				}
 				time.Sleep(time.Second)
 				w.WantNoKeys()
@@ -87,7 +88,8 @@ func TestMajorityWithoutSupport(t *testing.T) {
 	}
 }
 
-// A client that waits for fencing tokens that no node issues does not keep other clients from the lock.
+// A client waits for a lock with a fencing token, but the nodes do not issue tokens. Other clients can still acquire
+// the lock without a token.
 func TestWaitingWithoutSupportBlocksNoClient(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		l := altered(w, withoutSupport(func(int) bool { return true }))
@@ -107,7 +109,8 @@ func TestWaitingWithoutSupportBlocksNoClient(t *testing.T) {
 	})
 }
 
-// The key of a node that has no vote is released once, since the node has answered the acquire.
+// If a node has set the key, but its vote does not count, the client releases the key. One release is enough, because
+// the node has answered the acquire.
 func TestKeyWithoutVoteIsReleasedOnce(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		l := altered(w, withoutSupport(func(int) bool { return true }))

@@ -9,19 +9,19 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Tally is what the nodes have answered so far. Sets and slices are by node.
+// A Tally contains the answers of the nodes so far. Its sets and slices are indexed by node.
 type Tally struct {
 	Votes   quorum.Votes
 	Verdict quorum.Verdict
 	Other   quorum.Set    // nodes on which another client has the key
 	Absent  quorum.Set    // nodes that have no key
-	Unknown quorum.Set    // nodes that were asked, and have not answered
-	NoVote  quorum.Set    // nodes that have set the key, and have no vote: see node.ErrNoVote
+	Unknown quorum.Set    // nodes that have failed, but may have run the request
+	NoVote  quorum.Set    // nodes that have set the key, but whose votes do not count: see node.ErrNoVote
 	Errs    []error       // nil if no node has failed
 	Answers []pool.Answer // nil if the request had neither Wait nor Explain
-	Ended   bool          // the caller's context ended before the nodes had decided
+	Ended   bool          // the caller's context ended before the verdict
 
-	fences []uint64 // tokens that the nodes have issued; nil if none were asked for
+	fences []uint64 // the fencing tokens that the nodes have issued; nil if no tokens were requested
 	rule   quorum.Rule
 	nodes  int
 }
@@ -37,7 +37,7 @@ func (ns *Nodes) newTally(req *pool.Request) Tally {
 	return t
 }
 
-// count enters the answer of node i.
+// count records the answer of node i, and updates the verdict.
 func (t *Tally) count(i int, a pool.Answer, err error) {
 	if err == nil && a.State == 0 {
 		err = fmt.Errorf("the pool returned neither an answer nor an error")
@@ -51,7 +51,7 @@ func (t *Tally) count(i int, a pool.Answer, err error) {
 		switch {
 		case errors.Is(err, node.ErrNoVote):
 			t.NoVote = t.NoVote.With(i)
-		case !node.Nothing(err):
+		case !node.NoEffect(err):
 			t.Unknown = t.Unknown.With(i)
 		}
 	case a.State == pool.Other:
@@ -77,40 +77,40 @@ func (t *Tally) Err(i int) error {
 	return t.Errs[i]
 }
 
-// Heard reports whether node i has been counted.
-func (t *Tally) Heard(i int) bool { return t.Votes.Yes.Has(i) || t.Votes.No.Has(i) }
+// Counted reports whether the Tally contains the answer or the error of node i.
+func (t *Tally) Counted(i int) bool { return t.Votes.Yes.Has(i) || t.Votes.No.Has(i) }
 
-// complete reports whether every node has been counted.
+// complete reports whether the Tally contains the answers or errors of all nodes.
 func (t *Tally) complete() bool { return (t.Votes.Yes | t.Votes.No).Len() == t.nodes }
 
-// Taken reports whether other clients have so many nodes that no quorum is left.
-func (t *Tally) Taken() bool { return t.leaves(t.Other) }
+// Taken reports whether other clients have the key on so many nodes that the remaining nodes are not a quorum.
+func (t *Tally) Taken() bool { return t.noQuorumWithout(t.Other) }
 
-// Gone reports whether so many nodes have no key, or the key of another client, that no quorum is left: then
-// the lock is lost, whatever the other nodes answer.
-func (t *Tally) Gone() bool { return t.leaves(t.Other | t.Absent) }
+// Gone reports whether the lock is certainly lost. This is the case if so many nodes have no key, or the key of another
+// client, that the remaining nodes are not a quorum.
+func (t *Tally) Gone() bool { return t.noQuorumWithout(t.Other | t.Absent) }
 
-// Open reports whether no other client can have a quorum: too many nodes are known not to have its key.
-func (t *Tally) Open() bool { return t.leaves((t.Votes.Yes | t.Votes.No) &^ t.Other) }
+// NoOtherQuorum reports whether no other client can have a quorum. Nodes that have failed count as if they had no key.
+func (t *Tally) NoOtherQuorum() bool { return t.noQuorumWithout((t.Votes.Yes | t.Votes.No) &^ t.Other) }
 
-// Hopeless reports whether no later question can have a quorum before the user changes something.
-func (ns *Nodes) Hopeless(t *Tally) bool {
-	var hopeless quorum.Set
+// Permanent reports whether every retry would fail for the same reason.
+func (ns *Nodes) Permanent(t *Tally) bool {
+	var permanent quorum.Set
 	for i, err := range t.Errs {
-		if err != nil && ns.All[i].Hopeless(err) {
-			hopeless = hopeless.With(i)
+		if err != nil && ns.All[i].Permanent(err) {
+			permanent = permanent.With(i)
 		}
 	}
-	return hopeless != 0 && t.leaves(hopeless)
+	return permanent != 0 && t.noQuorumWithout(permanent)
 }
 
-// leaves reports whether there is no quorum without these nodes.
-func (t *Tally) leaves(without quorum.Set) bool {
-	return t.rule.Judge(quorum.Votes{No: without}) == quorum.Lost
+// noQuorumWithout reports whether no quorum is possible without the given nodes.
+func (t *Tally) noQuorumWithout(nodes quorum.Set) bool {
+	return t.rule.Judge(quorum.Votes{No: nodes}) == quorum.Lost
 }
 
-// Next returns the client that gets the lock after the winner: the one that is first in the wait queues of the most
-// nodes.
+// Next returns the client to which the nodes should hand the lock next. This is the client that is first in the most
+// wait queues.
 func (t *Tally) Next() string {
 	most, next := 0, ""
 	for i := range t.Answers {
@@ -127,7 +127,8 @@ func (t *Tally) Next() string {
 	return next
 }
 
-// Fence returns the greatest fencing token that a node has issued which has granted the lock; 0 if none was asked for.
+// Fence returns the fencing token of the lock. This is the greatest token that a node has issued when it granted the
+// lock, or 0 if no token was requested.
 func (t *Tally) Fence() uint64 {
 	if t.fences == nil {
 		return 0

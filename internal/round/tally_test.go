@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The nodes hand the lock to the client that is first in the wait queues of the most nodes.
+// The nodes hand the lock to the client that is first in the most wait queues.
 func TestNextClientIsFirstOnMostNodes(t *testing.T) {
 	for _, test := range []struct {
 		next []string // by node

@@ -15,28 +15,28 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A minority that does not respond delays no call.
+// If a minority of the nodes does not respond, calls are not delayed.
 func TestMinorityUnresponsive(t *testing.T) {
 	testMinority(t, (*pooltest.Faulty).Hang)
 }
 
-// A minority that refuses connections delays no call.
+// If a minority of the nodes refuses connections, calls are not delayed.
 func TestMinorityRefuses(t *testing.T) {
 	testMinority(t, func(f *pooltest.Faulty) { f.Refuse(locktest.ErrDown) })
 }
 
-// A minority whose replies are lost delays no call.
+// If the replies of a minority of the nodes are lost, calls are not delayed.
 func TestMinorityLosesReplies(t *testing.T) {
 	testMinority(t, func(f *pooltest.Faulty) { f.LoseReplies(1 << 30) })
 }
 
-// A minority that answers after an hour delays no call.
+// If a minority of the nodes answers only after an hour, calls are not delayed.
 func TestMinoritySlow(t *testing.T) {
 	testMinority(t, func(f *pooltest.Faulty) { f.Delay(0, time.Hour) })
 }
 
-// testMinority checks that no call takes any time when a minority has the given fault, whether the fault begins
-// before Lock, Extend or Unlock.
+// testMinority injects the fault into a minority of the nodes, and checks that calls are not delayed. The fault begins
+// before Lock, before Extend or before Unlock.
 func testMinority(t *testing.T, fault func(*pooltest.Faulty)) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{3, 5} {
@@ -53,16 +53,16 @@ func testMinority(t *testing.T, fault func(*pooltest.Faulty)) {
 						}
 						inject("before Lock")
 						m := w.NewMutex()
-						w.Took(0, func() {
+						w.WantDuration(0, func() {
 							if err := m.Lock(w.Context()); err != nil {
 								w.Error(err)
 							}
 						})
 						inject("before Extend")
-						w.Took(0, func() { w.Must(m.Extend(w.Context())) })
-						w.Took(0, func() { w.Must(locktest.Valid(m)) })
+						w.WantDuration(0, func() { w.Must(m.Extend(w.Context())) })
+						w.WantDuration(0, func() { w.Must(locktest.Valid(m)) })
 						inject("before Unlock")
-						w.Took(0, func() { w.Must(m.Unlock(w.Context())) })
+						w.WantDuration(0, func() { w.Must(m.Unlock(w.Context())) })
 					})
 				})
 			}
@@ -70,10 +70,10 @@ func testMinority(t *testing.T, fault func(*pooltest.Faulty)) {
 	}
 }
 
-// An answer without a state is an error of the node, and no vote.
+// If an answer has no State, the node counts as failed.
 func TestAnswerWithoutAState(t *testing.T) {
 	for _, n := range []int{1, 3} {
-		pools := []pool.Pool{mute{}}
+		pools := []pool.Pool{emptyAnswers{}}
 		for range n - 1 {
 			pools = append(pools, memory.New())
 		}
@@ -84,11 +84,14 @@ func TestAnswerWithoutAState(t *testing.T) {
 	}
 }
 
-type mute struct{}
+type emptyAnswers struct{}
 
-func (mute) Ask(context.Context, pool.Request) (pool.Answer, error) { return pool.Answer{}, nil }
+func (emptyAnswers) Ask(context.Context, pool.Request) (pool.Answer, error) {
+	return pool.Answer{}, nil
+}
 
-// The joint configuration excludes the old and the new one, whichever client comes first.
+// Clients with the joint configuration exclude clients with the old or the new configuration, whichever client acquires
+// the lock first.
 func TestJointExcludesBothConfigurations(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		old, joint, next := w.Upgrade()
@@ -107,7 +110,7 @@ func TestJointExcludesBothConfigurations(t *testing.T) {
 	})
 }
 
-// A majority of one half alone does not acquire a joint lock.
+// A joint configuration consists of two sets of nodes. A client must have a majority in each set to acquire the lock.
 func TestJointNeedsBothHalves(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		_, joint, _ := w.Upgrade()
@@ -126,7 +129,7 @@ func TestJointNeedsBothHalves(t *testing.T) {
 	})
 }
 
-// A lock of the old configuration keeps out all clients of the joint one, and the error says that the lock is taken.
+// If a client with the old configuration holds the lock, clients with the joint configuration fail with ErrTaken.
 func TestOldLockBlocksTheJointConfiguration(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		_, joint, _ := w.Upgrade()
@@ -136,7 +139,7 @@ func TestOldLockBlocksTheJointConfiguration(t *testing.T) {
 	})
 }
 
-// If both halves are the same node, it receives each command once.
+// If both sets of a joint configuration contain only the same node, this node receives each command once.
 func TestJointOfOneNode(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		one := []pool.Pool{w.Faulty[0]}
@@ -145,7 +148,7 @@ func TestJointOfOneNode(t *testing.T) {
 		w.Must(m.Unlock(w.Context()))
 		time.Sleep(time.Second)
 		if got := len(w.Sent(0)); got != 2 {
-			w.Errorf("%d commands, want 2", got)
+			w.Errorf("got %d commands, want 2", got)
 		}
 	})
 }

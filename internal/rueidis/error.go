@@ -13,55 +13,56 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// refusal is the clients' RedisError and ValkeyError: an error reply, or null.
+// A refusal is a RedisError of rueidis or a ValkeyError of valkey-go. Both types stand for an error
+// reply or a null reply.
 type refusal interface {
 	error
 	IsNil() bool
 	IsNoScript() bool
 }
 
-// explain puts the clients' errors into the words of package pool. Null, which is
-// an error to them, is none. Bounded is ctx with the timeout.
+// explain converts an error of the client into an error of package pool. It returns nil for a null
+// reply, which the client libraries treat as an error. The context bounded is ctx with the timeout.
 func explain(ctx, bounded context.Context, timeout time.Duration, resent bool, err error) error {
 	var refused refusal
 	var network *net.OpError
-	foreign := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	contextErr := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	switch {
 	case errors.As(err, &refused) && refused.IsNil():
 		return nil
 	case refused != nil:
-		return &pool.ServerError{Message: words(refused), Err: err}
+		return &pool.ServerError{Message: replyText(refused), Err: err}
 	case err == aside.ErrFull:
 		return pool.NotSent(errOverdue)
 	case bounded.Err() != nil:
-		return driver.Ending(ctx, timeout)
+		return driver.EndError(ctx, timeout)
 	case errors.As(err, &network) && network.Op == "dial" && !resent && !errors.Is(err, context.Canceled):
-		if foreign { // the client's own timeout: no context of the caller's has ended
+		if contextErr { // the client's own timeout has passed; the caller's context is not done
 			err = errors.New(err.Error())
 		}
 		return pool.NotSent(err)
-	case foreign:
-		// Another call's context ended, and with it the dialling, or the
-		// connection, that this one waited for. Its next try does not.
+	case contextErr:
+		// The context of another call is done. This call has failed as well, because both calls
+		// have used or dialled the same connection. A retry can succeed.
 		return fmt.Errorf("%w: %v", pool.ErrClosed, err)
 	case driver.Broken(err):
 		return driver.Closed(err)
 	}
-	// Among the rest is the clients' ErrClosing. That the client was closed does
-	// not mean that nothing was sent: what is under way meets the same error.
+	// The error ErrClosing does not mean that the command was not sent. When the client is closed,
+	// commands in progress return the same error.
 	return driver.ClientClosed(err)
 }
 
-// code is how the refusals begin that have a code of their own.
+// code is a regular expression for error replies that begin with an error code.
 var code = regexp.MustCompile(`^([A-Z]{5,}|ASK|BUSY|ERR|OOM)( |$)`)
 
-// words returns the server's own words. The clients leave out the code of those that have
-// no other: ERR.
-func words(r refusal) string {
+// replyText returns the error reply as the server has sent it. The client libraries remove the code
+// ERR, but no other code.
+func replyText(r refusal) string {
 	if s := r.Error(); code.MatchString(s) {
 		return s
 	}
 	return "ERR " + r.Error()
 }
 
-var errOverdue = fmt.Errorf("%d calls to this server are overdue: does the function that dials it have a timeout?", aside.Max)
+var errOverdue = fmt.Errorf("%d calls to this server are overdue: set a timeout in the client's dial function", aside.Max)

@@ -1,9 +1,9 @@
-// Package rueidis is what the drivers for rueidis and for valkey-go, its fork,
-// have in common. It imports neither.
+// Package rueidis contains the code that the drivers for rueidis and for its fork valkey-go share.
+// It imports neither library.
 //
-// Both send everything through a few connections and match the replies by their
-// order, so that a command nobody waits for any more costs no connection. Both
-// dial when a command needs it.
+// Both libraries send all commands through a few connections, and match replies to commands by
+// their order. So a connection stays open even if a call is given up. Both libraries open a
+// connection only when a command needs it.
 package rueidis
 
 import (
@@ -18,43 +18,56 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Send has the client send one command, and returns the reply as the client's
-// ToAny does. If the command is the last on its connection, Send has the server close the
-// connection after the reply.
-type Send func(ctx context.Context, args []any, last bool) (any, error)
+// A Client describes a client of either library.
+type Client struct {
+	ID      any  // identifies the client
+	Cluster bool // the client is connected to a Redis Cluster
 
-// NewNode returns the node that send sends to. Client is its identity.
-func NewNode(client any, send Send, dedicate Dedicate) *driver.Node {
-	return driver.NewNode(client, &commander{send: send, dedicate: dedicate})
+	// Do sends one command. It returns the reply in the form that the library's method ToAny uses.
+	// If last is true, Do makes the server close the connection after the reply.
+	Do func(ctx context.Context, args []any, last bool) (any, error)
+
+	// DoAll sends the commands in one write, and returns one result for each command.
+	DoAll func(ctx context.Context, commands [][]any) []driver.Result
+
+	Dedicate Dedicate
+}
+
+// NewNode returns a node that uses the client c.
+func NewNode(c Client) *driver.Node {
+	cm := &commander{client: c}
+	if c.Cluster { // the commands of a batch may belong to several servers
+		return driver.NewNode(c.ID, cm)
+	}
+	return driver.NewNode(c.ID, driver.Batching(cm))
 }
 
 type commander struct {
-	send     Send
-	dedicate Dedicate
-	aside    aside.Group
+	client Client
+	aside  aside.Group
 }
 
-var _ pool.Subscriber = (*commander)(nil)
+var _ driver.Batcher = (*commander)(nil)
 
-// Idle implements [pool.Commander]. The client does not tell how many connections
-// it has for a server: they are 4, or 1 in a Redis Cluster, unless its
-// PipelineMultiplex says otherwise. It finds out by itself of most that are
-// closed; so these are plenty for one that has more, too.
+// Idle implements [pool.Commander]. It returns 16 for every client, because clients do not report
+// their number of connections. By default, a client has 4 connections to a server, or 1 connection
+// to each server of a Redis Cluster. The option PipelineMultiplex can increase these numbers. Even
+// then 16 is enough, because the client itself detects most closed connections.
 func (c *commander) Idle() int { return 16 }
 
-// Do implements [pool.Commander]. The client waits without regard to ctx for a
-// connection that another call is dialling, and for room among the commands of a
-// connection, of which there are 1024 at a time. Hence a goroutine for each
-// command that has to be back in time.
+// Do implements [pool.Commander]. The client ignores ctx while it waits for a connection that
+// another call is dialling. It also ignores ctx if 1024 commands are in progress, because the
+// connection then has no room for another command. So Do sends each command with a time limit in a
+// separate goroutine.
 func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, pool.NotSent(err)
 	}
-	bounded, cancel := driver.Within(ctx, timeout)
+	bounded, cancel := driver.WithTimeout(ctx, timeout)
 	defer cancel()
-	for try := range replicas {
+	for try := range maxReadOnlyTries {
 		s := &sending{Context: bounded}
-		send := func() (any, error) { return c.send(s, args, try > 0) }
+		send := func() (any, error) { return c.client.Do(s, args, try > 0) }
 		if bounded.Done() == nil {
 			reply, err = send()
 		} else {
@@ -71,40 +84,61 @@ func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) 
 	return reply, resent, nil
 }
 
-// replicas is how often a command is sent at most to servers that reply READONLY. The clients keep
-// a connection to a server that has become a replica for as long as it works, and choose one of
-// their connections, 4 as a rule, at random. So a command that was refused is sent again, as the
-// last on its connection, until one leads to the master.
-const replicas = 6
+// DoAll implements [driver.Batcher].
+func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [][]any, begin func() error) []driver.Result {
+	bounded, cancel := driver.WithTimeout(ctx, timeout)
+	defer cancel()
+	results := c.client.DoAll(&sending{Context: bounded, begin: begin}, commands)
+	for i, r := range results {
+		switch {
+		case driver.ReadOnly(r.Err): // the caller then uses Do, which finds a connection to the new master
+			results[i].Err = driver.Replaced(r.Err)
+		case r.Err != nil:
+			results[i].Err = explain(ctx, bounded, timeout, false, r.Err)
+		}
+	}
+	return results
+}
 
-// sending is the context of one command, as the client sees it.
+// maxReadOnlyTries is the maximum number of attempts for a command that servers refuse with
+// READONLY. When a server becomes a replica, the client keeps its old connections to this server,
+// and chooses one of them at random for each command. So Do repeats the command until a connection
+// leads to the new master. Each repetition makes the server close the connection that was used.
+// Usually, the client has 4 connections to a server.
+const maxReadOnlyTries = 6
+
+// A sending is the context that Do and DoAll pass to the client.
 type sending struct {
 	context.Context
 	times atomic.Int32
+	begin func() error // called before each attempt to send a batch
 }
 
-// Deadline hides the deadline. A client that knows of one may use the connection
-// for this command alone: it then does not notice that the context was canceled,
-// and closes the connection at the deadline, whoever else waits for it.
+// Deadline hides the deadline from the client. If the context has a deadline, the client may
+// reserve the connection for this command. It then ignores a cancellation of the context. It also
+// closes the connection at the deadline, even if other calls need the connection.
 func (s *sending) Deadline() (time.Time, bool) { return time.Time{}, false }
 
-// Err counts the sendings: before each the client looks whether the context has
-// ended. It looks at few other times, as when it has failed; a command may so be
-// said to have been sent again that was not.
+// Err also counts how often the command is sent, because the client calls Err before each attempt.
+// The client calls Err in a few other cases as well, for example after a failure. So a command may
+// be reported as resent although it was sent only once.
 //
-// The client repeats by itself only what is marked as read-only, which no command
-// here is; what the server has refused, with MOVED for one; and what was under
-// way, perhaps served already, when a connection broke whose ConnLifetime had
-// just run out. It does not tell which commands those are.
+// The client repeats a command that the server has refused, for example with MOVED. It also repeats
+// a command if the connection breaks after ConnLifetime, even if the server has executed the
+// command. The client does not report which commands it has repeated.
 func (s *sending) Err() error {
 	s.times.Add(1)
-	return s.Context.Err()
+	if err := s.Context.Err(); err != nil || s.begin == nil {
+		return err
+	}
+	return s.begin()
 }
 
-// Words returns a command for the clients' builders of arbitrary commands, which
-// have to know its key: by the key they find the server in a Redis Cluster. There
-// are no keys if there is none. Of several, which a Cluster allows only if they
-// are on one server, it is the first.
+// Words splits a command into the words before the key, the key, and the words after the key. In a
+// Redis Cluster, the clients need the key to find the server. If the command has no key, the result
+// before contains all words. If the command has several keys, the result keys contains only the
+// first key. This key is enough, because a Redis Cluster requires all keys of a command to be on
+// the same server.
 func Words(args []any) (before, keys, after []string) {
 	words := make([]string, len(args))
 	for i, arg := range args {
@@ -123,7 +157,7 @@ func Words(args []any) (before, keys, after []string) {
 	return words, nil, nil
 }
 
-// key returns the index of a command's key, or 0.
+// key returns the index of the first key in a command, or 0 if the command has no key.
 func key(words []string) int {
 	switch words[0] {
 	case "GET", "SET", "DEL", "PTTL":

@@ -7,11 +7,13 @@ import (
 	"net"
 	"os"
 	"reflect"
+	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -44,7 +46,7 @@ func (r reply) Error() string    { return string(r) }
 func (r reply) IsNil() bool      { return r == "" }
 func (r reply) IsNoScript() bool { return r[:4] == "NOSC" }
 
-// slowDial is the error of a dial that the client has given up by itself.
+// slowDial is the error of a connection attempt that has exceeded the client's own timeout.
 type slowDial struct{ error }
 
 func (slowDial) Is(target error) bool { return target == context.DeadlineExceeded }
@@ -56,31 +58,31 @@ func TestErrors(t *testing.T) {
 	other := errors.New("other")
 	for name, test := range map[string]struct {
 		err    error
-		sent   int // how often
+		sent   int // the number of attempts
 		match  []error
 		differ []error
 	}{
-		"null":                     {err: reply("")},
-		"refused dial":             {dial(syscall.ECONNREFUSED), 1, yes(pool.ErrNotSent, syscall.ECONNREFUSED), yes(pool.ErrClosed)},
-		"refused dial, sent twice": {dial(syscall.ECONNREFUSED), 2, yes(syscall.ECONNREFUSED), yes(pool.ErrNotSent)},
-		"slow dial":                {dial(slowDial{other}), 1, yes(pool.ErrNotSent), yes(context.DeadlineExceeded)},
-		"another's canceled dial":  {dial(context.Canceled), 1, yes(pool.ErrClosed), yes(pool.ErrNotSent, context.Canceled)},
-		"another's deadline":       {context.DeadlineExceeded, 1, yes(pool.ErrClosed), yes(pool.ErrNotSent, pool.ErrNoAnswer, context.DeadlineExceeded)},
-		"end of file":              {io.EOF, 1, yes(pool.ErrClosed, io.EOF), yes(pool.ErrNotSent)},
-		"reset":                    {&net.OpError{Op: "read", Err: syscall.ECONNRESET}, 1, yes(pool.ErrClosed, syscall.ECONNRESET), yes(pool.ErrNotSent)},
-		"the client's own timeout": {os.ErrDeadlineExceeded, 1, yes(os.ErrDeadlineExceeded), yes(pool.ErrClosed, pool.ErrNoAnswer, context.DeadlineExceeded)},
-		"any other":                {other, 1, yes(other), yes(pool.ErrClosed, pool.ErrNotSent)},
+		"null":                          {err: reply("")},
+		"refused dial":                  {dial(syscall.ECONNREFUSED), 1, yes(pool.ErrNotSent, syscall.ECONNREFUSED), yes(pool.ErrClosed)},
+		"refused dial, sent twice":      {dial(syscall.ECONNREFUSED), 2, yes(syscall.ECONNREFUSED), yes(pool.ErrNotSent)},
+		"slow dial":                     {dial(slowDial{other}), 1, yes(pool.ErrNotSent), yes(context.DeadlineExceeded)},
+		"canceled dial of another call": {dial(context.Canceled), 1, yes(pool.ErrClosed), yes(pool.ErrNotSent, context.Canceled)},
+		"deadline of another call":      {context.DeadlineExceeded, 1, yes(pool.ErrClosed), yes(pool.ErrNotSent, pool.ErrNoAnswer, context.DeadlineExceeded)},
+		"end of file":                   {io.EOF, 1, yes(pool.ErrClosed, io.EOF), yes(pool.ErrNotSent)},
+		"reset":                         {&net.OpError{Op: "read", Err: syscall.ECONNRESET}, 1, yes(pool.ErrClosed, syscall.ECONNRESET), yes(pool.ErrNotSent)},
+		"the client's own timeout":      {os.ErrDeadlineExceeded, 1, yes(os.ErrDeadlineExceeded), yes(pool.ErrClosed, pool.ErrNoAnswer, context.DeadlineExceeded)},
+		"any other":                     {other, 1, yes(other), yes(pool.ErrClosed, pool.ErrNotSent)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := NewNode(nil, func(ctx context.Context, _ []any, _ bool) (any, error) {
+			node := NewNode(Client{Do: func(ctx context.Context, _ []any, _ bool) (any, error) {
 				for range test.sent {
 					ctx.Err()
 				}
 				return nil, test.err
-			}, nil)
+			}})
 			_, resent, err := node.Commander().Do(t.Context(), time.Minute, "GET", "name")
 			if resent != (test.sent > 1) {
-				t.Errorf("sent again: %v, after %d sendings", resent, test.sent)
+				t.Errorf("got resent %v after %d attempts", resent, test.sent)
 			}
 			if test.match == nil && err != nil {
 				t.Errorf("got %v, want no error", err)
@@ -108,12 +110,12 @@ func TestRefusals(t *testing.T) {
 		{"WRONGTYPE", 1, false},
 		{"WRONGTYPE", 2, true},
 	} {
-		node := NewNode(nil, func(ctx context.Context, _ []any, _ bool) (any, error) {
+		node := NewNode(Client{Do: func(ctx context.Context, _ []any, _ bool) (any, error) {
 			for range test.sent {
 				ctx.Err()
 			}
 			return nil, test.err
-		}, nil)
+		}})
 		_, resent, err := node.Commander().Do(t.Context(), 0, "GET", "name")
 		if !errors.As(err, new(*pool.ServerError)) || !errors.Is(err, test.err) || resent != test.resent {
 			t.Errorf("%v, sent %d times: got %#v, resent: %v", test.err, test.sent, err, resent)
@@ -127,24 +129,51 @@ func TestTimeouts(t *testing.T) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
-		commander := NewNode(nil, hang, nil).Commander()
+		commander := NewNode(Client{Do: hang}).Commander()
 		if _, _, err := commander.Do(context.Background(), time.Millisecond, "GET", "name"); !errors.Is(err, pool.ErrNoAnswer) {
 			t.Errorf("got %v, want ErrNoAnswer", err)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
 		defer cancel()
 		if _, _, err := commander.Do(ctx, time.Minute, "GET", "name"); err != context.DeadlineExceeded {
-			t.Errorf("got %v, want the end of the context", err)
+			t.Errorf("got %v, want context.DeadlineExceeded", err)
 		}
 		if _, _, err := commander.Do(ctx, time.Minute, "GET", "name"); !errors.Is(err, pool.ErrNotSent) {
-			t.Errorf("got %v, want ErrNotSent, since the context had ended", err)
+			t.Errorf("got %v, want ErrNotSent, since the context was done", err)
 		}
 	})
 }
 
-// The clients leave out the code ERR, and no other.
-func TestWordsOfARefusal(t *testing.T) {
-	for said, want := range map[string]string{
+// The client checks the context right before it sends a batch. If a call of the batch was given up
+// earlier, the client sends nothing.
+func TestBatch(t *testing.T) {
+	refused := reply("WRONGTYPE")
+	readOnly := reply("READONLY You can't write against a read only replica.")
+	c := &commander{client: Client{DoAll: func(ctx context.Context, commands [][]any) []driver.Result {
+		if err := ctx.Err(); err != nil {
+			return slices.Repeat([]driver.Result{{Err: err}}, len(commands))
+		}
+		return []driver.Result{{Reply: "OK"}, {Err: reply("")}, {Err: refused}, {Err: io.EOF}, {Err: readOnly}}
+	}}}
+	givenUp := errors.New("given up")
+	for _, test := range []struct {
+		begin error
+		want  []error
+	}{
+		{nil, []error{nil, nil, refused, pool.ErrClosed, pool.ErrClosed}},
+		{givenUp, slices.Repeat([]error{givenUp}, 5)},
+	} {
+		for i, r := range c.DoAll(t.Context(), time.Minute, make([][]any, 5), func() error { return test.begin }) {
+			if !errors.Is(r.Err, test.want[i]) {
+				t.Errorf("command %d: got the error %v, want one that matches %v", i, r.Err, test.want[i])
+			}
+		}
+	}
+}
+
+// The client libraries remove the code ERR from an error reply, but no other code.
+func TestReplyText(t *testing.T) {
+	for text, want := range map[string]string{
 		"unknown command 'WAIT'":      "ERR unknown command 'WAIT'",
 		"":                            "ERR ",
 		"ERR":                         "ERR",
@@ -153,8 +182,8 @@ func TestWordsOfARefusal(t *testing.T) {
 		"CROSSSLOT Keys in request":   "CROSSSLOT Keys in request",
 		"NOSCRIPT No matching script": "NOSCRIPT No matching script",
 	} {
-		if got := words(reply(said)); got != want {
-			t.Errorf("%q: got %q, want %q", said, got, want)
+		if got := replyText(reply(text)); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
 }

@@ -10,75 +10,75 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Dedicate has the client make, or take, a connection for one caller alone. What the
-// server then says of subscriptions, and the messages, are given to event in order, by
-// the goroutine that reads the connection. It returns false if the client is one of a
+// Dedicate reserves a connection of the client for subscriptions. The client calls the function
+// event for each message and for each change of a subscription. These calls are made in order, by
+// the goroutine that reads the connection. Dedicate returns false if the client is connected to a
 // Redis Cluster.
 type Dedicate func(event func(kind, payload string)) (Dedicated, bool)
 
-// Dedicated is such a connection.
+// Dedicated is a connection that [Dedicate] has returned.
 type Dedicated struct {
-	Subscribe func(channel string) error // waits for the server's reply, or the connection's end
-	Ping      func() error               // so does this
-	Broken    <-chan error               // says why the connection ended, after the last event
-	Close     func()                     // ends the connection
+	Subscribe func(channel string) error // returns when the server has replied or the connection has ended
+	Ping      func() error               // sends a PING and waits for the reply
+	Broken    <-chan error               // receives the reason why the connection has ended; no events follow
+	Close     func()                     // closes the connection
 }
 
-// Subscribe implements [pool.Subscriber]. The client counts the connection among the
-// BlockingPoolSize ones that it makes for blocking commands.
+// Subscribe implements [pool.Subscriber]. The connection counts towards the client's
+// BlockingPoolSize.
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
-	open := func() (driver.Wire, error) { return c.open(channel) }
+	open := func() (driver.PubSubConn, error) { return c.open(channel) }
 	explained := func(err error) error { return explain(ctx, ctx, 0, false, err) }
 	return driver.Subscribe(ctx, &c.aside, open, explained, subscribed, message)
 }
 
-func (c *commander) open(channel string) (driver.Wire, error) {
-	w := &wire{events: make(chan event), failed: make(chan error, 1), closed: make(chan struct{}), done: make(chan struct{})}
+func (c *commander) open(channel string) (driver.PubSubConn, error) {
+	conn := &pubSubConn{events: make(chan event), failed: make(chan error, 1), closed: make(chan struct{}), done: make(chan struct{})}
 	var ok bool
-	w.conn, ok = c.dedicate(func(kind, payload string) { w.say(event{kind: kind, payload: payload}) })
+	conn.conn, ok = c.client.Dedicate(func(kind, payload string) { conn.deliver(event{kind: kind, payload: payload}) })
 	if !ok {
 		return nil, pool.ErrNoNotifications
 	}
 	go func() {
-		defer close(w.done)
-		if err := w.conn.Subscribe(channel); err != nil {
-			w.failed <- err
+		defer close(conn.done)
+		if err := conn.conn.Subscribe(channel); err != nil {
+			conn.failed <- err
 		}
 	}()
-	return w, nil
+	return conn, nil
 }
 
-// A wire makes of what the client calls what can be waited for.
-type wire struct {
+// A pubSubConn implements [driver.PubSubConn] for a client that calls a function for each event.
+type pubSubConn struct {
 	conn   Dedicated
-	events chan event    // unbuffered: what is not received is not read, either
-	failed chan error    // with room for the one error of subscribing
-	closed chan struct{} // nobody receives any more
-	done   chan struct{} // subscribing has come to its end
+	events chan event    // unbuffered, so that the client does not read ahead of Receive
+	failed chan error    // receives an error if the subscription has failed; buffered
+	closed chan struct{} // closed by the method Close
+	done   chan struct{} // closed when the call of Dedicated.Subscribe has returned
 }
 
 type event struct{ kind, payload string }
 
-func (w *wire) say(e event) {
+func (c *pubSubConn) deliver(e event) {
 	select {
-	case w.events <- e:
-	case <-w.closed:
+	case c.events <- e:
+	case <-c.closed:
 	}
 }
 
-// Receive implements [driver.Wire].
-func (w *wire) Receive(timeout time.Duration) (kind, payload string, err error) {
+// Receive implements [driver.PubSubConn].
+func (c *pubSubConn) Receive(timeout time.Duration) (kind, payload string, err error) {
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
-	case e := <-w.events:
+	case e := <-c.events:
 		return e.kind, e.payload, nil
-	case err = <-w.failed:
-	case err = <-w.conn.Broken:
+	case err = <-c.failed:
+	case err = <-c.conn.Broken:
 		if err == nil {
 			err = io.EOF
 		}
-	case <-w.closed:
+	case <-c.closed:
 		err = os.ErrClosed
 	case <-timer.C:
 		err = os.ErrDeadlineExceeded
@@ -86,18 +86,18 @@ func (w *wire) Receive(timeout time.Duration) (kind, payload string, err error) 
 	return "", "", err
 }
 
-// Ping implements [driver.Wire].
-func (w *wire) Ping() error {
-	err := w.conn.Ping()
+// Ping implements [driver.PubSubConn].
+func (c *pubSubConn) Ping() error {
+	err := c.conn.Ping()
 	if err == nil {
-		w.say(event{kind: "pong"})
+		c.deliver(event{kind: "pong"})
 	}
 	return err
 }
 
-// Close implements [driver.Wire].
-func (w *wire) Close() {
-	close(w.closed)
-	w.conn.Close()
-	<-w.done
+// Close implements [driver.PubSubConn].
+func (c *pubSubConn) Close() {
+	close(c.closed)
+	c.conn.Close()
+	<-c.done
 }

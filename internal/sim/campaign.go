@@ -14,52 +14,55 @@ import (
 	"time"
 )
 
-// A campaign is many scenarios, as many at once as there are processors.
+// A campaign plays many scenarios in parallel, one on each processor.
 type campaign struct {
-	seeds func() (seed uint64, more bool) // called by several goroutines at once
-	every time.Duration                   // how often it says how far it is; 0: never
-	out   io.Writer
+	seeds       func() (seed uint64, more bool) // called by several goroutines at once
+	reportEvery time.Duration                   // how often to report the progress; 0: never
+	out         io.Writer
 
-	running []running // by goroutine
-	mu      sync.Mutex
-	sum     sum      // guarded by mu
-	failed  []failed // guarded by mu
+	running  []running // the scenario that each goroutine plays
+	mu       sync.Mutex
+	totals   totals    // guarded by mu
+	failures []failure // guarded by mu
 }
 
-// A running scenario is one that has begun and not ended.
+// A running contains the seed of the scenario that a goroutine plays, and the start time of the scenario. The start
+// time is 0 between two scenarios.
 type running struct{ seed, since atomic.Int64 }
 
-// A failed scenario broke a rule.
-type failed struct {
+// A failure is a scenario that broke a rule.
+type failure struct {
 	seed uint64
-	rule string // the first that was broken, and how
+	rule string // the message of the first violation
 }
 
-// A sum is what all of them amount to.
-type sum struct {
+// The totals add up the results of all scenarios.
+type totals struct {
 	scenarios, messages       int
 	granted, extended, failed int
-	functions, lost           int // that Do has run, and that were told that they had lost the lock
-	retained                  int // locks that were retained after the work
-	fenced, quarantined       int // locks, and refusals
-	excused, behind           int // pairs of holders, and locks whose fences are, since a clock was behind
-	asked                     int // at most, at once, by one client of one node
-	real, virtual             time.Duration
-	faults                    [kinds]int
+	functions, lostLocks      int // functions that Do has run, and how many of them lost the lock
+	retained                  int // locks that were retained after the function had returned
+	fenced, quarantined       int // locks with a fencing token, and requests that the restart guard refused
+	// Violations that faults excuse: simultaneous holders, and fencing tokens that did not rise.
+	excused, clocksBehind int
+	mostPending           int // the most unanswered requests from a client to a node: see maxPendingRequests
+	real, virtual         time.Duration
+	faults                [faultKinds]int
 }
 
-// stuckAfter is how long a scenario takes that will never end: thousands of times as
-// long as others.
+// stuckAfter is the time after which a scenario counts as stuck. A normal scenario takes less than a thousandth of this
+// time.
 const stuckAfter = time.Minute
 
-// run plays scenarios until there are no more seeds, or one has failed.
+// run plays scenarios until one of them has failed, or no seeds are left.
 func (c *campaign) run(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // most of what a world makes lives as long as it does
-	begun := time.Now()
+	// Frequent garbage collections would free little memory, because a world uses most of its memory until it ends.
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	start := time.Now()
 	c.running = make([]running, runtime.GOMAXPROCS(0))
-	over := make(chan struct{})
+	done := make(chan struct{})
 	var watch sync.WaitGroup
-	watch.Go(func() { c.watch(begun, over) })
+	watch.Go(func() { c.watch(start, done) })
 	var group sync.WaitGroup
 	for i := range c.running {
 		group.Go(func() {
@@ -69,44 +72,44 @@ func (c *campaign) run(t *testing.T) {
 					return
 				}
 				c.running[i].seed.Store(int64(seed))
-				c.running[i].since.Store(int64(time.Since(begun)) + 1)
-				c.enter(seed, play(t, generate(seed), nil))
+				c.running[i].since.Store(int64(time.Since(start)) + 1)
+				c.add(seed, play(t, generate(seed), nil))
 				c.running[i].since.Store(0)
 			}
 		})
 	}
 	group.Wait()
-	close(over)
+	close(done)
 	watch.Wait()
-	c.sum.real = time.Since(begun)
-	slices.SortFunc(c.failed, func(a, b failed) int { return int(int64(a.seed) - int64(b.seed)) })
+	c.totals.real = time.Since(start)
+	slices.SortFunc(c.failures, func(a, b failure) int { return int(int64(a.seed) - int64(b.seed)) })
 }
 
-// watch says how far the campaign is, and ends the program if it will not end.
-func (c *campaign) watch(begun time.Time, over chan struct{}) {
-	said := begun
+// watch reports the progress of the campaign, and exits the program if a scenario is stuck.
+func (c *campaign) watch(start time.Time, done chan struct{}) {
+	reported := start
 	for {
 		select {
-		case <-over:
+		case <-done:
 			return
 		case <-time.After(time.Second):
 		}
-		now := time.Since(begun)
+		now := time.Since(start)
 		for i := range c.running {
 			if since := c.running[i].since.Load(); since > 0 && now-time.Duration(since) > stuckAfter {
 				stacks := make([]byte, 1<<20)
-				fmt.Fprintf(c.out, "%s\nseed %d: never ends: still running after %v\n",
+				fmt.Fprintf(c.out, "%s\nseed %d: does not end: still running after %v\n",
 					stacks[:runtime.Stack(stacks, true)], c.running[i].seed.Load(), stuckAfter)
 				os.Exit(1)
 			}
 		}
-		if c.every > 0 && time.Since(said) >= c.every {
-			said = time.Now()
+		if c.reportEvery > 0 && time.Since(reported) >= c.reportEvery {
+			reported = time.Now()
 			c.mu.Lock()
-			sum := c.sum
+			totals := c.totals
 			c.mu.Unlock()
-			sum.real = now
-			fmt.Fprintln(c.out, sum.line())
+			totals.real = now
+			fmt.Fprintln(c.out, totals.progress())
 		}
 	}
 }
@@ -114,66 +117,66 @@ func (c *campaign) watch(begun time.Time, over chan struct{}) {
 func (c *campaign) ok() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.failed) == 0
+	return len(c.failures) == 0
 }
 
-// enter adds what came of a scenario.
-func (c *campaign) enter(seed uint64, o outcome) {
+// add adds the outcome of a scenario to the totals.
+func (c *campaign) add(seed uint64, o outcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(o.violations) > 0 {
-		c.failed = append(c.failed, failed{seed, o.violations[0]})
+		c.failures = append(c.failures, failure{seed, o.violations[0]})
 	}
-	c.sum.scenarios++
+	c.totals.scenarios++
 	if w := o.world; w != nil {
-		c.sum.messages += w.delivered
-		c.sum.granted += w.judge.granted
-		c.sum.extended += w.judge.extended
-		c.sum.failed += w.judge.failed
-		c.sum.functions += len(w.judge.functions)
-		c.sum.lost += w.judge.lost
-		c.sum.retained += len(w.judge.retained)
-		c.sum.fenced += len(w.judge.fences[0]) + len(w.judge.fences[1])
-		c.sum.quarantined += w.judge.quarantined
-		c.sum.excused += w.judge.pardons
-		c.sum.behind += w.judge.clocksBehind
-		c.sum.asked = max(c.sum.asked, w.judge.mostAsked)
-		c.sum.virtual += o.virtual
+		c.totals.messages += w.delivered
+		c.totals.granted += w.judge.granted
+		c.totals.extended += w.judge.extended
+		c.totals.failed += w.judge.failed
+		c.totals.functions += len(w.judge.functions)
+		c.totals.lostLocks += w.judge.lostLocks
+		c.totals.retained += len(w.judge.retained)
+		c.totals.fenced += len(w.judge.fences[0]) + len(w.judge.fences[1])
+		c.totals.quarantined += w.judge.quarantined
+		c.totals.excused += w.judge.excusedOverlaps
+		c.totals.clocksBehind += w.judge.clocksBehind
+		c.totals.mostPending = max(c.totals.mostPending, w.judge.mostPending)
+		c.totals.virtual += o.virtual
 		for k, n := range w.faults {
-			c.sum.faults[k] += n
+			c.totals.faults[k] += n
 		}
 	}
 }
 
-// line returns the sum in a line.
-func (s *sum) line() string {
+// progress returns the progress of the campaign in one line.
+func (s *totals) progress() string {
 	seconds := s.real.Seconds()
-	return fmt.Sprintf("%7.0f s  %9d schedules, %5.0f/s  %6.2f virtual hours/s  %9d locks granted", seconds, s.scenarios, float64(s.scenarios)/seconds,
+	return fmt.Sprintf("%7.0f s  %9d scenarios, %5.0f/s  %6.2f virtual hours/s  %9d locks granted", seconds, s.scenarios, float64(s.scenarios)/seconds,
 		s.virtual.Hours()/seconds, s.granted)
 }
 
-// String returns the sum as a table.
-func (s *sum) String() string {
+// String returns all totals as a table.
+func (s *totals) String() string {
 	var b strings.Builder
 	seconds := s.real.Seconds()
-	row := func(what, format string, args ...any) {
-		fmt.Fprintf(&b, "%-20s %s\n", what, fmt.Sprintf(format, args...))
+	row := func(name, format string, args ...any) {
+		fmt.Fprintf(&b, "%-26s %s\n", name, fmt.Sprintf(format, args...))
 	}
-	row("schedules", "%d in %.1f s, %.0f/s", s.scenarios, seconds, float64(s.scenarios)/seconds)
+	row("scenarios", "%d in %.1f s, %.0f/s", s.scenarios, seconds, float64(s.scenarios)/seconds)
 	row("virtual time", "%.0f h, %.2f h/s", s.virtual.Hours(), s.virtual.Hours()/seconds)
 	row("replies", "%d, %.0f/s", s.messages, float64(s.messages)/seconds)
 	row("locks granted", "%d", s.granted)
 	row("locks extended", "%d", s.extended)
 	row("calls that failed", "%d", s.failed)
-	row("functions run", "%d, %d of which lost the lock", s.functions, s.lost)
+	row("functions run", "%d, %d of which lost the lock", s.functions, s.lostLocks)
 	row("locks retained", "%d", s.retained)
-	row("fences", "%d; %d pairs of them do not rise, since a clock was behind", s.fenced, s.behind)
-	row("guards refused", "%d", s.quarantined)
-	row("excused", "%d pairs of holders, by nodes that forgot", s.excused)
-	row("asked at once", "%d at most of one node by one client, besides its calls", s.asked)
+	row("fencing tokens", "%d; %d pairs do not rise, because a clock was behind", s.fenced, s.clocksBehind)
+	row("refused by restart guard", "%d", s.quarantined)
+	row("excused", "%d pairs of holders, because nodes lost data", s.excused)
+	row("pending requests", "at most %d from one client to one node, in addition to those of its calls", s.mostPending)
 	row("faults", "")
 	for k, n := range s.faults {
-		row("  "+kind(k).String(), "%d", n)
+		row("  "+faultKind(k).String(), "%d", n)
 	}
 	return b.String()
 }

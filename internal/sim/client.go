@@ -13,9 +13,9 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-var errClosedAtLast = fmt.Errorf("%w, after it had been silent", pool.ErrClosed)
+var errLostReply = fmt.Errorf("%w, after a lost reply", pool.ErrClosed)
 
-// A client is a process: a Locker of its own, a clock, and goroutines that lock.
+// A client simulates a process with its own Lockers, its own clock, and goroutines that acquire locks.
 type client struct {
 	world *world
 	id    int
@@ -24,45 +24,45 @@ type client struct {
 	clock clock
 	links []*link
 
-	falters bool // it has such a fault
-	sleeps  bool // its machine does
+	pausesAtRandom bool // a fault pauses the client at random moments
+	isSuspended    bool // a fault suspends the client's machine
 
-	epoch   int // which of the configurations it uses, if there are several
-	lockers [3]*redlatch.Locker
-	seats   [3][]*seat  // by epoch and worker
-	mutexes [3][]*mutex // the latest of each seat
+	epoch        int // the configuration that the client uses: 0 is the old one, 1 the joint one, 2 the new one
+	lockers      [3]*redlatch.Locker
+	workerStates [3][]*workerState // by epoch and worker
+	mutexes      [3][]*mutex       // the latest Mutex of each worker, by epoch
 
-	// Guarded by the world's mu.
-	resting bool          // its worker has nothing more to do, and no other client waits for it to move
-	stopped time.Duration // until when it stands still
-	stops   [][2]time.Duration
-	dead    bool
-	told    time.Duration // when it last got a message
-	looked  time.Duration // when one of its waiters last began to look
+	// The following fields are guarded by the world's mu.
+	finished    bool          // the client has no more work: see tryReconfigure
+	pausedUntil time.Duration // when the pause of the client ends
+	pauses      [][2]time.Duration
+	killed      bool
+	notifiedAt  time.Duration // when the client last received a notification
+	lastRound   time.Duration // when a goroutine of the client last began a round
 
-	closed [3]time.Duration // since when a Locker is closed, by epoch; never if it is not
+	closedAt [3]time.Duration // when the Locker of each epoch was closed, or never
 }
 
 func newClient(w *world, id int) *client {
 	c := &client{world: w, id: id, name: clientName(id), spec: &w.s.clients[id]}
 	c.clock = newClock(c.spec.rate)
-	c.closed = [3]time.Duration{never, never, never}
-	if f := w.s.change(id); f != nil && f.kind == suspend {
-		c.sleeps = true
+	c.closedAt = [3]time.Duration{never, never, never}
+	if f := w.s.clockChange(id); f != nil && f.kind == suspend {
+		c.isSuspended = true
 		c.clock.suspend(f.at, f.d)
 	} else if f != nil {
 		c.clock.step(f.at, f.extent)
 	}
 	for i := range w.s.faults {
 		f := &w.s.faults[i]
-		c.falters = c.falters || f.kind == falter && f.client == id
+		c.pausesAtRandom = c.pausesAtRandom || f.kind == pauseAtRandom && f.client == id
 	}
 	for i := range w.s.nodes {
-		l := &link{world: w, client: c, node: i, counts: make(map[question]uint64)}
+		l := &link{world: w, client: c, node: i, sentRequests: make(map[requestKind]uint64)}
 		l.redis = pool.NewRedis(l)
 		c.links = append(c.links, l)
 	}
-	if w.s.rolls {
+	if w.s.reconfigures {
 		c.lockers[0] = redlatch.New(c.pools(0)...)
 		c.lockers[1] = redlatch.NewJoint(c.pools(0), c.pools(2))
 		c.lockers[2] = redlatch.New(c.pools(2)...)
@@ -70,13 +70,14 @@ func newClient(w *world, id int) *client {
 		c.lockers[0] = redlatch.New(c.pools(0)...)
 	}
 	for epoch := range c.mutexes {
-		c.seats[epoch] = make([]*seat, len(c.spec.workers))
+		c.workerStates[epoch] = make([]*workerState, len(c.spec.workers))
 		c.mutexes[epoch] = make([]*mutex, len(c.spec.workers))
 	}
 	return c
 }
 
-// pools returns those of the old configuration, or of the new.
+// pools returns the client's pools for the nodes of one configuration. This is the new configuration if epoch is 2, and
+// otherwise the old one.
 func (c *client) pools(epoch int) []pool.Pool {
 	set := c.world.s.old
 	if epoch == 2 {
@@ -89,173 +90,178 @@ func (c *client) pools(epoch int) []pool.Pool {
 	return pools
 }
 
-// gate is where a client stands still when it has to: between any two steps that
-// others can see. Those who wait there go on one after the other, in an order that
-// follows from their keys.
-func (c *client) gate(key uint64) {
+// waitIfPaused blocks while the client is paused. The goroutines of the client call it between their steps. After a
+// pause, they continue one after the other, in an order that depends on their keys.
+func (c *client) waitIfPaused(key uint64) {
 	w := c.world
 	for turn := uint64(1); ; turn++ {
 		w.mu.Lock()
-		d := c.stopped - w.now()
-		dead := c.dead
+		d := c.pausedUntil - w.now()
+		killed := c.killed
 		w.mu.Unlock()
-		if d <= 0 || dead {
+		if d <= 0 || killed {
 			return
 		}
 		time.Sleep(d + jitter(mix(key, turn)))
 	}
 }
 
-// falter is gate, and has the client stop right here if it is due to.
-func (c *client) falter(key, question uint64) {
+// maybePause pauses the client if a fault of kind pauseAtRandom requires a pause now. Then it calls waitIfPaused. The
+// argument point is 1 before a request, and 2 after it.
+func (c *client) maybePause(key, point uint64) {
 	w := c.world
-	if c.falters && question == 1 { // else one of several that are asked at once would stop the others, or not
+	// Goroutines can send requests at the same moment, in an order that differs between replays. This delay separates
+	// the requests, so that a pause has the same effects in each replay.
+	if c.pausesAtRandom && point == 1 {
 		time.Sleep(jitter(key))
 	}
 	w.mu.Lock()
 	now := w.now()
 	for i := range w.s.faults {
 		f := &w.s.faults[i]
-		if f.kind == falter && f.client == c.id && w.lasts(f, now) && unit(key, question*1000+uint64(f.part)) < f.chance {
-			w.count(falter)
-			d := time.Duration(unit(key, question*2000+uint64(f.part)) * float64(f.extent))
-			c.stop(now, now+d)
+		if f.kind == pauseAtRandom && f.client == c.id && w.isActive(f, now) && uniform(key, point*1000+uint64(f.part)) < f.chance {
+			w.countFault(pauseAtRandom)
+			d := time.Duration(uniform(key, point*2000+uint64(f.part)) * float64(f.extent))
+			c.pause(now, now+d)
 		}
 	}
 	w.mu.Unlock()
-	c.gate(mix(key, question))
+	c.waitIfPaused(mix(key, point))
 }
 
-// stop has the client stand still. The caller holds the world's mu.
-func (c *client) stop(now, until time.Duration) {
-	if until > c.stopped {
-		c.stopped = until
-		c.stops = append(c.stops, [2]time.Duration{now, until})
+// pause pauses the client. The caller holds the world's mu.
+func (c *client) pause(now, until time.Duration) {
+	if until > c.pausedUntil {
+		c.pausedUntil = until
+		c.pauses = append(c.pauses, [2]time.Duration{now, until})
 		if c.world.log != nil {
-			c.world.note(now, c.name, "stands still until %v", until.Round(time.Microsecond))
+			c.world.logEvent(now, c.name, "is paused until %v", until.Round(time.Microsecond))
 		}
 	}
 }
 
-// die ends the client: what it has under way is cut off. Its goroutines go on, to
-// their own end, and nobody hears of them. The caller holds the world's mu.
-func (c *client) die(now time.Duration) {
+// kill kills the client. Its pending requests fail, although nodes may still receive them. Its goroutines continue
+// until they return, but cannot send any more requests. The caller holds the world's mu.
+func (c *client) kill(now time.Duration) {
 	w := c.world
-	c.dead = true
-	c.leavesOld(now)
-	for _, messages := range w.flying {
+	c.killed = true
+	c.recordLeftOld(now)
+	for _, messages := range w.inFlight {
 		for _, m := range messages {
 			if m.client == c {
-				w.deliver(m, result{err: pool.NotSent(errDead)})
+				w.deliver(m, result{err: pool.NotSent(errKilled)})
 			}
 		}
 	}
-	w.judge.dies(c, now)
+	w.judge.clientKilled(c, now)
 }
 
-func (c *client) isDead() bool {
+func (c *client) isKilled() bool {
 	c.world.mu.Lock()
 	defer c.world.mu.Unlock()
-	return c.dead
+	return c.killed
 }
 
-// move moves the client to the next configuration. If the clients have not used the joint one for long
-// enough, the client waits.
-func (c *client) move(key uint64) {
-	if early := c.step(); early > 0 {
-		time.Sleep(early + jitter(key))
-		c.gate(key)
-		c.step()
+// reconfigure moves the client to the next configuration. If the joint configuration has not been in use for long
+// enough, the client first waits.
+func (c *client) reconfigure(key uint64) {
+	if wait := c.tryReconfigure(); wait > 0 {
+		time.Sleep(wait + jitter(key))
+		c.waitIfPaused(key)
+		c.tryReconfigure()
 	}
 }
 
-// step moves the client to the next configuration, if no other client is two behind it then. If it is
-// too early for that, step returns by how much.
-func (c *client) step() (early time.Duration) {
+// tryReconfigure moves the client to the next configuration if the client holds no lock. It does nothing if another
+// client would then be two configurations behind. If the joint configuration has not been in use for long enough,
+// tryReconfigure returns how long the client has to wait.
+func (c *client) tryReconfigure() (wait time.Duration) {
 	w := c.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.now()
-	if !w.s.rolls || c.epoch == 2 || w.judge.holds(c, now) {
+	if !w.s.reconfigures || c.epoch == 2 || w.judge.holdsLock(c, now) {
 		return 0
 	}
 	for _, other := range w.clients {
-		if !other.dead && other.epoch < c.epoch && !(other.resting && !w.judge.holds(other, now)) {
+		if !other.killed && other.epoch < c.epoch && !(other.finished && !w.judge.holdsLock(other, now)) {
 			return 0
 		}
 	}
 	if slices.ContainsFunc(w.judge.retained, func(h history.Hold) bool { return now < h.To }) {
-		return 0 // a lock is retained, although its client may have ended
+		return 0 // a lock is still retained, maybe for a client that was killed
 	}
-	if early = w.leftOld + w.jointFor(now) - now; w.s.holding && c.epoch == 1 && early > 0 {
-		return early
+	if wait = w.leftOldAt + w.minJointTime(now) - now; w.s.extras && c.epoch == 1 && wait > 0 {
+		return wait
 	}
-	c.leavesOld(now)
+	c.recordLeftOld(now)
 	c.epoch++
 	if w.log != nil {
-		w.note(now, c.name, "moves on to configuration %d", c.epoch)
+		w.logEvent(now, c.name, "changes to configuration %d", c.epoch)
 	}
 	return 0
 }
 
-// jointFor returns how long clients have to use the joint configuration, so that fencing tokens rise from
-// the old configuration to the new one: a second more than the servers' clocks differ.
-func (w *world) jointFor(now time.Duration) time.Duration {
+// minJointTime returns how long clients must use the joint configuration before they change to the new one. If they
+// change too early, their next fencing tokens may be lower than earlier tokens. The time is a second longer than the
+// greatest difference between the servers' clocks.
+func (w *world) minJointTime(now time.Duration) time.Duration {
 	first, last := w.servers[0].microseconds(now), w.servers[0].microseconds(now)
 	for _, s := range w.servers {
 		first, last = min(first, s.microseconds(now)), max(last, s.microseconds(now))
 	}
-	return time.Duration(last-first)*time.Microsecond + 1100*time.Millisecond // a second of a slow clock
+	// The added time is 1.1 s, so that at least a second passes on a slow clock.
+	return time.Duration(last-first)*time.Microsecond + 1100*time.Millisecond
 }
 
-// work is a worker, to its end.
+// work runs all cycles of a worker.
 func (c *client) work(worker int) {
 	spec := &c.spec.workers[worker]
 	for i := range spec.cycles {
 		cy := &spec.cycles[i]
-		time.Sleep(cy.think)
-		c.gate(cy.key())
-		if i > 0 || !c.world.s.holding {
-			c.move(cy.key() + 3)
+		time.Sleep(cy.thinkTime)
+		c.waitIfPaused(cy.key())
+		if i > 0 || !c.world.s.extras {
+			c.reconfigure(cy.key() + 3)
 		}
-		if c.isDead() {
+		if c.isKilled() {
 			return
 		}
 		switch {
-		case c.epoch == 1 && c.world.s.passes:
-		case cy.meddles:
-			c.meddle(c.mutex(worker), cy.key())
-		case cy.how != byHand:
-			c.do(worker, cy)
+		case c.epoch == 1 && c.world.s.noLocksInJoint:
+		case cy.unlocksOther:
+			c.unlockOther(c.mutex(worker), cy.key())
+		case cy.method != byLock:
+			c.runFunctionCycle(worker, cy)
 		default:
-			c.cycle(c.mutex(worker), cy)
+			c.runCycle(c.mutex(worker), cy)
 		}
 	}
 	c.world.mu.Lock()
 	defer c.world.mu.Unlock()
-	if c.resting = c.world.s.holding; c.resting {
-		c.leavesOld(c.world.now())
+	if c.finished = c.world.s.extras; c.finished {
+		c.recordLeftOld(c.world.now())
 	}
 }
 
-// leavesOld records the time at which the client stops using the old configuration, if the client still uses that. The caller holds
-// the world's mu.
-func (c *client) leavesOld(now time.Duration) {
+// recordLeftOld records that the client now stops using the old configuration. It does nothing if the client has
+// already stopped. The caller holds the world's mu.
+func (c *client) recordLeftOld(now time.Duration) {
 	if c.epoch == 0 {
-		c.world.leftOld = now
+		c.world.leftOldAt = now
 	}
 }
 
-// meddle unlocks the Mutex that the client's workers share, whichever of them has locked it.
-func (c *client) meddle(m *mutex, key uint64) {
-	start := c.begin("Unlock", key)
+// unlockOther unlocks the Mutex that the client's workers share, even if another worker has locked it.
+func (c *client) unlockOther(m *mutex, key uint64) {
+	start := c.beginCall("Unlock", key)
 	value := m.Value()
 	if value == "" {
 		return
 	}
 	c.world.mu.Lock()
 	t := c.world.judge.tries[value]
-	t.meddled = true
+	t.unlockedByOther = true
 	if t.function != nil {
 		t.function.unlocked = true
 	}
@@ -264,29 +270,29 @@ func (c *client) meddle(m *mutex, key uint64) {
 	c.finish(context.Background(), m, history.Call{Value: value, Op: history.Unlock, OK: err == nil, Start: start}, err)
 }
 
-// cycle is one lock of a worker's.
-func (c *client) cycle(m *mutex, cy *cycle) {
-	ctx, cancel := patience(cy.patience)
+// runCycle acquires the lock, performs the actions of cy, and releases the lock.
+func (c *client) runCycle(m *mutex, cy *cycle) {
+	ctx, cancel := withTimeout(cy.timeout)
 	defer cancel()
 	value, ok := c.lock(ctx, m, cy)
 	if !ok {
 		return
 	}
-	for i := range cy.hold {
-		a := &cy.hold[i]
+	for i := range cy.actions {
+		a := &cy.actions[i]
 		time.Sleep(a.after)
-		c.gate(a.key())
-		if c.isDead() {
+		c.waitIfPaused(a.key())
+		if c.isKilled() {
 			return
 		}
 		if !c.owns(m, value) {
 			return
 		}
-		ctx, cancel := patience(a.patience)
+		ctx, cancel := withTimeout(a.timeout)
 		switch a.op {
 		case history.Extend:
 			err := c.call(ctx, m, value, history.Extend, m.Extend)
-			if !c.spec.setNX || c.spec.shared || !errors.Is(err, redlatch.ErrLost) || c.isDead() {
+			if !c.spec.setNX || c.spec.shared || !errors.Is(err, redlatch.ErrLost) || c.isKilled() {
 				break
 			}
 			if value, ok = c.reacquire(ctx, m, value, err); !ok {
@@ -300,47 +306,48 @@ func (c *client) cycle(m *mutex, cy *cycle) {
 	}
 	if cy.ending == unlockLate {
 		time.Sleep(c.spec.expiry + c.spec.expiry/4)
-		c.gate(cy.key() + 1)
+		c.waitIfPaused(cy.key() + 1)
 	}
-	if c.isDead() || !c.owns(m, value) {
+	if c.isKilled() || !c.owns(m, value) {
 		return
 	}
 	switch cy.ending {
-	case forget:
+	case leaveLocked:
 		return
-	case unlockEnded:
+	case unlockCancelled:
 		ctx, cancel = context.WithCancel(context.Background())
 		cancel()
-	case unlockHasty:
-		ctx, cancel = context.WithTimeout(context.Background(), 3*c.world.s.links[c.id][0])
+	case unlockWithTimeout:
+		ctx, cancel = context.WithTimeout(context.Background(), 3*c.world.s.latencies[c.id][0])
 		defer cancel()
 	default:
 		ctx = context.Background()
 	}
 	c.call(ctx, m, value, history.Unlock, m.Unlock)
-	if cy.ending == unlockTwice && !c.isDead() && !c.spec.shared {
+	if cy.ending == unlockTwice && !c.isKilled() && !c.spec.shared {
 		c.call(context.Background(), m, value, history.Unlock, m.Unlock)
 	}
 }
 
-// owns reports whether a worker's calls are about its own lock: a Mutex that is shared
-// knows one owner.
+// owns reports whether calls of m still apply to the lock with the given value. If two workers share m, the other
+// worker may have released this lock, and may have acquired the lock again.
 func (c *client) owns(m *mutex, value string) bool {
-	return !c.spec.shared || m.Value() == value && c.world.judge.believes(value)
+	return !c.spec.shared || m.Value() == value && c.world.judge.considersHeld(value)
 }
 
-func patience(d time.Duration) (context.Context, context.CancelFunc) {
+// withTimeout returns a context that ends after the duration d. If d is 0, the context never ends.
+func withTimeout(d time.Duration) (context.Context, context.CancelFunc) {
 	if d == 0 {
 		return context.Background(), func() {}
 	}
 	return context.WithTimeout(context.Background(), d)
 }
 
-// lock locks m, and returns the value of the lock and whether there is one.
+// lock acquires the lock of m. It returns the value of the lock, and whether the client has acquired it.
 func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
-	start := c.begin("Lock", cy.key())
+	start := c.beginCall("Lock", cy.key())
 	var err error
-	if cy.try {
+	if cy.tryLock {
 		err = m.TryLock(ctx)
 	} else {
 		err = m.Lock(ctx)
@@ -352,10 +359,11 @@ func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
 	return value, c.finish(ctx, m, history.Call{Value: value, Op: history.Lock, OK: err == nil, Start: start}, err)
 }
 
-// reacquire does what the drop-in for redsync does with WithSetNXOnExtend after Extend has failed with lost: it locks m again if the
-// lock has expired. It returns the value of the lock that m has then, and whether there is one.
+// reacquire acquires an expired lock again. The drop-in replacement for redsync does this if the option
+// WithSetNXOnExtend is set. The argument lost is the error of the Extend that has failed. reacquire returns the value
+// of the lock with which the worker continues, and false if the worker has no lock.
 func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost error) (string, bool) {
-	start := c.begin("Extend locks again", mixString(uint64(history.Lock), value))
+	start := c.beginCall("Extend acquires the lock again", mixString(uint64(history.Lock), value))
 	err := dropin.Of(m.Mutex).Reacquire(ctx, lost)
 	if err == lost {
 		return value, true
@@ -367,98 +375,102 @@ func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost err
 	return value, c.finish(ctx, m, history.Call{Value: value, Op: history.Lock, OK: err == nil, Start: start}, err)
 }
 
-// call makes another call, and returns its error.
+// call calls a method of m, and returns its error. It does nothing if m no longer holds the lock with the given value:
+// see owns.
 func (c *client) call(ctx context.Context, m *mutex, value string, op history.Op, method func(context.Context) error) error {
-	start := c.begin(op.String(), mixString(uint64(op), value))
+	start := c.beginCall(op.String(), mixString(uint64(op), value))
+	if !c.owns(m, value) {
+		return nil
+	}
 	err := method(ctx)
 	c.finish(ctx, m, history.Call{Value: value, Op: op, OK: err == nil, Start: start}, err)
 	return err
 }
 
-// begin is when a call begins: a moment after whatever went before, so that what that
-// has left under way comes first.
-func (c *client) begin(what string, key uint64) time.Duration {
+// beginCall logs the beginning of a call, and returns the time. It first waits for a moment, until the requests of
+// earlier calls have been sent.
+func (c *client) beginCall(call string, key uint64) time.Duration {
 	w := c.world
 	time.Sleep(jitter(mix(key, uint64(c.id))))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.log != nil {
-		w.note(w.now(), c.name, "%s", what)
+		w.logEvent(w.now(), c.name, "%s", call)
 	}
 	return w.now()
 }
 
-// finish enters a call that has returned, and reports whether it succeeded and
-// anybody is there to know.
+// finish records a call that has returned. It reports whether the call has succeeded and the client was not killed.
 func (c *client) finish(ctx context.Context, m *mutex, call history.Call, err error) bool {
 	w := c.world
 	now := m.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	call.Client, call.Name, call.End = c.name, lockNames[m.name], w.now()
-	if c.dead {
-		w.judge.unheard(call)
+	call.Client, call.Name, call.End = c.name, lockNames[m.lock], w.now()
+	if c.killed {
+		w.judge.resultLost(call)
 		return false
 	}
-	if err != nil && w.log != nil { // the text takes its time
+	if err != nil && w.log != nil { // only the log needs the text, which takes time to compute
 		call.Err = err.Error()
 	}
 	if call.OK && (call.Op == history.Lock || call.Op == history.Extend) {
 		until := m.Until()
-		call.Until = c.clock.passes(call.End, until)
+		call.Until = c.clock.timeOf(call.End, until)
 		passed := !now.Before(until) || !now.Round(0).Before(until.Round(0))
-		if passed && !w.judge.tries[call.Value].meddled { // else the function begins, and its context has ended
-			w.judge.violated(ruleUntil, "%s's %s of %s succeeded, and Until had passed", call.Client, call.Op, call.Value)
+		// If another worker has called Unlock, Do calls its function with a context that is already cancelled.
+		if passed && !w.judge.tries[call.Value].unlockedByOther {
+			w.judge.report(ruleValidity, "%s's %s of %s succeeded after Until", call.Client, call.Op, call.Value)
 		}
 		if w.log != nil {
-			w.note(call.End, c.name, "%s: %s until %v", call.Op, call.Value, call.Until.Round(time.Microsecond))
+			w.logEvent(call.End, c.name, "%s: %s until %v", call.Op, call.Value, call.Until.Round(time.Microsecond))
 		}
 	} else if w.log != nil {
-		w.note(call.End, c.name, "%s: %v", call.Op, err)
+		w.logEvent(call.End, c.name, "%s: %v", call.Op, err)
 	}
-	w.judge.returned(ctx, m, call)
+	w.judge.callReturned(ctx, m, call)
 	return call.OK
 }
 
-// finishUnlock is like finish, for a lock that Do, Lead or a Held has released. Do and Lead do not report whether the release was
-// confirmed (untold).
-func (c *client) finishUnlock(m *mutex, call history.Call, err error, untold bool) {
+// finishUnlock records that Do, Lead or the Release method of a Held has released a lock. The argument unconfirmed is
+// true if err does not tell whether the nodes have confirmed the release. The errors of Do and Lead never tell this.
+func (c *client) finishUnlock(m *mutex, call history.Call, err error, unconfirmed bool) {
 	w := c.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	call.Client, call.Name, call.End = c.name, lockNames[m.name], w.now()
+	call.Client, call.Name, call.End = c.name, lockNames[m.lock], w.now()
 	if w.log != nil {
-		w.note(call.End, c.name, "returns: %v", err)
+		w.logEvent(call.End, c.name, "returned: %v", err)
 		if err != nil {
 			call.Err = err.Error()
 		}
 	}
-	if c.dead || untold {
+	if c.killed || unconfirmed {
 		t := w.judge.tries[call.Value]
-		t.unlocked, t.over = true, min(t.over, call.End)
-		w.judge.unheard(call)
+		t.unlocked, t.ended = true, min(t.ended, call.End)
+		w.judge.resultLost(call)
 		return
 	}
-	w.judge.returned(context.Background(), m, call)
+	w.judge.callReturned(context.Background(), m, call)
 }
 
-// lockOnceMore checks, when all is well, that the client can lock, and unlock.
-func (c *client) lockOnceMore() {
-	if len(c.spec.workers) == 0 || c.world.s.hurried(c.id) || c.closed[c.epoch] != never {
+// checkRecovery checks that the client can acquire and release the lock after all faults have ended.
+func (c *client) checkRecovery() {
+	if len(c.spec.workers) == 0 || c.world.s.hasShortTimeout(c.id) || c.closedAt[c.epoch] != never {
 		return
 	}
 	m := c.mutex(0)
 	err := m.TryLock(context.Background())
-	if err != nil && c.spec.guard > 0 { // the first who has asked some nodes for how long they have been there
-		time.Sleep(2*c.spec.guard + 3*time.Second) // by a clock that may be wrong
+	if err != nil && c.spec.guard > 0 { // the waiting time of the restart guard begins at the first request
+		time.Sleep(2*c.spec.guard + 3*time.Second) // long enough even if the node's clock is wrong
 		err = m.TryLock(context.Background())
 	}
 	if err != nil {
-		c.world.judge.violate(ruleRecovers, "%s cannot lock: %v", c.name, err)
+		c.world.judge.lockAndReport(ruleRecovery, "%s cannot acquire the lock: %v", c.name, err)
 		return
 	}
 	if err := m.Unlock(context.Background()); err != nil {
-		c.world.judge.violate(ruleRecovers, "%s cannot unlock: %v", c.name, err)
+		c.world.judge.lockAndReport(ruleRecovery, "%s cannot release the lock: %v", c.name, err)
 	}
-	time.Sleep(c.quick()) // until the slowest nodes have got it, too
+	time.Sleep(c.maxResponseTime()) // until the slowest nodes have received the release
 }

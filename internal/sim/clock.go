@@ -6,26 +6,25 @@ import (
 	"github.com/redlatch/redlatch/internal/readings"
 )
 
-// A clock is a client's: two readings, as a machine has them, that run at a rate of
-// their own, and that may jump. It is known in advance, for the whole of a world, so
-// that it can be asked when it will show a time.
-type clock []stretch // by their beginning; the first begins at 0
+// A clock simulates the monotonic clock and the wall clock of a client's machine. All changes of the two clocks are
+// known when the world begins. So it is possible to compute when they will show a given time.
+type clock []segment // ordered by their beginning; the first one begins at 0
 
-// origin is what every clock shows when a world begins. It has both readings, which
-// times in a bubble have not.
+// origin is the time that every clock shows when a world begins. This variable is set outside of synctest bubbles,
+// because time.Now returns no monotonic reading inside them.
 var origin = time.Now()
 
-// A stretch is a time in which a clock runs evenly.
-type stretch struct {
-	from       time.Duration // true time
-	mono, wall time.Duration // what the clock shows then, since the world began
+// A segment is a period in which both clocks run at a constant rate.
+type segment struct {
+	from       time.Duration // the true time at which the segment begins
+	mono, wall time.Duration // what the clocks show at the beginning of the segment, counted from origin
 	monoRate   float64       // 0 while the machine is suspended
 	wallRate   float64
 }
 
 func newClock(rate float64) clock { return clock{{monoRate: rate, wallRate: rate}} }
 
-// suspend stops the monotonic clock for a while.
+// suspend stops the monotonic clock for the duration d.
 func (c *clock) suspend(at, d time.Duration) {
 	rate := (*c)[0].wallRate
 	s := c.at(at)
@@ -36,15 +35,15 @@ func (c *clock) suspend(at, d time.Duration) {
 	*c = append(*c, s)
 }
 
-// step sets the wall clock forward, or back.
+// step sets the wall clock forward or back.
 func (c *clock) step(at, by time.Duration) {
 	s := c.at(at)
 	s.wall += by
 	*c = append(*c, s)
 }
 
-// at returns the stretch that t is in, as if it began at t.
-func (c clock) at(t time.Duration) stretch {
+// at returns the state of both clocks at the time t, as a segment that begins at t.
+func (c clock) at(t time.Duration) segment {
 	s := c[0]
 	for _, next := range c[1:] {
 		if next.from > t {
@@ -59,15 +58,15 @@ func (c clock) at(t time.Duration) stretch {
 	return s
 }
 
-// read returns what time.Now would at the true time t.
+// read returns the result of time.Now on the client's machine at the true time t.
 func (c clock) read(t time.Duration) time.Time {
 	s := c.at(t)
 	return readings.With(origin.Add(s.mono), origin.Add(s.wall))
 }
 
-// passes returns the true time, now or later, at which until will have passed by one
-// of the two readings.
-func (c clock) passes(now time.Duration, until time.Time) time.Duration {
+// timeOf returns the true time at which the first of the two clocks reaches the given time. If a clock has already
+// reached it, timeOf returns now.
+func (c clock) timeOf(now time.Duration, until time.Time) time.Duration {
 	mono, wall := until.Sub(origin), until.Round(0).Sub(origin.Round(0))
 	for i, s := range c {
 		end := never
@@ -77,17 +76,17 @@ func (c clock) passes(now time.Duration, until time.Time) time.Duration {
 		if end <= now {
 			continue
 		}
-		passed := min(s.when(s.mono, s.monoRate, mono), s.when(s.wall, s.wallRate, wall))
+		passed := min(s.timeOf(s.mono, s.monoRate, mono), s.timeOf(s.wall, s.wallRate, wall))
 		if passed < end {
 			return max(now, passed)
 		}
 	}
-	panic("sim: a clock that never gets there")
+	panic("sim: the clock never reaches the time")
 }
 
-// when returns when a reading that runs at rate, and was at from when s began, gets
-// to target; the end of time if it never does.
-func (s stretch) when(from time.Duration, rate float64, target time.Duration) time.Duration {
+// timeOf returns the true time at which a clock reaches the target. If the clock stands still, timeOf returns the
+// constant never. The argument from is the time on the clock at the beginning of the segment.
+func (s segment) timeOf(from time.Duration, rate float64, target time.Duration) time.Duration {
 	switch {
 	case target <= from:
 		return s.from
@@ -97,15 +96,15 @@ func (s stretch) when(from time.Duration, rate float64, target time.Duration) ti
 	return s.from + time.Duration(float64(target-from)/rate)
 }
 
-// goesOff returns the true time at which a timer goes off that is set now, for as long as it
-// is until one of the two readings is t: it counts by the monotonic one.
-func (c clock) goesOff(now time.Duration, t time.Time) time.Duration {
-	shows := c.read(now)
-	left := min(t.Sub(shows), t.Round(0).Sub(shows.Round(0)))
+// timerFiresAt returns the true time at which a timer fires if it is started now. The timer runs for the time that is
+// left until one of the two clocks shows t. It measures this time by the monotonic clock.
+func (c clock) timerFiresAt(now time.Duration, t time.Time) time.Duration {
+	reading := c.read(now)
+	left := min(t.Sub(reading), t.Round(0).Sub(reading.Round(0)))
 	if left <= 0 {
 		return now
 	}
-	mono := shows.Sub(origin) + left
+	mono := reading.Sub(origin) + left
 	for i, s := range c {
 		end := never
 		if i+1 < len(c) {
@@ -114,9 +113,9 @@ func (c clock) goesOff(now time.Duration, t time.Time) time.Duration {
 		if end <= now {
 			continue
 		}
-		if at := s.when(s.mono, s.monoRate, mono); at < end {
+		if at := s.timeOf(s.mono, s.monoRate, mono); at < end {
 			return max(now, at)
 		}
 	}
-	panic("sim: a clock that never gets there")
+	panic("sim: the clock never reaches the time")
 }

@@ -32,26 +32,26 @@ func TestClock(t *testing.T) {
 	}
 }
 
-func TestPasses(t *testing.T) {
-	asleep, back, forward := newClock(1), newClock(1), newClock(2)
-	asleep.suspend(2*time.Second, 4*time.Second)
+func TestTimeOf(t *testing.T) {
+	suspended, back, forward := newClock(1), newClock(1), newClock(2)
+	suspended.suspend(2*time.Second, 4*time.Second)
 	back.step(2*time.Second, -time.Minute)
 	forward.step(2*time.Second, time.Minute)
 	for _, x := range []struct {
 		name  string
 		clock clock
-		now   time.Duration // when 3 s are added to what the clock shows
+		now   time.Duration // when the test adds 3 s to the time on the clock
 		want  time.Duration
 	}{
-		{"before the machine sleeps", asleep, time.Second, 4 * time.Second},
-		{"after", asleep, 7 * time.Second, 10 * time.Second},
+		{"before the machine is suspended", suspended, time.Second, 4 * time.Second},
+		{"after the suspension", suspended, 7 * time.Second, 10 * time.Second},
 		{"before the clock is set back", back, time.Second, 4 * time.Second},
-		{"after that", back, 3 * time.Second, 6 * time.Second},
+		{"after the clock is set back", back, 3 * time.Second, 6 * time.Second},
 		{"before the clock is set forward", forward, time.Second, 2 * time.Second},
-		{"after that", forward, 4 * time.Second, 5500 * time.Millisecond},
+		{"after the clock is set forward", forward, 4 * time.Second, 5500 * time.Millisecond},
 	} {
 		until := x.clock.read(x.now).Add(3 * time.Second)
-		if got := x.clock.passes(x.now, until); got != x.want {
+		if got := x.clock.timeOf(x.now, until); got != x.want {
 			t.Errorf("%s: got %v, want %v", x.name, got, x.want)
 		}
 	}

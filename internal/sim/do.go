@@ -10,57 +10,58 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// errFunction is what a function returns that fails.
-var errFunction = errors.New("the function has failed")
+// errFunction is the error of a function that fails.
+var errFunction = errors.New("the function failed")
 
-// A function is what Do runs, and what it finds out. Guarded by the world's mu, but for what
-// does not change.
+// A function is the work that a client does while it holds a lock through Do, Hold or Lead. The world's mu guards all
+// fields that change.
 type function struct {
 	client  *client
 	mutex   *mutex
-	how     how
+	method  method
 	try     *try
 	ctx     context.Context
-	entered time.Duration
+	started time.Duration
 
-	told     time.Duration // since when its context's Done is closed; never while it is not
-	asked    time.Duration // when it has last asked its context, and was told that all is well
-	returned time.Duration // never while it runs
-	until    time.Duration // until when the lock was valid as far as it knew, when it was told or returned
-	gone     time.Duration // when it was to be told that no quorum of nodes has its lock; never if not
-	hasty    bool          // it may not wait for what nodes say
-	unlocked bool          // by itself, or by another worker
-	err      error         // what it has returned
-	cause    error         // of its context's end, if that came before it returned; else nil
+	cancelled  time.Duration // when its context was cancelled, or never
+	lastValid  time.Duration // when the Err method of its context last returned nil
+	returned   time.Duration // when the function returned, or never
+	until      time.Duration // when the lock expires, as read when the context or the function ended
+	cancelBy   time.Duration // when the context must be cancelled, if no quorum has the lock; otherwise never
+	hadTimeout bool          // an action had a timeout, so the client may not have waited for all answers
+	unlocked   bool          // the function or another worker has unlocked the Mutex
+	err        error
+	cause      error // why the context was cancelled before the function returned; nil if it was not cancelled
 }
 
-// do runs one cycle in which Do, Hold or Lead acquires the lock. The function performs the actions of the cycle, and returns
-// when its context is cancelled.
-func (c *client) do(worker int, cy *cycle) {
+// runFunctionCycle runs a cycle that acquires the lock with Do, Hold or Lead. While the client holds the lock, a
+// function performs the actions of the cycle. The function returns early if its context is cancelled.
+func (c *client) runFunctionCycle(worker int, cy *cycle) {
 	latest, option := c.newMutexes(worker, cy)
-	ctx, cancel := patience(cy.patience)
-	if cy.ending == unlockEnded && cy.patience == 0 {
+	ctx, cancel := withTimeout(cy.timeout)
+	if cy.ending == unlockCancelled && cy.timeout == 0 {
 		ctx, cancel = context.WithCancel(ctx)
 	}
 	defer cancel()
-	start := c.begin(cy.how.String(), cy.key())
+	start := c.beginCall(cy.method.String(), cy.key())
 	var f *function
-	fn := func(inside context.Context) error {
+	fn := func(fnCtx context.Context) error {
 		if f != nil {
-			start = c.deposed(f, latest())
+			start = c.checkLeadsAgain(f, latest())
 		}
-		if f = c.enter(ctx, inside, latest(), cy.how, start); f == nil {
+		if f = c.startFunction(ctx, fnCtx, latest(), cy.method, start); f == nil {
 			return nil
 		}
-		stop := context.AfterFunc(inside, f.tell)
+		stop := context.AfterFunc(fnCtx, f.recordCancelled)
 		defer stop()
-		c.run(f, cy, cancel)
-		time.Sleep(jitter(cy.key() + 5)) // so that commands which the latest call has left under way are sent before the release
-		return f.leave(cy.fate)
+		c.runActions(f, cy, cancel)
+		// Wait for a moment, so that the commands of the latest call are sent before the release.
+		time.Sleep(jitter(cy.key() + 5))
+		return f.finish(cy.result)
 	}
-	locker, name := c.lockers[latest().epoch], lockNames[latest().name]
-	panicked, err := catch(func() error {
-		switch cy.how {
+	locker, name := c.lockers[latest().epoch], lockNames[latest().lock]
+	panicked, err := catchPanic(func() error {
+		switch cy.method {
 		case byHold:
 			held, err := locker.Hold(ctx, name, option)
 			if err != nil {
@@ -73,45 +74,47 @@ func (c *client) do(worker int, cy *cycle) {
 		}
 		return locker.Do(ctx, name, fn, option)
 	})
-	if f != nil && cy.how == byLead && notAcquired(err) && !c.isDead() && c.world.judge.lostIt(f) { // Lead has tried to lead again
-		start, f = c.deposed(f, latest()), nil
+	// Lead has tried to acquire the lock again, without success.
+	if f != nil && cy.method == byLead && notAcquired(err) && !c.isKilled() && c.world.judge.lockLost(f) {
+		start, f = c.checkLeadsAgain(f, latest()), nil
 	}
-	c.done(ctx, latest(), cy, f, start, err, panicked)
+	c.finishFunctionCycle(ctx, latest(), cy, f, start, err, panicked)
 }
 
-// deposed checks, when Lead tries to run the function again, that the previous run, f, has returned and had lost the lock. It
-// returns the time at which Lead began to wait, by the next mutex.
-func (c *client) deposed(f *function, next *mutex) time.Duration {
-	lost := c.world.judge.lostIt(f)
+// checkLeadsAgain is called when Lead tries to acquire the lock again. It checks that the previous function f has
+// returned, and that f had lost the lock. The argument next is the Mutex of the new attempt. It returns the time at
+// which Lead began to wait for the lock.
+func (c *client) checkLeadsAgain(f *function, next *mutex) time.Duration {
+	lost := c.world.judge.lockLost(f)
 	w := c.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
 	case f.returned == never:
-		w.judge.violated(ruleDo, "%s leads again with %s, and its function has not returned", c.name, f.mutex.Value())
+		w.judge.report(ruleResult, "%s's Lead tries to acquire the lock again, but the function under %s has not returned", c.name, f.mutex.Value())
 	case !lost:
-		w.judge.violated(ruleDo, "%s leads again with %s, and has not lost %s", c.name, f.mutex.Value(), f.try.value)
+		w.judge.report(ruleResult, "%s's Lead tries to acquire the lock again (value of the Mutex: %s), but has not lost %s", c.name, f.mutex.Value(), f.try.value)
 	}
-	f.try.unlocked, f.try.over = true, min(f.try.over, f.returned)
-	w.judge.unheard(history.Call{Client: c.name, Name: lockNames[f.mutex.name], Value: f.try.value, Op: history.Unlock, Start: f.returned, End: w.now()})
-	if next.since == 0 { // no try has begun
+	f.try.unlocked, f.try.ended = true, min(f.try.ended, f.returned)
+	w.judge.resultLost(history.Call{Client: c.name, Name: lockNames[f.mutex.lock], Value: f.try.value, Op: history.Unlock, Start: f.returned, End: w.now()})
+	if next.firstTry == 0 { // no try has begun
 		return w.now()
 	}
-	return next.since
+	return next.firstTry
 }
 
-// catch calls a function, and returns what it panics with, too.
-func catch(f func() error) (panicked any, err error) {
+// catchPanic calls f. It returns the error of f, or the value of a panic in f.
+func catchPanic(f func() error) (panicked any, err error) {
 	defer func() { panicked = recover() }()
 	return nil, f()
 }
 
-// enter is when a function begins, and so Do has the lock. It returns nil if there is nobody
-// any more.
-func (c *client) enter(ctx, inside context.Context, m *mutex, how how, start time.Duration) *function {
+// startFunction records that Do, Hold or Lead has acquired the lock, and that the function begins. It returns nil if
+// the client was killed.
+func (c *client) startFunction(ctx, fnCtx context.Context, m *mutex, method method, start time.Duration) *function {
 	value := m.Value()
-	if redlatch.FromContext(inside) != m.Mutex {
-		c.world.judge.violate(ruleDo, "the function's context is of another Mutex")
+	if redlatch.FromContext(fnCtx) != m.Mutex {
+		c.world.judge.lockAndReport(ruleResult, "the function's context belongs to another Mutex")
 	}
 	if !c.finish(ctx, m, history.Call{Value: value, Op: history.Lock, OK: true, Start: start}, nil) {
 		return nil
@@ -120,38 +123,39 @@ func (c *client) enter(ctx, inside context.Context, m *mutex, how how, start tim
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t := w.judge.tries[value]
-	f := &function{client: c, mutex: m, how: how, try: t, ctx: inside, entered: w.now(), told: never, asked: w.now(), returned: never, gone: never - slack, unlocked: t.meddled}
-	w.judge.enters(f)
+	f := &function{client: c, mutex: m, method: method, try: t, ctx: fnCtx, started: w.now(), cancelled: never, lastValid: w.now(), returned: never, cancelBy: never - slack, unlocked: t.unlockedByOther}
+	w.judge.functionStarted(f)
 	return f
 }
 
-// tell is when the function's context has ended, if that is not known yet.
-func (f *function) tell() {
+// recordCancelled records that the function's context was cancelled before the function returned. Further calls have no
+// effect.
+func (f *function) recordCancelled() {
 	w := f.client.world
 	cause := context.Cause(f.ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if f.returned != never || f.told != never {
+	if f.returned != never || f.cancelled != never {
 		return
 	}
-	f.told = w.now()
+	f.cancelled = w.now()
 	if w.log != nil {
-		w.note(f.told, f.client.name, "is told: %v", cause)
+		w.logEvent(f.cancelled, f.client.name, "context cancelled: %v", cause)
 	}
-	w.judge.told(f, cause)
+	w.judge.contextCancelled(f, cause)
 }
 
-// run is what a function does: as the holder would that locks by itself, until its context
-// ends.
-func (c *client) run(f *function, cy *cycle, cancel context.CancelFunc) {
+// runActions performs the actions of the cycle. If cy.ending requires it, runActions then calls cancel or unlocks the
+// Mutex. It returns early if the function's context is cancelled.
+func (c *client) runActions(f *function, cy *cycle, cancel context.CancelFunc) {
 	m := f.mutex
-	for i := range cy.hold {
-		a := &cy.hold[i]
-		if !f.stay(a.after, a.key()) || !c.owns(m, f.try.value) {
+	for i := range cy.actions {
+		a := &cy.actions[i]
+		if !f.sleep(a.after, a.key()) || !c.owns(m, f.try.value) {
 			return
 		}
-		ctx, cancel := patience(a.patience)
-		f.hasty = f.hasty || a.patience > 0
+		ctx, cancel := withTimeout(a.timeout)
+		f.hadTimeout = f.hadTimeout || a.timeout > 0
 		switch a.op {
 		case history.Extend:
 			c.call(ctx, m, f.try.value, history.Extend, m.Extend)
@@ -160,16 +164,16 @@ func (c *client) run(f *function, cy *cycle, cancel context.CancelFunc) {
 		}
 		cancel()
 	}
-	if !f.stay(cy.stays, cy.key()+2) {
+	if !f.sleep(cy.workTime, cy.key()+2) {
 		return
 	}
 	switch cy.ending {
-	case unlockEnded:
+	case unlockCancelled:
 		cancel()
 	case unlockLate:
-		f.stay(c.spec.expiry+c.spec.expiry/4, cy.key()+1)
+		f.sleep(c.spec.expiry+c.spec.expiry/4, cy.key()+1)
 	case unlockTwice:
-		if !c.spec.shared && !c.isDead() {
+		if !c.spec.shared && !c.isKilled() {
 			c.world.mu.Lock()
 			f.unlocked = true
 			c.world.mu.Unlock()
@@ -178,8 +182,9 @@ func (c *client) run(f *function, cy *cycle, cancel context.CancelFunc) {
 	}
 }
 
-// stay waits, and reports whether the function may go on: its context has not ended.
-func (f *function) stay(d time.Duration, key uint64) bool {
+// sleep waits for the duration d, or until the function's context is cancelled. It reports whether the function may
+// continue.
+func (f *function) sleep(d time.Duration, key uint64) bool {
 	if d > 0 {
 		timer := time.NewTimer(d)
 		defer timer.Stop()
@@ -188,52 +193,53 @@ func (f *function) stay(d time.Duration, key uint64) bool {
 		case <-f.ctx.Done():
 		}
 	}
-	f.client.gate(key)
-	err := f.ctx.Err() // who has stood still asks first
+	f.client.waitIfPaused(key)
+	err := f.ctx.Err() // after a pause, the function must check its context first
 	w := f.client.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case f.client.dead:
+	case f.client.killed:
 		return false
 	case err == nil:
-		f.asked = w.now()
-		w.judge.tells(f)
+		f.lastValid = w.now()
+		w.judge.checkStillValid(f)
 		f.try.until = f.validUntil()
-		w.judge.fromBefore(f)
+		w.judge.checkValidityStart(f)
 	}
 	return err == nil
 }
 
-// validUntil returns until when its lock is valid, by the Mutex. The caller holds the world's mu.
+// validUntil returns the time at which the function's lock expires, according to the Mutex. The caller holds the
+// world's mu.
 func (f *function) validUntil() time.Duration {
 	if f.mutex.Value() != f.try.value {
 		return f.try.until
 	}
-	return f.client.clock.passes(f.entered, f.mutex.Until())
+	return f.client.clock.timeOf(f.started, f.mutex.Until())
 }
 
-// leave is when a function returns, or panics.
-func (f *function) leave(fate fate) error {
+// finish records that the function ends. It returns the function's error, or panics with it.
+func (f *function) finish(result functionResult) error {
 	w := f.client.world
 	ended, cause := f.ctx.Err() != nil, context.Cause(f.ctx)
 	if ended {
-		f.tell() // the goroutine that does may be later
+		f.recordCancelled() // the context calls recordCancelled in another goroutine, which may run later
 	}
 	w.mu.Lock()
 	if ended {
 		f.cause = cause
 	}
 	f.returned = w.now()
-	switch fate {
+	switch result {
 	case fails:
 		f.err = errFunction
 	case panics:
 		f.err = fmt.Errorf("panic: %w", errFunction)
 	}
-	w.judge.leaves(f)
+	w.judge.functionReturned(f)
 	w.mu.Unlock()
-	if fate == panics {
+	if result == panics {
 		panic(f.err)
 	}
 	return f.err
@@ -252,39 +258,39 @@ func notAcquired(err error) bool {
 	return false
 }
 
-// done is when Do has returned.
-func (c *client) done(ctx context.Context, m *mutex, cy *cycle, f *function, start time.Duration, err error, panicked any) {
+// finishFunctionCycle records and checks the result of Do, Hold or Lead.
+func (c *client) finishFunctionCycle(ctx context.Context, m *mutex, cy *cycle, f *function, start time.Duration, err error, panicked any) {
 	w := c.world
-	if f == nil && c.isDead() { // the client has ended before it had a lock
+	if f == nil && c.isKilled() { // the client was killed before it acquired a lock
 		return
 	}
 	if f == nil {
 		if err == nil {
-			w.judge.violate(ruleDo, "Do returned nil, and has not run the function")
+			w.judge.lockAndReport(ruleResult, "Do returned nil without running the function")
 			return
 		}
 		c.finish(ctx, m, history.Call{Op: history.Lock, Start: start}, err)
-		late := c.spec.dawdles > 0 && errors.Is(err, redlatch.ErrLost) // the lock had expired when the hook returned
+		late := c.spec.hookPause > 0 && errors.Is(err, redlatch.ErrLost) // the lock had expired when the hook returned
 		if !late && !notAcquired(err) {
-			w.judge.violate(ruleDo, "Do has not got the lock, and returned %v", err)
+			w.judge.lockAndReport(ruleResult, "Do did not acquire the lock, and returned an unexpected error: %v", err)
 		}
 		return
 	}
 	if f.ctx.Err() == nil {
-		w.judge.violate(ruleTold, "%s's %v of %s has returned, and the context is not cancelled", c.name, f.how, f.try.value)
+		w.judge.lockAndReport(ruleCancelsContext, "%s's %v of %s has returned, but the function's context is not cancelled", c.name, f.method, f.try.value)
 	}
-	w.judge.result(f, cy.fate, err, panicked)
-	call := history.Call{Client: c.name, Name: lockNames[m.name], Value: f.try.value, Op: history.Unlock, Start: f.returned}
-	if f.unlocked { // not by Do; or by both, and Do was first
+	w.judge.checkResult(f, cy.result, err, panicked)
+	call := history.Call{Client: c.name, Name: lockNames[m.lock], Value: f.try.value, Op: history.Unlock, Start: f.returned}
+	if f.unlocked { // Unlock was called in addition to the release by Do
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.judge.unheard(call)
+		w.judge.resultLost(call)
 		return
 	}
 	call.OK = panicked == nil && !errors.Is(err, redlatch.ErrNotReleased) && !errors.Is(err, redlatch.ErrNotRetained) && !errors.Is(err, redlatch.ErrLost)
-	expired := f.validUntil() <= w.now() // during the release, which needs no confirmation then
-	c.finishUnlock(m, call, err, cy.how != byHold || panicked != nil || expired)
+	expired := f.validUntil() <= w.now() // the release of an expired lock needs no confirmation
+	c.finishUnlock(m, call, err, cy.method != byHold || panicked != nil || expired)
 	if cy.minHold > 0 && err == nil && panicked == nil {
-		w.judge.retains(f, cy.minHold)
+		w.judge.lockRetained(f, cy.minHold)
 	}
 }

@@ -6,86 +6,88 @@ import (
 	"time"
 )
 
-// A kind is what befalls clients, nodes, and the network.
-type kind uint8
+// A faultKind is a kind of fault.
+type faultKind uint8
 
 const (
-	hang         kind = iota // a node answers nothing; what it gets it serves when it thaws
-	cut                      // nothing gets through between a client, or all, and a node
-	loseRequests             // some requests are lost
-	loseReplies              // some replies are lost, after the request was served
-	closing                  // some connections are closed after the request was served
-	slow                     // messages take longer, up to twice the usual expiry
-	refuse                   // a node refuses, in its own words
-	restart                  // a node is down, and comes back with its data
-	restartEmpty             // … without
-	restartOld               // … with those of a while ago
-	evict                    // a node drops a lock's key
-	flush                    // a node forgets its scripts
-	serverClock              // a node's clock is set forward, or back
-	mute                     // some messages to those who wait are lost
-	deafen                   // a node lets nobody listen who does not
-	hangUp                   // a node hangs up on all who listen
-	pause                    // a client stands still
-	falter                   // a client stands still, now and then, between two steps
-	suspend                  // a client's machine sleeps, and so does its monotonic clock
-	wallClock                // a client's wall clock is set forward, or back
-	kill                     // a client ends
+	hang                faultKind = iota // a node hangs, and serves the waiting requests when the fault is over
+	partition                            // a node cannot exchange messages with one client, or with any client
+	loseRequests                         // some requests are lost
+	loseReplies                          // some replies are lost, after the request was served
+	closeConnections                     // some connections are closed after the request was served
+	slow                                 // messages are delayed by up to twice the usual expiry
+	refuseCommands                       // a node replies to all commands with an error
+	restart                              // a node is down, and restarts with its data
+	restartEmpty                         // a node is down, and restarts without its data
+	restartOld                           // a node is down, and restarts with old data
+	evict                                // a node loses the key of a lock
+	flushScripts                         // a node forgets its scripts
+	serverClock                          // a node's clock is set forward, or back
+	loseNotifications                    // some notifications are lost
+	refuseSubscriptions                  // a node refuses new subscriptions
+	closeSubscriptions                   // a node closes the connections of all subscriptions
+	pause                                // a client is paused
+	pauseAtRandom                        // a client is paused at random moments
+	suspend                              // a client's machine is suspended, and its monotonic clock stops
+	wallClock                            // a client's wall clock is set forward, or back
+	kill                                 // a client is killed
 
-	// These are drawn by themselves: see holding.go.
-	promote       // a node is down, and a replica takes its place that lacks its last writes
-	thereBack     // … and then it takes its place again, and lacks those of the replica
-	renamed       // a node's replication id changes, and nothing else
-	dropFence     // a node drops a lock's fences, as it does after a day
-	forgetEars    // a node no longer knows who listens, and does not hang up: it has taken the place of another one
-	refuseHelpers // a node refuses each command that uses more than the lock's key
-	kinds
+	// Only the method extraFault chooses the following kinds, so that the scenarios of old seeds do not change.
+	promote           // a node is down, and is replaced by a replica that lacks the last writes
+	failOverAndBack   // a replica replaces a node for a while; the latest writes are lost both times
+	newReplID         // only the replication id of a node changes
+	loseFences        // a node loses its counters of fencing tokens, as if they had expired
+	loseSubscriptions // a node loses its subscriptions, but their connections remain open
+	refuseHelpers     // a node refuses commands that use other keys in addition to the lock's key
+	faultKinds
 
-	firstKinds = kill + 1 // how many there were before
+	basicFaultKinds = kill + 1 // the number of kinds that the method fault chooses from
 )
 
-var kindNames = [kinds]string{
-	"hang", "cut", "lost requests", "lost replies", "closed connections", "slow", "refusals", "restart", "restart empty",
-	"restart old", "eviction", "scripts flushed", "server clock set", "lost messages", "deaf", "hung up", "client paused", "client falters", "machine suspended", "wall clock set", "client killed",
-	"replica promoted", "promoted there and back", "replication id changed", "fences dropped", "subscriptions forgotten", "helper keys refused",
+var faultNames = [faultKinds]string{
+	"hang", "network partition", "lost requests", "lost replies", "closed connections", "slow messages", "commands refused",
+	"restart", "restart without data", "restart with old data", "key evicted", "scripts flushed", "server clock set",
+	"lost notifications", "subscriptions refused", "subscriptions closed", "client paused", "client paused at random",
+	"machine suspended", "wall clock set", "client killed", "replica promoted", "failover and failback",
+	"replication id changed", "fence counters lost", "subscriptions lost", "helper keys refused",
 }
 
-func (k kind) String() string { return kindNames[k] }
+func (k faultKind) String() string { return faultNames[k] }
 
-// ofNode reports whether it befalls a node, or its links.
-func (k kind) ofNode() bool { return k < pause || k > kill }
+// affectsNodes reports whether faults of this kind affect nodes or the network, and not clients.
+func (k faultKind) affectsNodes() bool { return k < pause || k > kill }
 
-// A fault is one of a kind, at a time and for a while.
+// A fault is a fault in a scenario. The field at is its start time, and the field d is its duration.
 type fault struct {
 	part
-	kind   kind
-	node   int // if it is of a node; of the network's, -1 is all
-	client int // if it is of a client; of a cut, -1 is all
+	kind   faultKind
+	node   int // the affected node, for faults of nodes or the network; -1: all nodes
+	client int // the affected client, for faults of clients and for partitions; -1: all clients
 	at, d  time.Duration
-	chance float64       // of those that do not always happen
-	extent time.Duration // of a delay, a pause, an age, or a jump
+	chance float64       // the probability that the fault affects a message or a step; 0: it always does
+	extent time.Duration // the longest delay or pause, the age of old data, or the change of a clock
 }
 
 func (f *fault) end() time.Duration { return f.at + f.d }
 
-// during reports whether the fault lasts at t.
-func (f *fault) during(t time.Duration) bool { return f.at <= t && t < f.end() }
+// activeAt reports whether the fault is active at the time t.
+func (f *fault) activeAt(t time.Duration) bool { return f.at <= t && t < f.end() }
 
-// hits reports whether a fault of nodes befalls a node.
-func (f *fault) hits(node int) bool { return f.node < 0 || f.node == node }
+// affects reports whether a fault of a node or the network affects the given node.
+func (f *fault) affects(node int) bool { return f.node < 0 || f.node == node }
 
-// String tells what happens to whom, and when.
+// String describes the fault.
 func (f *fault) String() string {
-	who := fmt.Sprintf("node %d", f.node)
+	target := fmt.Sprintf("node %d", f.node)
 	if f.node < 0 {
-		who = "all nodes"
+		target = "all nodes"
 	}
-	if !f.kind.ofNode() {
-		who = fmt.Sprintf("client %d", f.client)
-	} else if f.kind == cut && f.client >= 0 {
-		who += fmt.Sprintf(" and client %d", f.client)
+	if !f.kind.affectsNodes() {
+		target = fmt.Sprintf("client %d", f.client)
+	} else if f.kind == partition && f.client >= 0 {
+		target += fmt.Sprintf(" and client %d", f.client)
 	}
-	text := fmt.Sprintf("%s: %s at %v", who, f.kind, f.at.Round(time.Microsecond))
+	text := fmt.Sprintf("%s: %s at %v", target, f.kind, f.at.Round(time.Microsecond))
 	if f.d > 0 {
 		text += fmt.Sprintf(" for %v", f.d.Round(time.Microsecond))
 	}
@@ -98,13 +100,14 @@ func (f *fault) String() string {
 	return text
 }
 
-// span is how long faults go on in units: about as long as the clients do.
+// span is the length of the period in which faults begin, as a multiple of scenario.unit. The clients work for about
+// this long.
 const span = 4
 
 func (g *generator) fault(s *scenario) fault {
 	f := fault{
 		part:   g.part(),
-		kind:   kind(g.IntN(int(firstKinds))),
+		kind:   faultKind(g.IntN(int(basicFaultKinds))),
 		node:   g.IntN(len(s.nodes)),
 		client: g.IntN(len(s.clients)),
 		at:     g.upTo(span * s.unit),
@@ -112,33 +115,33 @@ func (g *generator) fault(s *scenario) fault {
 	if g.chance(0.1) {
 		f.kind = hang
 	}
-	if f.kind == mute && g.chance(0.5) { // all, for good
+	if f.kind == loseNotifications && g.chance(0.5) { // all notifications are lost during the whole scenario
 		f.at, f.d, f.chance, f.node = 0, 1000*s.unit, 1, -1
 		return f
 	}
 	switch f.kind {
-	case cut, loseRequests, loseReplies, closing, slow, mute, deafen:
+	case partition, loseRequests, loseReplies, closeConnections, slow, loseNotifications, refuseSubscriptions:
 		if g.chance(0.25) {
 			f.node = -1
 		}
 	}
 	switch f.kind {
-	case hang, refuse, restart, restartEmpty, restartOld, pause:
+	case hang, refuseCommands, restart, restartEmpty, restartOld, pause:
 		f.d = g.between(s.unit/100, 2*s.unit)
-	case cut:
+	case partition:
 		f.d = g.between(s.unit/100, 2*s.unit)
 		if g.chance(0.4) {
 			f.client = -1
 		}
-	case deafen:
+	case refuseSubscriptions:
 		f.d = g.between(s.unit/10, span*s.unit)
-	case loseRequests, loseReplies, closing, mute:
+	case loseRequests, loseReplies, closeConnections, loseNotifications:
 		f.d = g.between(s.unit/10, span*s.unit)
 		f.chance = pick(g, 0.1, 0.3, 0.6, 1)
 	case slow:
 		f.d = g.between(s.unit/10, span*s.unit)
 		f.extent = g.between(s.unit/100, 2*s.unit)
-	case falter:
+	case pauseAtRandom:
 		f.d = g.between(s.unit/10, span*s.unit)
 		f.chance = pick(g, 0.1, 0.3)
 		f.extent = g.between(s.unit/100, 2*s.unit)
@@ -153,10 +156,10 @@ func (g *generator) fault(s *scenario) fault {
 	return f
 }
 
-// change returns the fault of a client's clock that has its effect, the first, or nil. A
-// clock that is set twice may make valid again what it had made lost; and while a machine
-// is suspended, the wall clock has to be right.
-func (s *scenario) change(client int) *fault {
+// clockChange returns the first fault that changes a clock of the client, or nil if there is none. Later changes of the
+// client's clocks have no effect, for two reasons. A clock that is set twice could make a lost lock valid again. Also,
+// the wall clock must be correct while a machine is suspended.
+func (s *scenario) clockChange(client int) *fault {
 	var first *fault
 	for i := range s.faults {
 		f := &s.faults[i]
@@ -167,41 +170,41 @@ func (s *scenario) change(client int) *fault {
 	return first
 }
 
-// troubled reports whether anything happens between a client and a node in a time, or
-// has shortly before, that excuses a failure. A client whose driver is deaf may wait for a
-// lost reply for ever, and is excused by all that was before.
-func (s *scenario) troubled(client, node int, from, to, healed time.Duration) bool {
+// excuses reports whether a fault explains why a client's request to a node has failed. The fault must have occurred in
+// the given period, or shortly before it. If the driver of the client ignores timeouts, every earlier fault counts,
+// because the driver may wait forever for a lost reply.
+func (s *scenario) excuses(client, node int, from, to, healed time.Duration) bool {
 	c := &s.clients[client]
-	if s.hurried(client) || c.dawdles > 0 {
-		return true // it has always
+	if s.hasShortTimeout(client) || c.hookPause > 0 {
+		return true // the requests of such a client can fail without a fault
 	}
 	recovery := 2*s.nodeTimeout(client) + 200*time.Millisecond
 	for i := range s.faults {
 		f := &s.faults[i]
 		switch f.kind {
-		case mute, deafen, hangUp, renamed, dropFence, forgetEars:
-			continue // no call needs what these take away
+		case loseNotifications, refuseSubscriptions, closeSubscriptions, newReplID, loseFences, loseSubscriptions:
+			continue // these faults do not make any call fail
 		case refuseHelpers:
 			if !c.fenced && c.guard == 0 {
 				continue
 			}
 		}
-		if f.kind.ofNode() && (!f.hits(node) || f.kind == cut && f.client >= 0 && f.client != client) || !f.kind.ofNode() && f.client != client {
+		if f.kind.affectsNodes() && (!f.affects(node) || f.kind == partition && f.client >= 0 && f.client != client) || !f.kind.affectsNodes() && f.client != client {
 			continue
 		}
 		end := f.end() + recovery
-		if f.kind != pause && f.kind != suspend && f.kind != falter { // who sleeps is not woken
+		if f.kind != pause && f.kind != suspend && f.kind != pauseAtRandom { // heal does not end the pause of a client
 			end = min(f.end(), max(healed, f.at)) + recovery
 		}
 		switch f.kind {
-		case slow, falter:
+		case slow, pauseAtRandom:
 			end += 2 * f.extent
 		case wallClock, suspend:
 			end += 2 * c.expiry
 		case kill:
 			end = 1<<63 - 1
 		}
-		if c.driver == deaf {
+		if c.driver == ignoresTimeouts {
 			end = 1<<63 - 1
 		}
 		if f.at <= to && from <= end {
@@ -211,40 +214,42 @@ func (s *scenario) troubled(client, node int, from, to, healed time.Duration) bo
 	return false
 }
 
-// slow reports whether a node, or the network to it, has been slow at some time up to now.
-func (s *scenario) slow(node int, now time.Duration) bool { return s.had(slow, node, now) }
+// wasSlow reports whether a fault has delayed the messages of a node at any time until now.
+func (s *scenario) wasSlow(node int, now time.Duration) bool { return s.hadFault(slow, node, now) }
 
-// revives reports whether a key that was released may have come back to a node, or may live
-// longer or less long than it was told to, by something that happened up to now.
-func (s *scenario) revives(node int, now time.Duration) bool {
-	return s.had(restartOld, node, now) || s.had(serverClock, node, now) || s.had(promote, node, now) || s.had(thereBack, node, now)
+// mayRestoreKeys reports whether a fault until now may have restored a released key on the node. A fault that changes
+// when the keys of the node expire counts as well.
+func (s *scenario) mayRestoreKeys(node int, now time.Duration) bool {
+	return s.hadFault(restartOld, node, now) || s.hadFault(serverClock, node, now) || s.hadFault(promote, node, now) || s.hadFault(failOverAndBack, node, now)
 }
 
-// had reports whether a fault of a kind has begun to befall a node by now.
-func (s *scenario) had(k kind, node int, now time.Duration) bool {
+// hadFault reports whether a fault of the given kind has affected a node at any time until now.
+func (s *scenario) hadFault(k faultKind, node int, now time.Duration) bool {
 	for i := range s.faults {
-		if f := &s.faults[i]; f.kind == k && f.hits(node) && f.at <= now {
+		if f := &s.faults[i]; f.kind == k && f.affects(node) && f.at <= now {
 			return true
 		}
 	}
 	return false
 }
 
-// hurried reports whether a client waits for nodes for so short a time that it gives them
-// up although they are well.
-func (s *scenario) hurried(client int) bool { return s.nodeTimeout(client) < 8*s.roundTrip(client) }
+// hasShortTimeout reports whether the node timeout of a client is so short that even healthy nodes may exceed it.
+func (s *scenario) hasShortTimeout(client int) bool {
+	return s.nodeTimeout(client) < 8*s.maxRoundTrip(client)
+}
 
-// anyHurried reports whether a client is hurried. Such a client can leave keys on nodes that it has given up.
-func (s *scenario) anyHurried() bool {
+// anyShortTimeout reports whether any client has a short node timeout. Such a client may leave keys on a node, because
+// it stops waiting for the node too early.
+func (s *scenario) anyShortTimeout() bool {
 	for i := range s.clients {
-		if s.hurried(i) {
+		if s.hasShortTimeout(i) {
 			return true
 		}
 	}
 	return false
 }
 
-// nodeTimeout returns how long a client waits for a node.
+// nodeTimeout returns how long a client waits for the answer of a node.
 func (s *scenario) nodeTimeout(client int) time.Duration {
 	c := &s.clients[client]
 	if c.timeout > 0 {
@@ -253,7 +258,7 @@ func (s *scenario) nodeTimeout(client int) time.Duration {
 	return max(c.expiry/20, min(50*time.Millisecond, c.expiry/2))
 }
 
-// roundTrip returns the longest round trip of a client, when all is well.
-func (s *scenario) roundTrip(client int) time.Duration {
-	return 2 * 13 * slices.Max(s.links[client]) / 10
+// maxRoundTrip returns the longest round trip of a client without faults.
+func (s *scenario) maxRoundTrip(client int) time.Duration {
+	return 2 * 13 * slices.Max(s.latencies[client]) / 10
 }

@@ -10,45 +10,48 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A fenced is a lock that was granted with a fence.
-type fenced struct {
-	client, value string
-	look, from    time.Duration // when its nodes were asked, and when it was had
-	fence         uint64
+// A fencedLock is a lock that was granted with a fencing token.
+type fencedLock struct {
+	client, value   string
+	asked, acquired time.Duration // when the client asked the nodes, and when it had acquired the lock
+	fence           uint64
 }
 
-// fence enters the fence of a lock that was granted, of which the last look began at the given
-// time.
-func (j *judge) fence(m *mutex, call history.Call, look time.Duration) {
+// recordFence records the fencing token of a lock that a client has acquired. The argument asked is the time at which
+// the client asked the nodes for the lock.
+func (j *judge) recordFence(m *mutex, call history.Call, asked time.Duration) {
 	fence := m.Fence()
 	if (fence != 0) != m.client.spec.fenced {
-		j.violated(ruleFence, "%s has %s with the fence %d", call.Client, call.Value, fence)
+		j.report(ruleFence, "%s acquired %s with an unexpected fencing token: %d", call.Client, call.Value, fence)
 	}
 	if fence != 0 {
-		j.fences[m.name] = append(j.fences[m.name], fenced{call.Client, call.Value, look, call.End, fence})
+		j.fences[m.lock] = append(j.fences[m.lock], fencedLock{call.Client, call.Value, asked, call.End, fence})
 	}
 }
 
-// confirmed returns the nodes that have confirmed the fencing token of a try, and the time at which they were a quorum. The try has
-// asked the nodes since start, and a quorum had granted the lock by the time decided. A node confirms the token by issuing it, or a
-// greater one, by the time last, or by an answer to the request that tells it the token. Answers to earlier looks do not count.
-func (t *try) confirmed(rule naive, look, start, decided, last time.Duration) (quorum.Set, time.Duration) {
-	answers := slices.DeleteFunc(slices.Clone(t.answers), func(a said) bool {
-		return !a.yes || a.asked < start || a.op == pool.Acquire && a.look != look
+// confirmed returns the nodes that have confirmed the fencing token of a try. It also returns the time at which these
+// nodes were a quorum, or never. A node can confirm the token in two ways. Either the node itself has issued this token
+// or a greater one, or it has answered a later request that contains the token.
+//
+// The arguments round and start identify the round in which the client acquired the lock. The argument decided is the
+// time at which a quorum had granted the lock. The argument last is the latest time at which a grant still counts.
+func (t *try) confirmed(rule naive, round, start, decided, last time.Duration) (quorum.Set, time.Duration) {
+	answers := slices.DeleteFunc(slices.Clone(t.answers), func(a answer) bool {
+		return !a.yes || a.asked < start || a.op == pool.Acquire && a.round != round
 	})
 	var fence uint64
 	var counted quorum.Set
-	for _, a := range answers { // two answers can arrive at the same time, when one of them is enough
+	for _, a := range answers { // if two answers arrive at the same time, the client may need only the first
 		if a.op == pool.Acquire && a.at <= decided && !rule.won(counted) {
 			fence, counted = max(fence, a.fence), counted.With(a.node)
 		}
 	}
-	var yes, told quorum.Set
+	var yes, behind quorum.Set
 	for _, a := range answers {
 		switch {
 		case a.op == pool.Acquire && a.fence < fence:
-			told = told.With(a.node)
-		case a.op == pool.Acquire && a.at <= last, a.op == pool.Extend && a.fence >= fence && told.Has(a.node):
+			behind = behind.With(a.node)
+		case a.op == pool.Acquire && a.at <= last, a.op == pool.Extend && a.fence >= fence && behind.Has(a.node):
 			if yes = yes.With(a.node); rule.won(yes) {
 				return yes, max(a.at, decided)
 			}
@@ -57,18 +60,19 @@ func (t *try) confirmed(rule naive, look, start, decided, last time.Duration) (q
 	return yes, never
 }
 
-// A byClock is when a node issued a fencing token that follows from its clock, and not from the token
-// before.
-type byClock struct {
+// A clockToken records that a node derived a fencing token from its clock, and not from its counter.
+type clockToken struct {
 	at    time.Duration
-	shows int64 // what the clock contributed
+	clock int64 // the time on the clock from which the node derived the token
 }
 
-// behind reports whether a node issued a token by its clock, which was behind the token of the first
-// holder, after that one had asked for the lock, and before the second one had it.
-func (j *judge) behind(name int, first, second fenced) bool {
-	for _, a := range j.byClock[name] {
-		if first.look <= a.at && a.at <= second.from && uint64(a.shows) < first.fence {
+// clockWasBehind reports whether the clock of a node explains why the second fencing token is not greater than the
+// first one. This is the case if a node derived a token from its clock while the clock was behind the first token. The
+// node must have issued this token after the first client had asked for the lock, and before the second client had
+// acquired it.
+func (j *judge) clockWasBehind(lock int, first, second fencedLock) bool {
+	for _, a := range j.clockTokens[lock] {
+		if first.asked <= a.at && a.at <= second.acquired && uint64(a.clock) < first.fence {
 			j.clocksBehind++
 			return true
 		}
@@ -76,35 +80,35 @@ func (j *judge) behind(name int, first, second fenced) bool {
 	return false
 }
 
-// rise checks that fences rise from holder to holder. Who was granted the lock before another
-// began to ask for it has a lower fence, whatever the nodes have lost in between; and also who
-// was granted it before another was, unless nodes let in both. That a node's clock is not behind
-// is assumed.
-func (j *judge) rise() {
-	for name := range j.fences {
-		byFrom := slices.Clone(j.fences[name])
-		slices.SortStableFunc(byFrom, func(a, b fenced) int { return cmp.Compare(a.from, b.from) })
-		for i, second := range byFrom {
-			for _, first := range byFrom[:i] {
-				if first.fence < second.fence || first.from > second.look && j.mixedUp(first, second) || j.behind(name, first, second) {
+// checkFences checks that each holder of a lock has a greater fencing token than all earlier holders. If a client asks
+// for a lock after another client has acquired it, the second token must be greater even if nodes have lost data. If
+// both clients ask at the same time, lost data are an excuse: see keysUnreliable. A clock that is behind is always an
+// excuse, because fencing tokens are only guaranteed to rise if the clocks are correct.
+func (j *judge) checkFences() {
+	for lock := range j.fences {
+		byTime := slices.Clone(j.fences[lock])
+		slices.SortStableFunc(byTime, func(a, b fencedLock) int { return cmp.Compare(a.acquired, b.acquired) })
+		for i, second := range byTime {
+			for _, first := range byTime[:i] {
+				if first.fence < second.fence || first.acquired > second.asked && j.keysUnreliable(first, second) || j.clockWasBehind(lock, first, second) {
 					continue
 				}
-				j.violated(ruleFence, "%s had %q as %s with the fence %d from %v, and then %s as %s with %d from %v (asked for at %v)",
-					first.client, lockNames[name], first.value, first.fence, first.from, second.client, second.value, second.fence, second.from, second.look)
+				j.report(ruleFence, "%s acquired %q as %s with the fencing token %d at %v, and then %s as %s with %d at %v (requested at %v)",
+					first.client, lockNames[lock], first.value, first.fence, first.acquired, second.client, second.value, second.fence, second.acquired, second.asked)
 			}
 		}
 	}
 }
 
-// mixedUp reports whether a node has lost a key of one of two, or kept it for another time than
-// it should have, while they were after the lock.
-func (j *judge) mixedUp(first, second fenced) bool {
+// keysUnreliable reports whether a node had lost a key of one of the two clients before the second client acquired the
+// lock. It also returns true if a key may have expired too early or too late, or if a fault may have restored it.
+func (j *judge) keysUnreliable(first, second fencedLock) bool {
 	for i, s := range j.world.servers {
-		if s.spec.wild || j.world.s.revives(i, second.from) {
+		if s.spec.wrongRate || j.world.s.mayRestoreKeys(i, second.acquired) {
 			return true
 		}
-		for _, set := range s.sets {
-			if set.value == "" && set.lost != "" && (set.lost == first.value || set.lost == second.value) && set.at <= second.from {
+		for _, change := range s.changes {
+			if change.value == "" && change.lost != "" && (change.lost == first.value || change.lost == second.value) && change.at <= second.acquired {
 				return true
 			}
 		}

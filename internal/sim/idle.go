@@ -10,84 +10,85 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A stretch in which a node has another owner's key, to its beginning or end.
+// An edge is the beginning or the end of a period in which a lock is taken on a node.
 type edge struct {
 	at    time.Duration
 	node  int
 	taken bool
 }
 
-// waited checks that the lock was not free for long while a Lock waited for it.
-func (j *judge) waited(m *mutex, call history.Call) {
+// checkIdle checks that the lock was not free for long while a call of Lock waited for it.
+func (j *judge) checkIdle(m *mutex, call history.Call) {
 	c := m.client
-	bound := j.lieIdle(c)
-	if call.Op != history.Lock || c.spec.tries == 1 || call.End-call.Start <= bound || j.world.s.hurried(c.id) || c.spec.dawdles > 0 {
+	bound := j.maxIdle(c)
+	if call.Op != history.Lock || c.spec.tries == 1 || call.End-call.Start <= bound || j.world.s.hasShortTimeout(c.id) || c.spec.hookPause > 0 {
 		return
 	}
-	from, to := j.free(m, call, quorum.First(len(j.world.servers)))
+	from, to := j.longestFree(m, call, quorum.First(len(j.world.servers)))
 	if to-from <= bound {
 		return
 	}
-	if len(j.world.s.faults) > 0 { // those that were free had to be well, and not others
-		if from, to = j.free(m, call, j.well(c, from, to)); to-from <= bound {
+	if len(j.world.s.faults) > 0 { // only nodes that were healthy during this time count
+		if from, to = j.longestFree(m, call, j.healthy(c, from, to)); to-from <= bound {
 			return
 		}
 	}
-	j.violated(ruleIdle, "%s's Lock waited from %v to %v, and the lock was free from %v to %v", call.Client, call.Start, call.End, from, to)
+	j.report(ruleIdle, "%s's Lock waited from %v to %v, although the lock was free from %v to %v", call.Client, call.Start, call.End, from, to)
 }
 
-// lieIdle returns for how long a lock may lie idle beside who waits for it. As long as all
-// messages arrive, or none, that is one delay between two tries, or what it takes to agree who
-// of several gets it. If some are lost, or waiters, those behind them find that out.
-func (j *judge) lieIdle(c *client) time.Duration {
+// maxIdle returns how long a lock may stay free while a client waits for it. Usually, this is the longest delay between
+// two tries, plus the time that several clients need to resolve a split vote. The limit is longer if some notifications
+// are lost, or if waiting clients hang or are killed. In these cases, the next clients in the queue must first notice
+// the problem.
+func (j *judge) maxIdle(c *client) time.Duration {
 	s := j.world.s
 	delay, waiters := time.Duration(0), 0
 	for i := range s.clients {
 		delay = max(delay, s.clients[i].longestDelay())
 		waiters += len(s.clients[i].workers)
 	}
-	bound := delay + s.agreement() + 50*time.Millisecond + slack
+	bound := delay + s.splitVoteTime() + 50*time.Millisecond + slack
 	hang := time.Duration(waiters) * (2*time.Second + pool.Reservation)
 	for i := range s.clients {
-		if s.clients[i].expiry < c.spec.expiry { // by when it will have looked at a key that is here for less long
+		if s.clients[i].expiry < c.spec.expiry { // the client may wait for its own expiry before it asks again
 			bound += c.spec.expiry
 			break
 		}
 	}
 	for i := range s.faults {
 		f := &s.faults[i]
-		if f.kind == deafen || f.kind == mute && f.chance == 1 && f.at == 0 {
+		if f.kind == refuseSubscriptions || f.kind == loseNotifications && f.chance == 1 && f.at == 0 {
 			continue
 		}
-		return bound + hang + s.nodeTimeout(c.id) // a node that does not answer may be the one that decides
+		return bound + hang + s.nodeTimeout(c.id) // the decision may depend on a node that does not answer
 	}
-	if s.dawdles() {
+	if s.hasHookPause() {
 		return bound + hang
 	}
 	return bound
 }
 
-// agreement returns the longest time that several clients need to resolve a split vote in a world without faults.
-func (s *scenario) agreement() time.Duration {
+// splitVoteTime returns the longest time that several clients need to resolve a split vote in a world without faults.
+func (s *scenario) splitVoteTime() time.Duration {
 	longest := time.Duration(0)
 	for i := range s.clients {
-		longest = max(longest, 50*s.roundTrip(i))
+		longest = max(longest, 50*s.maxRoundTrip(i))
 	}
 	return longest
 }
 
-// free returns the longest time in a call in which m could have had a quorum of the given nodes: they
-// had no owner, and were kept for none, but what m has tried to become.
-func (j *judge) free(m *mutex, call history.Call, among quorum.Set) (since, until time.Duration) {
+// longestFree returns the longest period during a call in which the lock was free on a quorum of the given nodes. Keys
+// that the call itself has set do not count.
+func (j *judge) longestFree(m *mutex, call history.Call, among quorum.Set) (since, until time.Duration) {
 	from, to := call.Start, call.End
 	var edges []edge
 	for i, s := range j.world.servers {
 		for k, p := range s.past {
-			key := p.keys[m.name]
-			if t := j.tries[key.value]; key.value == "" || t != nil && t.mutex == m && t.begun >= call.Start && (t.until == 0 || t.value == call.Value) {
+			key := p.keys[m.lock]
+			if t := j.tries[key.value]; key.value == "" || t != nil && t.mutex == m && t.started >= call.Start && (t.until == 0 || t.value == call.Value) {
 				continue
 			}
-			end := s.trueTime(key.when + 1)
+			end := s.trueTime(key.expires + 1)
 			if k+1 < len(s.past) {
 				end = min(end, s.past[k+1].at)
 			}
@@ -100,13 +101,13 @@ func (j *judge) free(m *mutex, call history.Call, among quorum.Set) (since, unti
 	start := from
 	for _, e := range edges {
 		at := min(max(e.at, from), to)
-		var rest quorum.Set
+		var free quorum.Set
 		for i, n := range taken {
 			if n == 0 && among.Has(i) {
-				rest = rest.With(i)
+				free = free.With(i)
 			}
 		}
-		if !m.rule().won(rest) {
+		if !m.rule().won(free) {
 			start = at
 		} else if at-start > until-since {
 			since, until = start, at

@@ -11,291 +11,294 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A judge watches a world, and knows the rules: see rules.go for what they are. Its
-// methods are called with the world's mu held, unless they say otherwise.
+// A judge checks the rules in rules.go while a world plays its scenario. Callers of its methods must hold the world's
+// mu, unless the comment of the method says otherwise.
 type judge struct {
 	world      *world
 	calls      []history.Call
-	tries      map[string]*try // by value
-	died       map[string]time.Duration
+	tries      map[string]*try // by the value of the key
+	killedAt   map[string]time.Duration
 	violations []string
 
-	gaveUp []vain
-	ended  []time.Duration // when calls of Lock have failed because their context had ended
+	gaveUp          []failedLock
+	contextFailures []time.Duration // the end times of failed Lock calls with a deadline or a cancelled context
 
-	functions []*function
-	retained  []history.Hold  // the times for which locks must at least be retained
-	fences    [names][]fenced // in the order in which they were granted
-	byClock   [names][]byClock
+	functions   []*function
+	retained    []history.Hold         // the periods in which the nodes must retain locks
+	fences      [numLocks][]fencedLock // in the order in which they were granted
+	clockTokens [numLocks][]clockToken
 
 	granted, extended, failed int
-	mostAsked                 int
-	lost, quarantined         int
-	pardons                   int // of two holders
-	clocksBehind              int // of fences that did not rise
+	mostPending               int
+	lostLocks, quarantined    int
+	excusedOverlaps           int // how often faults excused two simultaneous holders
+	clocksBehind              int // how often a fencing token did not rise because a clock was behind
 }
 
-// A vain call of Lock failed after many tries, or did not wait.
-type vain struct {
+// A failedLock is a failed call of Lock that had made many tries, or that used the option WithNoWait.
+type failedLock struct {
 	history.Call
 	noWait bool
 }
 
-// A try is an attempt to acquire a lock, and the lock if that has won.
+// A try is an attempt to acquire a lock. If the attempt succeeds, the try also describes the acquired lock.
 type try struct {
-	mutex    *mutex
-	value    string
-	begun    time.Duration
-	over     time.Duration // since when its key may not be there any more; never before it failed, or Unlock returned
-	until    time.Duration // until when its owner believes in it
-	answers  []said
-	looks    []look // in their order
-	unlocked bool
-	meddled  bool      // another worker than its owner has called Unlock
-	function *function // that Do runs, if it does
+	mutex           *mutex
+	value           string
+	started         time.Duration
+	ended           time.Duration // when the attempt failed or the lock was released, or never
+	until           time.Duration // when the lock expires according to the client; 0 if it was not acquired
+	answers         []answer
+	rounds          []round // in the order in which they began
+	unlocked        bool
+	unlockedByOther bool      // a worker other than the owner has called Unlock
+	function        *function // the function that runs while the lock is held; nil if there is none
 }
 
-// A look is one round in which the nodes are asked for the lock.
-type look struct {
-	key   time.Duration // tells it from others: for how long its client had waited
+// A round is a set of requests in which a client asks each node for the lock once.
+type round struct {
+	key   time.Duration // how long the client had waited before the round; noQueueKey without wait queues
 	start time.Duration
 }
 
-// plain is the key of a look that does not wait.
-const plain = time.Duration(-1)
+// noQueueKey is the key of a round that does not use wait queues.
+const noQueueKey = time.Duration(-1)
 
-// lookOf returns the key of the look that a request belongs to.
-func lookOf(req pool.Request) time.Duration {
+// roundOf returns the key of the round that a request belongs to.
+func roundOf(req pool.Request) time.Duration {
 	if req.Op == pool.Acquire && req.Wait {
 		return req.Waited
 	}
-	return plain
+	return noQueueKey
 }
 
-// manyTries is how many tries ought to be enough for one of those who contend.
+// manyTries is the number of tries after which one of several competing clients should have acquired the lock.
 const manyTries = 6
 
 const never = time.Duration(1<<63 - 1)
 
-// said is an answer that has reached a client.
-type said struct {
+// An answer is the answer of a node to a request of a client.
+type answer struct {
 	node      int
 	op        pool.Op
-	look      time.Duration // its key
+	round     time.Duration // the key of the round to which the request belongs
 	asked, at time.Duration
 	yes, no   bool
 	fence     uint64
 }
 
 func newJudge(w *world) *judge {
-	return &judge{world: w, tries: make(map[string]*try), died: make(map[string]time.Duration)}
+	return &judge{world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration)}
 }
 
-// violated enters a violation: what rule was broken, and how.
-func (j *judge) violated(rule, format string, args ...any) {
+// report records a violation of a rule. The format and its arguments describe the violation.
+func (j *judge) report(rule, format string, args ...any) {
 	text := rule + ": " + legible(fmt.Sprintf(format, args...))
 	j.violations = append(j.violations, text)
 	if j.world.log != nil {
-		j.world.note(j.world.now(), "faults", "VIOLATION %s", text)
+		j.world.logEvent(j.world.now(), "faults", "VIOLATION %s", text)
 	}
 }
 
-// violate is violated for who does not hold the world's mu.
-func (j *judge) violate(rule, format string, args ...any) {
+// lockAndReport is like report, for callers that do not hold the world's mu.
+func (j *judge) lockAndReport(rule, format string, args ...any) {
 	j.world.mu.Lock()
 	defer j.world.mu.Unlock()
-	j.violated(rule, format, args...)
+	j.report(rule, format, args...)
 }
 
-// dies is when a client ends.
-func (j *judge) dies(c *client, now time.Duration) { j.died[c.name] = now }
+// clientKilled records that a client was killed.
+func (j *judge) clientKilled(c *client, now time.Duration) { j.killedAt[c.name] = now }
 
-// unheard is when a call has returned to a client that has ended. That it had called
-// Unlock ends a lock all the same.
-func (j *judge) unheard(call history.Call) {
+// resultLost records a call whose result the client did not receive, for example because the client was killed. If the
+// call was an Unlock, the lock counts as released.
+func (j *judge) resultLost(call history.Call) {
 	if call.Op == history.Unlock {
 		call.OK = false
 		j.calls = append(j.calls, call)
 	}
 }
 
-// tryBegins is when a value is made.
-func (j *judge) tryBegins(m *mutex, value string, now time.Duration) {
-	if t := m.try; t != nil && !m.client.spec.shared { // else it may be the other worker's
-		if j.tryFailed(t, now) && len(t.looks) > 0 && !m.isClosed() {
-			j.couldHaveLocked(t, t.lastLook().start, now)
+// tryStarted records that a client has begun a new try. Each try begins when the client generates a new value for the
+// key.
+func (j *judge) tryStarted(m *mutex, value string, now time.Duration) {
+	if t := m.try; t != nil && !m.client.spec.shared { // the latest try of a shared Mutex may belong to another worker
+		if j.tryFailed(t, now) && len(t.rounds) > 0 && !m.isClosed() {
+			j.checkFailedRound(t, t.lastRound().start, now)
 		}
 	}
-	if m.since == 0 {
-		m.since = now
+	if m.firstTry == 0 {
+		m.firstTry = now
 	}
-	m.try = &try{mutex: m, value: value, begun: now, over: never}
+	m.try = &try{mutex: m, value: value, started: now, ended: never}
 	j.tries[value] = m.try
 }
 
-// tryFailed is when a try is known to have failed. It reports whether that is news.
+// tryFailed marks a try as failed. It returns false if the try had already failed or succeeded.
 func (j *judge) tryFailed(t *try, now time.Duration) bool {
-	if t.until != 0 || t.over != never {
+	if t.until != 0 || t.ended != never {
 		return false
 	}
-	t.over = now
+	t.ended = now
 	return true
 }
 
-// asks is when a request is put to a node.
-func (j *judge) asks(l *link, req pool.Request, key, now time.Duration) {
-	j.flat(l)
+// requestSent records and checks a request that a client sends to a node.
+func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
+	j.checkPendingRequests(l)
 	t := j.tries[req.Value]
 	if t != nil && req.RetainAs != "" {
-		j.mayRetain(t)
+		j.checkRetainRequest(t)
 	}
 	if t != nil && req.Op == pool.Extend {
-		j.mayRenew(t, now)
+		j.checkExtendRequest(t, now)
 	}
-	if t == nil || req.Op != pool.Acquire || t.until != 0 || t.over != never { // those that give a node the key again are no looks
+	// Extend can send an Acquire request to restore a lost key. Such a request does not begin a round.
+	if t == nil || req.Op != pool.Acquire || t.until != 0 || t.ended != never {
 		return
 	}
-	for _, seen := range t.looks {
-		if seen.key == key {
+	for _, r := range t.rounds {
+		if r.key == key {
 			return
 		}
 	}
-	last := t.lastLook()
-	t.looks = append(t.looks, look{key, now})
-	if key < last.key { // it had to wait for an answer at this node
+	last := t.lastRound()
+	t.rounds = append(t.rounds, round{key, now})
+	if key < last.key { // this request of an earlier round was delayed
 		return
 	}
-	if len(t.looks) > 1 {
-		j.couldHaveLocked(t, last.start, now)
+	if len(t.rounds) > 1 {
+		j.checkFailedRound(t, last.start, now)
 	}
 	c := l.client
-	if now == c.told && c.looked == now {
-		j.violated(ruleOne, "%s was told of a lock at %v, and two look", c.name, now)
+	if now == c.notifiedAt && c.lastRound == now {
+		j.report(ruleWakeups, "%s was notified at %v, and two goroutines asked for the lock", c.name, now)
 	}
-	c.looked = now
+	c.lastRound = now
 }
 
-// answered is when a request has been answered, or given up.
-func (j *judge) answered(l *link, req pool.Request, look, asked, now time.Duration, a pool.Answer, err error) {
+// requestDone records and checks the outcome of a request.
+func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Duration, a pool.Answer, err error) {
 	if errors.Is(err, pool.ErrQuarantined) {
 		j.quarantined++
-		if by := j.world.servers[l.node].votesBy(l.client.spec.guard); asked >= by {
-			j.violated(ruleGuard, "node %d does not vote for %s at %v, and should since %v: %v", l.node, l.client.name, now, by, err)
+		if due := j.world.servers[l.node].grantsFrom(l.client.spec.guard); asked >= due {
+			j.report(ruleGuard, "node %d refused a lock to %s at %v, although the restart guard had ended by %v: %v", l.node, l.client.name, now, due, err)
 		}
 	}
 	if req.Op == pool.Extend && a.State == pool.Yes && err == nil {
-		j.extendedThere(l, req, asked, now)
+		j.checkExtended(l, req, asked, now)
 	}
 	if t := j.tries[req.Value]; t != nil {
-		// A release that was sent twice, of which the first may have done it.
+		// If a release was sent twice, the first one may have deleted the key.
 		yes := a.State == pool.Yes || req.Op == pool.Release && a.State != pool.Yes && a.Resent
-		t.answers = append(t.answers, said{l.node, req.Op, look, asked, now, err == nil && yes, err == nil && !yes, a.Fence})
+		t.answers = append(t.answers, answer{l.node, req.Op, round, asked, now, err == nil && yes, err == nil && !yes, a.Fence})
 		if t.function != nil && req.Op == pool.Extend && err == nil && !yes {
-			j.denied(t.function, asked, now)
+			j.keyMissing(t.function, asked, now)
 		}
 	}
 }
 
-// believes reports whether the owner of a lock believes in it now. The caller does
-// not hold the world's mu.
-func (j *judge) believes(value string) bool {
+// considersHeld reports whether a client still considers itself the holder of the lock with the given value. The caller
+// must not hold the world's mu.
+func (j *judge) considersHeld(value string) bool {
 	j.world.mu.Lock()
 	defer j.world.mu.Unlock()
 	t := j.tries[value]
-	return t.holdsOn() || !t.unlocked && j.world.now() < t.until
+	return t.hasActiveFunction() || !t.unlocked && j.world.now() < t.until
 }
 
-// holds reports whether a client holds a lock.
-func (j *judge) holds(c *client, now time.Duration) bool {
+// holdsLock reports whether a client holds any lock.
+func (j *judge) holdsLock(c *client, now time.Duration) bool {
 	for _, t := range j.tries {
-		if t.mutex.client == c && (t.holdsOn() || !t.unlocked && now < t.until) {
+		if t.mutex.client == c && (t.hasActiveFunction() || !t.unlocked && now < t.until) {
 			return true
 		}
 	}
 	return false
 }
 
-// returned is when a call has returned.
-func (j *judge) returned(ctx context.Context, m *mutex, call history.Call) {
+// callReturned records and checks a call that has returned.
+func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	t := j.tries[call.Value]
-	if call.Value == "" && !m.client.spec.shared && m.try != nil && m.try.begun >= call.Start {
+	if call.Value == "" && !m.client.spec.shared && m.try != nil && m.try.started >= call.Start {
 		t = m.try
 	}
-	if call.Op == history.Lock && !call.OK && ctx.Err() == nil && !m.isClosed() && m.client.tried(call.End-call.Start) {
-		j.gaveUp = append(j.gaveUp, vain{call, m.client.spec.noWait})
+	if call.Op == history.Lock && !call.OK && ctx.Err() == nil && !m.isClosed() && m.client.triedLongEnough(call.End-call.Start) {
+		j.gaveUp = append(j.gaveUp, failedLock{call, m.client.spec.noWait})
 	}
-	if _, ends := j.ends(ctx); ends && call.Op == history.Lock && !call.OK {
-		j.ended = append(j.ended, call.End)
+	if _, cancellable := j.contextEnd(ctx); cancellable && call.Op == history.Lock && !call.OK {
+		j.contextFailures = append(j.contextFailures, call.End)
 	}
 	j.calls = append(j.calls, call)
-	j.bounded(ctx, m, call)
+	j.checkDuration(ctx, m, call)
 	if !m.isClosed() {
-		j.waited(m, call)
-	} else if call.Op == history.Lock && call.OK && call.Start > m.client.closed[m.epoch] {
-		j.violated(ruleDo, "%s has got a lock at %v, and its Locker was closed at %v", call.Client, call.End, m.client.closed[m.epoch])
+		j.checkIdle(m, call)
+	} else if call.Op == history.Lock && call.OK && call.Start > m.client.closedAt[m.epoch] {
+		j.report(ruleResult, "%s acquired a lock at %v, although its Locker was closed at %v", call.Client, call.End, m.client.closedAt[m.epoch])
 	}
 	if !call.OK {
 		j.failed++
 	}
 	if t == nil {
-		return // a Lock that failed before it tried, or it is not known which try was its last
+		return // Lock failed before its first try, or the judge cannot determine the last try
 	}
-	j.couldHaveDone(ctx, t, call)
+	j.checkCallSucceeded(ctx, t, call)
 	switch call.Op {
 	case history.Lock:
 		if call.OK {
 			j.granted++
 			t.until = call.Until
-			j.fence(m, call, t.lastLook().start)
+			j.recordFence(m, call, t.lastRound().start)
 		} else {
 			j.tryFailed(t, call.End)
-			last := t.lastLook()
-			if ended, ok := j.ends(ctx); m.isClosed() {
-				break // which may have ended it
-			} else if !ok || ended > last.start+m.client.quick() {
-				j.couldHaveLocked(t, last.start, call.End)
+			last := t.lastRound()
+			if ended, ok := j.contextEnd(ctx); m.isClosed() {
+				break // Close may have ended the try
+			} else if !ok || ended > last.start+m.client.maxResponseTime() {
+				j.checkFailedRound(t, last.start, call.End)
 			}
 		}
 	case history.Extend:
 		if call.OK {
 			j.extended++
-			if t.until <= call.End && t.function == nil { // else Do may have extended it meanwhile
-				j.violated(ruleUntil, "%s's Extend of %s succeeded, and Until had passed at %v", call.Client, call.Value, t.until)
+			if t.until <= call.End && t.function == nil { // Do extends the lock of its function in the background
+				j.report(ruleValidity, "%s's Extend of %s succeeded, although the lock had expired at %v", call.Client, call.Value, t.until)
 			}
 			t.until = call.Until
 		}
 	case history.Unlock:
 		t.unlocked = true
-		t.over = min(t.over, call.End)
+		t.ended = min(t.ended, call.End)
 	}
-	j.counted(ctx, t, call)
+	j.checkVotes(ctx, t, call)
 }
 
-// lastLook returns the last look of a try, or when it began if there was none.
-func (t *try) lastLook() look {
-	last := look{plain, t.begun}
-	for i, l := range t.looks {
-		if i == 0 || l.key > last.key {
-			last = l
+// lastRound returns the latest round of a try. If the try has no rounds yet, lastRound returns a round that began with
+// the try.
+func (t *try) lastRound() round {
+	last := round{noQueueKey, t.started}
+	for i, r := range t.rounds {
+		if i == 0 || r.key > last.key {
+			last = r
 		}
 	}
 	return last
 }
 
-// tried reports whether a client whose Lock took so long has tried often enough for one of
-// those who contend to get the lock.
-func (c *client) tried(elapsed time.Duration) bool {
-	if c.spec.noWait { // it tries again after a split vote
-		return !c.world.s.hurried(c.id)
+// triedLongEnough reports whether a failed call of Lock had made many tries. After so many tries, one of the competing
+// clients should have acquired the lock. The argument elapsed is how long the call took.
+func (c *client) triedLongEnough(elapsed time.Duration) bool {
+	if c.spec.noWait { // even with WithNoWait, Lock tries again after a split vote
+		return !c.world.s.hasShortTimeout(c.id)
 	}
-	return c.spec.delay == 0 && c.spec.tries >= manyTries && elapsed >= (manyTries-1)*50*time.Millisecond && !c.world.s.hurried(c.id)
+	return c.spec.delay == 0 && c.spec.tries >= manyTries && elapsed >= (manyTries-1)*50*time.Millisecond && !c.world.s.hasShortTimeout(c.id)
 }
 
-// rule returns by which the nodes decide for a mutex.
+// rule returns the quorum rule for the configuration that m uses.
 func (m *mutex) rule() naive {
 	s := m.client.world.s
 	switch {
-	case !s.rolls || m.epoch == 0:
+	case !s.reconfigures || m.epoch == 0:
 		return naive{s.old}
 	case m.epoch == 2:
 		return naive{s.new}
@@ -303,39 +306,39 @@ func (m *mutex) rule() naive {
 	return naive{s.old, s.new}
 }
 
-// naive is a second implementation of the quorum's rules, as plain as can be: yes has
-// to be said by more than half of each set.
+// naive is a second, very simple implementation of the quorum rules. In each set of nodes, more than half of the nodes
+// must vote for the client.
 type naive []quorum.Set
 
 func (n naive) won(yes quorum.Set) bool {
 	for _, set := range n {
-		said := 0
+		votes := 0
 		for _, node := range set.Nodes() {
 			if yes.Has(node) {
-				said++
+				votes++
 			}
 		}
-		if 2*said <= set.Len() {
+		if 2*votes <= set.Len() {
 			return false
 		}
 	}
 	return true
 }
 
-// sum judges the whole, when it is over.
-func (j *judge) sum() {
+// checkCalls checks the rules that depend on all calls of the scenario. It must be called at the end.
+func (j *judge) checkCalls() {
 	w := j.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	holds := history.Holds(j.calls)
 	for i := range holds {
-		if at, died := j.died[holds[i].Client]; died {
+		if at, killed := j.killedAt[holds[i].Client]; killed {
 			holds[i].To = max(holds[i].From, min(holds[i].To, at))
 		}
 	}
 	holds = append(holds, j.retained...)
-	j.exclusion(holds)
-	j.inTime(holds)
-	j.rise()
-	j.progress(holds)
+	j.checkExclusion(holds)
+	j.checkCancelledBeforeNextHolder(holds)
+	j.checkFences()
+	j.checkProgress(holds)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// The judge's rule agrees with package quorum's, whoever votes and who does not.
+// For all combinations of votes, the judge and package quorum agree on whether the votes are a quorum.
 func TestNaiveQuorum(t *testing.T) {
 	const nodes = 5
 	all := quorum.First(nodes)
@@ -26,7 +26,8 @@ func TestNaiveQuorum(t *testing.T) {
 	}
 }
 
-// In this scenario a node's yes comes right after the node timeout: the client rightly goes on without it.
+// In this scenario, a node grants the lock right after the node timeout. The client does not count this vote, and the
+// judge must accept that.
 func TestAnswerRightAfterTheNodeTimeout(t *testing.T) {
 	if o := play(t, generate(110430), nil); len(o.violations) > 0 {
 		t.Error(o.violations)

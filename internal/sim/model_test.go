@@ -17,25 +17,26 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// If an assumption does not hold, the real code breaks its promises in the same way as the model.
+// If an assumption does not hold, the real code breaks the same promise as the model.
 func TestAssumptionsOfTheModel(t *testing.T) {
 	for _, sc := range model.Selected(model.Assumptions) {
 		t.Run(sc.Name, func(t *testing.T) {
-			if broken := playWay(t, &sc); broken != sc.Broken {
+			if broken := playEvents(t, &sc); broken != sc.Broken {
 				t.Errorf("got %q, want %q", broken, sc.Broken)
 			}
 		})
 	}
 }
 
-// The real code has none of the errors that the model can have.
+// The model finds a broken promise for each deliberate error in model.Errors. The real code does not have these errors,
+// so it keeps all promises when the same events happen.
 func TestErrorsOfTheModel(t *testing.T) {
 	for _, sc := range model.Selected(model.Errors) {
-		if sc.GivesBack {
-			continue // a client does that only if other clients wait, too: see TestRevivedKeyIsNoVote
+		if sc.ReleasesWhileWaiting {
+			continue // a client releases nodes only while several clients wait: see TestRevivedKeyIsNotAVote
 		}
 		t.Run(sc.Name, func(t *testing.T) {
-			if broken := playWay(t, &sc); broken != "" {
+			if broken := playEvents(t, &sc); broken != "" {
 				t.Error(broken)
 			}
 		})
@@ -43,20 +44,21 @@ func TestErrorsOfTheModel(t *testing.T) {
 }
 
 const (
-	wayExpiry  = 10 * time.Second
-	wayTick    = wayExpiry/2 + 10*time.Millisecond // so that a key has expired after two ticks
-	wayMinHold = 3 * wayTick
+	modelExpiry  = 10 * time.Second
+	modelTick    = modelExpiry/2 + 10*time.Millisecond // more than half, so that a key has expired after two ticks
+	modelMinHold = 3 * modelTick
 )
 
-// playWay lets the events that the model has found happen to the real code, in virtual time. It returns the promise that is broken then.
-func playWay(t *testing.T, sc *model.Scenario) (broken string) {
-	way := sc.Search().Way
+// playEvents searches the model for events that break a promise. It plays these events with the real code, in virtual
+// time. It returns the promise that the real code breaks, or an empty string.
+func playEvents(t *testing.T, sc *model.Scenario) (broken string) {
+	events := sc.Search().Events
 	synctest.Test(t, func(t *testing.T) {
-		s := newStage(sc.World)
-		for i, e := range way {
-			play := plays[e.Rule]
+		s := newModelReplay(sc.World)
+		for i, e := range events {
+			play := eventFunctions[e.Rule]
 			if play == nil {
-				t.Fatalf("the test does not know what to do when %s", e)
+				t.Fatalf("eventFunctions has no function for this event: %s", e)
 			}
 			play(s, e)
 			time.Sleep(10 * time.Microsecond) // so that a later fencing token is greater
@@ -70,84 +72,85 @@ func playWay(t *testing.T, sc *model.Scenario) (broken string) {
 	return broken
 }
 
-// A stage is a world of the model with real clients. It delivers a message only if the model says so.
-type stage struct {
+// A modelReplay plays the events of a model with clients that run the real code. It delivers most commands only when
+// the model has an event for them.
+type modelReplay struct {
 	model.World
 	start   time.Time
-	clients []*actor
-	fence   uint64   // the greatest of a holder so far
-	broken  string   // the promise that is broken
-	replies []string // to the letters of the latest event
+	clients []*modelClient
+	fence   uint64   // the greatest fencing token of all holders so far
+	broken  string   // the promise that is broken, or empty
+	replies []string // the replies to the commands of the latest event
 
-	mu      sync.Mutex // guards the rest
-	servers []*server
-	letters []*letter
-	over    bool // every message is delivered at once
+	mu        sync.Mutex // guards the fields below
+	servers   []*server
+	commands  []*command
+	immediate bool // every command is delivered at once
 }
 
-// An actor is a client on a stage.
-type actor struct {
+// A modelClient is a client that runs the real code in a modelReplay.
+type modelClient struct {
 	machine.Real
-	slow     atomic.Int64 // by how many nanoseconds its clocks are behind
-	locker   *redlatch.Locker
-	cancel   context.CancelFunc
-	held     *redlatch.Held // nil until it has the lock
-	acquired time.Time
-	released bool
-	retained time.Time // until when the lock is retained
+	clocksBehind atomic.Int64 // by how many nanoseconds the client's clocks are behind
+	locker       *redlatch.Locker
+	cancel       context.CancelFunc
+	held         *redlatch.Held // nil until the client has acquired the lock
+	acquired     time.Time
+	released     bool
+	retained     time.Time // when the retained lock expires
 }
 
-// A letter is a command that a client has sent, and that its node has not received.
-type letter struct {
+// A command is a command that a client has sent, but that its node has not received yet.
+type command struct {
 	client, node int
 	args         []any
-	reply        chan result
+	result       chan result
 }
 
-// A mailbox is a client's connection to a node.
-type mailbox struct {
-	*stage
+// A connection sends the commands of a client to a node.
+type connection struct {
+	*modelReplay
 	client, node int
 }
 
-func newStage(w model.World) *stage {
-	s := &stage{World: w, start: time.Now()}
+func newModelReplay(w model.World) *modelReplay {
+	s := &modelReplay{World: w, start: time.Now()}
 	for i := range 3 {
-		spec := nodeSpec{rate: 1, shows: 2 * time.Hour, age: time.Hour}
+		spec := nodeSpec{rate: 1, clock: 2 * time.Hour, guardAge: time.Hour}
 		if w.MovesFast && i > 0 {
-			spec.shows += time.Minute
+			spec.clock += time.Minute
 		}
 		n := &server{
-			spec: spec, gone: func(key, time.Duration) {}, byClock: func(int, byClock) {},
-			listeners: func(string) int { return 0 }, publish: func(string, string, time.Duration) int { return 0 },
+			spec: spec, keyGone: func(key, time.Duration) {}, tokenByClock: func(int, clockToken) {},
+			subscribers: func(string) int { return 0 }, publish: func(string, string, time.Duration) int { return 0 },
 		}
-		n.begin()
-		for script := range n.life.scripts {
-			n.life.scripts[script] = true
+		n.firstStart()
+		for script := range n.incarnation.scripts {
+			n.incarnation.scripts[script] = true
 		}
 		s.servers = append(s.servers, n)
 	}
 	for range w.Clients {
-		s.clients = append(s.clients, new(actor))
+		s.clients = append(s.clients, new(modelClient))
 	}
 	return s
 }
 
-func (s *stage) now() time.Duration { return time.Since(s.start) }
+func (s *modelReplay) now() time.Duration { return time.Since(s.start) }
 
 // Now implements [machine.Machine].
-func (a *actor) Now() time.Time { return time.Now().Add(-time.Duration(a.slow.Load())) }
+func (c *modelClient) Now() time.Time { return time.Now().Add(-time.Duration(c.clocksBehind.Load())) }
 
 // Left implements [machine.Machine].
-func (a *actor) Left(t time.Time) time.Duration { return t.Sub(a.Now()) }
+func (c *modelClient) Left(t time.Time) time.Duration { return t.Sub(c.Now()) }
 
 // Do implements [pool.Commander].
-func (m *mailbox) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
-	l := &letter{m.client, m.node, args, make(chan result, 1)}
+func (m *connection) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
+	c := &command{m.client, m.node, args, make(chan result, 1)}
 	m.mu.Lock()
-	m.letters = append(m.letters, l)
-	if m.over || !slices.Contains(slices.Concat(acquires, extends, retains, releases), l.script()) {
-		m.deliver(l)
+	m.commands = append(m.commands, c)
+	if m.immediate || !slices.Contains(slices.Concat(acquires, extends, retains, releases), c.script()) {
+		m.deliver(c)
 	}
 	m.mu.Unlock()
 	var late <-chan time.Time
@@ -155,7 +158,7 @@ func (m *mailbox) Do(ctx context.Context, timeout time.Duration, args ...any) (a
 		late = time.After(timeout)
 	}
 	select {
-	case r := <-l.reply:
+	case r := <-c.result:
 		return r.reply, false, r.err
 	case <-late:
 		return nil, false, pool.NoAnswer(timeout)
@@ -165,10 +168,10 @@ func (m *mailbox) Do(ctx context.Context, timeout time.Duration, args ...any) (a
 }
 
 // Idle implements [pool.Commander].
-func (m *mailbox) Idle() int { return 0 }
+func (m *connection) Idle() int { return 0 }
 
-// The scripts by which a client acquires, extends, retains and releases a lock. A script that is in none of these lists is
-// delivered at once.
+// The commands and scripts with which a client acquires, extends, retains and releases a lock. The events of the model
+// determine when a node receives them. All other scripts are delivered at once.
 var (
 	acquires = []string{"SET", "acquire", "wait", "vote+acquire", "vote+wait"}
 	extends  = []string{"extend", "raise+extend"}
@@ -176,39 +179,41 @@ var (
 	releases = []string{"release", "handover"}
 )
 
-// script returns the name of the script that the letter is to run, or its command.
-func (l *letter) script() string {
-	if script := scriptOf(l.args); script >= 0 {
+// script returns the name of the script that the command runs. If it runs no script, the result is the name of the
+// command.
+func (c *command) script() string {
+	if script := scriptOf(c.args); script >= 0 {
 		return scriptNames[script]
 	}
-	return l.args[0].(string)
+	return c.args[0].(string)
 }
 
-// deliver lets the node receive a letter, and returns the reply. The caller holds mu.
-func (s *stage) deliver(l *letter) result {
-	s.letters = slices.DeleteFunc(s.letters, func(other *letter) bool { return other == l })
-	reply, err := s.servers[l.node].do(s.now(), l.args)
-	l.answer(result{reply, err})
+// deliver runs a command on its node, and returns the reply. The caller holds mu.
+func (s *modelReplay) deliver(c *command) result {
+	s.commands = slices.DeleteFunc(s.commands, func(other *command) bool { return other == c })
+	reply, err := s.servers[c.node].do(s.now(), c.args)
+	c.reply(result{reply, err})
 	return result{reply, err}
 }
 
-// answer gives the client an answer, unless the client has one.
-func (l *letter) answer(r result) {
+// reply sends a result to the client, unless the client already has one.
+func (c *command) reply(r result) {
 	select {
-	case l.reply <- r:
+	case c.result <- r:
 	default:
 	}
 }
 
-// receive returns an event in which a node receives all letters of a client that run one of the given scripts. If there are none, the
-// client loses its connection to the node, since it may send them when its earlier letters have failed. Those can still arrive later.
-func receive(scripts []string) func(*stage, model.Event) {
-	return func(s *stage, e model.Event) {
-		for losses := 0; losses < 4 && !s.pass(e, scripts); losses++ {
+// receive returns a function that plays an event in which a node receives commands of a client. The function delivers
+// the commands that run one of the given scripts. If there are none, it closes the connection, because the client may
+// send such a command after its earlier commands have failed. The earlier commands can still arrive later.
+func receive(scripts []string) func(*modelReplay, model.Event) {
+	return func(s *modelReplay, e model.Event) {
+		for losses := 0; losses < 4 && !s.deliverAll(e, scripts); losses++ {
 			s.mu.Lock()
-			for _, l := range s.letters {
-				if l.client == e.Client && l.node == e.Node {
-					l.answer(result{err: pool.ErrClosed})
+			for _, c := range s.commands {
+				if c.client == e.Client && c.node == e.Node {
+					c.reply(result{err: pool.ErrClosed})
 				}
 			}
 			s.mu.Unlock()
@@ -217,74 +222,75 @@ func receive(scripts []string) func(*stage, model.Event) {
 	}
 }
 
-// pass delivers the letters of an event's client to its node that run one of the given scripts, and reports whether there were any.
-func (s *stage) pass(e model.Event, scripts []string) (passed bool) {
+// deliverAll delivers commands from the client of e to the node of e, if they run one of the given scripts. It reports
+// whether it has delivered any command.
+func (s *modelReplay) deliverAll(e model.Event, scripts []string) (delivered bool) {
 	for {
 		s.mu.Lock()
-		i := slices.IndexFunc(s.letters, func(l *letter) bool {
-			return l.client == e.Client && l.node == e.Node && slices.Contains(scripts, l.script())
+		i := slices.IndexFunc(s.commands, func(c *command) bool {
+			return c.client == e.Client && c.node == e.Node && slices.Contains(scripts, c.script())
 		})
 		if i >= 0 {
-			l := s.letters[i]
-			s.replies = append(s.replies, fmt.Sprintf("%s: %v", l.script(), s.deliver(l)))
+			c := s.commands[i]
+			s.replies = append(s.replies, fmt.Sprintf("%s: %v", c.script(), s.deliver(c)))
 		}
 		s.mu.Unlock()
 		if i < 0 {
-			return passed
+			return delivered
 		}
-		passed = true
-		synctest.Wait() // the client may send another one
+		delivered = true
+		synctest.Wait() // the client may send another command
 	}
 }
 
-// plays has what the real code does in each event of the model.
-var plays = map[string]func(*stage, model.Event){
-	"half of the expiry passes": func(*stage, model.Event) { time.Sleep(wayTick) },
+// eventFunctions contains a function for each event of the model. The function plays the event with the real code.
+var eventFunctions = map[string]func(*modelReplay, model.Event){
+	"half of the expiry passes": func(*modelReplay, model.Event) { time.Sleep(modelTick) },
 
-	"{client} uses {configuration}":                                     nothing, // until it asks for the lock
-	"{client} asks the nodes for the lock":                              (*stage).ask,
-	"{client} HOLDS the lock":                                           (*stage).holds,
-	"{client} asks the nodes to extend the lock":                        (*stage).extend,
-	"{client} has extended the lock":                                    nothing,
-	"{client} has done its work, and asks the nodes to retain the lock": (*stage).release,
-	"{client} has RETAINED the lock":                                    nothing,
-	"{client} unlocks":                                                  (*stage).release,
-	"{client} gives up":                                                 func(s *stage, e model.Event) { s.client(e).cancel() },
+	"{client} uses {configuration}":                                     doNothing, // see ask
+	"{client} asks the nodes for the lock":                              (*modelReplay).ask,
+	"{client} HOLDS the lock":                                           (*modelReplay).checkHolder,
+	"{client} asks the nodes to extend the lock":                        (*modelReplay).extend,
+	"{client} has extended the lock":                                    doNothing,
+	"{client} finishes its work, and asks the nodes to retain the lock": (*modelReplay).release,
+	"{client} has RETAINED the lock":                                    doNothing,
+	"{client} unlocks":                                                  (*modelReplay).release,
+	"{client} gives up":                                                 func(s *modelReplay, e model.Event) { s.client(e).cancel() },
 
-	"{node} grants the lock to {client}":                                     receive(acquires),
-	"{client} takes the fencing token of {node}, and tells it to the others": nothing, // it does so by itself
-	"{node} extends the lock of {client}":                                    receive(extends),
-	"{node} lacks the key of {client}, which sets it again":                  receive(slices.Concat(extends, acquires)),
-	"{node} retains the lock for {client}":                                   receive(retains),
-	"{node} receives the release of {client}":                                receive(releases),
-	"{node} receives the release of its key, and reserves the lock for {client}": func(s *stage, e model.Event) {
-		for i, c := range s.clients { // the event names the next holder, and not the former one
+	"{node} grants the lock to {client}":                                          receive(acquires),
+	"{client} takes the fencing token of {node}, and sends it to the other nodes": doNothing, // the client does this
+	"{node} extends the lock of {client}":                                         receive(extends),
+	"{node} lacks the key of {client}, which sets it again":                       receive(slices.Concat(extends, acquires)),
+	"{node} retains the lock for {client}":                                        receive(retains),
+	"{node} receives the release of {client}":                                     receive(releases),
+	"{node} receives the release of its key, and reserves the lock for {client}": func(s *modelReplay, e model.Event) {
+		for i, c := range s.clients { // the event contains the next holder, but not the releasing client
 			if c.released {
 				receive(releases)(s, model.Event{Client: i + 1, Node: e.Node})
 			}
 		}
 	},
 
-	"{node} restarts without its data":                           (*stage).forget,
-	"the clock of {node} is set forward by half of the expiry":   func(s *stage, e model.Event) { s.servers[e.Node].offset += wayTick },
-	"both clocks of {client} stand still for half of the expiry": func(s *stage, e model.Event) { s.client(e).slow.Add(int64(wayTick)) },
+	"{node} restarts without its data":                         (*modelReplay).restartWithoutData,
+	"the clock of {node} is set forward by half of the expiry": func(s *modelReplay, e model.Event) { s.servers[e.Node].offset += modelTick },
+	"both clocks of {client} stop for half of the expiry":      func(s *modelReplay, e model.Event) { s.client(e).clocksBehind.Add(int64(modelTick)) },
 }
 
-func nothing(*stage, model.Event) {}
+func doNothing(*modelReplay, model.Event) {}
 
-func (s *stage) client(e model.Event) *actor { return s.clients[e.Client-1] }
+func (s *modelReplay) client(e model.Event) *modelClient { return s.clients[e.Client-1] }
 
-func (s *stage) ask(e model.Event) {
+func (s *modelReplay) ask(e model.Event) {
 	c := s.client(e)
 	if c.locker != nil {
-		return // it still asks
+		return // an earlier call of Hold still asks the nodes for the lock
 	}
 	var groups [2][]pool.Pool
 	nodes := make(map[rune]pool.Pool)
 	for i, group := range e.Configuration {
 		for _, name := range group {
 			if nodes[name] == nil {
-				nodes[name] = pool.NewRedis(&mailbox{s, e.Client, int(name - 'a')})
+				nodes[name] = pool.NewRedis(&connection{s, e.Client, int(name - 'a')})
 			}
 			groups[i] = append(groups[i], nodes[name])
 		}
@@ -293,24 +299,24 @@ func (s *stage) ask(e model.Event) {
 	if groups[1] != nil {
 		c.locker = redlatch.NewJoint(groups[0], groups[1])
 	}
-	// No client's own times may be longer than its restart guard.
-	expiry, guard, retains := wayExpiry, time.Duration(s.Guards[e.Client-1])*wayTick, s.Retains
+	// The expiry and the time of WithMinHold must not be longer than the client's restart guard.
+	expiry, guard, retains := modelExpiry, time.Duration(s.Guards[e.Client-1])*modelTick, s.Retains
 	if guard > 0 {
-		expiry, retains = min(expiry, guard), retains && guard >= wayMinHold
+		expiry, retains = min(expiry, guard), retains && guard >= modelMinHold
 	}
 	options := []redlatch.Option{
 		redlatch.WithExpiry(expiry), redlatch.WithNodeTimeout(expiry), redlatch.WithRestartGuard(guard),
 		func(m *redlatch.Mutex) {
-			inside := dropin.Of(m)
-			*inside.Machine = c
-			inside.Settings.SetNXOnExtend = s.SetNXOnExtend
+			internals := dropin.Of(m)
+			*internals.Machine = c
+			internals.Settings.SetNXOnExtend = s.SetNXOnExtend
 			if s.SameValue {
-				inside.Settings.Generate = func() (string, error) { return "value", nil }
+				internals.Settings.Generate = func() (string, error) { return "value", nil }
 			}
 		},
 	}
 	if retains {
-		options = append(options, redlatch.WithMinHold(wayMinHold))
+		options = append(options, redlatch.WithMinHold(modelMinHold))
 	}
 	if s.Tokens > 0 {
 		options = append(options, redlatch.WithFence())
@@ -320,8 +326,8 @@ func (s *stage) ask(e model.Event) {
 	go func() { c.held, _ = c.locker.Hold(ctx, lockNames[0], options...) }()
 }
 
-// holds judges whether the client may have acquired the lock, if it has.
-func (s *stage) holds(e model.Event) {
+// checkHolder checks whether the client has acquired the lock, and whether this breaks a promise.
+func (s *modelReplay) checkHolder(e model.Event) {
 	c := s.client(e)
 	if c.held == nil {
 		return
@@ -329,7 +335,7 @@ func (s *stage) holds(e model.Event) {
 	for _, other := range s.clients {
 		switch {
 		case other == c || other.held == nil:
-		case !other.released && (s.Overstays || other.held.Context().Err() == nil):
+		case !other.released && (s.IgnoresUntil || other.held.Context().Err() == nil):
 			s.broken = model.TwoHolders
 		case time.Now().Before(other.retained):
 			s.broken = model.NotRetained
@@ -343,13 +349,13 @@ func (s *stage) holds(e model.Event) {
 	c.acquired = time.Now()
 }
 
-func (s *stage) extend(e model.Event) {
+func (s *modelReplay) extend(e model.Event) {
 	if held := s.client(e).held; held != nil {
 		go redlatch.FromContext(held.Context()).Extend(held.Context())
 	}
 }
 
-func (s *stage) release(e model.Event) {
+func (s *modelReplay) release(e model.Event) {
 	c := s.client(e)
 	if c.held == nil {
 		return
@@ -357,27 +363,27 @@ func (s *stage) release(e model.Event) {
 	c.released = true
 	go func() {
 		if err := c.held.Release(); err == nil && s.Retains {
-			c.retained = c.acquired.Add(wayMinHold)
+			c.retained = c.acquired.Add(modelMinHold)
 		}
 	}()
 }
 
-func (s *stage) forget(e model.Event) {
+func (s *modelReplay) restartWithoutData(e model.Event) {
 	n := s.servers[e.Node]
-	n.start(false)
-	n.lose(s.now(), snapshot{}, true)
+	n.restart(false)
+	n.loseData(s.now(), snapshot{}, true)
 	if s.ClocksDiffer {
 		n.offset -= time.Minute
 	}
-	n.young(s.now(), 1) // another client asks for a lock at once, so that the restart guard begins to count
+	n.guardTimeLeft(s.now(), 1) // a request of another client, which starts the waiting time of the restart guard
 }
 
-// end lets every client end, and every message arrive.
-func (s *stage) end() {
+// end delivers all commands, releases all locks and closes all Lockers.
+func (s *modelReplay) end() {
 	s.mu.Lock()
-	s.over = true
-	for len(s.letters) > 0 {
-		s.deliver(s.letters[0])
+	s.immediate = true
+	for len(s.commands) > 0 {
+		s.deliver(s.commands[0])
 	}
 	s.mu.Unlock()
 	for _, c := range s.clients {

@@ -12,72 +12,73 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// A mutex is a redlatch.Mutex with the seat of the worker that uses it.
+// A mutex is a redlatch.Mutex with the state of the worker that uses it.
 type mutex struct {
 	*redlatch.Mutex
-	*seat
-	since time.Duration // when its first try began, or 0; guarded by the world's mu
+	*workerState
+	firstTry time.Duration // when its first try began, or 0; guarded by the world's mu
 }
 
-// A seat is the state that the Mutexes of one worker share. A worker uses several, one after the other: Do, Hold and Lead
-// create a new one each time. The seat is also their machine.
-type seat struct {
+// A workerState is the state of one worker. All Mutexes of the worker share this state, and use it as their
+// [machine.Machine]. A worker can use several Mutexes, because Do, Hold and Lead create a new one for each call.
+type workerState struct {
 	client *client
 	worker int
 	epoch  int
-	name   int
+	lock   int  // the number of the lock
 	values int  // guarded by the world's mu
-	try    *try // the latest; guarded by the world's mu
+	try    *try // the latest try; guarded by the world's mu
 
 	mu     sync.Mutex
 	random *rand.Rand // guarded by mu, because another worker may use the same Mutex
 }
 
-var _ machine.Machine = (*seat)(nil)
+var _ machine.Machine = (*workerState)(nil)
 
-// seat returns the seat of a worker. The caller holds the world's mu.
-func (c *client) seat(worker int) *seat {
+// workerState returns the state of a worker. The caller holds the world's mu.
+func (c *client) workerState(worker int) *workerState {
 	if c.spec.shared {
 		worker = 0
 	}
-	s := &c.seats[c.epoch][worker]
+	s := &c.workerStates[c.epoch][worker]
 	if *s == nil {
-		*s = &seat{
-			client: c, worker: worker, epoch: c.epoch, name: c.spec.workers[worker].name,
+		*s = &workerState{
+			client: c, worker: worker, epoch: c.epoch, lock: c.spec.workers[worker].lock,
 			random: rand.New(rand.NewPCG(c.world.s.seed, uint64(c.id)<<16|uint64(worker)<<8|uint64(c.epoch))),
 		}
 	}
 	return *s
 }
 
-// mutex returns the latest Mutex of a worker, or a new one.
+// mutex returns the latest Mutex of a worker. If the worker has none, it creates one.
 func (c *client) mutex(worker int) *mutex {
 	c.world.mu.Lock()
 	defer c.world.mu.Unlock()
-	s := c.seat(worker)
+	s := c.workerState(worker)
 	m := c.mutexes[s.epoch][s.worker]
 	if m == nil {
-		m = &mutex{seat: s}
-		m.Mutex = c.lockers[s.epoch].NewMutex(lockNames[s.name], m.options()...)
+		m = &mutex{workerState: s}
+		m.Mutex = c.lockers[s.epoch].NewMutex(lockNames[s.lock], m.options()...)
 		c.mutexes[s.epoch][s.worker] = m
 	}
 	return m
 }
 
-// newMutexes returns an option for Do, Hold and Lead, which stores a mutex for each redlatch.Mutex that they create, so that the
-// client's other worker can use it, too. The function latest returns the latest one.
+// newMutexes returns an option for Do, Hold and Lead, which create their own redlatch.Mutex. The option records each
+// new Mutex, so that the client's other worker can use it, too. The function latest returns the Mutex that was recorded
+// last.
 func (c *client) newMutexes(worker int, cy *cycle) (latest func() *mutex, option redlatch.Option) {
 	w := c.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m := &mutex{seat: c.seat(worker)}
+	m := &mutex{workerState: c.workerState(worker)}
 	latest = func() *mutex {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return m
 	}
 	return latest, func(made *redlatch.Mutex) {
-		next := &mutex{Mutex: made, seat: m.seat}
+		next := &mutex{Mutex: made, workerState: m.workerState}
 		for _, option := range append(next.options(), redlatch.WithMinHold(cy.minHold)) {
 			option(made)
 		}
@@ -104,17 +105,18 @@ func (m *mutex) options() []redlatch.Option {
 	if spec.fenced {
 		options = append(options, redlatch.WithFence())
 	}
-	if spec.dawdles > 0 {
-		options = append(options, redlatch.WithHooks(m.dawdle))
+	if spec.hookPause > 0 {
+		options = append(options, redlatch.WithHooks(m.pauseHook))
 	}
 	return options
 }
 
-// settings is an option that sets the machine, and the settings of the drop-in.
+// settings is an option that sets the simulated machine. It also sets those settings that only the drop-in for redsync
+// can change.
 func (m *mutex) settings(of *redlatch.Mutex) {
-	spec, inside := m.client.spec, dropin.Of(of)
-	*inside.Machine = m.seat
-	*inside.Settings = dropin.Settings{
+	spec, internals := m.client.spec, dropin.Of(of)
+	*internals.Machine = m.workerState
+	*internals.Settings = dropin.Settings{
 		TimeoutFactor: spec.timeout,
 		Generate:      m.generate,
 		SetNXOnExtend: spec.setNX,
@@ -122,38 +124,38 @@ func (m *mutex) settings(of *redlatch.Mutex) {
 		Shuffle:       spec.shuffle,
 	}
 	if spec.tries != forever && !spec.noWait {
-		inside.Settings.Tries = spec.tries
+		internals.Settings.Tries = spec.tries
 	}
 	if spec.delay > 0 {
-		inside.Settings.Delay = func(int) time.Duration { return spec.delay/2 + m.N(spec.delay/2) }
+		internals.Settings.Delay = func(int) time.Duration { return spec.delay/2 + m.N(spec.delay/2) }
 	}
 }
 
-// dawdle is a hook: the client stands still when it has a lock, and before Lock has returned.
-func (m *mutex) dawdle(_ context.Context, e redlatch.Event) {
+// pauseHook is a hook that pauses the client after it has acquired a lock, and before Lock returns.
+func (m *mutex) pauseHook(_ context.Context, e redlatch.Event) {
 	if e.Kind != redlatch.Acquired {
 		return
 	}
 	c, w := m.client, m.client.world
 	w.mu.Lock()
 	now, key := w.now(), mix(w.s.seed, uint64(c.id)<<32|uint64(m.values)<<8|0xda)
-	c.stop(now, now+time.Duration(unit(key, 1)*float64(c.spec.dawdles)))
+	c.pause(now, now+time.Duration(uniform(key, 1)*float64(c.spec.hookPause)))
 	w.mu.Unlock()
-	c.gate(key)
+	c.waitIfPaused(key)
 }
 
 // Now implements [machine.Machine].
-func (s *seat) Now() time.Time {
+func (s *workerState) Now() time.Time {
 	return s.client.clock.read(s.client.world.now())
 }
 
-// Left implements [machine.Machine]. It is for a timer, which stands still while the machine
-// sleeps, goes off later when the client stands still, and knows nothing of a clock that is set.
-func (s *seat) Left(t time.Time) time.Duration {
+// Left implements [machine.Machine]. Callers start a timer with the result. The simulated timer stops while the machine
+// is suspended, and fires late if the client is paused. It does not notice changes of the wall clock.
+func (s *workerState) Left(t time.Time) time.Duration {
 	c, now := s.client, s.client.world.now()
-	at := c.clock.goesOff(now, t)
+	at := c.clock.timerFiresAt(now, t)
 	for i := range c.world.s.faults {
-		if f := &c.world.s.faults[i]; (f.kind == pause || f.kind == suspend) && f.client == c.id && f.during(at) {
+		if f := &c.world.s.faults[i]; (f.kind == pause || f.kind == suspend) && f.client == c.id && f.activeAt(at) {
 			at = f.end() + 2*jitter(uint64(f.part))
 		}
 	}
@@ -161,23 +163,24 @@ func (s *seat) Left(t time.Time) time.Duration {
 }
 
 // N implements [machine.Machine].
-func (s *seat) N(n time.Duration) time.Duration {
+func (s *workerState) N(n time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Duration(s.random.Int64N(int64(n)))
 }
 
-// generate makes a value: a try begins.
+// generate returns the value for a new try.
 func (m *mutex) generate() (string, error) {
 	w := m.client.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m.values++
 	value := fmt.Sprintf("%d.%d.%d#%d", m.client.id, m.worker, m.epoch, m.values)
-	if !m.client.spec.plain { // a plain client stands for one of redsync, which redlatch recognizes by its values
+	// A client without queues simulates redsync, whose values do not have the format of redlatch's values.
+	if !m.client.spec.withoutQueues {
 		value += fmt.Sprintf("/%023d=", mixString(m.client.world.s.seed, value))
 	}
-	w.judge.tryBegins(m, value, w.now())
+	w.judge.tryStarted(m, value, w.now())
 	return value, nil
 }
 

@@ -9,17 +9,17 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A message is a command on its way from a client to a node, and its reply on the way
-// back. Each goes by a connection of its own: none keeps another's order.
+// A message is a command that a client sends to a node, together with the reply. Every command uses its own connection,
+// so commands can arrive in any order.
 type message struct {
-	key     uint64 // what befalls it follows from this, and from nothing else
-	client  *client
-	node    int
-	args    []any
-	reply   chan result   // has room for one: who sent it may have gone
-	timeout time.Duration // how long its reply is waited for
-	over    bool          // it has been replied to, or given up
-	deaf    bool          // whoever waits, waits for ever
+	key            uint64 // determines the delays and faults of the message
+	client         *client
+	node           int
+	args           []any
+	reply          chan result   // buffered, because the client may have stopped waiting
+	timeout        time.Duration // how long the client waits for the reply
+	done           bool          // the client has received a reply, or has stopped waiting
+	ignoresTimeout bool          // the driver waits for the reply forever
 }
 
 type result struct {
@@ -27,130 +27,130 @@ type result struct {
 	err   error
 }
 
-// An event is something that happens at its time.
+// An event is something that happens in the world at a given time.
 type event struct {
-	at    time.Duration
-	key   uint64 // of what happens at the same time, the least is first
-	what  what
-	msg   *message
-	reply result
-	fault *fault
-	ear   *ear
-	heard heard
+	at                time.Duration
+	key               uint64 // determines the order of events that happen at the same time
+	kind              eventKind
+	msg               *message
+	reply             result
+	fault             *fault
+	subscription      *subscription
+	subscriptionEvent subscriptionEvent
 }
 
-type what uint8
+type eventKind uint8
 
 const (
-	arrives    what = iota // a request gets to the node
-	replies                // a reply gets to the client
-	expires                // the time to wait for a reply is over
-	begins                 // a fault
-	subscribes             // a subscription gets to the node
-	tells                  // something gets to who listens
-	ends                   // a fault
+	requestArrives           eventKind = iota // a request reaches its node
+	replyArrives                              // a reply reaches its client
+	requestTimesOut                           // the timeout of a request has passed
+	faultBegins                               // a fault begins
+	subscriptionArrives                       // a request to subscribe reaches its node
+	subscriptionEventArrives                  // an event of a subscription reaches its client
+	faultEnds                                 // a fault ends
 )
 
-// way returns how long a message takes, there (leg 1) or back (leg 2).
-func (w *world) way(m *message, now time.Duration, leg uint64) time.Duration {
-	base := w.s.links[m.client.id][m.node]
-	d := base + time.Duration(unit(m.key, leg)*float64(base)*0.3)
+// latency returns how long a message is under way. Leg 1 is the way to the node, and leg 2 is the way back to the
+// client.
+func (w *world) latency(m *message, now time.Duration, leg uint64) time.Duration {
+	base := w.s.latencies[m.client.id][m.node]
+	d := base + time.Duration(uniform(m.key, leg)*float64(base)*0.3)
 	for i := range w.s.faults {
 		f := &w.s.faults[i]
-		if f.kind == slow && f.hits(m.node) && w.lasts(f, now) {
-			d += time.Duration(unit(m.key, 1000*leg+uint64(f.part)) * float64(f.extent))
-			w.count(slow)
+		if f.kind == slow && f.affects(m.node) && w.isActive(f, now) {
+			d += time.Duration(uniform(m.key, 1000*leg+uint64(f.part)) * float64(f.extent))
+			w.countFault(slow)
 		}
 	}
 	return d
 }
 
-// meets reports whether a message meets a fault of a kind that befalls messages.
-func (w *world) meets(k kind, m *message, now time.Duration) bool {
+// affected reports whether a fault of the given kind affects a message.
+func (w *world) affected(k faultKind, m *message, now time.Duration) bool {
 	for i := range w.s.faults {
 		f := &w.s.faults[i]
-		if f.kind == k && w.lasts(f, now) && f.hits(m.node) && (k != cut || f.client < 0 || f.client == m.client.id) &&
-			(f.chance == 0 || unit(m.key, 100+uint64(f.part)) < f.chance) {
-			w.count(k)
+		if f.kind == k && w.isActive(f, now) && f.affects(m.node) && (k != partition || f.client < 0 || f.client == m.client.id) &&
+			(f.chance == 0 || uniform(m.key, 100+uint64(f.part)) < f.chance) {
+			w.countFault(k)
 			return true
 		}
 	}
 	return false
 }
 
-// lasts reports whether a fault lasts.
-func (w *world) lasts(f *fault, now time.Duration) bool { return f.during(now) && !w.healed }
+// isActive reports whether a fault is active at the time now. After a call of heal, no fault is active.
+func (w *world) isActive(f *fault, now time.Duration) bool { return f.activeAt(now) && !w.healed }
 
-// lose lets m get no reply. It is closed when all is well again, unless it was given
-// up before.
-func (w *world) lose(m *message) { w.lost = append(w.lost, m) }
+// loseMessage records that m will not get a reply. If the client still waits when all faults are over, heal closes the
+// connection.
+func (w *world) loseMessage(m *message) { w.lostMessages = append(w.lostMessages, m) }
 
-// arrive is when a request gets to its node.
-func (w *world) arrive(m *message, now time.Duration) {
+// receive handles a request that reaches its node.
+func (w *world) receive(m *message, now time.Duration) {
 	switch {
 	case w.down[m.node]:
-		w.answer(m, result{err: pool.ErrClosed}, now)
+		w.sendReply(m, result{err: pool.ErrClosed}, now)
 	case w.hung[m.node] > 0:
-		w.kept[m.node] = append(w.kept[m.node], m)
+		w.heldRequests[m.node] = append(w.heldRequests[m.node], m)
 	default:
 		w.serve(m, now)
 	}
 }
 
-// serve is when a request takes effect.
+// serve lets the node run the command of a request, and sends the reply.
 func (w *world) serve(m *message, now time.Duration) {
-	if w.meets(refuse, m, now) {
+	if w.affected(refuseCommands, m, now) {
 		refusals := [...]string{"LOADING Redis is loading the dataset in memory", "BUSY Redis is busy running a script.", "READONLY You can't write against a read only replica.", "MASTERDOWN Link with MASTER is down"}
-		w.answer(m, result{err: &pool.ServerError{Message: refusals[m.key%4]}}, now)
+		w.sendReply(m, result{err: &pool.ServerError{Message: refusals[m.key%4]}}, now)
 		return
 	}
-	if keys, _ := m.args[min(2, len(m.args)-1)].(int64); keys > 1 && w.meets(refuseHelpers, m, now) {
+	if keys, _ := m.args[min(2, len(m.args)-1)].(int64); keys > 1 && w.affected(refuseHelpers, m, now) {
 		refusals := [...]string{"TRYAGAIN Multiple keys request during rehashing of slot", "CROSSSLOT Keys in request don't hash to the same slot", "NOPERM No permissions to access a key"}
-		w.answer(m, result{err: &pool.ServerError{Message: refusals[m.key%3]}}, now)
+		w.sendReply(m, result{err: &pool.ServerError{Message: refusals[m.key%3]}}, now)
 		return
 	}
 	reply, err := w.servers[m.node].do(now, m.args)
 	if w.log != nil {
-		w.note(now, nodeName(m.node), "%s: %s", m, result{reply, err})
+		w.logEvent(now, nodeName(m.node), "%s: %s", m, result{reply, err})
 	}
 	switch {
-	case w.meets(closing, m, now):
-		// Which is noticed at once, or after a while.
-		w.answer(m, result{err: pool.ErrClosed}, now+time.Duration(unit(m.key, 5)*unit(m.key, 6)*float64(m.timeout)))
-	case w.meets(cut, m, now), w.meets(loseReplies, m, now):
-		w.lose(m)
+	case w.affected(closeConnections, m, now):
+		// The client notices the closed connection at once, or after a while.
+		w.sendReply(m, result{err: pool.ErrClosed}, now+time.Duration(uniform(m.key, 5)*uniform(m.key, 6)*float64(m.timeout)))
+	case w.affected(partition, m, now), w.affected(loseReplies, m, now):
+		w.loseMessage(m)
 	default:
-		w.answer(m, result{reply, err}, now)
+		w.sendReply(m, result{reply, err}, now)
 	}
 }
 
-// answer puts a reply on its way.
-func (w *world) answer(m *message, r result, now time.Duration) {
-	w.push(event{at: now + w.way(m, now, 2), key: m.key, what: replies, msg: m, reply: r})
+// sendReply sends a reply to the client of m.
+func (w *world) sendReply(m *message, r result, now time.Duration) {
+	w.push(event{at: now + w.latency(m, now, 2), key: m.key, kind: replyArrives, msg: m, reply: r})
 }
 
-// deliver is when a reply gets to whoever waits for it, if anybody does.
+// deliver hands a reply to the client of m, unless the client has stopped waiting.
 func (w *world) deliver(m *message, r result) {
-	if m.over {
+	if m.done {
 		return
 	}
-	m.over = true
+	m.done = true
 	w.delivered++
 	m.reply <- r
 }
 
-// breakConnections is when a node goes down: what is under way to it, and back, is
-// lost, and its connections are closed.
-func (w *world) breakConnections(node int, now time.Duration) {
-	for _, m := range w.flying[node] {
-		if !m.over {
-			w.answer(m, result{err: pool.ErrClosed}, now)
+// failRequests closes the connections of a node that goes down, so that all pending requests fail.
+func (w *world) failRequests(node int, now time.Duration) {
+	for _, m := range w.inFlight[node] {
+		if !m.done {
+			w.sendReply(m, result{err: pool.ErrClosed}, now)
 		}
 	}
-	w.flying[node], w.kept[node] = nil, nil
+	w.inFlight[node], w.heldRequests[node] = nil, nil
 }
 
-// push enters an event. The caller calls rewind, or is about to.
+// push adds an event to the heap. The caller must call resetTimer afterwards.
 func (w *world) push(e event) {
 	h := append(w.events, e)
 	i := len(h) - 1
@@ -165,7 +165,7 @@ func (w *world) push(e event) {
 	w.events = h
 }
 
-// pop returns the next event, and removes it.
+// pop removes the next event from the heap, and returns it.
 func (w *world) pop() event {
 	h := w.events
 	next := h[0]
@@ -195,22 +195,22 @@ func (e *event) before(other *event) bool {
 	case e.key != other.key:
 		return e.key < other.key
 	}
-	return e.what < other.what
+	return e.kind < other.kind
 }
 
-// rewind sets the timer to the next event that still matters.
-func (w *world) rewind() {
-	for len(w.events) > 0 && w.events[0].what == expires && w.events[0].msg.over {
+// resetTimer sets the timer to the time of the next event. It skips the timeouts of requests that are already done.
+func (w *world) resetTimer() {
+	for len(w.events) > 0 && w.events[0].kind == requestTimesOut && w.events[0].msg.done {
 		w.pop()
 	}
-	if len(w.events) == 0 || w.events[0].at == w.next || w.over {
+	if len(w.events) == 0 || w.events[0].at == w.next || w.done {
 		return
 	}
 	w.next = w.events[0].at
 	w.timer.Reset(w.next - w.now())
 }
 
-// tick is when the timer has come to an event.
+// tick handles all events that are due.
 func (w *world) tick() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -218,27 +218,27 @@ func (w *world) tick() {
 	w.next = -1
 	for len(w.events) > 0 && w.events[0].at <= now {
 		e := w.pop()
-		switch e.what {
-		case arrives:
-			w.arrive(e.msg, now)
-		case replies:
+		switch e.kind {
+		case requestArrives:
+			w.receive(e.msg, now)
+		case replyArrives:
 			w.deliver(e.msg, e.reply)
-		case expires:
+		case requestTimesOut:
 			w.deliver(e.msg, result{err: pool.NoAnswer(e.msg.timeout)})
-		case begins:
-			w.begin(e.fault, now)
-		case ends:
-			w.end(e.fault, now)
-		case subscribes:
-			w.subscribe(e.ear, now)
-		case tells:
-			e.ear.events <- e.heard
+		case faultBegins:
+			w.beginFault(e.fault, now)
+		case faultEnds:
+			w.endFault(e.fault, now)
+		case subscriptionArrives:
+			w.subscribe(e.subscription, now)
+		case subscriptionEventArrives:
+			e.subscription.events <- e.subscriptionEvent
 		}
 	}
-	w.rewind()
+	w.resetTimer()
 }
 
-// String returns the command, as people write it.
+// String returns the command. If the command runs a script, String shows the name of the script, not its text or hash.
 func (m *message) String() string {
 	args := slices.Clone(m.args)
 	if script := scriptOf(args); script >= 0 {
@@ -247,7 +247,6 @@ func (m *message) String() string {
 	return strings.Trim(fmt.Sprint(args), "[]")
 }
 
-// String returns the reply, or the error.
 func (r result) String() string {
 	switch {
 	case r.err != nil:

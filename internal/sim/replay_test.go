@@ -9,22 +9,22 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// A seed is the same world each time.
+// A seed always produces the same history.
 func TestReplaysExactly(t *testing.T) {
 	for seed := uint64(1); seed <= 60; seed++ {
-		one, two := told(t, seed), told(t, seed)
-		for i := range one {
-			if i >= len(two) || one[i] != two[i] {
-				t.Fatalf("seed %d differs in line %d of %d:\n%s\n\nthe second time:\n%s", seed, i, len(one),
-					strings.Join(one[max(0, i-8):min(len(one), i+5)], "\n"), strings.Join(two[max(0, i-8):min(len(two), i+5)], "\n"))
+		first, second := sortedHistory(t, seed), sortedHistory(t, seed)
+		for i := range first {
+			if i >= len(second) || first[i] != second[i] {
+				t.Fatalf("seed %d: line %d of %d differs in a replay:\n%s\n\nthe replay:\n%s", seed, i, len(first),
+					strings.Join(first[max(0, i-8):min(len(first), i+5)], "\n"), strings.Join(second[max(0, i-8):min(len(second), i+5)], "\n"))
 			}
 		}
 	}
 }
 
-// told returns the history of a seed, line by line, in an order of its own for what happens
-// at once.
-func told(t *testing.T, seed uint64) []string {
+// sortedHistory returns the history of a seed as sorted lines. Sorting is necessary because the order of events at the
+// same moment can differ between replays.
+func sortedHistory(t *testing.T, seed uint64) []string {
 	var log []history.Event
 	o := play(t, generate(seed), &log)
 	lines := o.violations

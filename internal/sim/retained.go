@@ -10,57 +10,59 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// mayRetain checks, when a client asks a node to retain a lock, that the holder had done its work before it lost the lock.
-func (j *judge) mayRetain(t *try) {
+// checkRetainRequest is called when a client asks a node to retain a lock. It checks that the holder had finished its
+// work before the lock was lost.
+func (j *judge) checkRetainRequest(t *try) {
 	f := t.function
 	switch {
-	case t.mutex.client.dead: // its requests reach no node
+	case t.mutex.client.killed: // no node receives the requests of a killed client
 	case f == nil, f.returned == never:
-		j.violated(ruleRetained, "%s is to be retained, but its holder has not done its work", t.value)
+		j.report(ruleRetention, "a node is asked to retain %s before the function has returned", t.value)
 	case f.err != nil:
-		j.violated(ruleRetained, "%s is to be retained, but its holder has failed: %v", t.value, f.err)
+		j.report(ruleRetention, "a node is asked to retain %s, but the function failed: %v", t.value, f.err)
 	case errors.Is(f.cause, redlatch.ErrLost):
-		j.violated(ruleRetained, "%s is to be retained, but was lost: %v", t.value, f.cause)
+		j.report(ruleRetention, "a node is asked to retain %s, but the lock was lost: %v", t.value, f.cause)
 	}
 }
 
-// mayRenew checks, when a client asks a node to extend a lock, that the lock was not released long ago. The command may have
-// waited for its turn, but not for longer than a node timeout.
-func (j *judge) mayRenew(t *try, now time.Duration) {
+// checkExtendRequest is called when a client asks a node to extend a lock. It checks that the lock was not released
+// long ago. The request may have waited for earlier requests, but not for longer than a node timeout.
+func (j *judge) checkExtendRequest(t *try, now time.Duration) {
 	c := t.mutex.client
-	if last := t.over; last < never && now > last+j.world.s.nodeTimeout(c.id)+c.stoodStill(last, now)+slack {
-		j.violated(ruleRenewed, "%s is extended, but has ended at %v", t.value, last)
+	if last := t.ended; last < never && now > last+j.world.s.nodeTimeout(c.id)+c.pausedFor(last, now)+slack {
+		j.report(ruleRenewal, "a node is asked to extend %s, but the lock ended at %v", t.value, last)
 	}
 }
 
-// retains records that the lock of f is retained until the time d after it was acquired. No other client may hold the lock
-// before, even if this client has ended. The caller does not hold the world's mu.
-func (j *judge) retains(f *function, d time.Duration) {
+// lockRetained records that the lock of f is retained. No other client may hold the lock until the duration d has
+// passed since f acquired it. This is true even if the client of f is killed. The caller must not hold the world's mu.
+func (j *judge) lockRetained(f *function, d time.Duration) {
 	w := j.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	c := f.client
-	if c.dead {
+	if c.killed {
 		return
 	}
-	drift := time.Duration(2*c.spec.drift*float64(d)) + slack // first the client's clock measures the time, and then the servers' clocks
-	h := history.Hold{Client: c.name, Name: lockNames[f.mutex.name], Value: f.try.value + "/retained", From: w.now(), To: f.acquired() + d - drift}
+	// The client's clock measures the time until the release, and the servers' clocks measure the time after it.
+	drift := time.Duration(2*c.spec.drift*float64(d)) + slack
+	h := history.Hold{Client: c.name, Name: lockNames[f.mutex.lock], Value: f.try.value + "/retained", From: w.now(), To: f.acquired() + d - drift}
 	if h.From < h.To {
 		j.retained = append(j.retained, h)
 	}
 	for i, s := range w.servers {
-		if s.spec.wild || s.offset != 0 || c.clockChanges() {
+		if s.spec.wrongRate || s.offset != 0 || c.clockChanges() {
 			continue
 		}
-		for _, set := range s.sets {
-			if most := f.entered + d + drift - f.returned + time.Millisecond; set.value == h.Value && set.until-set.at > most {
-				j.violated(ruleRetained, "node %d retains %s for %v, and %v are left at most", i, f.try.value, set.until-set.at, most)
+		for _, change := range s.changes {
+			if limit := f.started + d + drift - f.returned + time.Millisecond; change.value == h.Value && change.until-change.at > limit {
+				j.report(ruleRetention, "node %d retains %s for %v, want at most %v", i, f.try.value, change.until-change.at, limit)
 			}
 		}
 	}
 }
 
-// acquired returns when the last node of a quorum granted the lock. The client learned of that a little later.
+// acquired returns the time at which the client had received the votes of a quorum.
 func (f *function) acquired() time.Duration {
 	var yes quorum.Set
 	for _, a := range f.try.answers {
@@ -70,5 +72,5 @@ func (f *function) acquired() time.Duration {
 			}
 		}
 	}
-	return f.entered
+	return f.started
 }

@@ -10,61 +10,100 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// The rules that a world is judged by. docs/correctness.md has them in prose.
+// The rules that the judge checks. The message of a violation begins with the text of the rule.
 const (
-	ruleExclusion = "two holders"       // nobody else holds a lock before its holder's Until, by true time
-	ruleUntil     = "too late"          // Until has not passed when Lock or Extend succeeds
-	ruleLeft      = "key left"          // what is over is released where the node can be reached
-	ruleBound     = "out of bounds"     // a call returns by its bound, and as soon as it is decided
-	ruleLocks     = "could have locked" // a Lock that can succeed does
-	ruleHolds     = "could have done"   // and so do Extend, Unlock and Valid
-	ruleCount     = "miscounted"        // a quorum of nodes has said what a call returns
-	ruleFlat      = "too much at once"  // a node is not asked more and more
-	ruleNothing   = "something is left" // neither keys, nor requests, nor goroutines
-	ruleRecovers  = "does not recover"  // when all is well again, a Lock succeeds at once
-	ruleProgress  = "no progress"       // if several clients ask for a free lock at once, one acquires it
-	ruleIdle      = "waits for nothing" // a lock does not lie idle beside who waits for it
-	ruleOne       = "wakes several"     // a message wakes one waiter
-	ruleTold      = "not told"          // a function's context ends before anybody else holds its lock
-	ruleKept      = "lost for nothing"  // and not without need
-	ruleRenewed   = "not renewed"       // a lock that Do holds is extended at a third of its expiry
-	ruleDo        = "wrong result"      // what Do and Close return is what has happened
-	ruleFence     = "fence"             // fences rise from holder to holder
-	ruleRetained  = "retained"          // a lock is retained only after the work is done, and for the right time
-	ruleGuard     = "guards for ever"   // a node that has been there for long votes
+	// Two clients never hold the same lock at the same time.
+	ruleExclusion = "two holders"
+
+	// If Lock or Extend succeeds, the lock is still valid when the call returns.
+	ruleValidity = "wrong validity"
+
+	// After Unlock or a failed Lock, the key is deleted on every reachable node.
+	ruleKeyReleased = "key not released"
+
+	// A call returns as soon as enough nodes have answered, and never after its time limit.
+	ruleDuration = "returns too late"
+
+	// Lock succeeds if the lock is free on a quorum of healthy nodes.
+	ruleLockSucceeds = "Lock failed needlessly"
+
+	// Extend, Unlock and Valid succeed if a quorum of healthy nodes has the key.
+	ruleCallSucceeds = "call failed needlessly"
+
+	// A call succeeds only if a quorum of nodes has confirmed it.
+	ruleVotes = "votes miscounted"
+
+	// A client sends only a few requests at a time to a node that does not answer.
+	rulePendingRequests = "too many requests"
+
+	// When all calls are over, no key, request, goroutine or queue entry is left.
+	ruleCleanup = "not cleaned up"
+
+	// When all faults are over, every client can acquire and release the lock.
+	ruleRecovery = "does not recover"
+
+	// If several clients compete for a free lock, one of them acquires it.
+	ruleProgress = "no progress"
+
+	// A lock does not stay free for long while a client waits for it.
+	ruleIdle = "waits for a free lock"
+
+	// A notification wakes only one waiting goroutine.
+	ruleWakeups = "wakes several goroutines"
+
+	// If the lock is lost, Do cancels the context of its function before another client acquires the lock.
+	ruleCancelsContext = "not cancelled"
+
+	// Do cancels the context of a running function only if the lock is lost, or if the function takes too long.
+	ruleKeepsContext = "cancelled needlessly"
+
+	// Do renews the lock whenever a third of the expiry has passed. It stops when the lock is released.
+	ruleRenewal = "wrong renewal"
+
+	// The results of Do, Lead, Hold and Close are correct.
+	ruleResult = "wrong result"
+
+	// Fencing tokens increase from one holder of a lock to the next.
+	ruleFence = "wrong fencing token"
+
+	// With WithMinHold, a lock is retained after successful work. It is not retained after an error, or for too long.
+	ruleRetention = "wrong retention"
+
+	// After a restart, a node grants locks again as soon as the waiting time of the restart guard is over.
+	ruleGuard = "restart guard never ends"
 )
 
-// flat checks that a node that does not answer is not asked more and more, if a quorum of
-// the others does.
-func (j *judge) flat(l *link) {
+// checkPendingRequests checks that a client does not send too many requests to a node that does not answer. If there
+// are several nodes, it checks this only while a quorum of the other nodes is healthy.
+func (j *judge) checkPendingRequests(l *link) {
 	w, c := j.world, l.client
-	// What a client that stood still had begun meanwhile comes all at once, since timers go on
-	// here; and a node that is slow, but answers, is asked like any other. So is one that closes connections,
-	// since its answers usually come by the second or third.
-	rested := c.stopped == 0 || w.now() > c.stopped+2*w.s.nodeTimeout(c.id)
-	if !rested || w.s.slow(l.node, w.now()) || w.s.had(closing, l.node, w.now()) {
+	// A client that resumes after a pause sends many requests at once, because timers do not stop during a simulated
+	// pause. A node that is slow or closes connections still answers, so clients send requests to it as usual.
+	resumed := c.pausedUntil == 0 || w.now() > c.pausedUntil+2*w.s.nodeTimeout(c.id)
+	if !resumed || w.s.wasSlow(l.node, w.now()) || w.s.hadFault(closeConnections, l.node, w.now()) {
 		return
 	}
-	if c.spec.driver == deaf && (w.s.had(loseRequests, l.node, w.now()) || w.s.had(loseReplies, l.node, w.now())) {
-		return // it waits for ever for each that was lost, though the node answers others
+	if c.spec.driver == ignoresTimeouts && (w.s.hadFault(loseRequests, l.node, w.now()) || w.s.hadFault(loseReplies, l.node, w.now())) {
+		return // this driver waits forever for each lost reply, although the node answers other requests
 	}
-	besides := l.asking - 2*len(c.spec.workers)
-	if besides <= c.maxAsked() {
-		j.mostAsked = max(j.mostAsked, besides)
+	background := l.pending - 2*len(c.spec.workers)
+	if background <= c.maxPendingRequests() {
+		j.mostPending = max(j.mostPending, background)
 		return
 	}
-	others := j.well(c, w.now()-w.s.nodeTimeout(c.id), w.now()) // the node itself is not
+	others := j.healthy(c, w.now()-w.s.nodeTimeout(c.id), w.now()) // l.node does not answer, so it is not among them
 	if len(w.s.nodes) == 1 || (naive{w.s.old, w.s.new}).won(others) {
-		j.violated(ruleFlat, "%s asks node %d %d things at once", c.name, l.node, l.asking)
+		j.report(rulePendingRequests, "%s has too many requests under way to node %d: %d", c.name, l.node, l.pending)
 	}
 }
 
-// maxAsked returns how many requests of a client may be under way to one node, besides two
-// for each of its goroutines. To one that does not answer there are eight, and what is
-// called before the first of them has taken eight times as long as usual: then it is found
-// to be late. To one that is the only one there are sixteen. And there are a probe, and a
-// release that is owed.
-func (c *client) maxAsked() int {
+// maxPendingRequests returns how many requests a client may send to one node before the node answers. The limit does
+// not include two further requests for each goroutine of the client.
+//
+// If there is only one node, the limit is 16 requests, a probe and a retried release. If there are several nodes, the
+// limit is eight requests, a probe and a retried release, plus the requests that the client sends before it considers
+// the node slow. A client considers a node slow when its oldest request has taken eight times as long as usual.
+func (c *client) maxPendingRequests() int {
 	if len(c.world.s.nodes) == 1 {
 		return 16 + 2
 	}
@@ -72,102 +111,103 @@ func (c *client) maxAsked() int {
 	if pause == 0 {
 		pause = 50 * time.Millisecond
 	}
-	meanwhile := int(max(5*time.Millisecond, 8*c.world.s.roundTrip(c.id)) / pause)
-	if meanwhile > 8 {
-		return 1 << 30 // so hasty a client shows nothing
+	untilSlow := int(max(5*time.Millisecond, 8*c.world.s.maxRoundTrip(c.id)) / pause)
+	if untilSlow > 8 {
+		return 1 << 30 // with such short delays between tries, the number of requests has no limit
 	}
-	if c.spec.guard > 0 { // whom nodes refuse that are too young looks as often as whom they cannot tell
-		meanwhile += 4
+	// While the restart guard refuses the lock, a client retries as often as without notifications.
+	if c.spec.guard > 0 {
+		untilSlow += 4
 	}
-	most := 8 + 2 + len(c.spec.workers)*meanwhile
-	if c.world.s.rolls { // each of its Lockers learns by itself
-		most *= len(c.lockers)
+	limit := 8 + 2 + len(c.spec.workers)*untilSlow
+	if c.world.s.reconfigures { // each Locker of the client must first notice that the node is slow
+		limit *= len(c.lockers)
 	}
-	return most
+	return limit
 }
 
-// slack is for what takes no time in a world, but for the jitter of timers.
+// slack is the tolerance when the judge compares times. It is necessary because simulated timers fire a little late.
 const slack = time.Millisecond
 
-// grace is how long Unlock waits at most on a context that had ended, and how long a call that has
-// failed waits at least for what the other nodes say.
+// grace is the longest time that Unlock waits for the nodes if its context has already ended. It is also the shortest
+// time that a failed call waits for the answers of the remaining nodes.
 const grace = 20 * time.Millisecond
 
-// bounded checks that a call has returned by its bound.
-func (j *judge) bounded(ctx context.Context, m *mutex, call history.Call) {
+// checkDuration checks that a call has returned within its time limit.
+func (j *judge) checkDuration(ctx context.Context, m *mutex, call history.Call) {
 	s, c := j.world.s, m.client
 	timeout := s.nodeTimeout(c.id) + slack
-	bound := 2 * timeout // the round, and as long again for its undoing
+	bound := 2 * timeout // one timeout for the requests, and one to release the keys that a failed call has set
 	if c.spec.fenced {
-		bound += timeout // for its fence to be confirmed
+		bound += timeout // the nodes confirm the fencing token in a second round
 	}
 	if call.Op == history.Lock && c.spec.setNX {
-		bound += timeout // Extend releases an expired lock before it locks again
+		bound += timeout // Extend releases an expired lock before it acquires the lock again
 	}
 	switch {
 	case call.Op == history.Unlock:
-		bound += timeout // twice what the round took, for the slower ones
+		bound += timeout // after the answers of a quorum, Unlock also waits for slower nodes
 	case call.Op == history.Lock && c.spec.tries == forever:
 		bound = never - call.Start - time.Hour
 	case call.Op == history.Lock && c.spec.noWait:
-		bound <<= 9 // after split votes it tries again, up to eight times, after longer and longer delays
+		bound <<= 9 // after split votes, Lock tries again up to eight times, with growing delays
 	case call.Op == history.Lock && c.spec.tries > 1:
-		// A node may still be busy with the release of the try before.
+		// At each try, a node may still be busy with the release of the previous try.
 		bound = time.Duration(c.spec.tries) * (bound + timeout + c.spec.longestDelay())
 	}
 	end := call.Start + bound
-	if ended, ok := j.ends(ctx); ok {
+	if ended, ok := j.contextEnd(ctx); ok {
 		last := max(ended, call.Start) + slack
 		if ended <= call.Start && call.Op == history.Unlock {
-			last += grace // for the key must still go
+			last += grace // Unlock sends the release even if its context has ended
 		}
 		end = min(end, last)
 	}
-	end += c.stoodStill(call.Start, call.End)
+	end += c.pausedFor(call.Start, call.End)
 	if call.End > end {
-		j.violated(ruleBound, "%s's %s took %v, at most %v were due", call.Client, call.Op, call.End-call.Start, end-call.Start)
+		j.report(ruleDuration, "%s's %s took %v, want at most %v", call.Client, call.Op, call.End-call.Start, end-call.Start)
 	}
 }
 
-// ends returns when a context ends, or has ended, if it does.
-func (j *judge) ends(ctx context.Context) (time.Duration, bool) {
+// contextEnd returns the deadline of ctx and true. If ctx has no deadline, contextEnd returns 0, and reports whether
+// ctx was cancelled.
+func (j *judge) contextEnd(ctx context.Context) (time.Duration, bool) {
 	if deadline, ok := ctx.Deadline(); ok {
 		return deadline.Sub(j.world.start), true
 	}
 	return 0, ctx.Err() != nil
 }
 
-// stoodStill returns how long the client stood still, in all, that did so at some time
-// between two.
-func (c *client) stoodStill(from, to time.Duration) time.Duration {
+// pausedFor returns the total length of all pauses of the client that overlap the given period.
+func (c *client) pausedFor(from, to time.Duration) time.Duration {
 	var sum time.Duration
-	for _, stop := range c.stops {
-		if stop[0] <= to && from <= stop[1] {
-			sum += stop[1] - stop[0]
+	for _, pause := range c.pauses {
+		if pause[0] <= to && from <= pause[1] {
+			sum += pause[1] - pause[0]
 		}
 	}
 	return sum
 }
 
-// ops are what the nodes are asked by a call, and what a yes to is a vote.
+// ops contains the request that each method sends to the nodes.
 var ops = map[history.Op]pool.Op{
 	history.Lock: pool.Acquire, history.Extend: pool.Extend, history.Unlock: pool.Release, history.Valid: pool.Check,
 }
 
-// counted checks a call's result against what the nodes have said by then.
-func (j *judge) counted(ctx context.Context, t *try, call history.Call) {
+// checkVotes checks the result of a call against the answers of the nodes.
+func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	c := t.mutex.client
 	rule := t.mutex.rule()
-	start, look := call.Start, plain
+	start, round := call.Start, noQueueKey
 	if call.Op == history.Lock {
-		last := t.lastLook()
-		start, look = last.start, last.key
+		last := t.lastRound()
+		start, round = last.start, last.key
 	}
 	var yes quorum.Set
-	decided := never // when enough had said yes
-	last := start + j.world.s.nodeTimeout(c.id) + slack + c.stoodStill(start, call.End)
+	decided := never // the time at which a quorum had confirmed the call
+	last := start + j.world.s.nodeTimeout(c.id) + slack + c.pausedFor(start, call.End)
 	for _, a := range t.answers {
-		if a.yes && a.asked >= start && a.at <= last && (a.op != pool.Acquire || call.Op != history.Lock || a.look == look) &&
+		if a.yes && a.asked >= start && a.at <= last && (a.op != pool.Acquire || call.Op != history.Lock || a.round == round) &&
 			(a.op == ops[call.Op] || a.op == pool.Acquire && call.Op == history.Extend && c.spec.setNX) {
 			yes = yes.With(a.node)
 			if rule.won(yes) {
@@ -176,94 +216,100 @@ func (j *judge) counted(ctx context.Context, t *try, call history.Call) {
 		}
 	}
 	if call.Op == history.Lock && c.spec.fenced && decided != never {
-		yes, decided = t.confirmed(rule, look, start, decided, last)
+		yes, decided = t.confirmed(rule, round, start, decided, last)
 	}
 	if call.OK && decided > call.End {
-		j.violated(ruleCount, "%s's %s of %s succeeded, and only %v had said yes", call.Client, call.Op, call.Value, yes)
+		j.report(ruleVotes, "%s's %s of %s succeeded, although only the nodes %v had confirmed it", call.Client, call.Op, call.Value, yes)
 	}
-	// A client that stood still finds that an answer is too late to count which comes after the first
-	// round; and one that stands still in its hook is back a moment after that.
-	stood := (c.spec.fenced || c.spec.dawdles > 0) && c.stoodStill(start, call.End) > 0
-	// And what comes right after the node timeout may count for us, and not for the client.
+	// A lock with a fencing token needs a second round of requests. If the client is paused during this round, the
+	// answers may arrive too late to count. If a hook pauses the client, Lock returns a moment after the end of the
+	// pause.
+	paused := (c.spec.fenced || c.spec.hookPause > 0) && c.pausedFor(start, call.End) > 0
+	// If an answer arrives right after the node timeout, this function may count it, although the client does not.
 	inTime := decided <= start+j.world.s.nodeTimeout(c.id)
-	if call.OK && call.Op == history.Lock && !stood && inTime && decided+c.stoodStill(decided, call.End) < call.End {
-		j.violated(ruleBound, "%s's %s of %s was decided at %v", call.Client, call.Op, call.Value, decided)
+	if call.OK && call.Op == history.Lock && !paused && inTime && decided+c.pausedFor(decided, call.End) < call.End {
+		j.report(ruleDuration, "%s's %s of %s was decided at %v, but returned later", call.Client, call.Op, call.Value, decided)
 	}
 	if call.OK || c.clockChanges() {
 		return
 	}
-	if ended, ok := j.ends(ctx); ok && decided >= ended {
+	if ended, ok := j.contextEnd(ctx); ok && decided >= ended {
 		return
 	}
 	if call.Op != history.Lock {
-		return // an answer may have been to an earlier call, to a probe, or of a release that was owed
+		return // the answers may belong to an earlier call, a probe or a retried release
 	}
-	// The lock's time counts from before the nodes were asked, which may have had to wait.
-	from := t.begun
-	if look != plain {
-		from = min(start, call.Start+look)
+	// The validity of the lock begins when the client wants to send the requests. They may first have to wait for
+	// earlier requests.
+	from := t.started
+	if round != noQueueKey {
+		from = min(start, call.Start+round)
 	}
 	valid := c.spec.expiry*8/10 - 3*time.Millisecond
 	timeout := j.world.s.nodeTimeout(c.id)
-	if decided < call.End && decided-from < min(timeout, valid) && c.stoodStill(from, call.End) == 0 {
-		j.violated(ruleCount, "%s's Lock of %s failed, and %v had said yes by %v", call.Client, t.value, yes, decided)
+	if decided < call.End && decided-from < min(timeout, valid) && c.pausedFor(from, call.End) == 0 {
+		j.report(ruleVotes, "%s's Lock of %s failed, although the nodes %v had granted it by %v", call.Client, t.value, yes, decided)
 	}
 }
 
-// extendedThere checks that a node that says that it has extended a lock had it.
-func (j *judge) extendedThere(l *link, req pool.Request, asked, now time.Duration) {
-	for _, set := range j.world.servers[l.node].sets {
-		if set.anew && !set.handed && set.value == req.Value && asked <= set.at && set.at <= now && !j.world.s.troubled(l.client.id, l.node, asked, now, j.world.healedAt) {
-			j.violated(ruleCount, "node %d has extended %s, and did not have it", l.node, req.Value)
+// checkExtended checks that a node confirms an Extend only if it already has the key.
+func (j *judge) checkExtended(l *link, req pool.Request, asked, now time.Duration) {
+	for _, change := range j.world.servers[l.node].changes {
+		if change.isNew && !change.reserved && change.value == req.Value && asked <= change.at && change.at <= now && !j.world.s.excuses(l.client.id, l.node, asked, now, j.world.healedAt) {
+			j.report(ruleVotes, "node %d confirmed an Extend of %s, although it did not have the key", l.node, req.Value)
 		}
 	}
 }
 
 func (c *client) clockChanges() bool { return len(c.clock) > 1 }
 
-// quick is how long a client needs at most to ask what nodes that are well answer at once: a
-// command, once more since the script was not known, a look, and one for the commands
-// that there are.
-func (c *client) quick() time.Duration { return 5 * c.world.s.roundTrip(c.id) }
+// maxResponseTime returns the longest time that healthy nodes take to answer a request of the client. This is five
+// round trips, for two reasons. The request may have to wait for earlier requests. Also, the client sends the request
+// again if the node has not loaded the script yet.
+func (c *client) maxResponseTime() time.Duration { return 5 * c.world.s.maxRoundTrip(c.id) }
 
-// well returns the nodes that nothing has happened to, nor between them and the client, in a
-// time and shortly before.
-func (j *judge) well(c *client, from, to time.Duration) quorum.Set {
-	var well quorum.Set
+// healthy returns the nodes that a client could use without problems in the given period. The client, the node and the
+// connection between them had no fault in this period, or shortly before it. A node does not count as healthy while the
+// restart guard prevents it from granting locks.
+func (j *judge) healthy(c *client, from, to time.Duration) quorum.Set {
+	var healthy quorum.Set
 	for i := range j.world.servers {
-		// Of a clock that was set it is not known any more what it showed before.
+		// If the clock of a node was set, the judge can no longer compute earlier times on this clock.
 		s := j.world.servers[i]
-		if s.offset == 0 && s.votesBy(c.spec.guard) <= from && !j.world.s.troubled(c.id, i, from, to, j.world.healedAt) {
-			well = well.With(i)
+		if s.offset == 0 && s.grantsFrom(c.spec.guard) <= from && !j.world.s.excuses(c.id, i, from, to, j.world.healedAt) {
+			healthy = healthy.With(i)
 		}
 	}
-	return well
+	return healthy
 }
 
-// couldHaveLocked checks, of a look that had failed by now, and was not ended by its context,
-// that the nodes on which the lock was free, and that were well, are no quorum.
-func (j *judge) couldHaveLocked(t *try, from, now time.Duration) {
+// checkFailedRound reports a violation if a round has failed although the lock was free on a quorum of healthy nodes.
+// The argument from is the start of the round, and now is a time after its end. Callers must not pass a round that
+// failed because its context ended.
+func (j *judge) checkFailedRound(t *try, from, now time.Duration) {
 	c := t.mutex.client
-	to := from + c.quick()
-	if now < to || c.spec.plain && len(t.looks) > 0 && from != t.looks[0].start { // what has no lines may refuse its own key
+	to := from + c.maxResponseTime()
+	// Without wait queues, a later round may fail because it finds the client's own key.
+	if now < to || c.spec.withoutQueues && len(t.rounds) > 0 && from != t.rounds[0].start {
 		return
 	}
 	var free quorum.Set
-	for _, i := range j.well(c, from, to).Nodes() {
-		if j.world.servers[i].free(t.mutex.name, t.value, from, to) {
+	for _, i := range j.healthy(c, from, to).Nodes() {
+		if j.world.servers[i].wasFree(t.mutex.lock, t.value, from, to) {
 			free = free.With(i)
 		}
 	}
 	if t.mutex.rule().won(free) {
-		j.violated(ruleLocks, "%s's try %s failed, and %v were well and free from %v to %v", c.name, t.value, free, from, to)
+		j.report(ruleLockSucceeds, "%s's try %s failed, although the lock was free on the healthy nodes %v from %v to %v", c.name, t.value, free, from, to)
 	}
 }
 
-// free reports whether there is no key, but for one of value, in a time.
-func (s *server) free(name int, value string, from, to time.Duration) bool {
+// wasFree reports whether a client with the given value could have acquired the lock from the server during the whole
+// period. This is the case if the server had no key of the lock, or if the key had this value.
+func (s *server) wasFree(lock int, value string, from, to time.Duration) bool {
 	var first key
 	for _, p := range s.past {
-		k := p.keys[name]
+		k := p.keys[lock]
 		switch {
 		case p.at > to:
 		case p.at <= from:
@@ -272,107 +318,109 @@ func (s *server) free(name int, value string, from, to time.Duration) bool {
 			return false
 		}
 	}
-	return first.value == "" || first.value == value || s.milliseconds(from) > first.when
+	return first.value == "" || first.value == value || s.milliseconds(from) > first.expires
 }
 
-// has reports whether the key had a value at from, and as long to live as until to.
-func (s *server) has(name int, value string, from, to time.Duration) bool {
-	k := s.ago(from).keys[name]
-	return k.value == value && s.milliseconds(to) <= k.when
+// hadKey reports whether the server had a key with the given value during the whole period.
+func (s *server) hadKey(lock int, value string, from, to time.Duration) bool {
+	k := s.snapshotAt(from).keys[lock]
+	return k.value == value && s.milliseconds(to) <= k.expires
 }
 
-// couldHaveDone checks that a call about a lock that was held met nodes that have its
-// key, and are well, for no quorum; or else succeeded, and at once.
-func (j *judge) couldHaveDone(ctx context.Context, t *try, call history.Call) {
+// checkCallSucceeded checks that an Extend, Unlock or Valid has succeeded quickly if a quorum of healthy nodes had the
+// key.
+func (j *judge) checkCallSucceeded(ctx context.Context, t *try, call history.Call) {
 	c := t.mutex.client
-	to := call.Start + c.quick()
-	if call.Op == history.Lock || t.unlocked || t.meddled || t.until <= to || c.clockChanges() {
+	to := call.Start + c.maxResponseTime()
+	if call.Op == history.Lock || t.unlocked || t.unlockedByOther || t.until <= to || c.clockChanges() {
 		return
 	}
-	if ended, ok := j.ends(ctx); ok && ended <= to {
+	if ended, ok := j.contextEnd(ctx); ok && ended <= to {
 		return
 	}
-	var mine quorum.Set
-	for _, i := range j.well(c, call.Start, to).Nodes() {
-		if j.world.servers[i].has(t.mutex.name, call.Value, call.Start, to) {
-			mine = mine.With(i)
+	var owned quorum.Set
+	for _, i := range j.healthy(c, call.Start, to).Nodes() {
+		if j.world.servers[i].hadKey(t.mutex.lock, call.Value, call.Start, to) {
+			owned = owned.With(i)
 		}
 	}
-	if !t.mutex.rule().won(mine) {
+	if !t.mutex.rule().won(owned) {
 		return
 	}
-	if call.Op == history.Unlock { // which waits for nodes that are nearly as quick
-		to += 8 * c.quick() // twice what those took, who may have had two earlier calls to answer first
+	if call.Op == history.Unlock {
+		// After the answers of a quorum, Unlock waits for the remaining nodes. It waits for twice the time that the
+		// quorum took. The nodes may also have had to answer two earlier calls first.
+		to += 8 * c.maxResponseTime()
 	}
-	to += c.stoodStill(call.Start, call.End)
+	to += c.pausedFor(call.Start, call.End)
 	switch {
 	case !call.OK:
-		j.violated(ruleHolds, "%s's %s of %s failed, and %v were well and had it: %s", call.Client, call.Op, call.Value, mine, call.Err)
+		j.report(ruleCallSucceeds, "%s's %s of %s failed, although the healthy nodes %v had the key: %s", call.Client, call.Op, call.Value, owned, call.Err)
 	case call.End > to:
-		j.violated(ruleBound, "%s's %s of %s took %v, and %v were well and had it", call.Client, call.Op, call.Value, call.End-call.Start, mine)
+		j.report(ruleDuration, "%s's %s of %s took %v, although the healthy nodes %v had the key", call.Client, call.Op, call.Value, call.End-call.Start, owned)
 	}
 }
 
-// atOnce is how long a key may be there that was set after its release was sent, which
-// had overtaken it.
-const atOnce = 10 * time.Millisecond
+// overtakeTolerance is how long a key may remain on a node if its release arrived before the acquire.
+const overtakeTolerance = 10 * time.Millisecond
 
-// gone checks, of a key that was released or whose time has come, that it was not to be
-// released before.
-func (j *judge) gone(node int, k key, at time.Duration) {
+// keyGone checks that a key was released in time. The server calls it when a key is released or expires.
+func (j *judge) keyGone(node int, k key, at time.Duration) {
 	t := j.tries[k.value]
-	if t == nil || t.over == never || k.handed || t.mutex.client.dead || j.world.s.revives(node, never) {
-		return // it was a holder's until then; or who knows whose
+	if t == nil || t.ended == never || k.reserved || t.mutex.client.killed || j.world.s.mayRestoreKeys(node, never) {
+		return // the client did not have to release the key, or a fault may have restored it
 	}
 	c := t.mutex.client
-	soon := t.over + 2*c.quick() + atOnce
-	if at > soon && !j.world.s.troubled(c.id, node, t.begun, soon, j.world.healedAt) {
-		j.violated(ruleLeft, "%s on node %d at %v, over since %v, and all was well", k.value, node, at, t.over)
+	soon := t.ended + 2*c.maxResponseTime() + overtakeTolerance
+	if at > soon && !j.world.s.excuses(c.id, node, t.started, soon, j.world.healedAt) {
+		j.report(ruleKeyReleased, "%s was on node %d until %v, although the lock ended at %v and there were no faults", k.value, node, at, t.ended)
 	}
-	// After some trouble: a release is repeated after a second at the latest.
-	later := time.Second + 4*j.world.s.nodeTimeout(c.id) + 2*c.quick()
-	if at > t.over+later && !j.strayed(t, node) && !j.world.s.troubled(c.id, node, at-later, at, j.world.healedAt) {
-		j.violated(ruleLeft, "%s on node %d at %v, over since %v, and all had been well again for %v", k.value, node, at, t.over, later)
+	// After a fault, the client repeats the release within a second.
+	later := time.Second + 4*j.world.s.nodeTimeout(c.id) + 2*c.maxResponseTime()
+	if at > t.ended+later && !j.acquireArrivedLate(t, node) && !j.world.s.excuses(c.id, node, at-later, at, j.world.healedAt) {
+		j.report(ruleKeyReleased, "%s was on node %d until %v, although the lock ended at %v and there had been no faults for %v", k.value, node, at, t.ended, later)
 	}
 }
 
-// strayed reports whether the acquire was so slow to get to the node that it came after
-// what should have released it: twice, a node timeout apart, it was not there.
-func (j *judge) strayed(t *try, node int) bool {
-	if !j.world.s.slow(node, never) {
+// acquireArrivedLate reports whether the acquire reached the node after the client had stopped sending releases. A
+// client stops when the node has reported twice that there is no key. The two reports are at least a node timeout
+// apart.
+func (j *judge) acquireArrivedLate(t *try, node int) bool {
+	if !j.world.s.wasSlow(node, never) {
 		return false
 	}
-	late := t.begun + 2*j.world.s.nodeTimeout(t.mutex.client.id)
-	for _, set := range j.world.servers[node].sets {
-		if set.value == t.value && set.at > late {
+	late := t.started + 2*j.world.s.nodeTimeout(t.mutex.client.id)
+	for _, change := range j.world.servers[node].changes {
+		if change.value == t.value && change.at > late {
 			return true
 		}
 	}
 	return false
 }
 
-// nothingLeft checks that nothing is. The caller does not hold the world's mu.
-func (j *judge) nothingLeft() {
+// checkCleanup checks that no node still has a key, and that no request is under way. The caller must not hold the
+// world's mu.
+func (j *judge) checkCleanup() {
 	w := j.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, s := range w.servers {
-		for name := range s.keys {
-			if k := s.find(name, w.now()); k.value != "" {
-				j.violated(ruleNothing, "%s on node %d", k.value, i)
+		for lock := range s.keys {
+			if k := s.find(lock, w.now()); k.value != "" {
+				j.report(ruleCleanup, "%s is still on node %d", k.value, i)
 			}
 		}
 		for _, c := range w.clients {
-			if asking := c.links[i].asking; asking > 0 {
-				j.violated(ruleNothing, "%s asks node %d %d things", c.name, i, asking)
+			if pending := c.links[i].pending; pending > 0 {
+				j.report(ruleCleanup, "%s still has requests under way to node %d: %d", c.name, i, pending)
 			}
 		}
 	}
 }
 
-// nobodyInLine checks, where nothing went wrong, that nobody is left in a line. The caller
-// does not hold the world's mu.
-func (j *judge) nobodyInLine() {
+// checkQueuesEmpty checks, in a world without faults, that no client is left in a wait queue. The
+// caller must not hold the world's mu.
+func (j *judge) checkQueuesEmpty() {
 	w := j.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -380,105 +428,106 @@ func (j *judge) nobodyInLine() {
 		return
 	}
 	for i, s := range w.servers {
-		for name := range s.lines {
-			for _, p := range s.line(name, w.now()) {
-				// Who has the lock by other nodes leaves this one's line when it unlocks.
-				if t := j.tries[p.value]; (t.until == 0 || t.unlocked) && !w.s.hurried(t.mutex.client.id) {
-					j.violated(ruleNothing, "%s in a line on node %d", p.value, i)
+		for lock := range s.queues {
+			for _, e := range s.queue(lock, w.now()) {
+				// A client that has acquired the lock from other nodes leaves the queue of this node when it unlocks.
+				if t := j.tries[e.value]; (t.until == 0 || t.unlocked) && !w.s.hasShortTimeout(t.mutex.client.id) {
+					j.report(ruleCleanup, "%s is still in a wait queue on node %d", e.value, i)
 				}
 			}
 		}
 	}
 }
 
-// exclusion checks that there were never two holders of a lock, of whom the nodes
-// that have let in both cannot be blamed.
-func (j *judge) exclusion(holds []history.Hold) {
+// checkExclusion checks that two clients never held the same lock at the same time. Some faults of nodes are an excuse:
+// see excused.
+func (j *judge) checkExclusion(holds []history.Hold) {
 	for _, o := range history.Overlaps(holds) {
 		if !j.excused(o) {
-			j.violated(ruleExclusion, "%v", o)
+			j.report(ruleExclusion, "%v", o)
 		} else {
-			j.pardons++
+			j.excusedOverlaps++
 		}
 	}
 }
 
-// excused reports whether every node that gave the lock to both holders, for longer than until
-// the second had it, had lost a key in between, or has a clock that is not within the drift.
+// excused reports whether faults of the nodes explain why two clients held the lock at the same time. This requires a
+// fault of every node that granted the lock to both clients. The fault is a wrong clock, or the loss of one of the two
+// keys. A restart with old data is also such a fault, unless all clients use the restart guard.
 func (j *judge) excused(o history.Overlap) bool {
 	both := false
 	for i, s := range j.world.servers {
-		wild := s.spec.wild || j.world.s.had(serverClock, i, o.Second.From) || !j.world.s.guarded && j.world.s.revives(i, o.Second.From)
-		first, second := s.given(o.First, o.Second.From, wild), s.given(o.Second, o.Second.From, wild)
+		wrongClock := s.spec.wrongRate || j.world.s.hadFault(serverClock, i, o.Second.From) || !j.world.s.guarded && j.world.s.mayRestoreKeys(i, o.Second.From)
+		first, second := s.grantedAt(o.First, o.Second.From, wrongClock), s.grantedAt(o.Second, o.Second.From, wrongClock)
 		if first == never || second == never {
 			continue
 		}
 		both = true
-		if !wild && !s.lostOne(o, min(first, second), j.world.s.guarded) {
+		if !wrongClock && !s.lostKeyOf(o, min(first, second), j.world.s.guarded) {
 			return false
 		}
 	}
 	return both
 }
 
-// given returns when the server first set a holder's key, if it is to be there at the
-// given time, by when it has last been set; never if it is not. It may also have been set at
-// any time before.
-func (s *server) given(h history.Hold, at time.Duration, any bool) time.Duration {
+// grantedAt returns the time at which the server granted the lock for the hold h. It returns the constant never if the
+// key was released or had expired before the given time. If includeExpired is true, grantedAt ignores the expiry of the
+// key.
+func (s *server) grantedAt(h history.Hold, at time.Duration, includeExpired bool) time.Duration {
 	first, until, lost := never, time.Duration(-1), false
-	for _, set := range s.sets {
+	for _, change := range s.changes {
 		switch {
-		case set.at > at:
-		case set.value == h.Value && lost: // and handed to it again, but not for as long
-			until = max(until, set.until)
-		case set.value == h.Value:
-			first, until = min(first, set.at), set.until
-		case set.given == h.Value:
+		case change.at > at:
+		case change.value == h.Value && lost: // the lost key was set again, maybe with an earlier expiry
+			until = max(until, change.until)
+		case change.value == h.Value:
+			first, until = min(first, change.at), change.until
+		case change.released == h.Value:
 			first, until, lost = never, -1, false
-		case set.lost == h.Value:
+		case change.lost == h.Value:
 			lost = true
 		}
 	}
-	if until > at || any && first != never {
+	if until > at || includeExpired && first != never {
 		return first
 	}
 	return never
 }
 
-// lostOne reports whether the server has lost a key of either holder, after the given time
-// and before the second had the lock. With the guard it is no excuse that the server is not
-// what it was.
-func (s *server) lostOne(o history.Overlap, from time.Duration, guarded bool) bool {
-	for _, set := range s.sets {
-		if set.value == "" && !(guarded && set.forgot) && (set.lost == o.First.Value || set.lost == o.Second.Value) && from <= set.at && set.at <= o.Second.From {
+// lostKeyOf reports whether the server has lost a key of either holder in a certain period. This period begins at the
+// given time, and ends when the second client acquires the lock. If guarded is true, keys that were lost in a restart
+// or a promotion do not count.
+func (s *server) lostKeyOf(o history.Overlap, from time.Duration, guarded bool) bool {
+	for _, change := range s.changes {
+		if change.value == "" && !(guarded && change.byRestart) && (change.lost == o.First.Value || change.lost == o.Second.Value) && from <= change.at && change.at <= o.Second.From {
 			return true
 		}
 	}
 	return false
 }
 
-// progress checks, in a world without faults, that a client failed to acquire the lock only because another client held it, and
-// not because all clients that tried have failed.
-func (j *judge) progress(holds []history.Hold) {
+// checkProgress checks that a client failed to acquire the lock only if another client held it. If several clients
+// compete for a free lock, one of them must acquire it. The check applies only to worlds without faults.
+func (j *judge) checkProgress(holds []history.Hold) {
 	s := j.world.s
-	if len(s.faults) > 0 || s.far || s.dawdles() || s.anyHurried() { // clients can then split the votes for a long time
-		return
+	if len(s.faults) > 0 || s.highLatency || s.hasHookPause() || s.anyShortTimeout() {
+		return // the votes can remain split between several clients for a long time
 	}
 	for _, c := range j.gaveUp {
 		held, end := false, c.End
 		if c.noWait {
-			end += s.agreement() // another client may acquire the lock a little later
+			end += s.splitVoteTime() // another client may acquire the lock a little later
 			// A call whose context has ended releases its votes in the background.
-			held = slices.ContainsFunc(j.ended, func(at time.Duration) bool { return c.Start-s.unit <= at && at <= end })
+			held = slices.ContainsFunc(j.contextFailures, func(at time.Duration) bool { return c.Start-s.unit <= at && at <= end })
 		}
 		for _, h := range holds {
 			held = held || h.Name == c.Name && h.From <= end && c.Start <= h.To+s.unit
 		}
-		for _, f := range j.functions { // their locks may have been extended in the background
-			held = held || lockNames[f.mutex.name] == c.Name && f.entered <= end && c.Start <= f.returned+s.unit
+		for _, f := range j.functions { // Do may have extended the lock of a function in the background
+			held = held || lockNames[f.mutex.lock] == c.Name && f.started <= end && c.Start <= f.returned+s.unit
 		}
 		if !held {
-			j.violated(ruleProgress, "%s failed to lock at %v after %v, although no client held the lock", c.Client, c.End, c.End-c.Start)
+			j.report(ruleProgress, "%s failed to acquire the lock at %v after %v, although no client held it", c.Client, c.End, c.End-c.Start)
 		}
 	}
 }

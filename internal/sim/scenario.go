@@ -10,69 +10,69 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A scenario is all that happens in a world but for what the lock makes of it: who
-// calls what, and what befalls clients, nodes and the network between them. It
-// follows from a seed.
+// A scenario describes a world: its nodes, its clients with all their calls, and all faults. The same seed always
+// produces the same scenario.
 type scenario struct {
-	seed    uint64
-	parts   part          // how many it has, numbered from 0
-	unit    time.Duration // the usual expiry: other times are in proportion to it
-	nodes   []nodeSpec
-	clients []clientSpec
-	faults  []fault
-	far     bool              // messages take long even then
-	links   [][]time.Duration // one way, by client and node, when all is well
+	seed        uint64
+	parts       part          // the number of parts in the scenario
+	unit        time.Duration // the usual expiry of a lock; other durations are chosen in proportion to it
+	nodes       []nodeSpec
+	clients     []clientSpec
+	faults      []fault
+	highLatency bool              // messages are slow even without faults
+	latencies   [][]time.Duration // how long a message takes without faults, by client and node
 
-	// The configurations through which the clients move: one, or three, of which
-	// that in the middle is a joint one of the others.
-	old, new quorum.Set
-	rolls    bool
+	// The nodes of the old and the new configuration. If reconfigures is true, all clients move from the old
+	// configuration to the joint one, and then to the new one. Otherwise both configurations are the same.
+	old, new     quorum.Set
+	reconfigures bool
 
-	holding bool // it has more in it: see holding.go
-	guarded bool // all clients have the guard
-	passes  bool // no client locks by the joint configuration
+	extras         bool // the scenario has the additional features: see extras.go
+	guarded        bool // all clients use the restart guard
+	noLocksInJoint bool // clients acquire no locks while they use the joint configuration
 }
 
 type nodeSpec struct {
-	rate float64 // of its clock
-	wild bool    // which is beyond the drift factor
+	rate      float64 // how fast the clock runs; 1 is correct
+	wrongRate bool    // the error of the clock is greater than the drift factor
 
-	// When the world begins: what its clock shows; for how long the restart guard has known it; and
-	// how long ago it issued its latest fencing tokens. The last two are 0 if it has no record.
-	shows, age, counted time.Duration
+	// The state of the node when the world begins. The field clock is the time on the node's clock. The field guardAge
+	// is the age of the restart guard's record, and 0 if there is no record. The field fenceAge is the age of the
+	// latest fencing tokens, and 0 if there are none.
+	clock, guardAge, fenceAge time.Duration
 }
 
-// A driver is how a client's driver treats those who wait.
+// A driver determines how a client's Redis driver treats contexts and timeouts.
 type driver uint8
 
 const (
-	bounded  driver = iota // it returns in time, and says so
-	punctual               // it returns in time
-	deaf                   // it heeds neither contexts nor timeouts
+	bounded           driver = iota // respects contexts and timeouts, and reports this: see pool.Bounded
+	boundedUnreported               // respects contexts and timeouts, but does not report this
+	ignoresTimeouts                 // ignores contexts and timeouts
 )
 
 type clientSpec struct {
 	part
-	rate    float64 // of its clock
-	driver  driver
-	shuffle bool
-	setNX   bool
-	shared  bool // its workers share a Mutex
-	plain   bool // it knows no lines
-	resends bool // its driver sends again by itself what a closed connection did not answer
-	expiry  time.Duration
-	drift   float64
-	timeout float64 // 0: the default
-	tries   int
-	noWait  bool          // it uses WithNoWait
-	delay   time.Duration // at most, half of it at the least; 0: the default
-	workers []worker
+	rate          float64 // how fast the clock runs; 1 is correct
+	driver        driver
+	shuffle       bool
+	setNX         bool
+	shared        bool // the workers of the client share a Mutex
+	withoutQueues bool // the client does not use wait queues
+	resends       bool // the driver sends a command again if the connection is closed before the reply arrives
+	expiry        time.Duration
+	drift         float64
+	timeout       float64 // the node timeout as a share of the expiry; 0: the default
+	tries         int
+	noWait        bool          // the client uses WithNoWait
+	delay         time.Duration // the longest delay between tries; the shortest delay is half as long; 0: the default
+	workers       []worker
 
-	dawdles time.Duration // how long a hook stands still that hears of a lock; 0: there is none
-	fenced  bool
-	guard   time.Duration // 0: none
-	maxHold time.Duration // 0: none
-	closes  farewell
+	hookPause time.Duration // the longest pause by a hook after Lock has succeeded; 0: there is no hook
+	fenced    bool
+	guard     time.Duration // the duration of the restart guard; 0: none
+	maxHold   time.Duration // the time limit of WithMaxHold; 0: none
+	closes    closePlan
 }
 
 // longestDelay returns the longest time between two tries of a Lock.
@@ -81,88 +81,88 @@ func (c *clientSpec) longestDelay() time.Duration {
 	if delay == 0 {
 		delay = 250 * time.Millisecond
 	}
-	if c.setNX { // it is a client of the drop-in for redsync, which leaves the lock free from time to time
+	// The drop-in for redsync regularly waits a little longer, so that clients of redsync can acquire the lock.
+	if c.setNX {
 		delay += 150 * time.Millisecond
 	}
 	return delay
 }
 
-// A worker is a goroutine of a client.
+// A worker is a goroutine of a client that uses one lock.
 type worker struct {
-	name   int
+	lock   int // the number of the lock
 	cycles []cycle
 }
 
-// A cycle is a lock from wanting it to having given it back.
+// A cycle is one use of a lock. The worker waits for a while, acquires the lock, works, and releases the lock.
 type cycle struct {
 	part
-	think    time.Duration // before
-	try      bool          // TryLock
-	patience time.Duration // until the context of Lock ends; 0: never
-	hold     []action
-	ending   ending
+	thinkTime time.Duration // how long the worker waits before it acquires the lock
+	tryLock   bool          // the worker calls TryLock
+	timeout   time.Duration // the timeout of the context of Lock; 0: none
+	actions   []action
+	ending    ending
 
-	meddles bool // it locks nothing, and unlocks what another worker has locked by the same Mutex
+	unlocksOther bool // the worker only unlocks the Mutex that another worker has locked
 
-	how     how
-	stays   time.Duration // how long the function works after its actions
-	fate    fate          // how it ends
-	minHold time.Duration // 0: none
+	method   method
+	workTime time.Duration  // how long the function works after its actions
+	result   functionResult // how the function ends
+	minHold  time.Duration  // the time of WithMinHold; 0: none
 }
 
-// A how is how a cycle holds its lock.
-type how uint8
+// A method is the method that a worker calls to acquire a lock.
+type method uint8
 
 const (
-	byHand how = iota // Lock and Unlock
-	byDo              // Do, whose function performs the actions
-	byHold            // Hold and Release
-	byLead            // Lead, whose function performs the actions
+	byLock method = iota // Lock and Unlock
+	byDo                 // Do; its function performs the actions
+	byHold               // Hold and Release
+	byLead               // Lead; its function performs the actions
 )
 
-var hows = [...]string{byHand: "Lock", byDo: "Do", byHold: "Hold", byLead: "Lead"}
+var methodNames = [...]string{byLock: "Lock", byDo: "Do", byHold: "Hold", byLead: "Lead"}
 
 // String returns the name of the method that acquires the lock.
-func (h how) String() string { return hows[h] }
+func (m method) String() string { return methodNames[m] }
 
-// An action is something done by a holder.
+// An action is a call that a worker makes while it holds a lock.
 type action struct {
 	part
-	after    time.Duration
-	op       history.Op    // 0: nothing
-	patience time.Duration // until its context ends; 0: never
+	after   time.Duration
+	op      history.Op    // 0: no call
+	timeout time.Duration // the timeout of the call's context; 0: none
 }
 
-// An ending is how a holder gives back the lock.
+// An ending is the way in which a worker releases a lock.
 type ending uint8
 
 const (
-	unlock      ending = iota
-	unlockEnded        // on a context that has ended
-	unlockHasty        // on one that ends soon
-	unlockLate         // after it has expired
-	unlockTwice        // which is one time too many
-	forget             // not at all: it expires
-	nEndings
+	unlock            ending = iota
+	unlockCancelled          // calls Unlock with a context that has already ended
+	unlockWithTimeout        // calls Unlock with a context that ends soon
+	unlockLate               // calls Unlock after the lock has expired
+	unlockTwice              // calls Unlock twice
+	leaveLocked              // does not release the lock, but lets it expire
+	endings
 )
 
-// A part is something of a scenario that can be left out: its number, by which
-// replays say so.
+// A part is the number of a client, cycle, action or fault. A replay can leave out the parts with given numbers.
 type part int
 
-// key returns a key that no other part has.
+// key returns a key that is unique to the part.
 func (p part) key() uint64 { return uint64(p) << 32 }
 
 // generate returns the scenario of a seed.
 func generate(seed uint64) *scenario {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 0x5eed))}
 	s := g.scenario(seed)
-	if holds(seed) {
+	if hasExtras(seed) {
 		g.Rand = rand.New(rand.NewPCG(seed, 0x401d))
-		g.holding(s)
+		g.addExtras(s)
 		if mix(seed, 0x1ead)&1 == 1 {
 			g.Rand = rand.New(rand.NewPCG(seed, 0x1ead))
-			g.retaining(s)
+			g.addHoldAndLead(s)
 		}
 	}
 	return s
@@ -170,27 +170,26 @@ func generate(seed uint64) *scenario {
 
 type generator struct {
 	*rand.Rand
-	parts part
-	cron  bool // all begin at once
-	calm  bool // there are no faults
-	far   bool // messages take long even when all is well
+	parts       part
+	sameStart   bool // all clients begin at the same moment
+	noFaults    bool // there are no faults
+	highLatency bool // messages are slow even without faults
 }
 
 func (g *generator) part() part { g.parts++; return g.parts - 1 }
 
 func (g *generator) chance(p float64) bool { return g.Float64() < p }
 
-// between returns a duration between two, as likely to be of one order of magnitude
-// as of another.
+// between returns a random duration from least to most. All orders of magnitude are equally likely.
 func (g *generator) between(least, most time.Duration) time.Duration {
 	if most <= least {
 		return least
 	}
-	l, m := math.Log(float64(least)), math.Log(float64(most))
-	return time.Duration(math.Exp(l + g.Float64()*(m-l)))
+	low, high := math.Log(float64(least)), math.Log(float64(most))
+	return time.Duration(math.Exp(low + g.Float64()*(high-low)))
 }
 
-// upTo returns a duration up to most, each as likely.
+// upTo returns a random duration up to most. All durations are equally likely.
 func (g *generator) upTo(most time.Duration) time.Duration { return g.share(most, 0, 1) }
 
 func (g *generator) share(of time.Duration, least, most float64) time.Duration {
@@ -202,20 +201,20 @@ func pick[T any](g *generator, of ...T) T { return of[g.IntN(len(of))] }
 func (g *generator) scenario(seed uint64) *scenario {
 	s := &scenario{seed: seed}
 	s.unit = pick(g, 40*time.Millisecond, 200*time.Millisecond, time.Second, 8*time.Second)
-	g.cron, g.calm, g.far = g.chance(0.15), g.chance(0.15), g.chance(0.1)
-	g.calm = g.calm || g.cron && g.chance(0.5)
+	g.sameStart, g.noFaults, g.highLatency = g.chance(0.15), g.chance(0.15), g.chance(0.1)
+	g.noFaults = g.noFaults || g.sameStart && g.chance(0.5)
 	nodes := pick(g, 1, 1, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 6, 7)
 	s.old, s.new = quorum.First(nodes), quorum.First(nodes)
 	if nodes > 1 && g.chance(0.2) {
-		s.rolls = true
+		s.reconfigures = true
 		s.old, s.new = g.twoSets(nodes)
 	}
 	drift := pick(g, 0.01, 0.01, 0.1, 0)
 	for range nodes {
 		n := nodeSpec{rate: g.rate(drift)}
-		g.Float64() // unused: without this draw, every seed would become a different scenario
-		if !g.calm && g.chance(0.02) {
-			n.rate, n.wild = g.wildRate(), true
+		g.Float64() // the result is not used, but without this call, every seed would produce another scenario
+		if !g.noFaults && g.chance(0.02) {
+			n.rate, n.wrongRate = g.wrongRate(), true
 		}
 		s.nodes = append(s.nodes, n)
 	}
@@ -223,27 +222,27 @@ func (g *generator) scenario(seed uint64) *scenario {
 	for range clients {
 		s.clients = append(s.clients, g.client(s, drift))
 	}
-	if !g.calm {
+	if !g.noFaults {
 		for range pick(g, 1, 1, 2, 2, 3, 4, 6, 8) {
 			s.faults = append(s.faults, g.fault(s))
 		}
 	}
-	s.far = g.far
+	s.highLatency = g.highLatency
 	g.network(s)
 	s.parts = g.parts
 	return s
 }
 
-// network chooses how long messages take between each client and each node. Often a node
-// is near a client, in its zone, and the others are equally far.
+// network chooses how long messages take between each client and each node. In some scenarios, each client is close to
+// one node, and all other nodes are equally far away.
 func (g *generator) network(s *scenario) {
 	near, far := 5*time.Microsecond, g.between(50*time.Microsecond, min(3*time.Millisecond, s.unit/100))
-	if g.far {
+	if g.highLatency {
 		near, far = s.unit/200, s.unit/20
 	}
-	zones := g.chance(0.1) || g.cron && g.chance(0.4)
+	zones := g.chance(0.1) || g.sameStart && g.chance(0.4)
 	for i := range s.clients {
-		var link []time.Duration
+		var latencies []time.Duration
 		for j := range s.nodes {
 			d := g.between(near, far)
 			if zones && j == i%len(s.nodes) {
@@ -251,13 +250,13 @@ func (g *generator) network(s *scenario) {
 			} else if zones {
 				d = far
 			}
-			link = append(link, d)
+			latencies = append(latencies, d)
 		}
-		s.links = append(s.links, link)
+		s.latencies = append(s.latencies, latencies)
 	}
 }
 
-// twoSets returns two sets of nodes, none of them empty, that cover all.
+// twoSets returns two random sets of nodes. Neither is empty, and together they contain all nodes.
 func (g *generator) twoSets(nodes int) (a, b quorum.Set) {
 	for a.Len() == 0 || b.Len() == 0 {
 		a, b = 0, 0
@@ -274,47 +273,48 @@ func (g *generator) twoSets(nodes int) (a, b quorum.Set) {
 	return a, b
 }
 
-// rate returns how fast a clock runs: any two such rates differ by less than the
-// drift factor, often by nearly as much.
+// rate returns a random rate for a clock. The rates of two clocks always differ by less than the drift factor, but the
+// difference is often almost as large.
 func (g *generator) rate(drift float64) float64 {
 	return 1 + 0.49*drift*pick(g, -1, 1, 2*g.Float64()-1)
 }
 
-// wildRate returns how fast a clock runs that nobody should have: at half speed or more.
-func (g *generator) wildRate() float64 { return 0.5 + g.Float64() }
+// wrongRate returns a random rate for a clock that is much too fast or too slow. The rate is between 0.5 and 1.5, where
+// 1 is correct.
+func (g *generator) wrongRate() float64 { return 0.5 + g.Float64() }
 
 func (g *generator) client(s *scenario, drift float64) clientSpec {
 	c := clientSpec{
-		part:    g.part(),
-		rate:    g.rate(drift),
-		driver:  pick(g, bounded, bounded, bounded, punctual, deaf),
-		shuffle: g.chance(0.1),
-		setNX:   g.chance(0.1),
-		resends: g.chance(0.2),
-		plain:   g.chance(0.1),
-		expiry:  time.Duration(float64(s.unit) * pick(g, 1, 1, 1, 0.5, 2)),
-		drift:   drift,
-		tries:   pick(g, 1, 3, 3, 6, 6, 6, 8, 30, forever),
+		part:          g.part(),
+		rate:          g.rate(drift),
+		driver:        pick(g, bounded, bounded, bounded, boundedUnreported, ignoresTimeouts),
+		shuffle:       g.chance(0.1),
+		setNX:         g.chance(0.1),
+		resends:       g.chance(0.2),
+		withoutQueues: g.chance(0.1),
+		expiry:        time.Duration(float64(s.unit) * pick(g, 1, 1, 1, 0.5, 2)),
+		drift:         drift,
+		tries:         pick(g, 1, 3, 3, 6, 6, 6, 8, 30, forever),
 	}
 	if g.chance(0.3) {
 		c.timeout = pick(g, 0.02, 0.1, 0.5, 1)
 	}
-	if g.far {
+	if g.highLatency {
 		c.timeout = 1
 	}
-	if !g.cron && !g.chance(0.2) {
+	if !g.sameStart && !g.chance(0.2) {
 		c.delay = g.between(s.unit/100, s.unit/2)
 	}
 	workers := 1
-	if !s.rolls && g.chance(0.25) {
-		workers, c.shared = 2, g.chance(0.5) && !g.cron
+	if !s.reconfigures && g.chance(0.25) {
+		workers, c.shared = 2, g.chance(0.5) && !g.sameStart
 	}
-	name := g.name()
+	lock := g.lock()
 	for range workers {
 		if !c.shared {
-			name = g.name()
+			lock = g.lock()
 		}
-		w := worker{name: name}
+		w := worker{lock: lock}
 		for range pick(g, 1, 1, 2, 2, 3) {
 			w.cycles = append(w.cycles, g.cycle(s, &c))
 		}
@@ -326,10 +326,11 @@ func (g *generator) client(s *scenario, drift float64) clientSpec {
 // forever is the number of tries of a client that waits until its context ends.
 const forever = math.MaxInt
 
-// names is how many locks there may be in a world.
-const names = 2
+// numLocks is the number of locks in a world.
+const numLocks = 2
 
-func (g *generator) name() int {
+// lock returns the number of a random lock. Most clients use the first one.
+func (g *generator) lock() int {
 	if g.chance(0.9) {
 		return 0
 	}
@@ -338,31 +339,31 @@ func (g *generator) name() int {
 
 func (g *generator) cycle(s *scenario, of *clientSpec) cycle {
 	c := cycle{
-		part:   g.part(),
-		think:  g.upTo(s.unit),
-		try:    g.chance(0.2),
-		ending: unlock,
+		part:      g.part(),
+		thinkTime: g.upTo(s.unit),
+		tryLock:   g.chance(0.2),
+		ending:    unlock,
 	}
-	if g.cron {
-		c.think = 0
+	if g.sameStart {
+		c.thinkTime = 0
 	} else if g.chance(0.3) {
-		c.think = g.between(time.Microsecond, s.unit)
+		c.thinkTime = g.between(time.Microsecond, s.unit)
 	}
 	if g.chance(0.2) {
-		c.patience = g.between(time.Microsecond, pick(g, s.unit, s.unit/20)) // that is about a round
+		c.timeout = g.between(time.Microsecond, pick(g, s.unit, s.unit/20)) // a round takes about unit/20
 	}
 	for range pick(g, 0, 1, 1, 2, 4) {
 		a := action{part: g.part(), after: g.share(s.unit, 0, 0.9), op: pick(g, 0, history.Extend, history.Extend, history.Extend, history.Valid)}
 		if g.chance(0.15) {
-			a.patience = g.between(time.Microsecond, s.unit)
+			a.timeout = g.between(time.Microsecond, s.unit)
 		}
-		c.hold = append(c.hold, a)
+		c.actions = append(c.actions, a)
 	}
 	if g.chance(0.5) {
-		c.ending = ending(g.IntN(int(nEndings)))
+		c.ending = ending(g.IntN(int(endings)))
 	}
-	if of.tries == forever && c.patience == 0 {
-		c.patience = g.between(s.unit, 20*s.unit)
+	if of.tries == forever && c.timeout == 0 {
+		c.timeout = g.between(s.unit, 20*s.unit)
 	}
 	return c
 }

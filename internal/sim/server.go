@@ -6,61 +6,63 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A server is a node: as much of a Redis server as package pool makes use of. Its
-// methods are called by the network, one at a time, and are told the true time.
+// A server simulates the commands of a Redis server that package pool uses. The simulated network calls the methods of
+// a server one at a time, and passes the true time to them.
 type server struct {
-	spec   nodeSpec
-	offset time.Duration // how far its clock was set forward
-	keys   keyspace
-	counts counts
-	life   life
-	former life // which it had before a replica took its place
-	past   []snapshot
+	spec        nodeSpec
+	offset      time.Duration // how far the server's clock was set forward
+	keys        keyspace
+	helpers     helperKeys
+	incarnation incarnation
+	previous    incarnation // the incarnation that ended when a replica replaced the server
+	past        []snapshot
 
-	lines [names]line
-	lasts [names]int64 // the last millisecond on the server's clock in which they are there
+	queues      [numLocks]queue
+	queueExpiry [numLocks]int64 // when each queue expires, in milliseconds on the server's clock
 
-	// Who listens to an inbox, and what they are sent.
-	listeners func(inbox string) int
-	publish   func(inbox, payload string, t time.Duration) int
+	// The function subscribers returns the number of subscribers of a channel. The function publish sends a
+	// notification to the subscribers of a channel, and returns their number.
+	subscribers func(channel string) int
+	publish     func(channel, payload string, t time.Duration) int
 
-	// What the judge asks, and what it is told: a key is gone, by its time or by a release.
-	sets    []setting
-	gone    func(key, time.Duration)
-	byClock func(name int, a byClock) // a fencing token followed from its clock
+	// The judge needs the following fields. The field changes is a history of the keys. The server calls keyGone when a
+	// key expires or is released. It calls tokenByClock when it issues a fencing token that depends on its clock.
+	changes      []keyChange
+	keyGone      func(key, time.Duration)
+	tokenByClock func(lock int, a clockToken)
 }
 
-// A keyspace is all that a server keeps: a key for each lock, by its number.
-type keyspace [names]key
+// A keyspace contains the key of each lock. Its index is the number of the lock.
+type keyspace [numLocks]key
 
 type key struct {
-	value string // "": there is no key
-	when  int64  // the last millisecond on the server's clock in which it is there
+	value   string // empty if there is no key
+	expires int64  // when the key expires, in milliseconds on the server's clock
 
-	handed bool // it was handed over to the value, which has not claimed it yet
+	reserved bool // the lock is reserved for the client with this value, which has not claimed it yet
 }
 
 type snapshot struct {
-	at     time.Duration
-	keys   keyspace
-	counts counts
+	at      time.Duration
+	keys    keyspace
+	helpers helperKeys
 }
 
-// A setting is when a server set a key, or its time to live; or was given it back; or lost it
-// other than by a command, or by its time.
-type setting struct {
-	at     time.Duration
-	name   int
-	value  string        // "": lost, or given back
-	lost   string        // what was lost
-	forgot bool          // … since the server is not what it was
-	given  string        // what was given back
-	until  time.Duration // when it will expire
-	anew   bool          // it was not there, or another's
-	handed bool          // it was handed over
+// A keyChange records a change of a key on a server. The server has set the key or its time to live, a client has
+// released the key, or a fault has deleted or restored it.
+type keyChange struct {
+	at        time.Duration
+	lock      int
+	value     string        // empty if the key was lost or released
+	lost      string        // the value of the key that was lost
+	byRestart bool          // the key was lost because the server was restarted or replaced
+	released  string        // the value of the key that was released
+	until     time.Duration // the true time at which the key expires
+	isNew     bool          // there was no key before, or it had another value
+	reserved  bool          // the server has reserved the lock for a waiting client
 }
 
-// A scriptSet is some of the scripts, by scriptNames.
+// A scriptSet records which scripts a server has loaded. The scripts have the same order as in scriptNames.
 type scriptSet [len(scriptNames)]bool
 
 var scriptNames = [...]string{"acquire", "extend", "release", "check", "wait", "handover", "retain", "vote+acquire", "vote+wait", "raise+extend"}
@@ -80,7 +82,8 @@ var scriptTexts = func() (texts [len(scriptNames)]string) {
 	return texts
 }()
 
-// scriptOf returns which of the scriptNames a command runs, or -1.
+// scriptOf returns which script a command runs, as an index of scriptNames. It returns -1 if the command runs no
+// script.
 func scriptOf(args []any) int {
 	if args[0] == "EVALSHA" || args[0] == "EVAL" {
 		for i := range scriptNames {
@@ -92,76 +95,78 @@ func scriptOf(args []any) int {
 	return -1
 }
 
-// milliseconds returns what the server's clock shows. Whole milliseconds are all
-// that a server's keys know.
+// milliseconds returns the time on the server's clock in milliseconds.
 func (s *server) milliseconds(t time.Duration) int64 {
 	return s.microseconds(t) / 1000
 }
 
 func (s *server) microseconds(t time.Duration) int64 {
-	return int64((time.Duration(float64(t)*s.spec.rate) + s.spec.shows + s.offset) / time.Microsecond)
+	return int64((time.Duration(float64(t)*s.spec.rate) + s.spec.clock + s.offset) / time.Microsecond)
 }
 
-// trueTime returns when the server's clock gets to the millisecond, as it is set.
+// trueTime returns the true time at which the server's clock shows ms milliseconds. It assumes that the clock is not
+// set again.
 func (s *server) trueTime(ms int64) time.Duration {
-	return time.Duration(float64(time.Duration(ms)*time.Millisecond-s.spec.shows-s.offset) / s.spec.rate)
+	return time.Duration(float64(time.Duration(ms)*time.Millisecond-s.spec.clock-s.offset) / s.spec.rate)
 }
 
-// find returns the key called name; there is none once its time has come.
-func (s *server) find(name int, t time.Duration) *key {
-	k := &s.keys[name]
-	if k.value != "" && s.milliseconds(t) > k.when {
-		s.gone(*k, s.trueTime(k.when+1))
+// find returns the key of a lock. If the key has expired, find deletes it first.
+func (s *server) find(lock int, t time.Duration) *key {
+	k := &s.keys[lock]
+	if k.value != "" && s.milliseconds(t) > k.expires {
+		s.keyGone(*k, s.trueTime(k.expires+1))
 		*k = key{}
 	}
 	return k
 }
 
-// set gives the key called name a value and a time to live.
-func (s *server) set(name int, value string, ms int64, t time.Duration) {
+// set sets the value and the time to live of a lock's key.
+func (s *server) set(lock int, value string, ms int64, t time.Duration) {
 	when := s.milliseconds(t) + ms
-	s.sets = append(s.sets, setting{at: t, name: name, value: value, until: s.trueTime(when), anew: s.keys[name].value != value})
-	s.keys[name] = key{value: value, when: when}
-	s.changed(t)
+	s.changes = append(s.changes, keyChange{at: t, lock: lock, value: value, until: s.trueTime(when), isNew: s.keys[lock].value != value})
+	s.keys[lock] = key{value: value, expires: when}
+	s.saveSnapshot(t)
 }
 
-func (s *server) changed(t time.Duration) {
-	s.past = append(s.past, snapshot{t, s.keys, s.counts})
+// saveSnapshot adds the current data to the server's history.
+func (s *server) saveSnapshot(t time.Duration) {
+	s.past = append(s.past, snapshot{t, s.keys, s.helpers})
 }
 
-// lose makes the server's keys others, by no command, for it forgot them or not.
-func (s *server) lose(t time.Duration, to snapshot, forgot bool) {
-	s.counts = to.counts
-	for name := range s.keys {
-		old := *s.find(name, t)
-		s.keys[name] = to.keys[name]
-		if *s.find(name, t) != old {
-			s.sets = append(s.sets, setting{at: t, name: name, lost: old.value, forgot: forgot})
-			if v := s.keys[name].value; v != "" {
-				s.sets = append(s.sets, setting{at: t, name: name, value: v, until: s.trueTime(s.keys[name].when), anew: true})
+// loseData simulates a fault that replaces the server's data. The argument byRestart is true if the server itself was
+// restarted or replaced.
+func (s *server) loseData(t time.Duration, data snapshot, byRestart bool) {
+	s.helpers = data.helpers
+	for lock := range s.keys {
+		old := *s.find(lock, t)
+		s.keys[lock] = data.keys[lock]
+		if *s.find(lock, t) != old {
+			s.changes = append(s.changes, keyChange{at: t, lock: lock, lost: old.value, byRestart: byRestart})
+			if v := s.keys[lock].value; v != "" {
+				s.changes = append(s.changes, keyChange{at: t, lock: lock, value: v, until: s.trueTime(s.keys[lock].expires), isNew: true})
 			}
 		}
 	}
-	s.changed(t)
+	s.saveSnapshot(t)
 }
 
-// ago returns what the server kept at the true time t.
-func (s *server) ago(t time.Duration) snapshot {
-	var then snapshot
+// snapshotAt returns the data that the server had at the true time t.
+func (s *server) snapshotAt(t time.Duration) snapshot {
+	var last snapshot
 	for _, p := range s.past {
 		if p.at > t {
 			break
 		}
-		then = p
+		last = p
 	}
-	return then
+	return last
 }
 
-// do serves a command, and returns the reply that a [pool.Commander] would.
+// do runs a command, and returns the reply in the same form as a [pool.Commander].
 func (s *server) do(t time.Duration, args []any) (any, error) {
 	switch args[0] {
-	case "DEL": // which no client should send, since it asks for no value
-		k := s.find(nameOf(args[1]), t)
+	case "DEL": // no client should send DEL, because DEL does not compare the value
+		k := s.find(lockIndex(args[1]), t)
 		return s.release(k, k.value, t), nil
 	case "SET":
 		return s.setCommand(t, args)
@@ -174,23 +179,23 @@ func (s *server) do(t time.Duration, args []any) (any, error) {
 }
 
 func (s *server) setCommand(t time.Duration, args []any) (any, error) {
-	name, value := nameOf(args[1]), args[2].(string)
-	if args[3] == "NX" && s.find(name, t).value != "" {
+	lock, value := lockIndex(args[1]), args[2].(string)
+	if args[3] == "NX" && s.find(lock, t).value != "" {
 		return nil, nil
 	}
-	s.set(name, value, args[len(args)-1].(int64), t)
+	s.set(lock, value, args[len(args)-1].(int64), t)
 	return "OK", nil
 }
 
-// eval runs a script, which does here what it does there.
+// eval simulates the scripts of package pool.
 func (s *server) eval(t time.Duration, args []any) (any, error) {
 	script := scriptOf(args)
 	switch {
 	case script < 0:
-		return nil, &pool.ServerError{Message: "ERR no such script in this world"}
+		return nil, &pool.ServerError{Message: "ERR the simulator does not know this script"}
 	case args[0] == "EVAL":
-		s.life.scripts[script] = true
-	case !s.life.scripts[script]:
+		s.incarnation.scripts[script] = true
+	case !s.incarnation.scripts[script]:
 		return nil, &pool.ServerError{Message: "NOSCRIPT No matching script."}
 	}
 	switch scriptNames[script] {
@@ -212,14 +217,15 @@ func (s *server) eval(t time.Duration, args []any) (any, error) {
 		return s.raise(t, args), nil
 	}
 	value := args[4].(string)
-	k := s.find(nameOf(args[3]), t)
+	k := s.find(lockIndex(args[3]), t)
 	if scriptNames[script] == "release" {
 		return s.release(k, value, t), nil
 	}
-	return []any{k.state(value), max(0, k.when-s.milliseconds(t))}, nil
+	return []any{k.state(value), max(0, k.expires-s.milliseconds(t))}, nil
 }
 
-// state returns whose a key is, as scripts say it.
+// state returns the state of a key as the scripts report it: 1 if the key has the given value, 0 if it has another
+// value, and -1 if there is no key.
 func (k *key) state(value string) int64 {
 	switch k.value {
 	case "":
@@ -230,23 +236,23 @@ func (k *key) state(value string) int64 {
 	return 0
 }
 
-// acquire is what the script acquire.lua does.
+// acquire simulates the script acquire.lua.
 func (s *server) acquire(t time.Duration, args []any) []any {
-	name, value := nameOf(args[3]), args[4].(string)
-	k := s.find(name, t)
+	lock, value := lockIndex(args[3]), args[4].(string)
+	k := s.find(lock, t)
 	if k.value == "" {
-		s.set(name, value, args[5].(int64), t)
+		s.set(lock, value, args[5].(int64), t)
 		return []any{int64(1), int64(0), ""}
 	}
-	return []any{int64(0), k.when - s.milliseconds(t), k.value}
+	return []any{int64(0), k.expires - s.milliseconds(t), k.value}
 }
 
-// extend is what the script extend.lua does.
+// extend simulates the script extend.lua.
 func (s *server) extend(t time.Duration, args []any) int64 {
-	name, value := nameOf(args[3]), args[4].(string)
-	state := s.find(name, t).state(value)
+	lock, value := lockIndex(args[3]), args[4].(string)
+	state := s.find(lock, t).state(value)
 	if state == 1 {
-		s.set(name, value, args[5].(int64), t)
+		s.set(lock, value, args[5].(int64), t)
 	}
 	return state
 }
@@ -256,24 +262,25 @@ func (s *server) release(k *key, value string, t time.Duration) int64 {
 	case "":
 		return -1
 	case value:
-		s.giveBack(k, t)
+		s.recordRelease(k, t)
 		*k = key{}
-		s.changed(t)
+		s.saveSnapshot(t)
 		return 1
 	}
 	return 0
 }
 
-// giveBack notes that a key is given back.
-func (s *server) giveBack(k *key, t time.Duration) {
-	s.gone(*k, t)
-	s.sets = append(s.sets, setting{at: t, given: k.value})
+// recordRelease records that a key is released.
+func (s *server) recordRelease(k *key, t time.Duration) {
+	s.keyGone(*k, t)
+	s.changes = append(s.changes, keyChange{at: t, released: k.value})
 }
 
-// lockNames are the keys of the locks.
-var lockNames = [names]string{"lock", "other"}
+// lockNames contains the names of the locks. The key of a lock has the same name as the lock.
+var lockNames = [numLocks]string{"lock", "other"}
 
-func nameOf(arg any) int {
+// lockIndex returns the number of the lock with the name arg.
+func lockIndex(arg any) int {
 	if arg == lockNames[0] {
 		return 0
 	}

@@ -12,39 +12,40 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// without returns the scenario without some of its parts.
+// without returns the scenario without the given parts.
 func (s *scenario) without(drop map[part]bool) *scenario {
-	less := *s
-	less.clients = slices.Clone(s.clients)
-	for i := range less.clients {
-		c := &less.clients[i]
+	smaller := *s
+	smaller.clients = slices.Clone(s.clients)
+	for i := range smaller.clients {
+		c := &smaller.clients[i]
 		if drop[c.part] {
-			c.workers = nil // and keeps its number
+			c.workers = nil // the client itself remains, so that the other clients keep their numbers
 		}
 		c.workers = slices.Clone(c.workers)
 		for j := range c.workers {
 			w := &c.workers[j]
-			w.cycles = kept(w.cycles, drop, func(c *cycle) part { return c.part })
+			w.cycles = withoutDropped(w.cycles, drop, func(c *cycle) part { return c.part })
 			for k := range w.cycles {
-				w.cycles[k].hold = kept(w.cycles[k].hold, drop, func(a *action) part { return a.part })
+				w.cycles[k].actions = withoutDropped(w.cycles[k].actions, drop, func(a *action) part { return a.part })
 			}
 		}
 	}
-	less.faults = kept(s.faults, drop, func(f *fault) part { return f.part })
-	return &less
+	smaller.faults = withoutDropped(s.faults, drop, func(f *fault) part { return f.part })
+	return &smaller
 }
 
-func kept[T any](all []T, drop map[part]bool, number func(*T) part) []T {
-	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return drop[number(&t)] })
+// withoutDropped returns all elements except for those whose parts are in drop.
+func withoutDropped[T any](all []T, drop map[part]bool, partOf func(*T) part) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return drop[partOf(&t)] })
 }
 
-// shrink returns the parts that a scenario fails without, in the same way: as many as
-// can be found by leaving out one after the other.
+// shrink returns the parts of a scenario that are not necessary to break the same rule. It tries to remove smaller and
+// smaller groups of parts, until every remaining part is necessary.
 func shrink(t *testing.T, s *scenario) map[part]bool {
-	rule, _ := breaks(t, s)
+	rule, _ := firstViolation(t, s)
 	drop := make(map[part]bool)
 	for size := max(1, int(s.parts)/2); ; {
-		less := false
+		shrunk := false
 		for from := 0; from < int(s.parts); from += size {
 			try := make(map[part]bool)
 			for p := range drop {
@@ -56,21 +57,22 @@ func shrink(t *testing.T, s *scenario) map[part]bool {
 			if len(try) == len(drop) {
 				continue
 			}
-			if now, _ := breaks(t, s.without(try)); now == rule {
-				drop, less = try, true
+			if now, _ := firstViolation(t, s.without(try)); now == rule {
+				drop, shrunk = try, true
 			}
 		}
 		switch {
 		case size > 1:
 			size /= 2
-		case !less:
+		case !shrunk:
 			return drop
 		}
 	}
 }
 
-// breaks returns the rule that a scenario breaks first, "" for none, and how.
-func breaks(t *testing.T, s *scenario) (rule, how string) {
+// firstViolation plays a scenario. It returns the first rule that was broken, and the message of this violation. Both
+// are empty if no rule was broken.
+func firstViolation(t *testing.T, s *scenario) (rule, violation string) {
 	o := play(t, s, nil)
 	if len(o.violations) == 0 {
 		return "", ""
@@ -79,7 +81,7 @@ func breaks(t *testing.T, s *scenario) (rule, how string) {
 	return rule, o.violations[0]
 }
 
-// parseParts reads what formatParts writes: "0-3,7".
+// parseParts parses the output of formatParts, for example "0-3,7".
 func parseParts(text string) (map[part]bool, error) {
 	parts := make(map[part]bool)
 	for _, item := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
@@ -122,8 +124,8 @@ func formatParts(parts map[part]bool, all part) string {
 	return strings.Join(items, ",")
 }
 
-// tell writes what a scenario is, and what happens in it.
-func tell(t *testing.T, out io.Writer, s *scenario) {
+// explain plays a scenario, and writes its description, the broken rules and the history.
+func explain(t *testing.T, out io.Writer, s *scenario) {
 	var log []history.Event
 	o := play(t, s, &log)
 	s.describe(out)
@@ -134,30 +136,29 @@ func tell(t *testing.T, out io.Writer, s *scenario) {
 		fmt.Fprint(out, "\nno rule is broken\n")
 	}
 	fmt.Fprintln(out)
-	happens := make(map[string]bool)
+	hasEvents := make(map[string]bool)
 	for _, e := range log {
-		happens[e.Column] = true
+		hasEvents[e.Column] = true
 	}
-	columns := slices.DeleteFunc(s.columns(), func(c string) bool { return !happens[c] })
+	columns := slices.DeleteFunc(s.columns(), func(c string) bool { return !hasEvents[c] })
 	history.Table(out, columns, log)
 }
 
-// describe writes what a scenario is.
 func (s *scenario) describe(out io.Writer) {
 	fmt.Fprintf(out, "%d nodes: ", len(s.nodes))
-	if s.rolls {
+	if s.reconfigures {
 		fmt.Fprintf(out, "clients move from New(%v) to NewJoint(%v, %v) to New(%v)", s.old, s.old, s.new, s.new)
-		if s.passes {
-			fmt.Fprint(out, ", and do not lock by NewJoint")
+		if s.noLocksInJoint {
+			fmt.Fprint(out, ", but acquire no locks with NewJoint")
 		}
 		fmt.Fprintln(out)
 	} else {
 		fmt.Fprintf(out, "New(%v)\n", s.old)
 	}
 	for i, n := range s.nodes {
-		fmt.Fprintf(out, "  node %d: its clock runs at %.4f", i, n.rate)
-		if s.holding {
-			fmt.Fprintf(out, ", and shows %v, the guard has known it for %v, its latest fencing tokens are from %v ago", n.shows, n.age, n.counted)
+		fmt.Fprintf(out, "  node %d: clock rate %.4f", i, n.rate)
+		if s.extras {
+			fmt.Fprintf(out, ", clock time %v, age of the restart guard's record %v, age of the latest fencing tokens %v", n.clock, n.guardAge, n.fenceAge)
 		}
 		fmt.Fprintln(out)
 	}
@@ -166,19 +167,19 @@ func (s *scenario) describe(out io.Writer) {
 		if len(c.workers) == 0 {
 			continue
 		}
-		fmt.Fprintf(out, "  client %d: %s driver, expiry %v, drift %v, node timeout %v, %d tries, its clock runs at %.4f", i,
+		fmt.Fprintf(out, "  client %d: %s, expiry %v, drift %v, node timeout %v, %d tries, clock rate %.4f", i,
 			driverNames[c.driver], c.expiry, c.drift, s.nodeTimeout(i), c.tries, c.rate)
 		for _, option := range []struct {
-			is   bool
-			name string
+			enabled bool
+			name    string
 		}{
-			{c.setNX, "SetNXOnExtend"}, {c.shared, "its goroutines share a Mutex"}, {c.shuffle, "shuffled"}, {c.plain, "it knows no lines"}, {c.noWait, "it does not wait"}} {
-			if option.is {
+			{c.setNX, "SetNXOnExtend"}, {c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"}, {c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"}} {
+			if option.enabled {
 				fmt.Fprint(out, ", ", option.name)
 			}
 		}
-		if c.dawdles > 0 {
-			fmt.Fprintf(out, ", its hook takes up to %v, and one of them unlocks what the other has locked", c.dawdles)
+		if c.hookPause > 0 {
+			fmt.Fprintf(out, ", a hook pauses the client for up to %v, one goroutine unlocks the Mutex of the other", c.hookPause)
 		}
 		fmt.Fprintln(out)
 	}
@@ -188,16 +189,16 @@ func (s *scenario) describe(out io.Writer) {
 	}
 }
 
-var driverNames = [...]string{bounded: "bounded", punctual: "punctual", deaf: "deaf"}
+var driverNames = [...]string{bounded: "bounded driver", boundedUnreported: "bounded driver that does not report it", ignoresTimeouts: "driver that ignores timeouts"}
 
-// report writes about a scenario that failed: how to play it again, and a smaller one
-// that fails in the same way.
+// report searches for a smaller scenario that breaks the same rule as the scenario of the seed. It writes the events of
+// the smaller scenario, and the commands that replay the two scenarios.
 func report(t *testing.T, out io.Writer, seed uint64) {
 	s := generate(seed)
-	begun := time.Now()
+	start := time.Now()
 	drop := shrink(t, s)
-	less := s.without(drop)
-	fmt.Fprintf(out, "\nwithout %d of its %d parts it fails in the same way (found in %v):\n\n", len(drop), s.parts, time.Since(begun).Round(time.Millisecond))
-	tell(t, out, less)
-	fmt.Fprintf(out, "\nmake sim SIM_SEED=%d                # plays the whole again\nmake sim SIM_SEED=%d SIM_DROP=%s    # plays this\n", seed, seed, formatParts(drop, s.parts))
+	smaller := s.without(drop)
+	fmt.Fprintf(out, "\nWithout %d of its %d parts, the scenario breaks the same rule (found in %v):\n\n", len(drop), s.parts, time.Since(start).Round(time.Millisecond))
+	explain(t, out, smaller)
+	fmt.Fprintf(out, "\nmake sim SIM_SEED=%d                # repeats the whole scenario\nmake sim SIM_SEED=%d SIM_DROP=%s    # repeats the smaller one\n", seed, seed, formatParts(drop, s.parts))
 }

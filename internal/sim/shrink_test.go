@@ -13,38 +13,39 @@ func TestParts(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := formatParts(parts, 10); got != text {
-			t.Errorf("%q is read and written as %q", text, got)
+			t.Errorf("parse and format %q: got %q, want the same text", text, got)
 		}
 	}
 	for _, text := range []string{"a", "1-", "-1", "1-b"} {
 		if parts, err := parseParts(text); err == nil {
-			t.Errorf("%q is read as %v, want an error", text, parts)
+			t.Errorf("parse %q: got %v, want an error", text, parts)
 		}
 	}
 }
 
-// broken returns a scenario in which the rules are broken: its servers' clocks run three
-// times as fast as they should, and nobody has told the judge.
-func broken(t *testing.T) *scenario {
+// brokenScenario returns a scenario that breaks a rule. The clocks of its servers run three times too fast, and the
+// judge does not accept this as an excuse.
+func brokenScenario(t *testing.T) *scenario {
 	for seed := uint64(1); seed < 100; seed++ {
 		s := generate(seed)
 		for i := range s.nodes {
 			s.nodes[i].rate *= 3
 		}
-		if rule, _ := breaks(t, s); rule == ruleExclusion {
+		if rule, _ := firstViolation(t, s); rule == ruleExclusion {
 			return s
 		}
 	}
-	t.Fatal("no seed breaks a rule although the clocks are wrong")
+	t.Fatal("no scenario breaks the rule, although the clocks are wrong")
 	return nil
 }
 
-// What is left of a scenario that fails still does, and nothing of it can be left out.
+// Without the parts that shrink returns, the scenario still breaks the same rule. All other parts are necessary to
+// break it.
 func TestShrink(t *testing.T) {
-	s := broken(t)
+	s := brokenScenario(t)
 	drop := shrink(t, s)
-	if rule, _ := breaks(t, s.without(drop)); rule != ruleExclusion {
-		t.Fatalf("without %v it breaks the rule %q, want %q", formatParts(drop, s.parts), rule, ruleExclusion)
+	if rule, _ := firstViolation(t, s.without(drop)); rule != ruleExclusion {
+		t.Fatalf("without the parts %v, the scenario breaks the rule %q, want %q", formatParts(drop, s.parts), rule, ruleExclusion)
 	}
 	for p := range s.parts {
 		if drop[p] {
@@ -52,17 +53,17 @@ func TestShrink(t *testing.T) {
 		}
 		more := maps.Clone(drop)
 		more[p] = true
-		if rule, _ := breaks(t, s.without(more)); rule == ruleExclusion {
-			t.Errorf("part %d could have been left out, too", p)
+		if rule, _ := firstViolation(t, s.without(more)); rule == ruleExclusion {
+			t.Errorf("shrink kept part %d, but the scenario also breaks the rule without this part", p)
 		}
 	}
 }
 
-// A failure is told with what leads to it, and how to see it again.
-func TestTell(t *testing.T) {
-	s := broken(t)
+// The report on a failure contains the broken rule, and the events that lead to the failure.
+func TestExplain(t *testing.T) {
+	s := brokenScenario(t)
 	var b strings.Builder
-	tell(t, &b, s.without(shrink(t, s)))
+	explain(t, &b, s.without(shrink(t, s)))
 	for _, want := range []string{ruleExclusion, "client 0", "node 0", "acquire", "VIOLATION"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, b.String())

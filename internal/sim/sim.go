@@ -1,10 +1,10 @@
-// Package sim is a simulator: it plays the lock in random scenarios, in virtual time, and
-// judges what comes of it. docs/correctness.md says what a world is, and what the rules are.
+// Package sim tests the distributed lock in a simulator. It plays random scenarios in virtual time, and checks that the
+// lock behaves correctly.
 //
-// A scenario follows from a seed ([scenario], made by generate). A [world] lets it happen:
-// [client]s lock and unlock by the shipped code; below that [link]s, the network and
-// [server]s are simulated. The [judge] watches; its rules are in rules.go. A [campaign] plays many
-// scenarios, and shrink makes the one that fails small enough to be read.
+// The function generate makes a random [scenario] from a seed. A [world] plays the scenario. The [client]s of a world
+// run the real code of the lock. The [server]s and the network (see [link]) are simulated. The [judge] checks the rules
+// that rules.go lists. A [campaign] plays many scenarios. If a scenario breaks a rule, the function shrink looks for a
+// smaller scenario that breaks the same rule.
 package sim
 
 import (
@@ -18,14 +18,14 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// An outcome is what came of a scenario.
+// An outcome is the result of playing a scenario.
 type outcome struct {
 	violations []string
-	virtual    time.Duration // how long it took, by its own clock
+	virtual    time.Duration // how long the scenario took in virtual time
 	world      *world
 }
 
-// play lets a scenario happen. With a log, it enters what happens there.
+// play plays a scenario. It appends the events of the scenario to log, unless log is nil.
 func play(t *testing.T, s *scenario, log *[]history.Event) (o outcome) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -33,7 +33,7 @@ func play(t *testing.T, s *scenario, log *[]history.Event) (o outcome) {
 			if !strings.Contains(text, "deadlock") {
 				panic(fmt.Sprintf("playing seed %d, %v", s.seed, p))
 			}
-			o.violations = append(o.violations, ruleNothing+": goroutines: "+text+"\n"+blocked())
+			o.violations = append(o.violations, ruleCleanup+": goroutines still run: "+text+"\n"+blocked())
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
@@ -46,7 +46,7 @@ func play(t *testing.T, s *scenario, log *[]history.Event) (o outcome) {
 	return o
 }
 
-// blocked returns where the goroutines are that are left in a bubble.
+// blocked returns the stack traces of the goroutines that still run in a synctest bubble.
 func blocked() string {
 	stacks := make([]byte, 1<<20)
 	var left []string

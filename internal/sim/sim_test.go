@@ -11,14 +11,15 @@ import (
 )
 
 var (
-	simFor   = flag.Duration("sim.for", 0, "how long to play fresh seeds")
-	simSeeds = flag.Int("sim.seeds", 200, "how many of the fixed seeds to play, from 1 on")
-	simSeed  = flag.Uint64("sim.seed", 0, "a seed to play, and to tell what happens")
-	simDrop  = flag.String("sim.drop", "", "parts to leave out of -sim.seed, as a failure names them")
-	simBrief = flag.Bool("sim.brief", false, "only name the seed of a failure")
+	simFor   = flag.Duration("sim.for", 0, "how long to play random seeds")
+	simSeeds = flag.Int("sim.seeds", 200, "how many fixed seeds to play, from 1 on")
+	simSeed  = flag.Uint64("sim.seed", 0, "play only this seed, and print its events")
+	simDrop  = flag.String("sim.drop", "", "parts of -sim.seed to leave out, as printed for a failure")
+	simBrief = flag.Bool("sim.brief", false, "print only the seed of a failure")
 )
 
-// Fixed seeds, and fresh ones if that is asked for, and no rule is broken.
+// The scenarios of the fixed seeds break no rule. With the flag -sim.for, the test also plays scenarios with random
+// seeds.
 func TestSim(t *testing.T) {
 	if *simSeed != 0 {
 		drop, err := parseParts(*simDrop)
@@ -26,57 +27,57 @@ func TestSim(t *testing.T) {
 			t.Fatalf("-sim.drop: %v", err)
 		}
 		s := generate(*simSeed).without(drop)
-		tell(t, os.Stdout, s)
-		if _, how := breaks(t, s); how != "" {
-			t.Errorf("seed %d: %s", *simSeed, how)
+		explain(t, os.Stdout, s)
+		if _, violation := firstViolation(t, s); violation != "" {
+			t.Errorf("seed %d: %s", *simSeed, violation)
 		}
 		return
 	}
 	var next atomic.Uint64
-	campaignOf(t, "fixed seeds", func() (uint64, bool) {
+	playSeeds(t, "fixed seeds", func() (uint64, bool) {
 		seed := next.Add(1)
 		return seed, seed <= uint64(*simSeeds)
 	})
 	if t.Failed() || *simFor == 0 {
 		return
 	}
-	// Fresh ones are above all fixed ones, and short enough to be copied.
+	// Random seeds are greater than all fixed seeds, but still short enough to copy.
 	first := 1<<32 + rand.Uint64N(1<<40)
 	next.Store(first)
 	end := time.Now().Add(*simFor)
-	campaignOf(t, fmt.Sprintf("fresh seeds from %d on", first), func() (uint64, bool) { return next.Add(1), time.Now().Before(end) })
+	playSeeds(t, fmt.Sprintf("random seeds from %d on", first), func() (uint64, bool) { return next.Add(1), time.Now().Before(end) })
 }
 
-// Each of these seeds has shown a bug that has been mended since. As long as the generator
-// is what it was then, they are the scenarios that they were.
+// Each of these seeds once found a bug, which is fixed now. If the generator of scenarios changes, the seeds lose their
+// purpose, because they produce other scenarios.
 func TestSeedsThatFoundBugs(t *testing.T) {
 	for seed, bug := range map[uint64]string{
-		966:          "what a node that hung for long had been asked was not released",
+		966:          "an acquire on a node that hung for a long time was not released",
 		674:          "a release that overtook its acquire was repeated too late",
-		1045:         "an acquire that was sent twice was refused by its own key, by a fast clock",
-		592313721489: "a value was used again at a node that has no lines: two holders",
-		999975151894: "of several acquires of a value some came after its release was confirmed",
+		1045:         "an acquire that was sent twice failed because of the client's own key, if a clock was fast",
+		592313721489: "a value was reused on a node without wait queues, so two clients held the lock",
+		999975151894: "an acquire that was sent several times arrived again after its release was confirmed",
 	} {
-		if _, how := breaks(t, generate(seed)); how != "" {
-			t.Errorf("seed %d, which found that %s: %s", seed, bug, how)
+		if _, violation := firstViolation(t, generate(seed)); violation != "" {
+			t.Errorf("seed %d (it once found this bug: %s): %s", seed, bug, violation)
 		}
 	}
 }
 
-// campaignOf plays seeds, and tells what came of it.
-func campaignOf(t *testing.T, what string, seeds func() (uint64, bool)) {
+// playSeeds plays the scenarios of the seeds, and reports the first failure.
+func playSeeds(t *testing.T, title string, seeds func() (uint64, bool)) {
 	c := campaign{seeds: seeds, out: os.Stdout}
 	if testing.Verbose() {
-		c.every = 10 * time.Second
+		c.reportEvery = 10 * time.Second
 	}
 	c.run(t)
 	if testing.Verbose() {
-		fmt.Printf("%s\n%v\n", what, &c.sum)
+		fmt.Printf("%s\n%v\n", title, &c.totals)
 	}
-	if len(c.failed) == 0 {
+	if len(c.failures) == 0 {
 		return
 	}
-	first := c.failed[0]
+	first := c.failures[0]
 	t.Errorf("seed %d: %s", first.seed, first.rule)
 	if !*simBrief {
 		report(t, os.Stdout, first.seed)

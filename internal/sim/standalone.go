@@ -2,33 +2,33 @@ package sim
 
 import "time"
 
-// A Server is the simulator's server by itself, with a clock that is right: so that it
-// can be shown to answer like a real one.
+// A Server is a single simulated server with a correct clock. A test compares its replies with the replies of real
+// servers.
 type Server struct {
 	server server
 	start  time.Time
 }
 
-// NewServer returns a server without keys and scripts.
+// NewServer returns a server that has no keys and has loaded no scripts.
 func NewServer() *Server {
 	s := &Server{
 		server: server{
-			spec: nodeSpec{rate: 1, shows: 2 * time.Hour}, gone: func(key, time.Duration) {},
-			listeners: func(string) int { return 0 }, publish: func(string, string, time.Duration) int { return 0 },
-			byClock: func(int, byClock) {},
+			spec: nodeSpec{rate: 1, clock: 2 * time.Hour}, keyGone: func(key, time.Duration) {},
+			subscribers: func(string) int { return 0 }, publish: func(string, string, time.Duration) int { return 0 },
+			tokenByClock: func(int, clockToken) {},
 		},
 		start: time.Now(),
 	}
-	s.server.begin()
+	s.server.firstStart()
 	return s
 }
 
-// Do serves a command of package pool about one of the Locks, and returns what a
-// [pool.Commander] would.
+// Do runs a command, and returns the reply in the same form as a [pool.Commander]. It supports only the commands that
+// package pool sends for one of the [Locks].
 func (s *Server) Do(args ...any) (any, error) { return s.server.do(time.Since(s.start), args) }
 
-// Flush forgets the scripts.
-func (s *Server) Flush() { s.server.life.scripts = scriptSet{} }
+// Flush removes all scripts.
+func (s *Server) Flush() { s.server.incarnation.scripts = scriptSet{} }
 
-// Locks returns the names of the locks that there are in a world.
+// Locks returns the names of the locks that simulated servers support.
 func Locks() [2]string { return lockNames }

@@ -15,56 +15,56 @@ import (
 
 var (
 	errRefused = errors.New("connection refused")
-	errDead    = errors.New("the client has ended")
+	errKilled  = errors.New("the client was killed")
 )
 
-// A world is a scenario that happens, in the virtual time of a bubble.
+// A world plays a scenario in the virtual time of a synctest bubble.
 type world struct {
 	s       *scenario
 	start   time.Time
 	clients []*client
 	judge   *judge
 
-	mu        sync.Mutex // guards the rest
-	events    []event    // a heap
-	timer     *time.Timer
-	next      time.Duration // what the timer is set to; -1 if it is not
-	servers   []*server
-	down      []bool
-	hung      []int             // by how many faults
-	kept      [][]*message      // what a hung node has got
-	flying    [][]*message      // what may be under way, by node
-	ears      [][]*ear          // by node
-	keptEars  [][]*ear          // those whose subscription a hung node has got, by node
-	lost      []*message        // what will never be replied to
-	healed    bool              // all faults are over
-	over      bool              // goOn ends
-	healedAt  time.Duration     // since when
-	leftOld   time.Duration     // when the latest client has left the old configuration
-	retained  map[string]string // values that replace the random values of retained locks: see replayable
-	delivered int
-	faults    [kinds]int       // how often each kind did something
-	log       *[]history.Event // nil if nobody will read it
+	mu                sync.Mutex // guards the fields below
+	events            []event    // a heap
+	timer             *time.Timer
+	next              time.Duration // when the timer fires; -1 if it is not set
+	servers           []*server
+	down              []bool
+	hung              []int             // how many faults make each node hang at the moment
+	heldRequests      [][]*message      // the requests that a hung node has received, by node
+	inFlight          [][]*message      // the messages that may be under way, by node
+	subscriptions     [][]*subscription // the subscriptions, by node
+	heldSubscriptions [][]*subscription // the subscriptions that a hung node has received, by node
+	lostMessages      []*message        // the messages whose request or reply was lost
+	healed            bool              // all faults are over
+	done              bool              // processEvents must return
+	healedAt          time.Duration     // when all faults ended, or never
+	leftOldAt         time.Duration     // when the latest client stopped using the old configuration
+	retainedValues    map[string]string // maps the random values of retained locks to reproducible values
+	delivered         int
+	faults            [faultKinds]int  // how often each kind of fault took effect
+	log               *[]history.Event // nil if no history is needed
 }
 
 func newWorld(s *scenario, log *[]history.Event) *world {
 	n := len(s.nodes)
 	w := &world{
 		s: s, start: time.Now(), next: -1, log: log,
-		healedAt: never, retained: make(map[string]string),
-		down: make([]bool, n), hung: make([]int, n), kept: make([][]*message, n), flying: make([][]*message, n),
-		ears: make([][]*ear, n), keptEars: make([][]*ear, n),
+		healedAt: never, retainedValues: make(map[string]string),
+		down: make([]bool, n), hung: make([]int, n), heldRequests: make([][]*message, n), inFlight: make([][]*message, n),
+		subscriptions: make([][]*subscription, n), heldSubscriptions: make([][]*subscription, n),
 	}
 	w.judge = newJudge(w)
 	for i, spec := range s.nodes {
 		s := &server{
-			spec:      spec,
-			gone:      func(k key, at time.Duration) { w.judge.gone(i, k, at) },
-			listeners: func(inbox string) int { return w.listeners(i, inbox) },
-			publish:   func(inbox, payload string, t time.Duration) int { return w.publish(i, inbox, payload, t) },
-			byClock:   func(name int, a byClock) { w.judge.byClock[name] = append(w.judge.byClock[name], a) },
+			spec:         spec,
+			keyGone:      func(k key, at time.Duration) { w.judge.keyGone(i, k, at) },
+			subscribers:  func(channel string) int { return w.subscribers(i, channel) },
+			publish:      func(channel, payload string, t time.Duration) int { return w.publish(i, channel, payload, t) },
+			tokenByClock: func(lock int, a clockToken) { w.judge.clockTokens[lock] = append(w.judge.clockTokens[lock], a) },
 		}
-		s.begin()
+		s.firstStart()
 		w.servers = append(w.servers, s)
 	}
 	w.timer = time.NewTimer(time.Hour)
@@ -74,209 +74,214 @@ func newWorld(s *scenario, log *[]history.Event) *world {
 	}
 	for i := range s.faults {
 		f := &s.faults[i]
-		w.push(event{at: f.at, key: uint64(f.part), what: begins, fault: f})
+		w.push(event{at: f.at, key: uint64(f.part), kind: faultBegins, fault: f})
 		if f.d > 0 {
-			w.push(event{at: f.end(), key: uint64(f.part), what: ends, fault: f})
+			w.push(event{at: f.end(), key: uint64(f.part), kind: faultEnds, fault: f})
 		}
 	}
 	return w
 }
 
-// now returns the true time.
+// now returns the true time, which is the virtual time since the world began. Simulated clocks may show another time.
 func (w *world) now() time.Duration { return time.Since(w.start) }
 
-func (w *world) count(k kind) { w.faults[k]++ }
+func (w *world) countFault(k faultKind) { w.faults[k]++ }
 
-// begin is when a fault begins. What is not here is looked up by those who meet it.
-func (w *world) begin(f *fault, now time.Duration) {
+// beginFault applies the immediate effects of a fault. Some kinds of faults have no immediate effect, but affect later
+// messages or later steps of a client.
+func (w *world) beginFault(f *fault, now time.Duration) {
 	if w.healed {
 		return
 	}
 	if w.log != nil {
-		w.note(now, "faults", "%s", f)
+		w.logEvent(now, "faults", "%s", f)
 	}
 	switch f.kind {
 	case hang:
 		w.hung[f.node]++
-		w.count(hang)
+		w.countFault(hang)
 	case restart, restartEmpty, restartOld, promote:
 		if !w.down[f.node] {
 			w.down[f.node] = true
-			w.count(f.kind)
-			w.hangUpAll(f.node, now)
+			w.countFault(f.kind)
+			w.closeConnections(f.node, now)
 		}
 	case evict:
 		s := w.servers[f.node]
 		if s.find(0, now).value != "" {
-			less := snapshot{keys: s.keys, counts: s.counts}
-			less.keys[0] = key{}
-			s.lose(now, less, false)
-			s.lines[0] = nil
-			w.count(evict)
+			data := snapshot{keys: s.keys, helpers: s.helpers}
+			data.keys[0] = key{}
+			s.loseData(now, data, false)
+			s.queues[0] = nil
+			w.countFault(evict)
 		}
-	case flush:
-		w.servers[f.node].life.scripts = scriptSet{}
-		w.count(flush)
-	case thereBack:
+	case flushScripts:
+		w.servers[f.node].incarnation.scripts = scriptSet{}
+		w.countFault(flushScripts)
+	case failOverAndBack:
 		if !w.down[f.node] {
-			w.count(f.kind)
-			w.servers[f.node].promoted(now, w.servers[f.node].ago(now-f.extent))
-			w.hangUpAll(f.node, now)
+			w.countFault(f.kind)
+			w.servers[f.node].promoteReplica(now, w.servers[f.node].snapshotAt(now-f.extent))
+			w.closeConnections(f.node, now)
 		}
-	case renamed:
-		w.servers[f.node].renamed()
-		w.count(renamed)
-	case dropFence:
-		w.servers[f.node].counts.fences = [names]counter{}
-		w.count(dropFence)
-	case hangUp:
-		if w.hangUp(f.node, -1, now) {
-			w.count(hangUp)
+	case newReplID:
+		w.servers[f.node].changeReplID()
+		w.countFault(newReplID)
+	case loseFences:
+		w.servers[f.node].helpers.fences = [numLocks]counter{}
+		w.countFault(loseFences)
+	case closeSubscriptions:
+		if w.closeSubscriptions(f.node, -1, now) {
+			w.countFault(closeSubscriptions)
 		}
-	case forgetEars:
-		for _, e := range w.ears[f.node] {
-			if e.open {
-				e.open = false
-				w.count(forgetEars)
+	case loseSubscriptions:
+		for _, sub := range w.subscriptions[f.node] {
+			if sub.open {
+				sub.open = false
+				w.countFault(loseSubscriptions)
 			}
 		}
 	case serverClock:
 		w.servers[f.node].offset += f.extent
-		w.count(serverClock)
+		w.countFault(serverClock)
 	case pause, suspend:
-		w.clients[f.client].stop(now, f.end())
-		w.count(f.kind)
+		w.clients[f.client].pause(now, f.end())
+		w.countFault(f.kind)
 	case wallClock:
-		if w.s.change(f.client) == f {
-			w.count(wallClock)
+		if w.s.clockChange(f.client) == f {
+			w.countFault(wallClock)
 		}
 	case kill:
-		if !w.clients[f.client].dead {
-			w.clients[f.client].die(now)
-			w.count(kill)
+		if !w.clients[f.client].killed {
+			w.clients[f.client].kill(now)
+			w.countFault(kill)
 		}
 	}
 }
 
-// end is when a fault ends.
-func (w *world) end(f *fault, now time.Duration) {
+// endFault applies the changes that the end of a fault causes. For example, a node that was down restarts.
+func (w *world) endFault(f *fault, now time.Duration) {
 	if w.healed {
 		return
 	}
 	switch f.kind {
 	case hang:
-		w.thaw(f.node, now)
-	case cut: // the connections were idle, or waited for what was lost, and are found out now
+		w.resumeNode(f.node, now)
+	case partition: // the clients notice only now that the connections of their subscriptions are broken
 		for node := range w.servers {
-			if f.hits(node) {
-				w.hangUp(node, f.client, now)
+			if f.affects(node) {
+				w.closeSubscriptions(node, f.client, now)
 			}
 		}
 	case restart, restartEmpty, restartOld, promote:
-		w.comeBack(f, now)
-	case thereBack:
-		if s := w.servers[f.node]; !w.down[f.node] && s.former.run != "" {
-			s.back(now, s.ago(now-f.extent), f.extent%2 == 0)
-			w.hangUpAll(f.node, now)
+		w.restartNode(f, now)
+	case failOverAndBack:
+		if s := w.servers[f.node]; !w.down[f.node] && s.previous.runID != "" {
+			s.failBack(now, s.snapshotAt(now-f.extent), f.extent%2 == 0)
+			w.closeConnections(f.node, now)
 		}
 	}
 }
 
-// hangUpAll breaks all connections to a node.
-func (w *world) hangUpAll(node int, now time.Duration) {
-	w.breakConnections(node, now)
-	w.hangUp(node, -1, now)
+// closeConnections closes all connections to a node.
+func (w *world) closeConnections(node int, now time.Duration) {
+	w.failRequests(node, now)
+	w.closeSubscriptions(node, -1, now)
 }
 
-func (w *world) thaw(node int, now time.Duration) {
+// resumeNode ends a fault that made a node hang. If no other fault makes the node hang, it then serves the requests
+// that it has received in the meantime.
+func (w *world) resumeNode(node int, now time.Duration) {
 	w.hung[node]--
 	if w.hung[node] > 0 {
 		return
 	}
-	kept := w.kept[node]
-	w.kept[node] = nil
-	// Different connections are in no order.
-	slices.SortFunc(kept, func(a, b *message) int { return cmp.Compare(a.key, b.key) })
-	for _, m := range kept {
-		w.arrive(m, now)
+	requests := w.heldRequests[node]
+	w.heldRequests[node] = nil
+	// The requests arrived in no particular order. Sorting them by key makes replays reproducible.
+	slices.SortFunc(requests, func(a, b *message) int { return cmp.Compare(a.key, b.key) })
+	for _, m := range requests {
+		w.receive(m, now)
 	}
-	ears := w.keptEars[node]
-	w.keptEars[node] = nil
-	slices.SortFunc(ears, func(a, b *ear) int { return cmp.Compare(a.key, b.key) })
-	for _, e := range ears {
-		w.subscribe(e, now)
+	subscriptions := w.heldSubscriptions[node]
+	w.heldSubscriptions[node] = nil
+	slices.SortFunc(subscriptions, func(a, b *subscription) int { return cmp.Compare(a.key, b.key) })
+	for _, sub := range subscriptions {
+		w.subscribe(sub, now)
 	}
 }
 
-func (w *world) comeBack(f *fault, now time.Duration) {
+// restartNode starts a node again, or replaces it with a replica.
+func (w *world) restartNode(f *fault, now time.Duration) {
 	if !w.down[f.node] {
 		return
 	}
 	s := w.servers[f.node]
 	w.down[f.node] = false
 	if f.kind == promote {
-		s.promoted(now, s.ago(f.at-f.extent))
+		s.promoteReplica(now, s.snapshotAt(f.at-f.extent))
 		return
 	}
-	s.start(f.kind != restartEmpty && unit(w.s.seed, uint64(f.part)) < 0.5)
+	s.restart(f.kind != restartEmpty && uniform(w.s.seed, uint64(f.part)) < 0.5)
 	switch f.kind {
 	case restartEmpty:
-		s.lose(now, snapshot{}, true)
-		s.lines = [names]line{}
-	case restartOld: // its lines are what they were just now, and so is who has left since
-		s.lose(now, s.ago(f.at-f.extent), true)
+		s.loseData(now, snapshot{}, true)
+		s.queues = [numLocks]queue{}
+	case restartOld: // the wait queues stay as they were just before the restart
+		s.loseData(now, s.snapshotAt(f.at-f.extent), true)
 	}
 }
 
-// heal ends all that goes on.
+// heal ends all faults. Requests that still wait for a lost reply fail.
 func (w *world) heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.now()
 	for i := range w.s.faults {
-		if f := &w.s.faults[i]; f.during(now) {
-			w.end(f, now)
+		if f := &w.s.faults[i]; f.activeAt(now) {
+			w.endFault(f, now)
 		}
 	}
 	w.healed, w.healedAt = true, now
 	for i := range w.servers {
 		w.down[i], w.hung[i] = false, min(w.hung[i], 1)
 		if w.hung[i] > 0 {
-			w.thaw(i, now)
+			w.resumeNode(i, now)
 		}
 	}
-	for _, m := range w.lost {
-		if !m.over {
-			w.answer(m, result{err: errClosedAtLast}, now)
+	for _, m := range w.lostMessages {
+		if !m.done {
+			w.sendReply(m, result{err: errLostReply}, now)
 		}
 	}
-	w.lost = nil
-	w.rewind()
+	w.lostMessages = nil
+	w.resetTimer()
 }
 
-// note enters something into the history, if there is a log: who calls it finds out, since
-// that costs less than the arguments do.
-func (w *world) note(now time.Duration, column, format string, args ...any) {
+// logEvent adds an event to the history. Callers first check that w.log is not nil, because computing the arguments
+// takes time.
+func (w *world) logEvent(now time.Duration, column, format string, args ...any) {
 	*w.log = append(*w.log, history.Event{At: now, Column: column, Text: legible(fmt.Sprintf(format, args...))})
 }
 
 // legible returns text without the random parts of names and values.
 func legible(text string) string {
-	return randoms.ReplaceAllString(inboxes.ReplaceAllString(text, "inbox"), "")
+	return randomParts.ReplaceAllString(channelNames.ReplaceAllString(text, "channel"), "")
 }
 
 var (
-	inboxes = regexp.MustCompile("redlatch-[A-Z2-7]{26}")
-	randoms = regexp.MustCompile("/[0-9]{23}=")
+	channelNames = regexp.MustCompile("redlatch-[A-Z2-7]{26}")
+	randomParts  = regexp.MustCompile("/[0-9]{23}=")
 )
 
-// run lets the scenario happen, and returns when nothing of it is left, or should be.
+// run plays the scenario. At the end, it checks that all keys were deleted, that all requests have ended, and that
+// every client can still acquire the lock.
 func (w *world) run() {
-	var goingOn sync.WaitGroup
-	goingOn.Go(w.goOn)
-	defer goingOn.Wait()
+	var events sync.WaitGroup
+	events.Go(w.processEvents)
+	defer events.Wait()
 	w.mu.Lock()
-	w.rewind()
+	w.resetTimer()
 	w.mu.Unlock()
 	var workers sync.WaitGroup
 	for _, c := range w.clients {
@@ -284,47 +289,47 @@ func (w *world) run() {
 			workers.Go(func() { c.work(i) })
 		}
 		if c.spec.closes.after > 0 && len(c.spec.workers) > 0 {
-			workers.Go(c.closes)
+			workers.Go(c.closeLocker)
 		}
 	}
 	workers.Wait()
-	time.Sleep(2 * jitter(0)) // at a moment of its own
+	time.Sleep(2 * jitter(0)) // so that heal does not run at the same moment as another event
 	w.heal()
-	time.Sleep(w.settle())
-	w.judge.nobodyInLine()
-	time.Sleep(2 * pool.QueueTTL) // of those who could not leave, by the slowest clock
-	w.judge.nothingLeft()
+	time.Sleep(w.cleanupTime())
+	w.judge.checkQueuesEmpty()
+	time.Sleep(2 * pool.QueueTTL) // abandoned wait queues expire in this time, even on a node with a slow clock
+	w.judge.checkCleanup()
 	for _, c := range w.clients {
-		if !c.dead {
-			c.lockOnceMore()
+		if !c.killed {
+			c.checkRecovery()
 		}
 	}
-	time.Sleep(w.settle())
-	w.judge.nothingLeft()
-	w.judge.sum()
+	time.Sleep(w.cleanupTime())
+	w.judge.checkCleanup()
+	w.judge.checkCalls()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.over = true
-	w.timer.Reset(1) // at 0 Go 1.25 stands still in virtual time
+	w.done = true
+	w.timer.Reset(1) // with a duration of 0, virtual time would stand still in Go 1.25
 }
 
-// goOn is a goroutine that lets happen what is due, until the world is over.
-func (w *world) goOn() {
+// processEvents handles the events of the world when they are due, until the scenario has ended.
+func (w *world) processEvents() {
 	for range w.timer.C {
 		w.mu.Lock()
-		over := w.over
+		done := w.done
 		w.mu.Unlock()
-		if over {
+		if done {
 			return
 		}
 		w.tick()
 	}
 }
 
-// settle returns how long everything that goes on in the background may take, once
-// all is well: until the keys have expired, and a little more.
-func (w *world) settle() time.Duration {
-	var longest, hurried time.Duration
+// cleanupTime returns how long the clients may work in the background after all faults have ended. This is a little
+// longer than the longest time to live of a key.
+func (w *world) cleanupTime() time.Duration {
+	var longest, retries time.Duration
 	for i := range w.s.clients {
 		longest = max(longest, w.s.clients[i].expiry)
 		for _, worker := range w.s.clients[i].workers {
@@ -332,14 +337,14 @@ func (w *world) settle() time.Duration {
 				longest = max(longest, cy.minHold)
 			}
 		}
-		if w.s.hurried(i) { // and so never sure that it has released anything
-			hurried = time.Minute
+		if w.s.hasShortTimeout(i) { // such a client gives up before a release is confirmed, and retries it for a minute
+			retries = time.Minute
 		}
 	}
 	for i := range w.s.faults {
-		if f := &w.s.faults[i]; f.kind == slow || f.kind == falter || f.kind == serverClock {
+		if f := &w.s.faults[i]; f.kind == slow || f.kind == pauseAtRandom || f.kind == serverClock {
 			longest += 2 * max(f.extent, -f.extent)
 		}
 	}
-	return 4*longest + 5*time.Second + hurried
+	return 4*longest + 5*time.Second + retries
 }

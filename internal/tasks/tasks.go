@@ -1,6 +1,6 @@
-// Package tasks counts background work, so that a caller can wait until none is left.
+// Package tasks counts background tasks, so that a caller can wait until all of them have ended.
 //
-// Its invariant: Wait returns true only after every task that has begun has ended.
+// Invariant: when Wait returns true, all tasks that began before the call have ended.
 package tasks
 
 import (
@@ -8,15 +8,14 @@ import (
 	"sync"
 )
 
-// A Group counts the tasks that are running. The zero value has none. A Group may be used by several
-// goroutines at once.
+// A Group counts the tasks that are running. The zero value is ready to use. A Group is safe for concurrent use.
 type Group struct {
 	mu    sync.Mutex
 	count int           // guarded by mu
-	idle  chan struct{} // closed when the last task ends; nil if nothing waits for that; guarded by mu
+	idle  chan struct{} // closed when the last task ends; nil if no caller waits for that; guarded by mu
 }
 
-// Go runs f as a task in a goroutine of its own.
+// Go runs f as a task in a new goroutine.
 func (g *Group) Go(f func()) {
 	g.Begin()
 	go func() {
@@ -25,14 +24,14 @@ func (g *Group) Go(f func()) {
 	}()
 }
 
-// Begin counts a task that the caller runs. The caller calls End after it.
+// Begin counts a task that the caller runs. When the task has ended, the caller must call End.
 func (g *Group) Begin() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.count++
 }
 
-// End ends a task that Begin has counted.
+// End records the end of a task that Begin has counted.
 func (g *Group) End() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -43,7 +42,7 @@ func (g *Group) End() {
 	}
 }
 
-// Wait blocks until no task is running, or ctx has ended. It reports whether no task was left.
+// Wait blocks until no task is running, or ctx has ended. It returns false if ctx has ended first.
 func (g *Group) Wait(ctx context.Context) bool {
 	g.mu.Lock()
 	if g.count == 0 {

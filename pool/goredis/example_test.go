@@ -13,8 +13,8 @@ import (
 
 func writeReport(context.Context) error { return nil }
 
-// Each replica of a service runs this function, and one replica at a time writes the report. The example needs a server on
-// 127.0.0.1:6379.
+// Each replica of a service runs this function, and one replica at a time writes the report. The
+// example needs a server on 127.0.0.1:6379.
 func ExampleNewPool() {
 	ctx := context.Background()
 	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379"})
@@ -22,7 +22,7 @@ func ExampleNewPool() {
 	defer locker.Close(ctx)
 
 	err := locker.Do(ctx, "nightly-report", func(ctx context.Context) error {
-		return writeReport(ctx) // must return soon when ctx is cancelled, because the lock is lost
+		return writeReport(ctx) // must return soon after ctx is cancelled, because the lock is then lost
 	}, redlatch.WithNoWait())
 	switch {
 	case errors.Is(err, redlatch.ErrTaken):

@@ -1,4 +1,4 @@
-// Package goredis is the driver for github.com/redis/go-redis/v9.
+// Package goredis connects redlatch to Redis through github.com/redis/go-redis/v9.
 package goredis
 
 import (
@@ -11,32 +11,39 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// NewPool returns the node behind client; of a nil client, nil, which
-// redlatch.New reports. Calls use client's connections, its hooks and its
-// retries; a command that go-redis has sent twice by itself is never mistaken
-// for one that was refused.
+// NewPool returns a pool for redlatch.New that sends its commands through client. If client is nil,
+// NewPool returns nil. A Locker with a nil pool returns an error when it is used. Closing a Locker
+// does not close client.
 //
-// Every command has a deadline, whether or not client has ContextTimeoutEnabled:
-// it is sent in a goroutine of its own, which is not waited for beyond the
-// deadline, and sends nothing after it. That goroutine lasts until the client
-// gives up reading: after its ReadTimeout, or at the deadline with
-// ContextTimeoutEnabled. While many are overdue no further one is started, so a
-// client whose reads have neither limit is of no use after its connections hang.
+// The pool uses the connections, hooks and retries of client. If client is a *redis.Client, the
+// pool sends the commands of concurrent calls in one pipeline. Hooks then receive the whole
+// pipeline, and the context values of only one of these calls. A hook that modifies commands must
+// also modify the commands of pipelines. If a call is cancelled before its command is sent, the
+// command is never sent.
 //
-// A *redis.Client can be listened through, by a connection of which PoolSize does not
-// count; no other kind can.
+// Each call returns at its deadline, even without ContextTimeoutEnabled, because a separate
+// goroutine sends the command. With ContextTimeoutEnabled, this goroutine also ends at the
+// deadline. Otherwise, it ends after the ReadTimeout of client. If ReadTimeout is disabled as well,
+// the goroutine waits until the server replies or the connection breaks. If 16 of these goroutines
+// are past their deadline, further calls fail until one of the goroutines ends.
 //
-// Closing client is up to whoever made it.
+// If client is a *redis.Client, the server notifies waiting Lockers when a lock becomes free. The
+// notifications use one connection, which does not count towards PoolSize. With other types of
+// clients, waiting Lockers poll the server.
+//
+// Do not use go-redis v9.17.0 or v9.17.1. After a timeout, their connection pool can block all
+// further calls: https://github.com/redis/go-redis/issues/3623.
 func NewPool(client redis.UniversalClient) pool.Pool {
 	if nilable.IsNil(client) {
 		return nil
 	}
 	_, cluster := client.(*redis.ClusterClient)
 	return goredis.NewNode(goredis.Client{
-		ID:      client,
-		Nil:     redis.Nil,
-		Idle:    func() int { return int(client.PoolStats().IdleConns) },
-		Command: command(client),
+		ID:       client,
+		Nil:      redis.Nil,
+		Idle:     func() int { return int(client.PoolStats().IdleConns) },
+		Command:  command(client),
+		Pipeline: pipeline(client),
 
 		Subscribe: subscribe(client),
 		Cluster:   cluster,
@@ -44,7 +51,8 @@ func NewPool(client redis.UniversalClient) pool.Pool {
 	})
 }
 
-// dial returns what connects to the server of a client that has one server, or nil.
+// dial returns a function that tests the connection to the server, or nil if client can have
+// several servers.
 func dial(client redis.UniversalClient) func(ctx context.Context) error {
 	c, ok := client.(*redis.Client)
 	if !ok || c.Options().Dialer == nil {
@@ -59,7 +67,22 @@ func dial(client redis.UniversalClient) func(ctx context.Context) error {
 	}
 }
 
-// command returns what makes and sends client's commands.
+// pipeline returns a function that creates pipelines, or nil if client can have several servers.
+func pipeline(client redis.UniversalClient) func(context.Context) (func([]any) goredis.Result, func() error) {
+	c, ok := client.(*redis.Client)
+	if !ok {
+		return nil
+	}
+	return func(ctx context.Context) (func([]any) goredis.Result, func() error) {
+		p := c.Pipeline()
+		return func(args []any) goredis.Result { return p.Do(ctx, args...) }, func() error {
+			_, err := p.Exec(ctx)
+			return err
+		}
+	}
+}
+
+// command returns the function for the field Command of a [goredis.Client].
 func command(client redis.UniversalClient) func(context.Context, []any) (goredis.Command, func() (any, error)) {
 	switch client.(type) {
 	case *redis.Client, *redis.ClusterClient, *redis.Ring:
@@ -71,9 +94,9 @@ func command(client redis.UniversalClient) func(context.Context, []any) (goredis
 			}
 		}
 	}
-	// An autopipeline's Process sends a command together with others, which a
-	// command that is given up would take with it; its Do sends the command alone.
-	// What other kinds there are is not known.
+	// The method Process of an autopipeline sends a command together with other commands. If the
+	// driver gives up this command, the other commands fail, too. The method Do sends the command
+	// alone. The driver also uses Do for clients of unknown types.
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 		return nil, func() (any, error) { return client.Do(ctx, args...).Result() }
 	}

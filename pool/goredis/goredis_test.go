@@ -16,14 +16,15 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// opened closes client when the test ends and returns the node behind it.
+// opened returns the node for client, and closes client when the test ends.
 func opened(t testing.TB, client redis.UniversalClient) pool.Pool {
 	t.Cleanup(func() { client.Close() })
 	return goredis.NewPool(client)
 }
 
-// greeted is opened for a client that first asks the server for its commands:
-// when it gets no answer to that, it races with itself.
+// greeted does the same as opened, but sends a PING first. It is meant for clients that begin by
+// asking the server for a list of its commands. If the server does not reply to that request,
+// go-redis has a data race.
 func greeted(t testing.TB, c redis.UniversalClient) pool.Pool {
 	if err := c.Ping(context.Background()).Err(); err != nil {
 		t.Fatal(err)
@@ -31,17 +32,17 @@ func greeted(t testing.TB, c redis.UniversalClient) pool.Pool {
 	return opened(t, c)
 }
 
-// plain is the kind of client that has these options.
+// plain returns the Kind of clients that have the given options.
 func plain(options redis.UniversalOptions) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
-		options := options // tests run side by side
+		options := options // a copy, because tests run in parallel
 		options.Addrs = []string{addr}
 		return opened(t, redis.NewUniversalClient(&options))
 	}
 }
 
-// resp2 are options for the older protocol. The first versions have no such
-// option.
+// resp2 returns options for the RESP2 protocol. The first versions of go-redis v9 do not have the
+// option Protocol.
 func resp2() (options redis.UniversalOptions) {
 	if protocol := reflect.ValueOf(&options).Elem().FieldByName("Protocol"); protocol.IsValid() {
 		protocol.SetInt(2)
@@ -49,7 +50,7 @@ func resp2() (options redis.UniversalOptions) {
 	return options
 }
 
-// wrapped is a client in somebody's clothes.
+// wrapped is a client whose type is not defined by go-redis.
 type wrapped struct{ redis.UniversalClient }
 
 var kinds = map[string]goredistest.Kind{
@@ -57,7 +58,7 @@ var kinds = map[string]goredistest.Kind{
 	"ContextTimeoutEnabled": plain(redis.UniversalOptions{ContextTimeoutEnabled: true}),
 	"RESP2":                 plain(resp2()),
 	"no retries":            plain(redis.UniversalOptions{MaxRetries: -1}),
-	// After as many dials as this have failed go-redis dials no more for a second.
+	// After PoolSize dials have failed, go-redis waits for a second before it dials again.
 	"limited": plain(redis.UniversalOptions{PoolSize: 1, MaxRetries: -1}),
 	"another's": func(t testing.TB, addr string) pool.Pool {
 		return opened(t, wrapped{redis.NewClient(&redis.Options{Addr: addr})})
@@ -65,7 +66,8 @@ var kinds = map[string]goredistest.Kind{
 	"ring": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, redis.NewRing(&redis.RingOptions{
 			Addrs: map[string]string{"shard": addr},
-			// After three pings in a row that fail, a ring uses a server no more: the tests fail them on purpose.
+			// A ring stops using a server after three failed pings in a row, and the tests make
+			// pings fail on purpose.
 			HeartbeatFrequency: time.Hour,
 		}))
 	},
@@ -80,25 +82,25 @@ var kinds = map[string]goredistest.Kind{
 
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
-// A client of one server can be listened through; of the others it is not known where a
-// message is published.
+// A *redis.Client supports notifications. Other clients may publish a message on a server to which
+// the Locker is not subscribed.
 func TestListening(t *testing.T) {
-	deaf := make(map[string]goredistest.Kind)
+	withoutNotifications := make(map[string]goredistest.Kind)
 	for kind, open := range kinds {
 		if kind == "another's" || kind == "ring" || kind == "cluster" {
-			deaf[kind] = open
+			withoutNotifications[kind] = open
 			continue
 		}
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			pooltest.RunListening(t, pooltest.NewServer(t).Addr(), open)
-			pooltest.RunDeaf(t, open)
+			pooltest.RunNoNotifications(t, open)
 		})
 	}
-	goredistest.RunDeaf(t, deaf)
+	goredistest.RunNoNotifications(t, withoutNotifications)
 }
 
-func TestCommandsOfAPair(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
+func TestCommandCount(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
 
 func TestGivenUp(t *testing.T) {
 	goredistest.RunGivenUp(t, func(t testing.TB, dial func() (net.Conn, error)) pool.Pool {
@@ -117,17 +119,17 @@ func TestNewPoolOfNil(t *testing.T) {
 	}
 }
 
-// Two nodes over one client are the same, two over two are not.
+// Two nodes have the same ID if they use the same client.
 func TestID(t *testing.T) {
 	p, q := redis.NewClient(&redis.Options{}), redis.NewClient(&redis.Options{})
 	defer p.Close()
 	defer q.Close()
 	id := func(client *redis.Client) any { return goredis.NewPool(client).(pool.Identified).ID() }
 	if id(p) != id(p) {
-		t.Error("two nodes over one client differ")
+		t.Error("two nodes with the same client have different IDs")
 	}
 	if id(p) == id(q) {
-		t.Error("two nodes over two clients are the same")
+		t.Error("two nodes with different clients have the same ID")
 	}
 }
 

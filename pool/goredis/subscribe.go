@@ -10,37 +10,39 @@ import (
 	"github.com/redlatch/redlatch/internal/goredis"
 )
 
-// subscribe returns what subscribes client to a channel. Of a cluster, and of whatever
-// else client may be, it is not known that a message gets through: nil.
+// subscribe returns a function that subscribes to a channel. It returns nil if client is not a
+// *redis.Client, because messages might not reach a client of a Redis Cluster or of an unknown
+// type.
 func subscribe(client redis.UniversalClient) goredis.Subscribe {
 	c, ok := client.(*redis.Client)
 	if !ok {
 		return nil
 	}
-	return func(ctx context.Context, channel string) (driver.Wire, error) {
-		pubsub := c.Subscribe(ctx) // it connects when there is a channel
+	return func(ctx context.Context, channel string) (driver.PubSubConn, error) {
+		pubsub := c.Subscribe(ctx) // connects only when it has a channel
 		if err := pubsub.Subscribe(ctx, channel); err != nil {
 			pubsub.Close()
 			return nil, err
 		}
-		return wire{pubsub}, nil
+		return pubSubConn{pubsub}, nil
 	}
 }
 
-// A wire is a subscription that does not outlive its connection: go-redis looks at the
-// context only when it connects, which it so does not do again by itself.
-type wire struct{ pubsub *redis.PubSub }
+// A pubSubConn is a subscription that ends when its connection breaks. By default, go-redis would
+// open a new connection. A cancelled context prevents that, because go-redis checks the context
+// only when it connects.
+type pubSubConn struct{ pubsub *redis.PubSub }
 
-// connected is the context of who needs no other connection: it has ended.
+// connected is a cancelled context for subscriptions that already have a connection.
 var connected = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }()
 
-// Receive implements [driver.Wire].
-func (w wire) Receive(timeout time.Duration) (kind, payload string, err error) {
-	event, err := w.pubsub.ReceiveTimeout(connected, timeout)
+// Receive implements [driver.PubSubConn].
+func (c pubSubConn) Receive(timeout time.Duration) (kind, payload string, err error) {
+	event, err := c.pubsub.ReceiveTimeout(connected, timeout)
 	switch event := event.(type) {
 	case *redis.Subscription:
 		return event.Kind, "", err
@@ -50,8 +52,8 @@ func (w wire) Receive(timeout time.Duration) (kind, payload string, err error) {
 	return "", "", err
 }
 
-// Ping implements [driver.Wire].
-func (w wire) Ping() error { return w.pubsub.Ping(connected) }
+// Ping implements [driver.PubSubConn].
+func (c pubSubConn) Ping() error { return c.pubsub.Ping(connected) }
 
-// Close implements [driver.Wire].
-func (w wire) Close() { w.pubsub.Close() }
+// Close implements [driver.PubSubConn].
+func (c pubSubConn) Close() { c.pubsub.Close() }

@@ -9,12 +9,12 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// writeReport is the function under test: one replica at a time writes the report.
+// writeReport is the function under test. Only one replica at a time writes the report.
 func writeReport(locker *redlatch.Locker, write func() error) error {
 	return locker.Do(context.Background(), "report", func(context.Context) error { return write() }, redlatch.WithNoWait())
 }
 
-// A program can test its locks without a server: the node in memory replaces the server that its replicas share.
+// A program can test its locks without a server. In the test, all replicas share a node in memory.
 func Example() {
 	node := memory.New()
 	one, other := redlatch.New(node), redlatch.New(node)

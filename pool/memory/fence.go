@@ -6,18 +6,19 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A counter has the greatest fencing token of a lock that was issued.
+// A counter stores the greatest fencing token that was issued for a lock.
 type counter struct {
 	last uint64
 	ends time.Time
 }
 
-// counterLasts is how long an unused counter is kept.
-const counterLasts = 24 * time.Hour
+// counterTTL is how long an unused counter is kept.
+const counterTTL = 24 * time.Hour
 
-// count issues the fencing token that a request asks for, and returns it, or 0. The token
-// is greater than all earlier ones and than req.Fence, and not less than the clock: see fence.lua in
-// package pool. The caller holds mu.
+// count updates the counter of the lock. It returns a new fencing token if the request needs one,
+// or else 0. This token is greater than req.Fence and than all earlier tokens of the lock. The
+// script fence.lua in package pool explains why the token also depends on the clock. The caller
+// holds mu.
 func (n *Node) count(req pool.Request, now time.Time) (first uint64) {
 	c, found := n.fences[req.Name]
 	clock := now.Truncate(time.Second)
@@ -29,7 +30,7 @@ func (n *Node) count(req pool.Request, now time.Time) (first uint64) {
 		first = c.last + 1
 		c.last++
 	}
-	c.ends = now.Add(counterLasts)
+	c.ends = now.Add(counterTTL)
 	if n.fences == nil {
 		n.fences = make(map[string]counter)
 	}

@@ -22,36 +22,37 @@ func fenceOf(t *testing.T, n *memory.Node) uint64 {
 	return a.Fence
 }
 
-// Each token is greater than the last, and than the whole second on the clock; a token that follows
-// a loss of the counter, than the clock itself.
+// Each token is greater than the previous token, and greater than the time at which the current
+// second began. If the counter was lost, the token is greater than the exact time. Tokens and times
+// are in microseconds since 1970.
 func TestFencesRise(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
 		begin := uint64(time.Now().UnixMicro())
 		if got, want := fenceOf(t, n), begin+1; got != want {
-			t.Errorf("the first fence is %d, want %d", got, want)
+			t.Errorf("the first token is %d, want %d", got, want)
 		}
 		time.Sleep(time.Second - 1)
 		if got, want := fenceOf(t, n), begin+2; got != want {
-			t.Errorf("after the first came %d, want %d", got, want)
+			t.Errorf("the second token is %d, want %d", got, want)
 		}
 		time.Sleep(24*time.Hour - 1)
 		if got, want := fenceOf(t, n), begin+24*3600*1e6+1; got != want {
-			t.Errorf("a day later came %d, want %d", got, want)
+			t.Errorf("the token a day later is %d, want %d", got, want)
 		}
 		time.Sleep(24 * time.Hour)
 		if got, want := fenceOf(t, n), uint64(time.Now().UnixMicro())+1; got != want {
-			t.Errorf("a day after the last use came %d, want %d", got, want)
+			t.Errorf("the token a day after the last use is %d, want %d", got, want)
 		}
 		time.Sleep(time.Hour)
 		n.Clear()
 		if got, want := fenceOf(t, n), uint64(time.Now().UnixMicro())+1; got != want {
-			t.Errorf("after a restart without data came %d, want %d", got, want)
+			t.Errorf("the token after a loss of data is %d, want %d", got, want)
 		}
 	})
 }
 
-// A node that was cleared votes for nobody who wants it to have been there, until it has.
+// After Clear, the node refuses requests with a Guard until the duration of the Guard has passed.
 func TestGuardAfterClear(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
@@ -63,30 +64,30 @@ func TestGuardAfterClear(t *testing.T) {
 		time.Sleep(time.Minute - 1)
 		for _, req.Wait = range []bool{false, true} {
 			if a, err := n.Ask(context.Background(), req); !errors.Is(err, pool.ErrQuarantined) || a != (pool.Answer{}) {
-				t.Errorf("a moment before: got %+v, %v, want ErrQuarantined", a, err)
+				t.Errorf("1ns before the end of the guard: got %+v, %v, want ErrQuarantined", a, err)
 			}
 		}
-		if keys, lines := n.Keys(), n.Lines(); len(keys)+len(lines) > 0 {
-			t.Errorf("the keys are %q, and the lines %q", keys, lines)
+		if keys, queues := n.Keys(), n.Queues(); len(keys)+len(queues) > 0 {
+			t.Errorf("got the keys %q and the wait queues %q, want none", keys, queues)
 		}
 		unguarded := req
 		unguarded.Value, unguarded.Guard = "w", 0
 		if a, err := n.Ask(context.Background(), unguarded); err != nil || a.State != pool.Yes || a.Guarded {
-			t.Errorf("of who does not ask for it: got %+v, %v", a, err)
+			t.Errorf("without a Guard: got %+v, %v", a, err)
 		}
 		if a, err := n.Ask(context.Background(), req); err != nil || a.State != pool.Other || a.Guarded {
-			t.Errorf("of a key that is another's: got %+v, %v", a, err)
+			t.Errorf("a lock that another client holds: got %+v, %v", a, err)
 		}
 		own := unguarded
 		own.Guard = req.Guard
 		if a, err := n.Ask(context.Background(), own); !errors.Is(err, pool.ErrQuarantined) {
-			t.Errorf("of a key that the client has: got %+v, %v, want ErrQuarantined", a, err)
+			t.Errorf("a lock that this client holds: got %+v, %v, want ErrQuarantined", a, err)
 		}
 		unguarded.Op = pool.Release
 		n.Ask(context.Background(), unguarded)
 		time.Sleep(time.Nanosecond)
 		if a, err := n.Ask(context.Background(), req); err != nil || a.State != pool.Yes || !a.Guarded {
-			t.Errorf("then: got %+v, %v", a, err)
+			t.Errorf("after the end of the guard: got %+v, %v", a, err)
 		}
 	})
 }

@@ -13,31 +13,30 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// Whatever two locks and two owners are called, and whatever is asked of them when,
-// the node answers as a list of keys would that is searched from end to end. A step is
-// two bytes: see [take].
+// A Node gives the same answers as the simple implementation [naive], for any names, values and
+// requests. Two bytes of the input encode one request: see [decodeStep].
 func FuzzNode(f *testing.F) {
 	const (
-		acquire, extend, release, look = 0, 1, 2, 3
-		otherName, otherValue, explain = 4, 8, 16
-		retain                         = 32
+		acquire, extend, release, check = 0, 1, 2, 3
+		otherName, otherValue, explain  = 4, 8, 16
+		retain                          = 32
 	)
-	f.Add("a", "b", "v", "w", []byte{acquire, 5, acquire | otherName | otherValue, 5, look, 0, extend, 0x46, look, 0, release, 0, release, 0})
-	f.Add("", "\x00", "\xff", "\xff\xfe", []byte{acquire, 5, acquire | otherValue | explain, 5, extend | otherValue, 5, release | otherValue, 0, look, 0})
-	f.Add("{a}", "{a}b", "v", "", []byte{acquire, 5, look | otherValue, 0, release | otherName, 0})
-	f.Add("n", "n", "v", "v", []byte{acquire, 2, acquire, 2, look, 0x20, look, 0x10, acquire, 0x20, acquire | explain, 7})
-	f.Add("n", "m", "v", "w", []byte{acquire, 0, acquire, 1, acquire, 3, extend, 4, look, 0x30, extend, 0x70, acquire, 6, look, 0xf0})
-	f.Add("n", "m", "v", "w", []byte{acquire, 3, look, 0x30, acquire, 3, extend, 3, look, 0x20, look, 0x10})
-	f.Add("a name that is long", "a name that is longer", "v", "w", []byte{acquire, 5, look | otherName, 0, acquire | otherName | otherValue, 5, look | otherName, 0})
-	f.Add("n", "m", "v", "w", []byte{acquire, 5, release | retain | otherValue, 6, release | retain, 4, extend, 6, release | retain, 6, look, 0x40, release, 0, look, 0x40})
-	f.Add("n", "m", "v", "w", []byte{release | retain, 4, acquire, 5, release | retain, 1, acquire, 5, release | retain, 3, look, 0x30, look, 0x30, acquire, 5, release | retain, 7, look, 0x70})
-	f.Add("n", "m", "v", "kept", []byte{acquire, 5, release | retain, 4, release | retain | otherValue, 4, release | otherValue, 0, look, 0})
+	f.Add("a", "b", "v", "w", []byte{acquire, 5, acquire | otherName | otherValue, 5, check, 0, extend, 0x46, check, 0, release, 0, release, 0})
+	f.Add("", "\x00", "\xff", "\xff\xfe", []byte{acquire, 5, acquire | otherValue | explain, 5, extend | otherValue, 5, release | otherValue, 0, check, 0})
+	f.Add("{a}", "{a}b", "v", "", []byte{acquire, 5, check | otherValue, 0, release | otherName, 0})
+	f.Add("n", "n", "v", "v", []byte{acquire, 2, acquire, 2, check, 0x20, check, 0x10, acquire, 0x20, acquire | explain, 7})
+	f.Add("n", "m", "v", "w", []byte{acquire, 0, acquire, 1, acquire, 3, extend, 4, check, 0x30, extend, 0x70, acquire, 6, check, 0xf0})
+	f.Add("n", "m", "v", "w", []byte{acquire, 3, check, 0x30, acquire, 3, extend, 3, check, 0x20, check, 0x10})
+	f.Add("a name that is long", "a name that is longer", "v", "w", []byte{acquire, 5, check | otherName, 0, acquire | otherName | otherValue, 5, check | otherName, 0})
+	f.Add("n", "m", "v", "w", []byte{acquire, 5, release | retain | otherValue, 6, release | retain, 4, extend, 6, release | retain, 6, check, 0x40, release, 0, check, 0x40})
+	f.Add("n", "m", "v", "w", []byte{release | retain, 4, acquire, 5, release | retain, 1, acquire, 5, release | retain, 3, check, 0x30, check, 0x30, acquire, 5, release | retain, 7, check, 0x70})
+	f.Add("n", "m", "v", "kept", []byte{acquire, 5, release | retain, 4, release | retain | otherValue, 4, release | otherValue, 0, check, 0})
 	f.Fuzz(func(t *testing.T, a, b, v, w string, steps []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			node := memory.New()
 			var list naive
-			for range min(len(steps)/2, 200) { // years: the bubble's clock ends in 2262
-				req, wait := take(steps[0], steps[1], [2]string{a, b}, [2]string{v, w})
+			for range min(len(steps)/2, 200) { // each step can take a year, and the fake clock ends in 2262
+				req, wait := decodeStep(steps[0], steps[1], [2]string{a, b}, [2]string{v, w})
 				steps = steps[2:]
 				time.Sleep(wait)
 				if req.RetainAs != "" {
@@ -56,25 +55,25 @@ func FuzzNode(f *testing.F) {
 	})
 }
 
-// take returns the request that two bytes are, and how long to wait before it.
-func take(what, when byte, names, values [2]string) (pool.Request, time.Duration) {
+// decodeStep decodes two bytes. It returns a request, and how long to wait before sending it.
+func decodeStep(kind, times byte, names, values [2]string) (pool.Request, time.Duration) {
 	expiries := []time.Duration{-1, time.Millisecond - 1, time.Millisecond, 1999 * time.Microsecond, time.Second, time.Hour, 30 * 365 * 24 * time.Hour, math.MaxInt64}
 	waits := []time.Duration{0, 1, time.Millisecond - 1, time.Millisecond, 500 * time.Millisecond, time.Second, time.Hour, 365 * 24 * time.Hour}
 	req := pool.Request{
-		Op:      pool.Acquire + pool.Op(what&3),
-		Name:    names[what>>2&1],
-		Value:   values[what>>3&1],
-		Explain: what>>4&1 == 1,
-		Expiry:  expiries[when&7],
+		Op:      pool.Acquire + pool.Op(kind&3),
+		Name:    names[kind>>2&1],
+		Value:   values[kind>>3&1],
+		Explain: kind>>4&1 == 1,
+		Expiry:  expiries[times&7],
 	}
-	if what>>5&1 == 1 && req.Op == pool.Release {
+	if kind>>5&1 == 1 && req.Op == pool.Release {
 		req.RetainAs = "kept"
 	}
-	return req, waits[when>>4&7]
+	return req, waits[times>>4&7]
 }
 
-// naive is a node that keeps everything that was ever set, the latest last. A key that
-// was released has ended.
+// naive is a simple node. It keeps a list of all keys that were ever set, in the order in which
+// they were set. It stores a released key as expired.
 type naive []record
 
 type record struct {

@@ -9,7 +9,7 @@ import (
 
 var _ pool.Inspector = (*Node)(nil)
 
-// Inspect implements [pool.Inspector]. It answers at once.
+// Inspect implements [pool.Inspector]. It returns immediately.
 func (n *Node) Inspect(ctx context.Context, _ time.Duration) (pool.Inspection, error) {
 	return pool.Inspection{
 		Server: "memory", Mode: "standalone", Role: "master", Uptime: -1,
@@ -18,7 +18,8 @@ func (n *Node) Inspect(ctx context.Context, _ time.Duration) (pool.Inspection, e
 	}, answers(ctx)
 }
 
-// DryRun implements [pool.Inspector]. Every client may use every lock.
+// DryRun implements [pool.Inspector]. It returns an error only if req is invalid or ctx is done,
+// because every client may use every lock.
 func (n *Node) DryRun(ctx context.Context, req pool.Request) error {
 	if err := req.Validate(); err != nil {
 		return err
@@ -36,7 +37,7 @@ func (n *Node) Guard(ctx context.Context, _ time.Duration, _ string, d time.Dura
 	return answers(ctx)
 }
 
-// answers returns an error if ctx has ended.
+// answers returns an error if ctx is done.
 func answers(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return pool.NotSent(err)

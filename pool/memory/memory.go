@@ -1,6 +1,5 @@
-// Package memory is a node inside this process: for a program's own tests, and
-// for first steps without a server. Its locks exclude the goroutines of one
-// process and nobody else.
+// Package memory implements a lock server in memory. Use it in tests, or to try redlatch without a
+// Redis server. Its locks exclude only goroutines of the same process.
 package memory
 
 import (
@@ -11,19 +10,19 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Node keeps locks in memory. Its zero value is ready to use. It may be used
-// by several goroutines at once, and several Lockers may share it.
+// A Node is a [pool.Pool] that keeps its locks in memory. The zero value is ready to use. A Node is
+// safe for concurrent use, and several Lockers can share it.
 //
-// It reads the time by time.Now, and so lives in the virtual time of a
-// testing/synctest bubble like everything else.
+// A Node reads the time with [time.Now], so that tests can use the fake clock of package
+// testing/synctest.
 type Node struct {
 	mu   sync.Mutex
 	keys map[string]key // guarded by mu
 
-	fences        map[string]counter  // by name; guarded by mu
-	cleared       time.Time           // when it was, or has begun; guarded by mu
-	lines         map[string][]place  // the wait queues, by the lock's name; guarded by mu
-	inboxes       map[string]*mailbox // the subscriptions; guarded by mu
+	fences        map[string]counter  // the counters of fencing tokens, by the lock's name; guarded by mu
+	cleared       time.Time           // when Clear was last called, or zero; guarded by mu
+	queues        map[string][]place  // the wait queues, by the lock's name; guarded by mu
+	inboxes       map[string]*mailbox // the subscriptions, by the name of the channel; guarded by mu
 	registrations registrations       // guarded by mu
 }
 
@@ -37,11 +36,11 @@ var (
 	_ pool.Listener = (*Node)(nil)
 )
 
-// New returns an empty node. The restart guard lets it vote at once, since no client can have had a lock on
-// it before.
+// New returns an empty node. A new node grants locks immediately, even if the request uses the
+// restart guard, because the node cannot have lost any locks.
 func New() *Node { return &Node{} }
 
-// Ask implements [pool.Pool]. It answers at once.
+// Ask implements [pool.Pool]. It returns immediately.
 func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if err := req.Validate(); err != nil {
 		return pool.Answer{}, err
@@ -94,7 +93,7 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	return a, nil
 }
 
-// acquire sets the key, or puts the client into the queue. The caller holds mu.
+// acquire serves a request with the operation Acquire. The caller holds mu.
 func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 	k, found := n.find(req.Name, now)
 	mine := found && k.value == req.Value
@@ -102,7 +101,7 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		return pool.Answer{}, pool.Quarantined(left)
 	}
 	switch {
-	case !found || mine && req.Wait: // it was handed over
+	case !found || mine && req.Wait: // the lock was handed to this client
 		a := pool.Answer{State: pool.Yes, Guarded: req.Guard > 0}
 		if req.Fenced || req.Fence > 0 {
 			a.Fence = n.count(req, now)
@@ -111,15 +110,15 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		if req.Wait {
 			a.Place = pool.Joined
 			n.leave(req.Name, req.Value)
-			if line := n.lines[req.Name]; req.TellNext && len(line) > 0 {
-				a.Next = line[0].next()
+			if queue := n.queues[req.Name]; req.ReportNext && len(queue) > 0 {
+				a.Next = queue[0].next()
 			}
 		}
 		return a, nil
 	case req.Wait:
-		unheard := req.Listens && n.inboxes[req.Inbox] == nil
-		req.Listens = req.Listens && !unheard
-		return pool.Answer{State: pool.Other, TTL: max(k.left(now), time.Millisecond), Place: n.join(req, now), Owner: k.value, Unheard: unheard}, nil
+		notSubscribed := req.Listens && n.inboxes[req.Inbox] == nil
+		req.Listens = req.Listens && !notSubscribed
+		return pool.Answer{State: pool.Other, TTL: max(k.left(now), time.Millisecond), Place: n.join(req, now), Owner: k.value, NotSubscribed: notSubscribed}, nil
 	case req.Explain:
 		return pool.Answer{State: pool.Other, TTL: k.left(now), Owner: k.value}, nil
 	}
@@ -129,16 +128,17 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 // Bounded implements [pool.Bounded].
 func (n *Node) Bounded() bool { return true }
 
-// Clear deletes every key, every wait queue and every counter of fencing tokens, as a restart of a
-// server without its data does: for the restart guard, the node has started now. Subscriptions last.
+// Clear simulates a restart without data. It deletes all keys, wait queues, fencing tokens and
+// registrations. After that, the restart guard refuses new locks for a while: see
+// [pool.Request].Guard. Clear does not end subscriptions.
 func (n *Node) Clear() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.keys, n.lines, n.fences, n.registrations = nil, nil, nil, registrations{}
+	n.keys, n.queues, n.fences, n.registrations = nil, nil, nil, registrations{}
 	n.cleared = time.Now()
 }
 
-// Keys returns the names of all keys and the values they hold.
+// Keys returns the names and values of all keys.
 func (n *Node) Keys() map[string]string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -152,8 +152,7 @@ func (n *Node) Keys() map[string]string {
 	return keys
 }
 
-// find returns the key called name unless it has expired by now. The caller
-// holds mu.
+// find returns the key with the given name if it exists at the time now. The caller holds mu.
 func (n *Node) find(name string, now time.Time) (key, bool) {
 	k, found := n.keys[name]
 	if found && !now.Before(k.ends) {
@@ -171,12 +170,12 @@ func (n *Node) set(name, value string, ends time.Time) {
 	n.keys[name] = key{value, ends}
 }
 
-// ends returns when what a request sets at now has expired.
+// ends returns the expiry time of a key that req sets at the time now.
 func ends(req pool.Request, now time.Time) time.Time {
 	return now.Add(req.Expiry.Truncate(time.Millisecond))
 }
 
-// left returns the time to live, to the millisecond.
+// left returns the time to live in whole milliseconds.
 func (k key) left(now time.Time) time.Duration {
 	return k.ends.Sub(now).Truncate(time.Millisecond)
 }

@@ -14,7 +14,7 @@ import (
 
 func TestConformance(t *testing.T) { pooltest.Run(t, memory.New()) }
 
-func TestLine(t *testing.T) { pooltest.RunLine(t, memory.New()) }
+func TestQueue(t *testing.T) { pooltest.RunQueue(t, memory.New()) }
 
 func TestFences(t *testing.T) { pooltest.RunFences(t, memory.New()) }
 
@@ -29,18 +29,18 @@ func ask(t *testing.T, n *memory.Node, op pool.Op) pool.Answer {
 	return a
 }
 
-// A key is there up to its expiry, and not at it.
+// The expiry of a key is exact to the nanosecond.
 func TestExpiresToTheNanosecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
 		ask(t, n, pool.Acquire)
 		time.Sleep(time.Second - 1)
 		if a := ask(t, n, pool.Check); a.State != pool.Yes {
-			t.Errorf("1ns before its end: %v, want yes", a.State)
+			t.Errorf("1ns before the expiry: got %v, want yes", a.State)
 		}
 		time.Sleep(time.Nanosecond)
 		if a := ask(t, n, pool.Check); a.State != pool.Absent {
-			t.Errorf("at its end: %v, want absent", a.State)
+			t.Errorf("at the expiry: got %v, want absent", a.State)
 		}
 		if keys := n.Keys(); len(keys) != 0 {
 			t.Errorf("keys left: %v", keys)
@@ -48,7 +48,7 @@ func TestExpiresToTheNanosecond(t *testing.T) {
 	})
 }
 
-func TestClearForgets(t *testing.T) {
+func TestClear(t *testing.T) {
 	n := memory.New()
 	ask(t, n, pool.Acquire)
 	if keys := n.Keys(); keys["n"] != "v" {
@@ -56,16 +56,16 @@ func TestClearForgets(t *testing.T) {
 	}
 	n.Clear()
 	if a := ask(t, n, pool.Check); a.State != pool.Absent {
-		t.Errorf("after Clear: %v, want absent", a.State)
+		t.Errorf("after Clear: got %v, want absent", a.State)
 	}
 }
 
-// The node notifies the first waiting client that listens if a retained key expires earlier than before, or if
-// the first client has left the queue.
+// When a release retains a key, the node can notify the first waiting client that listens. It does
+// so if the key now expires earlier than before, or if the first client has left the queue.
 func TestRetainNotifies(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		value string // of the client that releases the lock
+		value string // the value of the client that releases the lock
 		left  time.Duration
 		wants []string
 	}{

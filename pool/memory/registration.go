@@ -11,15 +11,15 @@ import (
 
 var _ pool.Registrar = (*Node)(nil)
 
-// registrations are the node's name, and the configurations of its clients.
+// registrations contains the node's name and the configurations of its clients.
 type registrations struct {
 	name           string
-	since          time.Time            // the zero time if a client knew the name before the node did
+	since          time.Time            // zero if the name was Known
 	ends           time.Time            // when the node loses its name
-	configurations map[string]time.Time // by when they expire
+	configurations map[string]time.Time // the time at which each configuration expires
 }
 
-// Register implements [pool.Registrar]. It answers at once.
+// Register implements [pool.Registrar]. It returns immediately.
 func (n *Node) Register(ctx context.Context, m pool.Registration) (pool.Registrations, error) {
 	if err := ctx.Err(); err != nil {
 		return pool.Registrations{}, pool.NotSent(err)
@@ -45,11 +45,11 @@ func (n *Node) Register(ctx context.Context, m pool.Registration) (pool.Registra
 		if k.configurations == nil {
 			k.configurations = make(map[string]time.Time)
 		}
-		k.configurations[m.Configuration] = now.Add(m.Lasts)
+		k.configurations[m.Configuration] = now.Add(m.TTL)
 	}
-	told := pool.Registrations{Name: k.name, Configurations: slices.Sorted(maps.Keys(k.configurations))}
+	answer := pool.Registrations{Name: k.name, Configurations: slices.Sorted(maps.Keys(k.configurations))}
 	if k.name != "" {
-		told.Age = now.Sub(k.since)
+		answer.Age = now.Sub(k.since)
 	}
-	return told, nil
+	return answer, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-func TestMark(t *testing.T) {
+func TestRegister(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
 		pooltest.RunRegistrar(t, n)
@@ -19,8 +19,9 @@ func TestMark(t *testing.T) {
 	})
 }
 
-// A node keeps its name for a day after the last registration, and a configuration for as long as asked.
-func TestMarksLast(t *testing.T) {
+// A node keeps its name for NameTTL after the last registration. It keeps a configuration for the
+// TTL of the registration.
+func TestRegistrationsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()
 		register := func(m pool.Registration) pool.Registrations {
@@ -30,22 +31,22 @@ func TestMarksLast(t *testing.T) {
 			}
 			return a
 		}
-		register(pool.Registration{Name: "a", Configuration: "c", Lasts: time.Minute})
+		register(pool.Registration{Name: "a", Configuration: "c", TTL: time.Minute})
 		time.Sleep(time.Minute - 1)
 		if a := register(pool.Registration{}); len(a.Configurations) != 1 || a.Age != time.Minute-1 {
-			t.Errorf("1ns before its end: %+v", a)
+			t.Errorf("1ns before the configuration expires: got %+v", a)
 		}
 		time.Sleep(time.Nanosecond)
 		if a := register(pool.Registration{Name: "b"}); len(a.Configurations) != 0 || a.Name != "a" {
-			t.Errorf("at its end: %+v", a)
+			t.Errorf("when the configuration expires: got %+v", a)
 		}
 		time.Sleep(pool.NameTTL - 1)
 		if a := register(pool.Registration{}); a.Name != "a" {
-			t.Errorf("1ns before the end of its name: %+v", a)
+			t.Errorf("1ns before the name expires: got %+v", a)
 		}
 		time.Sleep(time.Nanosecond)
 		if a := register(pool.Registration{}); a.Name != "" || a.Age != 0 {
-			t.Errorf("at the end of its name: %+v", a)
+			t.Errorf("when the name expires: got %+v", a)
 		}
 	})
 }

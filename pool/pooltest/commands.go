@@ -9,16 +9,17 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// RunCommands tests how many commands a driver sends to a server that knows the
-// scripts: two of a pair of acquire and release, and one of a refused acquire. None
-// of them counts as sent twice; and that a guard's refusal is known as such. Dial is as for [RunNetwork].
+// RunCommands tests that a driver sends no unnecessary commands. If the server has loaded the
+// scripts, each acquire and each release requires one command. RunCommands also tests that no
+// answer has Resent set, and that the driver recognizes the error of the restart guard. The
+// parameter dial has the same meaning as in [RunNetwork].
 func RunCommands(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 	s := NewServer(t)
 	c := conformance{dial(t, s.Addr())}
 	want := func(state pool.State, op pool.Op, value string) {
 		t.Helper()
 		if a := c.want(t, state, pool.Request{Op: op, Name: "n", Value: value}); a.Resent {
-			t.Errorf("%v counts as sent twice", op)
+			t.Errorf("%v: got Resent = true, want false", op)
 		}
 	}
 	want(pool.Yes, pool.Acquire, "v")
@@ -32,14 +33,14 @@ func RunCommands(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 	want(pool.Other, pool.Acquire, "w")
 	want(pool.Yes, pool.Release, "v")
 	s.Answer("EVALSHA", "-QUARANTINE no lock is granted for another 5 ms")
-	req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: expiry, Timeout: patience, Guard: time.Second}
+	req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: expiry, Timeout: testTimeout, Guard: time.Second}
 	if a, err := c.pool.Ask(context.Background(), req); !errors.Is(err, pool.ErrQuarantined) {
-		t.Errorf("refused by a guard: got %+v, %v, want ErrQuarantined", a, err)
+		t.Errorf("with a restart guard: got %+v, %v, want ErrQuarantined", a, err)
 	}
 	commands["EVALSHA"]++
 	for name, want := range commands {
 		if got := s.Count(name) - before[name]; got != want {
-			t.Errorf("%d times %s, want %d", got, name, want)
+			t.Errorf("got %d %s commands, want %d", got, name, want)
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Run tests that p keeps the contract of [pool.Pool], on a node that is well. It
-// uses keys whose names begin with "pooltest", and leaves none behind.
+// Run tests that p implements [pool.Pool] correctly while its node works without failures. It uses
+// keys whose names begin with "pooltest", and deletes them.
 func Run(t *testing.T, p pool.Pool) {
 	c := conformance{p}
 	t.Run("acquire", c.acquire)
@@ -30,17 +30,17 @@ func Run(t *testing.T, p pool.Pool) {
 type conformance struct{ pool pool.Pool }
 
 const (
-	patience = 30 * time.Second // for what takes a moment, on a machine of any speed
-	expiry   = time.Minute      // longer than any of these tests
+	testTimeout = 30 * time.Second // long enough for a slow machine
+	expiry      = time.Minute      // longer than each of these tests
 )
 
-// ask puts a request that has to be answered.
+// ask sends a request that must not fail.
 func (c conformance) ask(t *testing.T, req pool.Request) pool.Answer {
 	t.Helper()
 	if req.Expiry == 0 {
 		req.Expiry = expiry
 	}
-	req.Timeout = patience
+	req.Timeout = testTimeout
 	a, err := c.pool.Ask(context.Background(), req)
 	if err != nil {
 		t.Fatalf("%v %.40q by %q: %v", req.Op, req.Name, req.Value, err)
@@ -57,14 +57,14 @@ func (c conformance) want(t *testing.T, state pool.State, req pool.Request) pool
 	return a
 }
 
-// name returns a key of this test's own, which is gone when the test ends.
+// name returns a key that only this test uses. The key is released when the test ends.
 func (c conformance) name(t *testing.T, values ...string) string {
 	name := fmt.Sprintf("pooltest %s %d", t.Name(), time.Now().UnixNano())
-	c.forget(t, name, values...)
+	c.releaseLater(t, name, values...)
 	return name
 }
 
-func (c conformance) forget(t *testing.T, name string, values ...string) {
+func (c conformance) releaseLater(t *testing.T, name string, values ...string) {
 	t.Cleanup(func() {
 		for _, value := range values {
 			c.ask(t, pool.Request{Op: pool.Release, Name: name, Value: value})
@@ -85,7 +85,7 @@ func (c conformance) acquire(t *testing.T) {
 	c.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "mine"})
 	wantTTL(t, c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: "mine"}), expiry)
 	wantTTL(t, c.want(t, pool.Other, pool.Request{Op: pool.Check, Name: name, Value: "theirs"}), expiry)
-	for _, value := range []string{"theirs", "mine"} { // its own value does not help
+	for _, value := range []string{"theirs", "mine"} { // even the owner cannot acquire the key again
 		c.want(t, pool.Other, pool.Request{Op: pool.Acquire, Name: name, Value: value})
 		a := c.want(t, pool.Other, pool.Request{Op: pool.Acquire, Name: name, Value: value, Explain: true})
 		wantTTL(t, a, expiry)
@@ -109,7 +109,7 @@ func (c conformance) extend(t *testing.T) {
 	a := c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: "mine"})
 	wantTTL(t, a, 2*expiry)
 	if a.TTL <= expiry {
-		t.Errorf("extended to %v, the time to live is %v", 2*expiry, a.TTL)
+		t.Errorf("after an extension to %v, the time to live is %v", 2*expiry, a.TTL)
 	}
 }
 
@@ -124,7 +124,7 @@ func (c conformance) release(t *testing.T) {
 	c.want(t, pool.Absent, pool.Request{Op: pool.Release, Name: name, Value: "mine"})
 }
 
-// After a release that retains the key, later requests of the same client do not change the key.
+// retain tests that requests of the last owner do not change a retained key.
 func (c conformance) retain(t *testing.T) {
 	name := c.name(t, "mine", "kept")
 	retain := func(state pool.State, value string, d time.Duration) {
@@ -139,7 +139,7 @@ func (c conformance) retain(t *testing.T) {
 	retain(pool.Other, "theirs", expiry)
 	c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: "mine"})
 	retain(pool.Yes, "mine", expiry/2)
-	retain(pool.Yes, "mine", 2*expiry) // changes nothing, like the next requests
+	retain(pool.Yes, "mine", 2*expiry) // this request and the next ones change nothing
 	retain(pool.Other, "mine", 0)
 	c.want(t, pool.Other, pool.Request{Op: pool.Extend, Name: name, Value: "mine"})
 	c.want(t, pool.Other, pool.Request{Op: pool.Release, Name: name, Value: "mine", HandOver: true})
@@ -155,23 +155,24 @@ func (c conformance) retain(t *testing.T) {
 func (c conformance) expiry(t *testing.T) {
 	name := c.name(t, "mine")
 	c.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "mine", Expiry: time.Millisecond})
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(testTimeout); ; {
 		a := c.ask(t, pool.Request{Op: pool.Check, Name: name, Value: "mine"})
 		if a.State == pool.Absent {
 			break
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("a key with an expiry of 1ms is there after %v", patience)
+			t.Fatalf("a key with an expiry of 1ms still exists after %v", testTimeout)
 		}
 	}
 	c.want(t, pool.Absent, pool.Request{Op: pool.Extend, Name: name, Value: "mine"})
 
-	// The part below a millisecond is dropped.
+	// The expiry is rounded down to whole milliseconds.
 	c.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "mine", Expiry: expiry + 999*time.Microsecond})
 	wantTTL(t, c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: "mine"}), expiry)
 }
 
-// Names are bytes: none is special, none is cut, none is mistaken for another.
+// names tests that a name can contain any bytes, is not shortened, and is not confused with another
+// name.
 func (c conformance) names(t *testing.T) {
 	prefix := c.name(t)
 	odd := []string{
@@ -181,7 +182,7 @@ func (c conformance) names(t *testing.T) {
 	for i, name := range odd {
 		value := fmt.Sprintf("%d %s", i, name[:min(len(name), 20)])
 		c.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: prefix + name, Value: value})
-		c.forget(t, prefix+name, value)
+		c.releaseLater(t, prefix+name, value)
 	}
 	for i, name := range odd {
 		value := fmt.Sprintf("%d %s", i, name[:min(len(name), 20)])
@@ -218,7 +219,7 @@ func (c conformance) endedContext(t *testing.T) {
 	name := c.name(t, "mine")
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	req := pool.Request{Op: pool.Acquire, Name: name, Value: "mine", Expiry: expiry, Timeout: patience}
+	req := pool.Request{Op: pool.Acquire, Name: name, Value: "mine", Expiry: expiry, Timeout: testTimeout}
 	if a, err := c.pool.Ask(ctx, req); !errors.Is(err, context.Canceled) || !errors.Is(err, pool.ErrNotSent) {
 		t.Errorf("got %v, %v, want an error that matches context.Canceled and ErrNotSent", a.State, err)
 	}
@@ -233,10 +234,10 @@ func (c conformance) oneOfMany(t *testing.T) {
 	errs := make([]error, contenders)
 	for i := range contenders {
 		value := fmt.Sprint("contender ", i)
-		c.forget(t, name, value)
+		c.releaseLater(t, name, value)
 		wait.Go(func() {
 			a, err := c.pool.Ask(context.Background(), pool.Request{
-				Op: pool.Acquire, Name: name, Value: value, Expiry: expiry, Timeout: patience, Explain: i%2 == 0,
+				Op: pool.Acquire, Name: name, Value: value, Expiry: expiry, Timeout: testTimeout, Explain: i%2 == 0,
 			})
 			states[i], errs[i] = a.State, err
 		})
@@ -252,6 +253,6 @@ func (c conformance) oneOfMany(t *testing.T) {
 		}
 	}
 	if winners != 1 {
-		t.Errorf("%d of %d contenders were told yes, want 1", winners, contenders)
+		t.Errorf("%d of %d clients have acquired the key, want 1", winners, contenders)
 	}
 }

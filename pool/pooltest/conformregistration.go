@@ -9,14 +9,14 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// RunRegistrar tests that p keeps the contract of [pool.Registrar], on a node without registrations.
-// It leaves some there.
+// RunRegistrar tests that p implements [pool.Registrar] correctly. The node must not have any
+// registrations before the test. The test does not delete its own registrations.
 func RunRegistrar(t *testing.T, p pool.Registrar) {
 	register := func(m pool.Registration) pool.Registrations {
 		t.Helper()
-		m.Timeout = patience
-		if m.Lasts == 0 {
-			m.Lasts = expiry
+		m.Timeout = testTimeout
+		if m.TTL == 0 {
+			m.TTL = expiry
 		}
 		a, err := p.Register(context.Background(), m)
 		if err != nil {
@@ -31,33 +31,34 @@ func RunRegistrar(t *testing.T, p pool.Registrar) {
 			t.Fatalf("got %+v, want the name %q and %q", got, name, configurations)
 		}
 	}
-	want(register(pool.Registration{}), "") // which registers nothing
+	want(register(pool.Registration{}), "") // the zero value registers nothing
 	want(register(pool.Registration{}), "")
 	first := register(pool.Registration{Name: "first"})
 	want(first, "first")
-	if first.Age > patience {
-		t.Errorf("a new name is %v old", first.Age)
+	if first.Age > testTimeout {
+		t.Errorf("the age of a new name is %v", first.Age)
 	}
 	want(register(pool.Registration{Name: "second", Known: true, Configuration: "one"}), "first", "one")
 	want(register(pool.Registration{Configuration: "two (of 3)\n"}), "first", "one", "two (of 3)\n")
 	want(register(pool.Registration{Configuration: "one"}), "first", "one", "two (of 3)\n")
-	want(register(pool.Registration{Configuration: "three", Lasts: time.Millisecond}), "first", "one", "three", "two (of 3)\n")
-	time.Sleep(20 * time.Millisecond) // on the server's clock, which the test cannot see
+	want(register(pool.Registration{Configuration: "three", TTL: time.Millisecond}), "first", "one", "three", "two (of 3)\n")
+	time.Sleep(20 * time.Millisecond) // until the configuration has expired on the server's clock
 	last := register(pool.Registration{})
 	want(last, "first", "one", "two (of 3)\n")
-	if last.Age > patience {
-		t.Errorf("a name that was given a moment ago is %v old", last.Age)
+	if last.Age > testTimeout {
+		t.Errorf("the age of a new name is %v", last.Age)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := p.Register(ctx, pool.Registration{Name: "third"}); err == nil {
-		t.Error("it was registered although the context had ended")
+		t.Error("Register has succeeded with a cancelled context")
 	}
 }
 
-// RunRegistrarKnown is RunRegistrar for a node that has lost its name, which a client knows.
+// RunRegistrarKnown tests that a node without a name accepts a name from a client that has set
+// Known.
 func RunRegistrarKnown(t *testing.T, p pool.Registrar) {
-	a, err := p.Register(context.Background(), pool.Registration{Name: "before", Known: true, Timeout: patience})
+	a, err := p.Register(context.Background(), pool.Registration{Name: "before", Known: true, Timeout: testTimeout})
 	if err != nil || a.Name != "before" || a.Age < 24*time.Hour {
 		t.Fatalf("got %+v, %v, want an old name", a, err)
 	}

@@ -1,5 +1,5 @@
-// Package pooltest tests nodes, and with nodes: it has faults to inject, and
-// the conformance tests that every driver has to pass.
+// Package pooltest contains the conformance tests that each driver must pass. It also provides a
+// node that can fail on demand, a simple Redis server, and a proxy, for use in other tests.
 package pooltest
 
 import (
@@ -11,29 +11,29 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Faulty is a node with faults to switch on and off. It may be used by several
-// goroutines at once, and lives in the virtual time of a testing/synctest
-// bubble like everything else.
+// A Faulty is a node that fails on demand. Use it to test how a program reacts to failures of a
+// lock server. A Faulty is safe for concurrent use, and can be used in a bubble of
+// testing/synctest.
 //
-// To let a node restart without its data, wrap a memory.Node and Clear it.
+// To simulate a restart without data, wrap a memory.Node and call its Clear method.
 type Faulty struct {
-	inner pool.Pool
-	deaf  bool
+	inner     pool.Pool
+	unbounded bool
 
-	mu      sync.Mutex
-	asked   []pool.Request // guarded by mu
-	hung    bool           // guarded by mu
-	kept    []*exchange    // what arrived while it hung; guarded by mu
-	lost    []*exchange    // whose replies were lost; guarded by mu
-	refusal error          // guarded by mu
-	lose    int            // replies to lose; guarded by mu
-	breaks  int            // connections to break; guarded by mu
-	there   time.Duration  // how long requests take; guarded by mu
-	back    time.Duration  // how long answers take; guarded by mu
+	mu           sync.Mutex
+	requests     []pool.Request // guarded by mu
+	hung         bool           // guarded by mu
+	pending      []*exchange    // requests that have arrived while the node hung; guarded by mu
+	lost         []*exchange    // requests whose replies were lost; guarded by mu
+	refusal      error          // guarded by mu
+	lose         int            // the number of replies to lose; guarded by mu
+	breaks       int            // the number of connections to break; guarded by mu
+	requestDelay time.Duration  // the delay of requests; guarded by mu
+	answerDelay  time.Duration  // the delay of answers; guarded by mu
 
-	listening []context.CancelCauseFunc // who listens, or has; guarded by mu
-	deafness  error                     // why nobody can; guarded by mu
-	mute      bool                      // messages are lost; guarded by mu
+	listening         []context.CancelCauseFunc // the functions that end the calls of Listen; guarded by mu
+	listenErr         error                     // the error of all calls of Listen, or nil; guarded by mu
+	dropNotifications bool                      // notifications are dropped; guarded by mu
 }
 
 var (
@@ -41,73 +41,76 @@ var (
 	_ pool.Listener = (*Faulty)(nil)
 )
 
-// Wrap returns p, in good health so far.
+// Wrap returns a node that passes requests to p. The node works normally until a method of Faulty
+// makes it fail.
 func Wrap(p pool.Pool) *Faulty { return &Faulty{inner: p} }
 
-// Deaf returns p as a driver has it that heeds neither contexts nor timeouts.
-func Deaf(p pool.Pool) *Faulty { return &Faulty{inner: p, deaf: true} }
+// WrapUnbounded is like Wrap, but the node ignores contexts and timeouts, as some drivers do.
+func WrapUnbounded(p pool.Pool) *Faulty { return &Faulty{inner: p, unbounded: true} }
 
-// Hang makes the node keep what it is asked and answer nothing, like a stopped
-// process. Callers are left to their contexts and timeouts.
+// Hang makes the node store requests without answering them. The node then behaves like a server
+// whose process is stopped. Calls return when their context is done or their timeout has passed.
 func (f *Faulty) Hang() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.hung = true
 }
 
-// Thaw ends a Hang. What was kept takes effect now, the latest first, since
-// different connections are in no order. Calls that still wait are answered. A call
-// whose reply was lost gets the error of a connection that was closed.
-func (f *Faulty) Thaw() {
+// Resume ends the effect of Hang. The stored requests take effect in reverse order, since requests
+// on different connections have no guaranteed order. Calls that are still waiting receive their
+// answers. Calls whose replies were lost by LoseReplies return [pool.ErrClosed].
+func (f *Faulty) Resume() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.hung = false
-	slices.Reverse(f.kept)
-	for _, e := range f.kept {
+	slices.Reverse(f.pending)
+	for _, e := range f.pending {
 		f.serve(e)
 	}
 	for _, e := range f.lost {
 		e.result <- result{err: pool.ErrClosed}
 	}
-	f.kept, f.lost = nil, nil
+	f.pending, f.lost = nil, nil
 }
 
-// Refuse makes every Ask fail at once, with err, and nothing is sent: nobody
-// listens. Nil ends that.
+// Refuse makes each call of Ask fail immediately with err, without sending the request. The node
+// then behaves like a server that refuses connections. If err is nil, the node accepts requests
+// again.
 func (f *Faulty) Refuse(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.refusal = err
 }
 
-// LoseReplies makes the next n requests take effect and go unanswered.
+// LoseReplies makes the node execute the next n requests without sending the replies.
 func (f *Faulty) LoseReplies(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.lose = n
 }
 
-// Break breaks the connections of the next n requests as soon as they are sent.
-// They take effect all the same.
+// Break makes the next n calls of Ask fail with [pool.ErrClosed] after the request was sent. These
+// requests still take effect.
 func (f *Faulty) Break(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.breaks = n
 }
 
-// Delay makes every request take the time there to arrive, and every answer the
-// time back.
-func (f *Faulty) Delay(there, back time.Duration) {
+// Delay sets how long each request takes to reach the node, and how long each answer takes to
+// return.
+func (f *Faulty) Delay(request, answer time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.there, f.back = there, back
+	f.requestDelay, f.answerDelay = request, answer
 }
 
-// Deafen ends every Listen with err, and refuses others, until it is given nil.
-func (f *Faulty) Deafen(err error) {
+// FailListen makes all current and future calls of Listen fail with err. If err is nil, Listen works
+// again.
+func (f *Faulty) FailListen(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.deafness = err
+	f.listenErr = err
 	if err == nil {
 		return
 	}
@@ -117,14 +120,15 @@ func (f *Faulty) Deafen(err error) {
 	f.listening = nil
 }
 
-// Mute has all messages lost, to those who listen, or ends that.
-func (f *Faulty) Mute(mute bool) {
+// DropNotifications sets whether the node drops all notifications.
+func (f *Faulty) DropNotifications(drop bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.mute = mute
+	f.dropNotifications = drop
 }
 
-// Listen implements [pool.Listener]. Messages take as long as answers do.
+// Listen implements [pool.Listener]. It delays notifications in the same way as answers: see
+// [Faulty.Delay].
 func (f *Faulty) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	l, ok := f.inner.(pool.Listener)
 	if !ok {
@@ -133,46 +137,46 @@ func (f *Faulty) Listen(ctx context.Context, inbox string, up func(), handed fun
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	f.mu.Lock()
-	deafness := f.deafness
+	listenErr := f.listenErr
 	f.listening = append(f.listening, cancel)
 	f.mu.Unlock()
-	if deafness != nil {
-		return deafness
+	if listenErr != nil {
+		return listenErr
 	}
 	l.Listen(ctx, inbox, up, func(value string) {
 		f.mu.Lock()
-		mute, back := f.mute, f.back
+		drop, delay := f.dropNotifications, f.answerDelay
 		f.mu.Unlock()
-		if !mute {
-			time.Sleep(back)
+		if !drop {
+			time.Sleep(delay)
 			handed(value)
 		}
 	})
 	return context.Cause(ctx)
 }
 
-// Requests returns what was asked so far, also what was refused.
+// Requests returns all requests that Ask has received so far, including refused ones.
 func (f *Faulty) Requests() []pool.Request {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Clone(f.asked)
+	return slices.Clone(f.requests)
 }
 
-// Forget empties Requests.
-func (f *Faulty) Forget() {
+// ClearRequests clears the list that Requests returns.
+func (f *Faulty) ClearRequests() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.asked = nil
+	f.requests = nil
 }
 
 // Bounded implements [pool.Bounded].
-func (f *Faulty) Bounded() bool { return !f.deaf }
+func (f *Faulty) Bounded() bool { return !f.unbounded }
 
-// exchange is a request on its way to the node, and its answer on the way back.
+// exchange is a request with its answer.
 type exchange struct {
 	req    pool.Request
-	result chan result // has room for one: nobody may be there any more
-	back   time.Duration
+	result chan result // buffered, because the caller may have returned
+	delay  time.Duration
 	lost   bool
 }
 
@@ -186,21 +190,21 @@ func (f *Faulty) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	if err := req.Validate(); err != nil {
 		return pool.Answer{}, err
 	}
-	if ctx.Err() != nil && !f.deaf {
+	if ctx.Err() != nil && !f.unbounded {
 		return pool.Answer{}, pool.NotSent(ctx.Err())
 	}
 	f.mu.Lock()
-	f.asked = append(f.asked, req)
+	f.requests = append(f.requests, req)
 	if f.refusal != nil {
 		defer f.mu.Unlock()
 		return pool.Answer{}, pool.NotSent(f.refusal)
 	}
-	e := &exchange{req: req, result: make(chan result, 1), back: f.back, lost: f.lose > 0}
+	e := &exchange{req: req, result: make(chan result, 1), delay: f.answerDelay, lost: f.lose > 0}
 	if e.lost {
 		f.lose--
 	}
-	if f.there > 0 {
-		time.AfterFunc(f.there, func() {
+	if f.requestDelay > 0 {
+		time.AfterFunc(f.requestDelay, func() {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.arrive(e)
@@ -219,35 +223,35 @@ func (f *Faulty) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	return f.wait(ctx, e)
 }
 
-// arrive is when a request reaches the node. The caller holds mu.
+// arrive handles a request that has reached the node. The caller holds mu.
 func (f *Faulty) arrive(e *exchange) {
 	if f.hung {
-		f.kept = append(f.kept, e)
+		f.pending = append(f.pending, e)
 		return
 	}
 	f.serve(e)
 }
 
-// serve is when a request takes effect.
+// serve executes a request.
 func (f *Faulty) serve(e *exchange) {
 	answer, err := f.inner.Ask(context.Background(), e.req)
 	if e.lost {
 		f.lost = append(f.lost, e)
 		return
 	}
-	if e.back > 0 {
-		time.AfterFunc(e.back, func() { e.result <- result{answer, err} })
+	if e.delay > 0 {
+		time.AfterFunc(e.delay, func() { e.result <- result{answer, err} })
 		return
 	}
 	e.result <- result{answer, err}
 }
 
 func (f *Faulty) wait(ctx context.Context, e *exchange) (pool.Answer, error) {
-	if f.deaf {
+	if f.unbounded {
 		r := <-e.result
 		return r.answer, r.err
 	}
-	var timeout <-chan time.Time // never, if there is none
+	var timeout <-chan time.Time // nil if there is no timeout
 	if e.req.Timeout > 0 {
 		timer := time.NewTimer(e.req.Timeout)
 		defer timer.Stop()

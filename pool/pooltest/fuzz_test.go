@@ -13,13 +13,13 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Whatever a server is sent, it gives one reply to each command, or closes the
-// connection, and is well afterwards.
+// For any input, the server sends one reply to each command, or closes the connection. After that,
+// the server still accepts new connections.
 func FuzzServer(f *testing.F) {
 	scripts := pool.Scripts()
 	wait := func(args string) string { return "EVALSHA " + scripts["wait"].Hash + " 2 " + args }
 	hand := func(args string) string { return "EVALSHA " + scripts["handover"].Hash + " 2 " + args }
-	care := func(script, args string) string { return "EVALSHA " + scripts[script].Hash + " " + args }
+	withFence := func(script, args string) string { return "EVALSHA " + scripts[script].Hash + " " + args }
 	for _, commands := range [][]string{
 		{"PING"}, {"ping", "HELLO 3", "HELLO", "CLIENT SETINFO", "COMMAND"},
 		{"SET k v NX PX 1000", "SET k w NX EX 1", "SET k v PX", "SET k v PX 0", "SET k v PX 9223372036854775807", "SET k", "SET"},
@@ -33,10 +33,10 @@ func FuzzServer(f *testing.F) {
 		{"SET k v PX 1000", wait("k l w 1000 in 0 9 "), wait("k l w 1000 in 5 9 again"), wait("k l x 1000 in 9 9 listens"), wait("k l w 1000 in 5 9 listens again"),
 			"HELLO 3", "SUBSCRIBE in", hand("k l v hand - "), hand("k l w leave in "), hand("k l x hand in  y"), wait("k l v 1000 in 0 9 next")},
 		{wait("k l v 0 in 0 9 "), wait("k l v"), hand("k l v"), hand("k l  hand in ")},
-		{care("vote+acquire", "2 k {k}f v 1000 1 0 0"), care("vote+acquire", "2 k {k}f v 1000 1 0 0"), care("raise+extend", "2 k {k}f v 1000 99"), care("raise+extend", "2 k {k}f w 1000 99")},
-		{care("vote+wait", "4 k l {k}f g v 1000 in 0 9  2 9 50"), care("vote+wait", "3 k l g w 1000 in 0 9 again 0 0 50"), care("vote+wait", "3 k l {k}f v 1000 in 0 9 next 0 9 0")},
-		{care("vote+acquire", "1 k v 1000 0 0 0"), care("vote+acquire", "3 k f g v 1000 1 0 0"), care("vote+acquire", "2 k"), care("raise+extend", "1 k v 1"), care("vote+acquire", "2 k g v x 0 0 -1"), "EVALSHA x 9 k v"},
-		{"SET {k}f v PX 1000", care("vote+acquire", "2 k {k}f v 1000 1 0 0"), care("vote+acquire", "2 k {k}f v 0 1 0 0"), care("vote+acquire", "2 k  v 1000 1 0 0"), care("vote+acquire", "2 k {k}f v 1000 9999999999 0 0")},
+		{withFence("vote+acquire", "2 k {k}f v 1000 1 0 0"), withFence("vote+acquire", "2 k {k}f v 1000 1 0 0"), withFence("raise+extend", "2 k {k}f v 1000 99"), withFence("raise+extend", "2 k {k}f w 1000 99")},
+		{withFence("vote+wait", "4 k l {k}f g v 1000 in 0 9  2 9 50"), withFence("vote+wait", "3 k l g w 1000 in 0 9 again 0 0 50"), withFence("vote+wait", "3 k l {k}f v 1000 in 0 9 next 0 9 0")},
+		{withFence("vote+acquire", "1 k v 1000 0 0 0"), withFence("vote+acquire", "3 k f g v 1000 1 0 0"), withFence("vote+acquire", "2 k"), withFence("raise+extend", "1 k v 1"), withFence("vote+acquire", "2 k g v x 0 0 -1"), "EVALSHA x 9 k v"},
+		{"SET {k}f v PX 1000", withFence("vote+acquire", "2 k {k}f v 1000 1 0 0"), withFence("vote+acquire", "2 k {k}f v 0 1 0 0"), withFence("vote+acquire", "2 k  v 1000 1 0 0"), withFence("vote+acquire", "2 k {k}f v 1000 9999999999 0 0")},
 	} {
 		f.Add([]byte(strings.Join(commands, "\n")), true)
 		f.Add([]byte(encode(commands)), false)
@@ -48,7 +48,7 @@ func FuzzServer(f *testing.F) {
 		f.Add([]byte(raw), false)
 	}
 	f.Fuzz(func(t *testing.T, sent []byte, words bool) {
-		if words { // a command a line
+		if words { // one command per line
 			sent = []byte(encode(strings.Split(string(sent), "\n")))
 		}
 		s := newServer()
@@ -58,7 +58,7 @@ func FuzzServer(f *testing.F) {
 		c := &wire{in: bytes.NewReader(sent)}
 		s.serve(s.open(c))
 		if !c.closed {
-			t.Error("the connection is open after its end")
+			t.Error("the connection is still open after the end of the input")
 		}
 		commands, replies := 0, 0
 		for _, n := range s.counts {
@@ -72,19 +72,19 @@ func FuzzServer(f *testing.F) {
 				t.Fatalf("reply %d to %d commands is malformed: %v", replies, commands, err)
 			}
 		}
-		// What has to do with subscriptions is answered for each channel.
+		// Commands for subscriptions have one reply for each channel.
 		if replies < commands || replies > commands && s.counts["SUBSCRIBE"]+s.counts["UNSUBSCRIBE"] == 0 {
-			t.Errorf("%d replies to %d commands", replies, commands)
+			t.Errorf("got %d replies to %d commands", replies, commands)
 		}
 		well := &wire{in: strings.NewReader("*1\r\n$4\r\nPING\r\n")}
 		s.serve(s.open(well))
 		if got := well.out.String(); got != "+PONG\r\n" {
-			t.Errorf("then it answered a PING by %q", got)
+			t.Errorf("got the reply %q to a PING after that, want PONG", got)
 		}
 	})
 }
 
-// encode returns the bytes of commands, each of words with a space between.
+// encode returns the given commands in the Redis protocol. Spaces separate the words of a command.
 func encode(commands []string) string {
 	var b strings.Builder
 	for _, command := range commands {
@@ -97,7 +97,7 @@ func encode(commands []string) string {
 	return b.String()
 }
 
-// wire is a connection on which everything has arrived already.
+// wire is a connection whose input has already arrived.
 type wire struct {
 	net.Conn
 	in     io.Reader
@@ -113,7 +113,7 @@ func (w *wire) Close() error {
 	return nil
 }
 
-// readReply reads one reply, of those that the server gives.
+// readReply reads one reply of the server.
 func readReply(r *bufio.Reader) error {
 	line, err := r.ReadString('\n')
 	if err != nil || !strings.HasSuffix(line, "\r\n") {

@@ -9,16 +9,21 @@ import (
 	"testing"
 )
 
-// own is by what the goroutines of a test are told from those of others that run beside it:
-// a label that they have from whoever started them.
-const own = "pooltest"
+// labelKey is the key of a goroutine label that contains the name of a test. With this label, a
+// test can count its own goroutines while other tests run in parallel.
+const labelKey = "pooltest"
 
-// label labels the goroutine, and those that it will start, as the test's own.
+// label sets the name of the test as a label of this goroutine. Goroutines that this goroutine
+// starts later inherit the label.
 func label(t *testing.T) {
-	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(own, t.Name())))
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(labelKey, t.Name())))
 }
 
-// goroutines returns how many goroutines are the test's own, which it has labelled.
+// unlabel removes the label from this goroutine. Goroutines that this goroutine starts later have no
+// label either.
+func unlabel() { pprof.SetGoroutineLabels(context.Background()) }
+
+// goroutines returns the number of goroutines with the label of the test.
 func goroutines(t *testing.T) int {
 	t.Helper()
 	var profile strings.Builder
@@ -26,15 +31,15 @@ func goroutines(t *testing.T) int {
 		t.Fatal(err)
 	}
 	sum, n := 0, 0
-	for line := range strings.Lines(profile.String()) { // first how many, and then their labels
+	for line := range strings.Lines(profile.String()) { // a line with a count comes before the line with the labels
 		if number, _, found := strings.Cut(line, " @ "); found {
 			n, _ = strconv.Atoi(number)
-		} else if strings.HasPrefix(line, "# labels:") && strings.Contains(line, fmt.Sprintf("%q:%q", own, t.Name())) {
+		} else if strings.HasPrefix(line, "# labels:") && strings.Contains(line, fmt.Sprintf("%q:%q", labelKey, t.Name())) {
 			sum += n
 		}
 	}
 	if sum == 0 {
-		t.Fatalf("not even this goroutine is labelled: %s", profile.String())
+		t.Fatalf("no goroutine has the label of this test: %s", profile.String())
 	}
 	return sum
 }

@@ -4,9 +4,9 @@ import "testing"
 
 func TestGoroutines(t *testing.T) {
 	end := make(chan struct{})
-	go func() { <-end }() // before there is a label
+	go func() { <-end }() // started before the goroutine has a label
 	label(t)
-	settle(t, func() bool { return goroutines(t) == 1 }) // those of an earlier run have ended
+	waitUntil(t, func() bool { return goroutines(t) == 1 }) // until the goroutines of an earlier run have ended
 	for range 3 {
 		go func() { <-end }()
 	}

@@ -8,10 +8,11 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// RunHelperKeys tests that each operation works with the lock's key alone if the server refuses helper keys, whatever the
-// refusal is. The next request uses them again if the refusal can have been for a moment. Dial is as for [RunNetwork].
+// RunHelperKeys tests that each operation works with the lock's key alone if the server refuses the
+// helper keys. It also tests that requests use the helper keys again after a temporary refusal. The
+// parameter dial has the same meaning as in [RunNetwork].
 func RunHelperKeys(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
-	for refusal, forGood := range map[string]bool{
+	for refusal, permanent := range map[string]bool{
 		"TRYAGAIN Multiple keys request during rehashing of slot": false,
 		"ASK 1 %s":                         false,
 		"MOVED 1 %s":                       false,
@@ -42,12 +43,12 @@ func RunHelperKeys(t *testing.T, dial func(t testing.TB, addr string) pool.Pool)
 				t.Errorf("the extension has the token %d, want none", a.Fence)
 			}
 			c.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: "lock", Value: "v", RetainAs: "r", RetainUntil: time.Now().Add(time.Hour)})
-			if a := c.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: "lock", Value: "r", HandOver: true, Again: true}); a.Queued == forGood {
-				t.Errorf("the client may be in the queue: got %v, want %v", a.Queued, !forGood)
+			if a := c.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: "lock", Value: "r", HandOver: true, Again: true}); a.Queued == permanent {
+				t.Errorf("the client may be in the queue: got %v, want %v", a.Queued, !permanent)
 			}
 			c.want(t, pool.Yes, wait("v"))
 			server.RefuseHelperKeys("")
-			if a := c.want(t, pool.Other, wait("w")); (a.Place == 0) != forGood {
+			if a := c.want(t, pool.Other, wait("w")); (a.Place == 0) != permanent {
 				t.Errorf("when the server accepts helper keys again: the place is %d", a.Place)
 			}
 		})

@@ -12,23 +12,24 @@ func listen(t *testing.T, p pool.Pool, inbox string) *subscription {
 	t.Helper()
 	listener, ok := p.(pool.Listener)
 	if !ok {
-		t.Fatal("it is no pool.Listener")
+		t.Fatal("the pool is not a pool.Listener")
 	}
 	return start(t, func(ctx context.Context, up func(), handed func(string)) error {
 		return listener.Listen(ctx, inbox, up, handed)
 	})
 }
 
-// The node is up when its own message has come back, and is handed what comes then.
+// listen tests that Listen calls the function up when it has received its own test message. After
+// that, Listen must call the function handed for each message.
 func (l listening) listen(t *testing.T) {
 	l.wantNothingLeft(t, 8, func(inbox string) {
 		s := listen(t, l.through.pool, inbox)
 		s.wantUp(t)
 		for _, value := range []string{"a", "\r\n \x00\xff", "c"} {
 			l.do(t, "PUBLISH", inbox, value)
-			s.wantHeard(t, value)
+			s.wantMessage(t, value)
 		}
-		l.do(t, "PUBLISH", inbox, "") // another's
+		l.do(t, "PUBLISH", inbox, "") // Listen ignores an empty message from another client
 		s.cancel()
 		s.wantEnd(t, context.Canceled)
 	})
@@ -38,38 +39,39 @@ func (l listening) listen(t *testing.T) {
 	s.wantEnd(t, pool.ErrClosed)
 }
 
-// What is sent to one inbox is not sent to another; and a key that is handed over is
-// handed to whoever has waited longest.
+// listenToOne tests that a message to one inbox does not reach another inbox, and that a lock is
+// handed to the client that has waited longest.
 func (l listening) listenToOne(t *testing.T) {
 	name, inboxes := l.direct.name(t, "holder", "first", "second"), []string{channel(t) + "1", channel(t) + "2"}
 	l.through.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "holder"})
-	var heirs []*subscription
+	var subscriptions []*subscription
 	for i, value := range []string{"first", "second"} {
 		s := listen(t, l.through.pool, inboxes[i])
 		s.wantUp(t)
-		heirs = append(heirs, s)
+		subscriptions = append(subscriptions, s)
 		a := l.through.want(t, pool.Other, pool.Request{Op: pool.Acquire, Name: name, Value: value, Wait: true, Inbox: inboxes[i], Listens: true})
 		if a.Place != pool.Joined || a.Owner != "holder" {
 			t.Errorf("%s joins: got %+v", value, a)
 		}
 	}
 	l.through.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: "holder", HandOver: true})
-	heirs[0].wantHeard(t, "first")
+	subscriptions[0].wantMessage(t, "first")
 	l.through.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "first", Wait: true, Inbox: inboxes[0], Listens: true})
 	l.through.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: "first", HandOver: true})
-	heirs[1].wantHeard(t, "second")
+	subscriptions[1].wantMessage(t, "second")
 	l.through.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "second", Wait: true, Inbox: inboxes[1], Listens: true})
 	l.through.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: "second", HandOver: true})
 	l.through.want(t, pool.Absent, pool.Request{Op: pool.Check, Name: name, Value: "second"})
-	for _, s := range heirs {
+	for _, s := range subscriptions {
 		s.cancel()
 		s.wantEnd(t, context.Canceled)
 	}
 }
 
-// RunDeaf tests that a driver's node is deaf on a server that refuses what it takes to
-// listen, and says why. Dial is as for [RunNetwork].
-func RunDeaf(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
+// RunNoNotifications tests the error of Listen if the server refuses a command that Listen needs.
+// The error must match [pool.ErrNoNotifications] and contain the server's reply. The parameter dial
+// has the same meaning as in [RunNetwork].
+func RunNoNotifications(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 	label(t)
 	s := NewServer(t)
 	p := dial(t, s.Addr())
@@ -90,15 +92,15 @@ func RunDeaf(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 		cancel()
 		var refusal *pool.ServerError
 		if !errors.Is(err, pool.ErrNoNotifications) || errors.As(err, &refusal) != test.refusal {
-			t.Errorf("%s is answered by %q: got %v", test.command, test.reply, err)
+			t.Errorf("%s with the reply %q: got %v", test.command, test.reply, err)
 		}
 		if test.command == "SUBSCRIBE" {
-			err := subscriber(t, p).Subscribe(context.Background(), "inbox", func() { t.Error("it has subscribed") }, func(string) {})
+			err := subscriber(t, p).Subscribe(context.Background(), "inbox", func() { t.Error("subscribed was called") }, func(string) {})
 			if !errors.As(err, &refusal) || "-"+refusal.Message != test.reply {
-				t.Errorf("%s is answered by %q: got %v", test.command, test.reply, err)
+				t.Errorf("%s with the reply %q: got %v", test.command, test.reply, err)
 			}
 		}
 		s.Answer(test.command, "")
-		settle(t, func() bool { return goroutines(t) <= before+slack })
+		waitUntil(t, func() bool { return goroutines(t) <= before+slack })
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// RunListening tests that a driver keeps the contract of [pool.Subscriber], whatever
-// the network does, and that its node can be listened to. Server and dial are as for
-// [RunNetwork].
+// RunListening tests that a driver implements [pool.Subscriber] correctly, even if the network
+// fails. It also tests that clients receive notifications through the driver. The parameters have
+// the same meaning as in [RunNetwork].
 func RunListening(t *testing.T, server string, dial func(t testing.TB, addr string) pool.Pool) {
 	tests := make(map[string]func(*testing.T))
 	for name, test := range map[string]func(listening, *testing.T){
@@ -31,14 +31,14 @@ func RunListening(t *testing.T, server string, dial func(t testing.TB, addr stri
 			label(t)
 			proxy := NewProxy(t, server)
 			l := listening{network{proxy, conformance{dial(t, proxy.Addr())}, conformance{dial(t, server)}}}
-			l.warm(t)
+			l.warmUp(t)
 			test(l, t)
 		}
 	}
-	together(t, tests)
+	runParallel(t, tests)
 }
 
-// listening is one test's view of a node that can be listened to.
+// listening is a network whose node supports notifications.
 type listening struct{ network }
 
 func (l listening) subscriber(t *testing.T) pool.Subscriber {
@@ -50,22 +50,22 @@ func subscriber(t *testing.T, p pool.Pool) pool.Subscriber {
 	t.Helper()
 	s, ok := p.(interface{ Commander() pool.Commander }).Commander().(pool.Subscriber)
 	if !ok {
-		t.Fatal("its commander is no pool.Subscriber")
+		t.Fatal("the commander is not a pool.Subscriber")
 	}
 	return s
 }
 
-// do sends a command past the proxy.
+// do sends a command directly to the server.
 func (l listening) do(t *testing.T, args ...any) any {
 	t.Helper()
-	reply, _, err := l.direct.pool.(interface{ Commander() pool.Commander }).Commander().Do(context.Background(), patience, args...)
+	reply, _, err := l.direct.pool.(interface{ Commander() pool.Commander }).Commander().Do(context.Background(), testTimeout, args...)
 	if err != nil {
 		t.Fatalf("%v: %v", args, err)
 	}
 	return reply
 }
 
-// channel returns a name of this test's own.
+// channel returns the name of a channel that only this test uses.
 func channel(t *testing.T) string {
 	return fmt.Sprintf("pooltest-%s-%d", t.Name(), time.Now().UnixNano())
 }
@@ -73,18 +73,19 @@ func channel(t *testing.T) string {
 func (l listening) subscribe(t *testing.T, channel string) *subscription {
 	t.Helper()
 	subscriber := l.subscriber(t)
-	return start(t, func(ctx context.Context, up func(), heard func(string)) error {
-		return subscriber.Subscribe(ctx, channel, up, heard)
+	return start(t, func(ctx context.Context, up func(), message func(string)) error {
+		return subscriber.Subscribe(ctx, channel, up, message)
 	})
 }
 
-// slack is how many goroutines and connections may be there after something that leaves
-// none, and have nothing to do with it: the clients, the proxy and the server have some.
-// It is less than what two connections take.
+// slack is the number of additional goroutines and connections that a test tolerates at its end.
+// The clients, the proxy and the server can start a few goroutines and connections for other
+// reasons. Two leaked connections would exceed this number.
 const slack = 4
 
-// wantNothingLeft does something with a channel, and so often again. Then there must be
-// no more goroutines and connections than after the first time, and nobody who listens.
+// wantNothingLeft tests that the function do leaves no goroutines, connections or subscribers
+// behind. It calls do once, and counts the goroutines and connections. Then it calls do again for
+// the given number of rounds. These calls must not increase the numbers.
 func (l listening) wantNothingLeft(t *testing.T, rounds int, do func(channel string)) {
 	t.Helper()
 	channel := channel(t)
@@ -93,17 +94,17 @@ func (l listening) wantNothingLeft(t *testing.T, rounds int, do func(channel str
 	for range rounds {
 		do(channel)
 	}
-	nobody := []any{channel, int64(0)}
-	settle(t, func() bool {
+	none := []any{channel, int64(0)}
+	waitUntil(t, func() bool {
 		listeners, _ := l.do(t, "PUBSUB", "NUMSUB", channel).([]any)
-		return goroutines(t) <= most && l.proxy.open() <= links && slices.Equal(listeners, nobody)
+		return goroutines(t) <= most && l.proxy.open() <= links && slices.Equal(listeners, none)
 	})
 }
 
-// settle waits until something is so.
-func settle(t *testing.T, so func() bool) {
+// waitUntil waits until condition returns true.
+func waitUntil(t *testing.T, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !so(); runtime.Gosched() {
+	for deadline := time.Now().Add(testTimeout); !condition(); runtime.Gosched() {
 		if time.Now().After(deadline) {
 			buffer := make([]byte, 1<<20)
 			t.Fatalf("too many connections, listeners or goroutines:\n%s", buffer[:runtime.Stack(buffer, true)])
@@ -111,7 +112,8 @@ func settle(t *testing.T, so func() bool) {
 	}
 }
 
-// What is heard is what was published, in order, and nothing of what was published before.
+// messages tests that a subscriber receives all messages in order. It must not receive messages
+// that were published before its subscription.
 func (l listening) messages(t *testing.T) {
 	for _, channel := range []string{channel(t), channel(t) + " \r\n\x00\xff{}"} {
 		l.do(t, "PUBLISH", channel, "too early")
@@ -119,9 +121,9 @@ func (l listening) messages(t *testing.T) {
 		s.wantUp(t)
 		for _, payload := range []string{"", "a", "\r\n\x00 \xff", "b", string(make([]byte, 100_000))} {
 			if n := l.do(t, "PUBLISH", channel, payload); n != int64(1) {
-				t.Errorf("%v were told, want 1", n)
+				t.Errorf("PUBLISH has reached %v subscribers, want 1", n)
 			}
-			s.wantHeard(t, payload)
+			s.wantMessage(t, payload)
 		}
 		published := make(chan struct{})
 		go func() {
@@ -131,7 +133,7 @@ func (l listening) messages(t *testing.T) {
 			}
 		}()
 		for i := range 200 {
-			s.wantHeard(t, fmt.Sprint(i))
+			s.wantMessage(t, fmt.Sprint(i))
 		}
 		<-published
 		s.cancel()
@@ -139,8 +141,8 @@ func (l listening) messages(t *testing.T) {
 	}
 }
 
-// At the end of the context it returns, also from the middle of its messages, and leaves
-// nothing.
+// end tests that Subscribe returns when its context is cancelled, even while messages arrive.
+// Subscribe must not leave goroutines or connections behind.
 func (l listening) end(t *testing.T) {
 	l.wantNothingLeft(t, 8, func(channel string) {
 		s := l.subscribe(t, channel)
@@ -153,27 +155,28 @@ func (l listening) end(t *testing.T) {
 	})
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	err := l.subscriber(t).Subscribe(ended, "pooltest", func() { t.Error("it has subscribed") }, func(string) {})
+	err := l.subscriber(t).Subscribe(ended, "pooltest", func() { t.Error("subscribed was called") }, func(string) {})
 	if !errors.Is(err, context.Canceled) {
-		t.Errorf("a context that has ended: got %v", err)
+		t.Errorf("with a cancelled context: got %v, want context.Canceled", err)
 	}
 }
 
-// A connection that was closed is not replaced: whoever listens has to know of it.
+// cut tests that Subscribe returns when its connection is closed. Subscribe must not open another
+// connection by itself, because the caller must notice that messages may be lost.
 func (l listening) cut(t *testing.T) {
 	l.wantNothingLeft(t, 8, func(channel string) {
 		s := l.subscribe(t, channel)
 		s.wantUp(t)
 		l.do(t, "PUBLISH", channel, "x")
-		s.wantHeard(t, "x")
+		s.wantMessage(t, "x")
 		l.proxy.Cut()
 		s.wantEnd(t, pool.ErrClosed)
-		l.again(t, pool.Request{Op: pool.Check, Name: channel, Value: "v"})
+		l.askUntilAnswered(t, pool.Request{Op: pool.Check, Name: channel, Value: "v"})
 	})
 }
 
-// Neither does a server that does not answer hold it up for long after the end of the
-// context: a client may wait for a second to see the connection end well.
+// hang tests that Subscribe returns soon after its context is cancelled, even if the server does
+// not answer. Some clients wait up to a second for the connection to close properly.
 func (l listening) hang(t *testing.T) {
 	l.wantNothingLeft(t, 1, func(channel string) {
 		several := []*subscription{l.subscribe(t, channel), l.subscribe(t, channel), l.subscribe(t, channel)}
@@ -187,7 +190,7 @@ func (l listening) hang(t *testing.T) {
 		for _, s := range several {
 			s.wantEnd(t, context.Canceled)
 		}
-		l.proxy.Thaw()
+		l.proxy.Resume()
 	})
 }
 
@@ -198,23 +201,23 @@ func (l listening) hangWhileDialling(t *testing.T) {
 		time.AfterFunc(short, s.cancel)
 		s.wantEnd(t, context.Canceled)
 		if len(s.up) > 0 {
-			t.Error("it has subscribed at a server that does not answer")
+			t.Error("subscribed was called, although the server does not answer")
 		}
-		l.proxy.Thaw()
+		l.proxy.Resume()
 	})
 }
 
-// A server that cannot be connected to is tried again later.
+// refuse tests that Subscribe returns a temporary error if it cannot connect to the server.
 func (l listening) refuse(t *testing.T) {
 	l.proxy.Refuse()
 	s := l.subscribe(t, channel(t))
 	select {
 	case err := <-s.done:
 		if err == nil || errors.Is(err, pool.ErrNoNotifications) {
-			t.Errorf("got %v, though nobody listens at that address", err)
+			t.Errorf("got %v, want a temporary error, because the server refuses connections", err)
 		}
-	case <-time.After(patience):
-		t.Errorf("it has not returned after %v", patience)
+	case <-time.After(testTimeout):
+		t.Errorf("the call has not returned after %v", testTimeout)
 	}
 	l.proxy.Accept(t)
 }

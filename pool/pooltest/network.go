@@ -12,29 +12,34 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// RunNetwork tests that a driver keeps the contract of [pool.Pool] whatever the
-// network does: everything that [Run], [RunFences] and [RunHelperKeys] test, and then with a proxy between
-// the driver and the server that stops, refuses, loses replies, cuts connections.
+// RunNetwork tests that a driver implements [pool.Pool] correctly, even if the network fails. It
+// first runs the tests of [Run], [RunFences] and [RunHelperKeys]. Then it puts a proxy between the
+// driver and the server. The proxy simulates failures of the network, such as lost replies and
+// refused connections.
 //
-// Server is the host:port of a server that is well, and dial returns a new
-// client of whoever listens at addr, to be closed when the test ends.
+// The parameter server is the address of a running server, as host:port. The function dial must
+// create a new client for the server at addr, and return a node that uses this client. It must
+// close the client when the test ends.
 func RunNetwork(t *testing.T, server string, dial func(t testing.TB, addr string) pool.Pool) {
 	Run(t, dial(t, server))
 	RunFences(t, dial(t, server))
 	RunHelperKeys(t, dial)
 	tests := make(map[string]func(*testing.T))
 	for name, test := range map[string]func(network, *testing.T){
-		"hang until the timeout":     network.hangUntilTimeout,
-		"hang until the context":     network.hangUntilContext,
-		"answer too late":            network.answerTooLate,
-		"refuse":                     network.refuse,
-		"cut idle connections":       network.cutIdle,
-		"become a replica":           network.becomeReplica,
-		"lose the reply of acquire":  network.loseAcquire,
-		"lose the reply of a retry":  network.loseRetry,
-		"lose the reply of release":  network.loseRelease,
-		"lose the reply of extend":   network.loseExtend,
-		"nothing is left of a storm": network.storm,
+		"hang until the timeout":      network.hangUntilTimeout,
+		"hang until the context":      network.hangUntilContext,
+		"answer too late":             network.answerTooLate,
+		"refuse":                      network.refuse,
+		"refuse concurrent calls":     network.refuseConcurrent,
+		"cut idle connections":        network.cutIdle,
+		"become a replica":            network.becomeReplica,
+		"lose the reply of acquire":   network.loseAcquire,
+		"lose the reply of a retry":   network.loseRetry,
+		"lose the reply of release":   network.loseRelease,
+		"lose the reply of extend":    network.loseExtend,
+		"concurrent calls":            network.concurrent,
+		"lose concurrent replies":     network.loseConcurrent,
+		"many timeouts leave nothing": network.storm,
 	} {
 		tests[name] = func(t *testing.T) {
 			label(t)
@@ -43,25 +48,24 @@ func RunNetwork(t *testing.T, server string, dial func(t testing.TB, addr string
 			test(network{proxy, conformance{through}, conformance{dial(t, server)}}, t)
 		}
 	}
-	together(t, tests)
+	runParallel(t, tests)
 }
 
-// network is one test's view of the node: through the proxy, and past it.
+// network gives a test access to a node, both through the proxy and directly.
 type network struct {
 	proxy   *Proxy
 	through conformance
 	direct  conformance
 }
 
-// short is a timeout to run into.
+// short is the timeout of calls that are meant to time out.
 const short = 20 * time.Millisecond
 
-// warm makes sure that there is a connection, and that the server knows every
-// script.
-func (n network) warm(t *testing.T) {
+// warmUp makes sure that the client has a connection and that the server has loaded each script.
+func (n network) warmUp(t *testing.T) {
 	t.Helper()
 	name := n.direct.name(t, "v")
-	n.again(t, pool.Request{Op: pool.Check, Name: name, Value: "v"})
+	n.askUntilAnswered(t, pool.Request{Op: pool.Check, Name: name, Value: "v"})
 	n.through.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "v"})
 	n.through.want(t, pool.Yes, pool.Request{Op: pool.Extend, Name: name, Value: "v"})
 	n.through.want(t, pool.Other, pool.Request{Op: pool.Acquire, Name: name, Value: "w", Explain: true})
@@ -69,27 +73,27 @@ func (n network) warm(t *testing.T) {
 	n.through.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: "v"})
 }
 
-// again puts a request to a node that may not have answered until now. After many
-// dials have failed, a client may send nothing for a moment, and dial no more.
-func (n network) again(t *testing.T, req pool.Request) pool.Answer {
+// askUntilAnswered repeats a request until the node answers. Some clients stop dialling for a
+// moment after many failed dials.
+func (n network) askUntilAnswered(t *testing.T, req pool.Request) pool.Answer {
 	t.Helper()
-	req.Timeout = patience
-	for deadline := time.Now().Add(patience); ; runtime.Gosched() {
+	req.Timeout = testTimeout
+	for deadline := time.Now().Add(testTimeout); ; runtime.Gosched() {
 		a, err := n.through.pool.Ask(context.Background(), req)
 		if err == nil {
 			return a
 		}
 		if !errors.Is(err, pool.ErrNotSent) || time.Now().After(deadline) {
-			t.Fatalf("%v, of a node that answers again: %v", req.Op, err)
+			t.Fatalf("%v after the node has recovered: %v", req.Op, err)
 		}
 	}
 }
 
-// late is a call that must return although the node does not answer. The test
-// thaws the node only after it has. Some clients share a connection that is being
-// dialled. If an earlier call gives up dialling it, this one may fail before it has
-// sent anything, and is repeated.
-func (n network) late(t *testing.T, ctx context.Context, req pool.Request, want error) {
+// wantReturn tests that a call returns with the given error although the node does not answer. In
+// some clients, several calls wait for the same new connection. If one of these calls is given up,
+// the other calls can fail before they have sent anything. In that case, wantReturn repeats the
+// call.
+func (n network) wantReturn(t *testing.T, ctx context.Context, req pool.Request, want error) {
 	t.Helper()
 	done := make(chan error, 1)
 	go func() {
@@ -106,71 +110,71 @@ func (n network) late(t *testing.T, ctx context.Context, req pool.Request, want 
 		if !errors.Is(err, want) {
 			t.Errorf("%v: got the error %v, want one that matches %v", req.Op, err, want)
 		}
-	case <-time.After(patience):
-		t.Errorf("%v has not returned, %v after it had to", req.Op, patience)
+	case <-time.After(testTimeout):
+		t.Errorf("%v has not returned after %v", req.Op, testTimeout)
 	}
 }
 
 func (n network) hangUntilTimeout(t *testing.T) {
 	for _, state := range []string{"new connection", "warm connection"} {
 		if state == "warm connection" {
-			n.warm(t)
+			n.warmUp(t)
 		}
 		name := n.direct.name(t, "v")
 		n.proxy.Stop()
 		for _, op := range []pool.Op{pool.Acquire, pool.Extend, pool.Release, pool.Check} {
-			n.late(t, context.Background(), pool.Request{Op: op, Name: name, Value: "v", Expiry: expiry, Timeout: short}, pool.ErrNoAnswer)
+			n.wantReturn(t, context.Background(), pool.Request{Op: op, Name: name, Value: "v", Expiry: expiry, Timeout: short}, pool.ErrNoAnswer)
 		}
-		big := name + string(make([]byte, 8<<20)) // more than any socket's buffer
-		n.late(t, context.Background(), pool.Request{Op: pool.Check, Name: big, Value: "v", Timeout: short}, pool.ErrNoAnswer)
-		n.proxy.Thaw()
-		n.warm(t)
+		big := name + string(make([]byte, 8<<20)) // larger than the buffer of any socket
+		n.wantReturn(t, context.Background(), pool.Request{Op: pool.Check, Name: big, Value: "v", Timeout: short}, pool.ErrNoAnswer)
+		n.proxy.Resume()
+		n.warmUp(t)
 	}
 }
 
 func (n network) hangUntilContext(t *testing.T) {
-	n.warm(t)
+	n.warmUp(t)
 	name := n.direct.name(t, "v")
 	n.proxy.Stop()
 	for _, op := range []pool.Op{pool.Acquire, pool.Extend, pool.Release, pool.Check} {
-		req := pool.Request{Op: op, Name: name, Value: "v", Expiry: expiry, Timeout: 10 * patience}
+		req := pool.Request{Op: op, Name: name, Value: "v", Expiry: expiry, Timeout: 10 * testTimeout}
 		ctx, cancel := context.WithTimeout(context.Background(), short)
-		n.late(t, ctx, req, context.DeadlineExceeded)
+		n.wantReturn(t, ctx, req, context.DeadlineExceeded)
 		cancel()
 		ctx, cancel = context.WithCancel(context.Background())
 		time.AfterFunc(short, cancel)
-		n.late(t, ctx, req, context.Canceled)
+		n.wantReturn(t, ctx, req, context.Canceled)
 		cancel()
 	}
-	n.proxy.Thaw()
-	n.warm(t)
+	n.proxy.Resume()
+	n.warmUp(t)
 }
 
-// An answer that comes after its time is not taken for that of a later command.
+// answerTooLate tests that a late reply is not used as the reply to a later command.
 func (n network) answerTooLate(t *testing.T) {
-	n.warm(t)
+	n.warmUp(t)
 	held, free := n.direct.name(t, "v"), n.direct.name(t, "v")
 	n.direct.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: held, Value: "v"})
 	for range 8 {
 		n.proxy.Stop()
-		n.late(t, context.Background(), pool.Request{Op: pool.Check, Name: held, Value: "v", Timeout: short}, pool.ErrNoAnswer)
-		n.proxy.Thaw()
-		if a := n.again(t, pool.Request{Op: pool.Check, Name: free, Value: "v"}); a.State != pool.Absent {
-			t.Fatalf("look at a key that is free: got %v", a.State)
+		n.wantReturn(t, context.Background(), pool.Request{Op: pool.Check, Name: held, Value: "v", Timeout: short}, pool.ErrNoAnswer)
+		n.proxy.Resume()
+		if a := n.askUntilAnswered(t, pool.Request{Op: pool.Check, Name: free, Value: "v"}); a.State != pool.Absent {
+			t.Fatalf("check of a free key: got %v, want absent", a.State)
 		}
 	}
 }
 
 func (n network) refuse(t *testing.T) {
-	n.warm(t)
+	n.warmUp(t)
 	name := n.direct.name(t, "v")
 	n.proxy.Refuse()
-	acquire := pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: expiry, Timeout: patience}
-	// As many as there were connections may meet a broken one; then there is none.
-	for deadline := time.Now().Add(patience); ; {
+	acquire := pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: expiry, Timeout: testTimeout}
+	// The first calls may fail on old connections that are broken.
+	for deadline := time.Now().Add(testTimeout); ; {
 		_, err := n.through.pool.Ask(context.Background(), acquire)
 		if err == nil {
-			t.Fatal("an answer, though nobody listens")
+			t.Fatal("got an answer, although the proxy refuses connections")
 		}
 		if errors.Is(err, pool.ErrNotSent) {
 			break
@@ -181,73 +185,99 @@ func (n network) refuse(t *testing.T) {
 	}
 	n.direct.want(t, pool.Absent, pool.Request{Op: pool.Check, Name: name, Value: "v"})
 	n.proxy.Accept(t)
-	n.warm(t)
+	n.warmUp(t)
 }
 
-// Every command works that finds its connections closed by the server.
+// refuseConcurrent tests that each of several concurrent calls returns an error if the driver cannot
+// connect.
+func (n network) refuseConcurrent(t *testing.T) {
+	n.warmUp(t)
+	n.proxy.Refuse()
+	var wait sync.WaitGroup
+	for range 16 {
+		name := n.direct.name(t, "v")
+		wait.Go(func() {
+			acquire := pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: expiry, Timeout: time.Second}
+			for range 2 { // the first call may fail on an old connection that is broken
+				if a, err := n.through.pool.Ask(t.Context(), acquire); err == nil {
+					t.Errorf("got %+v, although the proxy refuses connections", a)
+				}
+			}
+		})
+	}
+	wait.Wait()
+	n.proxy.Accept(t)
+	n.warmUp(t)
+}
+
+// cutIdle tests that each command succeeds even if the server has closed the idle connections.
 func (n network) cutIdle(t *testing.T) {
 	name := n.direct.name(t, "v")
 	for _, req := range []pool.Request{
 		{Op: pool.Acquire}, {Op: pool.Extend}, {Op: pool.Check}, {Op: pool.Release}, {Op: pool.Acquire, Explain: true}, {Op: pool.Release},
 	} {
-		n.many(t)
+		n.openSeveral(t)
 		n.proxy.Cut()
 		req.Name, req.Value = name, "v"
 		n.through.want(t, pool.Yes, req)
 	}
 }
 
-// Commands and scripts work whose connections lead to a server that has become a replica.
+// becomeReplica tests that commands and scripts succeed even if the existing connections lead to a
+// server that has become a replica.
 func (n network) becomeReplica(t *testing.T) {
 	name := n.direct.name(t, "v")
 	for _, req := range []pool.Request{{Op: pool.Acquire}, {Op: pool.Release}} {
-		n.many(t)
+		n.openSeveral(t)
 		n.proxy.Demote()
 		req.Name, req.Value = name, "v"
 		n.through.want(t, pool.Yes, req)
 	}
 }
 
-// many makes several connections idle, as far as the driver keeps them.
-func (n network) many(t *testing.T) {
+// openSeveral makes the driver open several connections, and leaves them idle.
+func (n network) openSeveral(t *testing.T) {
 	var wait sync.WaitGroup
 	for range 8 {
-		wait.Go(func() { n.warm(t) })
+		wait.Go(func() { n.warmUp(t) })
 	}
 	wait.Wait()
 }
 
-// lost is a request that takes effect, and whose reply is lost. The first two
-// sendings are lost at most; then the proxy lets replies through.
-func (n network) lost(t *testing.T, req pool.Request) (pool.Answer, error) {
+// askAndLoseReply sends a request and makes the proxy drop the reply. The request still takes
+// effect. If the driver retries immediately, the proxy may also drop the second reply.
+func (n network) askAndLoseReply(t *testing.T, req pool.Request) (pool.Answer, error) {
 	t.Helper()
-	n.proxy.Mute(true)
+	n.proxy.DropReplies(true)
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-			if n.proxy.muted() > 0 {
-				break
-			}
-		}
-		n.proxy.Mute(false)
+		n.awaitDroppedReply()
+		n.proxy.DropReplies(false)
 	}()
-	req.Expiry, req.Timeout = expiry, patience
+	req.Expiry, req.Timeout = expiry, testTimeout
 	a, err := n.through.pool.Ask(context.Background(), req)
 	<-served
 	return a, err
 }
 
-// An acquire whose reply was lost has won, if it is not said to be unknown.
+// awaitDroppedReply waits until the proxy has dropped a reply.
+func (n network) awaitDroppedReply() {
+	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline) && n.proxy.droppedReplies() == 0; runtime.Gosched() {
+	}
+}
+
+// If the reply to an acquire is lost, Ask must return Yes, or an error that does not match
+// ErrNotSent.
 func (n network) loseAcquire(t *testing.T) { n.loseAny(t, pool.Request{Op: pool.Acquire}) }
 func (n network) loseRetry(t *testing.T)   { n.loseAny(t, pool.Request{Op: pool.Acquire, Explain: true}) }
 
 func (n network) loseAny(t *testing.T, req pool.Request) {
 	for range 8 {
-		n.warm(t)
+		n.warmUp(t)
 		name := n.direct.name(t, "v")
 		req.Name, req.Value = name, "v"
-		if a, err := n.lost(t, req); err == nil && a.State != pool.Yes {
+		if a, err := n.askAndLoseReply(t, req); err == nil && a.State != pool.Yes {
 			t.Fatalf("got %+v for a key that was free and holds the value", a)
 		} else if errors.Is(err, pool.ErrNotSent) {
 			t.Fatalf("got %v for a request that was sent", err)
@@ -257,12 +287,70 @@ func (n network) loseAny(t *testing.T, req pool.Request) {
 	}
 }
 
+// concurrent makes calls at the same time and cancels some of them. Each of the other calls must
+// receive the answer to its own request.
+func (n network) concurrent(t *testing.T) {
+	n.warmUp(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var wait sync.WaitGroup
+	for i := range 64 {
+		name := n.direct.name(t, "v", "w")
+		if i%4 == 0 {
+			wait.Go(func() { // the result does not matter
+				n.through.pool.Ask(ctx, pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: expiry, Timeout: testTimeout})
+			})
+			continue
+		}
+		wait.Go(func() {
+			for range 8 {
+				n.through.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "v"})
+				n.through.want(t, pool.Other, pool.Request{Op: pool.Acquire, Name: name, Value: "w"})
+				n.through.want(t, pool.Yes, pool.Request{Op: pool.Extend, Name: name, Value: "v"})
+				n.through.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: "v"})
+				n.through.want(t, pool.Absent, pool.Request{Op: pool.Check, Name: name, Value: "v"})
+			}
+		})
+		if i == 32 {
+			cancel()
+		}
+	}
+	wait.Wait()
+}
+
+// loseConcurrent is like loseAcquire, but with concurrent calls that may share a connection.
+func (n network) loseConcurrent(t *testing.T) {
+	n.warmUp(t)
+	n.proxy.DropReplies(true)
+	var wait sync.WaitGroup
+	for range 16 {
+		name := n.direct.name(t, "v")
+		wait.Go(func() {
+			req := pool.Request{Op: pool.Acquire, Name: name, Value: "v", Expiry: expiry, Timeout: testTimeout}
+			a, err := n.through.pool.Ask(t.Context(), req)
+			if err == nil && a.State != pool.Yes {
+				t.Errorf("got %+v for a key that was free", a)
+			}
+			check := pool.Request{Op: pool.Check, Name: name, Value: "v"}
+			switch {
+			case err == nil:
+				n.direct.want(t, pool.Yes, check)
+			case errors.Is(err, pool.ErrNotSent):
+				n.direct.want(t, pool.Absent, check)
+			}
+		})
+	}
+	n.awaitDroppedReply()
+	n.proxy.DropReplies(false)
+	wait.Wait()
+}
+
 func (n network) loseRelease(t *testing.T) {
 	for range 8 {
-		n.warm(t)
+		n.warmUp(t)
 		name := n.direct.name(t, "v")
 		n.direct.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "v"})
-		a, err := n.lost(t, pool.Request{Op: pool.Release, Name: name, Value: "v"})
+		a, err := n.askAndLoseReply(t, pool.Request{Op: pool.Release, Name: name, Value: "v"})
 		if err == nil && a.State != pool.Yes && !(a.State == pool.Absent && a.Resent) {
 			t.Fatalf("got %+v for a key that held the value", a)
 		}
@@ -271,18 +359,18 @@ func (n network) loseRelease(t *testing.T) {
 }
 
 func (n network) loseExtend(t *testing.T) {
-	n.warm(t)
+	n.warmUp(t)
 	name := n.direct.name(t, "v")
 	n.direct.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "v"})
-	if a, err := n.lost(t, pool.Request{Op: pool.Extend, Name: name, Value: "v"}); err == nil && a.State != pool.Yes {
+	if a, err := n.askAndLoseReply(t, pool.Request{Op: pool.Extend, Name: name, Value: "v"}); err == nil && a.State != pool.Yes {
 		t.Fatalf("got %+v for a key that holds the value", a)
 	}
 }
 
-// storm asks a node that does not answer, again and again, and then looks
-// whether goroutines are left.
+// storm sends many requests to a node that does not answer, and then checks that no goroutines are
+// left.
 func (n network) storm(t *testing.T) {
-	n.warm(t)
+	n.warmUp(t)
 	before := goroutines(t)
 	n.proxy.Stop()
 	var wait sync.WaitGroup
@@ -291,19 +379,19 @@ func (n network) storm(t *testing.T) {
 			for range 4 {
 				req := pool.Request{Op: pool.Check, Name: fmt.Sprint("pooltest storm ", i), Value: "v", Timeout: short}
 				if _, err := n.through.pool.Ask(context.Background(), req); err == nil {
-					t.Error("an answer from a node that gives none")
+					t.Error("got an answer from a node that hangs")
 				}
 			}
 		})
 	}
 	wait.Wait()
-	n.proxy.Thaw()
-	for deadline := time.Now().Add(patience); goroutines(t) > before; runtime.Gosched() {
-		n.proxy.Cut() // also those that were being made meanwhile
+	n.proxy.Resume()
+	for deadline := time.Now().Add(testTimeout); goroutines(t) > before; runtime.Gosched() {
+		n.proxy.Cut() // also closes connections that were dialled in the meantime
 		if time.Now().After(deadline) {
 			buffer := make([]byte, 1<<20)
 			t.Fatalf("%d goroutines, %d before:\n%s", goroutines(t), before, buffer[:runtime.Stack(buffer, true)])
 		}
 	}
-	n.warm(t)
+	n.warmUp(t)
 }

@@ -16,8 +16,9 @@ func TestWrapConforms(t *testing.T) { pooltest.Run(t, pooltest.Wrap(memory.New()
 
 var acquire = pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Hour, Timeout: time.Second}
 
-// A hung node answers nobody, and does what it was asked when it is thawed.
-func TestHangAndThaw(t *testing.T) {
+// A node that hangs does not answer. When the node is resumed, it executes the requests that it has
+// received.
+func TestHangAndResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := memory.New()
 		f := pooltest.Wrap(node)
@@ -27,19 +28,19 @@ func TestHangAndThaw(t *testing.T) {
 			t.Errorf("got %v, want ErrNoAnswer", err)
 		}
 		if got := time.Since(start); got != acquire.Timeout {
-			t.Errorf("it took %v, want %v", got, acquire.Timeout)
+			t.Errorf("returned after %v, want %v", got, acquire.Timeout)
 		}
 		if len(node.Keys()) != 0 {
 			t.Error("the request took effect while the node hung")
 		}
-		f.Thaw()
+		f.Resume()
 		if node.Keys()["n"] != "v" {
-			t.Error("the request has not taken effect after the thaw")
+			t.Error("the request has not taken effect after Resume")
 		}
 	})
 }
 
-func TestThawTakesTheLatestFirst(t *testing.T) {
+func TestResumeRunsTheLatestRequestFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := memory.New()
 		f := pooltest.Wrap(node)
@@ -50,16 +51,16 @@ func TestThawTakesTheLatestFirst(t *testing.T) {
 		synctest.Wait()
 		go f.Ask(context.Background(), release)
 		synctest.Wait()
-		f.Thaw()
+		f.Resume()
 		if node.Keys()["n"] != "v" {
 			t.Error("the acquire came before the release")
 		}
 	})
 }
 
-func TestDeafIgnoresContextAndTimeout(t *testing.T) {
+func TestWrapUnboundedIgnoresContextAndTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := pooltest.Deaf(memory.New())
+		f := pooltest.WrapUnbounded(memory.New())
 		f.Hang()
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
@@ -70,10 +71,10 @@ func TestDeafIgnoresContextAndTimeout(t *testing.T) {
 		synctest.Wait()
 		select {
 		case <-done:
-			t.Error("it returned")
+			t.Error("Ask returned, want it to ignore the context and the timeout")
 		default:
 		}
-		f.Thaw()
+		f.Resume()
 		<-done
 	})
 }
@@ -81,8 +82,8 @@ func TestDeafIgnoresContextAndTimeout(t *testing.T) {
 func TestRefuse(t *testing.T) {
 	node := memory.New()
 	f := pooltest.Wrap(node)
-	f.Refuse(errors.New("nobody listens"))
-	if _, err := f.Ask(context.Background(), acquire); !errors.Is(err, pool.ErrNotSent) || err.Error() != "nobody listens" {
+	f.Refuse(errors.New("connection refused"))
+	if _, err := f.Ask(context.Background(), acquire); !errors.Is(err, pool.ErrNotSent) || err.Error() != "connection refused" {
 		t.Errorf("got %v", err)
 	}
 	if len(node.Keys()) != 0 {
@@ -105,7 +106,7 @@ func TestLoseReplies(t *testing.T) {
 			t.Error("the request has not taken effect")
 		}
 		if a, err := f.Ask(context.Background(), acquire); err != nil || a.State != pool.Other {
-			t.Errorf("the second: %v, %v", a.State, err)
+			t.Errorf("the second request: got %v, %v, want other", a.State, err)
 		}
 	})
 }

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// The limits of a command are Redis's: what is longer is no command.
+// These limits for the size of a command are the same as in Redis.
 const (
 	maxWords = 1 << 20
 	maxBytes = 512 << 20
 )
 
-// readCommand returns the words of a command, of which there may be none, as Redis has
-// it. It takes no more memory than what it is sent.
+// readCommand reads a command and returns its words. Like Redis, it accepts a command without
+// words. It allocates memory only for words that have arrived.
 func readCommand(r *bufio.Reader) ([]string, error) {
 	n, err := readLength(r, '*')
 	if err != nil || n > maxWords {
@@ -40,7 +40,7 @@ func readCommand(r *bufio.Reader) ([]string, error) {
 
 var errMalformed = errors.New("malformed command")
 
-// readLength reads a line that is a prefix and a number.
+// readLength reads a line that consists of the prefix and a number.
 func readLength(r *bufio.Reader, prefix byte) (int, error) {
 	line, err := r.ReadSlice('\n')
 	if err != nil || line[0] != prefix {

@@ -9,43 +9,43 @@ import (
 	"testing"
 )
 
-// A Proxy stands between a driver and a server, on 127.0.0.1, and does to the
-// connection what a network does. It is closed when the test ends.
+// A Proxy forwards connections from a driver to a server, and simulates failures of the network. It
+// listens on 127.0.0.1, and is closed when the test ends.
 type Proxy struct {
 	addr string
 
-	mu       sync.Mutex
-	server   string             // where new connections lead; guarded by mu
-	listener net.Listener       // nil while it refuses; guarded by mu
-	links    map[*link]struct{} // guarded by mu
-	stopped  chan struct{}      // closed when a stop has ended; nil if there is none; guarded by mu
-	mute     bool               // replies are dropped; guarded by mu
-	dropped  int                // guarded by mu
+	mu          sync.Mutex
+	server      string             // the address of the server for new connections; guarded by mu
+	listener    net.Listener       // nil while the proxy refuses connections; guarded by mu
+	links       map[*link]struct{} // guarded by mu
+	stopped     chan struct{}      // closed by Resume; nil if the proxy is not stopped; guarded by mu
+	dropReplies bool               // replies are dropped; guarded by mu
+	dropped     int                // the number of dropped replies; guarded by mu
 }
 
-// link is one connection of a client, and the proxy's own to the server.
+// A link consists of a client's connection to the proxy and the proxy's connection to the server.
 type link struct {
 	client, server net.Conn
-	replica        bool // the proxy answers commands as a replica does; guarded by the proxy's mu
+	replied        chan struct{} // closed when the server has sent its last reply
+	replica        bool          // the proxy answers commands like a replica; guarded by Proxy.mu
 }
 
-// NewProxy returns a proxy to the server at the given host:port.
+// NewProxy starts a proxy for the server at the given host:port.
 func NewProxy(t testing.TB, server string) *Proxy {
-	p := &Proxy{server: server, links: make(map[*link]struct{})}
-	p.listen(t, "127.0.0.1:0")
-	p.addr = p.listener.Addr().String()
+	p := &Proxy{addr: UnusedAddr(t), server: server, links: make(map[*link]struct{})}
+	p.listen(t)
 	t.Cleanup(func() {
-		p.Thaw()
+		p.Resume()
 		p.Refuse()
 	})
 	return p
 }
 
-// Addr returns where the proxy listens, as host:port.
+// Addr returns the address of the proxy as host:port.
 func (p *Proxy) Addr() string { return p.addr }
 
-// Stop makes the proxy pass on nothing, in either direction: connections stay
-// open, and new ones are accepted, as by a process that was stopped.
+// Stop makes the proxy stop forwarding in both directions. Connections stay open, and the proxy
+// accepts new connections. It then behaves like a server whose process is stopped.
 func (p *Proxy) Stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -54,8 +54,9 @@ func (p *Proxy) Stop() {
 	}
 }
 
-// Thaw ends a Stop: everything that was held up is passed on.
-func (p *Proxy) Thaw() {
+// Resume ends the effect of Stop. The proxy then forwards everything that it has received in the
+// meantime.
+func (p *Proxy) Resume() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped != nil {
@@ -64,30 +65,30 @@ func (p *Proxy) Thaw() {
 	}
 }
 
-// Mute makes the proxy drop every reply, and close the connection that it was
-// for: the server has done what it was asked, and nobody is told. False ends
-// that.
-func (p *Proxy) Mute(mute bool) {
+// DropReplies sets whether the proxy drops the replies of the server. When the proxy drops a reply,
+// it also closes the connection. The server has then executed the command, but the client has not
+// received the reply.
+func (p *Proxy) DropReplies(drop bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mute, p.dropped = mute, 0
+	p.dropReplies, p.dropped = drop, 0
 }
 
-// muted returns how many replies have been dropped since the last call of Mute.
-func (p *Proxy) muted() int {
+// droppedReplies returns the number of dropped replies since the last call of DropReplies.
+func (p *Proxy) droppedReplies() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.dropped
 }
 
-// open returns how many connections there are.
+// open returns the number of connections.
 func (p *Proxy) open() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.links)
 }
 
-// Cut closes every connection there is, as a server does with idle ones.
+// Cut closes all current connections, as servers do with idle connections.
 func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -97,8 +98,8 @@ func (p *Proxy) Cut() {
 	}
 }
 
-// Demote makes the proxy answer every command on the connections that there are as a server does
-// that has become a replica. New connections lead to the server.
+// Demote simulates a server that becomes a replica. On existing connections, the proxy refuses
+// commands in the same way as a replica. It forwards new connections to the server.
 func (p *Proxy) Demote() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -107,14 +108,15 @@ func (p *Proxy) Demote() {
 	}
 }
 
-// Redirect makes new connections lead to another server. The old ones stay open and lead to the old server.
+// Redirect makes the proxy forward new connections to another server. Existing connections are not
+// affected.
 func (p *Proxy) Redirect(server string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.server = server
 }
 
-// Refuse closes every connection and listens no more.
+// Refuse closes all connections and refuses new ones.
 func (p *Proxy) Refuse() {
 	p.mu.Lock()
 	if p.listener != nil {
@@ -125,15 +127,15 @@ func (p *Proxy) Refuse() {
 	p.Cut()
 }
 
-// Accept ends a Refuse.
+// Accept ends the effect of Refuse.
 func (p *Proxy) Accept(t testing.TB) {
 	t.Helper()
-	p.listen(t, p.addr)
+	p.listen(t)
 }
 
-func (p *Proxy) listen(t testing.TB, addr string) {
+func (p *Proxy) listen(t testing.TB) {
 	t.Helper()
-	listener, err := net.Listen("tcp", addr)
+	listener, err := net.Listen("tcp", p.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,6 +146,7 @@ func (p *Proxy) listen(t testing.TB, addr string) {
 }
 
 func (p *Proxy) accept(listener net.Listener) {
+	unlabel() // so that a test counts only the goroutines of the driver
 	for {
 		client, err := listener.Accept()
 		if err != nil {
@@ -157,12 +160,12 @@ func (p *Proxy) accept(listener net.Listener) {
 			client.Close()
 			continue
 		}
-		l := &link{client: client, server: server}
+		l := &link{client: client, server: server, replied: make(chan struct{})}
 		p.mu.Lock()
 		p.links[l] = struct{}{}
 		refuse := p.listener != listener
 		p.mu.Unlock()
-		if refuse { // accepted just before, registered just after
+		if refuse { // Refuse was called after the listener had accepted this connection
 			client.Close()
 			server.Close()
 		}
@@ -171,13 +174,19 @@ func (p *Proxy) accept(listener net.Listener) {
 	}
 }
 
-// pass carries bytes one way until either end is closed.
+// pass forwards bytes in one direction until either connection is closed.
 func (p *Proxy) pass(l *link, from, to net.Conn, reply bool) {
 	defer func() {
-		l.client.Close()
-		l.server.Close()
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		if reply {
+			close(l.replied)
+			if l.replica { // the goroutine for the other direction still answers the client
+				return
+			}
+		}
+		l.client.Close()
+		l.server.Close()
 		delete(p.links, l)
 	}()
 	buffer := make([]byte, 32<<10)
@@ -193,16 +202,18 @@ func (p *Proxy) pass(l *link, from, to net.Conn, reply bool) {
 			<-stopped
 		}
 		p.mu.Lock()
-		mute := p.mute && reply
-		if mute {
+		drop := p.dropReplies && reply
+		if drop {
 			p.dropped++
 		}
 		replica := l.replica && !reply
 		p.mu.Unlock()
-		if mute {
+		if drop {
 			return
 		}
 		if replica {
+			to.(*net.TCPConn).CloseWrite() // the server answers earlier commands, and then closes the connection
+			<-l.replied
 			answerAsReplica(from, buffer[:n])
 			return
 		}
@@ -212,8 +223,9 @@ func (p *Proxy) pass(l *link, from, to net.Conn, reply bool) {
 	}
 }
 
-// answerAsReplica answers the commands of a client, the first of which begins with what was read
-// already, until the client or QUIT closes the connection.
+// answerAsReplica answers a client in the same way as a replica, until the client closes the
+// connection or sends QUIT. The parameter read contains data that the proxy has already received
+// from the client.
 func answerAsReplica(client net.Conn, read []byte) {
 	r := bufio.NewReader(io.MultiReader(bytes.NewReader(read), client))
 	for {

@@ -9,8 +9,8 @@ import (
 
 // A session is one connection to a [Server].
 type session struct {
-	conn     net.Conn        // written to under Server.mu
-	push     string          // how a message begins: "*", or ">" in the third version of the protocol; guarded by Server.mu
+	conn     net.Conn        // the server holds Server.mu while it writes to conn
+	push     string          // the first character of a message: "*", or ">" in RESP3; guarded by Server.mu
 	channels map[string]bool // guarded by Server.mu
 }
 
@@ -23,7 +23,7 @@ func (c *session) write(reply string) error {
 	return err
 }
 
-// message returns what is told a subscriber.
+// message encodes a message to a subscriber.
 func (c *session) message(words ...any) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s%d\r\n", c.push, len(words))
@@ -40,8 +40,8 @@ func (c *session) message(words ...any) string {
 
 func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
-// pubsub serves what a client sends to subscribe, and on a connection that has
-// subscribed. It reports whether that was it. The caller holds s.mu.
+// pubsub serves the commands for subscriptions, and all commands on a connection with a
+// subscription. It returns false for all other commands. The caller holds s.mu.
 func (s *Server) pubsub(c *session, args []string) (reply string, done bool) {
 	subscribed := len(c.channels) > 0 && c.push == "*"
 	switch {
@@ -65,7 +65,8 @@ func (s *Server) pubsub(c *session, args []string) (reply string, done bool) {
 	return "", false
 }
 
-// unsubscribe leaves the given channels, or all of them.
+// unsubscribe removes the subscriptions to the given channels. If no channel is given, it removes
+// all subscriptions of the session.
 func (s *Server) unsubscribe(c *session, channels []string) (reply string) {
 	if len(channels) == 0 {
 		for channel := range c.channels {
@@ -82,8 +83,8 @@ func (s *Server) unsubscribe(c *session, channels []string) (reply string) {
 	return reply
 }
 
-// publish tells whoever listens on a channel, and returns how many do. A subscriber
-// that does not read what it is told holds up the server.
+// publish sends a message to all subscribers of a channel, and returns their number. A subscriber
+// that does not read its messages blocks the server.
 func (s *Server) publish(channel, payload string) int {
 	n := 0
 	for _, c := range s.sessions {

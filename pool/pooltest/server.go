@@ -16,21 +16,20 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// A Server speaks just enough of Redis's protocol for a driver to be tested
-// without a real server: the requests of package pool, the greetings of the usual
-// client libraries, and what it takes to subscribe to a channel. Its keys are a
-// [memory.Node]'s.
+// A Server is a simple Redis server for testing drivers. It supports the requests of package pool,
+// the greetings of common client libraries, and subscriptions to channels. It stores keys in a
+// [memory.Node].
 type Server struct {
 	addr string
 	node *memory.Node
 
 	mu       sync.Mutex
-	loaded   map[string]string     // hash to name, of scripts that were sent in full; guarded by mu
-	counts   map[string]int        // commands, by name; guarded by mu
-	answers  map[string]string     // instead of the usual ones, by the command's name; guarded by mu
-	refusal  string                // of helper keys; guarded by mu
+	loaded   map[string]string     // the names of the scripts that were sent in full, by hash; guarded by mu
+	counts   map[string]int        // the number of received commands, by name; guarded by mu
+	answers  map[string]string     // the fixed replies, by the name of the command; guarded by mu
+	refusal  string                // the error reply to scripts with helper keys; guarded by mu
 	sessions map[net.Conn]*session // guarded by mu
-	lines    map[string][]waiter   // by their keys; guarded by mu
+	queues   map[string][]waiter   // the wait queues, by their keys; guarded by mu
 }
 
 func newServer() *Server {
@@ -40,12 +39,11 @@ func newServer() *Server {
 		counts:   make(map[string]int),
 		answers:  make(map[string]string),
 		sessions: make(map[net.Conn]*session),
-		lines:    make(map[string][]waiter),
+		queues:   make(map[string][]waiter),
 	}
 }
 
-// NewServer starts a server on a free port of 127.0.0.1. It stops when the test
-// ends.
+// NewServer starts a server on a free port of 127.0.0.1. The server stops when the test ends.
 func NewServer(t testing.TB) *Server {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -103,39 +101,42 @@ func (s *Server) serve(c *session) {
 	}
 }
 
-// Addr returns where it listens, as host:port.
+// Addr returns the address of the server as host:port.
 func (s *Server) Addr() string { return s.addr }
 
-// Count returns how often a command was received, by its name in upper case.
+// Count returns how many times the server has received the given command. The name of the command
+// must be in upper case.
 func (s *Server) Count(command string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.counts[command]
 }
 
-// Answer makes the server answer a command, by its name in upper case, by nothing but
-// reply, which is in the protocol's words: "-NOPERM no permissions", ":0". From an empty
-// one on it answers as it usually does.
+// Answer makes the server send a fixed reply to the given command. The name of the command must be
+// in upper case. The reply must be in the format of the Redis protocol, such as "-NOPERM no
+// permissions" or ":0". If the reply is empty, the server no longer sends a fixed reply, and
+// executes the command.
 func (s *Server) Answer(command, reply string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.answers[command] = reply
 }
 
-// RefuseHelperKeys makes the server answer each script that has more than one key by the given error, such as
-// "TRYAGAIN Multiple keys request". If the error is empty, the server answers as usual.
+// RefuseHelperKeys makes the server refuse all scripts with more than one key. The parameter
+// refusal is the text of the error reply, such as "TRYAGAIN Multiple keys request". If it is empty,
+// the server no longer refuses these scripts.
 func (s *Server) RefuseHelperKeys(refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refusal = refusal
 }
 
-// fewest is how many words there are at least in a command. A script has one key and
-// one argument at least.
-var fewest = map[string]int{"SET": 3, "EVAL": 5, "EVALSHA": 5, "SUBSCRIBE": 2, "PUBLISH": 3, "PUBSUB": 3}
+// minWords is the minimum number of words in a command. A script has at least one key and one
+// argument.
+var minWords = map[string]int{"SET": 3, "EVAL": 5, "EVALSHA": 5, "SUBSCRIBE": 2, "PUBLISH": 3, "PUBSUB": 3}
 
-// answer writes the reply under the server's lock: what is published to a subscriber
-// comes after the reply that it has subscribed.
+// answer executes a command and writes the reply. It holds s.mu until the reply is written. So a
+// subscriber receives the confirmation of its subscription before the first message.
 func (s *Server) answer(c *session, args []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,7 +149,7 @@ func (s *Server) reply(c *session, args []string) string {
 	if reply := s.answers[args[0]]; reply != "" {
 		return reply + "\r\n"
 	}
-	if len(args) < fewest[args[0]] {
+	if len(args) < minWords[args[0]] {
 		return fmt.Sprintf("-ERR wrong number of arguments for '%s' command\r\n", strings.ToLower(args[0]))
 	}
 	if reply, done := s.pubsub(c, args); done {
@@ -164,7 +165,7 @@ func (s *Server) reply(c *session, args []string) string {
 	case "CLUSTER":
 		return "-ERR This instance has cluster support disabled\r\n"
 	case "COMMAND":
-		return "*0\r\n" // go-redis asks a Ring's servers which commands they have
+		return "*0\r\n" // a Ring of go-redis asks its servers for their commands
 	case "SET":
 		return s.set(args)
 	case "EVAL":
@@ -187,7 +188,7 @@ func (s *Server) reply(c *session, args []string) string {
 	return "-ERR unknown command\r\n"
 }
 
-// hello greets who says which version of the protocol it wants.
+// hello replies to the greeting HELLO, and switches to the requested version of the protocol.
 func (c *session) hello(args []string) string {
 	begin := "*6\r\n"
 	proto := "2"
@@ -199,7 +200,8 @@ func (c *session) hello(args []string) string {
 	return begin + "+server\r\n+redis\r\n+version\r\n+7.0.0\r\n+proto\r\n:" + proto + "\r\n"
 }
 
-// set takes its options in any order, and times to live in either unit.
+// set executes the command SET. It accepts the options in any order, and the time to live in
+// seconds or milliseconds.
 func (s *Server) set(args []string) string {
 	req := pool.Request{Op: pool.Acquire, Name: args[1], Value: args[2]}
 	for i, arg := range args {
@@ -214,7 +216,7 @@ func (s *Server) set(args []string) string {
 	if req.Expiry <= 0 {
 		return "-ERR invalid expire time in 'set' command\r\n"
 	}
-	if err := req.Validate(); err != nil { // Redis takes empty values; a node does not
+	if err := req.Validate(); err != nil { // Redis accepts an empty value, but a node does not
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
 	if s.ask(req).State == pool.Yes {
@@ -223,7 +225,8 @@ func (s *Server) set(args []string) string {
 	return "$-1\r\n"
 }
 
-// duration returns so many of the unit; of what is no such number, 0.
+// duration returns the given number of units as a Duration. It returns 0 if the text is not a valid
+// number.
 func duration(number string, unit time.Duration) time.Duration {
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || n < 0 || n > int64(math.MaxInt64/unit) {
@@ -240,10 +243,11 @@ func (s *Server) ask(req pool.Request) pool.Answer {
 	return a
 }
 
-// script does what the script called name does, with so many keys first among its arguments.
+// script does the same as the Lua script with the given name. The first elements of args are the
+// keys.
 func (s *Server) script(name string, keys int, args []string) string {
 	if around, inner, ok := strings.Cut(name, "+"); ok {
-		return s.careful(around, inner, keys, args)
+		return s.withFenceOrGuard(around, inner, keys, args)
 	}
 	switch name {
 	case "wait":
@@ -257,11 +261,11 @@ func (s *Server) script(name string, keys int, args []string) string {
 	if !ok {
 		return "-NOSCRIPT No matching script. Please use EVAL.\r\n"
 	}
-	return s.plainly(pool.Request{Op: op, Explain: true}, args)
+	return s.runWithoutQueue(pool.Request{Op: op, Explain: true}, args)
 }
 
-// plainly does what a script does that has to do with no line.
-func (s *Server) plainly(req pool.Request, args []string) string {
+// runWithoutQueue does the same as acquire.lua, extend.lua, release.lua or check.lua.
+func (s *Server) runWithoutQueue(req pool.Request, args []string) string {
 	req.Name, req.Value = args[0], args[1]
 	if len(args) > 2 {
 		req.Expiry = duration(args[2], time.Millisecond)

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// A subscription is a Subscribe, or a Listen, under way.
+// A subscription is a call of Subscribe or Listen in progress.
 type subscription struct {
-	cancel context.CancelFunc
-	up     chan struct{} // has room for one: there must be no second
-	heard  chan string   // unbuffered: who calls waits for the test
-	done   chan error
+	cancel   context.CancelFunc
+	up       chan struct{} // buffered, so that a second call can be detected
+	received chan string   // unbuffered, so that the driver waits for the test
+	done     chan error
 }
 
-func start(t *testing.T, run func(ctx context.Context, up func(), heard func(string)) error) *subscription {
+func start(t *testing.T, run func(ctx context.Context, up func(), message func(string)) error) *subscription {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &subscription{cancel, make(chan struct{}, 1), make(chan string), make(chan error, 1)}
 	t.Cleanup(cancel)
@@ -23,19 +23,19 @@ func start(t *testing.T, run func(ctx context.Context, up func(), heard func(str
 	go func() {
 		err := run(ctx, func() {
 			if returned {
-				t.Error("up after the return")
+				t.Error("up was called after the return")
 			}
 			select {
 			case s.up <- struct{}{}:
 			default:
-				t.Error("up twice")
+				t.Error("up was called twice")
 			}
 		}, func(payload string) {
 			if returned {
-				t.Errorf("%q after the return", payload)
+				t.Errorf("received %q after the return", payload)
 			}
 			select {
-			case s.heard <- payload:
+			case s.received <- payload:
 			case <-ctx.Done():
 			}
 		})
@@ -45,43 +45,43 @@ func start(t *testing.T, run func(ctx context.Context, up func(), heard func(str
 	return s
 }
 
-// wantUp waits until it has subscribed.
+// wantUp waits until the subscription is confirmed.
 func (s *subscription) wantUp(t *testing.T) {
 	t.Helper()
 	select {
 	case <-s.up:
-	case payload := <-s.heard:
-		t.Fatalf("heard %q before it had subscribed", payload)
+	case payload := <-s.received:
+		t.Fatalf("received %q before the subscription was confirmed", payload)
 	case err := <-s.done:
-		t.Fatalf("it ended: %v", err)
-	case <-time.After(patience):
-		t.Fatalf("not subscribed after %v", patience)
+		t.Fatalf("the subscription ended: %v", err)
+	case <-time.After(testTimeout):
+		t.Fatalf("not subscribed after %v", testTimeout)
 	}
 }
 
-func (s *subscription) wantHeard(t *testing.T, want string) {
+func (s *subscription) wantMessage(t *testing.T, want string) {
 	t.Helper()
 	select {
-	case got := <-s.heard:
+	case got := <-s.received:
 		if got != want {
-			t.Fatalf("heard %q, want %q", got, want)
+			t.Fatalf("received %q, want %q", got, want)
 		}
 	case err := <-s.done:
-		t.Fatalf("it ended: %v", err)
-	case <-time.After(patience):
-		t.Fatalf("%q is not heard after %v", want, patience)
+		t.Fatalf("the subscription ended: %v", err)
+	case <-time.After(testTimeout):
+		t.Fatalf("%q has not arrived after %v", want, testTimeout)
 	}
 }
 
-// wantEnd waits until it has returned.
+// wantEnd waits until the call returns.
 func (s *subscription) wantEnd(t *testing.T, want error) {
 	t.Helper()
 	select {
 	case err := <-s.done:
 		if err == nil || want != nil && !errors.Is(err, want) {
-			t.Errorf("it ended with %v, want what matches %v", err, want)
+			t.Errorf("the call returned %v, want an error that matches %v", err, want)
 		}
-	case <-time.After(patience):
-		t.Fatalf("it has not returned after %v", patience)
+	case <-time.After(testTimeout):
+		t.Fatalf("the call has not returned after %v", testTimeout)
 	}
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// careful does what vote.lua and raise.lua do around another script, whose name is inner. The
-// caller holds s.mu.
-func (s *Server) careful(around, inner string, keys int, args []string) string {
+// withFenceOrGuard does the same as vote.lua or raise.lua with the given inner script. The caller holds
+// s.mu.
+func (s *Server) withFenceOrGuard(around, inner string, keys int, args []string) string {
 	tail := map[string]int{"vote": 3, "raise": 1}[around]
 	if len(args) < keys+2+tail {
 		return "-ERR too few arguments\r\n"
 	}
 	own := args[len(args)-tail:]
-	plain := 1 // how many keys the inner script has
+	plain := 1 // the number of keys of the inner script
 	if inner == "wait" && strings.Contains(args[len(args)-tail-1], "queue") {
 		plain = 2
 	}
 	req := pool.Request{Op: pool.Acquire, Value: "v", Expiry: time.Second}
 	if around == "vote" {
-		req.Fenced, req.Fence, req.Guard = own[0] == "1", natural(own[1]), duration(own[2], time.Millisecond)
+		req.Fenced, req.Fence, req.Guard = own[0] == "1", parseUint(own[1]), duration(own[2], time.Millisecond)
 	} else {
-		req.Fence = natural(own[0])
+		req.Fence = parseUint(own[0])
 	}
 	fenced, guarded := req.Fenced || req.Fence > 0, req.Guard > 0
 	more := 0
@@ -36,9 +36,9 @@ func (s *Server) careful(around, inner string, keys int, args []string) string {
 		}
 	}
 	if more == 0 || keys != plain+more {
-		return "-ERR these are not the keys of fences and guard\r\n"
+		return "-ERR invalid keys for fencing tokens and the restart guard\r\n"
 	}
-	req.Name = args[plain] // of the counter, if there is one
+	req.Name = args[plain] // the name of the counter, if there is one
 	if err := req.Validate(); err != nil {
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
@@ -59,22 +59,23 @@ func (s *Server) careful(around, inner string, keys int, args []string) string {
 	return reply
 }
 
-// count has the node give out fences, or refuse to. They are counted as those of a lock that
-// is named as the counter, and held for no time.
+// count requests a fencing token from the node, and applies the restart guard, if req requires
+// them. It returns the token, or the error reply if the node refuses. For this purpose, it acquires
+// a lock with the name of the counter, and immediately releases this lock.
 func (s *Server) count(req pool.Request) (first uint64, problem string) {
 	a, err := s.node.Ask(context.Background(), req)
 	switch {
 	case err != nil:
 		return 0, fmt.Sprintf("-%v\r\n", err)
 	case a.State != pool.Yes:
-		return 0, "-BADFENCE the key does not hold what counts the fences of a lock\r\n"
+		return 0, "-BADFENCE the key does not hold the fencing tokens of a lock\r\n"
 	}
 	s.ask(pool.Request{Op: pool.Release, Name: req.Name, Value: req.Value})
 	return a.Fence, ""
 }
 
-// natural returns a number, or of what is none, 0.
-func natural(number string) uint64 {
+// parseUint converts text to a number. It returns 0 if the text is not a number.
+func parseUint(number string) uint64 {
 	n, _ := strconv.ParseUint(number, 10, 64)
 	return n
 }

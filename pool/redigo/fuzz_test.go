@@ -20,8 +20,8 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// Names and values are bytes: the key on the server is the name, byte for byte, and
-// no other name or value will do.
+// Names and values can contain any bytes. The server stores them unchanged, and the driver never
+// confuses two names or two values.
 func FuzzNames(f *testing.F) {
 	f.Add("name", "value", "another name", "another value", false, false)
 	f.Add("", "\x00", "\x00", "\x00\x00", true, false)
@@ -43,7 +43,7 @@ func FuzzNames(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, name, value, otherName, otherValue string, cancelable, explain bool) {
 		ctx := context.Background()
-		if cancelable { // which redigo sends in another way
+		if cancelable { // the driver then waits for the reply in another way
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithCancel(ctx)
 			defer cancel()
@@ -54,23 +54,23 @@ func FuzzNames(f *testing.F) {
 			a, err := node.Ask(ctx, req)
 			switch {
 			case value == "" && !errors.Is(err, pool.ErrNotSent):
-				t.Fatalf("%v %q by no value: got %v, %v, want ErrNotSent", op, name, a, err)
+				t.Fatalf("%v %q with an empty value: got %v, %v, want ErrNotSent", op, name, a, err)
 			case value != "" && (err != nil || a.State != state):
-				t.Fatalf("%v %q by %q: got %v, %v, want %v", op, name, value, a, err, state)
+				t.Fatalf("%v %q with the value %q: got %v, %v, want %v", op, name, value, a, err, state)
 			}
 		}
-		holds := func(state int, name, value string) { // without a driver
+		holds := func(state int, name, value string) { // checks the key directly on the server
 			t.Helper()
-			look := []string{"EVAL", pool.Scripts()["check"].Text, "1", name, value}
-			command := fmt.Sprintf("*%d\r\n", len(look))
-			for _, word := range look {
+			check := []string{"EVAL", pool.Scripts()["check"].Text, "1", name, value}
+			command := fmt.Sprintf("*%d\r\n", len(check))
+			for _, word := range check {
 				command += fmt.Sprintf("$%d\r\n", len(word)) + word + "\r\n"
 			}
 			var got string
 			if _, err := io.WriteString(server, command); err != nil {
 				t.Fatal(err)
 			}
-			for range 3 { // it is a state and a time to live
+			for range 3 { // the length of the reply, a state and a time to live
 				line, err := replies.ReadString('\n')
 				if err != nil {
 					t.Fatal(err)
@@ -78,11 +78,11 @@ func FuzzNames(f *testing.F) {
 				got += line
 			}
 			if !strings.HasPrefix(got, fmt.Sprintf("*2\r\n:%d\r\n", state)) {
-				t.Fatalf("does the key %q hold %q? The server says %q, want %d", name, value, got, state)
+				t.Fatalf("check whether the key %q holds %q: got the reply %q, want the state %d", name, value, got, state)
 			}
 		}
 
-		defer func() { // the server is everybody's
+		defer func() { // all runs share the server
 			for _, left := range []string{name, otherName} {
 				node.Ask(ctx, pool.Request{Op: pool.Release, Name: left, Value: value, Timeout: 30 * time.Second})
 			}
@@ -113,8 +113,8 @@ func FuzzNames(f *testing.F) {
 	})
 }
 
-// Whatever bytes a server sends, nothing panics or goes on for ever, and a yes is one
-// of the server's.
+// Ask returns without a panic, whatever bytes the server sends. It returns Yes only if a reply
+// justifies that.
 func FuzzReplies(f *testing.F) {
 	for _, seed := range [][2]string{
 		{"+OK\r\n", ""}, {"$-1\r\n", ""}, {"", "+OK\r\n"}, {"$2\r\nOK\r\n", ""}, {"-WRONGTYPE no\r\n", ""}, {"-\r\n", ""},
@@ -128,21 +128,21 @@ func FuzzReplies(f *testing.F) {
 		}
 		f.Add([]byte(seed[0]), []byte(seed[1]), uint8(0), false)
 	}
-	huge := regexp.MustCompile(`[*$]0*[1-9]\d{4}`) // redigo takes as much memory as it is told to
+	huge := regexp.MustCompile(`[*$]0*[1-9]\d{4}`) // redigo allocates as much memory as a reply announces
 	yes := regexp.MustCompile(`OK\r\n|:0*[12]\r\n`)
 	f.Fuzz(func(t *testing.T, first, second []byte, op uint8, explain bool) {
 		if huge.Match(first) || huge.Match(second) {
 			t.Skip()
 		}
-		said := [][]byte{first, second} // on one connection after the other
+		replies := [][]byte{first, second} // the replies on the first and on the second connection
 		dials := 0
 		p := &redis.Pool{MaxIdle: 1, Dial: func() (redis.Conn, error) {
-			if dials == 100 { // so that it ends, and is found to have gone on
-				return nil, errors.New("nobody listens")
+			if dials == 100 { // ends an endless loop, which the test then reports
+				return nil, errors.New("connection refused")
 			}
-			c := &heard{in: strings.NewReader("")}
-			if dials < len(said) {
-				c.in = bytes.NewReader(said[dials])
+			c := &recordedConn{in: strings.NewReader("")}
+			if dials < len(replies) {
+				c.in = bytes.NewReader(replies[dials])
 			}
 			dials++
 			return redis.NewConn(c, 0, 0), nil
@@ -156,22 +156,21 @@ func FuzzReplies(f *testing.F) {
 		case err != nil && (a.State != 0 || a.TTL != 0), err == nil && a.State == 0:
 			t.Errorf("got %v, %v", a, err)
 		case a.State == pool.Yes && !yes.Match(first) && !yes.Match(second):
-			t.Errorf("got yes, which nobody said")
+			t.Errorf("got yes, but no reply justifies that")
 		case a.TTL < 0 && a.TTL != pool.NoExpiry:
 			t.Errorf("got the time to live %v", a.TTL)
 		}
 	})
 }
 
-// heard is a connection on which everything has arrived already; what is sent is
-// dropped.
-type heard struct {
+// recordedConn is a connection whose input has already arrived. It drops all output.
+type recordedConn struct {
 	net.Conn
 	in io.Reader
 }
 
-func (h *heard) Read(b []byte) (int, error)       { return h.in.Read(b) }
-func (h *heard) Write(b []byte) (int, error)      { return len(b), nil }
-func (h *heard) SetReadDeadline(time.Time) error  { return nil }
-func (h *heard) SetWriteDeadline(time.Time) error { return nil }
-func (h *heard) Close() error                     { return nil }
+func (h *recordedConn) Read(b []byte) (int, error)       { return h.in.Read(b) }
+func (h *recordedConn) Write(b []byte) (int, error)      { return len(b), nil }
+func (h *recordedConn) SetReadDeadline(time.Time) error  { return nil }
+func (h *recordedConn) SetWriteDeadline(time.Time) error { return nil }
+func (h *recordedConn) Close() error                     { return nil }

@@ -1,4 +1,4 @@
-// Package redigo is the driver for github.com/gomodule/redigo.
+// Package redigo connects redlatch to Redis through github.com/gomodule/redigo.
 package redigo
 
 import (
@@ -19,89 +19,63 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Pool is a [*redis.Pool], or what somebody puts in its place.
+// A Pool is a [*redis.Pool], or another type with these methods.
 type Pool interface {
 	Get() redis.Conn
 	GetContext(ctx context.Context) (redis.Conn, error)
 }
 
-// NewPool returns the node behind p; of a nil p, nil, which redlatch.New
-// reports. Calls use p's connections, return them at once, and open as many at
-// a time as there are calls at a time, or fewer.
+// NewPool returns a pool for redlatch.New that uses the connections of p. If p is nil, NewPool
+// returns nil. A Locker with a nil pool returns an error when it is used. Closing a Locker does not
+// close p.
 //
-// A call that is the only one has a connection to itself. Calls that come while
-// there are others share one, and what they send at the same time is one write,
-// if p is a *redis.Pool. A call that is cancelled leaves the others alone. A reply
-// that does not come in time closes the connection: the node then sends what else
-// was waiting there once more, on another, in the time that is left.
+// The commands of concurrent calls are sent together on one connection. If a call is cancelled
+// before its command is sent, the command is never sent.
 //
-// Every command has a deadline, whatever timeouts p's connections were dialled
-// with. So has the wait for a connection, although redigo cannot interrupt
-// p.Dial, p.TestOnBorrow or a TLS handshake: unless an idle connection is at
-// hand, and no TestOnBorrow or MaxConnLifetime could turn it down, a goroutine
-// of its own gets one, and is not waited for beyond the deadline. While many
-// such goroutines are overdue no further one is started. Every connection of a
-// pool that is not a *redis.Pool is got like that, and used like that, too, if
-// it is neither a [redis.ConnWithTimeout] nor a [redis.ConnWithContext].
+// Each call returns at its deadline, regardless of the timeouts of the connection. If the server
+// has not replied by then, the connection is closed. Redigo cannot interrupt p.Dial, p.TestOnBorrow
+// or a TLS handshake. So a separate goroutine gets the connection, unless an idle connection is
+// available immediately. If 16 of these goroutines are past their deadline, further calls fail
+// until one of the goroutines ends.
 //
-// A *redis.Pool can be listened through, by a connection that p's own dial function
-// makes, and that MaxActive does not count. It lasts until nobody listens any more, even
-// if p is closed before.
-//
-// Closing p is up to whoever made it.
+// If p is a *redis.Pool, the server notifies waiting Lockers when a lock becomes free. For these
+// notifications, the pool opens one additional connection with the dial function of p. This
+// connection does not count towards MaxActive. With other types of p, waiting Lockers poll the
+// server.
 func NewPool(p Pool) pool.Pool {
 	if nilable.IsNil(p) {
 		return nil
 	}
 	c := &commander{pool: p}
-	c.known, _ = p.(*redis.Pool)
-	return driver.NewNode(p, c)
+	c.redisPool, _ = p.(*redis.Pool)
+	return driver.NewNode(p, driver.Batching(c))
 }
 
 type commander struct {
-	pool   Pool
-	known  *redis.Pool  // pool, if it is one of redigo's own
-	taking atomic.Int32 // calls that are about to take an idle connection
-	put    atomic.Int64 // when a connection was last returned, in Unix nanoseconds
-	aside  aside.Group
+	pool      Pool
+	redisPool *redis.Pool  // pool if it is a *redis.Pool, or else nil
+	taking    atomic.Int32 // the number of calls that are about to take an idle connection
+	put       atomic.Int64 // when a connection was last returned, in Unix nanoseconds
+	aside     aside.Group
 
-	calls  atomic.Int32 // under way
-	bare   atomic.Bool  // a connection was found to be no ConnWithTimeout
-	mu     sync.Mutex
-	stream *stream   // that calls join; nil if there is none; guarded by mu
-	spare  sync.Pool // of *call
+	probe    sync.Once
+	contexts bool // whether the connections support contexts; set by probe
 }
 
-var _ pool.Commander = (*commander)(nil)
+var _ driver.Batcher = (*commander)(nil)
 
 // Idle implements [pool.Commander].
 func (c *commander) Idle() int {
-	if c.known == nil {
-		return usuallyIdle
+	if c.redisPool == nil {
+		return assumedIdle
 	}
-	return c.known.IdleCount()
+	return c.redisPool.IdleCount()
 }
 
-// usuallyIdle is how many idle connections a pool may have that does not tell.
-const usuallyIdle = 16
+// assumedIdle is the assumed number of idle connections if a pool does not report this number.
+const assumedIdle = 16
 
-// Do implements [pool.Commander].
-func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
-	start := time.Now() // the wait for a connection is a part of the time allowed
-	others := c.calls.Add(1) > 1
-	defer c.calls.Add(-1)
-	if others && c.shares(ctx, timeout, args) {
-		reply, err := c.share(ctx, start, timeout, args)
-		if err != errUnsent {
-			return reply, false, err
-		}
-		start, timeout = time.Now(), max(timeout-time.Since(start), 1) // 0 would be no bound
-	}
-	reply, err = c.alone(ctx, start, timeout, args)
-	return reply, false, err
-}
-
-// get returns a connection within ctx and timeout.
+// get returns a connection. It gives up when ctx is done or timeout has passed.
 func (c *commander) get(ctx context.Context, timeout time.Duration) (redis.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -109,30 +83,31 @@ func (c *commander) get(ctx context.Context, timeout time.Duration) (redis.Conn,
 	c.taking.Add(1)
 	defer c.taking.Add(-1)
 	if c.idleAtHand() {
-		// Should another user of the redis.Pool take it in this instant, the
-		// pool dials, within the limits of its own dial function.
+		// If another user of the redis.Pool takes the idle connection first, the pool dials. In
+		// that case, only the dial function limits the duration of the call.
 		return c.pool.GetContext(ctx)
 	}
 	return c.getAside(ctx, timeout)
 }
 
-// idleAtHand reports whether the next Get takes an idle connection, at once.
+// idleAtHand reports whether the pool can return an idle connection immediately.
 func (c *commander) idleAtHand() bool {
-	p := c.known
+	p := c.redisPool
 	if p == nil || p.TestOnBorrow != nil || p.TestOnBorrowContext != nil || p.MaxConnLifetime > 0 || p.Wait && p.MaxActive > 0 {
 		return false
 	}
 	if p.IdleCount() < int(c.taking.Load()) {
 		return false
 	}
-	// The pool hands out what was returned last; half of its time makes sure
-	// that it does not find this one stale.
+	// The pool hands out the connection that was returned last, unless this connection has been
+	// idle for longer than IdleTimeout. To be safe, idleAtHand uses half of IdleTimeout as the
+	// limit.
 	return p.IdleTimeout == 0 || time.Since(time.Unix(0, c.put.Load())) < p.IdleTimeout/2
 }
 
-// getAside gets a connection in a goroutine of its own.
+// getAside gets a connection in a separate goroutine.
 func (c *commander) getAside(ctx context.Context, timeout time.Duration) (redis.Conn, error) {
-	bounded, cancel := driver.Within(ctx, timeout)
+	bounded, cancel := driver.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := aside.Run(bounded, &c.aside, nil, func() (redis.Conn, error) {
 		return c.pool.GetContext(bounded)
@@ -140,33 +115,33 @@ func (c *commander) getAside(ctx context.Context, timeout time.Duration) (redis.
 	switch {
 	case err == aside.ErrFull:
 		return nil, errOverdue
-	case err != nil && driver.Ended(bounded): // a dial may notice it first
-		return nil, driver.Ending(ctx, timeout) // the reason for whatever error that is
+	case err != nil && driver.Ended(bounded): // the dial function can time out a moment before the context is done
+		return nil, driver.EndError(ctx, timeout) // the deadline has caused err
 	}
 	return conn, err
 }
 
 func closeConn(conn redis.Conn) { conn.Close() }
 
-var errOverdue = fmt.Errorf("redigo: %d calls to this server are overdue: do the functions that dial and test its connections have a timeout?", aside.Max)
+var errOverdue = fmt.Errorf("redigo: %d calls to this server are overdue: set a timeout in the functions that dial and test connections", aside.Max)
 
-// release gives the connection back, or closes it if it has failed. An answer
-// that came too late can so never be taken for that of another command.
+// release returns the connection to the pool, or closes it if it has failed. So a late reply is
+// never read as the reply to another command.
 func (c *commander) release(conn redis.Conn) {
-	if c.known != nil && c.known.IdleTimeout > 0 {
+	if c.redisPool != nil && c.redisPool.IdleTimeout > 0 {
 		c.put.Store(time.Now().UnixNano())
 	}
 	conn.Close()
 }
 
-// discard closes the connection for good. A redis.Pool keeps each connection that has not failed, so
-// this one is made to fail, by a read whose deadline has passed.
+// discard closes the connection. A redis.Pool can reuse each connection that has not failed. So
+// discard first makes the connection fail, with a read whose deadline has passed.
 func (c *commander) discard(conn redis.Conn) {
 	redis.ReceiveWithTimeout(conn, -1)
 	c.release(conn)
 }
 
-// explain puts redigo's errors into the words of package pool.
+// explain converts an error of redigo into an error of package pool.
 func explain(ctx context.Context, timeout time.Duration, err error) error {
 	var refusal redis.Error
 	var network net.Error
@@ -181,23 +156,23 @@ func explain(ctx context.Context, timeout time.Duration, err error) error {
 		return ctx.Err()
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded),
 		errors.As(err, &network) && network.Timeout():
-		return driver.Ending(ctx, timeout)
+		return driver.EndError(ctx, timeout)
 	case driver.Broken(err):
 		return driver.Closed(err)
 	}
 	return err
 }
 
-// notSent returns the error of a command that was not sent, because err is that of the connection.
+// notSent converts an error of the method get into the error of a command that was not sent.
 func notSent(err error) error {
 	var refusal redis.Error
-	if errors.As(err, &refusal) { // of the password, for example
+	if errors.As(err, &refusal) { // for example because of a wrong password
 		err = &pool.ServerError{Message: string(refusal), Err: err}
 	}
 	return pool.NotSent(driver.ClientClosed(err))
 }
 
-// plain turns redigo's bulk strings into strings.
+// plain converts the byte slices in a reply into strings.
 func plain(reply any) any {
 	switch reply := reply.(type) {
 	case []byte:

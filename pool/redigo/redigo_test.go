@@ -15,20 +15,22 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// opened closes p when the test ends and returns the node behind it.
+// opened returns the node for p, and closes p when the test ends.
 func opened(t testing.TB, p redigo.Pool) pool.Pool {
 	t.Cleanup(func() { p.(io.Closer).Close() })
 	return redigo.NewPool(p)
 }
 
-// wrapped is a pool in somebody's clothes.
+// wrapped is a pool whose type is not defined by redigo.
 type wrapped struct{ *redis.Pool }
 
-// bare is a connection in somebody's clothes: it can do what it must.
+// bare is a connection that supports neither timeouts nor contexts.
 type bare struct{ redis.Conn }
 
-// The kinds of pools that people make: redigo can interrupt less in the one than
-// in the other.
+// timed is a connection that supports timeouts, but not contexts.
+type timed struct{ redis.ConnWithTimeout }
+
+// kinds lists common types of pools. They differ in the operations that redigo can interrupt.
 var kinds = map[string]func(addr string) redigo.Pool{
 	"Dial": func(addr string) redigo.Pool {
 		return &redis.Pool{MaxIdle: 8, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addr) }}
@@ -43,7 +45,7 @@ var kinds = map[string]func(addr string) redigo.Pool{
 			MaxIdle: 8,
 			Dial:    func() (redis.Conn, error) { return redis.Dial("tcp", addr) },
 			TestOnBorrow: func(c redis.Conn, _ time.Time) error {
-				_, err := c.Do("PING") // hangs as long as the server does
+				_, err := c.Do("PING") // hangs if the server hangs
 				return err
 			},
 		}
@@ -52,7 +54,7 @@ var kinds = map[string]func(addr string) redigo.Pool{
 		return &redis.Pool{MaxIdle: 8, Dial: func() (redis.Conn, error) {
 			c, err := redis.Dial("tcp", addr)
 			if err == nil {
-				c.Do("PING") // hangs as long as the server does, as AUTH would
+				c.Do("PING") // hangs if the server hangs, as AUTH would
 			}
 			return c, err
 		}}
@@ -64,6 +66,15 @@ var kinds = map[string]func(addr string) redigo.Pool{
 		return &redis.Pool{MaxIdle: 8, Dial: func() (redis.Conn, error) {
 			c, err := redis.Dial("tcp", addr, redis.DialReadTimeout(10*time.Second))
 			return bare{c}, err
+		}}
+	},
+	"connections without contexts": func(addr string) redigo.Pool {
+		return &redis.Pool{MaxIdle: 8, Dial: func() (redis.Conn, error) {
+			c, err := redis.Dial("tcp", addr)
+			if err != nil {
+				return nil, err
+			}
+			return timed{c.(redis.ConnWithTimeout)}, nil
 		}}
 	},
 	"no idle connections": func(addr string) redigo.Pool {
@@ -85,14 +96,14 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// Redigo's own pools can be listened through, however they are made.
+// A *redis.Pool supports notifications if its connections support timeouts.
 func TestListening(t *testing.T) {
 	listening := func(newPool func(addr string) redigo.Pool) func(*testing.T) {
 		return func(t *testing.T) {
 			t.Parallel()
 			dial := func(t testing.TB, addr string) pool.Pool { return opened(t, newPool(addr)) }
 			pooltest.RunListening(t, pooltest.NewServer(t).Addr(), dial)
-			pooltest.RunDeaf(t, dial)
+			pooltest.RunNoNotifications(t, dial)
 		}
 	}
 	for _, kind := range []string{"Dial", "DialContext", "handshake", "no idle connections"} {
@@ -100,7 +111,7 @@ func TestListening(t *testing.T) {
 	}
 	t.Run("one connection", listening(func(addr string) redigo.Pool {
 		return &redis.Pool{MaxActive: 1, Wait: true, Dial: func() (redis.Conn, error) {
-			return redis.Dial("tcp", addr, redis.DialReadTimeout(time.Second)) // which is not what it listens for
+			return redis.Dial("tcp", addr, redis.DialReadTimeout(time.Second)) // this must not end the subscription
 		}}
 	}))
 	for _, kind := range []string{"another's pool", "another's connections"} {
@@ -121,24 +132,24 @@ func TestNewPoolOfNil(t *testing.T) {
 	}
 }
 
-// Two nodes over one redis.Pool are the same, two over two are not.
+// Two nodes have the same ID if they use the same redis.Pool.
 func TestID(t *testing.T) {
 	p, q := &redis.Pool{}, &redis.Pool{}
 	id := func(p *redis.Pool) any { return redigo.NewPool(p).(pool.Identified).ID() }
 	if id(p) != id(p) {
-		t.Error("two nodes over one pool differ")
+		t.Error("two nodes with the same pool have different IDs")
 	}
 	if id(p) == id(q) {
-		t.Error("two nodes over two pools are the same")
+		t.Error("two nodes with different pools have the same ID")
 	}
 }
 
-func TestCommandsOfAPair(t *testing.T) {
+func TestCommandCount(t *testing.T) {
 	pooltest.RunCommands(t, func(t testing.TB, addr string) pool.Pool { return opened(t, kinds["Dial"](addr)) })
 }
 
-// A dial function that hangs, and knows no context, holds nobody up, and does
-// not hang more and more goroutines.
+// If the dial function hangs and does not support contexts, calls still return in time. The number
+// of goroutines that hang is limited.
 func TestDialHangs(t *testing.T) {
 	release := make(chan struct{})
 	dials := make(chan struct{}, 1000)
@@ -164,26 +175,27 @@ func TestDialHangs(t *testing.T) {
 			break
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("after the dial function has returned: %v", err)
+			t.Fatalf("after the dial function has returned: got %v, want its error", err)
 		}
 	}
 }
 
-// unnoticed is a context at its deadline that does not say so yet.
-type unnoticed struct{ context.Context }
+// lateContext is a context whose deadline has passed, but whose Err is still nil.
+type lateContext struct{ context.Context }
 
-func (unnoticed) Deadline() (time.Time, bool) { return time.Now(), true }
+func (lateContext) Deadline() (time.Time, bool) { return time.Now(), true }
 
-// A dial may notice the end of the time before the context does.
-func TestDialNoticesTheEndFirst(t *testing.T) {
+// The dial function can time out a moment before the context is done.
+func TestDialTimesOutBeforeTheContext(t *testing.T) {
 	node := opened(t, &redis.Pool{DialContext: func(context.Context) (redis.Conn, error) { return nil, errors.New("i/o timeout") }})
-	_, err := node.Ask(unnoticed{context.Background()}, pool.Request{Op: pool.Check, Name: "n", Value: "v"})
+	_, err := node.Ask(lateContext{context.Background()}, pool.Request{Op: pool.Check, Name: "n", Value: "v"})
 	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, pool.ErrNotSent) {
 		t.Errorf("got %v, want the context's error and ErrNotSent", err)
 	}
 }
 
-// A connection that comes too late goes back to the pool.
+// If the dial function returns a connection after the call has timed out, the connection is
+// returned to the pool.
 func TestLateConnectionIsReturned(t *testing.T) {
 	s := pooltest.NewServer(t)
 	release := make(chan struct{})
@@ -192,8 +204,8 @@ func TestLateConnectionIsReturned(t *testing.T) {
 		return redis.Dial("tcp", s.Addr())
 	}}
 	node := opened(t, p)
-	look := pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: 20 * time.Millisecond}
-	if _, err := node.Ask(context.Background(), look); !errors.Is(err, pool.ErrNoAnswer) || !errors.Is(err, pool.ErrNotSent) {
+	check := pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: 20 * time.Millisecond}
+	if _, err := node.Ask(context.Background(), check); !errors.Is(err, pool.ErrNoAnswer) || !errors.Is(err, pool.ErrNotSent) {
 		t.Fatalf("got %v, want ErrNoAnswer and ErrNotSent", err)
 	}
 	close(release)
@@ -202,24 +214,18 @@ func TestLateConnectionIsReturned(t *testing.T) {
 			t.Fatalf("%d connections are in use, %d are idle", p.ActiveCount(), p.IdleCount())
 		}
 	}
-	look.Timeout = 30 * time.Second
-	if _, err := node.Ask(context.Background(), look); err != nil {
+	check.Timeout = 30 * time.Second
+	if _, err := node.Ask(context.Background(), check); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestNobodyListens(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := listener.Addr().String()
-	listener.Close()
-	node := opened(t, kinds["Dial"](addr))
-	_, err = node.Ask(context.Background(), pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: 30 * time.Second})
+func TestConnectionRefused(t *testing.T) {
+	node := opened(t, kinds["Dial"](pooltest.UnusedAddr(t)))
+	_, err := node.Ask(context.Background(), pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: 30 * time.Second})
 	var dial *net.OpError
 	if !errors.Is(err, pool.ErrNotSent) || !errors.As(err, &dial) {
-		t.Errorf("got %v, want the dial error, and that it matches ErrNotSent", err)
+		t.Errorf("got %v, want the dial error and ErrNotSent", err)
 	}
 }
 
@@ -233,14 +239,15 @@ func TestClosedPool(t *testing.T) {
 	}
 }
 
-// What the server says to a new connection, of a wrong password for example, is a refusal.
-func TestRefusedConnection(t *testing.T) {
+// If the server refuses a new connection, for example because of a wrong password, the error
+// contains the server's reply.
+func TestWrongPassword(t *testing.T) {
 	server := pooltest.NewServer(t)
 	server.Answer("AUTH", "-WRONGPASS invalid username-password pair or user is disabled.")
 	p := &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", server.Addr(), redis.DialPassword("wrong")) }}
 	defer p.Close()
 	_, err := redigo.NewPool(p).Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v"})
-	if _, lasting := pool.Remedy(err); !lasting || !errors.Is(err, pool.ErrNotSent) {
-		t.Errorf("got %v, want the refusal", err)
+	if _, permanent := pool.Remedy(err); !permanent || !errors.Is(err, pool.ErrNotSent) {
+		t.Errorf("got %v, want the server's error and ErrNotSent", err)
 	}
 }

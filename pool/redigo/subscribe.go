@@ -14,23 +14,25 @@ import (
 
 var _ pool.Subscriber = (*commander)(nil)
 
-// Subscribe implements [pool.Subscriber], on a connection that the pool's own dial
-// function makes, and the pool does not count. A pool that is no *redis.Pool has none
-// that is known; and a connection that knows no timeouts is not listened on.
+// Subscribe implements [pool.Subscriber]. It opens a separate connection with the dial function of
+// the pool. This connection does not count towards the pool's limits.
+//
+// Subscribe returns ErrNoNotifications if the connection does not support timeouts. It also returns
+// this error if the pool is not a *redis.Pool, because the dial function is then unknown.
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
-	if c.known == nil || c.known.DialContext == nil && c.known.Dial == nil {
+	if c.redisPool == nil || c.redisPool.DialContext == nil && c.redisPool.Dial == nil {
 		return pool.ErrNoNotifications
 	}
-	open := func() (driver.Wire, error) { return subscribe(ctx, c.known, channel) }
+	open := func() (driver.PubSubConn, error) { return subscribe(ctx, c.redisPool, channel) }
 	err := driver.Subscribe(ctx, &c.aside, open, func(err error) error { return explain(ctx, 0, err) }, subscribed, message)
-	if boundless(err) {
+	if lacksTimeouts(err) {
 		return errors.Join(pool.ErrNoNotifications, err)
 	}
 	return err
 }
 
-// subscribe dials, and asks to subscribe.
-func subscribe(ctx context.Context, p *redis.Pool, channel string) (driver.Wire, error) {
+// subscribe opens a connection and requests a subscription to the channel.
+func subscribe(ctx context.Context, p *redis.Pool, channel string) (driver.PubSubConn, error) {
 	conn, err := dial(ctx, p)
 	if err == nil && nilable.IsNil(conn) {
 		err = errors.New("redigo: the pool's dial function returned neither a connection nor an error")
@@ -38,12 +40,12 @@ func subscribe(ctx context.Context, p *redis.Pool, channel string) (driver.Wire,
 	if err != nil {
 		return nil, err
 	}
-	w := wire{conn}
-	if err := w.send("SUBSCRIBE", channel); err != nil {
+	c := pubSubConn{conn}
+	if err := c.send("SUBSCRIBE", channel); err != nil {
 		conn.Close()
 		return nil, err
 	}
-	return w, nil
+	return c, nil
 }
 
 func dial(ctx context.Context, p *redis.Pool) (redis.Conn, error) {
@@ -53,20 +55,21 @@ func dial(ctx context.Context, p *redis.Pool) (redis.Conn, error) {
 	return p.Dial()
 }
 
-// A wire is a connection of which one goroutine receives, and one sends.
-type wire struct{ conn redis.Conn }
+// A pubSubConn is a connection on which one goroutine receives and another goroutine sends.
+type pubSubConn struct{ conn redis.Conn }
 
-func (w wire) send(command string, args ...any) error {
-	if err := w.conn.Send(command, args...); err != nil {
+func (c pubSubConn) send(command string, args ...any) error {
+	if err := c.conn.Send(command, args...); err != nil {
 		return err
 	}
-	return w.conn.Flush()
+	return c.conn.Flush()
 }
 
-// Receive implements [driver.Wire]. Whatever is not the message of a subscription
-// has no kind: a server that does not know one from another answers a PING by a word.
-func (w wire) Receive(timeout time.Duration) (kind, payload string, err error) {
-	reply, err := redis.ReceiveWithTimeout(w.conn, timeout)
+// Receive implements [driver.PubSubConn]. The kind is empty if the reply does not belong to a
+// subscription. Some servers reply to a PING with a single word, even on a connection with
+// subscriptions.
+func (c pubSubConn) Receive(timeout time.Duration) (kind, payload string, err error) {
+	reply, err := redis.ReceiveWithTimeout(c.conn, timeout)
 	words, _ := plain(reply).([]any)
 	if len(words) < 3 {
 		return "", "", err
@@ -76,8 +79,8 @@ func (w wire) Receive(timeout time.Duration) (kind, payload string, err error) {
 	return kind, payload, err
 }
 
-// Ping implements [driver.Wire].
-func (w wire) Ping() error { return w.send("PING") }
+// Ping implements [driver.PubSubConn].
+func (c pubSubConn) Ping() error { return c.send("PING") }
 
-// Close implements [driver.Wire].
-func (w wire) Close() { w.conn.Close() }
+// Close implements [driver.PubSubConn].
+func (c pubSubConn) Close() { c.conn.Close() }

@@ -10,7 +10,7 @@ import (
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 )
 
-// It needs a server on 127.0.0.1:6379.
+// The example needs a server on 127.0.0.1:6379.
 func ExampleNewPool() {
 	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{"127.0.0.1:6379"}})
 	if err != nil {

@@ -15,8 +15,7 @@ import (
 	driver "github.com/redlatch/redlatch/pool/rueidis"
 )
 
-// newClient returns a client of whoever listens at addr, closed when the test
-// ends.
+// newClient returns a client for the server at addr, and closes the client when the test ends.
 func newClient(t testing.TB, addr string, option rueidis.ClientOption) rueidis.Client {
 	t.Helper()
 	option.InitAddress = []string{addr}
@@ -29,9 +28,8 @@ func newClient(t testing.TB, addr string, option rueidis.ClientOption) rueidis.C
 	return client
 }
 
-// The kinds of clients that people make: they differ in how they use their
-// connections. A client of several connections can meet as many that are broken,
-// in one call after the other; so it is tested below.
+// kinds lists common options that change how a client uses its connections. TestSeveralConnections
+// tests a client with several connections, because several of them can be broken at the same time.
 var kinds = map[string]rueidis.ClientOption{
 	"default":               {},
 	"RESP2":                 {PipelineMultiplex: -1, AlwaysRESP2: true, DisableCache: true},
@@ -51,7 +49,7 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// A client of the older protocol has a second connection for subscriptions.
+// A client that uses RESP2 opens another connection for subscriptions.
 func TestListening(t *testing.T) {
 	for _, kind := range []string{"default", "RESP2"} {
 		option := kinds[kind]
@@ -59,17 +57,18 @@ func TestListening(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			pooltest.RunListening(t, pooltest.NewServer(t).Addr(), dial)
-			pooltest.RunDeaf(t, dial)
+			pooltest.RunNoNotifications(t, dial)
 		})
 	}
 }
 
-// A clusterClient is one of a Redis Cluster, where a message is published on any server.
+// A clusterClient pretends to be connected to a Redis Cluster. Such clients do not support
+// notifications, because a message can be published on any server of the cluster.
 type clusterClient struct{ rueidis.Client }
 
 func (clusterClient) Mode() rueidis.ClientMode { return rueidis.ClientModeCluster }
 
-func TestClusterIsDeaf(t *testing.T) {
+func TestClusterHasNoNotifications(t *testing.T) {
 	client := clusterClient{newClient(t, pooltest.NewServer(t).Addr(), rueidis.ClientOption{})}
 	err := driver.NewPool(client).(pool.Listener).Listen(t.Context(), "inbox", func() { t.Error("up") }, func(string) {})
 	if !errors.Is(err, pool.ErrNoNotifications) {
@@ -77,8 +76,8 @@ func TestClusterIsDeaf(t *testing.T) {
 	}
 }
 
-// A client has four connections unless it is told otherwise. A call gets its
-// answer even if the server has closed them all.
+// A client has four connections by default. A call succeeds even if the server has closed all of
+// them.
 func TestSeveralConnections(t *testing.T) {
 	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
 	node := driver.NewPool(newClient(t, proxy.Addr(), rueidis.ClientOption{}))
@@ -91,7 +90,7 @@ func TestSeveralConnections(t *testing.T) {
 	}
 }
 
-func TestCommandsOfAPair(t *testing.T) {
+func TestCommandCount(t *testing.T) {
 	for kind, option := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			pooltest.RunCommands(t, func(t testing.TB, addr string) pool.Pool {
@@ -101,7 +100,7 @@ func TestCommandsOfAPair(t *testing.T) {
 	}
 }
 
-func TestSpecial(t *testing.T) {
+func TestClientBehaviour(t *testing.T) {
 	rueidistest.Run(t, func(t testing.TB, addr string, o rueidistest.Options) rueidistest.Client {
 		option := rueidis.ClientOption{PipelineMultiplex: -1, ConnLifetime: o.Lifetime, RingScaleEachConn: o.Ring}
 		if o.Dial != nil {
@@ -115,7 +114,7 @@ func TestSpecial(t *testing.T) {
 	})
 }
 
-// A spy notes where its commands are sent in a Redis Cluster.
+// A spy records the hash slots of its commands.
 type spy struct {
 	rueidis.Client
 	slots []uint16
@@ -126,13 +125,13 @@ func (s *spy) Do(ctx context.Context, cmd rueidis.Completed) rueidis.RedisResult
 	return s.Client.Do(ctx, cmd)
 }
 
-// In a Redis Cluster every command goes to the key's server.
+// In a Redis Cluster, each command is sent to the server of its key.
 func TestSlots(t *testing.T) {
 	s := &spy{Client: newClient(t, pooltest.NewServer(t).Addr(), rueidis.ClientOption{})}
 	commander := driver.NewPool(s).(interface{ Commander() pool.Commander }).Commander()
 	get, ping := s.B().Get().Key("name").Build(), s.B().Ping().Build()
 	if get.Slot() == ping.Slot() {
-		t.Fatal("a key makes no difference")
+		t.Fatal("GET and PING have the same slot")
 	}
 	for _, args := range [][]any{
 		{"GET", "name"},
@@ -163,16 +162,16 @@ func TestNewPoolOfNil(t *testing.T) {
 	}
 }
 
-// Two nodes over one client are the same, two over two are not.
+// Two nodes have the same ID if they use the same client.
 func TestID(t *testing.T) {
 	addr := pooltest.NewServer(t).Addr()
 	p, q := newClient(t, addr, rueidis.ClientOption{}), newClient(t, addr, rueidis.ClientOption{})
 	id := func(c rueidis.Client) any { return driver.NewPool(c).(pool.Identified).ID() }
 	if id(p) != id(p) {
-		t.Error("two nodes over one client differ")
+		t.Error("two nodes with the same client have different IDs")
 	}
 	if id(p) == id(q) {
-		t.Error("two nodes over two clients are the same")
+		t.Error("two nodes with different clients have the same ID")
 	}
 }
 

@@ -5,12 +5,11 @@
 -- ARGV[2]  the time to live to set, in milliseconds
 --
 -- Reply: {state, ttl, owner}
---   state   1 the lock was acquired, 0 there is a key
---   ttl     the time to live of a key that was found, in milliseconds: -1 if it never expires, -2 if
---           the user may not run PTTL
---   owner   the value that the key holds, unless the lock was acquired. If that is the value of the client
---           that asks, another client uses the same value, or this request was sent before and its reply
---           was lost.
+--   state   1 the lock was acquired, 0 the key exists already
+--   ttl     the time to live of the existing key, in milliseconds: -1 if it never expires, -2 if the user
+--           may not run PTTL
+--   owner   the value of the existing key. If it equals ARGV[1], another client uses the same value, or
+--           this request was sent before, and its reply was lost.
 -- If the key is not a string, the reply is the server's own error.
 
 if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then

@@ -1,9 +1,9 @@
--- The restart guard: a function for vote.lua that tells for how long a server has kept its data.
+-- The restart guard: a function for vote.lua that returns how long a server has kept its data.
 --
 -- The guard's key is a string of four parts, separated by spaces: the server's run id, its replication
 -- id, the number of commands that have changed its master, and the time since which the server is
--- known to have kept its data, in milliseconds on its clock. The record is part of the data, so that a
--- server that has lost its data, or has got those of another server, has no record of its own.
+-- known to have kept its data, in milliseconds on its clock. This record is part of the data. So if
+-- the server has lost its data, the record is missing, or is that of another server.
 
 -- moves returns how often the server was told to follow another master, or none.
 local function moves()
@@ -22,7 +22,7 @@ local function young(key, milliseconds)
 	local run = string.match(server, 'run_id:(%x+)')
 	local id, second = string.match(replication, 'master_replid:(%x+)'), string.match(replication, 'second_repl_offset:(%-?%d+)')
 	if not (run and id and second) then
-		return nil, redis.error_reply('UNGUARDED this server does not tell its run id and its replication id')
+		return nil, redis.error_reply('UNGUARDED this server does not report its run id and its replication id')
 	end
 	local stored, was, of, moved, since = redis.call('GET', key), nil, nil, nil, nil
 	if stored then
@@ -36,10 +36,11 @@ local function young(key, milliseconds)
 	local time = redis.call('TIME')
 	local now = time[1] * 1000 + math.floor(time[2] / 1000)
 	if was ~= run or of ~= id then
-		-- A server whose record is another's, or missing, counts from now. How long it has been up says
-		-- nothing: it may have taken the place of another server just now. A new replication id alone is
-		-- a promotion, or a replication backlog that was begun or freed. A promoted server has a second
-		-- id, but only until its backlog is begun or freed. So the commands count, too.
+		-- If the record is missing, or is that of another server, the time begins now. The uptime does not
+		-- count, because this server may have just replaced another one. A new replication id means that
+		-- the server was promoted, or that its replication backlog was created or freed. After a promotion,
+		-- the server also has a second replication id, but only until its backlog is created or freed. So
+		-- the script also compares the number of commands that have changed the master.
 		local before = tonumber(moved)
 		moved = moves()
 		if was ~= run or second ~= '-1' or moved ~= before then

@@ -1,18 +1,17 @@
 -- Releases a lock: hands it to the first client in the wait queue, or deletes the key if no client
--- waits. Also removes a client from the queue that gives up.
+-- waits. Also removes a client that stops waiting from the queue.
 --
 -- KEYS[1]  the lock's name
 -- KEYS[2]  its wait queue, as wait.lua describes it
 -- ARGV[1]  the value of the client that has the lock, or waits for it
 -- ARGV[2]  'hand' to release the lock, 'leave' to leave the queue, 'hand leave' to do both
 -- ARGV[3]  the inbox of a client that leaves, even if it does not listen there now
--- ARGV[4]  the member of the queue that gets the lock if it still waits; empty for the first one
+-- ARGV[4]  the member of the queue that receives the lock if it still waits; empty for the first one
 --
 -- Reply: 1 released, 0 another client has the lock, -1 there is no key
 --
--- The key is kept for 300 ms for the client that gets the lock. Clients that should be notified, and
--- listen no more, are passed over. If the first client in the queue leaves, the next one is notified
--- that it is the first now.
+-- The key is reserved for the next client for 300 ms. The script skips clients whose subscription has
+-- ended. If the first client in the queue leaves, the script notifies the next one.
 
 local owner = redis.call('GET', KEYS[1])
 if ARGV[2] ~= 'hand' then
@@ -39,7 +38,7 @@ end
 while member do
 	local inbox, value = string.match(member, '^(%S*) (.*)$')
 	local heard = inbox ~= '' and redis.pcall('PUBLISH', inbox, value)
-	if heard ~= 0 then -- a client that polls needs no message, and PUBLISH may be denied
+	if heard ~= 0 then -- a client that polls needs no notification, and the user may not be allowed to run PUBLISH
 		redis.call('SET', KEYS[1], value, 'PX', 300)
 		return 1
 	end

@@ -1,4 +1,4 @@
--- Reports which commands that a lock needs are denied to the user. guard.lua comes before it.
+-- Reports which of the commands that a lock needs are denied to the user. guard.lua comes before it.
 --
 -- KEYS[1]  the lock's name; left out if ARGV[1] is 'guard' and the user may use no lock
 -- KEYS[2]  the wait queue, the counter of fencing tokens, or the key of the restart guard, as ARGV[1]
@@ -10,7 +10,7 @@
 -- Reply: the names of the denied commands. If the server refuses one for another reason, such as full
 -- memory, the reply is that error. It begins with QUARANTINE if the restart guard refuses.
 --
--- The script changes nothing, except that the restart guard counts from the first time it is asked.
+-- The script changes nothing, except that it starts the time of the restart guard, if ARGV[2] is not 0.
 
 local key, denied, failure = KEYS[#KEYS], {}, nil
 
@@ -26,7 +26,7 @@ local function try(name, ...)
 	end
 end
 
--- may tests a command that would have an effect, and does not run it. Servers before Redis 7.0 cannot tell.
+-- may tests whether the user may run a command, without running it. Servers before Redis 7.0 do not report that.
 local function may(name, ...)
 	if redis.acl_check_cmd and not redis.acl_check_cmd(name, ...) then
 		denied[#denied + 1] = name
@@ -44,7 +44,7 @@ if ARGV[1] == 'queue' then
 	pop('ZPOPMIN', key)
 	try('PUBSUB', 'NUMSUB', 'redlatch-check')
 else
-	local value = try('GET', key) -- false if there is no key, nil if that is not known
+	local value = try('GET', key) -- false if there is no key, nil if the server refuses GET
 	local set = value == nil and may or try
 	set('SET', key, '', value and 'NX' or 'XX')
 	if ARGV[1] == 'lock' then

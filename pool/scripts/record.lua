@@ -1,8 +1,8 @@
--- Reports what the server keeps for a lock. Changes nothing.
+-- Reports the holder of a lock and its wait queue. Changes nothing.
 --
 -- KEYS[1]  the lock's name
 -- KEYS[2]  its wait queue, as wait.lua describes it, if the lock can have one
--- ARGV[1]  how many waiting clients to report at most
+-- ARGV[1]  the maximum number of waiting clients to report
 --
 -- Reply: {held, owner, ttl, waiting, value, waited, listens, value, ...}
 --   held     1 if there is a key, else 0

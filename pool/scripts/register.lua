@@ -7,13 +7,13 @@
 -- ARGV[1]  a name for the server if it has none; empty to leave it without
 -- ARGV[2]  '1' if the client knows the server by that name
 -- ARGV[3]  the configuration to register; empty to register none
--- ARGV[4]  how long the registration lasts, in milliseconds
+-- ARGV[4]  the time to live of the registration, in milliseconds
 -- ARGV[5]  how long the server keeps its name, in milliseconds
 --
 -- Reply: {age, name, configuration, configuration, ...}
 --   age   how long the server has had its name, in milliseconds; -1 if it has none
 --   name  empty if the server has none
--- The configurations are all that are registered, but not more than 64.
+-- The reply contains at most 64 of the registered configurations.
 
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -28,7 +28,7 @@ end
 if ARGV[3] ~= '' then
 	redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', now)
 	redis.call('ZADD', KEYS[2], now + ARGV[4], ARGV[3])
-	if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[4]) then -- others may last longer
+	if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[4]) then -- other registrations may expire later
 		redis.call('PEXPIRE', KEYS[2], ARGV[4])
 	end
 end

@@ -6,7 +6,7 @@
 -- ARGV[1]  the value of the client that has the lock
 -- ARGV[2]  the value to replace it by
 -- ARGV[3]  the time to live to set, in milliseconds
--- ARGV[4]  the inbox of that client, if it may be in the queue, which it leaves then
+-- ARGV[4]  the inbox of that client, if it may still be in the queue. The script removes it there.
 --
 -- Reply: 1 the key holds the new value, 0 another client has the lock, -1 there is no key
 --
@@ -28,7 +28,8 @@ if KEYS[2] and ARGV[4] then
 end
 if owner == ARGV[1] then
 	local ttl = KEYS[2] and redis.pcall('PTTL', KEYS[1])
-	redis.call('PEXPIRE', KEYS[1], ARGV[3]) -- a full server refuses SET unless the script has written before
+	-- If the memory is full, the server rejects a SET that is the first write of a script.
+	redis.call('PEXPIRE', KEYS[1], ARGV[3])
 	redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
 	owner = ARGV[2]
 	notify = notify or type(ttl) ~= 'number' or ttl < 0 or ttl > tonumber(ARGV[3])

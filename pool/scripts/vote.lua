@@ -3,19 +3,18 @@
 --
 -- KEYS     those of ask; then, if they are needed, the counter of the lock's fencing tokens, and
 --          the key of the restart guard
--- ARGV     those of ask; then 1 to issue a fencing token, else 0; a token that all later ones have to
---          be greater than, or 0; and for how many milliseconds the server must have kept its data,
---          or 0.
+-- ARGV     those of ask; then 1 to issue a fencing token, or 0; the greatest token that the client knows,
+--          or 0; and how long the server must have kept its data, in milliseconds, or 0
 --
--- Reply: that of ask, and one more number: the token; 0 if the lock was not acquired, or no token was
--- asked for. If the counter or the guard cannot be used, the reply is an error, and nothing is
+-- Reply: that of ask, and the token, which is 0 if the lock was not acquired, or if no token was
+-- requested. If the counter or the guard cannot be used, the reply is an error, and nothing is
 -- acquired. The error begins with QUARANTINE if the guard refuses.
 
 local tokens, lowest, guard = tonumber(ARGV[#ARGV - 2]), tonumber(ARGV[#ARGV - 1]), tonumber(ARGV[#ARGV])
 local counter = KEYS[guard > 0 and #KEYS - 1 or #KEYS]
 
 local left, problem = 0, nil
-if guard > 0 then -- even if the lock is taken: the guard counts from the first time it is asked
+if guard > 0 then -- even if the lock is taken, because this call starts the time of the guard
 	left, problem = young(KEYS[#KEYS], guard)
 	if not left then
 		return problem
@@ -34,7 +33,7 @@ if not owner or owner == ARGV[1] then
 		end
 		token = math.max(token, lowest)
 		first = tokens > 0 and token + 1 or 0
-		store(counter, token + tokens, id) -- first, so that no lock is without its token
+		store(counter, token + tokens, id) -- before the lock, so that each lock has a new token
 	end
 end
 local reply = ask()

@@ -21,8 +21,8 @@
 --           has just joined, or has acquired the lock. 0 if the server keeps no queue.
 --   owner   the value that the key holds, unless the lock was acquired
 --   next    the first member of the queue, or empty
---   heard   0 if the client says that it listens, and this server has no such subscription. The client
---           then has the place of one that polls.
+--   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription. The client then
+--           has the place of a client that polls.
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
@@ -36,8 +36,8 @@ local function at(place)
 	return redis.pcall('ZRANGE', queue, place, place)[1]
 end
 
--- The client also tries to set a key that another client has: a replica refuses that, so that its clients notice that
--- it is no master.
+-- The client also tries to set the key if another client has it. A replica refuses this command, so its clients notice
+-- that it is not the master.
 local set = redis.pcall('SET', KEYS[1], value, owner == value and 'XX' or 'NX', 'PX', ARGV[2])
 if set and set.err and (not owner or string.find(set.err, 'READONLY')) then
 	return set
@@ -65,12 +65,12 @@ redis.pcall('PEXPIRE', queue, ARGV[5])
 if not again then
 	return { 0, ttl, -1, owner, '', heard }
 end
-if joined == 1 and ARGV[3] ~= '' then -- it may have begun or stopped to listen
+if joined == 1 and ARGV[3] ~= '' then -- it may have subscribed or unsubscribed since
 	redis.pcall('ZREM', queue, (listens and '' or ARGV[3]) .. ' ' .. value)
 end
 
--- Clients before it that listen no more are removed. A client that polls finds a free lock by itself, so that
--- one that listens may pass it.
+-- The script removes clients before it whose subscription has ended. A client that polls finds a free lock by itself,
+-- so a client that listens may overtake it.
 local before = 0
 while true do
 	local other = at(before)

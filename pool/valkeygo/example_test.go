@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/pool/valkeygo"
 )
 
-// It needs a server on 127.0.0.1:6379.
+// The example needs a server on 127.0.0.1:6379.
 func ExampleNewPool() {
 	client, err := valkey.NewClient(valkey.ClientOption{InitAddress: []string{"127.0.0.1:6379"}})
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package valkeygo is the driver for github.com/valkey-io/valkey-go.
+// Package valkeygo connects redlatch to Valkey or Redis through github.com/valkey-io/valkey-go.
 package valkeygo
 
 import (
@@ -6,35 +6,57 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
 	common "github.com/redlatch/redlatch/internal/rueidis"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// NewPool returns the node behind client; of a nil client, nil, which
-// redlatch.New reports. Commands are pipelined, even if client was made with
-// DisableAutoPipelining: they share the connections that it has in any case.
+// NewPool returns a pool for redlatch.New that sends its commands through client. If client is nil,
+// NewPool returns nil. A Locker with a nil pool returns an error when it is used. Closing a Locker
+// does not close client.
 //
-// A command that nobody waits for any more goes on in the background, and its
-// reply is dropped; the connection stays open. It is up to client to notice that
-// one is dead, as it does after ConnWriteTimeout, and to replace it.
+// The pool pipelines its commands, even if client was created with DisableAutoPipelining. Except
+// with a Redis Cluster, the pool sends the commands of concurrent calls with a single DoMulti.
+// Hooks then receive all these commands, and the context values of only one of the calls. If a call
+// is cancelled before its command is sent, the command is never sent.
 //
-// Who listens takes one of the connections of BlockingPoolSize, of which there are 1024
-// by default. A client of a Redis Cluster cannot be listened through.
+// Each call returns at its deadline. The connection stays open, and client drops a late reply. If
+// the server does not reply on a connection within ConnWriteTimeout, client closes the connection.
 //
-// Closing client is up to whoever made it.
+// The server notifies waiting Lockers when a lock becomes free. The notifications use one
+// connection, which counts towards BlockingPoolSize. With a Redis Cluster, waiting Lockers poll the
+// server.
 func NewPool(client valkey.Client) pool.Pool {
 	if nilable.IsNil(client) {
 		return nil
 	}
-	return common.NewNode(client, func(ctx context.Context, args []any, last bool) (any, error) {
+	command := func(args []any) valkey.Completed {
 		before, keys, after := common.Words(args)
-		cmd := client.B().Arbitrary(before...).Keys(keys...).Args(after...).Build().ToPipe()
-		if last { // the PING gets no reply, from which the client learns at once that the connection is closed
-			return client.DoMulti(ctx, cmd, client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
-		}
-		return client.Do(ctx, cmd).ToAny()
-	}, dedicate(client))
+		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Build().ToPipe()
+	}
+	return common.NewNode(common.Client{
+		ID:      client,
+		Cluster: client.Mode() == valkey.ClientModeCluster,
+		Do: func(ctx context.Context, args []any, last bool) (any, error) {
+			if last { // the PING gets no reply, so the client notices immediately that the connection is closed
+				return client.DoMulti(ctx, command(args), client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
+			}
+			return client.Do(ctx, command(args)).ToAny()
+		},
+		DoAll: func(ctx context.Context, commands [][]any) []driver.Result {
+			all := make([]valkey.Completed, len(commands))
+			for i, args := range commands {
+				all[i] = command(args)
+			}
+			results := make([]driver.Result, len(commands))
+			for i, r := range client.DoMulti(ctx, all...) {
+				results[i].Reply, results[i].Err = r.ToAny()
+			}
+			return results
+		},
+		Dedicate: dedicate(client),
+	})
 }
 
 func dedicate(client valkey.Client) common.Dedicate {

@@ -1,12 +1,12 @@
-// Package redis defines the interface between package redsync and a Redis client library. Its types are those of
-// github.com/go-redsync/redsync/v4/redis, so that both packages can use the same pools.
+// Package redis defines the interface between package redsync and a Redis client library. Its types are aliases for
+// types of github.com/go-redsync/redsync/v4/redis. The same pools therefore work with redsync and with its replacement.
 package redis
 
 import "github.com/go-redsync/redsync/v4/redis"
 
 type (
-	// A Pool returns connections. Pools of the packages below this one also implement the interface pool.Pool of redlatch,
-	// which package redsync then uses.
+	// A Pool returns connections. The pools of redlatch's packages, such as redsync/redis/redigo, also implement the
+	// interface pool.Pool of redlatch. Package redsync then uses this interface instead of connections.
 	Pool = redis.Pool
 
 	// A Conn is a connection to a server.
@@ -16,7 +16,8 @@ type (
 	Script = redis.Script
 )
 
-// NewScript returns a Script. If keyCount is negative, the first argument of Conn.Eval after the script is the number of keys.
+// NewScript returns a Script. If keyCount is negative, the first argument of Conn.Eval after the script is the number
+// of keys.
 func NewScript(keyCount int, src, hash string) *Script {
 	return &Script{KeyCount: keyCount, Src: src, Hash: hash}
 }

@@ -1,4 +1,4 @@
-// Command service runs in several replicas. All of them answer requests, one runs the job of each minute, and one is the leader.
+// Command service runs in several replicas. All answer requests, one runs a job each minute, and one is the leader.
 package main
 
 import (

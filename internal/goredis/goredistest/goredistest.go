@@ -1,5 +1,4 @@
-// Package goredistest is what the tests of the drivers for go-redis have in
-// common.
+// Package goredistest contains tests that the drivers for all versions of go-redis share.
 package goredistest
 
 import (
@@ -18,11 +17,11 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A Kind returns a new client of one kind, for whoever listens at addr, and the
-// node behind it. The client is closed when the test ends.
+// A Kind creates a client of one kind for the server at addr, and returns its node. The client is
+// closed when the test ends.
 type Kind = func(t testing.TB, addr string) pool.Pool
 
-// RunKinds tests that each kind keeps the contract of package pool.
+// RunKinds runs the conformance tests of package pooltest for each kind.
 func RunKinds(t *testing.T, kinds map[string]Kind) {
 	for name, open := range kinds {
 		t.Run(name, func(t *testing.T) {
@@ -32,8 +31,8 @@ func RunKinds(t *testing.T, kinds map[string]Kind) {
 	}
 }
 
-// RunDeaf tests that the kinds that cannot subscribe say so.
-func RunDeaf(t *testing.T, kinds map[string]Kind) {
+// RunNoNotifications tests that clients of the given kinds report that they do not support notifications.
+func RunNoNotifications(t *testing.T, kinds map[string]Kind) {
 	for name, open := range kinds {
 		node := open(t, pooltest.NewServer(t).Addr())
 		err := node.(pool.Listener).Listen(t.Context(), "inbox", func() { t.Errorf("%s: up", name) }, func(string) {})
@@ -43,32 +42,32 @@ func RunDeaf(t *testing.T, kinds map[string]Kind) {
 	}
 }
 
-// RunGivenUp tests that a command that was given up, and whose reply is lost
-// after that, is not sent again. The client that open returns a node of dials by
-// the function it is given, and repeats commands.
+// RunGivenUp tests that go-redis does not repeat a command after the caller has given up. In the
+// test, the caller's context is cancelled, and then the reply is lost. The function open must
+// create a client that connects with dial and retries commands.
 func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, error)) pool.Pool) {
 	s := pooltest.NewServer(t)
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &wire{addr: s.Addr(), release: make(chan struct{})}
-	w.sent = func() {
+	dialer := &lossyDialer{addr: s.Addr(), release: make(chan struct{})}
+	dialer.sent = func() {
 		for s.Count("SET") == 0 {
 			runtime.Gosched()
 		}
 		cancel()
 	}
-	node := open(t, w.dial)
-	look := pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: patience}
-	if _, err := node.Ask(context.Background(), look); err != nil {
+	node := open(t, dialer.dial)
+	check := pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: testTimeout}
+	if _, err := node.Ask(context.Background(), check); err != nil {
 		t.Fatal(err)
 	}
-	_, err := node.Ask(ctx, pool.Request{Op: pool.Acquire, Name: "given up", Value: "v", Expiry: time.Minute, Timeout: patience})
+	_, err := node.Ask(ctx, pool.Request{Op: pool.Acquire, Name: "given up", Value: "v", Expiry: time.Minute, Timeout: testTimeout})
 	if !errors.Is(err, context.Canceled) || errors.Is(err, pool.ErrNotSent) {
 		t.Errorf("got %v, want an error that matches context.Canceled, and not ErrNotSent", err)
 	}
-	close(w.release)
-	for deadline := time.Now().Add(patience); underWay(); runtime.Gosched() {
+	close(dialer.release)
+	for deadline := time.Now().Add(testTimeout); underWay(); runtime.Gosched() {
 		if time.Now().After(deadline) {
-			t.Fatalf("the command is still under way after %v", patience)
+			t.Fatalf("the command is still under way after %v", testTimeout)
 		}
 	}
 	if got := s.Count("SET"); got != 1 {
@@ -76,49 +75,50 @@ func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, err
 	}
 }
 
-// underWay reports whether a goroutine runs that sends a command.
+// underWay reports whether a goroutine is still sending a command.
 func underWay() bool {
 	buffer := make([]byte, 1<<20)
 	return bytes.Contains(buffer[:runtime.Stack(buffer, true)], []byte("internal/aside.Run"))
 }
 
-const patience = 30 * time.Second
+const testTimeout = 30 * time.Second
 
-// A wire dials connections. When the key "given up" is first written to one, it
-// calls sent; and the reply is lost when release is closed.
-type wire struct {
+// A lossyDialer dials connections. When the key "given up" is first written to a connection, the
+// lossyDialer calls the function sent. After that, the connection delivers no reply, and it breaks
+// when the channel release is closed.
+type lossyDialer struct {
 	addr    string
 	sent    func()
 	release chan struct{}
 	first   sync.Once
 }
 
-func (w *wire) dial() (net.Conn, error) {
-	c, err := net.Dial("tcp", w.addr)
-	return &wired{Conn: c, wire: w}, err
+func (d *lossyDialer) dial() (net.Conn, error) {
+	c, err := net.Dial("tcp", d.addr)
+	return &lossyConn{Conn: c, dialer: d}, err
 }
 
-type wired struct {
+type lossyConn struct {
 	net.Conn
-	wire *wire
-	lost atomic.Bool
+	dialer *lossyDialer
+	lost   atomic.Bool
 }
 
-func (c *wired) Write(p []byte) (int, error) {
+func (c *lossyConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	if bytes.Contains(p, []byte("given up")) {
-		c.wire.first.Do(func() {
+		c.dialer.first.Do(func() {
 			c.lost.Store(true)
-			c.wire.sent()
+			c.dialer.sent()
 		})
 	}
 	return n, err
 }
 
-func (c *wired) Read(p []byte) (int, error) {
+func (c *lossyConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if c.lost.Load() {
-		<-c.wire.release
+		<-c.dialer.release
 		return 0, io.EOF
 	}
 	return n, err

@@ -1,5 +1,5 @@
-// Package rueidistest is what the drivers for rueidis and for its fork are tested
-// for, besides the conformance of every driver.
+// Package rueidistest contains tests that the drivers for rueidis and valkey-go share. They
+// complement the conformance tests of package pooltest.
 package rueidistest
 
 import (
@@ -16,40 +16,40 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// Options are those of a client that the tests choose. It has one connection.
+// Options are the client options that the tests set. In all tests, the client has a single
+// connection.
 type Options struct {
-	Dial     func(addr string) (net.Conn, error) // nil is the client's own
-	Lifetime time.Duration                       // of a connection; 0 is for ever
-	Ring     int                                 // 2 to the power of it is the room for commands; 0 is the client's default
+	Dial     func(addr string) (net.Conn, error) // nil means the dial function of the client library
+	Lifetime time.Duration                       // the lifetime of a connection; 0 means no limit
+	Ring     int                                 // a connection has room for 2^Ring commands; 0 means the default
 }
 
-// A Client is a client, as its driver's tests make it, to be closed when the test
-// ends.
+// A Client is a client under test.
 type Client struct {
 	Node pool.Pool
-	Ping func(ctx context.Context) // another use of it
+	Ping func(ctx context.Context) // sends a PING without using the node
 }
 
-// New makes a client of whoever listens at addr.
+// New creates a client for the server at addr, and closes the client when the test ends.
 type New func(t testing.TB, addr string, o Options) Client
 
-const patience = 30 * time.Second // for what takes a moment, on a machine of any speed
+const testTimeout = 30 * time.Second // long enough for a slow machine
 
-// Run tests whatever is special to these clients.
+// Run tests the behaviour that is specific to these client libraries.
 func Run(t *testing.T, newClient New) {
 	for name, test := range map[string]func(*testing.T, New){
-		"sent twice":        sentTwice,
-		"dialling hangs":    dialHangs,
-		"no room":           noRoom,
-		"another's timeout": anothersTimeout,
-		"nobody listens":    nobodyListens,
+		"sent twice":              sentTwice,
+		"dialling hangs":          dialHangs,
+		"full connection":         connectionFull,
+		"timeout of another call": timeoutOfAnotherCall,
+		"connection refused":      connectionRefused,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newClient) })
 	}
 }
 
-// A conn loses one reply on demand: it is not read before the connection has
-// expired, and then the connection turns out to be closed.
+// A conn is a connection that can lose one reply. If lose is set, the next read waits until the
+// lifetime of the connection has passed, and then reports that the connection is closed.
 type conn struct {
 	net.Conn
 	lose *atomic.Bool
@@ -66,8 +66,8 @@ func (c *conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// The client repeats a command whose connection breaks when its lifetime is over,
-// even if the command was served. That is told.
+// The client repeats a command whose connection breaks at the end of its lifetime, even if the
+// server has executed the command. Do reports that the command was sent again.
 func sentTwice(t *testing.T, newClient New) {
 	var lose atomic.Bool
 	client := newClient(t, pooltest.NewServer(t).Addr(), Options{
@@ -78,35 +78,36 @@ func sentTwice(t *testing.T, newClient New) {
 		},
 	})
 	commander := client.Node.(interface{ Commander() pool.Commander }).Commander()
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(testTimeout); ; {
 		name := time.Now().String()
 		client.Ping(context.Background()) // connects
 		lose.Store(true)
-		reply, resent, err := commander.Do(context.Background(), patience, "SET", name, "v", "NX", "PX", int64(60_000))
+		reply, resent, err := commander.Do(context.Background(), testTimeout, "SET", name, "v", "NX", "PX", int64(60_000))
 		if err == nil && reply == nil {
 			if !resent {
-				t.Error("the second sending is not told of")
+				t.Error("got resent = false for a command that was sent twice, want true")
 			}
 			return
 		}
-		// What was lost was the greeting, or the machine is slow.
+		// The test tries again, because the lost reply may belong to the greeting of the
+		// connection.
 		if time.Now().After(deadline) {
-			t.Fatalf("nothing was sent twice: %v, %v, %v", reply, resent, err)
+			t.Fatalf("no command was sent twice: got %v, %v, %v", reply, resent, err)
 		}
 	}
 }
 
-var look = pool.Request{Op: pool.Check, Name: "n", Value: "v"}
+var check = pool.Request{Op: pool.Check, Name: "n", Value: "v"}
 
 func ask(node pool.Pool, timeout time.Duration) error {
-	req := look
+	req := check
 	req.Timeout = timeout
 	_, err := node.Ask(context.Background(), req)
 	return err
 }
 
-// A call that another one's dialling holds up is back in time, and so are all
-// that come after it.
+// A call returns in time even if it waits for a connection that another call is dialling. All later
+// calls return in time as well.
 func dialHangs(t *testing.T, newClient New) {
 	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
 	var hang atomic.Bool
@@ -128,7 +129,7 @@ func dialHangs(t *testing.T, newClient New) {
 			select {
 			case <-hanging:
 				return
-			default: // the client has not noticed the cut yet
+			default: // the client has not noticed the closed connection yet
 				client.Ping(context.Background())
 			}
 		}
@@ -143,31 +144,31 @@ func dialHangs(t *testing.T, newClient New) {
 	close(release)
 	<-other
 	until(t, func() (bool, error) {
-		err := ask(client.Node, patience)
+		err := ask(client.Node, testTimeout)
 		return err == nil, err
 	})
 }
 
-// until repeats what has to succeed at last.
+// until calls the function try repeatedly until it returns true.
 func until(t *testing.T, try func() (bool, error)) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(testTimeout); ; {
 		ok, err := try()
 		if ok {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("still: %v", err)
+			t.Fatalf("the call still fails: %v", err)
 		}
 	}
 }
 
-// A call for whose command the connection has no room is back in time.
-func noRoom(t *testing.T, newClient New) {
+// A call returns in time even if the connection has no room for its command.
+func connectionFull(t *testing.T, newClient New) {
 	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
 	client := newClient(t, proxy.Addr(), Options{Ring: 1})
 	proxy.Stop()
-	defer proxy.Thaw() // closing the client waits for room, too
+	defer proxy.Resume() // closing the client also requires room on the connection
 	start := time.Now()
 	for range 10 {
 		if err := ask(client.Node, time.Millisecond); !errors.Is(err, pool.ErrNoAnswer) {
@@ -179,9 +180,9 @@ func noRoom(t *testing.T, newClient New) {
 	}
 }
 
-// The client closes a connection when the time of another's command is up. A
-// call that shares the connection gets its answer on a new one.
-func anothersTimeout(t *testing.T, newClient New) {
+// If a command times out, the client closes its connection. Another call that uses the same
+// connection still receives an answer, on a new connection.
+func timeoutOfAnotherCall(t *testing.T, newClient New) {
 	server := pooltest.NewServer(t)
 	for range 8 {
 		proxy := pooltest.NewProxy(t, server.Addr())
@@ -189,25 +190,25 @@ func anothersTimeout(t *testing.T, newClient New) {
 		proxy.Stop()
 		begun := make(chan struct{})
 		go func() {
-			defer proxy.Thaw()
+			defer proxy.Resume()
 			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 			defer cancel()
 			close(begun)
 			client.Ping(ctx)
 		}()
 		<-begun
-		if err := ask(client.Node, patience); err != nil {
+		if err := ask(client.Node, testTimeout); err != nil {
 			t.Errorf("got %v, want an answer", err)
 		}
 	}
 }
 
-func nobodyListens(t *testing.T, newClient New) {
+func connectionRefused(t *testing.T, newClient New) {
 	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
 	client := newClient(t, proxy.Addr(), Options{})
 	proxy.Refuse()
-	until(t, func() (bool, error) { // the first calls may have met the broken connection
-		err := ask(client.Node, patience)
+	until(t, func() (bool, error) { // the first calls may fail on the broken connection
+		err := ask(client.Node, testTimeout)
 		var dial *net.OpError
 		return errors.Is(err, pool.ErrNotSent) && errors.As(err, &dial), err
 	})

@@ -1,9 +1,9 @@
-// Mutants shows that the simulator finds bugs: it builds the lock with each of a list
-// of bugs, and has the simulator look for it. It fails if one is not found within as
-// many seeds as the list allows.
+// Mutants checks that the simulator can find bugs. It has a list of deliberate bugs, called mutants. For each mutant,
+// it builds the lock with this bug, and runs the simulator with the seeds 1, 2, 3 and so on. Each mutant has a limit
+// for the number of seeds. The program fails if the simulator does not find a bug within this limit.
 //
-// The bugs are edits of the source, which the compiler is told to read in place of the
-// files (go build -overlay). Nothing in the tree is changed.
+// Each bug is an edit of source files. The edited files are stored in a temporary directory, and the flag -overlay
+// makes the compiler read them. So the source tree does not change.
 package main
 
 import (
@@ -20,10 +20,10 @@ import (
 )
 
 func main() {
-	log := flag.Bool("v", false, "show what the simulator says of each")
-	only := flag.String("run", "", "only those whose name matches the regular expression")
+	log := flag.Bool("v", false, "print the simulator's output for each mutant")
+	only := flag.String("run", "", "run only the mutants whose names match the regular expression")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "usage: go run ./internal/sim/mutants [-v] [-run REGEXP]\n\nLets the simulator look for each of a list of bugs.")
+		fmt.Fprintln(flag.CommandLine.Output(), "usage: go run ./internal/sim/mutants [-v] [-run REGEXP]\n\nChecks whether the simulator finds each of a list of bugs.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -47,40 +47,40 @@ func run(only string, verbose bool) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	fmt.Printf("%-22s %8s %8s  %s\n", "mutant", "seed", "of", "found by")
-	var left []string
+	fmt.Printf("%-26s %8s %8s  %s\n", "mutant", "seed", "of", "found by")
+	var notFound []string
 	for _, m := range mutants {
 		if !match.MatchString(m.name) {
 			continue
 		}
-		begun := time.Now()
-		seed, rule, output, err := m.hunt(strings.TrimSpace(string(root)), dir)
+		start := time.Now()
+		seed, rule, output, err := m.find(strings.TrimSpace(string(root)), dir)
 		if verbose {
 			fmt.Printf("%s\n", output)
 		}
 		switch {
 		case err != nil:
-			left = append(left, m.name)
-			fmt.Printf("%-22s %v\n", m.name, err)
+			notFound = append(notFound, m.name)
+			fmt.Printf("%-26s %v\n", m.name, err)
 		case seed == "":
-			left = append(left, m.name)
-			fmt.Printf("%-22s %8s %8d  NOT FOUND: %s\n", m.name, "-", m.limit, m.what)
+			notFound = append(notFound, m.name)
+			fmt.Printf("%-26s %8s %8d  NOT FOUND: %s\n", m.name, "-", m.limit, m.what)
 		default:
-			fmt.Printf("%-22s %8s %8d  %-18s (%.1f s)  %s\n", m.name, seed, m.limit, rule, time.Since(begun).Seconds(), m.what)
+			fmt.Printf("%-26s %8s %8d  %-24s (%.1f s)  %s\n", m.name, seed, m.limit, rule, time.Since(start).Seconds(), m.what)
 		}
 	}
-	if left != nil {
-		return fmt.Errorf("%d of %d were not found: %s", len(left), len(mutants), strings.Join(left, ", "))
+	if notFound != nil {
+		return fmt.Errorf("the simulator did not find %d of %d mutants: %s", len(notFound), len(mutants), strings.Join(notFound, ", "))
 	}
 	return nil
 }
 
-// verdict is what the simulator says of a seed that breaks a rule.
-var verdict = regexp.MustCompile(`seed (\d+): ([^:\n]+)`)
+// violation matches the output of the simulator for a seed that breaks a rule.
+var violation = regexp.MustCompile(`seed (\d+): ([^:\n]+)`)
 
-// hunt builds the mutant and returns the seed by which the simulator finds it, and the
-// rule that it breaks; no seed if it does not.
-func (m *mutant) hunt(root, dir string) (seed, rule, output string, err error) {
+// find builds the mutant and runs the simulator. It returns the first seed that breaks a rule, the rule, and the output
+// of the simulator. The seed is empty if the simulator does not find the bug.
+func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	overlay, err := m.overlay(root, dir)
 	if err != nil {
 		return "", "", "", err
@@ -89,25 +89,25 @@ func (m *mutant) hunt(root, dir string) (seed, rule, output string, err error) {
 	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./internal/sim")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
-		return "", "", "", fmt.Errorf("it does not compile: %s", out)
+		return "", "", "", fmt.Errorf("the mutant does not compile:\n%s", out)
 	}
 	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0", fmt.Sprintf("-sim.seeds=%d", m.limit))
 	sim.Dir = root
 	out, err := sim.CombinedOutput()
 	var exit *exec.ExitError
-	switch found := verdict.FindSubmatch(out); {
+	switch found := violation.FindSubmatch(out); {
 	case err == nil:
 		return "", "", string(out), nil
 	case !errors.As(err, &exit):
 		return "", "", "", err
 	case found == nil:
-		return "", "", "", fmt.Errorf("the simulator has failed without naming a seed:\n%s", out)
+		return "", "", "", fmt.Errorf("the simulator failed without printing a seed:\n%s", out)
 	default:
 		return string(found[1]), string(found[2]), string(out), nil
 	}
 }
 
-// overlay writes the edited files, and what tells the compiler of them.
+// overlay writes the edited files, and returns the name of the file that lists them for the compiler.
 func (m *mutant) overlay(root, dir string) (string, error) {
 	replace := make(map[string]string)
 	text := make(map[string]string)
@@ -120,7 +120,7 @@ func (m *mutant) overlay(root, dir string) (string, error) {
 			text[e.file] = string(source)
 		}
 		if n := strings.Count(text[e.file], e.old); n != 1 {
-			return "", fmt.Errorf("%s has %d times what is to be replaced; bring the mutant up to date: %q", e.file, n, e.old)
+			return "", fmt.Errorf("%s contains the search text %d times, want once; update the mutant: %q", e.file, n, e.old)
 		}
 		text[e.file] = strings.Replace(text[e.file], e.old, e.new, 1)
 	}
@@ -132,9 +132,9 @@ func (m *mutant) overlay(root, dir string) (string, error) {
 		replace[filepath.Join(root, file)] = edited
 	}
 	overlay := filepath.Join(dir, "overlay.json")
-	text2, err := json.Marshal(map[string]any{"Replace": replace})
+	list, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return "", err
 	}
-	return overlay, os.WriteFile(overlay, text2, 0o600)
+	return overlay, os.WriteFile(overlay, list, 0o600)
 }

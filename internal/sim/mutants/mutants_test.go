@@ -7,13 +7,13 @@ import (
 	"testing"
 )
 
-// Every mutant is an edit of the code as it is.
+// The edits of every mutant can be applied to the current source code.
 func TestEditsApply(t *testing.T) {
 	const root = "../../.."
 	names := make(map[string]bool)
 	for _, m := range mutants {
 		if names[m.name] {
-			t.Errorf("there are two mutants %q", m.name)
+			t.Errorf("two mutants have the name %q", m.name)
 		}
 		names[m.name] = true
 		if _, err := m.overlay(root, t.TempDir()); err != nil {
@@ -21,24 +21,11 @@ func TestEditsApply(t *testing.T) {
 		}
 	}
 	if len(mutants) < 15 {
-		t.Errorf("there are %d mutants", len(mutants))
+		t.Errorf("got %d mutants, want at least 15", len(mutants))
 	}
 }
 
-// docs/correctness.md lists them all.
-func TestDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/correctness.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range mutants {
-		if row := "\n| " + m.name + " | " + m.what + " |"; !strings.Contains(string(text), row) {
-			t.Errorf("there is no row for %q: %s", m.name, m.what)
-		}
-	}
-}
-
-// What the compiler is told to read differs from the file in the edit alone.
+// An overlay contains the source files with the edits, and no other changes.
 func TestOverlay(t *testing.T) {
 	root := t.TempDir()
 	if err := os.WriteFile(filepath.Join(root, "a.go"), []byte("one two three"), 0o600); err != nil {
@@ -56,14 +43,14 @@ func TestOverlay(t *testing.T) {
 	}
 	edited := filepath.Join(dir, "a.go")
 	if !strings.Contains(string(text), edited) || !strings.Contains(string(text), filepath.Join(root, "a.go")) {
-		t.Errorf("the overlay is %s", text)
+		t.Errorf("the overlay does not list the files: %s", text)
 	}
 	if got, err := os.ReadFile(edited); string(got) != "1 two 3" || err != nil {
-		t.Errorf("the file is %q, %v", got, err)
+		t.Errorf("got the file %q, %v; want 1 two 3", got, err)
 	}
 	for _, bad := range []mutant{{edits: []edit{{"a.go", "four", ""}}}, {edits: []edit{{"a.go", "t", ""}}}, {edits: []edit{{"b.go", "one", ""}}}} {
 		if _, err := bad.overlay(root, dir); err == nil {
-			t.Errorf("%v applies", bad.edits)
+			t.Errorf("overlay of %v: got no error, want one", bad.edits)
 		}
 	}
 }

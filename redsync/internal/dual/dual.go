@@ -1,4 +1,4 @@
-// Package dual makes a redlatch driver a redsync pool, too.
+// Package dual converts the nodes of redlatch's drivers to pools that redsync can use as well.
 package dual
 
 import (
@@ -14,36 +14,35 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// New returns node, which a driver has made, as a redsync pool: the drop-in finds
-// the node in it, and others find connections, on which every command has the
-// deadline of the context that Get was given. A nil node, of a nil client, is nil.
+// New returns a pool that works with redsync and with its replacement in redlatch. The replacement uses the node
+// directly, and redsync uses the connections of the pool. node must come from a driver of redlatch. Each command on a
+// connection has the deadline of the context that Get has received. If node is nil, New returns nil.
 //
-// Unit is that of the negative numbers that PTTL returns of a key that does not
-// exist (-2) or does not expire (-1): client libraries differ in it.
+// On these connections, PTTL returns -2 for a key that does not exist, and -1 for a key that does not expire. unit is
+// the unit of these numbers, which depends on the client library.
 func New(node pool.Pool, unit time.Duration) redis.Pool {
 	if node == nil {
 		return nil
 	}
-	return &both{node.(*driver.Node), unit}
+	return &dualPool{node.(*driver.Node), unit}
 }
 
-type both struct {
+type dualPool struct {
 	*driver.Node
 	unit time.Duration
 }
 
-// Get implements redsync's redis.Pool. It sends nothing. A nil ctx is
-// context.Background.
-func (b *both) Get(ctx context.Context) (redis.Conn, error) {
+// Get implements redsync's redis.Pool. It sends nothing to the server. A nil ctx means context.Background.
+func (b *dualPool) Get(ctx context.Context) (redis.Conn, error) {
 	if ctx == nil {
 		ctx = context.Background()
 	}
 	return &conn{ctx, b.Commander(), b.unit}, nil
 }
 
-// A conn is not one connection: each command uses one of the client's.
+// A conn is a virtual connection: the client may send each command on a different real connection.
 type conn struct {
-	ctx       context.Context // of Get, as redsync's interface has it
+	ctx       context.Context // the context that Get has received
 	commander pool.Commander
 	unit      time.Duration
 }
@@ -54,7 +53,7 @@ func (c *conn) do(args ...any) (any, error) {
 	reply, _, err := c.commander.Do(c.ctx, 0, args...)
 	var refusal *pool.ServerError
 	if errors.As(err, &refusal) && refusal.Err != nil {
-		err = refusal.Err // as the client library's own users know it
+		err = refusal.Err // the error that the client library has returned
 	}
 	return reply, err
 }
@@ -87,7 +86,7 @@ func (c *conn) PTTL(name string) (time.Duration, error) {
 func (c *conn) Eval(script *redis.Script, keysAndArgs ...any) (any, error) {
 	args := make([]any, 0, 3+len(keysAndArgs))
 	args = append(args, "EVALSHA", script.Hash)
-	if script.KeyCount >= 0 { // else the first argument is the count
+	if script.KeyCount >= 0 { // otherwise the first argument is the number of keys
 		args = append(args, int64(script.KeyCount))
 	}
 	for _, arg := range keysAndArgs {
@@ -111,7 +110,7 @@ func (c *conn) ScriptLoad(script *redis.Script) error {
 
 func (c *conn) Close() error { return nil }
 
-// plain returns a script's argument as a pool.Commander takes it.
+// plain converts the argument of a script to a type that a pool.Commander accepts.
 func plain(arg any) any {
 	switch arg := arg.(type) {
 	case nil:

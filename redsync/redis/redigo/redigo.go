@@ -1,4 +1,4 @@
-// Package redigo makes pools for clients of github.com/gomodule/redigo.
+// Package redigo lets package redsync use the client library github.com/gomodule/redigo.
 package redigo
 
 import (
@@ -9,11 +9,12 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// A Pool is a redigo pool, or a type with its methods.
+// A Pool is a pool of redigo, or another type with the same methods.
 type Pool = redigo.Pool
 
-// NewPool returns a pool that uses the connections of delegate. If delegate is nil, it returns nil, which redsync.New reports
-// as an error. The pool has all features of one that redlatch's package pool/redigo returns.
+// NewPool returns a pool that uses the connections of delegate. Pass the pool to redsync.New. If delegate is nil,
+// NewPool returns nil, which is an invalid argument for redsync.New. The pool has the same features as a pool of
+// redlatch's package pool/redigo.
 func NewPool(delegate Pool) redis.Pool {
 	return dual.New(redigo.NewPool(delegate), time.Millisecond)
 }

@@ -20,12 +20,12 @@ func TestDual(t *testing.T) {
 	})
 }
 
-// The pool is the same node as the client's own.
+// Two pools with the same client have the same ID, even if different packages have created them.
 func TestID(t *testing.T) {
 	p := &client.Pool{}
 	id := func(p any) any { return p.(pool.Identified).ID() }
 	if id(redigo.NewPool(p)) != id(driver.NewPool(p)) {
-		t.Error("one client makes two nodes")
+		t.Error("the pools have different IDs")
 	}
 }
 

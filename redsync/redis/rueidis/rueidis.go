@@ -1,4 +1,4 @@
-// Package rueidis makes pools for clients of github.com/redis/rueidis.
+// Package rueidis lets package redsync use the client library github.com/redis/rueidis.
 package rueidis
 
 import (
@@ -12,8 +12,9 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// NewPool returns a pool that uses the client of delegate. If delegate is nil, it returns nil, which redsync.New reports
-// as an error. The pool has all features of one that redlatch's package pool/rueidis returns.
+// NewPool returns a pool that uses the client of delegate. Pass the pool to redsync.New. If delegate is nil, NewPool
+// returns nil, which is an invalid argument for redsync.New. The pool has the same features as a pool of redlatch's
+// package pool/rueidis.
 func NewPool(delegate rueidiscompat.Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil

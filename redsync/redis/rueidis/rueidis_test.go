@@ -14,8 +14,7 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis/rueidis"
 )
 
-// newCmdable returns a client of whoever listens at addr, closed when the test
-// ends.
+// newCmdable returns a client that is connected to addr. The client is closed when the test ends.
 func newCmdable(t testing.TB, addr string) rueidiscompat.Cmdable {
 	t.Helper()
 	c, err := client.NewClient(client.ClientOption{InitAddress: []string{addr}, ForceSingleClient: true, PipelineMultiplex: -1})
@@ -36,12 +35,12 @@ func TestDual(t *testing.T) {
 	dualtest.Run(t, func(t testing.TB, addr string) redis.Pool { return rueidis.NewPool(newCmdable(t, addr)) })
 }
 
-// The pool is the same node as the client's own.
+// Two pools with the same client have the same ID, even if different packages have created them.
 func TestID(t *testing.T) {
 	c := newCmdable(t, pooltest.NewServer(t).Addr())
 	id := func(p any) any { return p.(pool.Identified).ID() }
 	if id(rueidis.NewPool(c)) != id(driver.NewPool(c.Client())) {
-		t.Error("one client makes two nodes")
+		t.Error("the pools have different IDs")
 	}
 }
 

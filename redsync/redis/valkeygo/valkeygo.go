@@ -1,4 +1,4 @@
-// Package valkeygo makes pools for clients of github.com/valkey-io/valkey-go.
+// Package valkeygo lets package redsync use the client library github.com/valkey-io/valkey-go.
 package valkeygo
 
 import (
@@ -12,12 +12,13 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// A Cmdable is a valkeycompat.Cmdable of version 1.0.72 or newer. The interface has only the method that this package needs,
-// so that the package does not depend on valkeycompat.
+// A Cmdable is a valkeycompat.Cmdable of version 1.0.72 or newer. This interface has only the method that the package
+// needs, so that the package does not have to import valkeycompat.
 type Cmdable interface{ Client() valkey.Client }
 
-// NewPool returns a pool that uses the client of delegate. If delegate is nil, it returns nil, which redsync.New reports
-// as an error. The pool has all features of one that redlatch's package pool/valkeygo returns.
+// NewPool returns a pool that uses the client of delegate. Pass the pool to redsync.New. If delegate is nil, NewPool
+// returns nil, which is an invalid argument for redsync.New. The pool has the same features as a pool of redlatch's
+// package pool/valkeygo.
 func NewPool(delegate Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil

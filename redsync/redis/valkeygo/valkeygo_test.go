@@ -13,13 +13,12 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis/valkeygo"
 )
 
-// A cmdable stands for a valkeycompat.Cmdable.
+// A cmdable is used instead of a valkeycompat.Cmdable.
 type cmdable struct{ client valkey.Client }
 
 func (c *cmdable) Client() valkey.Client { return c.client }
 
-// newCmdable returns a client of whoever listens at addr, closed when the test
-// ends.
+// newCmdable returns a client that is connected to addr. The client is closed when the test ends.
 func newCmdable(t testing.TB, addr string) valkeygo.Cmdable {
 	t.Helper()
 	c, err := valkey.NewClient(valkey.ClientOption{InitAddress: []string{addr}, ForceSingleClient: true, PipelineMultiplex: -1})
@@ -40,12 +39,12 @@ func TestDual(t *testing.T) {
 	dualtest.Run(t, func(t testing.TB, addr string) redis.Pool { return valkeygo.NewPool(newCmdable(t, addr)) })
 }
 
-// The pool is the same node as the client's own.
+// Two pools with the same client have the same ID, even if different packages have created them.
 func TestID(t *testing.T) {
 	c := newCmdable(t, pooltest.NewServer(t).Addr())
 	id := func(p any) any { return p.(pool.Identified).ID() }
 	if id(valkeygo.NewPool(c)) != id(driver.NewPool(c.Client())) {
-		t.Error("one client makes two nodes")
+		t.Error("the pools have different IDs")
 	}
 }
 

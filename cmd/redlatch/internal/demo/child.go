@@ -9,25 +9,27 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
-// patience is how long a replica that was told to stop may take.
-const patience = 3 * time.Second
+// stopTimeout is how long a replica may take to end after an order to stop.
+const stopTimeout = 3 * time.Second
 
-// child is a replica as the process that started it sees it.
+// A child represents the process of a replica in the parent process.
 type child struct {
 	cmd    *exec.Cmd
 	out    io.Reader
 	stderr *lineWriter
 
-	mu      sync.Mutex
-	in      io.WriteCloser // guarded by mu
-	killer  *time.Timer    // runs from stop on; guarded by mu
-	overdue bool           // it was killed for taking too long; guarded by mu
+	mu        sync.Mutex
+	in        io.WriteCloser // guarded by mu
+	killTimer *time.Timer    // kills the replica if it does not end in time; nil until stop is called; guarded by mu
+	timedOut  bool           // the replica was killed because it did not end in time; guarded by mu
 }
 
-// startChild starts a replica. What it writes to stderr goes to said, by lines.
-func startChild(cmd *exec.Cmd, said func(line string)) (*child, error) {
+// startChild starts a replica. It calls onStderr for each line that the replica writes to stderr.
+func startChild(cmd *exec.Cmd, onStderr func(line string)) (*child, error) {
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -36,7 +38,7 @@ func startChild(cmd *exec.Cmd, said func(line string)) (*child, error) {
 	if err != nil {
 		return nil, err
 	}
-	stderr := &lineWriter{line: said}
+	stderr := &lineWriter{line: onStderr}
 	cmd.Stderr = stderr
 	if err := cmd.Start(); err != nil {
 		return nil, err
@@ -44,71 +46,71 @@ func startChild(cmd *exec.Cmd, said func(line string)) (*child, error) {
 	return &child{cmd: cmd, out: out, stderr: stderr, in: in}, nil
 }
 
-// attend passes to hear what the replica says, and gives an answer to what hear
-// returns true for. It returns when the replica's process has ended: nil if it
-// did so of its own accord, after saying so, and else how.
-func (c *child) attend(hear func(message) (answer bool)) error {
+// receive calls handle for each message of the replica. If handle returns true, receive sends a confirmation to the
+// replica. It returns when the replica's process has ended. The error is nil if the replica's last message was sayDone,
+// and its process exited successfully.
+func (c *child) receive(handle func(message) (confirm bool)) error {
 	finished := false
 	messages := json.NewDecoder(c.out)
-	var garbled error
+	var decodeErr error
 	for {
 		var m message
 		if err := messages.Decode(&m); err != nil {
 			if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-				garbled = fmt.Errorf("what it says cannot be read: %w", err)
+				decodeErr = fmt.Errorf("the process has sent an invalid message: %w", err)
 				c.cmd.Process.Kill()
 			}
 			break
 		}
 		finished = m.Say == sayDone
-		if hear(m) {
-			c.tell(doGo)
+		if handle(m) {
+			c.send(doGo)
 		}
 	}
-	err := c.cmd.Wait() // after the last read, as the pipe requires
+	err := c.cmd.Wait() // StdoutPipe requires that Wait follows the last read
 	c.stderr.flush()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.killer != nil {
-		c.killer.Stop()
+	if c.killTimer != nil {
+		c.killTimer.Stop()
 	}
 	switch {
-	case garbled != nil:
-		return garbled
-	case c.overdue:
-		return fmt.Errorf("it did not stop within %v and was killed", patience)
+	case decodeErr != nil:
+		return decodeErr
+	case c.timedOut:
+		return fmt.Errorf("the process was killed, because it did not stop within %s", wording.Duration(stopTimeout))
 	case err != nil:
-		return fmt.Errorf("it died (%w)", err)
+		return fmt.Errorf("the process has failed: %w", err)
 	case !finished:
-		return errors.New("it ended without a word")
+		return errors.New("the process has exited too early")
 	}
 	return nil
 }
 
-// stop tells the replica to end, and sees to it that it does within patience.
+// stop orders the replica to end, and kills it if it has not ended after stopTimeout.
 func (c *child) stop() {
-	c.tell(doStop)
+	c.send(doStop)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.killer == nil {
-		c.killer = time.AfterFunc(patience, c.kill)
+	if c.killTimer == nil {
+		c.killTimer = time.AfterFunc(stopTimeout, c.kill)
 	}
 }
 
 func (c *child) kill() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.overdue = c.cmd.Process.Kill() == nil
+	c.timedOut = c.cmd.Process.Kill() == nil
 }
 
-func (c *child) tell(w word) {
+func (c *child) send(w word) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// One that cannot be told any more has ended, and attend returns.
+	// If Encode fails, the replica has ended, and receive returns.
 	_ = json.NewEncoder(c.in).Encode(order{Do: w})
 }
 
-// lineWriter passes on what is written to it line by line.
+// A lineWriter calls a function for each line of the text that is written to it.
 type lineWriter struct {
 	line func(string)
 	rest []byte
@@ -127,7 +129,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	}
 }
 
-// flush passes on what has no end of line. No Write may follow.
+// If the text does not end with a newline, flush calls the function for the last line. Do not call Write after flush.
 func (w *lineWriter) flush() {
 	if len(w.rest) > 0 {
 		w.line(string(w.rest))

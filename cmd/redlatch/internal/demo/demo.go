@@ -1,5 +1,6 @@
-// Package demo is the demonstration of the lock: processes take turns under it,
-// somebody who does not trust the lock watches them, and it is drawn.
+// Package demo implements the command redlatch demo. The demo starts several processes, called replicas, which hold one
+// lock in turn. An independent referee checks whether two replicas hold the lock at the same time. The demo draws the
+// turns if the output is a terminal, and otherwise prints them.
 package demo
 
 import (
@@ -15,193 +16,206 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 )
 
-// A Config says what to show.
+// A Config contains the settings of a demo.
 type Config struct {
 	Replicas int
 	For      time.Duration
-	Nodes    int                    // servers to start; of three or more one is stopped for a while
-	Servers  *servers.Configuration // running servers to use in place of those, or nil
 
-	// Replica returns the command that calls [Replica] in a process of its own: on the servers
-	// that were started, host:port, or, if embedded is nil, on the running ones.
+	// Nodes is how many servers the demo starts. With three or more servers, the demo stops one of them for a while.
+	Nodes int
+
+	// Servers contains running servers that the demo uses. If Servers is nil, the demo starts its own servers.
+	Servers *servers.Configuration
+
+	// Replica returns a command that calls the function [Replica] in a separate process. The parameter embedded
+	// contains the addresses of the servers that the demo has started. If embedded is nil, the replica uses the servers
+	// in the field Servers.
 	Replica func(number int, embedded []string, lock string) (*exec.Cmd, error)
 
-	Out io.Writer // the turns and the summary: drawn if it is a terminal, else printed
-	Err io.Writer // what replicas write to their stderr
+	Out io.Writer // for the turns and the summary
+	Err io.Writer // for text that the replicas write to stderr
 
-	script *script // nil: as For says
+	schedule *schedule // if nil, For determines the schedule
 }
 
-// A script is when things happen, each once.
-type script struct {
-	down, up <-chan time.Time // stop one server, start it again
-	end      <-chan time.Time
+// A schedule contains a channel for each planned event of a demo. When the demo receives a value from a channel, the
+// event happens.
+type schedule struct {
+	down, up <-chan time.Time // stop the first server, and start it again
+	end      <-chan time.Time // end the demo
 }
 
-// lockName is the lock's name on servers of our own. On others' it is longer.
+// lockName is the name of the lock. If the demo does not start its own servers, it appends a random suffix to this
+// name.
 const lockName = "redlatch-demo"
 
-// frame is how often what is shown is brought up to date.
+// frame is the time between two updates of the output.
 const frame = 40 * time.Millisecond
 
-// Run shows what c says. It returns when all is over and the summary is printed:
-// after c.For, or soon after ctx has ended. No process is left then, and no lock
-// is held; of those that died holding one, it is left to expire.
+// Run runs a demo and prints a summary. The demo ends after the duration c.For, or soon after ctx is cancelled. When
+// Run returns, all replicas have ended and released the lock. But if a replica died while it held the lock, the lock
+// remains until it expires.
 //
-// The error says what must not have happened: an overlap, a replica that failed,
-// or that none had a turn. If there is no such thing it is the cause of ctx's end.
+// Run returns an error in these cases:
+//
+//   - The demo could not start.
+//   - Two replicas held the lock at the same time.
+//   - A replica failed.
+//   - No replica acquired the lock.
+//
+// Otherwise, Run returns context.Cause(ctx).
 func Run(ctx context.Context, c Config) error {
 	if t := terminal.Of(c.Out); t != nil {
-		c.Out = t // paint.text escapes what it draws
+		c.Out = t // paint.text escapes control characters, so the writer need not do it
 	}
-	p := &performance{Config: c, lock: lockName, done: make(chan struct{})}
-	if err := p.open(ctx); err != nil {
+	r := &runner{Config: c, lock: lockName, done: make(chan struct{})}
+	if err := r.open(ctx); err != nil {
 		return err
 	}
-	defer closeAll(p.embedded)
+	defer closeAll(r.embedded)
 
-	v := newView(c.Out, c.Err, p.intro(), c.Replicas, len(p.embedded))
-	p.stage = newStage(c.Replicas)
-	err := p.start()
-	p.watch(ctx, v)
+	v := newView(c.Out, c.Err, r.intro(), c.Replicas, len(r.embedded))
+	r.recorder = newRecorder(c.Replicas)
+	err := r.start()
+	r.watch(ctx, v)
 	v.close()
 	if err != nil {
 		return err
 	}
-	s := p.stage.summary()
+	s := r.recorder.summary()
 	s.print(c.Out, paintFor(c.Out))
-	if err := s.verdict(ctx.Err() != nil); err != nil {
+	if err := s.err(ctx.Err() != nil); err != nil {
 		return err
 	}
 	return context.Cause(ctx)
 }
 
-// performance is one Run.
-type performance struct {
+// A runner runs one demo.
+type runner struct {
 	Config
-	names    []string    // of all nodes: the addresses of those that are embedded
-	embedded []*embedded // nil if the nodes are others' servers
+	names    []string    // the names of all servers; the name of an embedded server is its address
+	embedded []*embedded // the servers that the demo has started; nil if the field Servers is set
 	lock     string
-	stage    *stage
+	recorder *recorder
 	children []*child
 	done     chan struct{} // closed when the last replica has ended
 }
 
-// open makes sure that there are servers.
-func (p *performance) open(ctx context.Context) error {
-	if p.Servers != nil {
-		p.names = p.Servers.Names()
-		// Others may be running a demo there, too.
-		p.lock = fmt.Sprintf("%s-%.6s", lockName, rand.Text())
-		if err := p.Servers.Ping(ctx); err != nil {
-			return fmt.Errorf("%w\n--redis wants host:port of a running Redis or Valkey server, or several with commas between them", err)
+// open starts the embedded servers. If the field Servers is set, open only checks that these servers answer.
+func (r *runner) open(ctx context.Context) error {
+	if r.Servers != nil {
+		r.names = r.Servers.Names()
+		// The random suffix allows several demos to use the same servers at the same time.
+		r.lock = fmt.Sprintf("%s-%.6s", lockName, rand.Text())
+		if err := r.Servers.Ping(ctx); err != nil {
+			return err
 		}
 		return nil
 	}
-	nodes, err := startEmbedded(p.Nodes)
+	nodes, err := startEmbedded(r.Nodes)
 	for _, e := range nodes {
-		p.names = append(p.names, e.addr)
+		r.names = append(r.names, e.addr)
 	}
-	p.embedded = nodes
+	r.embedded = nodes
 	return err
 }
 
-// start starts the replicas. When all that it has started have ended p.done is
-// closed. If one cannot be started it tells the others to stop.
-func (p *performance) start() error {
+// start starts the replicas. If a replica cannot be started, start stops the others. The channel r.done is closed when
+// all started replicas have ended.
+func (r *runner) start() error {
 	var all sync.WaitGroup
 	defer func() {
 		go func() {
 			all.Wait()
-			close(p.done)
+			close(r.done)
 		}()
 	}()
-	for i := range p.Replicas {
+	for i := range r.Replicas {
 		number := i + 1
-		c, err := p.startOne(number)
+		c, err := r.startOne(number)
 		if err != nil {
-			p.stop()
+			r.stop()
 			return fmt.Errorf("cannot start replica %d: %w", number, err)
 		}
-		p.children = append(p.children, c)
+		r.children = append(r.children, c)
 		all.Go(func() {
-			err := c.attend(func(m message) bool { return p.stage.hear(number, m) })
-			p.stage.gone(number, err)
+			err := c.receive(func(m message) bool { return r.recorder.addMessage(number, m) })
+			r.recorder.addExit(number, err)
 		})
 	}
 	return nil
 }
 
-func (p *performance) startOne(number int) (*child, error) {
+func (r *runner) startOne(number int) (*child, error) {
 	var embedded []string
-	if p.embedded != nil {
-		embedded = p.names
+	if r.embedded != nil {
+		embedded = r.names
 	}
-	cmd, err := p.Replica(number, embedded, p.lock)
+	cmd, err := r.Replica(number, embedded, r.lock)
 	if err != nil {
 		return nil, err
 	}
-	return startChild(cmd, func(line string) { p.stage.said(number, line) })
+	return startChild(cmd, func(line string) { r.recorder.addStderr(number, line) })
 }
 
-// stop tells all replicas to end.
-func (p *performance) stop() {
-	for _, c := range p.children {
+// stop orders all replicas to end.
+func (r *runner) stop() {
+	for _, c := range r.children {
 		c.stop()
 	}
 }
 
-// watch shows what happens, and makes happen what the script says, until the
-// last replica has ended.
-func (p *performance) watch(ctx context.Context, v view) {
+// watch updates the view and handles the events of the schedule until the last replica has ended.
+func (r *runner) watch(ctx context.Context, v view) {
 	ticker := time.NewTicker(frame)
 	defer ticker.Stop()
-	when, over := p.scriptOf(), ctx.Done()
+	schedule, interrupted := r.newSchedule(), ctx.Done()
 	for {
 		select {
 		case <-ticker.C:
-		case <-when.down:
-			p.nodeDown()
-		case <-when.up:
-			p.nodeUp()
-		case <-when.end:
-			p.stop()
-		case <-over:
-			over = nil // once is enough
-			p.stop()
-		case <-p.done:
-			v.update(p.stage.take())
+		case <-schedule.down:
+			r.stopNode()
+		case <-schedule.up:
+			r.restartNode()
+		case <-schedule.end:
+			r.stop()
+		case <-interrupted:
+			interrupted = nil // nil disables this case, which must run only once
+			r.stop()
+		case <-r.done:
+			v.update(r.recorder.drain())
 			return
 		}
-		v.update(p.stage.take())
+		v.update(r.recorder.drain())
 	}
 }
 
-// scriptOf returns the script: the first node of three or more stops half-way,
-// and is back when another half of the rest is over.
-func (p *performance) scriptOf() *script {
-	if p.script != nil {
-		return p.script
+// newSchedule returns the schedule of the demo. With three or more embedded servers, the demo stops the first server
+// after half of the time, and starts it again after three quarters.
+func (r *runner) newSchedule() *schedule {
+	if r.schedule != nil {
+		return r.schedule
 	}
-	s := &script{end: time.After(p.For)}
-	if p.losesNode() {
-		s.down, s.up = time.After(p.For/2), time.After(p.For*3/4)
+	s := &schedule{end: time.After(r.For)}
+	if r.stopsNode() {
+		s.down, s.up = time.After(r.For/2), time.After(r.For*3/4)
 	}
 	return s
 }
 
-// losesNode reports whether a node is stopped: a majority of two is both.
-func (p *performance) losesNode() bool { return len(p.embedded) > 2 }
+// stopsNode reports whether the demo stops a server. With only two servers, the demo stops none, because the lock needs
+// both.
+func (r *runner) stopsNode() bool { return len(r.embedded) > 2 }
 
-func (p *performance) nodeDown() {
-	p.embedded[0].stop()
-	p.stage.note(nodeDown, 1, fmt.Sprintf("server 1 (%s) stopped: %d of %d are left", p.names[0], len(p.names)-1, len(p.names)))
+func (r *runner) stopNode() {
+	r.embedded[0].stop()
+	r.recorder.addNodeEvent(nodeDown, 1, fmt.Sprintf("server 1 (%s) stopped: %d of %d servers still run", r.names[0], len(r.names)-1, len(r.names)))
 }
 
-func (p *performance) nodeUp() {
-	if err := p.embedded[0].restart(); err != nil {
-		p.stage.note(noted, 1, fmt.Sprintf("server 1 (%s) cannot be started again: %v", p.names[0], err))
+func (r *runner) restartNode() {
+	if err := r.embedded[0].restart(); err != nil {
+		r.recorder.addNodeEvent(notice, 1, fmt.Sprintf("server 1 (%s) cannot start again: %v", r.names[0], err))
 		return
 	}
-	p.stage.note(nodeUp, 1, fmt.Sprintf("server 1 (%s) started again, with its data", p.names[0]))
+	r.recorder.addNodeEvent(nodeUp, 1, fmt.Sprintf("server 1 (%s) started again, with its data", r.names[0]))
 }

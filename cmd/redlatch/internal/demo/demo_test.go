@@ -17,10 +17,11 @@ import (
 	"github.com/alicebob/miniredis/v2"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// The test program is also the replicas', and once their parent's. The role says
-// which; there is no such thing in the command itself.
+// If this environment variable is set, the test program runs as a replica of the demo, or as the parent process of
+// replicas.
 const roleVariable = "REDLATCH_TEST_ROLE"
 
 func TestMain(m *testing.M) {
@@ -30,7 +31,7 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	case "replica":
 		LeaveSignalsToParent()
-		take, done := OnServers(on(os.Args[1]), os.Args[2])
+		take, done := AcquireOn(configurationOf(os.Args[1]), os.Args[2])
 		err = Replica(os.Stdin, os.Stdout, take)
 		done()
 	case "replica without a lock":
@@ -40,12 +41,12 @@ func TestMain(m *testing.M) {
 		err = Replica(os.Stdin, os.Stdout, func(context.Context) (time.Time, func() error, error) {
 			return time.Now().Add(time.Hour), func() error { os.Exit(3); return nil }, nil
 		})
-	case "replica that garbles":
+	case "replica that sends garbage":
 		fmt.Println("hello")
 		_, err = io.Copy(io.Discard, os.Stdin)
 	case "replica that ends":
 	case "parent":
-		c := config(2, "replica").on(os.Args[1])
+		c := config(2, "replica").withServers(os.Args[1])
 		c.Out = os.Stdout
 		command := c.Replica
 		c.Replica = func(number int, addrs []string, lock string) (*exec.Cmd, error) {
@@ -66,15 +67,15 @@ func noLock(context.Context) (time.Time, func() error, error) {
 	return time.Now().Add(time.Hour), func() error { return nil }, nil
 }
 
-// asRole returns the command that is this program in the given role.
-func asRole(role string, args ...string) *exec.Cmd {
+// commandWithRole returns a command that runs this program in the given role.
+func commandWithRole(role string, args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], args...)
-	// A program with the race detector in it would take a second to end.
+	// Without this setting, a program that is built with the race detector waits for a second before it exits.
 	cmd.Env = append(os.Environ(), roleVariable+"="+role, "GORACE=atexit_sleep_ms=0")
 	return cmd
 }
 
-// config returns what runs replicas of a role on one embedded server, until the
+// config returns a Config with replicas of the given role and one embedded server. The demo runs for an hour unless the
 // test ends it.
 func config(replicas int, role string) Config {
 	return Config{
@@ -82,14 +83,14 @@ func config(replicas int, role string) Config {
 		Nodes:    1,
 		For:      time.Hour,
 		Replica: func(_ int, addrs []string, lock string) (*exec.Cmd, error) {
-			return asRole(role, strings.Join(addrs, ","), lock), nil
+			return commandWithRole(role, strings.Join(addrs, ","), lock), nil
 		},
 		Err: io.Discard,
 	}
 }
 
-// on returns a configuration of servers that are running.
-func on(list string) *servers.Configuration {
+// configurationOf returns a configuration with the listed servers. The servers must already run.
+func configurationOf(list string) *servers.Configuration {
 	c, err := servers.New(list, servers.Access{})
 	if err != nil {
 		panic(err)
@@ -97,30 +98,30 @@ func on(list string) *servers.Configuration {
 	return c
 }
 
-// on returns c on servers that are running.
-func (c Config) on(list string) Config {
+// withServers returns a copy of c that uses the listed servers. The servers must already run.
+func (c Config) withServers(list string) Config {
 	replica := c.Replica
-	c.Servers = on(list)
+	c.Servers = configurationOf(list)
 	c.Replica = func(number int, _ []string, lock string) (*exec.Cmd, error) {
 		return replica(number, []string{list}, lock)
 	}
 	return c
 }
 
-// watched keeps what is written to it, and shows it to a test as it grows.
-type watched struct {
+// A watchedWriter stores the text that is written to it. After each Write, it calls onWrite with all text so far.
+type watchedWriter struct {
 	strings.Builder
-	seen func(text string)
+	onWrite func(text string)
 }
 
-func (w *watched) Write(p []byte) (int, error) {
+func (w *watchedWriter) Write(p []byte) (int, error) {
 	n, err := w.Builder.Write(p)
-	w.seen(w.String())
+	w.onWrite(w.String())
 	return n, err
 }
 
-// everybody reports whether each of the replicas has had a turn in text.
-func everybody(text string, replicas int) bool {
+// allAcquired reports whether each replica has acquired the lock, according to the output of a demo.
+func allAcquired(text string, replicas int) bool {
 	for i := range replicas {
 		if !strings.Contains(text, fmt.Sprintf("replica %d acquired", i+1)) {
 			return false
@@ -129,19 +130,20 @@ func everybody(text string, replicas int) bool {
 	return true
 }
 
-// after returns what of text follows the given mark, or "".
-func after(text, mark string) string {
+// textAfter returns the part of text that follows mark, or "" if text does not contain mark.
+func textAfter(text, mark string) string {
 	_, rest, _ := strings.Cut(text, mark)
 	return rest
 }
 
-// cue returns a moment of the script, and what brings it about.
-func cue() (<-chan time.Time, func()) {
+// newTrigger returns a channel for a schedule, and a function that sends a value to this channel. Only the first call
+// of the function has an effect.
+func newTrigger() (<-chan time.Time, func()) {
 	c := make(chan time.Time, 1)
-	given := false
+	triggered := false
 	return c, func() {
-		if !given {
-			given = true
+		if !triggered {
+			triggered = true
 			c <- time.Time{}
 		}
 	}
@@ -150,10 +152,10 @@ func cue() (<-chan time.Time, func()) {
 func TestDemo(t *testing.T) {
 	const replicas = 4
 	c := config(replicas, "replica")
-	end, finish := cue()
-	c.script = &script{end: end}
-	out := &watched{seen: func(text string) {
-		if everybody(text, replicas) {
+	end, finish := newTrigger()
+	c.schedule = &schedule{end: end}
+	out := &watchedWriter{onWrite: func(text string) {
+		if allAcquired(text, replicas) {
 			finish()
 		}
 	}}
@@ -170,18 +172,18 @@ func TestDemoWithOneServerOfThreeStopped(t *testing.T) {
 	const replicas = 3
 	c := config(replicas, "replica")
 	c.Nodes = 3
-	end, finish := cue()
-	down, stop := cue()
-	up, start := cue()
-	c.script = &script{down: down, up: up, end: end}
-	out := &watched{seen: func(text string) {
-		if everybody(text, replicas) {
+	end, finish := newTrigger()
+	down, stop := newTrigger()
+	up, start := newTrigger()
+	c.schedule = &schedule{down: down, up: up, end: end}
+	out := &watchedWriter{onWrite: func(text string) {
+		if allAcquired(text, replicas) {
 			stop()
 		}
-		if everybody(after(text, "stopped: 2 of 3 are left\n"), replicas) {
+		if allAcquired(textAfter(text, "stopped: 2 of 3 servers still run\n"), replicas) {
 			start()
 		}
-		if everybody(after(text, "started again, with its data\n"), replicas) {
+		if allAcquired(textAfter(text, "started again, with its data\n"), replicas) {
 			finish()
 		}
 	}}
@@ -194,19 +196,19 @@ func TestDemoWithOneServerOfThreeStopped(t *testing.T) {
 	}
 }
 
-func TestDemoSeesThatThereIsNoLock(t *testing.T) {
+func TestDemoDetectsOverlaps(t *testing.T) {
 	c := config(3, "replica without a lock")
-	end, finish := cue()
-	c.script = &script{end: end}
-	out := &watched{seen: func(text string) {
+	end, finish := newTrigger()
+	c.schedule = &schedule{end: end}
+	out := &watchedWriter{onWrite: func(text string) {
 		if strings.Contains(text, "OVERLAP: ") {
 			finish()
 		}
 	}}
 	c.Out = out
 	err := Run(t.Context(), c)
-	if err == nil || !strings.Contains(err.Error(), "held by two replicas at once") {
-		t.Errorf("got %v, want that two were inside", err)
+	if err == nil || !strings.Contains(err.Error(), "two replicas held the lock at the same time") {
+		t.Errorf("got %v, want an error about two holders", err)
 	}
 	if text := out.String(); strings.Contains(text, "overlaps: 0") || !strings.Contains(text, "overlaps: ") {
 		t.Errorf("got\n%s\nwant overlaps", text)
@@ -218,7 +220,7 @@ func TestDemoInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	interrupted := errors.New("interrupted")
 	const replicas = 3
-	c := config(replicas, "replica").on(server.Addr())
+	c := config(replicas, "replica").withServers(server.Addr())
 	var started []*exec.Cmd
 	command := c.Replica
 	c.Replica = func(number int, addrs []string, lock string) (*exec.Cmd, error) {
@@ -226,8 +228,8 @@ func TestDemoInterrupted(t *testing.T) {
 		started = append(started, cmd)
 		return cmd, err
 	}
-	out := &watched{seen: func(text string) {
-		if everybody(text, replicas) {
+	out := &watchedWriter{onWrite: func(text string) {
+		if allAcquired(text, replicas) {
 			cancel(interrupted)
 		}
 	}}
@@ -240,7 +242,7 @@ func TestDemoInterrupted(t *testing.T) {
 	}
 	for i, cmd := range started {
 		if cmd.ProcessState == nil || !cmd.ProcessState.Success() {
-			t.Errorf("got %v of replica %d, want that it ended well", cmd.ProcessState, i+1)
+			t.Errorf("got %v for replica %d, want success", cmd.ProcessState, i+1)
 		}
 	}
 	wantNoKeys(t, server.Keys())
@@ -248,16 +250,16 @@ func TestDemoInterrupted(t *testing.T) {
 
 func TestDemoEndsEmbeddedServers(t *testing.T) {
 	c := config(1, "replica")
-	end, finish := cue()
-	c.script = &script{end: end}
+	end, finish := newTrigger()
+	c.schedule = &schedule{end: end}
 	var addr string
 	command := c.Replica
 	c.Replica = func(number int, addrs []string, lock string) (*exec.Cmd, error) {
 		addr = addrs[0]
 		return command(number, addrs, lock)
 	}
-	c.Out = &watched{seen: func(text string) {
-		if everybody(text, 1) {
+	c.Out = &watchedWriter{onWrite: func(text string) {
+		if allAcquired(text, 1) {
 			finish()
 		}
 	}}
@@ -266,29 +268,29 @@ func TestDemoEndsEmbeddedServers(t *testing.T) {
 	}
 	if conn, err := net.Dial("tcp", addr); err == nil {
 		conn.Close()
-		t.Errorf("the server on %s is still there", addr)
+		t.Errorf("the server on %s still accepts connections", addr)
 	}
 }
 
 func TestDemoReportsReplicasThatFail(t *testing.T) {
 	for role, want := range map[string]string{
-		"replica that dies":    "it died (exit status 3)",
-		"replica that garbles": "what it says cannot be read",
-		"replica that ends":    "it ended without a word",
+		"replica that dies":          "the process has failed: exit status 3",
+		"replica that sends garbage": "the process has sent an invalid message",
+		"replica that ends":          "the process has exited too early",
 	} {
 		t.Run(role, func(t *testing.T) {
 			c := config(1, role)
 			out, stderr := new(strings.Builder), new(strings.Builder)
 			c.Out, c.Err = out, stderr
-			err := Run(t.Context(), c) // it ends by itself: nobody is left
+			err := Run(t.Context(), c) // returns when all replicas have ended
 			if err == nil || !strings.Contains(err.Error(), "replica 1: "+want) {
-				t.Errorf("got %v, want that %s", err, want)
+				t.Errorf("got %v, want an error that contains: %s", err, want)
 			}
 			if !strings.Contains(out.String(), "replica 1: "+want) {
-				t.Errorf("got\n%s\nwant that %s", out, want)
+				t.Errorf("got\n%s\nwant text that contains: %s", out, want)
 			}
 			if got := stderr.String(); role == "replica that dies" && got != "replica 1: no end of line\n" {
-				t.Errorf("got %q on stderr", got)
+				t.Errorf("got %q on stderr, want the line of the replica", got)
 			}
 		})
 	}
@@ -309,30 +311,28 @@ func TestDemoWithReplicasThatCannotStart(t *testing.T) {
 	c.Out = io.Discard
 	err := Run(t.Context(), c)
 	if err == nil || !strings.HasPrefix(err.Error(), "cannot start replica 2: ") {
-		t.Errorf("got %v, want that replica 2 cannot start", err)
+		t.Errorf("got %v, want an error about replica 2", err)
 	}
 	if first.ProcessState == nil {
-		t.Error("replica 1 was left behind")
+		t.Error("replica 1 still runs")
 	}
 }
 
-func TestDemoWithServerThatIsNotThere(t *testing.T) {
-	server := miniredis.RunT(t)
-	addr := server.Addr()
-	server.Close()
-	c := config(1, "replica").on(addr)
+func TestDemoWithUnreachableServer(t *testing.T) {
+	addr := pooltest.UnusedAddr(t)
+	c := config(1, "replica").withServers(addr)
 	c.Out = io.Discard
 	err := Run(t.Context(), c)
-	if err == nil || !strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "--redis wants host:port") {
-		t.Errorf("got %v, want which server it is and what --redis wants", err)
+	if err == nil || !strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "correct --redis") {
+		t.Errorf("got %v, want the address of the server and a hint about --redis", err)
 	}
 }
 
-// A parent that is killed can do nothing for its replicas any more. They hold
-// the writing end of a pipe: it ends when the last of them has.
+// If the parent process is killed, the replicas release the lock and end. The replicas hold the write end of a pipe, so
+// the test reads from the pipe until the last replica has ended.
 func TestReplicasEndWithParent(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("no pipe can be handed down")
+		t.Skip("processes cannot inherit a pipe on Windows")
 	}
 	server := miniredis.RunT(t)
 	alive, held, err := os.Pipe()
@@ -340,7 +340,7 @@ func TestReplicasEndWithParent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer alive.Close()
-	parent := asRole("parent", server.Addr())
+	parent := commandWithRole("parent", server.Addr())
 	parent.ExtraFiles = []*os.File{held}
 	stdout, err := parent.StdoutPipe()
 	if err != nil {
@@ -350,27 +350,27 @@ func TestReplicasEndWithParent(t *testing.T) {
 		t.Fatal(err)
 	}
 	held.Close()
-	out := &watched{seen: func(text string) {
-		if everybody(text, 2) {
+	out := &watchedWriter{onWrite: func(text string) {
+		if allAcquired(text, 2) {
 			parent.Process.Kill()
 		}
 	}}
 	io.Copy(out, stdout)
 	parent.Wait()
 	if text, err := io.ReadAll(alive); err != nil || len(text) > 0 {
-		t.Errorf("got %q, %v, want silence", text, err)
+		t.Errorf("got %q, %v, want no output", text, err)
 	}
 	wantNoKeys(t, server.Keys())
 }
 
-// wantNoKeys checks that nothing of a lock is left among a server's keys. What tells of the
-// configuration of its clients expires.
+// wantNoKeys checks that none of the keys belongs to a lock. It ignores the keys that record the configurations of
+// clients, because they expire.
 func wantNoKeys(t *testing.T, keys []string) {
 	t.Helper()
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		return key == "{redlatch}:node" || key == "{redlatch}:configurations"
 	})
 	if len(keys) > 0 {
-		t.Errorf("got keys %q left behind, want none", keys)
+		t.Errorf("got keys %q, want none", keys)
 	}
 }

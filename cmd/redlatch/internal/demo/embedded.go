@@ -6,19 +6,17 @@ import (
 	"github.com/alicebob/miniredis/v2"
 )
 
-// embedded is a server inside this process that speaks Redis's protocol, on a
-// free port of 127.0.0.1.
+// An embedded server is a Redis-compatible server that runs in this process, on a free port of 127.0.0.1.
 type embedded struct {
 	server *miniredis.Miniredis
-	addr   string // the same for its whole life
+	addr   string // stays the same after a restart
 }
 
-// startEmbedded starts n servers.
 func startEmbedded(n int) ([]*embedded, error) {
 	var nodes []*embedded
 	for range n {
 		server := miniredis.NewMiniRedis()
-		server.ClockTTL(true) // without it keys would stay for ever
+		server.ClockTTL(true) // without this call, keys would never expire
 		if err := server.StartAddr("127.0.0.1:0"); err != nil {
 			closeAll(nodes)
 			return nil, fmt.Errorf("cannot start a server on 127.0.0.1: %w", err)
@@ -28,11 +26,10 @@ func startEmbedded(n int) ([]*embedded, error) {
 	return nodes, nil
 }
 
-// stop breaks all connections and refuses new ones. The data stays, and goes on
-// to expire.
+// stop closes all connections and refuses new ones. The server keeps its data, and keys continue to expire.
 func (e *embedded) stop() { e.server.Close() }
 
-// restart takes connections again, on the same port.
+// restart makes the server accept connections again, on the same port.
 func (e *embedded) restart() error { return e.server.StartAddr(e.addr) }
 
 func closeAll(nodes []*embedded) {

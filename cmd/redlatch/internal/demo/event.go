@@ -5,52 +5,48 @@ import (
 	"time"
 )
 
-// An event is what those who watch the demo are told.
+// An event is a step of the demo that a view can show.
 type event struct {
-	kind    kind
-	at      time.Duration // since the start
-	replica int           // from 1; 0 if it is about none
-	node    int           // from 1; 0 if it is about none
-	lasted  time.Duration // of entered: the wait; of left: the turn
-	text    string        // the rest, in words
+	kind     kind
+	at       time.Duration // since the start
+	replica  int           // the number of the replica, from 1; 0 if the event is not about a replica
+	node     int           // the number of the server, from 1; 0 if the event is not about a server
+	duration time.Duration // for acquired, how long the replica waited; for released, how long it held the lock
+	text     string        // details, such as the reason of a failure
 }
 
 type kind uint8
 
 const (
-	waiting    kind = iota + 1 // a replica asks for the lock
-	entered                    // it has it
-	left                       // it is done
-	lost                       // its lock came to its end while it was inside
-	overlapped                 // it entered while another was inside
-	ended                      // it takes no further turn
-	failed                     // something that must not be has happened to it
-	unsure                     // nobody has confirmed that it gave the lock back
-	said                       // it has written a line to its stderr
-	nodeDown                   // a server was stopped
-	nodeUp                     // it was started again
-	noted                      // something else
+	waiting     kind = iota + 1 // a replica waits for the lock
+	acquired                    // a replica has acquired the lock, and its turn begins
+	released                    // a turn has ended
+	lost                        // a lock has expired during a turn
+	overlapped                  // a turn has begun during the turn of another replica
+	ended                       // a replica will not acquire the lock again
+	failed                      // a replica has failed
+	unconfirmed                 // the servers have not confirmed the release of a lock
+	stderrLine                  // a replica has written a line to stderr
+	nodeDown                    // a server was stopped
+	nodeUp                      // the server was started again
+	notice                      // any other message
 )
 
-// String returns the event in words, without its time.
+// String describes the event in a sentence that does not contain the time.
 func (e event) String() string {
 	switch e.kind {
-	case entered:
-		return fmt.Sprintf("replica %d acquired (waited %s)", e.replica, milliseconds(e.lasted))
-	case left:
-		return fmt.Sprintf("replica %d released (held %s)", e.replica, milliseconds(e.lasted))
+	case acquired:
+		return fmt.Sprintf("replica %d acquired the lock (waited %s)", e.replica, elapsed(e.duration, 3))
+	case released:
+		return fmt.Sprintf("replica %d released the lock (held %s)", e.replica, elapsed(e.duration, 3))
 	case lost:
-		return fmt.Sprintf("replica %d lost the lock: its time was over before it was done", e.replica)
+		return fmt.Sprintf("replica %d lost the lock: it expired during the turn", e.replica)
 	case overlapped:
-		return fmt.Sprintf("OVERLAP: replica %d entered with %s inside", e.replica, e.text)
-	case unsure:
-		return fmt.Sprintf("replica %d does not know whether the lock was released: %s", e.replica, e.text)
-	case failed, said:
+		return fmt.Sprintf("OVERLAP: replica %d acquired the lock while %s held it", e.replica, e.text)
+	case unconfirmed:
+		return fmt.Sprintf("replica %d may not have released the lock: %s", e.replica, e.text)
+	case failed, stderrLine:
 		return fmt.Sprintf("replica %d: %s", e.replica, e.text)
 	}
 	return e.text
-}
-
-func milliseconds(d time.Duration) string {
-	return fmt.Sprintf("%d ms", d.Round(time.Millisecond).Milliseconds())
 }

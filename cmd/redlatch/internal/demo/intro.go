@@ -4,37 +4,39 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
-// intro returns what is said before anything happens.
-func (p *performance) intro() []line {
+// intro returns the lines that the demo shows first. They describe the replicas, the lock and the servers.
+func (r *runner) intro() []line {
 	intro := []line{
-		{{bold, "redlatch demo"}, {plain, fmt.Sprintf(": %s under one lock", takeTurns(p.Replicas))}},
-		{{dim, "lock     "}, {plain, p.lock}, {dim, fmt.Sprintf("  for %v", p.For)}},
+		{{bold, "redlatch demo"}, {plain, fmt.Sprintf(": %s one lock in turn", processes(r.Replicas))}},
+		{{dim, "lock     "}, {plain, r.lock}, {dim, "  for " + wording.Duration(r.For)}},
 	}
-	kind := "running already"
-	if p.embedded != nil {
-		kind = "Redis-compatible, embedded"
+	kind := "your own"
+	if r.embedded != nil {
+		kind = "compatible with Redis, started by the demo"
 	}
-	if len(p.names) == 1 {
-		return append(intro, line{{dim, "server   "}, {plain, p.names[0]}, {dim, "  " + kind}})
+	if len(r.names) == 1 {
+		return append(intro, line{{dim, "server   "}, {plain, r.names[0]}, {dim, "  " + kind}})
 	}
 	head := "servers  "
-	for addrs := range slices.Chunk(p.names, 3) {
+	for addrs := range slices.Chunk(r.names, 3) {
 		intro = append(intro, line{{dim, head}, {plain, strings.Join(addrs, " ")}})
 		head = "         "
 	}
-	rule := fmt.Sprintf("%s; the lock needs any %d of %d", kind, len(p.names)/2+1, len(p.names))
+	rule := fmt.Sprintf("%s; %d of %d must grant the lock", kind, len(r.names)/2+1, len(r.names))
 	intro = append(intro, line{{dim, head + rule}})
-	if p.losesNode() {
-		intro = append(intro, line{{dim, head + "server 1 stops half-way and comes back later"}})
+	if r.stopsNode() {
+		intro = append(intro, line{{dim, head + "server 1 stops during the demo, and starts again later"}})
 	}
 	return intro
 }
 
-func takeTurns(replicas int) string {
-	if replicas == 1 {
-		return "1 process takes turns"
+func processes(n int) string {
+	if n == 1 {
+		return "1 process uses"
 	}
-	return fmt.Sprintf("%d processes take turns", replicas)
+	return fmt.Sprintf("%d processes use", n)
 }

@@ -7,21 +7,22 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 )
 
-// settle is how long a replica waits at its end for pending releases.
-const settle = 150 * time.Millisecond
+// releaseTimeout is how long a replica waits for pending releases before it exits.
+const releaseTimeout = 150 * time.Millisecond
 
-// OnServers returns a Take that acquires the lock with the given name on the servers. Done waits briefly for pending releases.
-func OnServers(c *servers.Configuration, name string) (take Take, done func()) {
+// AcquireOn returns a function that acquires the lock with the given name on the servers. Call done after the last
+// release. It waits briefly for servers that have not confirmed a release yet.
+func AcquireOn(c *servers.Configuration, name string) (acquire Acquire, done func()) {
 	locker := c.Locker()
 	mutex := locker.NewMutex(name)
-	take = func(ctx context.Context) (time.Time, func() error, error) {
+	acquire = func(ctx context.Context) (time.Time, func() error, error) {
 		if err := mutex.Lock(ctx); err != nil {
-			return time.Time{}, nil, err
+			return time.Time{}, nil, c.Explain(err)
 		}
-		return mutex.Until(), func() error { return mutex.Unlock(context.Background()) }, nil
+		return mutex.Until(), func() error { return c.Explain(mutex.Unlock(context.Background())) }, nil
 	}
-	return take, func() {
-		ctx, cancel := context.WithTimeout(context.Background(), settle)
+	return acquire, func() {
+		ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 		defer cancel()
 		locker.Close(ctx)
 	}

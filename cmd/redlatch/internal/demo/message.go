@@ -1,16 +1,17 @@
 package demo
 
-// A replica and the process that started it talk in lines of JSON: messages come
-// from the replica's stdout, orders go to its stdin.
+// A message is a line of JSON that a replica sends to its parent process through stdout. An order is a line of JSON
+// that the parent process sends to a replica through stdin. For each turn of a replica, the two processes exchange
+// these lines:
 //
-//	replica    {"say":"wait"}                  it asks for the lock
-//	           {"say":"enter","left_ms":7917}  it has it, for so long at most
-//	parent     {"do":"go"}                     noted: it may begin
-//	replica    {"say":"leave"}                 it is done
-//	parent     {"do":"go"}                     noted: it may unlock
+//	replica    {"say":"wait"}                  the replica waits for the lock
+//	           {"say":"enter","left_ms":7917}  the replica has acquired the lock, which expires after 7917 ms
+//	parent     {"do":"go"}                     the turn may begin
+//	replica    {"say":"leave"}                 the turn has ended
+//	parent     {"do":"go"}                     the replica may release the lock
 //
-// An order to stop, or the end of stdin, ends the replica as soon as it has
-// given the lock back. An answer is still given to every enter, leave and lost.
+// When the replica receives an order to stop, or when stdin ends, it releases the lock and exits. Until the replica has
+// exited, the parent process continues to confirm the messages enter, leave and lost.
 type message struct {
 	Say    word   `json:"say"`
 	LeftMS int64  `json:"left_ms,omitempty"`
@@ -27,9 +28,9 @@ const (
 	sayWait   word = "wait"
 	sayEnter  word = "enter"
 	sayLeave  word = "leave"
-	sayLost   word = "lost"   // in place of leave: the lock's time was over before
-	sayUnsure word = "unsure" // nobody has confirmed that the lock was given back; error says why
-	sayDone   word = "done"   // it has ended; error says why the last Lock failed, if it did
+	sayLost   word = "lost"   // replaces leave if the lock has expired during the turn
+	sayUnsure word = "unsure" // the servers have not confirmed the release; error contains the reason
+	sayDone   word = "done"   // the replica exits; if its last attempt to lock failed, error contains the reason
 
 	doGo   word = "go"
 	doStop word = "stop"

@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 )
 
-// A style is how text looks: the parameters of the terminal's SGR sequence.
+// A style is the appearance of text on a terminal. It contains the parameters of an SGR escape sequence.
 type style string
 
 const (
@@ -20,13 +20,14 @@ const (
 	bad   style = "1;31"
 )
 
-// styleOf returns the colour of a replica: none is that of bad.
+// styleOf returns the style in which the demo draws the turns of a replica. It never returns red, which the demo uses
+// for errors.
 func styleOf(replica int) style {
 	colours := [...]style{"32", "33", "34", "35", "36"}
 	return colours[(replica-1)%len(colours)]
 }
 
-// A line is text in pieces, each in its style.
+// A line is a line of text that consists of pieces with different styles.
 type line []piece
 
 type piece struct {
@@ -34,16 +35,16 @@ type piece struct {
 	text  string
 }
 
-// paint is whether there are styles: if not, there are only the texts.
+// A paint converts lines to text. The value true adds styles to the text.
 type paint bool
 
-// paintFor returns whether what goes to out may have styles: it is a terminal,
-// and the user has not set NO_COLOR (see no-color.org).
+// paintFor returns true if out is a terminal and the environment variable NO_COLOR is not set (see no-color.org).
 func paintFor(out io.Writer) paint {
 	return paint(terminal.Of(out) != nil && os.Getenv("NO_COLOR") == "")
 }
 
-// text returns l as it is written, without control characters in its pieces, and cut to width columns if that is not 0.
+// text converts a line to text, and escapes control characters. If width is not 0, text cuts the line after width
+// columns.
 func (p paint) text(l line, width int) string {
 	var b strings.Builder
 	column := 0

@@ -7,50 +7,50 @@ import (
 	"time"
 )
 
-// A referee knows who is inside, from what the replicas say and from nothing
-// else: it does not ask the lock. A replica says that it enters when it has the
-// lock already, and that it leaves while it has it still, and goes on only when
-// that was noted. So two are never inside at once, unless two hold the lock.
+// A referee finds out whether two replicas hold the lock at the same time. It relies on messages of the replicas, and
+// not on the lock. A replica reports the beginning of its turn after it has acquired the lock, and the end of its turn
+// before it releases the lock. After each report, the replica waits for a confirmation. So two turns overlap only if
+// two replicas hold the lock at the same time.
 //
-// It is not safe for concurrent use. Times are since the start; what its methods
-// return is what there is to tell about it.
+// A referee is not safe for concurrent use. All times are measured from the start of the demo. Each method returns the
+// events that result from the call.
 type referee struct {
-	seats    []seat // one for each replica
-	overlaps int    // how often one entered while another was inside
+	replicas []replicaState // one for each replica
+	overlaps int            // how many turns began during the turn of another replica
 }
 
-// A seat is one replica as the referee sees it.
-type seat struct {
-	waiting bool
-	inside  bool
-	ended   bool
-	since   time.Duration   // of the wait or the turn that is under way
-	until   time.Duration   // when the lock of the turn that is under way is over
-	waits   []time.Duration // one for each turn, also for that under way
-	vain    time.Duration   // the wait that the end cut short
-	lost    int             // turns whose lock was over before they were
-	why     string          // why the last try to get in failed
-	trouble string          // what went wrong first, if anything did
+// A replicaState is the state of one replica.
+type replicaState struct {
+	waiting   bool
+	holding   bool
+	ended     bool
+	since     time.Duration   // when the current wait or turn began
+	until     time.Duration   // when the lock of the current turn expires
+	waits     []time.Duration // how long the replica waited before each of its turns, including the current turn
+	lastWait  time.Duration   // the duration of the last wait if the replica ended while it waited; otherwise 0
+	lost      int             // how often the lock expired during a turn
+	lockError string          // why the last attempt to acquire the lock failed
+	failure   string          // the first failure of the replica, or ""
 }
 
-func newReferee(replicas int) *referee { return &referee{seats: make([]seat, replicas)} }
+func newReferee(replicas int) *referee { return &referee{replicas: make([]replicaState, replicas)} }
 
-// wait notes that a replica asks for the lock.
+// wait records that a replica waits for the lock.
 func (r *referee) wait(replica int, now time.Duration) []event {
-	s := &r.seats[replica-1]
+	s := &r.replicas[replica-1]
 	s.waiting, s.since = true, now
 	return []event{{kind: waiting, at: now, replica: replica}}
 }
 
-// enter notes that a replica goes in, with a lock that lasts for valid at most.
+// enter records that a turn begins. The lock expires after the duration valid.
 func (r *referee) enter(replica int, now, valid time.Duration) []event {
 	events := r.expire(now)
-	s := &r.seats[replica-1]
-	others := r.insiders()
+	s := &r.replicas[replica-1]
+	others := r.holders()
 	waited := now - s.since
 	s.waits = append(s.waits, waited)
-	s.waiting, s.inside, s.since, s.until = false, true, now, now+valid
-	events = append(events, event{kind: entered, at: now, replica: replica, lasted: waited})
+	s.waiting, s.holding, s.since, s.until = false, true, now, now+valid
+	events = append(events, event{kind: acquired, at: now, replica: replica, duration: waited})
 	if len(others) > 0 {
 		r.overlaps++
 		events = append(events, event{kind: overlapped, at: now, replica: replica, text: strings.Join(others, " and ")})
@@ -58,61 +58,61 @@ func (r *referee) enter(replica int, now, valid time.Duration) []event {
 	return events
 }
 
-// leave notes that a replica is done, or that it had to be: its lock is lost.
+// leave records that a turn ends. If lockLost is true, the lock has expired during the turn.
 func (r *referee) leave(replica int, now time.Duration, lockLost bool) []event {
 	events := r.expire(now)
-	s := &r.seats[replica-1]
+	s := &r.replicas[replica-1]
 	switch {
-	case !s.inside: // its lock's end was noted before
+	case !s.holding: // expire has already recorded the end of this turn
 	case lockLost:
 		events = append(events, r.lose(replica, now))
 	default:
-		s.inside = false
-		events = append(events, event{kind: left, at: now, replica: replica, lasted: now - s.since})
+		s.holding = false
+		events = append(events, event{kind: released, at: now, replica: replica, duration: now - s.since})
 	}
 	return events
 }
 
-// end notes that a replica takes no further turn: of its own accord, or, if
-// trouble is not "", because of that. Without trouble the second time is none.
-func (r *referee) end(replica int, now time.Duration, trouble string) []event {
+// end records that a replica will not acquire the lock again. If the replica has failed, failure contains the reason. A
+// second call for the same replica records only the failure.
+func (r *referee) end(replica int, now time.Duration, failure string) []event {
 	events := r.expire(now)
-	s := &r.seats[replica-1]
-	if trouble != "" {
-		if s.inside {
-			trouble += ", with the lock, which the others get when it expires"
+	s := &r.replicas[replica-1]
+	if failure != "" {
+		if s.holding {
+			failure += "; other replicas can acquire the lock when it expires"
 		}
-		events = append(events, r.fail(replica, now, trouble))
+		events = append(events, r.fail(replica, now, failure))
 	}
 	if s.ended {
 		return events
 	}
 	if s.waiting {
-		s.vain = now - s.since
+		s.lastWait = now - s.since
 	}
-	s.waiting, s.inside, s.ended = false, false, true
+	s.waiting, s.holding, s.ended = false, false, true
 	return append(events, event{kind: ended, at: now, replica: replica})
 }
 
-// over reports whether all replicas have ended.
-func (r *referee) over() bool {
-	return !slices.ContainsFunc(r.seats, func(s seat) bool { return !s.ended })
+// allEnded reports whether all replicas have ended.
+func (r *referee) allEnded() bool {
+	return !slices.ContainsFunc(r.replicas, func(s replicaState) bool { return !s.ended })
 }
 
-// fail notes that a replica met with trouble.
-func (r *referee) fail(replica int, now time.Duration, trouble string) event {
-	if s := &r.seats[replica-1]; s.trouble == "" {
-		s.trouble = trouble
+// fail records a failure of a replica.
+func (r *referee) fail(replica int, now time.Duration, failure string) event {
+	if s := &r.replicas[replica-1]; s.failure == "" {
+		s.failure = failure
 	}
-	return event{kind: failed, at: now, replica: replica, text: trouble}
+	return event{kind: failed, at: now, replica: replica, text: failure}
 }
 
-// expire notes the end of those inside whose lock is over: it may be another's
-// by now, and that would be no overlap.
+// expire ends the turns of replicas whose lock has expired. After that, another replica can acquire the lock without an
+// overlap.
 func (r *referee) expire(now time.Duration) []event {
 	var events []event
-	for i, s := range r.seats {
-		if s.inside && now >= s.until {
+	for i, s := range r.replicas {
+		if s.holding && now >= s.until {
 			events = append(events, r.lose(i+1, s.until))
 		}
 	}
@@ -120,18 +120,18 @@ func (r *referee) expire(now time.Duration) []event {
 }
 
 func (r *referee) lose(replica int, at time.Duration) event {
-	s := &r.seats[replica-1]
-	s.inside = false
+	s := &r.replicas[replica-1]
+	s.holding = false
 	s.lost++
 	return event{kind: lost, at: at, replica: replica}
 }
 
-func (r *referee) insiders() []string {
-	var inside []string
-	for i, s := range r.seats {
-		if s.inside {
-			inside = append(inside, fmt.Sprintf("replica %d", i+1))
+func (r *referee) holders() []string {
+	var holders []string
+	for i, s := range r.replicas {
+		if s.holding {
+			holders = append(holders, fmt.Sprintf("replica %d", i+1))
 		}
 	}
-	return inside
+	return holders
 }

@@ -9,32 +9,31 @@ import (
 	"time"
 )
 
-// What a replica does with its time.
+// A turn lasts from minWork to maxWork. The pause after a turn lasts from minPause to maxPause.
 const (
 	minWork, maxWork   = 10 * time.Millisecond, 60 * time.Millisecond
 	minPause, maxPause = 10 * time.Millisecond, 30 * time.Millisecond
 )
 
-// A Take takes the lock that the replicas share: it blocks until it has it, or
-// ctx has ended. It returns until when the lock is held at most, and what gives
-// it back.
-type Take func(ctx context.Context) (until time.Time, release func() error, err error)
+// An Acquire function acquires the lock that the replicas share. It waits until it has acquired the lock, or until ctx
+// is done. It returns the time at which the lock expires, and a function that releases the lock.
+type Acquire func(ctx context.Context) (until time.Time, release func() error, err error)
 
-// Replica takes turns under a lock until in says so or ends. Before a turn and
-// after it it tells, on out, and waits for in to confirm it. When it returns the
-// lock has been given back, also if in, or out, is broken.
+// Replica acquires and releases the lock again and again. It stops when it reads an order to stop, or when the reader
+// in ends. At the beginning and at the end of each turn, it writes a message to out and waits for a confirmation. When
+// Replica returns, it has released the lock, even if reading or writing has failed.
 //
-// The error is that of a Take that failed for another reason than the end, or
-// of writing to out. A goroutine goes on to read in, until that ends.
-func Replica(in io.Reader, out io.Writer, take Take) error {
+// Replica returns an error if it cannot write to out, or if acquire fails before the order to stop. A goroutine
+// continues to read until the reader in ends.
+func Replica(in io.Reader, out io.Writer, acquire Acquire) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	r := &replica{
-		out:  json.NewEncoder(out),
-		acks: make(chan struct{}, 1), // one at most: nothing is asked before the last answer
-		take: take,
+		out:     json.NewEncoder(out),
+		acks:    make(chan struct{}, 1), // room for one is enough, because the replica waits for each confirmation
+		acquire: acquire,
 	}
-	go r.listen(in, stop)
+	go r.readOrders(in, stop)
 	for r.err == nil && ctx.Err() == nil {
 		r.turn(ctx)
 		sleep(ctx, between(minPause, maxPause))
@@ -46,40 +45,40 @@ func Replica(in io.Reader, out io.Writer, take Take) error {
 	if r.err != nil {
 		done.Error = reason(r.err)
 	}
-	r.err = nil // the end of ctx is no failure
-	r.say(done)
+	r.err = nil // the order to stop is not a failure
+	r.send(done)
 	return r.err
 }
 
 type replica struct {
-	out  *json.Encoder
-	acks chan struct{} // closed when in ends
-	take Take
-	err  error // what went wrong first
+	out     *json.Encoder
+	acks    chan struct{} // closed at the end of the input
+	acquire Acquire
+	err     error // the first error
 }
 
-// turn takes the lock, is inside for a while, and gives it back.
+// turn acquires the lock, holds it for a while, and releases it.
 func (r *replica) turn(ctx context.Context) {
-	r.say(message{Say: sayWait})
-	until, release, err := r.take(ctx)
+	r.send(message{Say: sayWait})
+	until, release, err := r.acquire(ctx)
 	if err != nil {
 		r.err = err
 		return
 	}
-	r.sayAndAwait(message{Say: sayEnter, LeftMS: max(0, time.Until(until).Milliseconds())})
+	r.sendAndWait(message{Say: sayEnter, LeftMS: max(0, time.Until(until).Milliseconds())})
 	sleep(ctx, between(minWork, maxWork))
 	leave := message{Say: sayLeave}
 	if passed(until) {
 		leave.Say = sayLost
 	}
-	r.sayAndAwait(leave)
+	r.sendAndWait(leave)
 	if err := release(); err != nil && leave.Say != sayLost {
-		r.say(message{Say: sayUnsure, Error: reason(err)})
+		r.send(message{Say: sayUnsure, Error: reason(err)})
 	}
 }
 
-// listen does as in says, and stops when in ends.
-func (r *replica) listen(in io.Reader, stop func()) {
+// readOrders reads and executes orders. When the reader in ends, readOrders calls stop.
+func (r *replica) readOrders(in io.Reader, stop func()) {
 	defer close(r.acks)
 	defer stop()
 	orders := json.NewDecoder(in)
@@ -97,8 +96,8 @@ func (r *replica) listen(in io.Reader, stop func()) {
 	}
 }
 
-// say says m, and reports whether it could.
-func (r *replica) say(m message) bool {
+// send writes a message, and reports whether the write has succeeded.
+func (r *replica) send(m message) bool {
 	err := r.out.Encode(m)
 	if err != nil && r.err == nil {
 		r.err = err
@@ -106,18 +105,19 @@ func (r *replica) say(m message) bool {
 	return err == nil
 }
 
-// sayAndAwait says m and waits until that was noted, or nobody is left to note it.
-func (r *replica) sayAndAwait(m message) {
-	if r.say(m) {
+// sendAndWait writes a message, and waits until the parent process confirms the message. At the end of the input, it no
+// longer waits.
+func (r *replica) sendAndWait(m message) {
+	if r.send(m) {
 		<-r.acks
 	}
 }
 
-// reason returns err's text for where it is plain whose error it is.
+// reason returns the text of err without the prefix "redlatch: ".
 func reason(err error) string { return strings.TrimPrefix(err.Error(), "redlatch: ") }
 
-// passed reports whether t has passed, by the monotonic or by the wall clock:
-// the former stands still while a machine is suspended.
+// passed reports whether the time t has passed on the monotonic clock or on the wall clock. It checks both clocks,
+// because the monotonic clock stops while the machine is suspended.
 func passed(t time.Time) bool {
 	now := time.Now()
 	return !now.Before(t) || !now.Round(0).Before(t.Round(0))
@@ -127,7 +127,7 @@ func between(least, most time.Duration) time.Duration {
 	return least + rand.N(most-least)
 }
 
-// sleep returns after d, or when ctx has ended.
+// sleep returns after the duration d, or when ctx is done.
 func sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -10,21 +10,20 @@ import (
 	"golang.org/x/term"
 )
 
-// Sequences that terminals understand.
+// The escape sequences that a screen uses.
 const (
-	hideCursor = "\x1b[?25l" // close undoes it
+	hideCursor = "\x1b[?25l" // close shows the cursor again
 	showCursor = "\x1b[?25h"
 	clearAll   = "\x1b[H\x1b[2J"
 	clearBelow = "\x1b[J"
-	clearLine  = "\x1b[K" // from the cursor to its end
+	clearLine  = "\x1b[K" // from the cursor to the end of the line
 )
 
 const minCells = 10
 
-// screen is the view that draws on a terminal, as one writes music: a band of
-// rows fills from left to right, and when it is full it stays, and the next one
-// is begun below. Only the last one is redrawn. A terminal that was resized is
-// cleared, and as many bands as fit are drawn anew.
+// A screen is the view that draws on a terminal. It draws the turns in bands, like the lines of sheet music. A band has
+// a row for each replica, and fills from left to right. When it is full, the next band begins below it. Only the last
+// band is redrawn. When the user resizes the terminal, the screen is cleared and redrawn, with as many bands as fit.
 type screen struct {
 	out, errOut   io.Writer
 	size          func() (width, height int)
@@ -32,11 +31,11 @@ type screen struct {
 	intro         []line
 	timeline      *timeline
 	width, height int
-	last          int // the number of the band that is not full yet
-	drawn         int // how many lines of it are on the screen, above the cursor
+	current       int // the number of the band that is not full yet
+	drawn         int // how many lines the next update replaces
 }
 
-// sizeOf returns what tells the size of f; of one that will not tell, a usual one.
+// sizeOf returns a function that returns the size of the terminal f, or 80 by 24 if the size is unknown.
 func sizeOf(f *os.File) func() (width, height int) {
 	return func() (int, int) {
 		if w, h, err := term.GetSize(int(f.Fd())); err == nil && w > 0 && h > 0 {
@@ -47,7 +46,7 @@ func sizeOf(f *os.File) func() (width, height int) {
 }
 
 func newScreen(out, errOut io.Writer, size func() (int, int), p paint, intro []line, t *timeline) *screen {
-	legend := line{{dim, "         "}, {bold, "█"}, {dim, " has the lock   · waits for it   "}, {bad, "╳"}, {dim, " two at once"}}
+	legend := line{{dim, "         "}, {bold, "█"}, {dim, " holds the lock   · waits for it   "}, {bad, "╳"}, {dim, " overlap"}}
 	s := &screen{out: out, errOut: errOut, size: size, paint: p, timeline: t,
 		intro: append(intro, legend, nil)}
 	s.width, s.height = size()
@@ -59,13 +58,12 @@ func newScreen(out, errOut io.Writer, size func() (int, int), p paint, intro []l
 func (s *screen) update(events []event, now time.Duration) {
 	for _, e := range events {
 		s.timeline.add(e)
-		s.tell(e)
+		s.printEvent(e)
 	}
 	fmt.Fprint(s.out, s.frame(now))
 }
 
-// close implements view. The last band stays as it is, without the line of
-// numbers below.
+// close implements view. It removes the line of numbers below the last band.
 func (s *screen) close() {
 	below := ""
 	if s.drawn > 0 {
@@ -74,32 +72,32 @@ func (s *screen) close() {
 	fmt.Fprint(s.out, below+showCursor)
 }
 
-// tell writes out, above the band that is being drawn, what a drawing cannot say.
-func (s *screen) tell(e event) {
+// printEvent prints events that the drawing does not show, such as failures. The text appears above the last band.
+func (s *screen) printEvent(e event) {
 	out, paint, style := s.out, s.paint, bad
 	switch e.kind {
 	case overlapped, lost, failed:
-	case unsure, noted:
+	case unconfirmed, notice:
 		style = plain
-	case said:
+	case stderrLine:
 		out, paint, style = s.errOut, false, plain
 	default:
 		return
 	}
-	fmt.Fprint(s.out, s.up()+clearBelow)
-	fmt.Fprintln(out, paint.text(line{{dim, seconds(e.at) + "  "}, {style, e.String()}}, 0))
+	fmt.Fprint(s.out, s.cursorUp()+clearBelow)
+	fmt.Fprintln(out, paint.text(line{{dim, timestamp(e.at) + "  "}, {style, e.String()}}, 0))
 }
 
-// frame returns what brings the screen up to date.
+// frame returns the text that updates the screen.
 func (s *screen) frame(now time.Duration) string {
 	var b strings.Builder
 	if w, h := s.size(); w != s.width || h != s.height {
 		s.width, s.height, s.drawn = w, h, 0
-		s.last = max(0, s.at(now)-s.fitting()+1)
+		s.current = max(0, s.bandAt(now)-s.visibleBands()+1)
 		b.WriteString(clearAll + s.lines(s.intro))
 	}
-	b.WriteString(s.up())
-	for ; s.last < s.at(now); s.last++ {
+	b.WriteString(s.cursorUp())
+	for ; s.current < s.bandAt(now); s.current++ {
 		b.WriteString(s.lines(s.band(now)))
 	}
 	current := append(s.band(now), s.numbers(now))
@@ -108,18 +106,18 @@ func (s *screen) frame(now time.Duration) string {
 	return b.String()
 }
 
-// up returns what moves the cursor to where the band that is redrawn begins.
-func (s *screen) up() string {
+// cursorUp returns the sequence that moves the cursor to the beginning of the last band.
+func (s *screen) cursorUp() string {
 	if s.drawn == 0 {
 		return ""
 	}
 	n := s.drawn
 	s.drawn = 0
-	return fmt.Sprintf("\r\x1b[%dA", n) // \r: what is typed, such as ^C, is echoed
+	return fmt.Sprintf("\r\x1b[%dA", n) // \r, because typed characters such as ^C move the cursor
 }
 
-// lines returns lines as they are written over what the screen shows. None is as
-// wide as the screen, where terminals disagree about what comes next.
+// lines returns the text that replaces lines of the screen with the given lines. No line uses the last column, because
+// terminals treat text in that column differently.
 func (s *screen) lines(lines []line) string {
 	var b strings.Builder
 	for _, l := range lines {
@@ -128,36 +126,36 @@ func (s *screen) lines(lines []line) string {
 	return b.String()
 }
 
-// band returns the last band, with as many of its rows as the screen has room for.
+// band returns the last band. If the band is too high for the screen, some of its rows are missing.
 func (s *screen) band(now time.Duration) []line {
-	band := s.timeline.band(time.Duration(s.last)*s.perBand(), s.cells(), now)
-	room := max(2, s.height-2) // there are the numbers below it, and the cursor
+	band := s.timeline.band(time.Duration(s.current)*s.perBand(), s.cells(), now)
+	room := max(2, s.height-2) // two lines remain free, for the numbers and for the cursor
 	if len(band) <= room {
 		return band
 	}
 	axis, shown := band[len(band)-1], room-2
-	more := line{{dim, fmt.Sprintf("(%d more rows in a higher window)", len(band)-1-shown)}}
+	more := line{{dim, fmt.Sprintf("(%d more rows: enlarge the window)", len(band)-1-shown)}}
 	return append(band[:shown:shown], more, axis)
 }
 
-// numbers returns the line below the last band.
+// numbers returns the line below the last band, which shows how many turns and overlaps there were.
 func (s *screen) numbers(now time.Duration) line {
 	t := s.timeline
-	clashes := piece{good, plural(t.clash, "overlap")}
-	if t.clash > 0 {
-		clashes.style = bad
+	overlaps := piece{good, plural(t.overlapCount, "overlap")}
+	if t.overlapCount > 0 {
+		overlaps.style = bad
 	}
-	return line{label(fmt.Sprintf("%.1fs", now.Seconds())), {bold, plural(t.turns, "turn")}, {dim, "   "}, clashes}
+	return line{label(elapsed(now, 1)), {bold, plural(t.turns, "turn")}, {dim, "   "}, overlaps}
 }
 
 func (s *screen) cells() int { return max(minCells, s.width-1-labelWidth) }
 
 func (s *screen) perBand() time.Duration { return time.Duration(s.cells()) * perCell }
 
-// at returns the number of the band that the given time is in.
-func (s *screen) at(t time.Duration) int { return int(t / s.perBand()) }
+// bandAt returns the number of the band that contains the given time.
+func (s *screen) bandAt(t time.Duration) int { return int(t / s.perBand()) }
 
-// fitting returns how many bands the screen has room for below the intro.
-func (s *screen) fitting() int {
+// visibleBands returns how many bands fit on the screen below the intro.
+func (s *screen) visibleBands() int {
 	return max(1, (s.height-len(s.intro)-2)/s.timeline.height())
 }

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// terminalModel is as much of a terminal as the screen makes use of. Text that
-// is too wide, and sequences that it does not know, are errors.
+// A terminalModel simulates a terminal. It supports only the escape sequences that the type screen uses, and reports an
+// error for all others. It also reports an error for lines that are too wide.
 type terminalModel struct {
 	t             *testing.T
 	width, height int
-	lines         [][]rune // all there ever were; the last height of them are on the screen
-	row, column   int      // row counts from the first of all lines
+	lines         [][]rune // all lines; the terminal shows the last ones
+	row, column   int      // the position of the cursor; row is an index of lines
 	cursor        bool
 }
 
@@ -51,7 +51,7 @@ func (m *terminalModel) Write(p []byte) (int, error) {
 
 func (m *terminalModel) put(r rune) {
 	if m.column >= m.width-1 {
-		m.t.Errorf("column %d of %d is written to", m.column, m.width)
+		m.t.Errorf("got text in column %d of %d, want a narrower line", m.column, m.width)
 	}
 	line := m.lines[m.row]
 	for len(line) <= m.column {
@@ -91,7 +91,7 @@ func (m *terminalModel) control(arg, command string) {
 	}
 }
 
-// text returns all lines, without the empty ones at the end.
+// text returns all lines, without empty lines at the end.
 func (m *terminalModel) text() string {
 	var b strings.Builder
 	for _, line := range m.lines {
@@ -102,7 +102,8 @@ func (m *terminalModel) text() string {
 
 func (m *terminalModel) size() (width, height int) { return m.width, m.height }
 
-// play shows threeTurns, by a frame each 7 ms up to the given time.
+// play simulates the time between from and to, and updates the screen every 7 ms. If from is 0, the screen also
+// receives the events of threeTurns.
 func play(s *screen, from, to time.Duration) {
 	rest := threeTurns
 	for now := from; now <= to; now += 7 * ms {
@@ -125,7 +126,7 @@ func TestScreenDrawsBandAfterBand(t *testing.T) {
 	s := newScreen(m, io.Discard, m.size, false, intro, newTimeline(3, 1))
 	play(s, 0, 250*ms)
 	want := `intro
-         █ has the lo
+         █ holds the
 
 replica 1  ·██▌··▐
 replica 2  ···▐██
@@ -143,18 +144,18 @@ replica 3  ··
 	s.close()
 	want = strings.TrimRight(strings.TrimSuffix(want, "0.2s       3 turns\n"), "\n") + "\n"
 	if got := m.text(); got != want || !m.cursor {
-		t.Errorf("closed, got cursor %v and\n%s\nwant true and\n%s", m.cursor, got, want)
+		t.Errorf("after close, got cursor %v and\n%s\nwant true and\n%s", m.cursor, got, want)
 	}
 }
 
-func TestScreenDrawsAnewWhenResized(t *testing.T) {
+func TestScreenRedrawsAfterResize(t *testing.T) {
 	m := newTerminalModel(t, labelWidth+1+10, 24)
 	s := newScreen(m, io.Discard, m.size, false, intro, newTimeline(3, 1))
 	play(s, 0, 250*ms)
 	m.width = labelWidth + 1 + 12
 	s.update(nil, 250*ms)
 	want := `intro
-         █ has the lock
+         █ holds the lo
 
 replica 1  ·██▌··▐
 replica 2  ···▐██
@@ -181,26 +182,26 @@ func TestScreenWithoutRoomShowsFewerRows(t *testing.T) {
 replica 2
 replica 3
 replica 4
-(22 more rows in a higher window)
+(22 more rows: enlarge the window)
 
 3.0s       0 turns   0 overlaps
 `
 	if got := m.text(); !strings.HasSuffix(got, want) {
-		t.Errorf("got\n%s\nwant at its end\n%s", got, want)
+		t.Errorf("got\n%s\nwant text that ends with\n%s", got, want)
 	}
 }
 
-func TestScreenWritesTroubleAboveTheBand(t *testing.T) {
+func TestScreenPrintsFailuresAboveTheBand(t *testing.T) {
 	m, stderr := newTerminalModel(t, 80, 24), new(strings.Builder)
 	s := newScreen(m, stderr, m.size, false, nil, newTimeline(2, 1))
-	s.update([]event{{kind: entered, at: 1 * ms, replica: 1}}, 20*ms)
+	s.update([]event{{kind: acquired, at: 1 * ms, replica: 1}}, 20*ms)
 	s.update([]event{
-		{kind: said, at: 30 * ms, replica: 2, text: "panic: oh"},
-		{kind: failed, at: 31 * ms, replica: 2, text: "it \x1b[2Jdied"},
+		{kind: stderrLine, at: 30 * ms, replica: 2, text: "panic: oh"},
+		{kind: failed, at: 31 * ms, replica: 2, text: "\x1b[2Jfailed"},
 	}, 40*ms)
-	want := `         █ has the lock   · waits for it   ╳ two at once
+	want := `         █ holds the lock   · waits for it   ╳ overlap
 
-  0.031s  replica 2: it \u001b[2Jdied
+  0.031s  replica 2: \u001b[2Jfailed
 replica 1  ██
 replica 2
            ╵0s

@@ -6,10 +6,9 @@ import (
 	"syscall"
 )
 
-// LeaveSignalsToParent makes the process of a replica deaf to the signals that a
-// terminal sends to all processes at once: it is its parent that tells it to
-// end. A pipe that breaks because the parent is gone must not end it either, for
-// it may have a lock to give back.
+// LeaveSignalsToParent makes a replica ignore signals such as SIGINT. The terminal also sends these signals to the
+// parent process, which then orders the replicas to end. The replica also ignores SIGPIPE, so that it can still release
+// the lock after the parent process has died.
 func LeaveSignalsToParent() {
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 }

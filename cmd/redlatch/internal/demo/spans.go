@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// spans are lengths of time, in their order, each without its end. The last may
-// still be open.
+// spans are periods of time, in order. A span does not include the time at which it ends. The last span may still be
+// open.
 type spans []span
 
 type span struct{ from, to time.Duration }
@@ -17,7 +17,7 @@ const forever = time.Duration(math.MaxInt64)
 
 func (s *spans) open(at time.Duration) { *s = append(*s, span{at, forever}) }
 
-// close ends the open span, if there is one, and reports whether there was.
+// close ends the open span. It returns false if no span was open.
 func (s spans) close(at time.Duration) bool {
 	if len(s) == 0 || s[len(s)-1].to != forever {
 		return false
@@ -26,13 +26,13 @@ func (s spans) close(at time.Duration) bool {
 	return true
 }
 
-// at reports whether one of the spans includes the given time.
-func (s spans) at(t time.Duration) bool { return s.touch(t, t+1) }
+// contains reports whether one of the spans includes the given time.
+func (s spans) contains(t time.Duration) bool { return s.intersects(t, t+1) }
 
-// touch reports whether one of the spans includes a time from the first of the
-// two given to before the second.
-func (s spans) touch(from, to time.Duration) bool {
-	// The last one that began before to: those before it ended sooner.
+// intersects reports whether one of the spans includes a time t with from <= t < to.
+func (s spans) intersects(from, to time.Duration) bool {
+	// It is enough to check the last span that began before the end of the range, because all earlier spans have ended
+	// sooner.
 	n, _ := slices.BinarySearchFunc(s, to, func(s span, to time.Duration) int { return cmp.Compare(s.from, to) })
 	return from < to && n > 0 && s[n-1].to > from
 }

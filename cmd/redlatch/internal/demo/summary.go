@@ -8,71 +8,73 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
-// A summary is what there is to say when all is over.
+// A summary contains the results of a demo.
 type summary struct {
-	seats    []seat
+	replicas []replicaState
 	overlaps int
-	lasted   time.Duration
+	duration time.Duration
 }
 
-// verdict returns what must not have happened, or nil. That nobody had a turn is
-// no wonder if the demo was cut short.
-func (s summary) verdict(cut bool) error {
+// err returns an error if turns overlapped, a replica failed, or no replica acquired the lock. If the user has
+// interrupted the demo, it is not an error that no replica acquired the lock.
+func (s summary) err(interrupted bool) error {
 	var errs []error
 	if s.overlaps > 0 {
-		errs = append(errs, fmt.Errorf("the lock was held by two replicas at once, %s", times(s.overlaps)))
+		errs = append(errs, fmt.Errorf("two replicas held the lock at the same time, %s", times(s.overlaps)))
 	}
-	for i, seat := range s.seats {
-		if seat.trouble != "" {
-			errs = append(errs, fmt.Errorf("replica %d: %s", i+1, seat.trouble))
+	for i, replica := range s.replicas {
+		if replica.failure != "" {
+			errs = append(errs, fmt.Errorf("replica %d: %s", i+1, replica.failure))
 		}
 	}
-	if len(s.waits()) == 0 && !cut {
-		errs = append(errs, s.nobody())
+	if len(s.waits()) == 0 && !interrupted {
+		errs = append(errs, s.noTurnError())
 	}
 	return errors.Join(errs...)
 }
 
-// nobody returns why nobody had a turn, as far as a replica has said.
-func (s summary) nobody() error {
-	for i, seat := range s.seats {
-		if seat.why != "" {
-			return fmt.Errorf("nobody ever got the lock; replica %d says: %s", i+1, seat.why)
+// noTurnError returns the error for a demo in which no replica acquired the lock. If a replica has reported the reason,
+// the error contains it.
+func (s summary) noTurnError() error {
+	for i, replica := range s.replicas {
+		if replica.lockError != "" {
+			return fmt.Errorf("no replica acquired the lock: replica %d: %s", i+1, replica.lockError)
 		}
 	}
-	return errors.New("nobody ever got the lock")
+	return errors.New("no replica acquired the lock")
 }
 
-// print writes the summary to out.
 func (s summary) print(out io.Writer, p paint) {
 	all := s.waits()
 	var most int
-	var vain time.Duration
-	for _, seat := range s.seats {
-		most, vain = max(most, len(seat.waits)), max(vain, seat.vain)
+	var lastWait time.Duration
+	for _, replica := range s.replicas {
+		most, lastWait = max(most, len(replica.waits)), max(lastWait, replica.lastWait)
 	}
-	rows := []line{{{dim, fmt.Sprintf(columns, "", "turns", "share", "median wait", "longest")}}}
-	for i, seat := range s.seats {
-		row := numbers(fmt.Sprintf("replica %d", i+1), seat.waits, seat.vain, len(all))
-		rows = append(rows, append(row, piece{styleOf(i + 1), "  " + bar(len(seat.waits), most)}))
+	rows := []line{{{dim, fmt.Sprintf(columns, "", "turns", "share", "median wait", "longest wait")}}}
+	for i, replica := range s.replicas {
+		row := numbers(fmt.Sprintf("replica %d", i+1), replica.waits, replica.lastWait, len(all))
+		rows = append(rows, append(row, piece{styleOf(i + 1), "  " + bar(len(replica.waits), most)}))
 	}
-	rows = append(rows, numbers("total", all, vain, len(all)), nil, s.conclusion(len(all)))
+	rows = append(rows, numbers("total", all, lastWait, len(all)), nil, s.conclusion(len(all)))
 	for _, row := range rows {
 		fmt.Fprintln(out, strings.TrimRight(p.text(row, 0), " "))
 	}
 }
 
 func (s summary) conclusion(total int) line {
-	count, comment, style := fmt.Sprintf("overlaps: %d", s.overlaps), "never two inside at once", good
+	count, comment, style := fmt.Sprintf("overlaps: %d", s.overlaps), "no two replicas held the lock at the same time", good
 	if s.overlaps > 0 {
-		comment, style = "the lock did not keep them apart", bad
+		comment, style = "two replicas held the lock at the same time", bad
 	}
-	l := line{{style, count}, {plain, fmt.Sprintf("   %s in %.1fs, %s", plural(total, "turn"), s.lasted.Seconds(), comment)}}
+	l := line{{style, count}, {plain, fmt.Sprintf("   %s in %s, %s", plural(total, "turn"), wording.Duration(s.duration), comment)}}
 	lost := 0
-	for _, seat := range s.seats {
-		lost += seat.lost
+	for _, replica := range s.replicas {
+		lost += replica.lost
 	}
 	if lost > 0 {
 		l = append(l, piece{bad, fmt.Sprintf("; %s expired during a turn", plural(lost, "lock"))})
@@ -80,36 +82,37 @@ func (s summary) conclusion(total int) line {
 	return l
 }
 
-// waits returns the waits of all, in no order.
+// waits returns how long the replicas waited before each turn, in no particular order.
 func (s summary) waits() []time.Duration {
 	var all []time.Duration
-	for _, seat := range s.seats {
-		all = append(all, seat.waits...)
+	for _, replica := range s.replicas {
+		all = append(all, replica.waits...)
 	}
 	return all
 }
 
 // columns is the format of the table's rows.
-const columns = "%-10s %5s %6s %12s %9s"
+const columns = "%-10s %5s %6s %12s %13s"
 
-// numbers returns a row of the table. A wait in vain is no turn's, but it may
-// have been the longest.
-func numbers(name string, waits []time.Duration, vain time.Duration, total int) line {
+// numbers returns a row of the table. The parameter lastWait is the wait of a replica that ended before it acquired the
+// lock. This wait affects only the longest wait, and not the median.
+func numbers(name string, waits []time.Duration, lastWait time.Duration, total int) line {
 	share, median, longest := "-", "-", "-"
 	if total > 0 {
 		share = fmt.Sprintf("%d%%", (100*len(waits)+total/2)/total)
 	}
 	if len(waits) > 0 {
 		sorted := slices.Sorted(slices.Values(waits))
-		median = milliseconds(sorted[len(sorted)/2])
+		median = elapsed(sorted[len(sorted)/2], 3)
 	}
-	if len(waits) > 0 || vain > 0 {
-		longest = milliseconds(slices.Max(append([]time.Duration{vain}, waits...)))
+	if len(waits) > 0 || lastWait > 0 {
+		longest = elapsed(slices.Max(append([]time.Duration{lastWait}, waits...)), 3)
 	}
 	return line{{plain, fmt.Sprintf(columns, name, strconv.Itoa(len(waits)), share, median, longest)}}
 }
 
-// bar draws n as a part of most, with the precision of an eighth of a column.
+// bar returns a horizontal bar whose length is proportional to n. If n equals most, the bar has its full length. The
+// length is rounded to an eighth of a column.
 func bar(n, most int) string {
 	const full = 10
 	eighths := (full*8*n + most/2) / max(1, most)

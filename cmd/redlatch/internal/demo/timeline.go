@@ -7,33 +7,32 @@ import (
 )
 
 const (
-	// perCell is the time that one column of the drawing stands for. Its two
-	// halves show who is inside at one instant each, 10 ms apart: a turn, which
-	// takes no less, is always seen, and two blocks above each other are never
-	// but two turns at once.
+	// perCell is the duration that one column of the drawing represents. Each half of a column represents 10 ms, and
+	// shows whether a replica held the lock in the middle of this time. Because a turn lasts for at least 10 ms, the
+	// drawing shows every turn. If two blocks are above each other, two turns overlap.
 	perCell = 20 * time.Millisecond
 
-	// perTick is the distance of the times on the axis: whole cells.
+	// perTick is the interval between two labels on the time axis. It must be a multiple of perCell.
 	perTick = 500 * time.Millisecond
 
 	labelWidth = len("replica 26 ")
 )
 
-// A timeline is the turns as they are drawn: a row for each replica, and one for
-// the servers if there are several of our own.
+// A timeline draws the turns, with a row for each replica. If the demo has started several servers, another row shows
+// when a server was down.
 type timeline struct {
-	holds, waits []spans // of each replica
-	overlaps     spans
-	inside       int // replicas that hold the lock now
-	turns, clash int // how many there were
-	nodes        int
-	marks        []mark
+	holds, waits        []spans // the index is the number of the replica minus 1
+	overlaps            spans
+	holders             int // how many replicas hold the lock now
+	turns, overlapCount int // how many turns and overlaps there were
+	nodes               int
+	marks               []mark
 }
 
-// A mark is a node's stop or start.
+// A mark labels the time at which a server stopped or started again.
 type mark struct {
 	at   time.Duration
-	down int // nodes that are down from then on
+	down int // how many servers are down from this time on
 	text string
 }
 
@@ -41,32 +40,31 @@ func newTimeline(replicas, nodes int) *timeline {
 	return &timeline{holds: make([]spans, replicas), waits: make([]spans, replicas), nodes: nodes}
 }
 
-// add enters an event.
 func (t *timeline) add(e event) {
 	i := e.replica - 1
 	switch e.kind {
 	case waiting:
 		t.waits[i].open(e.at)
-	case entered:
+	case acquired:
 		t.turns++
 		t.waits[i].close(e.at)
 		t.holds[i].open(e.at)
-		if t.inside++; t.inside == 2 {
+		if t.holders++; t.holders == 2 {
 			t.overlaps.open(e.at)
 		}
 	case overlapped:
-		t.clash++
-	case left, lost, ended:
+		t.overlapCount++
+	case released, lost, ended:
 		t.waits[i].close(e.at)
 		if t.holds[i].close(e.at) {
-			if t.inside--; t.inside == 1 {
+			if t.holders--; t.holders == 1 {
 				t.overlaps.close(e.at)
 			}
 		}
 	case nodeDown:
 		t.marks = append(t.marks, mark{e.at, 1, fmt.Sprintf(" server %d stopped, %d of %d left ", e.node, t.nodes-1, t.nodes)})
 	case nodeUp:
-		t.marks = append(t.marks, mark{e.at, 0, fmt.Sprintf(" server %d is back ", e.node)})
+		t.marks = append(t.marks, mark{e.at, 0, fmt.Sprintf(" server %d restarted ", e.node)})
 	}
 }
 
@@ -78,8 +76,8 @@ func (t *timeline) height() int {
 	return len(t.holds) + 1
 }
 
-// band draws the cells from the given time on, as far as now. It is height lines,
-// the axis last.
+// band draws a band with the given number of cells. The first cell begins at the time from. Cells after the current
+// time are empty. The last line of the band is the time axis.
 func (t *timeline) band(from time.Duration, cells int, now time.Duration) []line {
 	var band []line
 	for i := range t.holds {
@@ -105,26 +103,26 @@ func (t *timeline) row(i int, from time.Duration, cells int, now time.Duration) 
 
 func (t *timeline) cell(i int, start, now time.Duration) (style, rune) {
 	end := start + perCell
-	if t.overlaps.touch(start, min(end, now)) && t.holds[i].touch(start, min(end, now)) {
-		return bad, '╳' // not left to the two instants: none may be missed
+	if t.overlaps.intersects(start, min(end, now)) && t.holds[i].intersects(start, min(end, now)) {
+		return bad, '╳' // show an overlap even if it is shorter than the cell
 	}
 	halves := 0
-	if at := start + perCell/4; at < now && t.holds[i].at(at) {
+	if at := start + perCell/4; at < now && t.holds[i].contains(at) {
 		halves |= 2
 	}
-	if at := end - perCell/4; at < now && t.holds[i].at(at) {
+	if at := end - perCell/4; at < now && t.holds[i].contains(at) {
 		halves |= 1
 	}
 	switch middle := start + perCell/2; {
 	case halves > 0:
 		return styleOf(i + 1), [...]rune{1: '▐', 2: '▌', 3: '█'}[halves]
-	case middle < now && t.waits[i].at(middle):
+	case middle < now && t.waits[i].contains(middle):
 		return dim, '·'
 	}
 	return plain, ' '
 }
 
-// servers draws how many nodes there are.
+// servers draws the row that shows when a server was down.
 func (t *timeline) servers(from time.Duration, cells int, now time.Duration) line {
 	row := []rune(strings.Repeat(" ", cells))
 	for c := range row {
@@ -148,7 +146,7 @@ func (t *timeline) servers(from time.Duration, cells int, now time.Duration) lin
 	return l
 }
 
-// down returns how many nodes are down just before the given time.
+// down returns how many servers are down just before the given time.
 func (t *timeline) down(before time.Duration) int {
 	down := 0
 	for _, m := range t.marks {
@@ -159,12 +157,15 @@ func (t *timeline) down(before time.Duration) int {
 	return down
 }
 
-// axis draws the times below the cells that are filled.
+// axis draws the time axis below the cells. The axis has no labels after the current time.
 func axis(from time.Duration, cells int, now time.Duration) line {
 	row := []rune(strings.Repeat(" ", cells))
-	tick := (from + perTick - 1).Truncate(perTick) // the first that is not before
+	tick := (from + perTick - 1).Truncate(perTick) // the first label at or after the time from
 	for ; tick <= now && tick < from+time.Duration(cells)*perCell; tick += perTick {
 		text := fmt.Sprintf("╵%gs", tick.Seconds())
+		if tick >= time.Minute {
+			text = "╵" + tick.String()
+		}
 		if c := int((tick - from) / perCell); c+len([]rune(text)) <= cells {
 			write(row, c, text)
 		}
@@ -172,14 +173,14 @@ func axis(from time.Duration, cells int, now time.Duration) line {
 	return line{label(""), {dim, string(row)}}
 }
 
-// write writes text over row, from column c on.
+// write replaces a part of row with text. The text begins at column c.
 func write(row []rune, c int, text string) {
 	if c >= 0 {
 		copy(row[c:], []rune(text))
 	}
 }
 
-// with returns l with one more rune.
+// with appends a rune to the line.
 func (l line) with(s style, r rune) line {
 	if last := len(l) - 1; l[last].style == s {
 		l[last].text += string(r)

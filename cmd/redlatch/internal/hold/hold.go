@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package hold runs a command while a lock is held.
+// Package hold acquires a lock, and runs a command while it holds the lock.
 package hold
 
 import (
@@ -18,58 +18,65 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 )
 
-// KillTakes is the time between killing the command and the expiry of the lock: the killed processes need a moment to end.
-const KillTakes = 500 * time.Millisecond
+// KillMargin is the minimum time between killing the command and the expiry of the lock. Killed processes need a moment
+// to end.
+const KillMargin = 500 * time.Millisecond
 
 // A Config describes the command, the lock, and the servers.
 type Config struct {
 	Servers *servers.Configuration
-	Name    string // of the lock
+	Name    string // the name of the lock
 
 	Command     []string
-	Environment []string // of the command, which receives the variables about the lock, too
+	Environment []string // the environment of the command; Run adds variables about the lock
 
-	Wait    time.Duration // the longest time to wait for the lock; less than 0: no limit; 0: do not wait
+	Wait    time.Duration // how long to wait for the lock; 0: do not wait; negative: no limit
 	Expiry  time.Duration
-	Grace   time.Duration     // between SIGTERM and SIGKILL
+	Grace   time.Duration     // the time between SIGTERM and SIGKILL
 	Options []redlatch.Option // further options of the lock
 
-	Signals  <-chan os.Signal // for the command
-	Watchdog *exec.Cmd        // calls [job.Watch]
+	Signals  <-chan os.Signal // the signals that Run forwards to the command
+	Watchdog *exec.Cmd        // the command of the watchdog, which calls [job.Watch]
 
-	Err      io.Writer // for messages
-	Terminal *os.File  // the terminal that Err writes to, where Run shows the holder while it waits; nil: do not show it
+	Err      io.Writer // for warnings and other messages
+	Terminal *os.File  // the terminal that Err writes to, or nil; while Run waits, it shows the holder there
 }
 
 var (
-	// ErrNoQuorum means that Run has not acquired the lock because too few servers answer.
-	ErrNoQuorum = errors.New("too few servers answer")
+	// ErrNoQuorum means that Run has not acquired the lock because too few servers can grant it.
+	ErrNoQuorum = errors.New("too few servers can grant the lock")
 	// ErrNotRun means that the command cannot be run.
 	ErrNotRun = errors.New("the command cannot be run")
 )
 
-// Run waits for the lock, runs the command with the standard input and output of this process, and releases the lock when no process
-// of the command's group is left.
+// Run waits for the lock, and runs the command with the standard input and output of this process. It releases the lock
+// when all processes of the command's process group have ended.
 //
-// If the lock is about to be lost, or the time of redlatch.WithMaxHold is over, Run ends the group before another client can
-// acquire the lock. The error then matches redlatch.ErrLost or redlatch.ErrMaxHold.
+// If the lock is about to expire, Run ends the process group before another client can acquire the lock. The error then
+// matches redlatch.ErrLost. If the limit of redlatch.WithMaxHold is reached, Run also ends the group, and the error
+// matches redlatch.ErrMaxHold.
 //
-// If the command was not started, the error matches ErrNoQuorum or ErrNotRun, or is the cause of ctx, or the error of
-// redlatch.Locker.Hold. After the command has started, Run ignores ctx. If the command has ended by itself, Run returns its
-// status and no error.
+// If the command was not started, Run returns one of these errors:
+//
+//   - an error that matches ErrNoQuorum or ErrNotRun
+//   - context.Cause(ctx), if ctx was cancelled
+//   - the error of redlatch.Locker.Hold
+//
+// After the command has started, Run ignores ctx. If the command has ended by itself, Run returns its exit status and
+// no error.
 func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	cmd := exec.Command(c.Command[0], c.Command[1:]...)
-	if cmd.Err != nil { // before Run waits for the lock
+	if cmd.Err != nil { // the command cannot be run, so do not wait for the lock
 		return 0, fmt.Errorf("%w: %w", ErrNotRun, cmd.Err)
 	}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 
-	w := c.wait(ctx)
+	w := c.newWaiter(ctx)
 	defer w.cancel(nil)
 	extended := make(chan struct{}, 1) // one message is enough, even if the lock was extended several times
 	options := append([]redlatch.Option{
-		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillTakes), redlatch.WithFence(),
-		redlatch.WithHooks(w.hear, func(_ context.Context, e redlatch.Event) {
+		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithFence(),
+		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {
 				select {
 				case extended <- struct{}{}:
@@ -89,8 +96,8 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	w.end()
 	switch {
 	case err != nil:
-		err = w.why(err)
-	case ctx.Err() != nil: // ctx has ended while Hold acquired the lock
+		err = w.errorOf(err)
+	case ctx.Err() != nil: // ctx was cancelled while Hold acquired the lock
 		held.Release()
 		err = context.Cause(ctx)
 	default:
@@ -98,14 +105,14 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 		err = r.release(r.run(cmd))
 		ended = r.ended
 	}
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closingTakes)
+	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	locker.Close(closing) // if a release is not confirmed by then, its key expires
+	locker.Close(closeCtx) // if a server does not confirm the release in time, the key on this server expires
 	return ended, err
 }
 
-// closingTakes is how long Run waits for the slower servers to confirm the release.
-const closingTakes = time.Second
+// closeTimeout is how long Run waits for slow servers to confirm the release.
+const closeTimeout = time.Second
 
 // A run is a command that runs while the lock is held.
 type run struct {
@@ -115,14 +122,15 @@ type run struct {
 	ended    syscall.WaitStatus
 }
 
-// run runs the command until no process of its group is left. Its error means that the command was not started.
+// run runs the command, and returns when all processes of its process group have ended. It returns an error only if the
+// command was not started.
 func (r *run) run(cmd *exec.Cmd) error {
-	dog, err := job.NewWatchdog(r.Watchdog)
+	watchdog, err := job.NewWatchdog(r.Watchdog)
 	if err != nil {
-		return fmt.Errorf("%w: no process can watch it: %w", ErrNotRun, err)
+		return fmt.Errorf("%w: the watchdog process does not start: %w", ErrNotRun, err)
 	}
-	defer dog.Dismiss()
-	dog.Allow(r.last().Add(KillTakes / 2))
+	defer watchdog.Stop()
+	watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
 
 	held := r.lock.Context()
 	cmd.Env = append(r.Environment,
@@ -135,7 +143,7 @@ func (r *run) run(cmd *exec.Cmd) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotRun, err)
 	}
-	dog.Watch(j.Group())
+	watchdog.Watch(j.Group())
 	probe, pause := time.After(0), firstPause
 	for {
 		select {
@@ -147,7 +155,7 @@ func (r *run) run(cmd *exec.Cmd) error {
 		case s := <-r.Signals:
 			j.Signal(s.(syscall.Signal))
 		case <-r.extended:
-			dog.Allow(r.last().Add(KillTakes / 2))
+			watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
 		case <-held.Done():
 			if probe != nil {
 				r.warn(j)
@@ -158,37 +166,40 @@ func (r *run) run(cmd *exec.Cmd) error {
 		case <-j.Ended():
 			r.ended = j.Status()
 			if j.End(r.killAt()) > 0 {
-				fmt.Fprintf(r.Err, "redlatch: %s has left processes behind, which were ended\n", r.Command[0])
+				fmt.Fprintf(r.Err, "redlatch: %s has exited: its background processes were ended before the lock was released\n", r.Command[0])
 			}
 			return nil
 		}
 	}
 }
 
-// A command can change its user at any time, as sudo does at its start. So run looks for protected processes again and again, after
-// pauses that double.
+// A command can change its user at any time, as sudo does at its start. So run checks repeatedly whether redlatch still
+// has the permission to kill all processes of the command. The first pause between two checks is firstPause. Each
+// further pause is twice as long as the last one, up to longestPause.
 const (
 	firstPause   = 10 * time.Millisecond
 	longestPause = 10 * time.Second
 )
 
-// warn reports whether a process of the job is protected, and writes a warning about it.
+// warn writes a warning if redlatch has no permission to kill a process of the job. It reports whether it has written
+// the warning.
 func (r *run) warn(j *job.Job) bool {
 	name := j.Protected()
 	if name == "" {
 		return false
 	}
-	fmt.Fprintf(r.Err, "redlatch: no permission to kill %s, which runs as another user: it may continue after the lock is lost. Run redlatch as that user: sudo redlatch run ...\n", name)
+	fmt.Fprintf(r.Err, "redlatch: no permission to kill %s, which runs as another user: it may continue after the lock is lost; use sudo redlatch run\n", name)
 	return true
 }
 
-// release releases the lock after run has returned err, and returns the error of Run. If the command has ended by itself, it has
-// done its work while the lock was held, so a failed release is only a warning.
+// release releases the lock, and returns the error that Run must return. The parameter err is the error of the method
+// run. If the command has ended by itself, a failed release only causes a warning, because the command did its work
+// while the lock was held.
 func (r *run) release(err error) error {
 	held := r.lock.Context()
 	lost := held.Err() != nil
 	var released error
-	if !lost && (err != nil || r.ended.ExitStatus() != 0) { // the command has failed: release the lock, and do not retain it
+	if !lost && (err != nil || r.ended.ExitStatus() != 0) { // the command has failed, so do not retain the lock
 		released = redlatch.FromContext(held).Unlock(held)
 	} else {
 		released = r.lock.Release()
@@ -197,20 +208,20 @@ func (r *run) release(err error) error {
 	case err != nil:
 		return err
 	case lost:
-		return released
+		return r.Servers.Explain(released)
 	case released != nil:
-		fmt.Fprintln(r.Err, released)
+		fmt.Fprintf(r.Err, "redlatch: warning: %v\n", r.Servers.Explain(released))
 	}
 	return nil
 }
 
-// last returns when the command must be killed if the lock is not extended again.
-func (r *run) last() time.Time { return r.lock.Until().Add(-KillTakes) }
+// killDeadline returns the time at which the command must be killed, unless the lock is extended before.
+func (r *run) killDeadline() time.Time { return r.lock.Until().Add(-KillMargin) }
 
-// killAt returns when to kill processes that receive SIGTERM now.
+// killAt returns the time at which to kill processes that receive SIGTERM now.
 func (r *run) killAt() time.Time {
-	if at := time.Now().Add(r.Grace); at.Before(r.last()) {
+	if at := time.Now().Add(r.Grace); at.Before(r.killDeadline()) {
 		return at
 	}
-	return r.last()
+	return r.killDeadline()
 }

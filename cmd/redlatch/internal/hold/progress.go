@@ -14,6 +14,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
@@ -28,7 +29,7 @@ const (
 	nextProgress  = time.Second
 )
 
-// showProgress shows the line, and updates it until end is called.
+// showProgress shows a line with the holder of the lock, and updates the line until end is called.
 func (w *waiter) showProgress() *progress {
 	ctx, stop := context.WithCancel(w.ctx)
 	p := &progress{stop, make(chan struct{})}
@@ -46,7 +47,7 @@ func (w *waiter) showProgress() *progress {
 			case <-ctx.Done():
 				return
 			}
-			l := status.Look(ctx, w.Servers, w.Name)
+			l := status.Query(ctx, w.Servers, w.Name)
 			if ctx.Err() != nil {
 				return
 			}
@@ -55,40 +56,41 @@ func (w *waiter) showProgress() *progress {
 			}
 			shown = true
 			text := []rune(terminal.Escape(w.describe(l, time.Since(since))))
-			width, _, _ := term.GetSize(int(w.Terminal.Fd())) // after an error, it is 0
+			width, _, _ := term.GetSize(int(w.Terminal.Fd())) // width is 0 after an error
 			io.WriteString(w.Terminal, clearLine+string(text[:min(len(text), max(0, width-1))]))
 		}
 	}()
 	return p
 }
 
-// clearLine clears the line of the cursor.
+// clearLine clears the line in which the cursor is.
 const clearLine = "\r\x1b[K"
 
-// describe returns the text of the line. Had is the time for which the holder is known to hold the lock.
-func (w *waiter) describe(l status.Lock, had time.Duration) string {
+// describe returns the text of the line. The holder has held the lock for at least the duration heldFor.
+func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
 	text := "waiting for " + w.Name
 	switch {
 	case l.Retained:
-		text += fmt.Sprintf(": %s, %v", status.Holder(l.Owner), l.Left)
+		text += fmt.Sprintf(": %s, %v", status.Holder(l.Owner), l.TTL)
 	case l.Verdict == status.Held:
-		text += fmt.Sprintf(": %s for %v or longer", status.Holder(l.Owner), had.Round(time.Second))
+		text += fmt.Sprintf(": %s for at least %s", status.Holder(l.Owner), wording.Duration(heldFor.Round(time.Second)))
 	}
-	switch place := placeIn(l.Line); {
-	case place == 1:
-		text += "; next in line"
-	case place > 1:
-		text += fmt.Sprintf("; number %d in line", place)
+	switch position := positionIn(l.Queue); {
+	case position == 1:
+		text += "; first in the queue"
+	case position > 1:
+		text += fmt.Sprintf("; number %d in the queue", position)
 	}
 	return text
 }
 
-// placeIn returns the place of this process in a wait queue, from 1, or 0 if the process is not in the queue.
-func placeIn(line []status.Waiter) int {
-	return 1 + slices.IndexFunc(line, func(one status.Waiter) bool { return strings.HasPrefix(one.Owner, owner.Process()+"/") })
+// positionIn returns the position of this process in a wait queue, counted from 1, or 0 if the process is not in the
+// queue.
+func positionIn(queue []status.Waiter) int {
+	return 1 + slices.IndexFunc(queue, func(waiter status.Waiter) bool { return strings.HasPrefix(waiter.Owner, owner.Process()+"/") })
 }
 
-// end removes the line. It may be called several times, and on a nil progress.
+// end removes the line from the terminal. It may be called several times, and on a nil progress.
 func (p *progress) end() {
 	if p != nil {
 		p.stop()

@@ -12,27 +12,29 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A waiter ends the wait for the lock if too few servers answer for the duration of the expiry.
+// A waiter monitors the servers while Run waits for the lock. If too many servers fail, and do not recover within the
+// duration Expiry, the waiter ends the wait.
 type waiter struct {
 	Config
-	ctx      context.Context // of the call that acquires the lock
+	ctx      context.Context // the context of the call that acquires the lock
 	cancel   context.CancelCauseFunc
 	progress *progress // nil if it is not shown
 
-	mu       sync.Mutex
-	over     bool        // the wait has ended; guarded by mu
-	failing  []error     // by server, nil for those that work; guarded by mu
-	patience *time.Timer // ends the wait; nil while enough servers answer; guarded by mu
-	warned   bool        // a conflicting configuration was reported; guarded by mu
+	mu          sync.Mutex
+	ended       bool        // the wait has ended; guarded by mu
+	errs        []error     // an error for each failing server, and nil for each other server; guarded by mu
+	quorumTimer *time.Timer // ends the wait; nil while enough servers work; guarded by mu
+	warned      bool        // the user was warned about a conflicting configuration; guarded by mu
 }
 
-// wait returns a waiter for a wait that begins now.
-func (c Config) wait(ctx context.Context) *waiter {
-	w := &waiter{Config: c, failing: make([]error, len(c.Servers.Servers))}
+// newWaiter returns a waiter. Call it when the wait for the lock begins.
+func (c Config) newWaiter(ctx context.Context) *waiter {
+	w := &waiter{Config: c, errs: make([]error, len(c.Servers.Servers))}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	if c.Terminal != nil && c.Wait != 0 {
 		w.progress = w.showProgress()
@@ -40,64 +42,70 @@ func (c Config) wait(ctx context.Context) *waiter {
 	return w
 }
 
-// end ends the wait.
+// end stops the waiter and removes the line that shows the progress. Call it when the wait for the lock has ended.
 func (w *waiter) end() {
 	w.mu.Lock()
-	w.over = true
-	if w.patience != nil {
-		w.patience.Stop()
+	w.ended = true
+	if w.quorumTimer != nil {
+		w.quorumTimer.Stop()
 	}
 	w.mu.Unlock()
 	w.progress.end()
 }
 
-// hear is a hook. It handles servers that fail or recover, and conflicting configurations.
-func (w *waiter) hear(_ context.Context, e redlatch.Event) {
+// onEvent is a hook. It handles servers that fail or recover, and conflicting configurations.
+func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch e.Kind {
 	case redlatch.NodeFailed:
-		if errors.Is(e.Err, pool.ErrQuarantined) { // the server works, and will grant locks when the time of the guard is over
+		if errors.Is(e.Err, pool.ErrQuarantined) { // the server works, but its restart guard still refuses locks
 			return
 		}
-		w.failing[e.Node] = e.Err
+		w.errs[e.Node] = e.Err
 	case redlatch.NodeRecovered:
-		w.failing[e.Node] = nil
+		w.errs[e.Node] = nil
 	case redlatch.ConfigurationConflict:
 		if !w.warned {
 			w.warned = true
-			w.say("%v; see redlatch check", e.Err)
+			w.printf("%v; run redlatch check for a report", w.Servers.Explain(e.Err))
 		}
 		return
 	default:
 		return
 	}
-	switch lost := w.noQuorum(); {
-	case !lost && w.patience != nil:
-		w.patience.Stop()
-		w.patience = nil
-	case lost && w.patience == nil && !w.over && w.Wait != 0:
-		patience := time.AfterFunc(w.Expiry, func() { w.cancel(ErrNoQuorum) })
-		w.patience = patience
-		time.AfterFunc(quietFor, func() { w.sayTrying(patience) })
+	switch noQuorum := w.noQuorum(); {
+	case !noQuorum && w.quorumTimer != nil:
+		w.quorumTimer.Stop()
+		w.quorumTimer = nil
+	case noQuorum && w.quorumTimer == nil && !w.ended && w.Wait != 0:
+		timer := time.AfterFunc(w.Expiry, func() { w.cancel(ErrNoQuorum) })
+		w.quorumTimer = timer
+		time.AfterFunc(reportDelay, func() { w.reportNoQuorum(timer) })
 	}
 }
 
-// quietFor is how long too few servers may answer before the user is told. If no retry can help, the wait ends before that.
-const quietFor = 100 * time.Millisecond
+// reportDelay is how long redlatch waits before it prints that too few servers can grant the lock. If retries cannot
+// help, the wait for the lock ends earlier, and Run returns the reason as its error.
+const reportDelay = 100 * time.Millisecond
 
-// sayTrying says that too few servers answer, unless the wait has ended or enough servers answer again.
-func (w *waiter) sayTrying(patience *time.Timer) {
+// reportNoQuorum prints that too few servers can grant the lock, unless the wait has ended or enough servers work
+// again.
+func (w *waiter) reportNoQuorum(timer *time.Timer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.over && w.patience == patience {
-		w.say("%v; trying for %v", w.reason(), w.Expiry)
+	if !w.ended && w.quorumTimer == timer {
+		limit := w.Expiry
+		if w.Wait > 0 {
+			limit = min(limit, w.Wait)
+		}
+		w.printf("%v; retrying for %s", w.reason(), wording.Duration(limit))
 	}
 }
 
-// say writes a line to Err.
-func (w *waiter) say(format string, args ...any) {
-	if w.Terminal != nil && !w.over {
+// printf writes a line to Err.
+func (w *waiter) printf(format string, args ...any) {
+	if w.Terminal != nil && !w.ended {
 		io.WriteString(w.Terminal, clearLine)
 	}
 	fmt.Fprintln(w.Err, "redlatch: "+strings.TrimPrefix(fmt.Sprintf(format, args...), "redlatch: "))
@@ -106,7 +114,7 @@ func (w *waiter) say(format string, args ...any) {
 // noQuorum reports whether too many servers fail. The caller holds mu.
 func (w *waiter) noQuorum() bool {
 	var failing quorum.Set
-	for i, err := range w.failing {
+	for i, err := range w.errs {
 		if err != nil {
 			failing = failing.With(i)
 		}
@@ -116,28 +124,19 @@ func (w *waiter) noQuorum() bool {
 
 // reason returns an error that names the failing servers. The caller holds mu.
 func (w *waiter) reason() error {
-	text := ""
-	for i, err := range w.failing {
-		if err != nil {
-			text += fmt.Sprintf("; %s: %v", w.Servers.Servers[i].Name, err)
-			if remedy, _ := pool.Remedy(err); remedy != "" {
-				text += " (" + remedy + ")"
-			}
-		}
-	}
-	return fmt.Errorf("%w%s", ErrNoQuorum, text)
+	return fmt.Errorf("%w: %s", ErrNoQuorum, w.Servers.ErrorTexts(w.errs))
 }
 
-// why returns the error of Run if the lock was not acquired. Err is the error of redlatch.Locker.Hold.
-func (w *waiter) why(err error) error {
+// errorOf returns the error that Run must return after redlatch.Locker.Hold has returned err.
+func (w *waiter) errorOf(err error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	cause := context.Cause(w.ctx)
 	switch {
-	case cause != nil && cause != ErrNoQuorum: // the caller's context has ended
+	case cause != nil && cause != ErrNoQuorum: // the caller's context is done
 		return cause
 	case w.noQuorum() && (errors.Is(err, redlatch.ErrNoQuorum) || !errors.Is(err, redlatch.ErrConfig)):
 		return w.reason()
 	}
-	return err
+	return w.Servers.Explain(err)
 }

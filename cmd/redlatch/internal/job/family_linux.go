@@ -11,20 +11,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// bind makes the system kill the program when this process ends. The watchdog kills the other processes of the group. Bind also
-// makes this process the new parent of processes whose parents end, so that gone notices when they have ended.
-func bind(attributes *syscall.SysProcAttr) {
+// endWithParent makes Linux kill the program when this process ends. The watchdog kills the other processes of the
+// group. endWithParent also makes this process the new parent of orphaned processes of the group, so that allEnded can
+// find out whether they have ended.
+func endWithParent(attributes *syscall.SysProcAttr) {
 	attributes.Pdeathsig = syscall.SIGKILL
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 }
 
-// protected returns the name of a descendant of this process that the process has no permission to signal, or "".
+// protected looks for a descendant of this process to which this process has no permission to send signals. It returns
+// the name of that descendant, or "" if there is none.
 func protected(int) string { return protectedBelow("self") }
 
 func protectedBelow(process string) string {
 	lists, _ := filepath.Glob("/proc/" + process + "/task/*/children")
 	for _, list := range lists {
-		children, _ := os.ReadFile(list) // nothing if the process has ended
+		children, _ := os.ReadFile(list) // empty if the process has ended
 		for _, child := range strings.Fields(string(children)) {
 			id, _ := strconv.Atoi(child)
 			if errors.Is(syscall.Kill(id, 0), syscall.EPERM) {

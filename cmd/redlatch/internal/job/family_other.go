@@ -7,10 +7,11 @@ import (
 	"syscall"
 )
 
-// bind does nothing on this system: the watchdog kills all processes of the group.
-func bind(*syscall.SysProcAttr) {}
+// endWithParent does nothing on this system, because the watchdog kills all processes of the group.
+func endWithParent(*syscall.SysProcAttr) {}
 
-// protected returns "the command" if this process has no permission to signal any process of the group, or "".
+// protected returns "the command" if this process has no permission to send a signal to any process of the group.
+// Otherwise, it returns "".
 func protected(group int) string {
 	if errors.Is(syscall.Kill(-group, 0), syscall.EPERM) {
 		return "the command"

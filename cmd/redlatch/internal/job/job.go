@@ -1,7 +1,8 @@
 //go:build unix
 
-// Package job runs a program like a shell runs a job: in its own process group, which has the terminal while this process would have
-// it. When this process ends, for whatever reason, no process of the group is left.
+// Package job runs a program in its own process group, as a shell does. If this process is in the foreground of a
+// terminal, it brings the program to the foreground instead. When this process ends, even by SIGKILL, all processes of
+// the group end, too.
 package job
 
 import (
@@ -20,27 +21,29 @@ type Job struct {
 	group    int
 	terminal *terminal // nil if there is none
 	ended    chan struct{}
-	status   syscall.WaitStatus // of the program; to be read after ended is closed
+	status   syscall.WaitStatus // the exit status of the program; valid after ended is closed
 }
 
-// Start starts a program, whose input and output must be files. While the Job runs, this process must have no other children than a
-// watchdog, because the Job waits for all of them. If a signal such as that of Ctrl-Z stops the program, it stops this process, too.
-// When this process continues, the program continues, unless ctx has ended.
+// Start starts a program. The input and the output of the program must be files. Until the program has ended, this
+// process must not have other child processes, except for a watchdog. The reason is that the Job collects the exit
+// statuses of all child processes. If the user stops the program by Ctrl-Z, this process stops, too. When this process
+// continues, it continues the program, unless ctx is done.
 func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 	j := &Job{ended: make(chan struct{})}
 	started := make(chan error)
 	go func() {
-		// When the thread that has started the program ends, the system kills the program.
+		// The system kills the program when the thread that has started it ends. So this goroutine keeps its thread
+		// until the program has ended.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		bind(cmd.SysProcAttr)
+		endWithParent(cmd.SysProcAttr)
 		if err := cmd.Start(); err != nil {
 			started <- err
 			return
 		}
 		j.group, j.terminal = cmd.Process.Pid, openTerminal()
-		cmd.Process.Release() // j.wait waits for the program
+		cmd.Process.Release() // j.wait waits for the program instead
 		j.foreground()
 		started <- nil
 		j.wait(ctx)
@@ -51,13 +54,14 @@ func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 	return j, nil
 }
 
-// Group returns the number of the process group.
+// Group returns the ID of the process group.
 func (j *Job) Group() int { return j.group }
 
 // Ended returns a channel that is closed when the program has ended. Other processes of its group may still run.
 func (j *Job) Ended() <-chan struct{} { return j.ended }
 
-// Status returns how the program has ended. Call it only after the channel of Ended is closed.
+// Status returns the exit status of the program, or the signal that has ended it. Call Status only after the channel
+// that Ended returns is closed.
 func (j *Job) Status() syscall.WaitStatus { return j.status }
 
 // wait waits until the program has ended, and handles signals that stop it.
@@ -66,7 +70,7 @@ func (j *Job) wait(ctx context.Context) {
 	for {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WUNTRACED, nil)
-		if errors.Is(err, syscall.EINTR) || err == nil && pid != j.group { // a process whose parent has ended
+		if errors.Is(err, syscall.EINTR) || err == nil && pid != j.group { // another child, such as an orphaned process
 			continue
 		}
 		j.status = status
@@ -74,25 +78,30 @@ func (j *Job) wait(ctx context.Context) {
 			j.stopped(ctx, status.StopSignal())
 			continue
 		}
-		if typed := j.terminal.takeFrom(j.group); typed && status.Signaled() && status.Signal() == syscall.SIGINT {
-			syscall.Kill(0, syscall.SIGINT) // Ctrl-C also interrupts the processes that wait for this one, such as a shell script
+		if hadTerminal := j.terminal.reclaimFrom(j.group); hadTerminal && status.Signaled() && status.Signal() == syscall.SIGINT {
+			syscall.Kill(0, syscall.SIGINT) // also interrupt the shell script that may wait for this process
 		}
 		return
 	}
 }
 
-// stopped decides what follows when a signal has stopped the program. If the program had the terminal,
-// as with Ctrl-Z, or needs it while another job has it, this process stops as well, until the shell
-// continues both. A program that needed the terminal before Start gave it is continued. In any other
-// case the program stays stopped until another process continues it.
+// stopped handles a signal that has stopped the program. There are four cases:
+//
+//   - The program was in the foreground, and the user has pressed Ctrl-Z. This process stops as well. When the shell
+//     continues this process, the program continues, too.
+//   - The program needs the terminal, but another job is in the foreground. This process stops and continues as after
+//     Ctrl-Z.
+//   - The program needed the terminal before Start had brought the program to the foreground. The program continues at
+//     once.
+//   - In any other case, the program stays stopped until another process continues it.
 func (j *Job) stopped(ctx context.Context, by syscall.Signal) {
-	had := j.terminal.takeFrom(j.group)
-	wants := by == syscall.SIGTTIN || by == syscall.SIGTTOU
-	if !had && !wants {
+	hadTerminal := j.terminal.reclaimFrom(j.group)
+	needsTerminal := by == syscall.SIGTTIN || by == syscall.SIGTTOU
+	if !hadTerminal && !needsTerminal {
 		return
 	}
-	if !wants || j.terminal.group() != ourGroup() {
-		stopUs()
+	if !needsTerminal || j.terminal.group() != ownGroup() {
+		stopOwnGroup()
 	}
 	if ctx.Err() == nil {
 		j.foreground()
@@ -100,72 +109,74 @@ func (j *Job) stopped(ctx context.Context, by syscall.Signal) {
 	}
 }
 
-// foreground gives the terminal to the program's group, if this process's own group has it.
+// foreground brings the program's group to the foreground if the group of this process is in the foreground.
 func (j *Job) foreground() {
-	if j.terminal.group() == ourGroup() {
-		j.terminal.giveTo(j.group)
+	if j.terminal.group() == ownGroup() {
+		j.terminal.setForeground(j.group)
 	}
 }
 
-// stopUs stops the group of this process until another process continues it. If no process could continue the group, the system
-// ignores the signal.
-func stopUs() {
-	goOn := make(chan os.Signal, 1)
-	signal.Notify(goOn, syscall.SIGCONT)
-	defer signal.Stop(goOn)
+// stopOwnGroup stops the group of this process until another process continues it. If there is no shell that could
+// continue the group, the system ignores the signal. stopOwnGroup then returns after stopTimeout.
+func stopOwnGroup() {
+	continued := make(chan os.Signal, 1)
+	signal.Notify(continued, syscall.SIGCONT)
+	defer signal.Stop(continued)
 	syscall.Kill(0, syscall.SIGTSTP)
 	select {
-	case <-goOn:
-	case <-time.After(stopTakes):
+	case <-continued:
+	case <-time.After(stopTimeout):
 	}
 }
 
-// stopTakes is the longest time until the signal stops this process.
-const stopTakes = time.Second
+// stopTimeout is how long stopOwnGroup waits if the signal does not stop this process.
+const stopTimeout = time.Second
 
-func ourGroup() int { return syscall.Getpgrp() }
+func ownGroup() int { return syscall.Getpgrp() }
 
 // Signal sends a signal to all processes of the group.
 func (j *Job) Signal(s syscall.Signal) { syscall.Kill(-j.group, s) }
 
-// Protected returns the name of a process of the job that this process has no permission to end, because it runs as another user.
-// It returns "" if there is none. Except on Linux, it finds only a group in which every process is protected.
+// Protected looks for a process of the job that runs as another user. This process has no permission to end such a
+// process. Protected returns the name of the process that it has found, or "" if there is none. On systems other than
+// Linux, it returns "" if this process has the permission to end at least one process of the group.
 func (j *Job) Protected() string { return protected(j.group) }
 
-// End ends all processes of the group: by SIGTERM, and by SIGKILL at the given time. It returns when no process is left, and reports
-// how many signals were necessary: 0, 1 or 2.
+// End ends all processes of the group and returns when none is left. End first sends SIGTERM. At the time that the
+// parameter kill contains, it sends SIGKILL to processes that are left. End returns 0 if all processes had already
+// ended, 1 if SIGTERM was enough, and 2 if SIGKILL was necessary.
 func (j *Job) End(kill time.Time) int {
-	if j.gone() {
+	if j.allEnded() {
 		return 0
 	}
 	if time.Now().Before(kill) {
 		j.Signal(syscall.SIGTERM)
 		j.Signal(syscall.SIGCONT) // stopped processes receive SIGTERM only when they continue
 		for time.Now().Before(kill) {
-			if j.gone() {
+			if j.allEnded() {
 				return 1
 			}
-			time.Sleep(pace)
+			time.Sleep(pollInterval)
 		}
 	}
-	for !j.gone() {
+	for !j.allEnded() {
 		j.Signal(syscall.SIGKILL)
-		time.Sleep(pace)
+		time.Sleep(pollInterval)
 	}
 	return 2
 }
 
-// pace is the time between two checks of End whether a process is left.
-const pace = 5 * time.Millisecond
+// pollInterval is how long End waits before it checks again whether all processes have ended.
+const pollInterval = 5 * time.Millisecond
 
-// gone reports whether all processes of the group have ended.
-func (j *Job) gone() bool {
+// allEnded reports whether all processes of the group have ended.
+func (j *Job) allEnded() bool {
 	select {
 	case <-j.ended:
 	default:
 		return false
 	}
-	for pid := 1; pid > 0; { // collect the processes whose parents ended before them
+	for pid := 1; pid > 0; { // collect the exit statuses of orphaned processes
 		pid, _ = syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
 	}
 	return errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH)

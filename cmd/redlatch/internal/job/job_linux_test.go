@@ -12,9 +12,9 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 )
 
-// A program that stops itself as soon as it runs stays stopped until another process continues it.
-// The many starts are there to meet every order in which the two processes can run.
-func TestStartLeavesAStoppedProgramStopped(t *testing.T) {
+// If a program stops itself as soon as it runs, it stays stopped until another process continues it. The program can
+// stop before or after Start returns. The test starts many programs, so that both cases occur.
+func TestStartKeepsProgramStopped(t *testing.T) {
 	for range 100 {
 		j, err := job.Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"))
 		if err != nil {
@@ -23,8 +23,8 @@ func TestStartLeavesAStoppedProgramStopped(t *testing.T) {
 		for !stopped(t, j.Group()) {
 			select {
 			case <-j.Ended():
-				t.Fatal("the program was continued by Start")
-			case <-time.After(time.Millisecond): // Linux notifies only the parent, which is the Job
+				t.Fatal("Start has continued the program")
+			case <-time.After(time.Millisecond): // poll, because Linux notifies only the Job when the program stops
 			}
 		}
 		j.Signal(syscall.SIGCONT)
@@ -32,7 +32,7 @@ func TestStartLeavesAStoppedProgramStopped(t *testing.T) {
 	}
 }
 
-// stopped reports whether a signal has stopped a process. It is false for one that has ended.
+// stopped reports whether a signal has stopped a process. It returns false if the process has ended.
 func stopped(t *testing.T, process int) bool {
 	t.Helper()
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", process))

@@ -13,8 +13,8 @@ import (
 // A terminal is the controlling terminal of this process. The methods of a nil terminal do nothing.
 type terminal struct{ file *os.File }
 
-// openTerminal returns the terminal, or nil if there is none. Afterwards, this process can also use the terminal from the
-// background.
+// openTerminal returns the terminal, or nil if there is none. It ignores SIGTTOU, so that this process can change the
+// foreground group even from the background.
 func openTerminal() *terminal {
 	file, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
 	if err != nil {
@@ -24,7 +24,7 @@ func openTerminal() *terminal {
 	return &terminal{file}
 }
 
-// group returns the process group that has the terminal; 0 if there is none.
+// group returns the process group in the foreground of the terminal, or 0 if there is none.
 func (t *terminal) group() int {
 	if t == nil {
 		return 0
@@ -36,18 +36,20 @@ func (t *terminal) group() int {
 	return group
 }
 
-// giveTo makes a process group the foreground group, which reads the input and receives Ctrl-C.
-func (t *terminal) giveTo(group int) {
+// setForeground brings a process group to the foreground. The group can then read from the terminal, and Ctrl-C
+// interrupts it.
+func (t *terminal) setForeground(group int) {
 	if t != nil {
 		unix.IoctlSetPointerInt(int(t.file.Fd()), unix.TIOCSPGRP, group)
 	}
 }
 
-// takeFrom takes the terminal back from a process group, and reports whether the group had it.
-func (t *terminal) takeFrom(group int) bool {
+// reclaimFrom replaces the given group in the foreground with the group of this process. It returns false if the given
+// group is not in the foreground.
+func (t *terminal) reclaimFrom(group int) bool {
 	if t.group() != group {
 		return false
 	}
-	t.giveTo(ourGroup())
+	t.setForeground(ownGroup())
 	return true
 }

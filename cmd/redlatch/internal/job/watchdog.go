@@ -13,15 +13,15 @@ import (
 	"time"
 )
 
-// A Watchdog is a process that kills a process group when this process has ended, or has not extended the group's time by Allow. So
-// the group ends also if this process is killed or stopped.
+// A Watchdog is a separate process that kills a process group when this process ends or a deadline has passed. So the
+// group ends even if this process is killed or stopped.
 type Watchdog struct {
 	cmd *exec.Cmd
 
-	mu    sync.Mutex
-	in    io.WriteCloser // guarded by mu
-	group int            // 0: none yet; guarded by mu
-	until time.Time      // zero: until this process ends; guarded by mu
+	mu       sync.Mutex
+	in       io.WriteCloser // guarded by mu
+	group    int            // the process group to kill, or 0; guarded by mu
+	deadline time.Time      // when to kill the group; zero: no deadline; guarded by mu
 }
 
 // NewWatchdog starts a watchdog. The command must call [Watch] with its standard input.
@@ -30,7 +30,7 @@ func NewWatchdog(cmd *exec.Cmd) (*Watchdog, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Ctrl-C does not reach it
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Ctrl-C does not end the watchdog
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -38,31 +38,32 @@ func NewWatchdog(cmd *exec.Cmd) (*Watchdog, error) {
 }
 
 // Watch makes the watchdog kill a group when this process ends.
-func (w *Watchdog) Watch(group int) { w.tell(func() { w.group = group }) }
+func (w *Watchdog) Watch(group int) { w.update(func() { w.group = group }) }
 
-// Allow makes the watchdog kill the group at the given time, which replaces an earlier one.
-func (w *Watchdog) Allow(until time.Time) { w.tell(func() { w.until = until }) }
+// SetDeadline sets the time at which the watchdog kills the group. It replaces an earlier deadline.
+func (w *Watchdog) SetDeadline(deadline time.Time) { w.update(func() { w.deadline = deadline }) }
 
-// tell sends a change to the watchdog. If the watchdog was killed, tell does nothing.
-func (w *Watchdog) tell(change func()) {
+// update applies a change and sends the new state to the watchdog. If the watchdog was killed, update has no effect.
+func (w *Watchdog) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change()
 	until := int64(0)
-	if !w.until.IsZero() {
-		until = w.until.UnixNano() // by the wall clock, which both processes share
+	if !w.deadline.IsZero() {
+		until = w.deadline.UnixNano() // the wall clock, because both processes share it
 	}
 	fmt.Fprintln(w.in, w.group, until)
 }
 
-// Dismiss ends the watchdog, which then kills no process.
-func (w *Watchdog) Dismiss() {
+// Stop ends the watchdog without killing the group.
+func (w *Watchdog) Stop() {
 	w.Watch(0)
 	w.in.Close()
 	w.cmd.Wait()
 }
 
-// Watch runs in the process of the watchdog. It reads the changes from in, and returns when in ends.
+// Watch runs in the process of the watchdog. It reads the ID of a process group and a deadline from the reader in. It
+// kills the group at the deadline. When the reader ends, Watch kills the group and returns.
 func Watch(in io.Reader) {
 	orders := make(chan string)
 	go func() {

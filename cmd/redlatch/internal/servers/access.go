@@ -22,33 +22,36 @@ const dialTimeout = 2 * time.Second
 
 // An Access contains the passwords and certificates for servers.
 //
-// An address is host:port, or one of
+// The address of a server is host:port, or one of
 //
 //	redis://[user[:password]@]host[:port][/database]
 //	rediss://...                                          over TLS
 //	unix://[user[:password]@]/path[?db=database]
-//	redis://...?master_name=name                          the master of that name, by this Sentinel
-//	redis://...?cluster=true                              a Redis Cluster, by one of its servers
+//	redis://...?master_name=name                          the master with this name; host is a Sentinel
+//	redis://...?cluster=true                              a Redis Cluster; host is one of its servers
 //
-// Further Sentinels, or servers of a Cluster, follow as &addr=host:port. The user and the password are those for the Redis servers.
-// Those for Sentinel are the parameters sentinel_username and sentinel_password.
+// To list more Sentinels, or more servers of a Cluster, append &addr=host:port. The user and the password before the @
+// are for the Redis servers. For Sentinel, append the parameters sentinel_username and sentinel_password.
 type Access struct {
-	Password string // for servers whose address contains none
-	Visible  bool   // all users can read the addresses, so New rejects addresses with a password
+	Password string // the password for servers whose address contains none
 
-	// CA, Certificate and Key name files in PEM for TLS: the trusted certificate authorities, if they are not those of the system,
-	// and the client certificate with its key.
+	// OnCommandLine means that the addresses come from the command line. New then rejects addresses that contain a
+	// password, because all users of the machine can read the command line.
+	OnCommandLine bool
+
+	// CA, Certificate and Key name PEM files for TLS. CA contains the trusted certificate authorities. If CA is empty,
+	// the client trusts the authorities of the system. Certificate and Key contain the client certificate and its key.
 	CA, Certificate, Key string
 }
 
-// parse returns the options of a client for an address. Its errors contain no password.
+// parse returns the options of a client that connects to the given address. Its errors contain no password.
 func (a Access) parse(address string) (*redis.UniversalOptions, error) {
 	u, err := urlOf(address)
 	if err != nil {
 		return nil, err
 	}
 	query := u.Query()
-	if _, has := u.User.Password(); a.Visible && (has || query.Has("sentinel_password")) {
+	if _, has := u.User.Password(); a.OnCommandLine && (has || query.Has("sentinel_password")) {
 		return nil, errors.New("passwords on the command line are visible to all users of this machine: use --password-file, or the variable REDLATCH_PASSWORD or REDLATCH_REDIS")
 	}
 	take := func(name string) string {
@@ -59,7 +62,7 @@ func (a Access) parse(address string) (*redis.UniversalOptions, error) {
 	o := &redis.UniversalOptions{
 		Addrs: []string{""}, MasterName: take("master_name"), IsClusterMode: take("cluster") == "true",
 		SentinelUsername: take("sentinel_username"), SentinelPassword: take("sentinel_password"),
-		DialTimeout: dialTimeout, DialerRetries: 1, MaxRetries: -1, ContextTimeoutEnabled: true, // the lock tries again itself
+		DialTimeout: dialTimeout, DialerRetries: 1, MaxRetries: -1, ContextTimeoutEnabled: true, // redlatch retries
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
 	if o.MasterName != "" || o.IsClusterMode {
@@ -75,10 +78,10 @@ func (a Access) parse(address string) (*redis.UniversalOptions, error) {
 	if o.Password == "" {
 		o.Password = a.Password
 	}
-	return o, a.secure(o.TLSConfig)
+	return o, a.configureTLS(o.TLSConfig)
 }
 
-// urlOf returns an address as a URL.
+// urlOf parses an address and returns it as a URL.
 func urlOf(address string) (*url.URL, error) {
 	if !strings.Contains(address, "://") {
 		if err := checkHostPort(address); err != nil {
@@ -88,15 +91,15 @@ func urlOf(address string) (*url.URL, error) {
 	}
 	u, err := url.Parse(address)
 	if _, rest, _ := strings.Cut(address, "@"); err != nil || u.User == nil && rest != "" || strings.ContainsAny(rest, "@#") {
-		return nil, errors.New("the URL of a server cannot be read: in its password, special characters are percent-encoded, such as %40 for @")
+		return nil, errors.New("invalid URL of a server: percent-encode special characters in its password, such as %40 for @")
 	}
 	return u, nil
 }
 
-// WithoutPasswords returns a list of servers, as for [New], without the passwords. An address that New rejects becomes
-// "invalid", which New rejects, too.
+// WithoutPasswords removes the passwords from a list of servers. The list has the same format as for [New]. If an
+// address is invalid, WithoutPasswords replaces it with the word "invalid", which New rejects.
 func WithoutPasswords(list string) string {
-	addresses := split(list)
+	addresses := splitList(list)
 	for i, address := range addresses {
 		u, err := urlOf(address)
 		switch {
@@ -117,34 +120,35 @@ func WithoutPasswords(list string) string {
 
 func checkHostPort(address string) error {
 	if strings.Contains(address, "@") {
-		return errors.New("a server with a password is a URL, such as redis://user:password@host:port")
+		return errors.New("invalid server: with a user or a password, use a URL such as redis://user:password@host:port")
 	}
 	host, port, err := net.SplitHostPort(address)
 	if number, portErr := strconv.Atoi(port); err != nil || host == "" || portErr != nil || number < 1 || number > 65535 {
-		return fmt.Errorf("%q is not host:port, such as localhost:6379", address)
+		return fmt.Errorf("invalid server %q: use host:port, such as localhost:6379", address)
 	}
 	return nil
 }
 
-// secure adds the certificates of a to config. It does nothing if config is nil, because the server is used without TLS.
-func (a Access) secure(config *tls.Config) error {
+// configureTLS adds the certificates to config. It does nothing if config is nil, because the server then does not use
+// TLS.
+func (a Access) configureTLS(config *tls.Config) error {
 	if config == nil {
 		return nil
 	}
 	if a.CA != "" {
 		text, err := os.ReadFile(a.CA)
 		if err != nil {
-			return err
+			return fmt.Errorf("cannot read the file of --cacert: %w", err)
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return fmt.Errorf("%s has no certificate in PEM", a.CA)
+			return fmt.Errorf("%s contains no certificate in PEM format", a.CA)
 		}
 	}
 	if a.Certificate != "" || a.Key != "" {
 		pair, err := tls.LoadX509KeyPair(a.Certificate, a.Key)
 		if err != nil {
-			return fmt.Errorf("cannot use the client certificate: %w", err)
+			return fmt.Errorf("cannot use the client certificate of --cert and --key: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
@@ -166,9 +170,10 @@ func nameOf(o *redis.UniversalOptions) string {
 	return name
 }
 
-// silent is a logger for go-redis that discards all messages. Failures are reported by errors.
-type silent struct{}
+// discardLogger is a logger for go-redis that discards all messages. These messages are not needed, because each call
+// returns its failure as an error.
+type discardLogger struct{}
 
-func (silent) Printf(context.Context, string, ...any) {}
+func (discardLogger) Printf(context.Context, string, ...any) {}
 
-func init() { redis.SetLogger(silent{}) }
+func init() { redis.SetLogger(discardLogger{}) }

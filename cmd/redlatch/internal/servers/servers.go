@@ -18,22 +18,22 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Server is one node of the lock.
+// A Server is one of the servers that grant the lock.
 type Server struct {
-	Name   string // identifies the server, without its password: "10.0.0.1:6379"
+	Name   string // such as "10.0.0.1:6379"; contains no password
 	Pool   pool.Pool
 	client redis.UniversalClient
 }
 
 // A Configuration contains the servers of a lock, and the rule by which they grant it.
 type Configuration struct {
-	Servers []*Server // in the order in which the lock numbers them
+	Servers []*Server // the index is the node number
 
-	from, to quorum.Set // to is empty unless it is a joint configuration
+	from, to quorum.Set // to is empty unless NewJoint has created the configuration
 }
 
-// New returns the configuration in which a majority of the listed servers must grant each lock. Commas or spaces separate the
-// addresses, whose forms [Access] describes. New does not connect to the servers.
+// New returns the configuration in which a majority of the listed servers must grant each lock. Commas or spaces
+// separate the addresses. [Access] describes the format of an address. New does not connect to the servers.
 func New(list string, access Access) (*Configuration, error) {
 	c := &Configuration{}
 	var err error
@@ -41,8 +41,8 @@ func New(list string, access Access) (*Configuration, error) {
 	return c, err
 }
 
-// NewJoint returns the configuration in which a majority of each of the two lists must grant each lock. A server may be in both
-// lists.
+// NewJoint returns the configuration in which each lock needs a majority of the servers in from, and also a majority of
+// the servers in to. A server may be in both lists.
 func NewJoint(from, to string, access Access) (*Configuration, error) {
 	c, err := New(from, access)
 	if err == nil {
@@ -54,7 +54,7 @@ func NewJoint(from, to string, access Access) (*Configuration, error) {
 // add adds the listed servers to c, and returns their set.
 func (c *Configuration) add(list string, access Access) (quorum.Set, error) {
 	var set quorum.Set
-	addresses := split(list)
+	addresses := splitList(list)
 	if len(addresses) == 0 {
 		return 0, errors.New("missing server: use host:port, such as localhost:6379")
 	}
@@ -67,9 +67,9 @@ func (c *Configuration) add(list string, access Access) (quorum.Set, error) {
 		i := slices.IndexFunc(c.Servers, func(s *Server) bool { return s.Name == name })
 		switch {
 		case i >= 0 && set.Has(i):
-			return 0, fmt.Errorf("%s is given twice, but a server has one vote", name)
+			return 0, fmt.Errorf("%s is listed twice: list each server once", name)
 		case i < 0 && len(c.Servers) == quorum.MaxNodes:
-			return 0, fmt.Errorf("these are too many servers: %d at most", quorum.MaxNodes)
+			return 0, fmt.Errorf("too many servers: list at most %d", quorum.MaxNodes)
 		case i < 0:
 			i = len(c.Servers)
 			client := redis.NewUniversalClient(options)
@@ -80,12 +80,12 @@ func (c *Configuration) add(list string, access Access) (quorum.Set, error) {
 	return set, nil
 }
 
-// split returns the addresses in a list.
-func split(list string) []string {
+// splitList returns the addresses in a list.
+func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\t' })
 }
 
-// Locker returns a Locker on the configuration.
+// Locker returns a Locker that uses the servers of the configuration.
 func (c *Configuration) Locker() *redlatch.Locker {
 	if c.to == 0 {
 		return redlatch.New(c.pools(c.from)...)
@@ -118,8 +118,8 @@ func (c *Configuration) Names() []string {
 	return names
 }
 
-// Ping asks all servers for an answer. Its error names each server that does not answer, with the reason. Ping returns when all
-// servers have answered, when ctx has ended, or after 4 seconds.
+// Ping checks whether all servers answer. The error names each server that does not answer, and the reason. Ping
+// returns when all servers have answered, when ctx is done, or after 4 seconds.
 func (c *Configuration) Ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
 	defer cancel()
@@ -128,7 +128,7 @@ func (c *Configuration) Ping(ctx context.Context) error {
 	for i, s := range c.Servers {
 		all.Go(func() {
 			if err := s.client.Ping(ctx).Err(); err != nil {
-				errs[i] = fmt.Errorf("cannot use the server %s: %w", s.Name, err)
+				errs[i] = fmt.Errorf("cannot use the server %s: %s", s.Name, ErrorText(err))
 			}
 		})
 	}
@@ -143,11 +143,11 @@ func (c *Configuration) Close() {
 	}
 }
 
-// Records reads and changes the locks of all clients on a server.
+// Records can read and change the locks of all clients on a server.
 type Records interface {
 	Record(ctx context.Context, timeout time.Duration, name string) (pool.Record, error)
-	ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, longer time.Duration) (pool.Answer, error)
+	ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, extraTTL time.Duration) (pool.Answer, error)
 }
 
-// Records returns the locks on the server.
+// Records gives access to the locks on the server.
 func (s *Server) Records() Records { return s.Pool.(Records) }

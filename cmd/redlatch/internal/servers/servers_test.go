@@ -2,7 +2,9 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -25,14 +28,14 @@ func TestNew(t *testing.T) {
 		{"redis://a rediss://u:p@b:1/2 unix:///run/redis.sock", "a:6379 b:1/2 /run/redis.sock", ""},
 		{"redis://u:p%40@s:26379/3?master_name=m&addr=t:26379&sentinel_password=q", "m/3", ""},
 		{"redis://c:1?cluster=true&addr=d:2", "cluster c:1", ""},
-		{"localhost", "", `"localhost" is not host:port, such as localhost:6379`},
+		{"localhost", "", `invalid server "localhost": use host:port, such as localhost:6379`},
 		{"", "", "missing server: use host:port, such as localhost:6379"},
 		{" ,", "", "missing server: use host:port, such as localhost:6379"},
-		{":6379", "", `":6379" is not host:port, such as localhost:6379`},
-		{"a:0", "", `"a:0" is not host:port, such as localhost:6379`},
-		{"a:65536", "", `"a:65536" is not host:port, such as localhost:6379`},
-		{"a:redis", "", `"a:redis" is not host:port, such as localhost:6379`},
-		{"a:1,b:1, redis://u:p@a:1", "", "a:1 is given twice, but a server has one vote"},
+		{":6379", "", `invalid server ":6379": use host:port, such as localhost:6379`},
+		{"a:0", "", `invalid server "a:0": use host:port, such as localhost:6379`},
+		{"a:65536", "", `invalid server "a:65536": use host:port, such as localhost:6379`},
+		{"a:redis", "", `invalid server "a:redis": use host:port, such as localhost:6379`},
+		{"a:1,b:1, redis://u:p@a:1", "", "a:1 is listed twice: list each server once"},
 		{"http://a:1", "", "http://a:1: invalid URL scheme: http"},
 		{"redis://u:secret@a:1/x", "", `redis://u:xxxxx@a:1/x: invalid database number: "x"`},
 		{"redis://a:1?addr=b:2", "", "redis://a:1?addr=b%3A2: unexpected option: addr"},
@@ -49,8 +52,8 @@ func TestNew(t *testing.T) {
 			t.Errorf("%q: got %q, %q, want %q, %q", test.list, c.Names(), text, test.names, test.err)
 		}
 	}
-	if _, err := New(many(quorum.MaxNodes+1), Access{}); err == nil || !strings.Contains(err.Error(), "64 at most") {
-		t.Error("got nil for more servers than a lock may have")
+	if _, err := New(many(quorum.MaxNodes+1), Access{}); err == nil || !strings.Contains(err.Error(), "list at most 64") {
+		t.Error("got nil for too many servers, want an error")
 	}
 }
 
@@ -77,7 +80,7 @@ func TestWithoutPasswords(t *testing.T) {
 	}
 }
 
-// many returns a list of so many servers.
+// many returns a list of n servers.
 func many(n int) string {
 	var all []string
 	for i := range n {
@@ -86,26 +89,26 @@ func many(n int) string {
 	return strings.Join(all, ",")
 }
 
-// Whatever is wrong with a URL, and whoever may see it, no error has the password in it.
-func TestNoErrorShowsAPassword(t *testing.T) {
+// No error contains a password, even if the URL is invalid.
+func TestErrorsWithoutPasswords(t *testing.T) {
 	for _, list := range []string{
 		"redis://u:se/cret@a:1", "redis://u:se#cret@a:1", "redis://u:se?cret@a:1", "redis://u:se%cret@a:1", "u:secret@a:1",
 		"redis://u:secret@a:port", "redis://u:secret@a:1/x", "ftp://u:secret@a:1", "redis://u:se cret@a:1", "redis://u:se,cret@a:1", "redis://u:s@e/cret@a:1", "redis://u:s@e#cret", "redis://u:s@e?cret@a:1",
 	} {
 		if _, err := New(list, Access{}); err == nil || strings.Contains(err.Error(), "cret") {
-			t.Errorf("%s: got %v", list, err)
+			t.Errorf("%s: got %v, want an error without the password", list, err)
 		}
 		if got := WithoutPasswords(list); strings.Contains(got, "cret") {
-			t.Errorf("%s: got %s without passwords", list, got)
+			t.Errorf("%s: got %s, want no password", list, got)
 		}
 	}
 	for _, list := range []string{"redis://u:secret@a:1", "redis://:secret@a:1", "redis://a:1?master_name=m&sentinel_password=secret"} {
-		if _, err := New(list, Access{Visible: true}); err == nil || !strings.Contains(err.Error(), "are visible") || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: got %v", list, err)
+		if _, err := New(list, Access{OnCommandLine: true}); err == nil || !strings.Contains(err.Error(), "are visible") || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: got %v, want an error without the password", list, err)
 		}
 	}
-	if _, err := New("redis://user@a:1", Access{Visible: true}); err != nil {
-		t.Errorf("without a password: got %v", err)
+	if _, err := New("redis://user@a:1", Access{OnCommandLine: true}); err != nil {
+		t.Errorf("without a password: got %v, want nil", err)
 	}
 }
 
@@ -116,13 +119,13 @@ func TestJoint(t *testing.T) {
 	}
 	defer c.Close()
 	if got, want := c.Names(), []string{"a:1", "b:1", "c:1"}; !slices.Equal(got, want) {
-		t.Errorf("the servers are %q, want %q", got, want)
+		t.Errorf("got servers %q, want %q", got, want)
 	}
 	if want := quorum.Joint(0b001, 0b111); c.Rule() != want {
-		t.Errorf("the rule is %v, want %v", c.Rule(), want)
+		t.Errorf("got rule %v, want %v", c.Rule(), want)
 	}
 	if err := c.Locker().NewMutex("n").Lock(canceled()); err == nil || !strings.Contains(err.Error(), "context canceled") {
-		t.Errorf("got %v of a configuration that can work", err)
+		t.Errorf("got %v, want the error of the cancelled context", err)
 	}
 }
 
@@ -132,10 +135,9 @@ func canceled() context.Context {
 	return ctx
 }
 
-func TestPingNamesEveryServerThatCannotBeUsed(t *testing.T) {
-	well, gone, locked := miniredis.RunT(t), miniredis.RunT(t), miniredis.RunT(t)
-	all := []string{well.Addr(), gone.Addr(), locked.Addr()}
-	gone.Close()
+func TestPingNamesFailingServers(t *testing.T) {
+	working, locked := miniredis.RunT(t), miniredis.RunT(t)
+	all := []string{working.Addr(), pooltest.UnusedAddr(t), locked.Addr()}
 	locked.RequireAuth("secret")
 	ping := func(list string, access Access) error {
 		c, err := New(list, access)
@@ -145,7 +147,7 @@ func TestPingNamesEveryServerThatCannotBeUsed(t *testing.T) {
 		defer c.Close()
 		return c.Ping(t.Context())
 	}
-	if err := ping(well.Addr(), Access{}); err != nil {
+	if err := ping(working.Addr(), Access{}); err != nil {
 		t.Errorf("got %v, want nil", err)
 	}
 	err := ping(strings.Join(all, ","), Access{})
@@ -157,11 +159,26 @@ func TestPingNamesEveryServerThatCannotBeUsed(t *testing.T) {
 		t.Errorf("got %q, want a line for each of two servers", lines)
 	}
 	if err := ping(locked.Addr(), Access{Password: "secret"}); err != nil {
-		t.Errorf("with the password: got %v", err)
+		t.Errorf("with the password: got %v, want nil", err)
 	}
 }
 
-func TestLockIsOnTheServers(t *testing.T) {
+func TestErrorTexts(t *testing.T) {
+	c, err := New("a:1,b:1,c:1,d:1", Access{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	refused := &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}
+	got := c.ErrorTexts([]error{refused, refused, nil, errors.New("NOAUTH Authentication required.")})
+	want := "a:1: dial tcp: connection refused; b:1: dial tcp: connection refused (start the server, or correct --redis); " +
+		"d:1: NOAUTH Authentication required (set the password with --password-file or REDLATCH_PASSWORD)"
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestLockUsesAllServers(t *testing.T) {
 	a, b := miniredis.RunT(t), miniredis.RunT(t)
 	c, err := New(a.Addr()+" "+b.Addr(), Access{})
 	if err != nil {
@@ -172,8 +189,8 @@ func TestLockIsOnTheServers(t *testing.T) {
 	if err := mutex.Lock(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if !a.Exists("lock") || !b.Exists("lock") { // a majority of two is both
-		t.Error("got a lock that is not on both servers")
+	if !a.Exists("lock") || !b.Exists("lock") { // with two servers, both must grant the lock
+		t.Error("the lock is not on both servers")
 	}
 	if err := mutex.Unlock(t.Context()); err != nil {
 		t.Errorf("got %v, want nil", err)

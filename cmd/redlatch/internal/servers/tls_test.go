@@ -18,10 +18,10 @@ import (
 	"github.com/alicebob/miniredis/v2"
 )
 
-// newCertificate writes a certificate for 127.0.0.1, which it has signed itself, and its key into files.
+// newCertificate creates a self-signed certificate for 127.0.0.1, and writes the certificate and its key to files.
 func newCertificate(t *testing.T, name string) (certificate, key string) {
 	t.Helper()
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	privateKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,11 +31,11 @@ func newCertificate(t *testing.T, name string) (certificate, key string) {
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
-	signed, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	signed, err := x509.CreateCertificate(rand.Reader, template, template, privateKey.Public(), privateKey)
 	if err != nil {
 		t.Fatal(err)
 	}
-	bytes, err := x509.MarshalPKCS8PrivateKey(private)
+	bytes, err := x509.MarshalPKCS8PrivateKey(privateKey)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func newCertificate(t *testing.T, name string) (certificate, key string) {
 	return certificate, key
 }
 
-// A server by TLS must be known to us, and we to it.
+// Over TLS, the server and the client must trust each other's certificates.
 func TestTLS(t *testing.T) {
 	certificate, key := newCertificate(t, "server")
 	ours, ourKey := newCertificate(t, "client")
@@ -70,18 +70,18 @@ func TestTLS(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		access Access
-		well   bool
+		ok     bool
 	}{
-		{"both are known", Access{CA: certificate, Certificate: ours, Key: ourKey}, true},
-		{"it is not", Access{Certificate: ours, Key: ourKey}, false},
-		{"we are not", Access{CA: certificate, Certificate: certificate, Key: key}, false},
-		{"we show nothing", Access{CA: certificate}, false},
+		{"trusted certificates", Access{CA: certificate, Certificate: ours, Key: ourKey}, true},
+		{"untrusted server certificate", Access{Certificate: ours, Key: ourKey}, false},
+		{"untrusted client certificate", Access{CA: certificate, Certificate: certificate, Key: key}, false},
+		{"no client certificate", Access{CA: certificate}, false},
 	} {
 		c, err := New("rediss://"+server.Addr(), test.access)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Ping(t.Context()); (err == nil) != test.well {
+		if err := c.Ping(t.Context()); (err == nil) != test.ok {
 			t.Errorf("%s: got %v", test.name, err)
 		}
 		c.Close()

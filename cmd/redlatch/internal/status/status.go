@@ -7,21 +7,22 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// timeout is how long Look and Break wait for a server.
+// timeout is how long Query and Break wait for a server.
 const timeout = 2 * time.Second
 
-// A Verdict is the state of a lock, judged from the answers of all servers.
+// A Verdict is the state of a lock, derived from the answers of all servers.
 type Verdict string
 
 const (
-	Held      Verdict = "held"      // a quorum has the key of one client
-	Free      Verdict = "free"      // a quorum has no key
-	Undecided Verdict = "undecided" // no client has a quorum: several are acquiring the lock, or one has lost it
+	Held      Verdict = "held"      // the same client holds the lock on a quorum of the servers
+	Free      Verdict = "free"      // the lock is free on a quorum of the servers
+	Undecided Verdict = "undecided" // no quorum of the servers agrees, for example because several clients try to lock
 	Unknown   Verdict = "unknown"   // no quorum of the servers has answered
 )
 
@@ -30,10 +31,10 @@ type Lock struct {
 	Name     string   `json:"name"`
 	Verdict  Verdict  `json:"verdict"`
 	Owner    string   `json:"owner,omitempty"` // the value of the key, which identifies the holder
-	Retained bool     `json:"retained"`        // the work is done, and the servers retain the lock for the rest of WithMinHold
-	Left     Left     `json:"left_ms,omitempty"`
+	Retained bool     `json:"retained"`        // the holder has finished its work, and WithMinHold retains the lock
+	TTL      TTL      `json:"left_ms,omitempty"`
 	Nodes    []Node   `json:"nodes"`
-	Line     []Waiter `json:"line"` // the first clients in the longest wait queue of any server
+	Queue    []Waiter `json:"queue"` // the first waiting clients, from the server with the longest wait queue
 	Waiting  int      `json:"waiting"`
 }
 
@@ -42,8 +43,8 @@ type Node struct {
 	Server string `json:"server"`
 	Error  string `json:"error,omitempty"`
 	Held   bool   `json:"held"`
-	Owner  string `json:"owner,omitempty"` // the value of its key
-	Left   Left   `json:"left_ms,omitempty"`
+	Owner  string `json:"owner,omitempty"` // the value of the key on this server
+	TTL    TTL    `json:"left_ms,omitempty"`
 }
 
 // A Waiter is a client that waits for the lock.
@@ -52,36 +53,36 @@ type Waiter struct {
 	Waited int64  `json:"waited_ms"`
 }
 
-// Look asks all servers for the state of a lock. It waits two seconds for each server at most.
-func Look(ctx context.Context, c *servers.Configuration, name string) Lock {
+// Query asks all servers for the state of a lock. It waits for at most two seconds.
+func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
 	records := make([]pool.Record, len(c.Servers))
-	l := Lock{Name: name, Nodes: make([]Node, len(c.Servers)), Line: []Waiter{}}
+	l := Lock{Name: name, Nodes: make([]Node, len(c.Servers)), Queue: []Waiter{}}
 	var all sync.WaitGroup
 	for i, s := range c.Servers {
 		all.Go(func() {
 			r, err := s.Records().Record(ctx, timeout, name)
-			records[i], l.Nodes[i] = r, Node{Server: s.Name, Held: r.Held, Owner: r.Owner, Left: leftOf(r)}
+			records[i], l.Nodes[i] = r, Node{Server: s.Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r)}
 			if err != nil {
-				l.Nodes[i].Error = err.Error()
+				l.Nodes[i].Error = servers.ErrorText(err)
 			}
 		})
 	}
 	all.Wait()
-	l.judge(records, c.Rule())
+	l.evaluate(records, c.Rule())
 	for _, r := range records {
 		if r.Waiting <= l.Waiting {
 			continue
 		}
-		l.Waiting, l.Line = r.Waiting, nil
-		for _, w := range r.Line {
-			l.Line = append(l.Line, Waiter{w.Value, w.Waited.Milliseconds()})
+		l.Waiting, l.Queue = r.Waiting, nil
+		for _, w := range r.Queue {
+			l.Queue = append(l.Queue, Waiter{w.Value, w.Waited.Milliseconds()})
 		}
 	}
 	return l
 }
 
-// judge sets the verdict, and the holder if there is one.
-func (l *Lock) judge(records []pool.Record, rule quorum.Rule) {
+// evaluate sets the verdict, and the holder if there is one.
+func (l *Lock) evaluate(records []pool.Record, rule quorum.Rule) {
 	type answer struct {
 		held  bool
 		owner string
@@ -104,7 +105,7 @@ func (l *Lock) judge(records []pool.Record, rule quorum.Rule) {
 		switch {
 		case rule.Judge(quorum.Votes{Yes: nodes}) != quorum.Won:
 		case a.held:
-			l.Verdict, l.Owner, l.Left = Held, a.owner, l.leftOn(nodes, rule)
+			l.Verdict, l.Owner, l.TTL = Held, a.owner, l.ttlOn(nodes, rule)
 			l.Retained = owner.IsRetained(a.owner)
 		default:
 			l.Verdict = Free
@@ -112,49 +113,49 @@ func (l *Lock) judge(records []pool.Record, rule quorum.Rule) {
 	}
 }
 
-// leftOn returns how long a quorum of the nodes will keep the lock.
-func (l *Lock) leftOn(nodes quorum.Set, rule quorum.Rule) Left {
-	longest := Left(0)
+// ttlOn returns how long a quorum of the nodes still has the lock's key.
+func (l *Lock) ttlOn(nodes quorum.Set, rule quorum.Rule) TTL {
+	longest := TTL(0)
 	for _, i := range nodes.Nodes() {
-		left, still := l.Nodes[i].Left, quorum.Set(0)
+		ttl, keeping := l.Nodes[i].TTL, quorum.Set(0)
 		for _, j := range nodes.Nodes() {
-			if l.Nodes[j].Left.longerThan(left) || l.Nodes[j].Left == left {
-				still = still.With(j)
+			if l.Nodes[j].TTL.longerThan(ttl) || l.Nodes[j].TTL == ttl {
+				keeping = keeping.With(j)
 			}
 		}
-		if rule.Judge(quorum.Votes{Yes: still}) == quorum.Won && left.longerThan(longest) {
-			longest = left
+		if rule.Judge(quorum.Votes{Yes: keeping}) == quorum.Won && ttl.longerThan(longest) {
+			longest = ttl
 		}
 	}
 	return longest
 }
 
-// A Left is the time until a key expires, in milliseconds. It is 0 if the server has not reported it, and Forever if the
-// key does not expire.
-type Left int64
+// A TTL is the time until a key expires, in milliseconds. It is 0 if the server has not reported the time, and NoExpiry
+// if the key does not expire.
+type TTL int64
 
-// Forever is the Left of a key without a time to live.
-const Forever Left = -1
+// NoExpiry is the TTL of a key that does not expire.
+const NoExpiry TTL = -1
 
-func leftOf(r pool.Record) Left {
+func ttlOf(r pool.Record) TTL {
 	if r.TTL == pool.NoExpiry {
-		return Forever
+		return NoExpiry
 	}
-	return Left(r.TTL.Milliseconds())
+	return TTL(r.TTL.Milliseconds())
 }
 
-func (l Left) longerThan(other Left) bool { return other != Forever && (l == Forever || l > other) }
+func (l TTL) longerThan(other TTL) bool { return other != NoExpiry && (l == NoExpiry || l > other) }
 
-// Duration returns l, which must not be Forever, as a time.Duration.
-func (l Left) Duration() time.Duration { return time.Duration(l) * time.Millisecond }
+// Duration converts l to a time.Duration. Do not call it for NoExpiry.
+func (l TTL) Duration() time.Duration { return time.Duration(l) * time.Millisecond }
 
-// String returns "12.3s left".
-func (l Left) String() string {
+// String returns a text such as "12.3s left".
+func (l TTL) String() string {
 	switch l {
 	case 0:
-		return "it does not say for how long"
-	case Forever:
-		return "for ever: its key does not expire"
+		return "expiry unknown"
+	case NoExpiry:
+		return "never expires"
 	}
-	return l.Duration().Round(100*time.Millisecond).String() + " left"
+	return wording.Duration(l.Duration()) + " left"
 }

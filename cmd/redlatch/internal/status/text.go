@@ -5,25 +5,26 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
-// shown is how many waiting clients String lists.
-const shown = 5
+// maxShown is the maximum number of waiting clients that String lists.
+const maxShown = 5
 
-// String returns the lock as lines of text: its holder, the answer of each of several servers, and
-// the clients that wait.
+// String describes the state of the lock in several lines. The lines name the holder and the waiting clients. If there
+// are several servers, the lines also contain the answer of each server.
 func (l Lock) String() string {
 	var b strings.Builder
 	switch l.Verdict {
 	case Held:
-		fmt.Fprintf(&b, "%s: %s, %v\n", l.Name, Holder(l.Owner), l.Left)
+		fmt.Fprintf(&b, "%s: %s, %v\n", l.Name, Holder(l.Owner), l.TTL)
 	case Free:
 		fmt.Fprintf(&b, "%s: free\n", l.Name)
 	case Undecided:
 		fmt.Fprintf(&b, "%s: no client has a majority\n", l.Name)
 	case Unknown:
-		fmt.Fprintf(&b, "%s: unknown, since too few servers answer\n", l.Name)
+		fmt.Fprintf(&b, "%s: unknown, because too few servers have answered\n", l.Name)
 	}
 	width := 0
 	for _, n := range l.Nodes {
@@ -31,31 +32,32 @@ func (l Lock) String() string {
 	}
 	for _, n := range l.Nodes {
 		if len(l.Nodes) > 1 || n.Error != "" {
-			fmt.Fprintf(&b, "  %-*s  %s\n", width, n.Server, n.says())
+			fmt.Fprintf(&b, "  %-*s  %s\n", width, n.Server, n.answer())
 		}
 	}
-	for i, w := range l.Line[:min(len(l.Line), shown)] {
-		fmt.Fprintf(&b, "  %d. in line: %s, for %v\n", i+1, owner.Describe(w.Owner), (time.Duration(w.Waited) * time.Millisecond).Round(100*time.Millisecond))
+	for i, w := range l.Queue[:min(len(l.Queue), maxShown)] {
+		fmt.Fprintf(&b, "  %d. waiting for %s: %s\n", i+1, wording.Duration(time.Duration(w.Waited)*time.Millisecond), owner.Describe(w.Owner))
 	}
-	if more := l.Waiting - shown; more > 0 {
+	if more := l.Waiting - maxShown; more > 0 {
 		fmt.Fprintf(&b, "  and %d more\n", more)
 	}
 	return b.String()
 }
 
-// says returns the answer of a server as text.
-func (n Node) says() string {
+// answer returns the answer of a server as text.
+func (n Node) answer() string {
 	switch {
 	case n.Error != "":
-		return "does not answer: " + n.Error
+		return "error: " + n.Error
 	case !n.Held:
 		return "free"
 	}
-	return fmt.Sprintf("%s, %v", Holder(n.Owner), n.Left)
+	return fmt.Sprintf("%s, %v", Holder(n.Owner), n.TTL)
 }
 
-// Holder returns a text about the holder of a lock with the given value: "held by web-1, process 42 (Pf2iQm3k...)". For a
-// retained lock, the text names the last holder: "retained after the work of web-1, process 42 (Pf2iQm3k...)".
+// Holder returns a text about the holder of a lock, such as "held by web-1, process 42 (Pf2iQm3k...)". The parameter
+// value is the value of the lock's key. For a retained lock, the text names the last holder, as in "retained after the
+// work of web-1, process 42 (Pf2iQm3k...)".
 func Holder(value string) string {
 	if owner.IsRetained(value) {
 		return "retained after the work of " + owner.Describe(value)

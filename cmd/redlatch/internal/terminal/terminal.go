@@ -11,9 +11,11 @@ import (
 	"golang.org/x/term"
 )
 
-// NewWriter returns a writer that writes text to out by [Escape]. Each Write must end with a whole character.
+// NewWriter returns a writer that escapes text with [Escape] and writes the result to out. The text of each Write must
+// end with a complete character.
 //
-// The text can be JSON, which contains these characters only within strings: there, the escaped text means the same.
+// The text can be JSON. Escaping does not change the meaning of JSON, which contains control characters only within
+// strings.
 func NewWriter(out io.Writer) io.Writer { return writer{out} }
 
 type writer struct{ out io.Writer }
@@ -26,8 +28,9 @@ func (w writer) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// Of returns the terminal that out writes to, also if out is from NewWriter. It returns nil if out writes elsewhere, or if the
-// terminal understands no escape sequences. Nothing escapes the text that is written to the returned file.
+// Of returns the terminal that out writes to. The writer out may be the result of NewWriter. Of returns nil if out does
+// not write to a terminal, or if the terminal does not support escape sequences. Text that is written to the returned
+// file is not escaped.
 func Of(out io.Writer) *os.File {
 	if w, ok := out.(writer); ok {
 		out = w.out
@@ -38,8 +41,8 @@ func Of(out io.Writer) *os.File {
 	return nil
 }
 
-// Escape replaces each character that can control a terminal by its code, such as \u001b, and each byte that is not UTF-8 by
-// U+FFFD. Newlines and tabs remain.
+// Escape replaces each character that can control a terminal with its code, such as \u001b. Newlines and tabs remain.
+// Escape also replaces each byte that is not valid UTF-8 with U+FFFD.
 func Escape(text string) string {
 	var b strings.Builder
 	for _, r := range text { // for an invalid byte, r is U+FFFD

@@ -1,101 +1,72 @@
-// Package peer is what is measured: libraries that lock, and the raw limit, behind one
-// interface.
+// Package peer gives the benchmark access to the libraries that it compares. All libraries are used through the
+// function type [Lock].
 package peer
 
 import (
 	"context"
 	"fmt"
-	"net"
-	"slices"
+	"strings"
 	"time"
-
-	"github.com/redlatch/redlatch/integration/bench/internal/wire"
 )
 
-// A Peer is a library that locks on some servers, in one process. It may be used by
-// several goroutines at once.
-type Peer interface {
-	// Lock acquires the lock of a name. It blocks until it has it or ctx has ended,
-	// or, with OneTry, after one try.
-	Lock(ctx context.Context, name string) (Lock, error)
+// Lock acquires the lock with the given name, and waits for it if necessary. It returns a function that releases the
+// lock. The context must not be cancelled before the lock is released. A Lock is safe for concurrent use.
+type Lock func(ctx context.Context, name string) (unlock func(context.Context) error, err error)
 
-	// Ping is one round trip to the first server, on such a connection as locking uses.
-	Ping(ctx context.Context) error
-
-	// Close ends what the peer has open.
-	Close()
-}
-
-// A Lock is a lock that is held.
-type Lock interface {
-	Unlock(ctx context.Context) error
-	Extend(ctx context.Context) error
-}
-
-// Config is what a peer is to work with. Peers that keep the lock in another way than
-// by one expiry, or extend it by themselves, take what is nearest to it.
-type Config struct {
-	Places []wire.Place
-	Count  *wire.Count   // counts what is sent; nil does not
-	Expiry time.Duration // of a lock; 0 is the peer's default
-	OneTry bool          // Lock does not wait for another holder
-}
-
-// conn connects to the server at place i.
-func (c Config) conn(ctx context.Context, i int) (net.Conn, error) {
-	return c.Count.Dial(ctx, c.Places[i])
-}
-
-// The names of the peers. What follows a slash is the client library.
+// The name of a peer consists of a lock library and the client library that it uses. A raw client sends only the two
+// commands that acquire and release a lock, and does not wait if the lock is taken. A raw client shows how long these
+// two commands take without a lock library.
 const (
-	Raw             = "raw redigo"
-	RawBatches      = "raw redigo, batches"
-	RawRueidis      = "raw rueidis"
-	Redlatch        = "redlatch"
-	RedlatchGoRedis = "redlatch / go-redis"
-	RedlatchRueidis = "redlatch / rueidis"
-	Redsync         = "redsync"
-	RedsyncGoRedis  = "redsync / go-redis"
-	RedsyncRueidis  = "redsync / rueidis"
-	RedsyncEager    = "redsync, 1 ms"
-	Redislock       = "redislock"
-	Rueidislock     = "rueidislock"
+	RedlatchRedigo  = "redlatch/redigo"
+	RedlatchGoRedis = "redlatch/go-redis"
+	RedlatchRueidis = "redlatch/rueidis"
+	RedsyncRedigo   = "redsync/redigo"
+	RedsyncGoRedis  = "redsync/go-redis"
+	RedsyncRueidis  = "redsync/rueidis"
+	RawRedigo       = "raw/redigo"
+	RawRueidis      = "raw/rueidis"
+	Redislock       = "redislock/go-redis"
+	Rueidislock     = "rueidislock/rueidis"
 )
 
-var openers = map[string]func(Config) (Peer, error){
-	Raw:             openRaw,
-	RawBatches:      openRawBatches,
-	RawRueidis:      openRawRueidis,
-	Redlatch:        openRedlatch,
-	RedlatchGoRedis: openRedlatchGoRedis,
-	RedlatchRueidis: openRedlatchRueidis,
-	Redsync:         openRedsync,
-	RedsyncGoRedis:  openRedsyncGoRedis,
-	RedsyncRueidis:  openRedsyncRueidis,
-	RedsyncEager:    openRedsyncEager,
-	Redislock:       openRedislock,
-	Rueidislock:     openRueidislock,
+// A Config names a peer and its servers.
+type Config struct {
+	Peer    string
+	Servers []string      // host:port; the raw rueidis client, redislock and rueidislock use only the first server
+	Expiry  time.Duration // of each lock
 }
 
-// Open returns the peer of a name.
-func Open(name string, c Config) (Peer, error) {
-	open, ok := openers[name]
-	if !ok {
-		return nil, fmt.Errorf("there is no peer %q", name)
+// Open connects a peer to its servers. The connections stay open until the process ends.
+func Open(c Config) (Lock, error) {
+	library, client, _ := strings.Cut(c.Peer, "/")
+	switch library {
+	case "redlatch":
+		return openRedlatch(c)
+	case "redsync":
+		return openRedsync(client, c)
 	}
-	p, err := open(c)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	switch c.Peer {
+	case RawRedigo:
+		return openRawRedigo(c)
+	case RawRueidis:
+		return openRawRueidis(c)
+	case Redislock:
+		return openRedislock(c)
+	case Rueidislock:
+		return openRueidislock(c)
 	}
-	return p, nil
+	return nil, fmt.Errorf("unknown peer %q", c.Peer)
 }
 
-// Names returns the names of all peers, in order.
-func Names() []string {
-	var names []string
-	for name := range openers {
-		names = append(names, name)
+// This function calls open for every server and returns the results.
+func each[T any](servers []string, open func(server string) (T, error)) ([]T, error) {
+	var all []T
+	for _, server := range servers {
+		one, err := open(server)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, one)
 	}
-	slices.Sort(names)
-	return names
+	return all, nil
 }

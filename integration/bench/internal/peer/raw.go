@@ -7,101 +7,76 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// rawExpiry is the expiry of the raw limits' locks, in milliseconds, as they send it.
-const rawExpiry = 8000
-
-// rawValue is the owner of all their locks: they show what the commands take, and are
-// no lock.
+// rawValue is the value of all locks of the raw clients. The value does not identify the holder, so these locks are
+// only for measurements.
 const rawValue = "AAAAAAAAAAAAAAAAAAAAAA=="
 
-const (
-	rawReleaseText = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("DEL", KEYS[1]) else return 0 end`
-	rawExtendText  = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("PEXPIRE", KEYS[1], ARGV[2]) else return 0 end`
-)
+const rawReleaseText = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("DEL", KEYS[1]) else return 0 end`
 
-var (
-	rawRelease = redis.NewScript(1, rawReleaseText)
-	rawExtend  = redis.NewScript(1, rawExtendText)
-)
+var rawRelease = redis.NewScript(1, rawReleaseText)
 
-var errTaken = errors.New("taken")
+var errTaken = errors.New("the lock is taken or was lost")
 
-// rawPeer is redigo alone: each call sends one command to every server, and then reads
-// every reply.
-type rawPeer struct{ pools []*redis.Pool }
-
-func openRaw(c Config) (Peer, error) {
-	p := &rawPeer{redigoPools(c)}
-	for _, pool := range p.pools {
-		conn := pool.Get()
+// openRawRedigo returns a Lock that uses only redigo. Each call writes a command to all servers, and then reads all
+// replies.
+func openRawRedigo(c Config) (Lock, error) {
+	pools, err := each(c.Servers, func(server string) (*redis.Pool, error) {
+		client := redigoClient(server)
+		conn := client.Get()
 		defer conn.Close()
-		for _, script := range []*redis.Script{rawRelease, rawExtend} {
-			if err := script.Load(conn); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return p, nil
-}
-
-// Lock implements [Peer]. It has one try.
-func (p *rawPeer) Lock(_ context.Context, name string) (Lock, error) {
-	if err := p.do("OK", "SET", name, rawValue, "NX", "PX", rawExpiry); err != nil {
+		return client, rawRelease.Load(conn)
+	})
+	if err != nil {
 		return nil, err
 	}
-	return &rawLock{p, name}, nil
+	return func(ctx context.Context, name string) (func(context.Context) error, error) {
+		return func(ctx context.Context) error {
+			return askAll(ctx, pools, int64(1), "EVALSHA", rawRelease.Hash(), 1, name, rawValue)
+		}, askAll(ctx, pools, "OK", "SET", name, rawValue, "NX", "PX", c.Expiry.Milliseconds())
+	}, nil
 }
 
-// do sends a command to every server, and returns nil if each replies yes.
-func (p *rawPeer) do(yes any, command string, args ...any) error {
-	if len(p.pools) == 1 {
-		conn := p.pools[0].Get()
-		defer conn.Close()
-		reply, err := conn.Do(command, args...)
-		return expect(yes, reply, err)
-	}
-	conns := make([]redis.Conn, len(p.pools))
-	for i, pool := range p.pools {
-		conns[i] = pool.Get()
+// askAll sends a command to all servers. It returns nil if the reply of each server is want.
+func askAll(ctx context.Context, pools []*redis.Pool, want any, command string, args ...any) error {
+	conns := make([]redis.Conn, len(pools))
+	for i, pool := range pools {
+		var err error
+		if conns[i], err = pool.GetContext(ctx); err != nil {
+			return err
+		}
 		defer conns[i].Close()
 		if err := errors.Join(conns[i].Send(command, args...), conns[i].Flush()); err != nil {
 			return err
 		}
 	}
 	for _, conn := range conns {
-		reply, err := conn.Receive()
-		if err = expect(yes, reply, err); err != nil {
+		reply, err := redis.ReceiveContext(conn, ctx)
+		if err != nil {
 			return err
+		}
+		if reply != want {
+			return errTaken
 		}
 	}
 	return nil
 }
 
-// expect returns err, or an error if the reply is not yes.
-func expect(yes, reply any, err error) error {
-	if err == nil && reply != yes {
-		err = errTaken
+// openRawRueidis returns a Lock that uses only rueidis, on the first server.
+func openRawRueidis(c Config) (Lock, error) {
+	client, err := rueidisClient(c.Servers[0])
+	if err != nil {
+		return nil, err
 	}
-	return err
-}
-
-// Ping implements [Peer].
-func (p *rawPeer) Ping(context.Context) error { return pingRedigo(p.pools[0]) }
-
-// Close implements [Peer].
-func (p *rawPeer) Close() { closeAll(p.pools) }
-
-type rawLock struct {
-	peer *rawPeer
-	name string
-}
-
-// Unlock implements [Lock].
-func (l *rawLock) Unlock(context.Context) error {
-	return l.peer.do(int64(1), "EVALSHA", rawRelease.Hash(), 1, l.name, rawValue)
-}
-
-// Extend implements [Lock].
-func (l *rawLock) Extend(context.Context) error {
-	return l.peer.do(int64(1), "EVALSHA", rawExtend.Hash(), 1, l.name, rawValue, rawExpiry)
+	load := client.B().ScriptLoad().Script(rawReleaseText).Build()
+	return func(ctx context.Context, name string) (func(context.Context) error, error) {
+		set := client.B().Set().Key(name).Value(rawValue).Nx().PxMilliseconds(c.Expiry.Milliseconds()).Build()
+		return func(ctx context.Context) error {
+			release := client.B().Evalsha().Sha1(rawRelease.Hash()).Numkeys(1).Key(name).Arg(rawValue).Build()
+			deleted, err := client.Do(ctx, release).AsBool()
+			if err == nil && !deleted {
+				err = errTaken
+			}
+			return err
+		}, client.Do(ctx, set).Error()
+	}, client.Do(context.Background(), load).Error()
 }

@@ -62,7 +62,7 @@ func addToCart(ctx context.Context, client *redis.Client, item string) error {
 	}
 }
 
-// withItem returns a cart, which is JSON, with one more of the item.
+// withItem adds an item to a cart. The cart is a JSON object.
 func withItem(cart []byte, item string) ([]byte, error) {
 	items := make(map[string]int)
 	if len(cart) > 0 {

@@ -31,7 +31,7 @@ func countVisit(ctx context.Context, client *redis.Client) (visits int64, err er
 	return client.Incr(ctx, "visits").Result()
 }
 
-// price is what a call costs in the tests: binary fractions add up without an error.
+// price is the cost of each call. It is a binary fraction, so that sums have no rounding errors.
 const price = 0.25
 
 var budget = Task{

@@ -9,8 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Each process asks for the number of each order's invoice, and counts the orders whose invoice
-// is by its own number: there must be one such process for each order.
+// All processes handle the same orders. For each order, each process proposes an invoice number. If the order has no
+// invoice number yet, the proposed number is stored, and the process counts the invoice. Each invoice must be counted
+// only once.
 var invoice = Task{
 	Name: "do it once",
 	By:   "SET NX GET",

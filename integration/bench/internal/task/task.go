@@ -1,6 +1,6 @@
-// Package task is what services often take a lock for, though all of it is in Redis: each task
-// in one step, as Redis does it, and in several, as a program does it that needs a lock for that.
-// docs/need-a-lock.md shows the former.
+// Package task contains tasks for which services often use a lock, although Redis can do them in one step. Each task
+// has two versions. The first version has only one step. The second version has several steps, and needs a lock.
+// docs/need-a-lock.md shows the versions with one step.
 package task
 
 import (
@@ -11,27 +11,28 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// A Task is one that many processes do at once. Its keys are its own.
+// A Task is an operation that many processes run at the same time. Each task has its own keys.
 type Task struct {
 	Name string
-	By   string // what of Redis does it in one step
+	By   string // the Redis feature that does the task in one step
 
-	// Before is called on an empty server, before anybody does the task; nil if there is nothing
-	// to prepare.
+	// The function Before prepares an empty server. It is nil if the task needs no preparation.
 	Before func(ctx context.Context, client *redis.Client) error
 
-	// OneStep and Steps do the task. Each call of a process has another number, from 0 on.
+	// OneStep does the task in one step, and Steps does it in several steps. The calls of each process are numbered
+	// from 0.
 	OneStep, Steps func(ctx context.Context, client *redis.Client, call int) error
 
-	// Wrong returns how many calls did harm, of so many that there were since the server was
-	// empty: 0, if none came between the steps of another.
+	// The function Wrong returns the number of calls that had no effect, or repeated the work of another call. The
+	// argument calls is the number of all calls since the server was emptied. The result is 0 if no call was
+	// interrupted by another call between two steps.
 	Wrong func(ctx context.Context, client *redis.Client, calls int) (int, error)
 }
 
 // All returns all tasks.
 func All() []Task { return []Task{visits, budget, cart, transfer, invoice} }
 
-// Locked does the task in steps, under a lock.
+// Locked runs the steps of the task while it holds a lock.
 func (t Task) Locked(ctx context.Context, client *redis.Client, locker *redlatch.Locker, call int) error {
 	return locker.Do(ctx, "lock", func(ctx context.Context) error {
 		return t.Steps(ctx, client, call)

@@ -45,7 +45,7 @@ func TestTasks(t *testing.T) {
 					t.Error(err)
 				}
 				if wrong, err := task.Wrong(t.Context(), client, workers*calls); wrong != 0 || err != nil {
-					t.Errorf("%d calls did harm, %v", wrong, err)
+					t.Errorf("got %d harmful calls, %v, want none", wrong, err)
 				}
 			})
 		}

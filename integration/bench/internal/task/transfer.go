@@ -6,15 +6,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// The accounts are in one slot of a Redis Cluster. Everybody moves 1 from the first, which has plenty,
-// to the other.
+// The keys of both accounts are in the same slot of a Redis Cluster. Each call moves an amount of 1 from the first
+// account to the second account. The first account has enough money for all calls.
 const (
 	accountA, accountB = "{account}:a", "{account}:b"
 	plenty             = 1_000_000_000
 )
 
 var transfer = Task{
-	Name: "move an amount, if it is there",
+	Name: "move an amount, if there is enough",
 	By:   "a script",
 	Before: func(ctx context.Context, client *redis.Client) error {
 		return client.MSet(ctx, accountA, plenty, accountB, 0).Err()

@@ -1,4 +1,4 @@
-// Package dualtest is what the drop-in's drivers have in common in their tests.
+// Package dualtest tests the pools that the packages below redsync/redis create.
 package dualtest
 
 import (
@@ -11,13 +11,12 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// Run tests that what open makes, of a client of whoever listens at addr that is
-// closed when the test ends, is a node, and hands out connections to those who do
-// not know it as one.
+// Run tests that the pool implements pool.Pool, and that its connections work. open must return a pool whose client is
+// connected to addr. open must also make the test close the client at its end.
 func Run(t *testing.T, open func(t testing.TB, addr string) redis.Pool) {
 	p := open(t, pooltest.NewServer(t).Addr())
 	if _, ok := p.(pool.Pool); !ok {
-		t.Error("it is no node")
+		t.Errorf("got a %T, want a pool.Pool", p)
 	}
 	for _, ctx := range []context.Context{nil, t.Context()} {
 		conn, err := p.Get(ctx)

@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5
-	github.com/redlatch/redlatch v0.1.0
-	github.com/redlatch/redlatch/redsync v0.1.0
+	github.com/redlatch/redlatch v0.2.0
+	github.com/redlatch/redlatch/redsync v0.2.0
 )
 
 require (

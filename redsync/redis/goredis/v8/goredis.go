@@ -1,4 +1,4 @@
-// Package goredis makes pools for clients of github.com/go-redis/redis/v8.
+// Package goredis lets package redsync use the client library github.com/go-redis/redis/v8.
 package goredis
 
 import (
@@ -13,9 +13,12 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// NewPool returns a pool that uses delegate. If delegate is nil, it returns nil, which redsync.New reports as an error.
+// NewPool returns a pool that uses the client delegate. Pass the pool to redsync.New. If delegate is nil, NewPool
+// returns nil, which is an invalid argument for redsync.New.
 //
-// A goroutine sends each command, so that a call returns at its deadline. After the deadline, the goroutine sends nothing.
+// Each command is sent by a separate goroutine, so that a call can return at its deadline even if the client library
+// still waits for a reply. After the deadline, the goroutine does not send the command. If delegate is a *redis.Client,
+// the commands of concurrent calls are sent together in a pipeline.
 func NewPool(delegate client.UniversalClient) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil
@@ -26,7 +29,8 @@ func NewPool(delegate client.UniversalClient) redis.Pool {
 		Nil:  client.Nil,
 		Idle: func() int { return int(delegate.PoolStats().IdleConns) },
 
-		Cluster: cluster,
+		Cluster:  cluster,
+		Pipeline: pipeline(delegate),
 		Command: func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 			cmd := client.NewCmd(ctx, args...)
 			return cmd, func() (any, error) {
@@ -36,4 +40,19 @@ func NewPool(delegate client.UniversalClient) redis.Pool {
 		},
 	})
 	return dual.New(node, time.Nanosecond)
+}
+
+// pipeline returns a function that creates pipelines, or nil if the client can use several servers.
+func pipeline(delegate client.UniversalClient) func(context.Context) (func([]any) goredis.Result, func() error) {
+	c, ok := delegate.(*client.Client)
+	if !ok {
+		return nil
+	}
+	return func(ctx context.Context) (func([]any) goredis.Result, func() error) {
+		p := c.Pipeline()
+		return func(args []any) goredis.Result { return p.Do(ctx, args...) }, func() error {
+			_, err := p.Exec(ctx)
+			return err
+		}
+	}
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis/goredis/v8"
 )
 
-// opened closes c when the test ends and returns the node in its pool.
+// opened returns the node that uses c, and closes c when the test ends.
 func opened(t testing.TB, c client.UniversalClient) pool.Pool {
 	t.Cleanup(func() { c.Close() })
 	return goredis.NewPool(c).(pool.Pool)
 }
 
-// greeted is opened for a client that first asks the server for its commands:
-// when it gets no answer to that, it races with itself.
+// greeted does the same as opened, but first sends a PING. Some clients request the list of commands from the server
+// before their first command. If the server does not answer this request, the client library has a data race.
 func greeted(t testing.TB, c client.UniversalClient) pool.Pool {
 	if err := c.Ping(context.Background()).Err(); err != nil {
 		t.Fatal(err)
@@ -31,10 +31,10 @@ func greeted(t testing.TB, c client.UniversalClient) pool.Pool {
 	return opened(t, c)
 }
 
-// plain is the kind of client that has these options.
+// plain returns a Kind that creates a client with the given options.
 func plain(options client.Options) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
-		options := options // the client keeps them
+		options := options // the client keeps a pointer to its options
 		options.Addr = addr
 		return opened(t, client.NewClient(&options))
 	}
@@ -44,12 +44,12 @@ var kinds = map[string]goredistest.Kind{
 	"plain":      plain(client.Options{}),
 	"retries":    plain(client.Options{MaxRetries: 3}),
 	"no retries": plain(client.Options{MaxRetries: -1}),
-	// After as many dials as this have failed go-redis dials no more for a second.
+	// After PoolSize failed dials, go-redis does not dial again for a second.
 	"limited": plain(client.Options{PoolSize: 1, MaxRetries: -1}),
 	"ring": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, client.NewRing(&client.RingOptions{
 			Addrs: map[string]string{"shard": addr},
-			// After three pings in a row that fail, a ring uses a server no more: the tests fail them on purpose.
+			// A ring stops using a server after three failed pings in a row. The tests make pings fail on purpose.
 			HeartbeatFrequency: time.Hour,
 		}))
 	},
@@ -64,7 +64,7 @@ var kinds = map[string]goredistest.Kind{
 
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
-func TestCommandsOfAPair(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
+func TestCommandCount(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
 
 func TestGivenUp(t *testing.T) {
 	goredistest.RunGivenUp(t, func(t testing.TB, dial func() (net.Conn, error)) pool.Pool {

@@ -1,4 +1,4 @@
-// Package goredis makes pools for clients of github.com/redis/go-redis/v9.
+// Package goredis lets package redsync use the client library github.com/redis/go-redis/v9.
 package goredis
 
 import (
@@ -11,8 +11,9 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// NewPool returns a pool that uses delegate. If delegate is nil, it returns nil, which redsync.New reports as an error. The
-// pool has all features of one that redlatch's package pool/goredis returns.
+// NewPool returns a pool that uses the client delegate. Pass the pool to redsync.New. If delegate is nil, NewPool
+// returns nil, which is an invalid argument for redsync.New. The pool has the same features as a pool of redlatch's
+// package pool/goredis.
 func NewPool(delegate client.UniversalClient) redis.Pool {
 	return dual.New(goredis.NewPool(delegate), time.Nanosecond)
 }

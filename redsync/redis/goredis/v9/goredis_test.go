@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis/goredis/v9"
 )
 
-// opened closes c when the test ends and returns the node in its pool.
+// opened returns the node that uses c, and closes c when the test ends.
 func opened(t testing.TB, c client.UniversalClient) pool.Pool {
 	t.Cleanup(func() { c.Close() })
 	return goredis.NewPool(c).(pool.Pool)
@@ -27,7 +27,7 @@ var kinds = map[string]goredistest.Kind{
 
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
-func TestCommandsOfAPair(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
+func TestCommandCount(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
 
 func TestNewPoolOfNil(t *testing.T) {
 	var none *client.Client

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/redlatch/redlatch"
+)
+
+// defaultExpiry is the default of --expiry.
+const defaultExpiry = 30 * time.Second
+
+// seconds is a flag for a duration. Its value is a number of seconds, as in flock(1), or a duration such as 1m30s.
+type seconds time.Duration
+
+var errDuration = errors.New("invalid duration: use 90 or 1m30s")
+
+// Set implements [pflag.Value].
+func (s *seconds) Set(text string) error {
+	d, err := time.ParseDuration(text)
+	if n, numberErr := strconv.ParseFloat(text, 64); numberErr == nil {
+		d, err = time.Duration(n*float64(time.Second)), nil
+		if n >= maxSeconds || n != n {
+			err = errDuration
+		}
+	}
+	if err != nil || d < 0 {
+		return errDuration
+	}
+	*s = seconds(d)
+	return nil
+}
+
+// maxSeconds is the limit for a number of seconds. It is more than a hundred years, and fits into a time.Duration.
+const maxSeconds = 4e9
+
+// String implements [pflag.Value].
+func (s *seconds) String() string {
+	return strconv.FormatFloat(time.Duration(*s).Seconds(), 'f', -1, 64)
+}
+
+// Type implements [pflag.Value].
+func (s *seconds) Type() string { return "seconds" }
+
+// checkDurations returns a *usageError if --expiry is too short, or if --restart-guard is shorter than --expiry or
+// --min-hold.
+func checkDurations(expiry, minHold, guard seconds) error {
+	switch longest := max(expiry, minHold); {
+	case time.Duration(expiry) < time.Millisecond:
+		return usageErrorf("--expiry %v is too short: use --expiry 30", &expiry)
+	case guard != 0 && guard < longest && longest == expiry:
+		return usageErrorf("--restart-guard %v is shorter than --expiry %v: use --restart-guard %v", &guard, &expiry, &expiry)
+	case guard != 0 && guard < longest:
+		return usageErrorf("--restart-guard %v is shorter than --min-hold %v: use --restart-guard %v", &guard, &minHold, &minHold)
+	}
+	return nil
+}
+
+// checkLock returns an error that matches redlatch.ErrConfig if the library rejects the name or the options of a lock.
+// It sends nothing to the servers.
+func checkLock(l *redlatch.Locker, name string, options ...redlatch.Option) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err := l.NewMutex(name, options...).TryLock(ctx); errors.Is(err, redlatch.ErrConfig) {
+		return err
+	}
+	return nil
+}
+
+// An integer is a flag for a number from min to max.
+type integer struct {
+	value    *int
+	min, max int
+}
+
+// Set implements [pflag.Value].
+func (i *integer) Set(text string) error {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < i.min || n > i.max {
+		return fmt.Errorf("use a number from %d to %d", i.min, i.max)
+	}
+	*i.value = n
+	return nil
+}
+
+// String implements [pflag.Value].
+func (i *integer) String() string { return strconv.Itoa(*i.value) }
+
+// Type implements [pflag.Value].
+func (i *integer) Type() string { return "number" }

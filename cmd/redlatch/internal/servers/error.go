@@ -1,0 +1,76 @@
+package servers
+
+import (
+	"errors"
+	"net"
+	"strings"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// remedies lists error codes of Redis. For each code, it tells how to correct the error with a flag of the command.
+var remedies = []struct{ code, remedy string }{
+	{"NOAUTH", "set the password with --password-file or REDLATCH_PASSWORD"},
+	{"WRONGPASS", "correct the user name in --redis, or the password: see --password-file"},
+	{"MOVED", "use the URL of a Redis Cluster: redis://host:port?cluster=true"},
+	{"CROSSSLOT", "use the URL of a Redis Cluster: redis://host:port?cluster=true"},
+}
+
+// ErrorText returns the text of a server's error, with a remedy if one is known.
+func ErrorText(err error) string {
+	text := wording.Translate(strings.TrimSuffix(strings.TrimPrefix(err.Error(), "pool: "), "."))
+	return text + remedyOf(err)
+}
+
+// remedyOf returns a text in parentheses that tells how to correct a server's error. It returns "" if no remedy is
+// known.
+func remedyOf(err error) string {
+	var failed *net.OpError
+	if errors.As(err, &failed) && failed.Op == "dial" {
+		return " (start the server, or correct --redis)"
+	}
+	for _, r := range remedies {
+		if strings.Contains(err.Error(), r.code+" ") {
+			return " (" + r.remedy + ")"
+		}
+	}
+	if remedy, _ := pool.Remedy(err); remedy != "" {
+		return " (" + remedy + ")"
+	}
+	return ""
+}
+
+// ErrorTexts returns a text that lists the errors of several servers, each after the name of its server. The slice errs
+// contains an error or nil for each server, in the order of c.Servers. If consecutive errors have the same remedy, the
+// text contains the remedy only once.
+func (c *Configuration) ErrorTexts(errs []error) string {
+	var texts []string
+	for i, err := range errs {
+		if err == nil {
+			continue
+		}
+		if last := len(texts) - 1; last >= 0 {
+			texts[last] = strings.TrimSuffix(texts[last], remedyOf(err))
+		}
+		texts = append(texts, c.Servers[i].Name+": "+ErrorText(err))
+	}
+	return strings.Join(texts, "; ")
+}
+
+// Explain wraps an error of the library in an error whose text is written for users of the command: see
+// [wording.Translate]. The text does not begin with "redlatch: ". Explain returns nil if err is nil.
+func (c *Configuration) Explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &explained{err, wording.Translate(strings.TrimPrefix(err.Error(), "redlatch: "), c.Names()...)}
+}
+
+type explained struct {
+	error
+	text string
+}
+
+func (e *explained) Error() string { return e.text }
+func (e *explained) Unwrap() error { return e.error }

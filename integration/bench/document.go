@@ -1,0 +1,81 @@
+package main
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/report"
+	"github.com/redlatch/redlatch/integration/bench/internal/task"
+)
+
+// document returns the text of results.md. It omits figures that were not measured.
+func document(r report.Results, about string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# Measurements\n\n%s\n\n## Targets\n\n", about)
+	b.WriteString(`These are the figures that a user would notice. Most of them compare redlatch with another library that uses the same client
+library. Each figure is the median of all runs, next to the lowest and the highest run. Each ratio is taken within one run, in
+which the libraries take turns in random order. All calls have a context that can be cancelled.
+
+`)
+	b.WriteString(report.Targets(targets, r))
+	if ping := r.Median("round trip"); ping > 0 {
+		fmt.Fprintf(&b, "\nThe servers that are 1 ms away answer a PING after %s. That is one round trip.\n", report.Duration(time.Duration(ping)))
+	}
+	if len(r["handoff 2 "+handoffPeers[0]]) > 0 {
+		b.WriteString(`
+## Contention
+
+Processes take turns under one lock and hold it for 2 ms each. A handoff lasts from the call of Unlock to the return of the next
+Lock, in another process that was waiting. A process that has released the lock asks for it again after another process has
+acquired it.
+
+![` + handoffTitle + `](handoff.svg)
+
+`)
+		b.WriteString(handoffTable(r))
+	}
+	if len(r["names redigo"]) > 0 {
+		b.WriteString("\n## Many locks at once\n\n![" + namesTitle + "](names.svg)\n")
+	}
+	if len(r[task.All()[0].Name+" harm"]) > 0 {
+		b.WriteString(`
+## What needs no lock
+
+16 processes do [each task](../need-a-lock.md) as often as they can: in one step of Redis, and in several steps under a lock.
+Without a lock, the same steps lose updates or do things twice. The last column is the share of such calls.
+
+`)
+		b.WriteString(tasksTable(r))
+	}
+	return b.String()
+}
+
+// about describes the machine and the versions of the software. The argument info is the server's reply to INFO.
+func about(info string, quick bool) string {
+	_, server, _ := strings.Cut(info, "redis_version:")
+	server, _, _ = strings.Cut(server, "\r")
+	text := fmt.Sprintf("`make bench` writes this page. Servers and clients ran on one machine: %s/%s with %d cores, %s, Redis %s.",
+		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version(), server)
+	var versions []string
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, m := range info.Deps {
+			if slices.Contains(compared, m.Path) {
+				versions = append(versions, strings.TrimPrefix(m.Path, "github.com/")+" "+m.Version)
+			}
+		}
+	}
+	text += "\nThe other libraries: " + strings.Join(versions, ", ") + "."
+	if quick {
+		text += "\n\n**This was a quick run, which measures everything only once.**"
+	}
+	return text
+}
+
+// compared lists the modules of the libraries that the benchmark compares with redlatch.
+var compared = []string{
+	"github.com/bsm/redislock", "github.com/go-redsync/redsync/v4", "github.com/gomodule/redigo", "github.com/redis/go-redis/v9", "github.com/redis/rueidis",
+}

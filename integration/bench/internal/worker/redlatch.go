@@ -1,0 +1,99 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+)
+
+// FreeArgs contains the arguments of [Worker.Free]. All is the number of locks. Contended is the number of these locks
+// for which two clients contend before the measurement.
+type FreeArgs struct{ All, Contended int }
+
+// Free acquires and releases free locks, one after the other. Before that, two clients contend once for some of these
+// locks. Free returns the number of free locks for which the hooks reported a wait.
+func (w *Worker) Free(n FreeArgs, waited *int) error {
+	locker, err := peer.Redlatch(w.config)
+	if err != nil {
+		return err
+	}
+	other, err := peer.Redlatch(w.config)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	for i := range n.Contended {
+		if err := contend(ctx, locker, other, freeName(i*n.All/n.Contended)); err != nil {
+			return err
+		}
+	}
+	count := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+		if e.Kind == redlatch.Acquired && e.Waited {
+			*waited++
+		}
+	})
+	for i := range n.All {
+		m := locker.NewMutex(freeName(i), count)
+		if err := errors.Join(m.Lock(ctx), m.Unlock(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func freeName(i int) string { return fmt.Sprint("free-", i) }
+
+// contend acquires a lock with the Locker other. It then makes locker wait for this lock until other releases it.
+func contend(ctx context.Context, locker, other *redlatch.Locker, name string) error {
+	holder := other.NewMutex(name)
+	if err := holder.Lock(ctx); err != nil {
+		return err
+	}
+	released := make(chan error, 1) // buffered, so that the hook does not wait
+	m := locker.NewMutex(name, redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+		if e.Kind == redlatch.Waiting {
+			released <- holder.Unlock(ctx)
+		}
+	}))
+	return errors.Join(m.Lock(ctx), <-released, m.Unlock(ctx))
+}
+
+// HoldArgs contains the number of locks that Hold acquires, and the prefix of their names.
+type HoldArgs struct {
+	Prefix string
+	Number int
+}
+
+// Hold runs many functions at the same time, each under its own lock, until each lock has been renewed several times.
+// It returns how many locks were lost or never acquired.
+func (w *Worker) Hold(m HoldArgs, lost *int) error {
+	locker, err := peer.Redlatch(w.config)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var held atomic.Int64
+	expiry := w.config.Expiry
+	for i := range m.Number {
+		go func() {
+			// Spread the renewals of all locks evenly over time.
+			time.Sleep(time.Duration(i) * expiry / 3 / time.Duration(m.Number))
+			locker.Do(ctx, fmt.Sprint(m.Prefix, i), func(ctx context.Context) error {
+				held.Add(1)
+				<-ctx.Done()
+				held.Add(-1)
+				return nil
+			})
+		}()
+	}
+	time.Sleep(expiry * 3 / 2)
+	*lost = m.Number - int(held.Load())
+	return nil
+}

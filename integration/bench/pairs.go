@@ -1,0 +1,207 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+	"github.com/redlatch/redlatch/integration/bench/internal/report"
+	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+)
+
+// expiry is the expiry of all locks, unless a measurement uses another one. It is the default expiry of both redlatch
+// and redsync.
+const expiry = 8 * time.Second
+
+// open starts a process, which connects to the servers with the libraries of the named peer. The argument by can
+// contain a command that starts the process, such as firstCore.
+func open(ctx context.Context, name string, servers []string, expiry time.Duration, by ...string) (*worker.Process, error) {
+	p, err := worker.Start(ctx, by...)
+	if err != nil {
+		return nil, err
+	}
+	_, err = worker.Call[worker.None](p, "Open", peer.Config{Peer: name, Servers: servers, Expiry: expiry})
+	return p, err
+}
+
+// A comparison measures how fast peers acquire and release uncontended locks.
+type comparison struct {
+	servers []string
+	pairs   worker.Pairs // in each round
+	rounds  int
+	by      []string // see open
+}
+
+// firstCore starts a process on the first processor core, and secondCore starts a process on the second core.
+var (
+	firstCore  = []string{"taskset", "--cpu-list", "0"}
+	secondCore = []string{"taskset", "--cpu-list", "1"}
+)
+
+// onFirstCore calls measure while the first server can use only the first processor core.
+func (b *bench) onFirstCore(measure func() error) error {
+	server := b.servers[0]
+	return errors.Join(server.Confine("0"), measure(), server.Confine(""))
+}
+
+// run returns the times of each peer in each round. Each peer has its own process. In each round, the processes run one
+// after the other in random order, so that a disturbance of the machine affects all peers.
+func (c comparison) run(ctx context.Context, peers ...string) (map[string][]worker.Times, error) {
+	processes := make(map[string]*worker.Process)
+	for _, name := range peers {
+		p, err := open(ctx, name, c.servers, expiry, c.by...)
+		if err != nil {
+			return nil, err
+		}
+		processes[name] = p
+	}
+	times := make(map[string][]worker.Times)
+	for round := range c.rounds + 1 {
+		for _, name := range shuffled(peers...) {
+			t, err := worker.Call[worker.Times](processes[name], "Pairs", c.pairs)
+			if err != nil {
+				return nil, err
+			}
+			if round > 0 { // the first round does not count, because the peers still connect
+				times[name] = append(times[name], t)
+			}
+		}
+	}
+	return times, nil
+}
+
+// shuffled returns the names of peers in random order.
+func shuffled(peers ...string) []string {
+	names := slices.Clone(peers)
+	rand.Shuffle(len(names), func(i, k int) { names[i], names[k] = names[k], names[i] })
+	return names
+}
+
+// ratio divides the time of one peer by the time of the other peer in each round, and returns the median of the
+// results.
+func ratio(one, other []worker.Times) float64 {
+	var ratios []float64
+	for i := range one {
+		ratios = append(ratios, float64(one[i].All)/float64(other[i].All))
+	}
+	return report.Quantile(ratios, 0.5)
+}
+
+// quantile returns a quantile of the times of all pairs.
+func quantile(rounds []worker.Times, q float64) float64 {
+	var all []time.Duration
+	for _, t := range rounds {
+		all = append(all, t.Each...)
+	}
+	return float64(report.Quantile(all, q))
+}
+
+// single runs the clients on the same processor core as the server. So no process has to wait until another core wakes
+// up, and the times hardly depend on the other load of the machine.
+func single(ctx context.Context, b *bench) error {
+	return b.onFirstCore(func() error {
+		c := comparison{servers: b.addresses(1), pairs: worker.Pairs{Goroutines: 1, Each: 100}, rounds: 60, by: firstCore}
+		t, err := c.run(ctx, peer.RedlatchRedigo, peer.RedsyncRedigo)
+		if err != nil {
+			return err
+		}
+		b.results.Add("single", ratio(t[peer.RedlatchRedigo], t[peer.RedsyncRedigo]))
+		return nil
+	})
+}
+
+// clients lists the client libraries with which the benchmark tests both redlatch and redsync.
+var clients = []string{"go-redis", "rueidis", "redigo"}
+
+func names(ctx context.Context, b *bench) error {
+	c := comparison{servers: b.addresses(1), pairs: worker.Pairs{Goroutines: 64, Each: 25}, rounds: 12}
+	peers := []string{peer.RawRueidis}
+	for _, client := range clients {
+		peers = append(peers, "redlatch/"+client, "redsync/"+client)
+	}
+	t, err := c.run(ctx, peers...)
+	if err != nil {
+		return err
+	}
+	for name, rounds := range t {
+		var perSecond []float64
+		for _, round := range rounds {
+			perSecond = append(perSecond, float64(len(round.Each))/round.All.Seconds())
+		}
+		b.results.Add("names "+name, report.Quantile(perSecond, 0.5))
+	}
+	// The targets compare speeds. A ratio of speeds is the inverse of the ratio of times.
+	b.results.Add("names go-redis", ratio(t[peer.RedsyncGoRedis], t[peer.RedlatchGoRedis]))
+	b.results.Add("names rueidis", ratio(t[peer.RawRueidis], t[peer.RedlatchRueidis]))
+	b.results.Add("names redigo", ratio(t[peer.RedsyncRedigo], t[peer.RedlatchRedigo]))
+	return nil
+}
+
+const namesTitle = "64 goroutines, each with a lock of its own: locks per second"
+
+func namesPicture(r report.Results) string {
+	picture := report.Bars{Title: namesTitle, Better: "Longer bars are better."}
+	for _, client := range clients {
+		group := report.Group{Heading: "with " + client}
+		for _, library := range []string{"redlatch", "redsync"} {
+			v := r.Median("names " + library + "/" + client)
+			group.Bars = append(group.Bars, bar(library, v, report.Number(math.Round(v/1000)*1000)))
+		}
+		picture.Groups = append(picture.Groups, group)
+	}
+	return picture.SVG()
+}
+
+// hung compares two median times for acquiring and releasing a lock. The first median is measured while all servers
+// work, and the second median while the last server hangs.
+func hung(ctx context.Context, b *bench) (err error) {
+	p, err := open(ctx, peer.RedlatchRedigo, b.addresses(3), expiry)
+	if err != nil {
+		return err
+	}
+	pairs := func() (float64, error) {
+		t, err := worker.Call[worker.Times](p, "Pairs", worker.Pairs{Goroutines: 1, Each: 1000})
+		return float64(report.Quantile(t.Each, 0.5)), err
+	}
+	healthy, err := pairs()
+	if err != nil {
+		return err
+	}
+	last := b.servers[2]
+	if err := last.Pause(); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, last.Unpause()) }()
+	one, err := pairs()
+	b.results.Add("hung", one/healthy)
+	return err
+}
+
+// busy runs the clients and the busy server on different processor cores, as if the server were on another machine.
+func busy(ctx context.Context, b *bench) error {
+	return b.onFirstCore(func() error {
+		server := b.addresses(1)
+		load, err := worker.Start(ctx, firstCore...)
+		if err != nil {
+			return err
+		}
+		go worker.Call[worker.None](load, "Load", server[0]) // until the end of the run
+		c := comparison{servers: server, pairs: worker.Pairs{Goroutines: 1, Each: 50}, rounds: 40, by: secondCore}
+		var peers []string
+		for _, client := range clients {
+			peers = append(peers, "redlatch/"+client, "redsync/"+client)
+		}
+		t, err := c.run(ctx, peers...)
+		if err != nil {
+			return err
+		}
+		for _, client := range clients {
+			b.results.Add("busy "+client, quantile(t["redlatch/"+client], 0.99)/quantile(t["redsync/"+client], 0.99))
+		}
+		return nil
+	})
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/report"
+)
+
+// targets lists the figures that users would notice, and a goal for each figure. A figure compares redlatch with
+// another library that uses the same client library, or with a physical limit.
+var targets = []report.Target{
+	{Number: 1, What: "free locks whose hooks report a wait, of 20,000", Figure: "free", Goal: 0},
+	{Number: 2, What: "one server, no contention, redigo: time of Lock and Unlock / redsync's", Figure: "single", Goal: 0.9},
+	{Number: 3, What: "64 names at once, go-redis: locks per second / redsync's", Figure: "names go-redis", Goal: 3, AtLeast: true},
+	{Number: 4, What: "64 names at once, rueidis: locks per second / rueidis's alone", Figure: "names rueidis", Goal: 1.4, AtLeast: true},
+	{Number: 5, What: "64 names at once, redigo: locks per second / redsync's", Figure: "names redigo", Goal: 2.5, AtLeast: true},
+	{Number: 6, What: "1 ms away, one server: time / that of redigo alone", Figure: "away 1", Goal: 1.05},
+	{Number: 6, What: "1 ms away, three servers: time / that of redigo alone", Figure: "away 3", Goal: 1.05},
+	{Number: 7, What: "1 ms away: handoff between two processes, in round trips", Figure: "away handoff", Goal: 2.5},
+	{Number: 7, What: "1 ms away: longest wait of two processes / redsync's", Figure: "away wait", Goal: 0.05},
+	{Number: 8, What: "2,000 goroutines wait for a lock: commands per second", Figure: "waiting commands", Goal: 10},
+	{Number: 8, What: "2,000 goroutines wait for a lock: memory / redsync's", Figure: "waiting memory", Goal: 0.8},
+	{Number: 9, What: "100 ms away, rueidis: locks that `Do` loses, of 10,000", Figure: "held rueidis", Goal: 0},
+	{Number: 9, What: "100 ms away, go-redis: locks that `Do` loses, of 10,000", Figure: "held go-redis", Goal: 0},
+	{Number: 10, What: "three servers, one hung: time / that without a fault", Figure: "hung", Goal: 1.2},
+	{Number: 11, What: "a holder crashes: from the expiry of its key to the next holder", Figure: "crash", Goal: 5, Unit: " ms"},
+	{Number: 12, What: "busy server, redigo: 99th percentile of the time / redsync's", Figure: "busy redigo", Goal: 1},
+	{Number: 12, What: "busy server, go-redis: 99th percentile of the time / redsync's", Figure: "busy go-redis", Goal: 1},
+	{Number: 12, What: "busy server, rueidis: 99th percentile of the time / redsync's", Figure: "busy rueidis", Goal: 1},
+}
+
+// A section measures figures that belong together.
+type section struct {
+	name  string
+	about string
+	run   func(context.Context, *bench) error // measures each figure once
+}
+
+var sections = []section{
+	{"free", "target 1: free locks, some of which were contended before", free},
+	{"single", "target 2: one lock that only one client wants", single},
+	{"names", "targets 3 to 5: 64 goroutines, each with a lock of its own", names},
+	{"away", "targets 6 and 7: servers behind a network with a round trip of 1 ms", away},
+	{"waiting", "target 8: 2,000 goroutines that wait for one lock", waiting},
+	{"held", "target 9: a process that holds 10,000 locks", held},
+	{"hung", "target 10: three servers, one of which hangs", hung},
+	{"crash", "target 11: holders that crash", crash},
+	{"busy", "target 12: a server that is busy with other clients", busy},
+	{"handoff", "2, 16 and 64 processes that contend for one lock", handoff},
+	{"tasks", "tasks that need no lock, with and without one", tasks},
+}

@@ -1,0 +1,97 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// docs/CONTRIBUTING.md lists the commands that a server receives while two clients acquire a lock in turn. The test
+// compares this list with the commands that a real server receives.
+func TestCommandsInGuide(t *testing.T) {
+	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
+		text, err := os.ReadFile("../docs/CONTRIBUTING.md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		shown := regexp.MustCompile("(?s)```text\n(A: .*?)```").FindStringSubmatch(string(text))
+		if shown == nil {
+			t.Fatal("docs/CONTRIBUTING.md does not show the commands")
+		}
+		if got := receivedCommands(t, g.Nodes(t, 1)[0]); got != shown[1] {
+			t.Errorf("the server receives\n%s\nand docs/CONTRIBUTING.md shows\n%s", got, shown[1])
+		}
+	})
+}
+
+// receivedCommands returns the commands that the server receives, and the commands that its scripts run. Each command
+// is on a separate line.
+func receivedCommands(t *testing.T, s *servers.Server) string {
+	a, b := locker(t, []*servers.Server{s}).NewMutex("report", noPolling), locker(t, []*servers.Server{s}).NewMutex("report", noPolling)
+	waits := func(m *redlatch.Mutex) chan error {
+		done := make(chan error, 1)
+		go func() { done <- m.Lock(testContext(t)) }()
+		eventually(t, "the server can notify the client in the queue", func() bool {
+			queue, err := redis.Strings(do(t, s, "ZRANGE", "report:redlatch:{report}:queue", 0, -1), nil)
+			return err == nil && len(queue) == 1 && strings.HasPrefix(queue[0], "redlatch-") // the client's inbox
+		})
+		return done
+	}
+	turns := func() {
+		lock(t, a)
+		waiting := waits(b)
+		unlock(t, a)
+		if err := <-waiting; err != nil {
+			t.Fatal(err)
+		}
+		unlock(t, b)
+	}
+	turns() // opens connections, loads scripts and subscribes
+
+	conn, err := redis.Dial("tcp", s.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := conn.Do("MONITOR"); err != nil {
+		t.Fatal(err)
+	}
+	turns()
+	do(t, s, "ECHO", "over")
+
+	names := []string{a.Value(), "A", b.Value(), "B", `"`, ""}
+	for name, script := range pool.Scripts() {
+		names = append(names, script.Hash, name+".lua")
+	}
+	inbox, times := regexp.MustCompile(`redlatch-\w{26}`), regexp.MustCompile(`\b\d+( 90000 queue)|\b\d{16}\b`)
+	var all strings.Builder
+	for {
+		line, err := redis.String(conn.Receive())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, line, _ = strings.Cut(line, "[0 ")
+		from, command, _ := strings.Cut(line, "] ")
+		sender := "A: "
+		switch {
+		case strings.Contains(command, `"over"`):
+			return all.String()
+		case from != "lua" && strings.Contains(command, `"ZRANGE"`): // sent by this test
+			continue
+		case from == "lua":
+			sender = "       "
+		case strings.Contains(command, b.Value()):
+			sender = "B: "
+		}
+		command = inbox.ReplaceAllString(strings.NewReplacer(names...).Replace(command), "inbox")
+		fmt.Fprintln(&all, strings.TrimRight(sender+times.ReplaceAllString(command, "…$1"), " "))
+	}
+}

@@ -1,0 +1,489 @@
+package integration
+
+import (
+	"context"
+	"crypto/sha1"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/redigo"
+)
+
+// A queue tests the wait queue of one lock on one node.
+type queue struct {
+	t      *testing.T
+	server *servers.Server
+	node   pool.Pool
+	name   string
+}
+
+// queueKey is the key of the wait queue of the lock "lock".
+const queueKey = "lock:redlatch:{lock}:queue"
+
+// onQueue runs the test on a server of every image. When the test begins, the client "holder" has the lock.
+func onQueue(t *testing.T, test func(q queue)) {
+	t.Helper()
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		s := g.Nodes(t, 1)[0]
+		q := queue{t, s, reservingPool(t, s), "lock"}
+		q.want(pool.Yes, q.acquire("holder", nil))
+		test(q)
+	})
+}
+
+// ask sends a request for the lock to the node, and returns the answer; an error ends the test.
+func (q queue) ask(req pool.Request) pool.Answer {
+	q.t.Helper()
+	req.Name, req.Expiry, req.Timeout = q.name, time.Minute, testTimeout
+	a, err := q.node.Ask(context.Background(), req)
+	if err != nil {
+		q.t.Fatalf("%v by %q: %v", req.Op, req.Value, err)
+	}
+	return a
+}
+
+func (q queue) want(state pool.State, a pool.Answer) {
+	q.t.Helper()
+	if a.State != state {
+		q.t.Fatalf("got %+v, want %v", a, state)
+	}
+}
+
+func (q queue) acquire(value string, change func(*pool.Request)) pool.Answer {
+	q.t.Helper()
+	req := pool.Request{Op: pool.Acquire, Value: value, Wait: true}
+	if change != nil {
+		change(&req)
+	}
+	return q.ask(req)
+}
+
+// join asks for the lock, and checks that the client has joined the wait queue.
+func (q queue) join(value, inbox string, waited time.Duration) {
+	q.t.Helper()
+	a := q.acquire(value, func(req *pool.Request) { req.Inbox, req.Listens, req.Waited = inbox, inbox != "", waited })
+	if a.State != pool.Other || a.Place != pool.Joined || a.Owner == "" || a.TTL <= 0 {
+		q.t.Fatalf("%q joins: got %+v, want the answer for a client that has just joined the queue", value, a)
+	}
+}
+
+// retry asks for the lock again, and checks the client's place in the wait queue.
+func (q queue) retry(value, inbox string, listens bool, place int) {
+	q.t.Helper()
+	a := q.acquire(value, func(req *pool.Request) { req.Inbox, req.Listens, req.Again = inbox, listens, true })
+	if a.State != pool.Other || a.Place != place {
+		q.t.Errorf("%q retries: got %+v, want the place %d", value, a, place)
+	}
+}
+
+func (q queue) release(value string, change func(*pool.Request)) pool.Answer {
+	q.t.Helper()
+	req := pool.Request{Op: pool.Release, Value: value, HandOver: true}
+	if change != nil {
+		change(&req)
+	}
+	return q.ask(req)
+}
+
+// wantMembers checks the members of the wait queue, and their order.
+func (q queue) wantMembers(want ...string) {
+	q.t.Helper()
+	got, err := redis.Strings(q.server.Do("ZRANGE", queueKey, 0, -1))
+	if err != nil || !slices.Equal(got, want) {
+		q.t.Errorf("got the queue %q, %v, want %q", got, err, want)
+	}
+	if ttl := timeToLive(q.t, q.server, queueKey); len(want) > 0 && (ttl <= 0 || ttl > pool.QueueTTL) {
+		q.t.Errorf("the queue expires in %v, want %v", ttl, pool.QueueTTL)
+	}
+}
+
+// wantReserved checks that the key is reserved for the client with the given value.
+func (q queue) wantReserved(value string) {
+	q.t.Helper()
+	ttl := timeToLive(q.t, q.server, q.name)
+	got, err := redis.String(q.server.Do("GET", q.name))
+	if err != nil || got != value || ttl <= time.Minute {
+		q.t.Errorf("the key is reserved for %q, for %v, %v, want %q, for longer than a minute", got, ttl, err, value)
+	}
+}
+
+// longReservation changes the script that hands a lock to the next client in the queue. The changed script reserves the
+// lock for 90 s instead of [pool.Reservation], because a busy machine can delay a test for longer than
+// [pool.Reservation]. 90 s is more than the expiry of the locks in these tests.
+//
+// The changed script is as long as the original script, because the client's command contains the length of the script.
+var longReservation = func() *strings.Replacer {
+	script := pool.Scripts()["handover"]
+	original := fmt.Sprintf("'PX', %d)", pool.Reservation.Milliseconds())
+	text := strings.Replace(script.Text, original, "'PX', 9e4)", 1)
+	if text == script.Text || len(text) != len(script.Text) {
+		panic("the script handover does not contain " + original)
+	}
+	return strings.NewReplacer(original, "'PX', 9e4)", script.Hash, fmt.Sprintf("%x", sha1.Sum([]byte(text))))
+}()
+
+// A reservingConn is a connection that applies longReservation to all commands that it sends.
+type reservingConn struct{ net.Conn }
+
+// Write implements [net.Conn].
+func (c reservingConn) Write(b []byte) (int, error) {
+	return c.Conn.Write([]byte(longReservation.Replace(string(b))))
+}
+
+func reservingPool(t *testing.T, s *servers.Server, options ...redis.DialOption) pool.Pool {
+	options = append(options, redis.DialNetDial(func(network, addr string) (net.Conn, error) {
+		conn, err := net.Dial(network, addr)
+		return reservingConn{conn}, err
+	}))
+	return redigo.NewPool(closing(t, &redis.Pool{
+		MaxIdle: 10,
+		Dial:    func() (redis.Conn, error) { return redis.Dial("tcp", s.Addr(), options...) },
+	}))
+}
+
+// listen subscribes to the inbox until the test ends. It returns a channel that receives the values in the node's
+// notifications.
+func (q queue) listen(inbox string) <-chan string {
+	q.t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	subscribed, notifications, done := make(chan struct{}), make(chan string, 100), make(chan error, 1)
+	go func() {
+		done <- q.node.(pool.Listener).Listen(ctx, inbox, func() { close(subscribed) }, func(value string) { notifications <- value })
+	}()
+	q.t.Cleanup(func() {
+		cancel()
+		<-done
+	})
+	select {
+	case <-subscribed:
+	case err := <-done:
+		q.t.Fatalf("Listen: %v", err)
+	case <-time.After(testTimeout):
+		q.t.Fatalf("the subscription has not begun after %v", testTimeout)
+	}
+	return notifications
+}
+
+func (q queue) wantNotification(notifications <-chan string, want string) {
+	q.t.Helper()
+	select {
+	case got := <-notifications:
+		if got != want {
+			q.t.Errorf("got a notification for %q, want %q", got, want)
+		}
+	case <-time.After(testTimeout):
+		q.t.Fatalf("got no notification for %q after %v", want, testTimeout)
+	}
+}
+
+// The order of the queue depends on how long each client has waited, and not on when it has joined the queue.
+func TestQueueIsOrderedByWaitingTime(t *testing.T) {
+	onQueue(t, func(q queue) {
+		q.join("a", "", time.Second)
+		q.join("b", "", time.Hour)
+		q.join("c", "", time.Minute)
+		q.retry("a", "", false, 3)
+		q.retry("b", "", false, 1)
+		q.retry("c", "", false, 2)
+		q.wantMembers(" b", " c", " a")
+		owner := "holder"
+		for _, next := range []string{"b", "c", "a"} {
+			q.want(pool.Yes, q.release(owner, nil))
+			q.wantReserved(next)
+			q.want(pool.Yes, q.acquire(next, nil))
+			if ttl := timeToLive(t, q.server, q.name); ttl > time.Minute {
+				t.Errorf("got time to live %v, want at most a minute", ttl)
+			}
+			owner = next
+		}
+		q.want(pool.Yes, q.release(owner, nil))
+		nothingLeft(t, []*servers.Server{q.server})
+	})
+}
+
+// A release can name the client that should receive the lock. If this client is not in the queue, the first client in
+// the queue receives the lock.
+func TestReleaseToNamedClient(t *testing.T) {
+	onQueue(t, func(q queue) {
+		q.join("a", "", time.Hour)
+		q.join("b", "", time.Minute)
+		q.join("c", "", time.Second)
+		owner := "holder"
+		for _, test := range []struct{ next, receiver string }{{" c", "c"}, {" holder", "a"}, {"in b", "b"}, {" a", ""}} {
+			q.want(pool.Yes, q.release(owner, func(req *pool.Request) { req.Next = test.next }))
+			if test.receiver != "" {
+				q.wantReserved(test.receiver)
+				q.want(pool.Yes, q.acquire(test.receiver, nil))
+			}
+			owner = test.receiver
+		}
+		nothingLeft(t, []*servers.Server{q.server})
+	})
+}
+
+// The server notifies clients that listen. The first client that listens has place 1, even if clients that poll have
+// waited longer.
+func TestQueueNotifiesListeners(t *testing.T) {
+	onQueue(t, func(q queue) {
+		notifications := q.listen("in")
+		q.join("poller", "", time.Hour)
+		q.join("a", "in", time.Minute)
+		q.join("b", "in", time.Second)
+		q.retry("a", "in", true, 1)
+		q.retry("b", "in", true, 3)
+		q.wantMembers(" poller", "in a", "in b")
+		q.want(pool.Yes, q.release("holder", func(req *pool.Request) { req.Next = "in a" }))
+		q.wantNotification(notifications, "a")
+		a := q.acquire("a", func(req *pool.Request) { req.Inbox, req.Listens, req.ReportNext = "in", true, true })
+		if a.State != pool.Yes || a.Next != " poller" {
+			t.Errorf("got %+v, want the client that polls as the next one", a)
+		}
+		q.wantMembers(" poller", "in b")
+		q.want(pool.Yes, q.release("a", nil))
+		q.wantReserved("poller")
+		q.want(pool.Yes, q.acquire("poller", nil))
+		q.want(pool.Yes, q.release("poller", nil))
+		q.wantNotification(notifications, "b")
+	})
+}
+
+// If the process of a waiting client has ended, the server removes the client from the queue. This happens when the
+// lock is released, or when another client asks for its own place in the queue.
+func TestQueueSkipsEndedProcesses(t *testing.T) {
+	onQueue(t, func(q queue) {
+		notifications := q.listen("in")
+		addEnded := func(value string) { do(t, q.server, "ZADD", queueKey, 1, "ended "+value) }
+		addEnded("1")
+		q.join("a", "in", time.Minute)
+		q.retry("a", "in", true, 1)
+		q.wantMembers("in a")
+		addEnded("2")
+		addEnded("3")
+		q.want(pool.Yes, q.release("holder", nil))
+		q.wantNotification(notifications, "a")
+		q.want(pool.Yes, q.acquire("a", nil))
+		addEnded("4")
+		// The queue has never contained this client.
+		q.want(pool.Yes, q.release("a", func(req *pool.Request) { req.Next = "ended 0" }))
+		nothingLeft(t, []*servers.Server{q.server})
+	})
+}
+
+// A client can leave the queue. A client keeps its place if it starts or stops listening.
+func TestClientsLeaveQueue(t *testing.T) {
+	onQueue(t, func(q queue) {
+		q.listen("in")
+		q.join("a", "in", time.Minute)
+		q.join("b", "", time.Second)
+		q.retry("b", "in", true, 2)
+		q.wantMembers("in a", "in b")
+		q.retry("b", "in", false, 2)
+		q.wantMembers("in a", " b")
+		for _, value := range []string{"a", "b"} {
+			q.want(pool.Other, q.ask(pool.Request{Op: pool.Release, Value: value, Again: true, Inbox: "in"}))
+		}
+		q.wantMembers()
+		q.join("a", "in", 0)
+		q.want(pool.Yes, q.release("holder", nil))
+		q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}))
+		q.want(pool.Absent, q.ask(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}))
+		nothingLeft(t, []*servers.Server{q.server})
+	})
+}
+
+// If the first client leaves the queue, the server sends one notification to the next client. If any other client
+// leaves the queue, the server sends no notification. A client can also leave the queue and hand over the lock in one
+// request. The server then notifies only the client that receives the lock.
+func TestFirstClientLeavesQueue(t *testing.T) {
+	onQueue(t, func(q queue) {
+		notifications := q.listen("in")
+		for i, value := range []string{"a", "b", "c", "d"} {
+			q.join(value, "in", time.Duration(4-i)*time.Hour)
+		}
+		leave := func(value string, want pool.State, more counts) {
+			t.Helper()
+			q.release("another", nil) // makes the server load the script
+			do(t, q.server, "CONFIG", "RESETSTAT")
+			q.want(want, q.ask(pool.Request{Op: pool.Release, Value: value, Again: true, HandOver: want == pool.Yes, Inbox: "in"}))
+			wanted := counts{"evalsha": 1, "get": 1, "zrange": 2, "zrem": 1}
+			maps.Copy(wanted, more)
+			wantCounts(t, q.server, value+" leaves", wanted)
+		}
+		leave("b", pool.Other, nil)
+		leave("another", pool.Other, nil)
+		leave("a", pool.Other, counts{"publish": 1})
+		q.wantNotification(notifications, "c")
+		do(t, q.server, "ZADD", queueKey, 1, "in holder")
+		leave("holder", pool.Yes, counts{"zpopmin": 1, "publish": 1, "set": 1})
+		q.wantNotification(notifications, "c")
+		q.wantReserved("c")
+		q.wantMembers("in d")
+		leave("d", pool.Other, nil)
+		leave("c", pool.Yes, counts{"zpopmin": 1, "del": 1})
+		if n := len(notifications); n > 0 {
+			t.Errorf("got %d more notifications, want none", n)
+		}
+		nothingLeft(t, []*servers.Server{q.server})
+	})
+}
+
+// The names of locks and the values of clients can contain any bytes.
+func TestQueueWithOddNames(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		s := g.Nodes(t, 1)[0]
+		q := queue{t: t, server: s, node: redigo.NewPool(redigoPool(t, s))}
+		notifications := q.listen("in%S*")
+		values := []string{" ", "  two  spaces ", "a\x00b\x00", "\r\n$3\r\n", "\xff\xfe\x80", "%s%d", "鍵"}
+		for _, q.name = range []string{"two spaces", "{a}{b}} {c", "a\x00b", "a\r\n", "\xff\xfe", "鍵", "*?[a]\\"} {
+			q.want(pool.Yes, q.acquire("holder", nil))
+			for i, value := range values {
+				q.join(value, "in%S*", time.Duration(len(values)-i)*time.Hour)
+			}
+			for i, value := range values {
+				q.retry(value, "in%S*", true, i+1)
+			}
+			owner := "holder"
+			for _, value := range values {
+				if a := q.acquire("visitor", func(req *pool.Request) { req.Inbox = "x" }); a.Owner != owner {
+					t.Errorf("the owner is %q, want %q", a.Owner, owner)
+				}
+				q.want(pool.Other, q.ask(pool.Request{Op: pool.Release, Value: "visitor", Again: true, Inbox: "x"}))
+				q.want(pool.Yes, q.release(owner, nil))
+				q.wantNotification(notifications, value)
+				q.want(pool.Yes, q.acquire(value, func(req *pool.Request) { req.Inbox, req.Again = "in%S*", true }))
+				owner = value
+			}
+			q.want(pool.Yes, q.release(owner, nil))
+		}
+		for _, q.name = range []string{"", "}", "{}", "a}b", "a{"} { // locks with these names have no queue
+			q.want(pool.Yes, q.acquire("holder", nil))
+			if a := q.acquire("a", nil); a.State != pool.Other || a.Place != 0 {
+				t.Errorf("%q: got %+v, want no place", q.name, a)
+			}
+			q.want(pool.Yes, q.release("holder", nil))
+		}
+		nothingLeft(t, []*servers.Server{s})
+	})
+}
+
+// The server runs only a few commands for each waiting client.
+func TestQueueNeedsFewCommands(t *testing.T) {
+	onQueue(t, func(q queue) {
+		notifications := q.listen("in")
+		q.join("a", "in", time.Hour) // sends the text of the script
+		q.want(pool.Yes, q.release("holder", nil))
+		q.wantNotification(notifications, "a")
+		q.want(pool.Yes, q.acquire("a", nil))
+		do(t, q.server, "CONFIG", "RESETSTAT")
+
+		q.join("b", "in", 0)
+		wantCounts(q.t, q.server, "joining", counts{"evalsha": 1, "get": 1, "set": 1, "pubsub|numsub": 1, "pttl": 1, "time": 1, "zadd": 1, "pexpire": 1})
+		q.want(pool.Yes, q.release("a", nil))
+		wantCounts(q.t, q.server, "handing over", counts{"evalsha": 1, "get": 1, "zpopmin": 1, "publish": 1, "set": 1})
+		q.want(pool.Yes, q.acquire("b", func(req *pool.Request) { req.Inbox, req.Listens, req.Again = "in", true, true }))
+		wantCounts(q.t, q.server, "claiming", counts{"evalsha": 1, "get": 1, "set": 1})
+		q.wantNotification(notifications, "b")
+	})
+}
+
+// withPermissions returns a copy of q that connects as a Redis user with the given permissions.
+func (q queue) withPermissions(rules ...any) queue {
+	q.t.Helper()
+	do(q.t, q.server, "ACL", append([]any{"SETUSER", "limited", "reset", "on", "nopass"}, rules...)...)
+	q.node = reservingPool(q.t, q.server, redis.DialUsername("limited"), redis.DialPassword("any"))
+	return q
+}
+
+// A client without permissions for the wait queue can still use locks. But such a client has no place in the queue, or
+// receives no notifications.
+func TestQueueWithoutPermissions(t *testing.T) {
+	onQueue(t, func(q queue) {
+		for _, test := range []struct {
+			rules  []any
+			queued bool // the client has a place in the queue
+			listen bool
+		}{
+			{[]any{"~lock", "&*", "+@all"}, false, true},
+			{[]any{"~*", "&*", "+@all", "-zadd"}, false, true},
+			{[]any{"~*", "&*", "+@all", "-time"}, false, true},
+			{[]any{"~*", "&*", "+set", "+get", "+del", "+pexpire", "+eval", "+evalsha"}, false, false},
+			{[]any{"~*", "&*", "+@all", "-publish"}, true, false},
+			{[]any{"~*", "&*", "+@all", "-subscribe"}, true, false},
+			{[]any{"~*", "resetchannels", "+@all"}, true, false},
+			{[]any{"~*", "&*", "+@all", "-pubsub", "-pttl", "-zrange", "-zrank"}, true, true},
+		} {
+			limited := q.withPermissions(test.rules...)
+			what := fmt.Sprint(test.rules)
+			for range 2 { // in the second iteration, the driver remembers that the server has refused the command
+				a := limited.acquire("a", func(req *pool.Request) { req.Again = true })
+				if a.State != pool.Other || (a.Place > 0) != test.queued {
+					t.Errorf("%s: waiting: got %+v, want a place in the queue: %v", what, a, test.queued)
+				}
+			}
+			q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "holder"}))
+			q.want(pool.Yes, limited.acquire("limited", nil))
+			q.want(pool.Yes, limited.release("limited", nil))
+			if test.queued {
+				q.wantReserved("a")
+				q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "a"}))
+			}
+			q.want(pool.Yes, q.acquire("holder", nil))
+
+			ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+			err := limited.node.(pool.Listener).Listen(ctx, "in", cancel, func(string) {})
+			if errors.Is(err, pool.ErrNoNotifications) == test.listen || test.listen && !errors.Is(err, context.Canceled) {
+				t.Errorf("%s: listening: got %v, want notifications: %v", what, err, test.listen)
+			}
+			cancel()
+		}
+	})
+}
+
+// A waiting client acquires the lock even if the holder has no permission to notify it.
+func TestQueueWithoutPublishPermission(t *testing.T) {
+	onQueue(t, func(q queue) {
+		limited := q.withPermissions("~*", "&*", "+@all", "-publish")
+		q.listen("in")
+		q.join("a", "in", 0)
+		q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "holder"}))
+		q.want(pool.Yes, limited.acquire("limited", nil))
+		q.want(pool.Yes, limited.release("limited", nil))
+		q.wantReserved("a")
+	})
+}
+
+// If the key of a lock is not a string, Acquire returns the server's error. If the key of the wait queue is not a
+// sorted set, the lock works without a queue.
+func TestQueueKeyOfAnotherType(t *testing.T) {
+	onQueue(t, func(q queue) {
+		do(t, q.server, "RPUSH", "list", "x")
+		for range 2 {
+			_, err := q.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: "list", Value: "a", Expiry: time.Minute, Timeout: testTimeout, Wait: true})
+			var refusal *pool.ServerError
+			if !errors.As(err, &refusal) {
+				t.Errorf("got %v, want a ServerError", err)
+			}
+		}
+		q.join("a", "", 0) // the queues of other locks still work
+		do(t, q.server, "DEL", queueKey)
+		do(t, q.server, "SET", queueKey, "another's")
+		if a := q.acquire("a", nil); a.State != pool.Other || a.Place != 0 {
+			t.Errorf("the queue's key has another type: got %+v, want no place", a)
+		}
+		q.want(pool.Yes, q.release("holder", nil))
+		if got := do(t, q.server, "EXISTS", q.name); got != int64(0) {
+			t.Errorf("got %v keys after the release, want none", got)
+		}
+		do(t, q.server, "DEL", queueKey)
+	})
+}

@@ -1,0 +1,42 @@
+package servers
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	dc "github.com/ory/dockertest/v3/docker"
+)
+
+// Another run of the tests can use the engine at the same time. Find must leave the containers of that run alone.
+func TestFindRemovesOnlyExpiredContainers(t *testing.T) {
+	container := func(id string, deadline time.Time) dc.APIContainers {
+		return dc.APIContainers{ID: id, Labels: map[string]string{deadlineLabel: strconv.FormatInt(deadline.Unix(), 10)}}
+	}
+	var removed []string
+	docker := http.NewServeMux()
+	docker.HandleFunc("GET /_ping", func(http.ResponseWriter, *http.Request) {})
+	docker.HandleFunc("GET /containers/json", func(w http.ResponseWriter, _ *http.Request) {
+		json.NewEncoder(w).Encode([]dc.APIContainers{
+			container("expired", time.Now().Add(-time.Hour)),
+			container("in use", time.Now().Add(time.Hour)),
+		})
+	})
+	docker.HandleFunc("DELETE /containers/{id}", func(_ http.ResponseWriter, r *http.Request) {
+		removed = append(removed, r.PathValue("id"))
+	})
+	server := httptest.NewServer(docker)
+	defer server.Close()
+	t.Setenv("DOCKER_HOST", "tcp://"+server.Listener.Addr().String())
+
+	if _, err := Find(time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(removed, []string{"expired"}) {
+		t.Errorf("Find removed the containers %q, want only the expired one", removed)
+	}
+}

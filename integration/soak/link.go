@@ -1,0 +1,115 @@
+package soak
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	toxiproxy "github.com/Shopify/toxiproxy/v2"
+	"github.com/rs/zerolog"
+)
+
+const (
+	// A stopped proxy must be able to use its port again. So its port is outside the range from which the system
+	// assigns ports to clients, and outside the range that the servers use.
+	minPort, maxPort = 12000, 19000
+
+	attempts = 100 // how often newLink tries to find a free port
+)
+
+func init() { zerolog.SetGlobalLevel(zerolog.Disabled) } // some parts of toxiproxy use the global logger
+
+// A link is a proxy between one client and one server.
+type link struct {
+	server string
+	proxy  *toxiproxy.Proxy
+	addr   string // where the proxy listens; toxiproxy changes its own copy when the proxy starts
+}
+
+// newLink starts a proxy for the server at the given address.
+func newLink(server string) (*link, error) {
+	var err error
+	for range attempts {
+		l := &link{server: server, addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(minPort+rand.IntN(maxPort-minPort)))}
+		if err = l.open(); err == nil {
+			return l, nil
+		}
+	}
+	return nil, fmt.Errorf("no port for a proxy: %w", err)
+}
+
+// open starts a new proxy at the same address as before.
+func (l *link) open() error {
+	api := toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()) // this API server is never started
+	l.proxy = toxiproxy.NewProxy(api, l.addr, l.addr, l.server)
+	return l.proxy.Start()
+}
+
+// refuse closes all connections and refuses new connections until accept is called.
+func (l *link) refuse() error { l.proxy.Stop(); return nil }
+func (l *link) accept() error { return l.proxy.Start() }
+
+// A toxic is a fault of the network in one direction, in the format of toxiproxy.
+type toxic struct {
+	Name       string         `json:"name"`
+	Type       string         `json:"type"`
+	Stream     string         `json:"stream"`
+	Attributes map[string]any `json:"attributes"`
+}
+
+func (l *link) add(t toxic) error {
+	text, err := json.Marshal(t)
+	if err != nil {
+		return err
+	}
+	_, err = l.proxy.Toxics.AddToxicJson(strings.NewReader(string(text)))
+	return err
+}
+
+// clear replaces the proxy by a new proxy without toxics. This closes all connections. It would be possible to remove a
+// toxic from an open connection, but that can hang if the connection breaks at the same time.
+func (l *link) clear() error {
+	l.proxy.Stop()
+	return l.open()
+}
+
+// The function both returns two toxics of the same type, one for each direction.
+func both(kind string, attributes map[string]any) []toxic {
+	return []toxic{requests(kind, attributes), replies(kind, attributes)}
+}
+
+func requests(kind string, attributes map[string]any) toxic {
+	return toxic{"requests", kind, "upstream", attributes}
+}
+
+func replies(kind string, attributes map[string]any) toxic {
+	return toxic{"replies", kind, "downstream", attributes}
+}
+
+// randomToxics returns a random fault of the network, and its name.
+func randomToxics(r *rand.Rand, pace Pace) (kind string, toxics []toxic) {
+	ms := func(from, to time.Duration) int64 { return pace.of(between(r, from, to)).Milliseconds() }
+	switch r.IntN(8) {
+	case 0: // no data passes until the end of the fault, and then the connections are closed
+		return "silence", both("timeout", map[string]any{"timeout": 0})
+	case 1:
+		return "lost requests", []toxic{requests("timeout", map[string]any{"timeout": 0})}
+	case 2: // the server executes the commands, but the client receives no replies
+		return "lost replies", []toxic{replies("timeout", map[string]any{"timeout": 0})}
+	case 3: // at a pace of 1, up to 400 ms in each direction
+		latency := ms(5*time.Millisecond, 200*time.Millisecond)
+		return "latency", both("latency", map[string]any{"latency": latency, "jitter": latency})
+	case 4: // at 1 KB/s, a command takes 0.1 to 0.2 s
+		return "bandwidth", both("bandwidth", map[string]any{"rate": 1})
+	case 5:
+		return "reset", both("reset_peer", map[string]any{"timeout": ms(0, 100*time.Millisecond)})
+	case 6: // the connection breaks, often within a reply
+		return "truncation", []toxic{replies("limit_data", map[string]any{"bytes": 1 + r.IntN(100)})}
+	default:
+		return "slices", both("slicer", map[string]any{"average_size": 4, "size_variation": 2, "delay": 200})
+	}
+}

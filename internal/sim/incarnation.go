@@ -1,0 +1,107 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+)
+
+// An incarnation is the part of a server's state that changes when the server restarts or is promoted. It consists of
+// the ids that the server reports, and of the data that the server keeps only in memory.
+type incarnation struct {
+	runID         string // the run id, which changes at each start
+	replID        string // the replication id, which changes each time that the server becomes a master
+	secondOffset  int64  // the offset at which an earlier replication id ended (second_repl_offset); -1: none
+	masterChanges int64  // how often a command has changed the server's master
+	number        int    // the number of earlier incarnations of the node
+
+	guardedSince time.Duration // when the restart guard first recorded this incarnation, or never
+
+	scripts scriptSet
+}
+
+// helperKeys are the keys that a server stores in addition to the keys of the locks.
+type helperKeys struct {
+	fences [numLocks]counter
+	guard  guardRecord
+}
+
+// A counter stores the latest fencing token of a lock.
+type counter struct {
+	token   int64  // the greatest token that the server has issued
+	replID  string // the server's replication id when it issued the token; empty if there is no counter
+	expires int64  // when the counter expires, in milliseconds on the server's clock
+}
+
+// A guardRecord is the record that the restart guard stores on a server. It contains the ids of the server, and the
+// number of commands that have changed the server's master. The field since is the time at which the waiting time of
+// the guard began, in milliseconds on the server's clock.
+type guardRecord struct {
+	runID, replID        string
+	masterChanges, since int64
+}
+
+// firstStart begins the first incarnation of a server. It also creates a record of the restart guard, and counters of
+// fencing tokens, if the server's spec contains an age for them.
+func (s *server) firstStart() {
+	s.incarnation = incarnation{runID: "run 0", replID: "id 0", secondOffset: -1, guardedSince: never}
+	if age := s.spec.guardAge; age > 0 {
+		s.incarnation.guardedSince = -age
+		s.helpers.guard = guardRecord{s.incarnation.runID, s.incarnation.replID, 0, s.milliseconds(-age)}
+	}
+	if age := s.spec.fenceAge; age > 0 {
+		for lock := range s.helpers.fences {
+			s.storeFence(lock, s.microseconds(-age), -age)
+		}
+	}
+	s.saveSnapshot(0)
+}
+
+// restart begins another incarnation, with nothing in memory. If continues is true, the server also reports an earlier
+// replication id. A promoted replica always does this. A master that restarts with its data may do it, too.
+func (s *server) restart(continues bool) {
+	s.incarnation.number++
+	n := s.incarnation.number
+	s.incarnation = incarnation{runID: fmt.Sprint("run ", n), replID: fmt.Sprint("id ", n), secondOffset: -1, number: n, guardedSince: never}
+	if continues {
+		s.incarnation.secondOffset = 1
+	}
+}
+
+// promoteReplica replaces the server with a replica that has the data of the given snapshot.
+func (s *server) promoteReplica(t time.Duration, data snapshot) {
+	s.previous = s.incarnation
+	s.restart(true)
+	s.loseData(t, data, true)
+}
+
+// failBack replaces the promoted replica with the former server. This server then has the data of the given snapshot.
+// If newBacklog is true, the server has also created a new replication backlog, so its ids no longer show that it was
+// promoted.
+func (s *server) failBack(t time.Duration, data snapshot, newBacklog bool) {
+	n := s.incarnation.number + 1
+	s.incarnation = s.previous
+	s.incarnation.number, s.incarnation.replID, s.incarnation.secondOffset, s.incarnation.guardedSince = n, fmt.Sprint("id ", n), 1, never
+	s.incarnation.masterChanges += 2
+	if newBacklog {
+		s.changeReplID()
+	}
+	s.loseData(t, data, true)
+}
+
+// changeReplID gives the server another replication id, as if it had created or freed a replication backlog.
+func (s *server) changeReplID() {
+	s.incarnation.number++
+	s.incarnation.replID, s.incarnation.secondOffset = fmt.Sprint("id ", s.incarnation.number), -1
+}
+
+// grantsFrom returns the time from which the server must grant locks to clients with the given restart guard. The
+// result includes a tolerance for slow clocks.
+func (s *server) grantsFrom(guard time.Duration) time.Duration {
+	switch {
+	case guard == 0:
+		return -never
+	case s.spec.wrongRate, s.offset != 0, s.incarnation.guardedSince == never:
+		return never
+	}
+	return s.incarnation.guardedSince + guard*5/4
+}

@@ -1,0 +1,50 @@
+package pooltest
+
+import (
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// RunQueue tests that the node p has a wait queue, and that polling clients receive the lock in
+// order.
+func RunQueue(t *testing.T, p pool.Pool) {
+	c := conformance{p}
+	name := c.name(t, "holder", "a", "b", "c", "d", "kept")
+	wait := func(value string) pool.Answer {
+		t.Helper()
+		return c.ask(t, pool.Request{Op: pool.Acquire, Name: name, Value: value, Wait: true, Again: true, ReportNext: true})
+	}
+	hand := func(value, next, want string) {
+		t.Helper()
+		c.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: value, HandOver: true, Next: next})
+		wantTTL(t, c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: want}), pool.Reservation)
+	}
+	c.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "holder"})
+	for i, value := range []string{"a", "b", "c", "d"} {
+		a := wait(value)
+		if a.State != pool.Other || a.Place != i+1 || a.Owner != "holder" {
+			t.Fatalf("%q: got %+v, want %d clients before it, and the owner", value, a, i)
+		}
+	}
+	c.want(t, pool.Other, pool.Request{Op: pool.Release, Name: name, Value: "c", Again: true})
+	hand("holder", " c", "a") // the release names c as the next client, but c has left the queue
+	a := wait("a")
+	if a.State != pool.Yes || a.Next != " b" {
+		t.Fatalf("got %+v, want Yes, and b as the next client", a)
+	}
+	hand("a", " d", "d")
+	hand("d", "", "b")
+	wait("a")
+	retain := pool.Request{Op: pool.Release, Name: name, Value: "b", HandOver: true, Again: true, RetainAs: "kept", RetainUntil: time.Now().Add(expiry)}
+	if a := c.want(t, pool.Yes, retain); !a.Retained {
+		t.Errorf("a retained lock: got %+v", a)
+	}
+	if a := wait("a"); a.State != pool.Other || a.Place != 1 || a.Owner != "kept" {
+		t.Errorf("got %+v, want the first place, and a retained lock", a)
+	}
+	hand("kept", "", "a")
+	c.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: "a", HandOver: true})
+	c.want(t, pool.Absent, pool.Request{Op: pool.Check, Name: name, Value: "b"})
+}

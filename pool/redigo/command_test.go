@@ -1,0 +1,106 @@
+package redigo
+
+import (
+	"context"
+	"errors"
+	"net"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A conn simulates the connection to a server. Each Read calls the function reading, and then
+// returns the reply OK.
+type conn struct {
+	net.Conn
+	reading func()
+	closed  chan struct{}
+}
+
+func (c conn) Read(b []byte) (int, error) {
+	c.reading()
+	select {
+	case <-c.closed:
+		return 0, net.ErrClosed
+	default:
+		return copy(b, "+OK\r\n"), nil
+	}
+}
+func (conn) Write(b []byte) (int, error)      { return len(b), nil }
+func (conn) SetReadDeadline(time.Time) error  { return nil }
+func (conn) SetWriteDeadline(time.Time) error { return nil }
+func (c conn) Close() error                   { close(c.closed); return nil }
+
+// connected returns a commander whose pool dials connections of type conn.
+func connected(t *testing.T, reading func(closed chan struct{})) *commander {
+	p := &redis.Pool{MaxIdle: 1, Dial: func() (redis.Conn, error) {
+		closed := make(chan struct{})
+		return redis.NewConn(conn{reading: func() { reading(closed) }, closed: closed}, 0, 0), nil
+	}}
+	t.Cleanup(func() { p.Close() })
+	return &commander{pool: p, redisPool: p}
+}
+
+const testTimeout = 30 * time.Second
+
+// A command does not start a goroutine, even if its context can be cancelled.
+func TestNoGoroutineForACommand(t *testing.T) {
+	most := 0
+	c := connected(t, func(chan struct{}) { most = max(most, runtime.NumGoroutine()) })
+	do := func() {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		if reply, _, err := c.Do(ctx, testTimeout, "SET", "name", "value"); reply != "OK" || err != nil {
+			t.Fatalf("got %v, %v", reply, err)
+		}
+	}
+	before := runtime.NumGoroutine()
+	for do(); runtime.NumGoroutine() > before; runtime.Gosched() { // wait until the goroutine that has dialled ends
+	}
+	most = 0
+	for range 100 {
+		do()
+	}
+	if most > before {
+		t.Errorf("got %d goroutines during a command, want %d", most, before)
+	}
+}
+
+// If the context of a command is cancelled, the call returns, and the connection is closed. If the
+// reply arrives at the same time as the cancellation, the connection is closed before another call
+// can use it.
+func TestCancelledCommand(t *testing.T) {
+	for _, replies := range []bool{false, true} {
+		ctx, cancel := context.WithCancel(t.Context())
+		c := connected(t, func(closed chan struct{}) {
+			if cancel(); !replies {
+				<-closed
+			}
+		})
+		_, _, err := c.Do(ctx, testTimeout, "SET", "name", "value")
+		if !replies && (!errors.Is(err, context.Canceled) || errors.Is(err, pool.ErrNotSent)) {
+			t.Errorf("got %v, want context.Canceled without ErrNotSent", err)
+		}
+		if idle := c.redisPool.IdleCount(); idle != 0 {
+			t.Errorf("with a reply: %v: got %d idle connections after the cancellation, want 0", replies, idle)
+		}
+	}
+}
+
+// If a call is given up before its batch is sent, the batch is not sent. The connection can then be
+// used again.
+func TestBatchIsGivenUp(t *testing.T) {
+	c := connected(t, func(chan struct{}) { t.Error("the batch was sent") })
+	givenUp := errors.New("given up")
+	results := c.DoAll(t.Context(), testTimeout, [][]any{{"SET", "a", "value"}, {"SET", "b", "value"}}, func() error { return givenUp })
+	if len(results) != 2 || !errors.Is(results[0].Err, givenUp) || !errors.Is(results[1].Err, givenUp) {
+		t.Errorf("got %v, want the error %v for each command", results, givenUp)
+	}
+	if idle := c.redisPool.IdleCount(); idle != 1 {
+		t.Errorf("got %d idle connections, want 1", idle)
+	}
+}

@@ -1,0 +1,261 @@
+package redsync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"reflect"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/nilable"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/redsync/redis"
+)
+
+// An externalNode is a node that uses a pool from outside redlatch. Such a pool implements only redsync's interface.
+// The node therefore uses only SetNX, Get, PTTL, and scripts with the same arguments and replies as redsync's own
+// scripts. Pools that imitate Redis, for example in tests, work as well.
+//
+// If the pool comes from one of redsync's packages, the node also runs the scripts for the wait queue and for retained
+// keys. Such a pool cannot subscribe to notifications, so its clients poll while they wait.
+//
+// An externalNode is not a pool.Bounded. Some pools ignore the context that Get receives, so the node may answer late.
+type externalNode struct {
+	pool    redis.Pool
+	id      any
+	resends bool // the client library may send a SET NX twice without reporting it
+	known   bool // the pool comes from one of redsync's packages, which all use a Redis server
+
+	refusals pool.Refusals
+}
+
+var _ pool.Identified = (*externalNode)(nil)
+
+// newExternalNode returns a node that uses p, or nil if the client in p is nil. If p comes from one of redsync's
+// packages, two nodes with the same client have the same ID.
+func newExternalNode(p redis.Pool) pool.Pool {
+	n := &externalNode{pool: p, id: p, resends: true}
+	if wrapper, ok := wrapperOf(p); ok {
+		client := wrapper.Field(0)
+		if client.Kind() == reflect.Interface {
+			client = client.Elem()
+		}
+		switch {
+		case nilable.IsNilValue(client):
+			return nil
+		case client.Kind() == reflect.Pointer:
+			n.id = reflect.NewAt(client.Type().Elem(), client.UnsafePointer()).Interface()
+		default:
+			n.id = wrapper.Interface()
+		}
+		n.known = true
+		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
+	}
+	return n
+}
+
+// ID implements [pool.Identified]. Two pools with the same client have the same ID.
+func (n *externalNode) ID() any { return n.id }
+
+const redsyncRedis = "github.com/go-redsync/redsync/v4/redis/"
+
+// wrapperOf returns the struct that p points to, if p comes from one of redsync's packages. The only field of this
+// struct is the client.
+func wrapperOf(p redis.Pool) (reflect.Value, bool) {
+	v := reflect.ValueOf(p)
+	if v.Kind() != reflect.Pointer || !strings.HasPrefix(v.Type().Elem().PkgPath(), redsyncRedis) {
+		return reflect.Value{}, false
+	}
+	v = v.Elem()
+	return v, v.Kind() == reflect.Struct && v.NumField() == 1
+}
+
+// maxStale limits how often Ask repeats a request whose connection was closed. A client can keep many idle connections
+// that the server has already closed. The timeout of the request also limits the attempts.
+const maxStale = 64
+
+// Ask implements [pool.Pool]. If the connection turns out to be closed, Ask repeats the request on another connection.
+// That is harmless, because no request changes a key that holds another client's value. If a repeated acquire finds a
+// key, Ask checks whether the first attempt has set this key.
+func (n *externalNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if err := req.Validate(); err != nil {
+		return pool.Answer{}, err
+	}
+	if req.NeedsFenceOrGuard() {
+		return pool.Answer{}, errNoFenceOrGuard
+	}
+	bounded, cancel := driver.WithTimeout(ctx, req.Timeout)
+	defer cancel()
+	start := time.Now()
+	var broken error // the error of the previous attempt, whose outcome is not known
+	for range 1 + maxStale {
+		a, err := n.ask(bounded, req, start, broken != nil)
+		if err == nil {
+			a.Resent = broken != nil
+			return a, nil
+		}
+		err = explain(ctx, bounded, req.Timeout, err)
+		switch {
+		case errors.Is(err, pool.ErrNotSent) && broken != nil:
+			return pool.Answer{}, fmt.Errorf("%w; the retry failed: %v", broken, err)
+		case !errors.Is(err, pool.ErrClosed):
+			return pool.Answer{}, err
+		}
+		broken = err
+	}
+	return pool.Answer{}, broken
+}
+
+var errNoFenceOrGuard = pool.NotSent(errors.New("redsync: this pool supports neither fencing tokens nor the restart guard: use a pool of the packages below redlatch/redsync/redis"))
+
+// ask sends req on one connection. The argument again tells whether req was sent before.
+func (n *externalNode) ask(ctx context.Context, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
+	conn, err := n.pool.Get(ctx)
+	if err == nil && nilable.IsNil(conn) {
+		err = errors.New("the pool's Get returned neither a connection nor an error")
+	}
+	if err != nil {
+		return pool.Answer{}, pool.NotSent(err)
+	}
+	defer conn.Close()
+	if req.PrepareRetain(); !n.known {
+		req.RetainAs = "" // other pools may not support the script
+	}
+	if a, done, err := n.askWithQueue(conn, req, start, again); done {
+		return a, err
+	}
+	return n.askWithoutQueue(conn, req, start, again)
+}
+
+// askWithoutQueue sends req without using the wait queue.
+func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
+	switch req.Op {
+	case pool.Acquire:
+		set, err := conn.SetNX(req.Name, req.Value, req.Expiry.Truncate(time.Millisecond))
+		switch {
+		case err != nil:
+			return pool.Answer{}, err
+		case set:
+			return pool.Answer{State: pool.Yes}, nil
+		case again || n.resends && !req.Reused:
+			return notSet(conn, req, start)
+		}
+		// If values are reused, the key may hold the value of this request. Even then, another client has probably set
+		// the key, because client libraries hardly ever send a command twice.
+		return pool.Answer{State: pool.Other}, nil
+	case pool.Extend:
+		return run(conn, req, extendScript, int(req.Expiry.Milliseconds())) // an int, as in redsync
+	case pool.Release:
+		if req.RetainAs != "" {
+			a, err := run(conn, req, retainScript, req.RetainAs, req.Expiry.Milliseconds())
+			a.Retained = a.State == pool.Yes
+			return a, err
+		}
+		return run(conn, req, releaseScript)
+	}
+	return readKey(conn, req)
+}
+
+// notSet returns the answer to an acquire that has found a key, and may have been sent twice.
+func notSet(conn redis.Conn, req pool.Request, start time.Time) (pool.Answer, error) {
+	value, err := conn.Get(req.Name)
+	switch {
+	case err != nil && !errorReply.MatchString(err.Error()):
+		return pool.Answer{}, err
+	case err != nil, value != req.Value: // the key is not a string, or holds the value of another client
+		return pool.Answer{State: pool.Other, Owner: value}, nil
+	}
+	ttl, err := conn.PTTL(req.Name)
+	if err != nil {
+		return pool.Answer{}, err
+	}
+	return req.AnswerSentTwice(ttl, time.Since(start))
+}
+
+var extendScript, releaseScript, retainScript = scriptOf("extend"), scriptOf("release"), scriptOf("retain")
+
+func scriptOf(name string) *redis.Script {
+	s := pool.Scripts()[name]
+	return redis.NewScript(1, s.Text, s.Hash)
+}
+
+// run runs one of the scripts, and interprets its reply like redsync: -1 means that there is no key, 0 means no, and
+// any other reply means yes.
+func run(conn redis.Conn, req pool.Request, script *redis.Script, args ...any) (pool.Answer, error) {
+	reply, err := conn.Eval(script, append([]any{req.Name, req.Value}, args...)...)
+	switch {
+	case err != nil:
+		return pool.Answer{}, err
+	case reply == int64(-1):
+		return pool.Answer{State: pool.Absent}, nil
+	case reply != int64(0):
+		return pool.Answer{State: pool.Yes}, nil
+	}
+	// redsync's script for Extend also replies 0 if there is no key. If the key holds the value now, it was set after
+	// the script had run.
+	a, err := readKey(conn, req)
+	if a.State == pool.Yes {
+		a.State = pool.Other
+	}
+	return a, err
+}
+
+// readKey returns the state of the key without running a script.
+func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
+	value, err := conn.Get(req.Name)
+	switch {
+	case err != nil:
+		return pool.Answer{}, err
+	case value == "":
+		return pool.Answer{State: pool.Absent}, nil
+	}
+	a := pool.Answer{State: pool.Other}
+	if value == req.Value {
+		a.State = pool.Yes
+	}
+	a.TTL, err = conn.PTTL(req.Name)
+	switch {
+	case err != nil:
+		return pool.Answer{}, err
+	case a.TTL == -2 || a.TTL == -2*time.Millisecond: // expired meanwhile; the unit depends on the library
+		return pool.Answer{State: pool.Absent}, nil
+	case a.TTL < 0:
+		a.TTL = pool.NoExpiry
+	}
+	return a, nil
+}
+
+// errorReply matches the code with which an error reply of a server begins.
+var errorReply = regexp.MustCompile(`^[A-Z]+ `)
+
+// refusalOf returns a [*pool.ServerError] if err is an error reply of a server. Otherwise it returns err.
+func refusalOf(err error) error {
+	var rueidis interface{ IsNoScript() bool }
+	switch {
+	case errorReply.MatchString(err.Error()):
+		return &pool.ServerError{Message: err.Error(), Err: err}
+	case errors.As(err, &rueidis): // rueidis removes the code ERR
+		return &pool.ServerError{Message: "ERR " + err.Error(), Err: err}
+	}
+	return err
+}
+
+// explain converts the error of a client library to an error that package pool defines.
+func explain(ctx, bounded context.Context, timeout time.Duration, err error) error {
+	var network net.Error
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),
+		errors.As(err, &network) && network.Timeout(), bounded.Err() != nil:
+		return pool.NoAnswer(timeout)
+	case driver.Broken(err):
+		return driver.Closed(err)
+	}
+	return refusalOf(err)
+}

@@ -1,0 +1,45 @@
+package redsync
+
+import (
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/redsync/redis"
+)
+
+// askWithQueue sends req if req uses the wait queue. done is false if req does not use the queue, or if the server has
+// recently rejected the queue. Clients in the queue poll, because the pool cannot subscribe to notifications.
+func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start time.Time, again bool) (a pool.Answer, done bool, err error) {
+	req.Listens = false
+	script, keysAndArgs, ok := req.QueueScript()
+	if !ok || !n.known || n.refusals.Recent(req.Name) {
+		return pool.Answer{}, false, nil
+	}
+	reply, err := conn.Eval(redis.NewScript(2, script.Text, script.Hash), keysAndArgs...)
+	if err == nil {
+		a, err = req.QueueAnswer(plain(reply))
+		return a, true, err
+	}
+	refusal := refusalOf(err)
+	if !errors.As(refusal, new(*pool.ServerError)) {
+		return pool.Answer{}, true, err
+	}
+	a, err = n.askWithoutQueue(conn, req, start, again)
+	if err == nil { // the server rejects only the queue
+		n.refusals.Note(req.Name, refusal)
+		a.Queued = req.Op == pool.Release && req.Again && !pool.Forbidden(refusal)
+	}
+	return a, true, err
+}
+
+// plain converts the byte slices in reply to strings, because some client libraries return byte slices.
+func plain(reply any) any {
+	list, _ := reply.([]any)
+	for i, word := range list {
+		if text, ok := word.([]byte); ok {
+			list[i] = string(text)
+		}
+	}
+	return reply
+}

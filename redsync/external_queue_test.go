@@ -1,0 +1,246 @@
+package redsync
+
+import (
+	"context"
+	"errors"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/go-redsync/redsync/v4/redis/redigo"
+	client "github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+	"github.com/redlatch/redlatch/redsync/redis"
+)
+
+// An externalTest contains a server and a node for this server. The node uses a pool of one of redsync's packages.
+type externalTest struct {
+	*testing.T
+	server *pooltest.Server
+	pool   redis.Pool
+	node   pool.Pool
+}
+
+func newExternalTest(t *testing.T) *externalTest {
+	s := pooltest.NewServer(t)
+	p := &client.Pool{MaxIdle: 1, Dial: func() (client.Conn, error) { return client.Dial("tcp", s.Addr()) }}
+	t.Cleanup(func() { p.Close() })
+	l := &externalTest{T: t, server: s, pool: redigo.NewPool(p)}
+	l.node = newExternalNode(l.pool)
+	return l
+}
+
+func (l *externalTest) ask(req pool.Request) pool.Answer {
+	l.Helper()
+	req.Name, req.Expiry, req.Timeout = "lock", time.Minute, time.Minute
+	a, err := l.node.Ask(context.Background(), req)
+	if err != nil {
+		l.Fatalf("%+v: %v", req, err)
+	}
+	return a
+}
+
+func (l *externalTest) want(req pool.Request, want pool.Answer) {
+	l.Helper()
+	a := l.ask(req)
+	if want.TTL != 0 && a.TTL > 0 && a.TTL <= want.TTL {
+		a.TTL = want.TTL
+	}
+	if a != want {
+		l.Errorf("%+v: got %+v, want %+v", req, a, want)
+	}
+}
+
+func waits(value string) pool.Request {
+	return pool.Request{Op: pool.Acquire, Value: value, Wait: true, Inbox: "in", Listens: true}
+}
+
+func waitsAgain(value string) pool.Request {
+	req := waits(value)
+	req.Again, req.ReportNext = true, true
+	return req
+}
+
+func handsOver(value string) pool.Request {
+	return pool.Request{Op: pool.Release, Value: value, HandOver: true}
+}
+
+var (
+	yes   = pool.Answer{State: pool.Yes}
+	taken = pool.Answer{State: pool.Yes, Place: pool.Joined} // the answer of the script for waiting clients
+)
+
+// With a pool of one of redsync's packages, a client waits in the queue of the server, and polls even if it has an
+// inbox.
+func TestExternalPoolUsesTheQueue(t *testing.T) {
+	l := newExternalTest(t)
+	l.want(waits("a"), taken)
+	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
+	l.want(waits("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
+	l.want(waitsAgain("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: 2, Owner: "a"})
+	l.want(handsOver("a"), yes)
+	l.want(waits("d"), pool.Answer{State: pool.Other, TTL: pool.Reservation, Place: pool.Joined, Owner: "b"})
+	l.want(waitsAgain("b"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " c"})
+	toTheLast := handsOver("b")
+	toTheLast.Next = " d"
+	l.want(toTheLast, yes)
+	l.want(waitsAgain("d"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " c"})
+	l.want(pool.Request{Op: pool.Release, Value: "c", Again: true, Inbox: "in"}, pool.Answer{State: pool.Other})
+	l.want(handsOver("d"), yes)
+	l.want(handsOver("d"), pool.Answer{State: pool.Absent})
+	if n := l.server.Count("SET") + l.server.Count("GET"); n != 0 {
+		t.Errorf("%d commands were sent in addition to the scripts, want none", n)
+	}
+	l.want(pool.Request{Op: pool.Acquire, Value: "e"}, yes)
+	l.want(pool.Request{Op: pool.Release, Value: "e"}, yes)
+	if l.server.Count("SET") != 1 {
+		t.Error("an acquire that does not wait must be a SET, as in redsync")
+	}
+}
+
+// If a server rejects the scripts for the wait queue, the node sends redsync's commands instead, and does not try the
+// scripts again.
+func TestExternalPoolQueueForbidden(t *testing.T) {
+	for _, reply := range []string{"-NOPERM No permissions to access a key", "-CROSSSLOT Keys in request", "-ERR unknown command"} {
+		l := newExternalTest(t)
+		l.server.Answer("EVALSHA", reply)
+		l.want(waits("a"), yes)
+		l.want(waits("b"), pool.Answer{State: pool.Other})
+		if sets, scripts := l.server.Count("SET"), l.server.Count("EVALSHA"); sets != 2 || scripts != 1 {
+			t.Errorf("%s: got %d SET and %d scripts, want 2 and 1", reply, sets, scripts)
+		}
+	}
+}
+
+// If a server also rejects redsync's commands, the reason is not the wait queue, so the node tries the scripts again.
+func TestExternalPoolQueueNotForbidden(t *testing.T) {
+	l := newExternalTest(t)
+	l.want(waits("a"), taken)
+	l.server.Answer("EVALSHA", "-NOPERM this user has no permissions")
+	_, err := l.node.Ask(context.Background(), pool.Request{Op: pool.Release, Name: "lock", Value: "a", HandOver: true, Timeout: time.Minute})
+	if refusal := (*pool.ServerError)(nil); !errors.As(err, &refusal) {
+		t.Errorf("got %v, want the error reply", err)
+	}
+	l.server.Answer("EVALSHA", "")
+	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
+	l.server.RefuseHelperKeys("TRYAGAIN Multiple keys request during rehashing of slot")
+	l.want(waits("c"), pool.Answer{State: pool.Other})
+	l.want(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}, pool.Answer{State: pool.Yes, Queued: true})
+	l.server.RefuseHelperKeys("")
+	l.want(waitsAgain("c"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " b"})
+}
+
+// retains returns a Release that makes the server keep the lock for another 30 s.
+func retains(value string) pool.Request {
+	return pool.Request{Op: pool.Release, Value: value, HandOver: true, RetainAs: "kept", RetainUntil: time.Now().Add(30 * time.Second)}
+}
+
+// With a pool of one of redsync's packages, a Release can retain the key. That also works if the server rejects the
+// wait queue.
+func TestExternalPoolRetains(t *testing.T) {
+	retained := pool.Answer{State: pool.Yes, Retained: true}
+	for name, refusal := range map[string]string{"queue": "", "no queue": "-NOPERM No permissions to access a key"} {
+		t.Run(name, func(t *testing.T) {
+			l := newExternalTest(t)
+			l.server.Answer("EVALSHA", refusal)
+			l.want(waits("a"), pool.Answer{State: pool.Yes, Place: map[string]int{"queue": pool.Joined}[name]})
+			l.server.Answer("EVALSHA", "")
+			l.want(retains("a"), retained)
+			l.want(retains("a"), retained)
+			l.want(pool.Request{Op: pool.Acquire, Value: "b"}, pool.Answer{State: pool.Other})
+			l.want(pool.Request{Op: pool.Release, Value: "kept"}, yes)
+			l.want(retains("a"), pool.Answer{State: pool.Absent})
+		})
+	}
+}
+
+// A Release deletes the key, instead of retaining it, if less than a millisecond is left. It also deletes the key if
+// the pool may not support the script.
+func TestExternalPoolDoesNotRetain(t *testing.T) {
+	l := newExternalTest(t)
+	late := retains("a")
+	late.RetainUntil = time.Now()
+	l.want(waits("a"), taken)
+	l.want(late, yes)
+	l.want(late, pool.Answer{State: pool.Absent})
+
+	l.node = newExternalNode(unknownPool{l.pool})
+	l.want(waits("a"), yes)
+	l.want(retains("a"), yes)
+	l.want(retains("a"), pool.Answer{State: pool.Absent})
+}
+
+// unknownPool is a pool whose type is not from one of redsync's packages.
+type unknownPool struct{ redis.Pool }
+
+// With a pool of an unknown type, a node sends only redsync's commands.
+func TestUnknownPoolDoesNotUseTheQueue(t *testing.T) {
+	l := newExternalTest(t)
+	l.node = newExternalNode(unknownPool{l.pool})
+	l.want(waits("a"), yes)
+	l.want(waits("b"), pool.Answer{State: pool.Other})
+	if n := l.server.Count("EVALSHA") + l.server.Count("EVAL"); n != 0 {
+		t.Errorf("%d scripts were sent, want none", n)
+	}
+	l.want(handsOver("a"), yes)
+	l.want(handsOver("a"), pool.Answer{State: pool.Absent})
+}
+
+// A losing is a connection that loses the replies of the next *lose commands.
+type losing struct {
+	client.Conn
+	lose *int
+}
+
+func (c losing) Do(command string, args ...any) (any, error) {
+	reply, err := c.Conn.Do(command, args...)
+	if *c.lose > 0 && command != "" && err == nil {
+		*c.lose--
+		return nil, io.EOF
+	}
+	return reply, err
+}
+
+// If the connection breaks, the node repeats the request. If the first acquire was successful, the answer is Yes. If a
+// release was repeated, the field Resent of the answer is true.
+func TestExternalPoolReplyLost(t *testing.T) {
+	l := newExternalTest(t)
+	lose := 0
+	p := &client.Pool{Dial: func() (client.Conn, error) {
+		c, err := client.Dial("tcp", l.server.Addr())
+		return losing{c, &lose}, err
+	}}
+	t.Cleanup(func() { p.Close() })
+	l.node = newExternalNode(redigo.NewPool(p))
+	lose = 1
+	l.want(waits("a"), pool.Answer{State: pool.Yes, Place: pool.Joined, Resent: true})
+	lose = 1
+	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a", Resent: true})
+	lose = 1
+	l.want(handsOver("a"), pool.Answer{State: pool.Other, Resent: true})
+	l.want(waits("b"), taken)
+	lose = 1
+	l.want(handsOver("b"), pool.Answer{State: pool.Absent, Resent: true})
+}
+
+// clientError is an error reply as rueidis returns it.
+type clientError string
+
+func (e clientError) Error() string    { return string(e) }
+func (e clientError) IsNoScript() bool { return false }
+
+func TestExternalPoolErrorReplies(t *testing.T) {
+	for err, want := range map[error]string{
+		clientError("unknown command 'EVALSHA'"): "ERR unknown command 'EVALSHA'",
+		clientError("NOPERM no permissions"):     "NOPERM no permissions",
+		client.Error("CROSSSLOT Keys"):           "CROSSSLOT Keys",
+		io.EOF:                                   "",
+	} {
+		refusal := (*pool.ServerError)(nil)
+		if errors.As(refusalOf(err), &refusal) != (want != "") || refusal != nil && refusal.Message != want {
+			t.Errorf("%v: got %v, want %q", err, refusalOf(err), want)
+		}
+	}
+}
