@@ -14,6 +14,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -37,11 +38,11 @@ const (
 	runLabel      = "redlatch.integration.run"
 	deadlineLabel = "redlatch.integration.deadline"
 
-	pingTimeout = 10 * time.Second
-	pullTimeout = 5 * time.Minute
+	pingTimeout   = 10 * time.Second
+	answerTimeout = 2 * time.Minute // how long a request waits until the engine begins to answer
+	pullTimeout   = 5 * time.Minute
 
-	removals      = 4 // how many containers removeAll removes at the same time
-	removeTimeout = time.Minute
+	removals = 4 // how many containers removeAll removes at the same time
 )
 
 // An Engine manages the containers of this run on a Docker engine. It is safe for concurrent use.
@@ -63,7 +64,7 @@ type Engine struct {
 // different error. It also returns a different error if the environment contains the address of an engine that does not
 // answer.
 func Find(lifetime time.Duration) (*Engine, error) {
-	docker, err := dockertest.NewPool("")
+	docker, err := connect(answerTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("the Docker engine cannot be used: %w", err)
 	}
@@ -83,6 +84,30 @@ func Find(lifetime time.Duration) (*Engine, error) {
 		free:     make(map[string][]*Group),
 	}
 	return e, e.sweep()
+}
+
+// connect returns a client of the Docker engine. A request of the client fails if the engine does not begin to answer
+// within the timeout. The timeout of go test is not enough, because it does not apply before and after the tests.
+func connect(timeout time.Duration) (*dockertest.Pool, error) {
+	docker, err := dockertest.NewPool("")
+	if err != nil {
+		return nil, err
+	}
+	base := docker.Client.HTTPClient.Transport.(*http.Transport)
+	base.ResponseHeaderTimeout = timeout
+	docker.Client.HTTPClient.Transport = transport{base}
+	return docker, nil
+}
+
+// A transport adds the remedy to the error of a request that has timed out.
+type transport struct{ *http.Transport }
+
+func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.Transport.RoundTrip(r)
+	if os.IsTimeout(err) {
+		err = fmt.Errorf("the Docker engine does not answer: restart the engine (%w)", err)
+	}
+	return response, err
 }
 
 // named reports whether an environment variable selects a Docker engine.
@@ -205,20 +230,15 @@ func (e *Engine) removeAll(containers []dc.APIContainers) error {
 // remove removes a container and its volumes, even if the container is running. If the container does not exist, remove
 // returns nil.
 func (e *Engine) remove(ctx context.Context, idOrName string) error {
-	limited, cancel := context.WithTimeout(ctx, removeTimeout)
-	defer cancel()
 	err := e.docker.Client.RemoveContainer(dc.RemoveContainerOptions{
 		ID:            idOrName,
 		Force:         true,
 		RemoveVolumes: true,
-		Context:       limited,
+		Context:       ctx,
 	})
 	var gone *dc.NoSuchContainer
-	switch {
-	case err == nil, errors.As(err, &gone):
+	if err == nil || errors.As(err, &gone) {
 		return nil
-	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("the Docker engine has not removed container %s within %v: restart the engine", idOrName, removeTimeout)
 	}
 	return fmt.Errorf("removing container %s: %w", idOrName, err)
 }

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,5 +39,29 @@ func TestFindRemovesOnlyExpiredContainers(t *testing.T) {
 	}
 	if !slices.Equal(removed, []string{"expired"}) {
 		t.Errorf("Find removed the containers %q, want only the expired one", removed)
+	}
+}
+
+// These calls run before or after the tests, where the timeout of go test does not apply.
+func TestHungEngineCausesErrors(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer server.Close()
+	t.Setenv("DOCKER_HOST", "tcp://"+server.Listener.Addr().String())
+	docker, err := connect(time.Millisecond)
+	if err != nil {
+		t.Fatal(err)
+	}
+	e := &Engine{docker: docker}
+
+	_, _, closeErr := e.Close()
+	for call, err := range map[string]error{
+		"sweep":  e.sweep(),
+		"Need":   e.Need("redis:7.0"),
+		"remove": e.remove(t.Context(), "container"),
+		"Close":  closeErr,
+	} {
+		if err == nil || !strings.Contains(err.Error(), "restart the engine") {
+			t.Errorf("%s: got %v, want the advice to restart the engine", call, err)
+		}
 	}
 }
