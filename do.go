@@ -18,8 +18,8 @@ import (
 // Do waits for the servers to confirm the release, but not for longer than the node timeout. The name of the lock is
 // also the name of its key on the servers. A nil ctx means context.Background.
 //
-// The context of fn has the values of ctx. If [FromContext] is called with this context, it returns the Mutex of the
-// lock. Do cancels the context of fn with one of these causes:
+// The context of fn is derived from ctx. Pass it to [FromContext] to get the lock's Mutex. Do cancels the context of fn
+// with one of these causes:
 //
 //	the cause of ctx  ctx has ended; Do still holds the lock until fn returns
 //	ErrLost           the lock is lost; see also WithGrace
@@ -30,40 +30,40 @@ import (
 // lists the conditions of this guarantee. A timer in this process cancels the context, so a server that hangs cannot
 // delay the cancellation. The timer follows the monotonic clock or the wall clock, whichever is ahead.
 //
-// If the process was paused until the lock had expired, Do cancels the context as soon as the process resumes. The Err
+// If the lock expires while the process is paused, Do cancels the context as soon as the process resumes. The Err
 // method of fn's context checks the clock, so it reports that the lock has expired even before the timer fires.
 // Contexts that are derived from fn's context do not check the clock. Goroutines that fn starts must end before fn
 // returns.
 //
 // If a renewal fails, Do retries it after about half a node timeout, as long as the lock is valid. If too few servers
-// still have the lock, Do cancels the context at once. fn may also extend the lock itself with [Mutex.Extend].
+// still have the lock's key, Do cancels the context at once. It is safe for fn to call [Mutex.Extend].
 //
-// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. If any of the following
-// failures have occurred, Do returns an error that matches all of them:
+// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. Otherwise, the error of Do
+// matches each of the following that applies:
 //
 //	the error of fn  returned unchanged if nothing else has failed
 //	ErrLost          the lock was lost before fn returned; another client may have acquired it while fn was running
 //	ErrMaxHold       fn took longer than WithMaxHold allows
-//	ErrNotRetained   fn has returned nil, but the servers do not keep the lock as WithMinHold requires
+//	ErrNotRetained   fn has returned nil, but the servers have not confirmed that they keep the lock (WithMinHold)
 //
 // Even if Do returns an error, fn may have finished its work. If too few servers confirm the release, Do does not
 // return an error. Instead, hooks receive a [ReleaseFailed] event. Other clients may then have to wait until the lock
 // has expired.
 //
-// If fn passes its context and the name of the same lock to Do, the inner call returns [ErrConfig], because it would
-// wait for the outer call forever. fn must not call [Locker.Close], which waits for fn to return.
+// Locks are not reentrant: if fn calls Do with its context and the same name, the inner call returns [ErrConfig]
+// instead of deadlocking. Also, fn must not call [Locker.Close], which waits for fn to return.
 func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) error, options ...Option) error {
 	_, err := l.NewMutex(name, options...).do(orBackground(ctx), fn)
 	return err
 }
 
-// do implements Do. It also returns the hold that has renewed the lock, or nil if the lock was not acquired.
+// do implements Do. It also returns the *hold that renewed the lock, or nil if the lock was not acquired.
 func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*hold, error) {
 	if fn == nil {
 		return nil, m.failed(badConfig("the function is nil"))
 	}
-	// Close must wait for this call, so the call is counted before it checks whether the Locker is closed.
-	m.locker.background.Begin() // before it is known that the Locker is not closed
+	// Register this call first, so that a concurrent Close waits for it.
+	m.locker.background.Begin() // before m.lock checks whether the Locker is closed
 	defer m.locker.background.End()
 	l, err := m.lock(ctx, m.tries())
 	if err != nil {
@@ -121,8 +121,8 @@ type Held struct {
 // Hold acquires the lock with the given name, and renews it until [Held.Release] is called. Use Hold instead of
 // [Locker.Do] if one function acquires the lock and another function releases it.
 //
-// If ctx ends while Hold waits for the lock, Hold returns an error. Once Hold has acquired the lock, the end of ctx has
-// no effect. The context of the Held has the values of ctx, but is not cancelled with ctx. A nil ctx means
+// If ctx ends while Hold waits for the lock, Hold returns an error. Once the lock is acquired, cancelling ctx has no
+// effect. The context of the Held has the values of ctx, but is not cancelled with ctx. A nil ctx means
 // context.Background.
 //
 // Hold returns the same errors as [Mutex.Lock]. If a Held is garbage collected before Release was called, its lock is
@@ -153,10 +153,9 @@ func (h *Held) Fence() uint64 { return h.hold.lease.fence }
 // Until returns the time until which the lock is valid. Each renewal sets a later time. See also [Mutex.Until].
 func (h *Held) Until() time.Time { return h.hold.lease.mutex.Until() }
 
-// Release cancels the context of the Held and releases the lock. If the lock was held for a shorter time than
-// [WithMinHold] requires, the servers keep the lock for the rest of this time. Release waits for the servers to confirm
-// the request, but not for longer than the node timeout. Later calls do nothing, and return the error of the first
-// call.
+// Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers keep the lock until
+// the minimum duration has passed. Release waits for the servers to confirm the request, but not for longer than the
+// node timeout. Later calls do nothing, and return the error of the first call.
 //
 // The error is nil, or matches [ErrLost], [ErrMaxHold], [ErrNotReleased] or [ErrNotRetained]. A [Hook] must not call
 // Release: the call would never return, because Release waits for the hooks.
@@ -169,10 +168,9 @@ func (h *Held) Release() error {
 	return h.err
 }
 
-// FromContext returns the Mutex of the lock that ctx belongs to, or nil if ctx does not belong to a lock. The contexts
-// that [Locker.Do] and [Locker.Lead] pass to functions belong to a lock, as do the context of a [Held] and all contexts
-// that are derived from these. If ctx belongs to several nested locks, FromContext returns the Mutex of the innermost
-// lock.
+// FromContext returns the Mutex of the lock that ctx belongs to, or nil if ctx does not belong to a lock. A context
+// belongs to a lock if it comes from [Locker.Do], [Locker.Lead] or [Held.Context], or is derived from such a context.
+// If ctx belongs to several nested locks, FromContext returns the Mutex of the innermost lock.
 //
 // FromContext(ctx).Fence() returns the fencing token of the lock.
 func FromContext(ctx context.Context) *Mutex {
@@ -201,11 +199,10 @@ func (m *Mutex) heldBy(ctx context.Context) bool {
 	return false
 }
 
-// A hold renews a lock. It is also the context of the function or the [Held] that holds the lock.
+// A hold renews a lock. It is also the context that Do passes to its function and that [Held.Context] returns.
 type hold struct {
-	// The embedded context is cancelled when cancel is called, or when the caller's context ends. Because the hold has
-	// the values and the Done channel of the embedded context, package context needs no goroutines to cancel contexts
-	// that are derived from the hold.
+	// The embedded context is cancelled when cancel is called, or when the caller's context ends. Embedding it lets the
+	// context package cancel derived contexts without extra goroutines.
 	context.Context
 	cancel context.CancelCauseFunc
 
@@ -304,8 +301,8 @@ func (h *hold) isLost() bool {
 	return h.lost != nil
 }
 
-// end releases the lock, and returns all failures other than the error of the function. done tells whether the function
-// has succeeded. If the function has succeeded, the servers keep the lock for as long as WithMinHold requires.
+// end releases the lock, and returns all failures other than the error of the function. If the function succeeded (done
+// is true), the servers keep the lock for as long as WithMinHold requires.
 func (h *hold) end(done bool) []error {
 	m := h.lease.mutex
 	m.mu.Lock()
@@ -346,16 +343,16 @@ func (h *hold) end(done bool) []error {
 	return reasons
 }
 
-// remainingMinHold returns how long the servers must still retain the lock. 0 means that the servers must release the
-// lock now.
+// remainingMinHold returns how long the servers must still retain the lock. It returns 0 if the lock must be released
+// now.
 func (h *hold) remainingMinHold() time.Duration {
 	m := h.lease.mutex
 	if m.minHold == 0 {
 		return 0
 	}
-	// The monotonic clock may stop while the machine is suspended. The resulting error is small, because the lock is
-	// still valid, so the machine cannot have been suspended for long. The wall clock could be set forward by any
-	// amount. The lock would then be released too early, and another client would repeat the work.
+	// Use the monotonic clock: a jump of the wall clock could release the lock too early, and another client would
+	// repeat the work. The monotonic clock can stop while the machine is suspended, but any suspension was short,
+	// because the lock is still valid.
 	rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)
 	if rest < time.Millisecond { // the shortest expiry of a key is a millisecond
 		return 0
@@ -392,7 +389,7 @@ func (h *hold) lose(reason error, now time.Time) {
 	}
 }
 
-// checkDeadlines marks the lock as lost if it has expired at the time now. If the limit of WithMaxHold is reached,
+// checkDeadlines marks the lock as lost if it has expired by the given time. If the limit of WithMaxHold is reached,
 // checkDeadlines sets the cause to ErrMaxHold. The caller must hold h.lease.mutex.mu, and must call cancelIfOver after
 // unlocking it.
 func (h *hold) checkDeadlines(now time.Time) {
@@ -486,7 +483,7 @@ func (h *hold) setTimer() {
 	m.locker.renewer.Due(h.timer, left)
 }
 
-// renewed records that the lock was extended, by a renewal or by the function. The caller must hold h.lease.mutex.mu.
+// renewed records that the lock was extended, in the background or by Extend. The caller must hold h.lease.mutex.mu.
 func (h *hold) renewed() {
 	h.err, h.retry = nil, time.Time{}
 	h.setTimer()

@@ -575,7 +575,7 @@ func TestNotRetained(t *testing.T) {
 func TestWaitForARetainedLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		p := w.NewProcess()
-		w.WantDuration(time.Second+time.Millisecond, func() { // the client tries again when the key must have expired
+		w.WantDuration(time.Second+time.Millisecond, func() { // the client tries again once the key has surely expired
 			var next *locktest.Waiter
 			w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {
 				next = w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
@@ -601,7 +601,7 @@ func TestUnlockWithTheFunctionsContext(t *testing.T) {
 	})
 }
 
-// If the lock is lost, slow servers do not retain it either. The next client can therefore do the work.
+// A lost lock is not retained, even on slow servers. The next client can therefore do the work.
 func TestSlowServersDoNotRetainALostLock(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		_, joint, _ := w.Upgrade()
@@ -616,7 +616,7 @@ func TestSlowServersDoNotRetainALostLock(t *testing.T) {
 	})
 }
 
-// If the function itself has unlocked a lock with WithMinHold, Do returns ErrNotRetained.
+// If WithMinHold is set and the function calls Unlock itself, Do returns ErrNotRetained.
 func TestUnlockedLockIsNotRetained(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
@@ -625,7 +625,7 @@ func TestUnlockedLockIsNotRetained(t *testing.T) {
 	})
 }
 
-// Do does not retain the lock if WithMaxHold or WithGrace has caused the cancellation of the function's context.
+// Do does not retain the lock if WithMaxHold or WithGrace has cancelled the function's context.
 func TestMinHoldAfterTheEnd(t *testing.T) {
 	for name, option := range map[string]redlatch.Option{"longest hold": redlatch.WithMaxHold(time.Second), "grace": redlatch.WithGrace(time.Second)} {
 		t.Run(name, func(t *testing.T) {
@@ -648,7 +648,7 @@ func TestMinHoldAfterTheEnd(t *testing.T) {
 	}
 }
 
-// If a hook takes longer than the lock is valid, Do does not call the function, and Hold returns nil and an error.
+// If the lock expires while a hook is running, Do does not call the function, and Hold returns nil and an error.
 func TestSlowHookLosesTheLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		slow := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {

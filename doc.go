@@ -25,10 +25,10 @@
 //   - all clients use the same servers. To move clients to other servers, use [NewJoint];
 //   - the clocks of clients and servers run at nearly the same rate: see [WithDriftFactor];
 //   - no server loses the lock's key before the key expires. A server can lose keys when it restarts without its data,
-//     when it fails over to a replica that lags behind, and when it evicts keys. With three servers, one server may
-//     lose the key if the other two keep it.
+//     when it fails over to a replica that lags behind, and when it evicts keys. With three servers, the lock is safe
+//     as long as two of them keep the key.
 //
-// [WithRestartGuard] prevents a server from granting a lock that it has lost in a restart or a failover.
+// [WithRestartGuard] prevents a server from granting a lock a second time after a restart or a failover.
 //
 // Clients acquire the lock in the order in which they began to wait. With several servers, and after failures, the
 // order can differ. Clients that poll, such as clients of redsync, seldom acquire a lock while other clients wait in
@@ -36,19 +36,19 @@
 //
 // # Failures
 //
-// A call returns when its context ends. It waits for each server for at most the node timeout ([WithNodeTimeout]). With
+// A call returns when its context ends. Each server must answer within the node timeout ([WithNodeTimeout]). With
 // several servers, a call returns as soon as a majority has decided, so a single server that hangs does not delay it.
-// If a call fails to acquire the lock, it releases the lock on the servers that have granted it. If these servers are
-// slow, the release continues in the background.
+// If a call fails to acquire the lock, it deletes any keys that it has set. On slow servers, this cleanup continues in
+// the background.
 //
-// To find out why a call has failed, use errors.Is with [ErrTaken], [ErrLost] and the other errors of this package. Use
-// errors.As with a *[NodeError] to find out why a single server has failed. Hooks report events to logs, metrics and
-// traces: see [WithHooks], [LogTo] and the module otel. [Locker.Check] reports which features work on the servers.
+// To find out why a call failed, use errors.Is with [ErrTaken], [ErrLost] and the other errors of this package. Use
+// errors.As with a *[NodeError] to find out why a particular server failed. Hooks report events to logs, metrics and
+// traces: see [WithHooks], [LogTo] and the otel module. [Locker.Check] reports which features work on the servers.
 //
 // # Compatibility
 //
-// On the servers, a lock is a string key with an expiry. The key has the name of the lock. Clients of redlatch and
-// clients of github.com/go-redsync/redsync exclude each other.
+// On the servers, a lock is a string key with an expiry. The key is named after the lock. A redlatch client and a
+// client of github.com/go-redsync/redsync cannot hold the same lock at once.
 package redlatch
 
 // In the comments of this package, S1 to S16 refer to the rules of Redlock that docs/CONTRIBUTING.md lists.

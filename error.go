@@ -24,7 +24,7 @@ var (
 	ErrNoQuorum = errors.New("redlatch: too few servers have agreed")
 
 	// ErrLost means that the lock expired before it was released, or that the servers have lost its key. Another client
-	// may hold the lock now.
+	// might hold the lock now.
 	ErrLost = errors.New("redlatch: the lock is lost")
 
 	// ErrNotHeld means that the Mutex has no lock to extend or to release. It has not acquired the lock yet, or has
@@ -36,19 +36,19 @@ var (
 	// when the lock has expired.
 	ErrNotReleased = errors.New("redlatch: too few servers have confirmed the release")
 
-	// ErrNotRetained means that the work is done, but the servers do not retain the lock as [WithMinHold] requires.
-	// Another client may repeat the work.
+	// ErrNotRetained means that the work is done, but the servers have not confirmed that they keep the lock as
+	// [WithMinHold] requires. Another client might repeat the work.
 	ErrNotRetained = errors.New("redlatch: the work is done, but the servers have not confirmed that they retain the lock")
 
-	// ErrMaxHold means that the lock was held for as long as [WithMaxHold] allows.
+	// ErrMaxHold means that the time limit set by [WithMaxHold] was reached.
 	ErrMaxHold = errors.New("redlatch: the lock was held for as long as WithMaxHold allows")
 
 	// ErrClosed means that [Locker.Close] was called before the lock was acquired.
 	ErrClosed = errors.New("redlatch: the Locker is closed")
 
-	// ErrConfig means that the configuration is invalid, so that no retry can succeed. A call with an invalid pool,
-	// option or argument sends nothing to the servers. If too many servers reject this client, for example because of a
-	// wrong password, the error also matches ErrNoQuorum.
+	// ErrConfig means that the configuration is invalid, so no retry can succeed. A call with an invalid pool, option
+	// or argument sends nothing to the servers. If too many servers reject this client, for example because of a wrong
+	// password, the error also matches ErrNoQuorum.
 	ErrConfig = errors.New("redlatch: bad configuration")
 )
 
@@ -83,7 +83,7 @@ func (e *NodeError) As(target any) bool {
 	return ok
 }
 
-// These errors describe the reason of a failure in more detail.
+// These errors describe the reason for a failure in more detail.
 var (
 	errTooLate   = errors.New("the servers have answered after the lock had expired")
 	errNotRaised = errors.New("no quorum has confirmed the fencing token")
@@ -145,8 +145,7 @@ func (f *failure) Unwrap() []error { return f.reasons }
 // Taken implements [dropin.Failure].
 func (f *failure) Taken() bool { return f.taken }
 
-// holders lists the errors of all nodes if another client holds the lock. It begins with the nodes on which another
-// client has the key.
+// holders lists the error of each node when the lock is taken. Nodes that have another client's key come first.
 type holders struct{ nodes []error }
 
 // Error returns the name of the client that has the key on the most nodes, or "" if the values of the keys contain no

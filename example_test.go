@@ -76,7 +76,7 @@ func checkConfiguration(ctx context.Context, a, b, c pool.Pool) error {
 	return report.Err() // if there is an error, do not use the servers
 }
 
-// This example runs the functions that the guides in docs show.
+// This example runs the functions shown in the guides under docs/.
 func Example_guides() {
 	ctx, node := context.Background(), memory.New()
 	fmt.Println(nightlyReport(ctx, redlatch.New(node)))
@@ -226,8 +226,8 @@ func ExampleLocker_Lead() {
 	// <nil>
 }
 
-// Each holder has a greater fencing token than the previous holder. A database can therefore reject late writes of the
-// previous holder: see package fence.
+// Each holder has a greater fencing token than the previous holder. A database can therefore reject late writes from
+// the previous holder: see package fence.
 func ExampleMutex_Fence() {
 	locker := redlatch.New(memory.New()).With(redlatch.WithFence())
 	var tokens []uint64

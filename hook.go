@@ -17,11 +17,11 @@ import (
 // concurrent use. It may call the methods of the Mutex and the Locker. While a Hook handles a [NodeFailed] or
 // [NodeRecovered] event, the Mutex sends no other command to the server that the event is about.
 //
-// The argument ctx is the context of the call that causes the event. If the event occurs in the background, ctx is
-// never cancelled. It still has the values of the caller's context, except for a [ConfigurationConflict] event.
+// The argument ctx is the context of the call that causes the event. For background events, ctx has the values of the
+// caller's context, but is never cancelled. For a [ConfigurationConflict] event, ctx has no values.
 //
 // A Hook must not panic. A panic in the background ends the program. A panic during a call of Lock reaches the caller.
-// The lock may then remain until it expires.
+// The lock might then stay held until it expires.
 //
 // Each call of Lock or TryLock causes exactly one [Acquired] or [AcquireFailed] event before it returns. Each Extend
 // causes one [Extended] or [ExtendFailed] event, and each Unlock causes one [Released] or [ReleaseFailed] event. Hooks
@@ -48,28 +48,27 @@ type Event struct {
 	Until  time.Time // for Acquired and Extended: see Mutex.Until
 	Fence  uint64    // the fencing token, with WithFence
 
-	// Took is how long the call took until the event.
+	// Took is the time from the start of the call to the event.
 	Took time.Duration
 
 	// Waited is true for an Acquired or AcquireFailed event that follows a Waiting event.
 	Waited bool
 
-	// Held is how long the lock was held, from its acquisition to this event. This includes any time after the expiry
-	// of the lock. Only the event that ends the hold contains this duration: the first Lost, Released, Retained or
-	// ReleaseFailed event of each acquisition.
+	// Held is the time from the acquisition of the lock to this event, even if the lock expired in between. It is set
+	// only in the first Lost, Released, Retained or ReleaseFailed event of each acquisition.
 	Held time.Duration
 
 	Node int   // for NodeFailed and NodeRecovered: the index of the server
-	Err  error // the reason of a failure
+	Err  error // the reason for a failure
 }
 
-// An EventKind is the kind of an [Event].
+// An EventKind identifies what an [Event] reports.
 type EventKind uint8
 
 const (
 	// Waiting means that Lock has to wait, because another client holds the lock or too few servers answer. Err is the
-	// reason. If other goroutines of this process already wait for the lock, Lock does not ask the servers, and Err is
-	// nil.
+	// reason. If other goroutines of this process are already waiting for the lock, Lock does not ask the servers, and
+	// Err is nil.
 	Waiting EventKind = 1 + iota
 	// Acquired means that Lock or TryLock has acquired the lock.
 	Acquired
@@ -80,7 +79,7 @@ const (
 	// ExtendFailed means that the lock was not extended. Do, Lead and Hold retry as long as the lock is valid. If the
 	// lock is lost, a Lost event follows.
 	ExtendFailed
-	// Lost means that the lock was lost while Do, Lead or Hold renewed it.
+	// Lost means that the lock was lost while Do, Lead or Hold was holding it.
 	Lost
 	// Released means that the lock was released.
 	Released
@@ -91,14 +90,14 @@ const (
 	// other clients may have to wait until the lock has expired.
 	ReleaseFailed
 	// NodeFailed means that a server does not answer, or rejects commands. A Locker reports each failure only once, to
-	// the hooks of the lock that notices the failure first. Therefore, use the same hooks for all locks of a Locker.
+	// the hooks of the first call that encounters it. Therefore, use the same hooks for all locks of a Locker.
 	NodeFailed
 	// NodeRecovered means that a server works again after a failure. For each server, NodeFailed and NodeRecovered
 	// events alternate.
 	NodeRecovered
-	// Degraded means that a call has succeeded although some servers fail. This event follows the event of the call.
-	// Err contains a NodeError for each server that fails, and says whether a quorum would be left if one more server
-	// failed.
+	// Degraded means that a call succeeded even though some servers are failing. It follows the call's own event, such
+	// as Acquired. Err contains a NodeError for each failing server, and says whether a quorum would be left if one
+	// more server failed.
 	Degraded
 	// ConfigurationConflict means that this client and another client can hold the same lock at the same time, because
 	// their configurations conflict. Err names both configurations. See [Locker.Check].
@@ -143,7 +142,7 @@ func (m *Mutex) clock() time.Time {
 	return m.machine.Now()
 }
 
-// notifyLock calls the hooks with the result of a Lock that began at start. l is nil if the Lock has failed.
+// notifyLock calls the hooks with the result of a call to Lock. If the call failed, l is nil.
 func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *lease, waited bool, err error) {
 	if len(m.hooks) == 0 {
 		return
@@ -158,7 +157,7 @@ func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *lease, waite
 	m.notifyDegraded(ctx, l)
 }
 
-// notifyExtend calls the hooks with the result of an Extend of l that began at start. l is nil if there was no lock.
+// notifyExtend calls the hooks with the result of a call to Extend. If there was no lock, l is nil.
 func (m *Mutex) notifyExtend(ctx context.Context, start time.Time, l *lease, until machine.Deadline, err error) {
 	if len(m.hooks) == 0 {
 		return
@@ -174,7 +173,7 @@ func (m *Mutex) notifyExtend(ctx context.Context, start time.Time, l *lease, unt
 	m.notifyDegraded(ctx, l)
 }
 
-// notifyUnlock calls the hooks with the result of an Unlock of l that began at start. l is nil if there was no lock.
+// notifyUnlock calls the hooks with the result of a call to Unlock. If there was no lock, l is nil.
 func (m *Mutex) notifyUnlock(ctx context.Context, start time.Time, l *lease, retained bool, err error) {
 	if len(m.hooks) == 0 {
 		return
@@ -201,8 +200,8 @@ func (m *Mutex) notifyLost(ctx context.Context, h *hold) {
 	m.notify(ctx, e)
 }
 
-// notifyDegraded sends a Degraded event to the hooks if some nodes fail. Call it only after a successful call for the
-// lock l.
+// notifyDegraded sends a Degraded event to the hooks if some nodes are failing. Call it only after a successful call
+// for the lock l.
 func (m *Mutex) notifyDegraded(ctx context.Context, l *lease) {
 	if err := m.degraded(); err != nil {
 		e := Event{Kind: Degraded, Err: err}
@@ -241,8 +240,8 @@ func (l *lease) untilIfHeld() time.Time {
 	return l.until.Time()
 }
 
-// heldUntil returns the duration from the acquisition of the lock to the time now. It returns 0 if an earlier event has
-// already reported this duration, or if this Mutex has not acquired the lock itself.
+// heldUntil returns the duration from the acquisition of the lock to the given time. It returns 0 if an earlier event
+// has already reported this duration, or if this Mutex has not acquired the lock itself.
 func (l *lease) heldUntil(now time.Time) time.Duration {
 	if l == nil || l.id == 0 {
 		return 0

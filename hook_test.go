@@ -18,7 +18,7 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// delayNodes delays the nodes so that each command takes the time roundTrip.
+// delayNodes sets the latency of each command to roundTrip.
 func delayNodes(w *locktest.World) {
 	for _, faulty := range w.Faulty {
 		faulty.Delay(10*time.Millisecond, 10*time.Millisecond)
@@ -72,7 +72,7 @@ func TestEventsOfFailedAcquires(t *testing.T) {
 	})
 }
 
-// The first ReleaseFailed event contains how long the lock was held. Later events do not repeat this duration.
+// The first ReleaseFailed event reports how long the lock was held. Later events do not repeat this duration.
 func TestEventsOfALostLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var recorder locktest.Recorder
@@ -281,7 +281,7 @@ func TestEventKindString(t *testing.T) {
 	}
 }
 
-// A counting is a machine that counts how often its clock is read.
+// counting is a machine.Machine that counts how often its clock is read.
 type counting struct{ reads *int }
 
 func (c counting) Now() time.Time                  { *c.reads++; return time.Now() }
@@ -385,8 +385,8 @@ func TestLogLines(t *testing.T) {
 	}
 }
 
-// Events that every call can cause are logged at most once in 10 seconds. The next line contains the number of events
-// that were left out.
+// Events that can recur on every call are logged at most once every 10 seconds. The next line contains the number of
+// events that were left out.
 func TestLogLimitsRepeatedLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer

@@ -29,7 +29,7 @@ type lease struct {
 	// The fields below are guarded by mutex.mu.
 	held  bool             // neither released nor known to be lost
 	until machine.Deadline // zero if unknown
-	since time.Time        // the start of the validity; until is its end
+	since time.Time        // when the current validity period began
 	hold  *hold            // renews the lock; nil if the lock is not renewed
 	ended bool             // an event has reported how long the lock was held
 
@@ -41,8 +41,8 @@ var _ round.Owner = (*lease)(nil)
 // leases is the number of locks that this process has acquired.
 var leases atomic.Uint64
 
-// newLease returns a lease with the given value. Each node receives the commands of the new lease after all earlier
-// commands for the same value. It also receives them after the latest release by this Mutex.
+// newLease returns a lease with the given value. On each node, the lease's commands are ordered after all earlier
+// commands for the same value, and after the latest release by this Mutex.
 func (m *Mutex) newLease(value string) *lease {
 	l := &lease{mutex: m}
 	m.mu.Lock()
@@ -143,8 +143,8 @@ func (m *Mutex) ask(ctx context.Context, l *lease, q round.Request) line.Outcome
 	return o
 }
 
-// raiseFence makes sure that every later holder receives a greater fencing token than l. o is the outcome of the
-// request that acquired the lock.
+// raiseFence makes sure that every later holder receives a greater fencing token than l has. The argument o is the
+// outcome of the request that acquired the lock.
 func (m *Mutex) raiseFence(ctx context.Context, l *lease, o *line.Outcome, until machine.Deadline) error {
 	if l.fence == 0 {
 		return nil
@@ -172,8 +172,8 @@ func (m *Mutex) acquireError(ctx context.Context, t *round.Tally) error {
 	return m.tallyError(ctx, t, ErrNoQuorum)
 }
 
-// setLease makes l the lock of m, valid from since to until. If the previous lock of m is still being renewed, setLease
-// marks the previous lock as lost.
+// setLease makes l the lock of m, valid between the two given times. If the previous lock of m is still being renewed,
+// setLease marks the previous lock as lost.
 func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 	m.mu.Lock()
 	before := m.lease
@@ -211,8 +211,8 @@ type waitingCall struct {
 
 var _ line.Lock = (*waitingCall)(nil)
 
-// wait waits for the lock. If the call has already made an attempt, l and first are its lease and its outcome.
-// Otherwise both are nil.
+// wait waits for the lock. If the call has already made an attempt, the last two arguments are that attempt's lease and
+// outcome. Otherwise both are nil.
 func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outcome) (*lease, bool, error) {
 	w := &waitingCall{mutex: m, lease: l}
 	var claim *round.Claim
@@ -281,8 +281,8 @@ func (w *waitingCall) ReportWait(ctx context.Context, last error) {
 
 func (w *waitingCall) RetryDelay(try int) time.Duration { return w.mutex.retryDelay(try) }
 
-// extend extends the lock l, and returns the time until which the lock is then valid. The new expiry counts from start,
-// which must be a time before the request is sent.
+// extend extends the lock l, and returns the time until which the lock is then valid. The new expiry is measured from
+// the start time, which must precede the request.
 func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time) (machine.Deadline, error) {
 	m.mu.Lock()
 	old, held := machine.Deadline{}, l != nil && l.held
@@ -349,8 +349,8 @@ func (m *Mutex) extendError(ctx context.Context, t *round.Tally) error {
 	return m.tallyError(ctx, t, ErrNoQuorum)
 }
 
-// lose marks the lock as lost if it is being renewed, and stops the renewals. reason is the error of an extension that
-// has found the key on too few nodes.
+// lose marks the lock as lost if it is being renewed, and stops the renewals. The reason is the error from an extension
+// that found the key on too few nodes.
 func (l *lease) lose(reason error) {
 	l.mutex.mu.Lock()
 	h := l.hold
@@ -362,7 +362,7 @@ func (l *lease) lose(reason error) {
 	h.cancelIfOver()
 }
 
-// prolong records that a quorum has extended the lock, which is now valid from start to until. prolong fails if the
+// prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
 // lock was lost or released meanwhile.
 func (l *lease) prolong(start time.Time, until machine.Deadline) error {
 	l.mutex.mu.Lock()
@@ -382,7 +382,7 @@ func (l *lease) prolong(start time.Time, until machine.Deadline) error {
 	return nil
 }
 
-// release releases the lock l. If retain is not 0, the servers retain the lock for this duration instead.
+// release releases the lock l. If the given duration is not 0, the servers instead keep the lock for that long.
 func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) error {
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
@@ -403,8 +403,8 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	}
 	q := m.request(pool.Release, l)
 	q.HandOver, q.Next, q.Reused = !m.redsync.Shares || m.locker.line.HandsOver(m.name), l.Next, l.Reused
-	// The value may still be in the wait queues of the nodes, so the release must also remove it there. A single node
-	// has already removed the value from its queue when it granted the lock.
+	// The value may still be in the wait queues of the nodes, so the release must also remove it there. If there is
+	// only one node, it removed the value when it granted the lock.
 	q.Again, q.Inbox = l.Queued && !m.locker.nodes.Direct, l.Inbox
 	if retain > 0 {
 		q.RetainAs, q.RetainUntil = m.values.Retained(), time.Now().Add(retain)
@@ -428,16 +428,15 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	return nil
 }
 
-// releaseError returns an error that tells why the nodes have not confirmed the release q of l. repeated is true if
-// this is not the first release of l.
+// releaseError returns an error that tells why the nodes have not confirmed the release request q. The "repeated"
+// argument is true if l was released before.
 func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q round.Request, repeated bool) error {
 	switch {
 	case t.Gone() && repeated:
 		return m.tallyError(ctx, t, ErrNotHeld)
 	case t.Gone() && q.RetainAs != "":
-		// The lock is lost, but some nodes may retain it. These nodes must release it, so that another client can do
-		// the work. The release uses the lanes of l, so that a slow node receives it after the request to retain the
-		// lock.
+		// The lock is lost, but some nodes might have retained it. These nodes must release it, so that another client
+		// can do the work. The release uses the lanes of l, so it cannot overtake the request to retain the lock.
 		c := round.Claim{Owner: l, Value: q.RetainAs, Lanes: l.Lanes}
 		q.Value, q.RetainAs = q.RetainAs, ""
 		m.locker.nodes.Abort(ctx, &c, q, t, time.Now(), true)
@@ -453,9 +452,9 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q ro
 // minUnlockWait is how long Unlock waits for the nodes if its context has already ended.
 const minUnlockWait = 20 * time.Millisecond
 
-// endHold stops the renewals of l, and cancels the context of its hold. repeated reports whether l was already released
-// before. current is false if the Mutex has acquired the lock again with the same value. In this case, the key on the
-// nodes belongs to the new lock.
+// endHold stops the renewals of l, and cancels the context of its hold. The first result reports whether l was released
+// before. The second is false if the Mutex has acquired the lock again with the same value. In this case, the key on
+// the nodes belongs to the new lock.
 func (l *lease) endHold() (repeated, current bool) {
 	m := l.mutex
 	m.mu.Lock()

@@ -77,7 +77,7 @@ func TestUntilCountsFromBeforeTheRequest(t *testing.T) {
 	})
 }
 
-// A lock is valid for its expiry less the drift and 2 ms. If the expiry is too short for that, only the drift is
+// A lock is valid for its expiry minus the drift, minus 2 ms. If the expiry is too short for that, only the drift is
 // subtracted.
 func TestValidity(t *testing.T) {
 	for _, test := range []struct {
@@ -103,7 +103,7 @@ func TestValidity(t *testing.T) {
 	}
 }
 
-// Extend makes the lock valid for a whole expiry again.
+// Extend resets the lock's time to live to the full expiry.
 func TestExtend(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.Lock()
@@ -226,8 +226,8 @@ func TestUnlockWithCancelledContextWaitsBriefly(t *testing.T) {
 	})
 }
 
-// If the context is already cancelled, the error of Unlock matches context.Canceled. That is also true if a driver
-// first reports that the 20 ms have passed.
+// If the context is already cancelled, the error of Unlock matches context.Canceled. That is true even if the driver
+// returns context.DeadlineExceeded.
 func TestUnlockWithCancelledContextReportsIt(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -419,7 +419,7 @@ func TestErrorOfACancelledLock(t *testing.T) {
 	})
 }
 
-// If several clients have the key on some servers, the error names the client that has the key on the most servers.
+// If the servers have granted the lock to different clients, the error names the client with the most votes.
 func TestErrorNamesTheHolder(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Must(redlatch.New(w.Pools(0)...).NewMutex(locktest.Name, redlatch.WithOwner("one")).TryLock(w.Context()))

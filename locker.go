@@ -26,9 +26,9 @@ import (
 // server. All waiting calls share one connection and one goroutine for each server. [Locker.Close] ends the
 // subscriptions.
 type Locker struct {
-	*servers          // shared by all Lockers that With has derived
+	*servers          // shared with the Lockers that Locker.With returns
 	defaults settings // the settings of new locks
-	problem  error    // the error of an invalid option of With that settings.check does not find
+	problem  error    // an error in an option of Locker.With that settings.check cannot detect
 }
 
 // servers contains the servers of a Locker, and the state that all its locks share.
@@ -51,8 +51,7 @@ type servers struct {
 // be independent of each other, and a majority must grant each lock (Redlock). Clients may list the servers in
 // different orders, but errors and events name a server by its index in the list.
 //
-// The list must contain 1 to 64 pools, without nil and without duplicates. Otherwise, every call that uses a lock
-// returns [ErrConfig].
+// The list must contain 1 to 64 distinct, non-nil pools. Otherwise, every call that uses a lock returns [ErrConfig].
 func New(pools ...pool.Pool) *Locker {
 	l := newLocker()
 	if len(pools) == 0 {
@@ -64,14 +63,14 @@ func New(pools ...pool.Pool) *Locker {
 	return l.setNodes(&list, quorum.Majority(nodes))
 }
 
-// NewJoint returns a Locker for clients of a service that moves from the old servers to the new servers. Each lock
-// needs a majority of the old servers and a majority of the new servers. While a client holds a lock of this Locker,
+// NewJoint returns a Locker for use while a service moves from one set of servers to another. Each lock needs a
+// majority of the old servers and a majority of the new servers. While a client holds a lock through this Locker,
 // clients that use New(old...) or New(new...) cannot acquire the same lock. A running service can therefore move its
 // clients one by one.
 //
 // A client that uses New(old...) and a client that uses New(new...) can hold the same lock at the same time. Therefore,
-// no client may begin to use New(new...) before the last client has stopped using New(old...). docs/redlock.md
-// describes the steps of the move, and how to check them.
+// no client may begin to use New(new...) before the last client has stopped using New(old...). See docs/redlock.md for
+// the steps of the move, and how to check them.
 //
 // Clients with several servers register their configuration on these servers when they acquire or extend a lock, at
 // most once a minute. A registration expires after three minutes. If a client finds a configuration that conflicts with
@@ -106,8 +105,8 @@ type poolList struct {
 	err   error // the error of the first invalid pool
 }
 
-// add adds the given pools, unless the list already contains them. It returns the set of all given pools. The argument
-// where describes the given pools in errors.
+// add adds the given pools, unless the list already contains them. It returns the indices of all given pools. Error
+// messages begin with the "where" argument.
 func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 	var set quorum.Set
 	for i, p := range pools {
@@ -193,8 +192,8 @@ func (l *servers) shares(other *servers) bool {
 	})
 }
 
-// registerConfiguration registers the configuration in the background, if a registration is due at the time now. It
-// reports conflicts to the hooks of m.
+// registerConfiguration registers the configuration in the background, if a registration is due. It reports conflicts
+// to the hooks of m.
 func (m *Mutex) registerConfiguration(now time.Time) {
 	l := m.locker
 	if !l.registry.Due(now) || l.isClosed() {
@@ -211,8 +210,8 @@ func (m *Mutex) registerConfiguration(now time.Time) {
 	})
 }
 
-// With returns a Locker that uses the servers of l, and applies the given options to all its locks. Options of a single
-// call override these options. Closing either Locker closes both.
+// With returns a Locker that uses the servers of l, and applies the given options to all its locks. Options passed to
+// an individual call take precedence. Closing either Locker closes both.
 func (l *Locker) With(options ...Option) *Locker {
 	m := l.NewMutex("", options...)
 	if m.lease != nil {
@@ -241,11 +240,11 @@ func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 
 // Check tests whether clients can use the locks with the given names on each server. The report also lists the problems
 // that the settings of the servers can cause. A name that ends in *, such as "app:*", stands for all locks whose names
-// begin with the text before the *. Without names, Check tests a name that no lock uses. If the Redis user may access
-// only certain keys, this test cannot succeed, so pass the names of your locks.
+// begin with the text before the *. Without names, Check tests a name that no lock uses. If the Redis user is
+// restricted to certain keys, this test cannot succeed, so pass the names of your locks.
 //
-// Check uses the options of the Locker: see [Locker.With]. It does not change any lock. If [WithRestartGuard] is among
-// the options, the duration of the guard begins with the first Check or the first lock, whichever is earlier.
+// Check uses the options of the Locker: see [Locker.With]. It does not change any lock. With [WithRestartGuard], the
+// guard's initial waiting period begins with the first Check or the first lock, whichever is earlier.
 //
 // Check returns when all servers have answered, or when ctx has ended. If a server does not answer within the node
 // timeout, the report contains a [check.Finding] about this server. A nil ctx means context.Background.
@@ -270,8 +269,8 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 }
 
 // Close closes the Locker. Calls that are waiting for a lock fail with [ErrClosed], and so do later calls that try to
-// acquire a lock. Close waits for the functions of [Locker.Do] and [Locker.Lead] to return, and for the servers to
-// confirm all pending releases. If ctx ends first, Close returns the error of ctx, and locks that were not released
+// acquire a lock. Close waits for the functions passed to [Locker.Do] and [Locker.Lead] to return, and for the servers
+// to confirm all pending releases. If ctx ends first, Close returns an error that wraps ctx.Err(), and unreleased locks
 // expire. A nil ctx means context.Background.
 //
 // Close does not release the lock of a [Held] or a [Mutex], so release these locks before you call Close. Close does

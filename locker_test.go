@@ -134,12 +134,12 @@ func wantConfigError(t *testing.T, m *redlatch.Mutex, want string) {
 	}
 }
 
-// A twin is a pool with a comparable type. Its method ID returns the node that the pool uses.
+// A twin is a pool with a comparable type. Its ID method returns the node that the pool uses.
 type twin struct{ *memory.Node }
 
 func (t twin) ID() any { return t.Node }
 
-// An identified is a pool that is used as a pointer. Its method ID returns the node that the pool uses.
+// The identified type is a pool that is passed by pointer. Its ID method returns the node that the pool uses.
 type identified struct{ *memory.Node }
 
 func (i *identified) ID() any { return i.Node }
@@ -163,7 +163,7 @@ type incomparable struct {
 
 func (incomparable) ID() any { return []int{1} }
 
-// Pools of size zero count as different pools, although they may have the same address.
+// Pools of size zero count as different pools, even if they have the same address.
 func TestPoolsOfZeroSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := redlatch.New(&sizeless{}, &sizeless{}).NewMutex(locktest.Name).Lock(t.Context()); err != nil {
@@ -172,7 +172,7 @@ func TestPoolsOfZeroSize(t *testing.T) {
 	})
 }
 
-// A sizeless is a pool of size zero that grants every request.
+// The sizeless type is a pool of size zero that grants every request.
 type sizeless struct{}
 
 func (*sizeless) Ask(context.Context, pool.Request) (pool.Answer, error) {
@@ -453,7 +453,7 @@ func TestUnlockAfterClose(t *testing.T) {
 	})
 }
 
-// Close waits until the functions of Do have returned, and does not cancel their contexts.
+// Close waits until the functions passed to Do have returned, and does not cancel their contexts.
 func TestCloseWaitsForDo(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		var group sync.WaitGroup
@@ -473,7 +473,7 @@ func TestCloseWaitsForDo(t *testing.T) {
 	})
 }
 
-// The options of With apply to all locks of the new Locker, unless a call overrides them.
+// Options passed to Locker.With apply to all locks of the new Locker, unless a call overrides them.
 func TestLockerWith(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var kinds []redlatch.EventKind
@@ -503,7 +503,7 @@ func TestLockerWith(t *testing.T) {
 	})
 }
 
-// If another client fails to acquire the lock, its error names the holder, unless the holder has no name.
+// The error of a failed attempt to acquire the lock includes the holder's name, if any.
 func TestWithOwner(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for text, want := range map[string]string{"billing": "billing (", "web-1/42": "web-1, process 42 (", "": ""} {

@@ -19,13 +19,13 @@ import (
 // AcquireFailed has a different level in two cases: Debug if another client held the lock and the call did not wait for
 // it, and Error if the configuration is invalid.
 //
-// The attribute lock is the name of the lock. The attributes hold, fence, node, took, held, until and error contain the
-// other fields of the event, unless they are zero. The value of a lock is never logged, because any client could
-// release the lock with it.
+// The "lock" attribute is the name of the lock. The attributes "hold", "fence", "node", "took", "held", "until" and
+// "error" contain the other fields of the event, unless they are zero. The value of a lock is never logged, because any
+// client could release the lock with it.
 //
 // ExtendFailed, Degraded, NodeFailed and NodeRecovered events are logged at most once every ten seconds. For NodeFailed
-// and NodeRecovered events, this limit applies to each server separately. The attribute unlogged is the number of
-// events that were left out since the previous line of the same kind.
+// and NodeRecovered events, this limit applies to each server separately. The "unlogged" attribute counts the events
+// skipped since the previous line of the same kind.
 func LogTo(l *slog.Logger) Hook {
 	var t throttle
 	return func(ctx context.Context, e Event) {
@@ -50,8 +50,8 @@ func LogTo(l *slog.Logger) Hook {
 	}
 }
 
-// logEvery is the minimum time between two log lines for the same kind of event. It applies to events that every call
-// can cause while a server fails.
+// logEvery is the minimum time between two log lines for the same kind of event. It applies to events that can recur on
+// every call while a server is failing.
 const logEvery = 10 * time.Second
 
 var messages = map[EventKind]string{

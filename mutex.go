@@ -16,12 +16,12 @@ import (
 // is not renewed in the background. If possible, use [Locker.Do] or [Locker.Hold] instead, which renew the lock.
 //
 // A Mutex is safe for concurrent use. If several goroutines share a Mutex, only one of them can hold the lock at a
-// time. Unlock and Extend apply to the latest acquired lock, even if another goroutine has acquired it. Use a separate
-// Mutex for each goroutine that may hold the lock for longer than its expiry.
+// time. Unlock and Extend apply to the most recent acquisition, whichever goroutine made it. A goroutine whose lock has
+// expired could thus release the next goroutine's lock. To prevent that, give each goroutine its own Mutex.
 type Mutex struct {
 	locker *servers
 	name   string
-	err    error // the error of an invalid option that settings.check does not find, or nil
+	err    error // an error in an option that settings.check cannot detect, or nil
 	settings
 
 	mu     sync.Mutex
@@ -58,13 +58,13 @@ func (m *Mutex) Value() string {
 	return ""
 }
 
-// Until returns the time until which the latest lock is valid. After this time, another client may hold the lock. Each
+// Until returns the time until which the lock is valid. After this time, another client might hold the lock. Each
 // successful Extend changes the time, and Unlock does not change it. Before the first successful Lock, Until returns
 // the zero time.
 //
-// The validity of a lock begins when the request is sent to the servers. It lasts for the expiry, less the clock drift
-// ([WithDriftFactor]) and 2 ms. The result of Until has a monotonic clock reading. The monotonic clock can stop while
-// the machine is suspended. On such a machine, also compare the wall clock:
+// The validity of a lock begins when the request is sent to the servers. It lasts for the expiry, minus an allowance
+// for clock drift ([WithDriftFactor]), minus 2 ms. The result of Until has a monotonic clock reading. The monotonic
+// clock can stop while the machine is suspended. On such a machine, also compare the wall clock:
 // time.Now().Round(0).Before(m.Until().Round(0)).
 func (m *Mutex) Until() time.Time {
 	m.mu.Lock()
@@ -84,14 +84,13 @@ func (m *Mutex) Until() time.Time {
 // lower tokens. A client that has lost the lock without noticing can then do no harm. Package
 // [github.com/redlatch/redlatch/fence] implements this check for Redis, SQL databases, and data in memory.
 //
-// Each new token of a server is greater than the server's previous token. The new token is also at least 1,000,000
-// times the Unix time, in seconds, on the server's clock. Tokens therefore rise even if a server has lost its data,
+// Each token that a server issues is greater than the previous one. The new token is also at least 1,000,000 times the
+// Unix time, in seconds, on the server's clock. Tokens therefore keep rising even if a server has lost its data,
 // provided that
 //
-//   - the clocks of the servers are synchronized. When a server is used again after an interruption, its clock may be
-//     behind the other clocks by at most the duration of the interruption;
-//   - clients that move to other servers use [NewJoint] for at least one second plus the difference between the
-//     clocks;
+//   - the clocks of the servers are synchronized. After an outage, a server's clock must not lag behind the other
+//     clocks by more than the length of the outage;
+//   - during a move to other servers, the [NewJoint] phase lasts at least one second longer than the clock skew;
 //   - clients acquire the same lock fewer than a million times per second, on average.
 func (m *Mutex) Fence() uint64 {
 	if l := m.current(); l != nil {
@@ -106,8 +105,7 @@ func (m *Mutex) Fence() uint64 {
 //
 // The error matches [ErrClosed], [ErrConfig], or the error of ctx. With [WithNoWait] or [WithMaxWait], it can also
 // match [ErrTaken] or [ErrNoQuorum]. If another client held the lock when ctx ended, the error matches ErrTaken as
-// well. If Lock fails, it releases the lock on the servers that have granted it. If these servers are slow, the release
-// continues in the background.
+// well. If Lock fails, it deletes any keys that it has set. On slow servers, this cleanup continues in the background.
 //
 // Clients acquire the lock in the order in which they began to wait. The package documentation lists the exceptions.
 //
@@ -127,7 +125,7 @@ func (m *Mutex) TryLock(ctx context.Context) error {
 // lock acquires the lock, and calls the hooks.
 func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 	ctx = orBackground(ctx)
-	// Close must wait for this call, so the call is counted before acquire checks whether the Locker is closed.
+	// Register this call before m.acquire checks whether the Locker is closed, so that Close waits for it.
 	m.locker.background.Begin()
 	defer m.locker.background.End()
 	start := m.clock()
@@ -136,9 +134,9 @@ func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 	return l, err
 }
 
-// Extend makes the lock valid for its whole expiry again, counted from this call. It returns nil if a quorum of the
-// servers still had the lock and has extended it. Servers that have lost the lock's key receive the key again in the
-// background. At the next Extend, they count toward the quorum again.
+// Extend resets the lock's time to live to the full expiry. It returns nil if a quorum of the servers still had the
+// lock and has extended it. In the background, Extend restores the key on servers that have lost it. At the next
+// Extend, these servers count toward the quorum again.
 //
 // Extend returns when the quorum has decided, or ctx has ended. A nil ctx means context.Background. After the time that
 // [Mutex.Until] returns, Extend always fails, even if the servers still have the key.
@@ -162,8 +160,8 @@ func (m *Mutex) Extend(ctx context.Context) error {
 //
 // When the quorum has decided, Unlock waits briefly for the other servers, and then returns. It also returns when ctx
 // ends. If ctx has already ended when Unlock is called, Unlock still sends the release, and waits up to 20 ms for the
-// servers. A nil ctx means context.Background. If a server does not answer, Unlock repeats the release in the
-// background until the key must have expired.
+// servers. A nil ctx means context.Background. If a server does not answer, Unlock retries in the background until the
+// key is certain to have expired.
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
 // have to wait until the lock expires.
@@ -171,7 +169,7 @@ func (m *Mutex) Unlock(ctx context.Context) error {
 	return m.unlock(orBackground(ctx), m.current(), 0)
 }
 
-// unlock calls release and then the hooks.
+// unlock releases the lock, and calls the hooks.
 func (m *Mutex) unlock(ctx context.Context, l *lease, retain time.Duration) error {
 	start := m.clock()
 	err := m.release(ctx, l, retain)

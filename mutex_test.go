@@ -50,7 +50,7 @@ func TestLockAndUnlock(t *testing.T) {
 	})
 }
 
-// The lock's key has the name and the value of the Mutex. The TTL of the key is the expiry, rounded down to a
+// The lock's key is named Mutex.Name and stores Mutex.Value. The TTL of the key is the expiry, rounded down to a
 // millisecond.
 func TestLockSetsOneKey(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -331,7 +331,7 @@ func newLocker(n int) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// contend starts 8 goroutines that call enter 25 times each, and checks that no two of them run work at the same time.
+// contend starts 8 goroutines that each call the given function 25 times, and checks that their work never overlaps.
 func contend(t *testing.T, enter func(ctx context.Context, work func())) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)

@@ -15,18 +15,18 @@ const (
 	defaultExpiry      = 8 * time.Second
 	defaultDriftFactor = 0.01
 
-	// The default node timeout is a twentieth of the expiry, within these bounds. A shorter timeout could be shorter
-	// than a round trip. A longer timeout would only make calls wait longer for a server that hangs.
+	// The default node timeout is a twentieth of the expiry, within these bounds. A shorter timeout might not cover a
+	// round trip. A longer timeout would only make calls wait longer for a server that hangs.
 	minTimeout = 50 * time.Millisecond
 	maxTimeout = time.Second
 
-	// If no server notifies Lock, it asks the servers again after a random time within these bounds.
+	// Without a notification from a server, Lock retries after a random time within these bounds.
 	minRetryDelay = 50 * time.Millisecond
 	maxRetryDelay = 250 * time.Millisecond
 
 	// expiryPrecision is subtracted from the validity of a lock in addition to the drift, as in Redlock. It covers two
-	// errors: servers expire keys with a precision of a millisecond, and clocks can drift apart by another millisecond
-	// in a short time.
+	// inaccuracies: servers expire keys with a precision of a millisecond, and clocks can drift apart by another
+	// millisecond in a short time.
 	expiryPrecision = 2 * time.Millisecond
 )
 
@@ -42,7 +42,7 @@ type settings struct {
 	maxWait     time.Duration // 0: do not wait
 	minHold     time.Duration
 	maxHold     time.Duration // 0: no limit
-	grace       time.Duration // the time that a function has to stop before its lock expires
+	grace       time.Duration // how long before the expiry the function's context is cancelled
 	guard       time.Duration // 0: no restart guard
 	fenced      bool
 	hooks       []Hook
@@ -81,8 +81,8 @@ func WithMaxWait(d time.Duration) Option {
 // WithMinHold makes the servers keep the lock for at least the duration d after it was acquired, even if the work takes
 // less time. Use it together with [WithNoWait] if several replicas of a service start the same job periodically. Only
 // one replica then does the work in each period, even if the clocks of the replicas differ. Half the period is a good
-// choice for d. In any case, d must be longer than the greatest difference between the start times of the replicas, and
-// shorter than the period minus this difference.
+// choice for d. If the replicas start the job up to s seconds apart, d must be longer than s seconds, and shorter than
+// the period minus s seconds.
 //
 // [Locker.Do] retains the lock if its function has returned nil and the lock is still valid. After an error, a panic or
 // the loss of the lock, another replica can acquire the lock and do the work at once. [Held.Release] retains the lock
@@ -101,35 +101,35 @@ func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.minHold = d
 func WithMaxHold(d time.Duration) Option { return func(m *Mutex) { m.maxHold = d } }
 
 // WithGrace gives a function time to stop before its lock expires. If the lock cannot be renewed, the function's
-// context is cancelled with the cause [ErrLost] when only the duration d is left until [Mutex.Until]. From then on, the
-// lock counts as lost. The default, 0, suits a function that stops at once. If d leaves too little time to renew the
-// lock and to retry once, calls return [ErrConfig].
+// context is cancelled with the cause [ErrLost] as soon as the remaining validity ([Mutex.Until]) drops to d. From then
+// on, the lock counts as lost. The default, 0, suits a function that stops at once. If d leaves too little time to
+// renew the lock and to retry once, calls return [ErrConfig].
 func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.grace = d } }
 
 // WithFence gives each holder a fencing token: a number that is greater than the tokens of all earlier holders. The
-// protected resource can use the token to reject writes of a client that has lost the lock. See [Mutex.Fence].
+// protected resource can use the token to reject writes from a client that has lost the lock. See [Mutex.Fence].
 //
 // With one server, a fencing token needs no additional command. With several servers, acquiring the lock can take a
-// second round of commands, which raises the counters of servers that have issued a lower token. A server that cannot
-// issue tokens does not count toward the quorum.
+// second round trip, to update servers whose token counters are behind. A server that cannot issue tokens does not
+// count toward the quorum.
 func WithFence() Option { return func(m *Mutex) { m.fenced = true } }
 
 // WithRestartGuard prevents a server that has lost its data from granting locks that other clients still hold. A server
 // grants no locks for the duration d after it was started or promoted from a replica. The same applies to a server that
-// has replaced another server. All clients must use the guard. d must be at least the longest expiry and the longest
-// [WithMinHold] that any client uses. The default, 0, means no guard.
+// has replaced another server. All clients must use the guard. The duration must be at least the longest expiry and the
+// longest [WithMinHold] that any client uses. The default, 0, means no guard.
 //
 // If there is only one server, no client can acquire a lock while the guard is active, and errors match
-// [pool.ErrQuarantined]. With several servers, clients can acquire locks as long as the other servers are a quorum.
-// Clients can always extend and release the locks that they hold. A server must report its run id (command INFO).
-// Otherwise it does not count toward the quorum.
+// [pool.ErrQuarantined]. With several servers, clients can acquire locks as long as the other servers form a quorum.
+// Clients can always extend and release the locks that they hold. A server counts toward the quorum only if its reply
+// to INFO includes its run ID.
 //
-// The guard does not notice some events, such as the eviction of a lock from a server with too little memory.
-// docs/CONTRIBUTING.md lists these events, and how to prevent harm.
+// The guard cannot detect every loss of data, such as the eviction of a key when memory is low. See
+// docs/CONTRIBUTING.md for these cases and the precautions.
 //
-// A server also grants no locks for the duration d after a client has used the guard on this server for the first time.
-// To avoid this interruption, call [Locker.Check] with this option, and wait for the duration d before the service
-// begins to use the guard. See docs/operating.md.
+// The first use of the guard on a server also blocks new locks on that server for the duration d. To avoid this
+// interruption, call [Locker.Check] with this option, and wait for the duration d before the service begins to use the
+// guard. See docs/operating.md.
 func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.guard = d } }
 
 // WithOwner sets the name of the lock's holder. The errors of other clients and the command "redlatch status" show this
@@ -139,14 +139,14 @@ func WithOwner(text string) Option {
 	return func(m *Mutex) { m.values = values }
 }
 
-// WithNodeTimeout sets how long a call waits for one server. With the default, 0, this timeout is a twentieth of the
-// expiry, but at least 50 ms and at most 1 s. It is never more than half the expiry. With the default expiry of 8 s,
-// the timeout is 400 ms.
+// WithNodeTimeout sets how long a call waits for one server. By default, or if d is 0, the timeout is a twentieth of
+// the expiry, clamped to between 50 ms and 1 s and then capped at half the expiry. With the default expiry of 8 s, the
+// timeout is 400 ms.
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.nodeTimeout = d } }
 
-// WithDriftFactor sets, as a fraction of the expiry, how far the clocks of clients and servers may drift apart while a
-// lock is held. With the default factor, 0.01, and an expiry of 8 s, the clocks may drift apart by 80 ms. The factor
-// must be at least 0 and less than 1.
+// WithDriftFactor sets how much drift between the clocks of clients and servers a lock tolerates, as a fraction of the
+// expiry. With the default factor, 0.01, and an expiry of 8 s, a lock tolerates 80 ms of drift. The factor must be at
+// least 0 and less than 1.
 func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.driftFactor = factor } }
 
 // WithValue makes the Mutex take over a lock that another Mutex has acquired, for example in another process. Pass the
@@ -193,7 +193,7 @@ func (s *settings) check() error {
 	return nil
 }
 
-// validUntil returns the time until which a lock is valid if its request was sent at start.
+// validUntil returns the time until which a lock is valid if its request was sent at the given time.
 func (s *settings) validUntil(start time.Time) machine.Deadline {
 	return machine.NewDeadline(start.Add(s.validity()))
 }
@@ -208,8 +208,7 @@ func (s *settings) validity() time.Duration {
 	return valid
 }
 
-// keyExpiry returns the expiry, or the default if the expiry is invalid. Unlock does not need the expiry, and must work
-// even if it is invalid.
+// keyExpiry returns the expiry, or the default if the expiry is invalid. Unlock must work even with an invalid expiry.
 func (s *settings) keyExpiry() time.Duration {
 	if s.expiry < time.Millisecond {
 		return defaultExpiry
@@ -231,8 +230,8 @@ func (s *settings) timeout() time.Duration {
 	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
 }
 
-// longestGrace returns the longest grace that leaves enough time to renew the lock. The renewal begins at a third of
-// the expiry, and may need a second attempt if no node answers the first one.
+// longestGrace returns the longest grace period that leaves enough time to renew the lock. The renewal begins at a
+// third of the expiry, and may need a second attempt if no node answers the first one.
 func (s *settings) longestGrace() time.Duration {
 	return s.validity() - s.expiry/3 - 2*s.timeout()
 }
@@ -245,7 +244,7 @@ func (s *settings) retryDelay(tries int) time.Duration {
 	return minRetryDelay + s.machine.N(maxRetryDelay-minRetryDelay)
 }
 
-// tries returns how often a call may try to acquire the lock.
+// tries returns how many times a call may try to acquire the lock.
 func (s *settings) tries() int {
 	switch {
 	case s.maxWait == 0:

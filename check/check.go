@@ -2,7 +2,7 @@
 // servers can cause. To check your servers, call [github.com/redlatch/redlatch.Locker.Check], which returns a [Report].
 //
 // A check does not change any lock, and does not register a configuration. If the locks use the restart guard, the
-// duration of the guard begins with the first check of each server.
+// guard's initial waiting period begins with the first check of each server.
 package check
 
 import (
@@ -74,10 +74,10 @@ var relations = map[registry.Compatibility]Relation{
 	registry.Conflicting: RelationConflicting,
 }
 
-// others returns the configurations that clients have registered. own is the checked configuration.
+// others returns the configurations that clients have registered. The last argument is the configuration being checked.
 func others(directory *registry.Directory, registered []pool.Registrations, own string) []Configuration {
 	var all []Configuration
-	index := make(map[string]int) // the indices of the configurations in all, by their texts
+	index := make(map[string]int) // maps a configuration's text to its index in the result
 	for node, r := range registered {
 		for _, registration := range r.Configurations {
 			text := directory.Text(registration)
@@ -91,7 +91,7 @@ func others(directory *registry.Directory, registered []pool.Registrations, own 
 				}
 				all = append(all, Configuration{Text: text, Is: is})
 			}
-			// A node may list the same configuration twice, with the current and with an earlier name of a node.
+			// A configuration can be listed twice if one of its nodes has changed its name.
 			if nodes := all[i].Nodes; len(nodes) == 0 || nodes[len(nodes)-1] != node {
 				all[i].Nodes = append(nodes, node)
 			}

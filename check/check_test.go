@@ -151,7 +151,7 @@ func findings(r check.Report) []string {
 
 func refusal(message string) error { return &pool.ServerError{Message: message} }
 
-// acquires selects requests to acquire locks whose names contain the text.
+// acquires returns a filter for Acquire requests whose lock name contains the given text.
 func acquires(text string) func(pool.Request) bool {
 	return func(r pool.Request) bool { return r.Op == pool.Acquire && strings.Contains(r.Name, text) }
 }
@@ -166,8 +166,8 @@ func refuses(err error, selected func(pool.Request) bool) func(pool.Request) err
 	}
 }
 
-// The check decides separately for each lock whether enough servers can grant it. A permanent failure has the severity
-// error, even if it affects only one server.
+// The check decides separately for each lock whether enough servers can grant it. A permanent failure has
+// SeverityError, even if it affects only one server.
 func TestLocks(t *testing.T) {
 	noPerm, oom, moved := refusal("NOPERM no"), refusal("OOM no"), refusal("MOVED 1 b:1")
 	tests := []struct {
@@ -242,7 +242,7 @@ func TestLocks(t *testing.T) {
 }
 
 // If a client is connected to only one server of a Redis Cluster, the check always reports that. It does not matter
-// which server it is, and how many servers the cluster has.
+// which server it is, or how many servers the cluster has.
 func TestEachServerOfClusterIsNoticed(t *testing.T) {
 	for _, names := range [][]string{nil, {"app:*"}, {"customer:{*"}} {
 		for servers := 2; servers < 20; servers++ {

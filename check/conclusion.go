@@ -7,8 +7,7 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// lacking returns the nodes that lack an ability, and the nodes for which it is not known whether they have the
-// ability.
+// lacking returns the nodes that lack an ability, and the nodes on which the ability is unknown.
 func lacking(nodes []NodeReport, of func(n *NodeReport) Ability) (no, unknown quorum.Set) {
 	for i := range nodes {
 		switch n := &nodes[i]; {
@@ -34,12 +33,13 @@ func (s *Setup) vote(n *NodeReport, target int) Ability {
 	return a
 }
 
-// conclusion returns a sentence that says whether clients can acquire the locks, and which servers may fail.
+// conclusion returns a sentence that says whether clients can acquire the locks, and which server failures are
+// tolerated.
 func conclusion(r *Report, s *Setup, targets []target) string {
 	votes := func(down quorum.Set) string {
 		return fmt.Sprintf("%d of %d servers can vote", len(r.Nodes)-down.Len(), len(r.Nodes))
 	}
-	var down quorum.Set // the nodes that may be unable to vote for the target with the fewest votes
+	var down quorum.Set // for the target with the fewest votes: the nodes that might not grant its locks
 	known := true
 	for i, t := range targets {
 		no, unknown := lacking(r.Nodes, func(n *NodeReport) Ability { return s.vote(n, i) })

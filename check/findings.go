@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// findings derives the findings from the facts of a report. The most severe findings come first.
+// findings returns the problems that the facts in r reveal, most severe first.
 func findings(r *Report, s *Setup, targets []target) []Finding {
 	f := finder{report: r, setup: s, targets: targets}
 	for i := range r.Nodes {
@@ -65,7 +65,7 @@ func (f *finder) failing(of func(n *NodeReport) Ability) Severity {
 	return SeverityWarning
 }
 
-// independence finds nodes that are not independent of each other.
+// independence adds a finding for nodes that are not independent of each other.
 func (f *finder) independence(n *NodeReport) {
 	for i := range n.Node {
 		other := &f.report.Nodes[i]
@@ -80,13 +80,14 @@ func (f *finder) independence(n *NodeReport) {
 	}
 }
 
-// locks finds locks that this client cannot use, or can use only without a wait queue or fencing tokens.
+// locks adds a finding for each lock that this client cannot use, or can use only without a wait queue or fencing
+// tokens.
 func (f *finder) locks(n *NodeReport) {
 	for i, t := range f.targets {
 		has := n.targets[i]
 		advice, permanent := remedy(has.lock.Why)
 		switch {
-		case has.lock.State == AbilityNo && n.Role == "replica" && n.Mode != "cluster": // the method role reports this
+		case has.lock.State == AbilityNo && n.Role == "replica" && n.Mode != "cluster": // reported by f.role
 		case has.lock.State == AbilityNo:
 			s := f.failing(func(n *NodeReport) Ability { return n.targets[i].lock })
 			if permanent {
@@ -114,7 +115,7 @@ func (f *finder) locks(n *NodeReport) {
 	}
 }
 
-// features finds features that do not work for any lock.
+// features adds a finding for each feature that is unavailable to all locks.
 func (f *finder) features(n *NodeReport) {
 	if n.Notifications.State == AbilityNo {
 		advice, _ := remedy(n.Notifications.Why)
@@ -130,13 +131,13 @@ func (f *finder) features(n *NodeReport) {
 		f.add(f.failing((*NodeReport).guarded), n.Node, "the server grants no locks yet: %s", n.Guard.Why)
 	case n.Guard.State == AbilityNo && f.setup.Guard > 0:
 		f.add(f.failing((*NodeReport).guarded), n.Node, "the restart guard does not work: %s; a lock that uses WithRestartGuard counts this server as failed%s", n.Guard.Why, advice)
-	case n.Guard.State == AbilityNo && n.Mode != "cluster": // the method role reports this
+	case n.Guard.State == AbilityNo && n.Mode != "cluster": // reported by f.role
 		f.add(SeverityNote, n.Node, "the restart guard does not work: %s; locks cannot use WithRestartGuard here%s", n.Guard.Why, advice)
 	}
 }
 
-// quorum finds nodes that do not answer. It also finds an even number of nodes, because one node less would tolerate as
-// many failures.
+// quorum adds a finding to the report for each unresponsive node. It also adds one if the number of nodes is even,
+// because 2n nodes tolerate no more failures than 2n-1.
 func (f *finder) quorum() {
 	for i, n := range f.report.Nodes {
 		if n.Error == "" {
@@ -154,8 +155,7 @@ func (f *finder) quorum() {
 	}
 }
 
-// configurations finds configurations of other clients that conflict with the checked configuration, or may conflict
-// with it.
+// configurations adds a finding if other clients' configurations conflict, or might conflict, with the checked one.
 func (f *finder) configurations() {
 	for _, c := range f.report.Others {
 		switch c.Is {

@@ -15,12 +15,12 @@ type target struct {
 	// name is the name of the lock that the check tests. For a prefix, it is a name that no client uses.
 	name string
 
-	// otherSlots contains further names, which belong to different servers of a Redis Cluster. If the client can reach
-	// only one server of the cluster, a test of these names reveals that.
+	// otherSlots contains further names, which belong to different servers of a Redis Cluster. Testing them reveals
+	// whether the client can reach only one of these servers.
 	otherSlots []string
 }
 
-// String describes the target in a sentence.
+// String describes the target, for use in a sentence.
 func (t target) String() string {
 	switch {
 	case t.unnamed:
@@ -45,8 +45,7 @@ func targets(names []string) []target {
 	return all
 }
 
-// Each character of tags is a hash tag. The slots of these tags are in different eighths of the slots of a Redis
-// Cluster.
+// Each character of this string is a hash tag that maps to a different eighth of a Redis Cluster's slots.
 const tags = "3b2c1d0a"
 
 func targetOf(text string) target {
@@ -59,8 +58,7 @@ func targetOf(text string) target {
 			t.name += "}"
 		}
 	} else {
-		// The client may have permission to use this lock only. The check therefore ignores it if the client may not
-		// use the other names.
+		// The client might have permission for this lock only, so tryLock ignores permission errors for otherSlots.
 		start += ":"
 	}
 	for _, tag := range tags {

@@ -26,8 +26,7 @@ type probe struct {
 
 var unknown = Ability{State: AbilityUnknown}
 
-// run tests the features of the node one after the other. If the node does not answer a test, run skips the remaining
-// tests.
+// run tests the features of the node one after the other. It stops at the first test that the node does not answer.
 func (p *probe) run() {
 	r := &p.report
 	r.Uptime, r.Replicas, r.Memory.Used, r.Memory.Max = -1, -1, -1, -1
@@ -55,8 +54,8 @@ func (p *probe) run() {
 	p.tryNotifications()
 }
 
-// inTime calls f and returns its results. It waits for at most the given number of node timeouts, because a driver may
-// ignore contexts and timeouts. After that, it returns an error that matches [pool.ErrNoAnswer].
+// inTime calls f and returns its results. It waits for at most the given number of node timeouts, because a driver
+// might ignore contexts and timeouts. After that, it returns an error that matches [pool.ErrNoAnswer].
 func inTime[T any](p *probe, timeouts int, f func(ctx context.Context) (T, error)) (T, error) {
 	type result struct {
 		value T
@@ -127,8 +126,8 @@ func (p *probe) readRegistrations() {
 
 const unsupported = "the driver does not support it"
 
-// ability converts err, the result of a test, to an Ability. If err matches ErrQuarantined, the restart guard is
-// active, so the guard works.
+// ability converts err, the result of a test, to an Ability. ErrQuarantined counts as success, because it shows that
+// the restart guard works.
 func ability(err error) Ability {
 	switch {
 	case err == nil:
@@ -139,7 +138,7 @@ func ability(err error) Ability {
 	return Ability{AbilityNo, strings.TrimSuffix(err.Error(), ".")}
 }
 
-// test calls ask, which tests a feature of the node, and returns the result as an Ability.
+// test runs the given test of a feature, and returns the result as an Ability.
 func (p *probe) test(ask func(context.Context, pool.Inspector) error) Ability {
 	inspector, ok := p.pool.(pool.Inspector)
 	switch {
@@ -202,8 +201,8 @@ func (p *probe) tryLock(t target) Ability {
 // moved reports whether the server has answered that the lock belongs to another server of a Redis Cluster.
 func moved(a Ability) bool { return strings.HasPrefix(a.Why, "MOVED") }
 
-// tryGuard tests the restart guard. If the locks use the guard, the duration of the guard begins with the first test.
-// Operators can therefore check the nodes in advance, before clients begin to use the guard.
+// tryGuard tests the restart guard. If the locks use the guard, the first test starts the guard's initial waiting
+// period. Operators can thus let this period pass before clients begin to use the guard.
 func (p *probe) tryGuard() {
 	if p.report.Mode == "cluster" {
 		p.report.Guard = Ability{AbilityNo, "this is a Redis Cluster"}

@@ -23,8 +23,8 @@ type NodeReport struct {
 	Node  int    `json:"node"`            // the index of the node's pool
 	Error string `json:"error,omitempty"` // why the node does not answer; empty if it answers
 
-	// Name is the name of the node in registered configurations. It is empty if no client with several nodes has used
-	// this node recently.
+	// Name is the name of the node in registered configurations. It is empty unless a multi-node client has used this
+	// node recently.
 	Name string `json:"name"`
 
 	pool.Inspection
@@ -42,7 +42,7 @@ type NodeReport struct {
 	moved   bool           // this client knows only one server of a Redis Cluster
 }
 
-// A targetReport tells which features of a node the locks of one target can use.
+// A targetReport tells which features work for one target on one node.
 type targetReport struct{ lock, queue, fences Ability }
 
 // summarize sets the abilities that the locks of all targets have in common.
@@ -60,8 +60,8 @@ func worse(a, b Ability) Ability {
 	return a
 }
 
-// guarded tells whether the node now grants locks that use WithRestartGuard. The field Guard has another meaning: it
-// tells whether the guard works, even if the guard still prevents the node from granting locks.
+// guarded tells whether the node now grants locks that use WithRestartGuard. In contrast, n.Guard is "yes" whenever the
+// guard works, even during its waiting period.
 func (n *NodeReport) guarded() Ability {
 	if n.Guard.State == AbilityYes && n.Guard.Why != "" {
 		return Ability{AbilityNo, n.Guard.Why}
@@ -84,7 +84,7 @@ const (
 	AbilityUnknown AbilityState = "unknown"
 )
 
-// A Configuration describes a configuration that clients have registered within the last three minutes.
+// A Configuration is a set of nodes and its quorum rule, as registered by clients within the last three minutes.
 type Configuration struct {
 	// Text has the form of Report.Configuration. Nodes that were not checked appear by name. If this version of
 	// redlatch cannot read the configuration, the text is in quotation marks.

@@ -28,7 +28,7 @@ func (f *finder) guardAdvice(n *NodeReport) string {
 	return fmt.Sprintf("use WithRestartGuard(%v) or longer", f.setup.Expiry)
 }
 
-// role finds the risks of replication.
+// role adds findings about the risks of replication.
 func (f *finder) role(n *NodeReport) {
 	switch {
 	case n.Mode == "cluster":
@@ -47,7 +47,7 @@ func plural(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// memory finds out whether the server may evict locks, or reject them because its memory is full.
+// memory adds a finding if the server might evict locks, or reject them because its memory is full.
 func (f *finder) memory(n *NodeReport) {
 	policy := n.Memory.Policy
 	// The volatile policies evict keys that have an expiry, and all locks have one.
@@ -62,7 +62,7 @@ func (f *finder) memory(n *NodeReport) {
 	}
 }
 
-// persistence finds out which locks the server loses when it restarts.
+// persistence adds a finding if the server can lose locks when it restarts.
 func (f *finder) persistence(n *NodeReport) {
 	p := n.Persistence
 	switch {
@@ -82,7 +82,7 @@ func (f *finder) persistence(n *NodeReport) {
 	}
 }
 
-// clock finds out whether a server's clock differs from the clock of this machine.
+// clock adds a finding if a server's clock differs from the clock of this machine.
 func (f *finder) clock(n *NodeReport) {
 	if n.Clock == nil || n.Clock.Offset.Abs()-n.Clock.Error < clockTolerance {
 		return

@@ -159,7 +159,7 @@ func signed(d time.Duration) string {
 	return "+" + brief(d)
 }
 
-// brief returns a duration with about three digits.
+// brief formats d with about three significant digits.
 func brief(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:

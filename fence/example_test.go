@@ -12,9 +12,9 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// The client alice acquires the lock, and is then paused until the lock has expired. Meanwhile, the client bob acquires
-// the lock and writes. When alice resumes, it has not noticed the loss of the lock, and tries to write. The write is
-// rejected, because bob has a greater fencing token than alice.
+// Client alice acquires the lock, and is then paused until the lock has expired. Meanwhile, client bob acquires the
+// lock and writes. Then alice resumes and tries to write, unaware that the lock is lost. The write is rejected, because
+// bob has a greater fencing token than alice.
 func Example() {
 	locker := redlatch.New(memory.New())
 	var file string

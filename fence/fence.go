@@ -1,4 +1,4 @@
-// Package fence rejects writes of clients that have lost a lock.
+// Package fence rejects writes from clients that have lost a lock.
 //
 // A process can be paused for longer than the expiry of its lock, and resume while another client holds the lock. No
 // lock with a timeout can prevent that. With [redlatch.WithFence], each holder of a lock therefore receives a fencing
@@ -18,15 +18,15 @@
 // # Storing the greatest token
 //
 // Store the greatest token in the same place as the data, so that a restart cannot lose one without the other. If a
-// server restarts from a snapshot, the token and the data both have an earlier state. A late write can then succeed
-// until the next holder has written.
+// server restarts from a snapshot, the token and the data are both rolled back. A late write can then succeed until the
+// next holder has written.
 //
 // # Reading before writing
 //
-// The resource can reject a late write only after a later holder has used its token. As long as no later holder has
-// used its token, a late write does no harm: the result is the same as if the write had arrived in time. But if a
-// holder reads data to compute the data that it writes, it must also check its token before it reads. From then on, the
-// resource rejects the tokens of all earlier holders.
+// The resource rejects a write from a former holder only after it has seen a greater token. Until then, such a late
+// write does no harm: the result is the same as if the write had arrived in time. However, a holder that reads,
+// modifies and writes data must also present its token before the read. From then on, the resource rejects the tokens
+// of all earlier holders.
 //
 // [redlatch.WithFence]: https://pkg.go.dev/github.com/redlatch/redlatch#WithFence
 package fence

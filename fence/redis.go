@@ -11,30 +11,30 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Redis protects data on a Redis server. Its value is a function that runs a script there with the command EVAL.
-// For a client of go-redis, use
+// Redis protects data on a Redis server. A value of this type is a function that sends EVAL to the server. For a
+// go-redis client, use
 //
 //	fence.Redis(func(ctx context.Context, script string, keys []string, args ...any) (any, error) {
 //		return client.Eval(ctx, script, keys, args...).Result()
 //	})
 //
-// For a pool of redlatch, use [OnPool]. If the server replies with an error, the function must return an error that
+// For a redlatch pool, use [OnPool]. If the server replies with an error, the function must return an error that
 // contains the text of the reply.
 //
-// The argument highest of each method is the name of the key that stores the greatest fencing token for the protected
-// data. No other command may change this key or let it expire. In a Redis Cluster, the key must be in the same slot as
-// the data: use "{account}:fence" for "{account}:balance". Other commands can still change the data without a token.
+// In each method, the "highest" argument names the key that stores the greatest fencing token for the protected data.
+// Do not modify this key or set an expiry on it. In a Redis Cluster, the key must be in the same slot as the data: use
+// "{account}:fence" for "{account}:balance". Writes that bypass these methods are not checked.
 //
-// If a method returns an error that matches neither [ErrStale] nor [ErrNone], the server may have run the script. You
-// can then call Check and Set again. If a later holder has used its token meanwhile, these methods return ErrStale.
+// If a method returns an error that matches neither [ErrStale] nor [ErrNone], the server may have run the script. Check
+// and Set are safe to retry. If a later holder has used its token meanwhile, these methods return ErrStale.
 type Redis func(ctx context.Context, script string, keys []string, args ...any) (any, error)
 
 //go:embed guard.lua
 var guardText string
 
-// OnPool returns a Redis for the server of p, which must be a pool of one of redlatch's drivers. For other pools,
-// OnPool returns nil, and all methods of the result return an error. The arguments of scripts must be strings, byte
-// slices or integers.
+// OnPool returns a Redis for the server of p, which must come from one of redlatch's drivers. For other pools, OnPool
+// returns a nil Redis, whose methods return an error. The arguments of scripts must be strings, byte slices or
+// integers.
 func OnPool(p pool.Pool) Redis {
 	node, ok := p.(interface{ Commander() pool.Commander })
 	if !ok {
@@ -72,14 +72,15 @@ func argument(arg any) (any, error) {
 
 var errNoFunction = errors.New("fence: no function to run scripts: pass a pool of a redlatch driver to OnPool")
 
-// stale matches the error of guard.lua for a token that is too low.
+// stale matches the error that guard.lua returns for a token that is too low.
 var stale = regexp.MustCompile(`STALEFENCE (\d+)`)
 
 // Run runs a script on the server, and returns the script's reply. If a greater fencing token was used before, Run does
 // not run the script, and returns an error that matches [ErrStale].
 //
-// The key highest stores the greatest token. The server compares the token, stores it and runs the script in one atomic
-// step. It stores the token even if the script fails. The script must not begin with "#!".
+// The "highest" argument names the key that stores the greatest token so far. The server checks the caller's token,
+// stores it and runs the script in one atomic step. It stores the token even if the script fails. The script must not
+// begin with "#!".
 func (r Redis) Run(ctx context.Context, highest string, fence uint64, script string, keys []string, args ...any) (any, error) {
 	switch {
 	case r == nil:

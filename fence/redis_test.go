@@ -12,8 +12,8 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// Run sends guard.lua in front of the script. It adds the name of a key and the fencing token to the arguments, and
-// guard.lua removes them again. The tests in the module integration run the scripts on real servers.
+// Run prepends guard.lua to the script. It adds the name of a key and the fencing token to the arguments, and guard.lua
+// removes them again. The tests in the integration module run the scripts on real servers.
 func TestRedisSendsTheGuardBeforeTheScript(t *testing.T) {
 	var script string
 	var keys []string

@@ -9,8 +9,9 @@ type Register struct {
 	highest uint64 // guarded by mu
 }
 
-// Do calls write and returns its error. If a greater fencing token was used before, Do does not call write, and returns
-// an error that matches [ErrStale]. While write runs, all other calls wait. Do stores the token even if write fails.
+// Do calls the given function and returns its error. If a greater fencing token was used before, Do instead returns an
+// error that matches [ErrStale]. While the function runs, all other calls wait. Do stores the token even if the
+// function fails.
 func (r *Register) Do(fence uint64, write func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

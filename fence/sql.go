@@ -14,9 +14,9 @@ const Schema = `CREATE TABLE IF NOT EXISTS redlatch_fences (
 	fence    BIGINT NOT NULL
 )`
 
-// Statement is the statement that [SQL] executes. Use it if your program does not use database/sql. $1 is the resource,
-// and $2 is the fencing token. The statement stores the token and affects one row. If a greater token was used before,
-// it affects no row. The statement works with SQLite and PostgreSQL.
+// Statement is the query that the [SQL] function executes. Use it if your program does not use database/sql. $1 is the
+// resource, and $2 is the fencing token. The statement stores the token and affects one row. If a greater token was
+// used before, it affects no row. The statement works with SQLite and PostgreSQL.
 const Statement = `INSERT INTO redlatch_fences (resource, fence) VALUES ($1, $2)
 ON CONFLICT (resource) DO UPDATE SET fence = excluded.fence WHERE redlatch_fences.fence <= excluded.fence`
 
@@ -36,15 +36,15 @@ ON CONFLICT (resource) DO UPDATE SET fence = excluded.fence WHERE redlatch_fence
 //	}
 //	return tx.Commit()
 //
-// [An example] calls SQL while it holds the lock.
+// [An example] shows how to use SQL with a lock.
 //
-// The database must be SQLite or PostgreSQL, with the table of [Schema]. At isolation levels above READ COMMITTED,
-// PostgreSQL returns an error to one of two transactions that call SQL at the same time. In SQLite, only one
+// The database must be SQLite or PostgreSQL, with the table that [Schema] creates. At isolation levels above READ
+// COMMITTED, PostgreSQL returns an error to one of two transactions that call SQL at the same time. In SQLite, only one
 // transaction writes at a time. The other transactions wait for up to busy_timeout, and then fail.
 //
-// If the protected row has a column for the fencing token, the table of Schema is not needed. A single statement can
-// then compare the token, store it and write the data. This statement affects no row if a greater token was used
-// before, or if the protected row does not exist:
+// If the protected row has a column for the fencing token, no separate table is needed. A single statement can then
+// compare the token, store it and write the data. This statement affects no row if a greater token was used before, or
+// if the protected row does not exist:
 //
 //	UPDATE account SET balance = $1, fence = $2 WHERE id = 7 AND fence <= $2
 //

@@ -180,7 +180,7 @@ func TestCheckOfLimitedUsers(t *testing.T) {
 	})
 }
 
-// A client that does not support Redis Cluster can use only the locks whose keys are on its server.
+// A client without Redis Cluster support can use only locks whose keys are on the server it connects to.
 func TestCheckOfPlainClientOfCluster(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		a := g.Cluster(t, 2)[0]

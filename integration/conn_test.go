@@ -68,8 +68,7 @@ var oldPools = map[string]func(t *testing.T, s *servers.Server) redsyncredis.Poo
 	},
 }
 
-// redsyncPools returns a map that contains a function for each client library. The function returns a pool of redsync
-// for a server.
+// redsyncPools returns a constructor of redsync pools for each client library.
 func redsyncPools() map[string]func(t *testing.T, s *servers.Server) redsyncredis.Pool {
 	pools := maps.Clone(oldPools)
 	for library, pair := range pairs {
@@ -81,9 +80,9 @@ func redsyncPools() map[string]func(t *testing.T, s *servers.Server) redsyncredi
 	return pools
 }
 
-// connDifferences lists calls for each client library. The results of these calls differ between connections of redsync
-// and connections of the drop-in replacement. In the drop-in replacement, SetNX rejects an expiry of less than a
-// millisecond. In redsync, ScriptLoad panics on a redigo connection.
+// connDifferences lists, for each client library, the connection calls whose results differ between redsync and the
+// drop-in replacement. In the drop-in replacement, SetNX rejects an expiry of less than a millisecond. In redsync,
+// ScriptLoad panics on a redigo connection.
 var connDifferences = map[string][]string{
 	"redigo":     {"ScriptLoad", "ScriptLoad, its hash"},
 	"go-redis 8": {"SetNX, no expiry", "SetNX, less than a millisecond"},
@@ -238,7 +237,7 @@ func (c *customConn) Set(string, string) (bool, error)      { c.record("Set"); r
 func (c *customConn) ScriptLoad(*redsyncredis.Script) error { c.record("ScriptLoad"); return nil }
 func (c *customConn) Close() error                          { c.record("Close"); return nil }
 
-// The drop-in replacement passes the same arguments to a program's own pool as redsync does. Such a pool may rely on
+// The drop-in replacement passes the same arguments to a program's own pool as redsync does. Such a pool might rely on
 // the types of these arguments.
 func TestCustomPoolReceivesSameCalls(t *testing.T) {
 	var theirs, ours customPool

@@ -75,7 +75,7 @@ func contend(library, name string, addresses []string) error {
 		if strings.ContainsAny(library, "35") {
 			work = upgradeWork
 		}
-		time.Sleep(work)
+		time.Sleep(work) // simulates work under the lock
 		answer, err := send(releasing)
 		if err != nil {
 			return err

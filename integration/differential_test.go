@@ -141,7 +141,7 @@ func (r *caseRunner) record(name string, values ...any) {
 	r.results = append(r.results, name+": "+strings.TrimSpace(fmt.Sprintln(values...)))
 }
 
-// This method makes a call, and records the result. It also records whether the call has changed Value and Until.
+// call runs an operation on m, and records the result. It also records whether the call has changed Value and Until.
 func (r *caseRunner) call(name string, m contextMutex, call func(contextMutex) (any, error)) error {
 	value, until := m.Value(), m.Until()
 	ok, err := call(m)
@@ -213,8 +213,8 @@ func (r *caseRunner) awaitExpiry() {
 	nothingLeft(r.t, r.reachable())
 }
 
-// The method keys records a description of the lock's key on the nodes. Before that, it waits until the description is
-// equal to want, but only for a limited time.
+// The method keys records a description of the lock's key on the nodes. It first waits a limited time for the wanted
+// description.
 func (r *caseRunner) keys(m contextMutex, want string) {
 	r.t.Helper()
 	wait := testTimeout / 2
@@ -275,7 +275,7 @@ func (r *caseRunner) key(node *servers.Server, ownValue string) string {
 	return owner + " for longer"
 }
 
-// The method on sends a command to the nodes with the given indices.
+// on sends a command to the nodes with the given indices.
 func (r *caseRunner) on(nodes []int, args ...any) {
 	r.t.Helper()
 	for _, i := range nodes {
@@ -290,8 +290,7 @@ func (r *caseRunner) onReachable(args ...any) {
 	all(r.t, r.reachable(), command(args[0].(string), args[1:]...))
 }
 
-// quorum returns the indices of a quorum with as few nodes as possible. minority returns the indices of a minority with
-// as many nodes as possible.
+// quorum and minority() return the node indices of the smallest quorum and of the largest minority.
 func (r *caseRunner) quorum() []int   { return r.indices(len(r.nodes)/2 + 1) }
 func (r *caseRunner) minority() []int { return r.indices((len(r.nodes) - 1) / 2) }
 
@@ -393,10 +392,10 @@ func TestDifferential(t *testing.T) {
 	wantAllFound(t, differences, found)
 }
 
-// checkDifferences calls run, which runs a case with redsync and with its drop-in replacement. If allowed contains all
-// differences between the results, checkDifferences sends the differences to found. Otherwise it repeats the case,
-// because a late answer on a busy machine can also cause a difference. The test fails if every run has a difference
-// that is not in allowed.
+// checkDifferences uses the callback to run a case with redsync and with its drop-in replacement. If all differences
+// between the results are allowed, checkDifferences sends them on the channel. Otherwise it repeats the case, because a
+// late answer on a busy machine can also cause a difference. The test fails if every run has a difference that is not
+// allowed.
 func checkDifferences(t *testing.T, name string, allowed map[string]map[string]reason, found chan<- string, run func(again bool) (theirs, ours *caseRunner)) {
 	t.Helper()
 	const maxRuns = 5
@@ -417,7 +416,7 @@ func checkDifferences(t *testing.T, name string, allowed map[string]map[string]r
 	}
 }
 
-// wantAllFound checks that found contains every difference in allowed, except optional differences.
+// wantAllFound checks that the channel delivers every allowed difference that is not optional.
 func wantAllFound(t *testing.T, allowed map[string]map[string]reason, found <-chan string) {
 	t.Helper()
 	if t.Failed() || !allCasesSelected() {

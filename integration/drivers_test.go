@@ -84,8 +84,8 @@ func nodeOf(p dropinredis.Pool) pool.Pool { return p.(pool.Pool) }
 // the same code.
 var subscribingDrivers = []string{"redigo", "go-redis 9", "rueidis", "valkey-go"}
 
-// Every driver fulfils the contract of pool.Pool, even if the network fails. To save time, the test runs only redigo's
-// driver on every server version. It runs each other driver on only one version.
+// Every driver fulfils the contract of pool.Pool, even if the network fails. To save time, each driver is tested on
+// just one server version, except for redigo, which is tested on all versions.
 func TestConformance(t *testing.T) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		addr := g.Nodes(t, 1)[0].Addr()

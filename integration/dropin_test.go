@@ -42,8 +42,7 @@ var (
 	shortTimeoutDropin  = dropin.WithRedlatch(shortTimeout)
 )
 
-// dropinOn returns a Redsync of the drop-in replacement. This Redsync uses the given nodes. dropinOn also returns the
-// redigo pools that connect to the nodes.
+// dropinOn returns a Redsync of the drop-in replacement for the given nodes, and the redigo pools that it uses.
 func dropinOn(t testing.TB, nodes []*servers.Server, replacement string) (*dropin.Redsync, []*redis.Pool) {
 	var redigos []*redis.Pool
 	var pools []redsyncredis.Pool
@@ -82,7 +81,7 @@ func mustDo(t testing.TB, name string, call func(context.Context) (bool, error))
 	}
 }
 
-// Each call succeeds, although the server closes all idle connections before the call.
+// Each call succeeds even though the server closes all idle connections before the call.
 func TestDropinWithConnectionsClosedByTheServer(t *testing.T) {
 	onDropin(t, oneAndThree, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		rs, redigos := dropinOn(t, nodes, replacement)
@@ -364,11 +363,11 @@ func TestDropinOneValueAndOtherMutexHangs(t *testing.T) {
 
 var oneValue = dropin.WithGenValueFunc(func() (string, error) { return "the same value", nil })
 
-// onDropinWithOneValue calls test while the only node is paused. The function calls resume, acquires the
-// lock, and returns the mutex. Then onDropinWithOneValue checks that the mutex keeps the lock.
+// onDropinWithOneValue runs a callback while the only node is paused. The callback must resume the node, acquire the
+// lock, and return the mutex. Then onDropinWithOneValue checks that the mutex keeps the lock.
 //
-// It calls the function twice: first with a free lock, and then with a lock that another client holds. In the second
-// case, the first release finds no key to delete, and the client repeats the release after the node timeout.
+// The callback runs twice: first with a free lock, and then with a lock that another client holds. In the second case,
+// the first release finds no key to delete, and the client repeats the release after the node timeout.
 func onDropinWithOneValue(t *testing.T, test func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex) {
 	onDropin(t, []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		for _, taken := range []bool{false, true} {

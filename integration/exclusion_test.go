@@ -6,8 +6,8 @@ import (
 )
 
 // An exclusionChecker checks that no two processes hold the lock at the same time. Each process sends a message after
-// it has acquired the lock, and another message before it releases the lock. So if the exclusionChecker reports an
-// error, two processes have really held the lock at the same time.
+// it has acquired the lock, and another message before it releases the lock. An error therefore proves that two
+// processes held the lock at the same time.
 type exclusionChecker struct {
 	holder string         // the process that holds the lock; "" if the lock is free
 	turns  map[string]int // how often each process has acquired the lock

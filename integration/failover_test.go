@@ -17,9 +17,9 @@ import (
 	"github.com/redlatch/redlatch/pool/rueidis"
 )
 
-// The clients connect to a DNS name. After a failover, this name leads to the new master, but all existing connections
-// still lead to the old master. Each client nevertheless acquires a lock at its first attempt. Clients that wait for a
-// lock still acquire it in turn.
+// The clients connect to a DNS name. After a failover, this name resolves to the new master, but all existing
+// connections still lead to the old master. Each client nevertheless acquires a lock at its first attempt. Clients that
+// wait for a lock still acquire it in turn.
 func TestFailoverBehindAName(t *testing.T) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)

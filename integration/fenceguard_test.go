@@ -116,8 +116,8 @@ func TestFenceAndGuardForbidden(t *testing.T) {
 	})
 }
 
-// While other servers grant a lock, the fencing token counter of this server does not increase. When the server grants
-// the lock again, it derives the next token from its clock instead of the old counter.
+// A server's fencing token counter falls behind while only other servers grant a lock. When the server grants the lock
+// again, it derives the next token from its clock instead of the old counter.
 func TestTokensFollowTheClock(t *testing.T) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
@@ -137,7 +137,7 @@ func TestTokensFollowTheClock(t *testing.T) {
 }
 
 // A server whose memory is full rejects new locks, but still extends and releases existing locks. The test uses locks
-// with and without a fencing token. A loss of the token counter makes no difference.
+// with and without a fencing token. The same holds if the token counter is lost.
 func TestFullServerKeepsLocks(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 1)[0]

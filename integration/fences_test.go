@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	// fencedExpiry is the expiry of the locks. After a restart, a server grants no locks for the same time.
+	// fencedExpiry is the expiry of the locks. After a restart, a server grants no locks for this duration.
 	fencedExpiry = 2 * time.Second
 
 	fencedProcessCount = 8
@@ -86,9 +86,9 @@ func runFencedClient(goroutines string, addresses []string) error {
 					out.Encode(hold)
 					mu.Unlock()
 				}
-				time.Sleep(workTime)
-				m.Unlock(context.Background()) // can fail, because a server may be down
-				time.Sleep(contenderDelay(0) / 2)
+				time.Sleep(workTime)              // simulates work under the lock
+				m.Unlock(context.Background())    // can fail, because a server may be down
+				time.Sleep(contenderDelay(0) / 2) // gives other clients a chance to acquire the lock
 			}
 		}()
 	}
@@ -215,7 +215,7 @@ func restartInTurn(t *testing.T, nodes []*servers.Server, length time.Duration) 
 		if err := s.Kill(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(rand.N(time.Second))
+		time.Sleep(rand.N(time.Second)) // varies how long the clients run without this server
 		if err := s.Start(); err != nil {
 			t.Fatal(err)
 		}

@@ -105,7 +105,7 @@ func (f *fleet) handleMessages(timeoutMessage string, done func() bool) {
 	}
 }
 
-// startMeasuring starts to measure for how long processes hold the lock.
+// startMeasuring starts measuring how long processes hold the lock.
 func (f *fleet) startMeasuring() { f.measuringSince, f.heldTime = time.Now(), 0 }
 
 // heldShare returns the fraction of the time during which a process held the lock. Only the time since the call of

@@ -21,7 +21,7 @@ var (
 )
 
 // testTimeout is how long a test waits until a condition is met. It is shorter than the expiry of locks with
-// longTimeout. So if the key of such a lock disappears while a test waits, a client has deleted the key.
+// longTimeout. If the key of such a lock disappears during the wait, a client must have deleted it.
 const testTimeout = 40 * time.Second
 
 // These options set both the expiry and the node timeout of a lock.
@@ -63,8 +63,8 @@ func redigoContextPool(t testing.TB, s *servers.Server) *redis.Pool {
 	})
 }
 
-// closing closes p and all connections that p has opened when the test ends. After that, p opens no new connections.
-// Otherwise a Locker that the test has not closed could send commands to a server that another test uses.
+// closing closes p and all its connections when the test ends. After that, p opens no new connections. Otherwise a
+// Locker that the test has not closed could send commands to a server that another test uses.
 func closing(t testing.TB, p *redis.Pool) *redis.Pool {
 	ended, end := context.WithCancel(context.Background())
 	t.Cleanup(func() {
@@ -145,8 +145,8 @@ func unlock(t testing.TB, m *redlatch.Mutex) {
 	}
 }
 
-// waitingHook returns an option and a channel. If a call of Lock has to wait, the channel receives the reason. The
-// option may be used for only one call of Lock.
+// waitingHook returns an option and a channel. If a call of Lock has to wait, the channel receives the reason. Use the
+// option for only one call of Lock.
 func waitingHook() (redlatch.Option, <-chan error) {
 	waits := make(chan error, 1)
 	return redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
@@ -177,7 +177,7 @@ func wantTakenOnQuorum(t testing.TB, call string, err, target error, n int) {
 	}
 }
 
-// nodeErrors returns the errors of single nodes that err contains. The keys of the map are the numbers of the nodes.
+// nodeErrors returns the per-node errors in err, keyed by node number.
 func nodeErrors(err error) map[int]*redlatch.NodeError {
 	found := make(map[int]*redlatch.NodeError)
 	var walk func(error)

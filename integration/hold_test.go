@@ -34,8 +34,8 @@ type loss struct {
 }
 
 // A holder loses its connections to the nodes right after it has acquired the lock. Do cancels the context of the
-// holder's function before another client acquires the lock. The function usually notices the cancellation some time
-// before this acquisition. The test prints this time.
+// holder's function before another client acquires the lock. The function usually notices the cancellation with time to
+// spare. The test prints this margin.
 func TestDoWhileDisconnected(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		var cut atomic.Bool
@@ -94,7 +94,7 @@ const holdExpiry = 8 * time.Second
 // loseAll starts two groups of lock holders. The first group uses only the first node, and the second group uses all
 // nodes. All holders use Lockers that newLocker returns. For each lock, another client waits.
 //
-// When all holders have acquired their locks, loseAll calls cut, which makes the holders lose their locks. loseAll
+// When all holders have acquired their locks, loseAll calls cut(), which makes the holders lose their locks. loseAll
 // returns when the waiting clients have acquired all locks.
 func loseAll(t *testing.T, nodes []*servers.Server, newLocker func([]*servers.Server) *redlatch.Locker, cut func()) []*loss {
 	var losses []*loss
@@ -114,7 +114,7 @@ func loseAll(t *testing.T, nodes []*servers.Server, newLocker func([]*servers.Se
 	return losses
 }
 
-// hold acquires the lock with the first Locker, and calls ready. It returns when the first Locker has lost the lock,
+// hold acquires the lock with the first Locker, and calls ready(). It returns when the first Locker has lost the lock,
 // and the second Locker has acquired it.
 func (l *loss) hold(holder, next *redlatch.Locker, ready func()) {
 	defer ready()
@@ -144,8 +144,8 @@ func (l *loss) hold(holder, next *redlatch.Locker, ready func()) {
 }
 
 // wantCancelledInTime checks that the context of each holder was cancelled before the next client acquired the lock.
-// The holder's function usually notices the cancellation some time before this acquisition. wantCancelledInTime prints
-// this time. It does not check the time, because a busy machine can delay the function.
+// The holder's function usually notices the cancellation with time to spare. This margin is printed but not checked,
+// because a busy machine can delay the function.
 func wantCancelledInTime(t *testing.T, losses []*loss) {
 	t.Helper()
 	for len(losses) > 0 {

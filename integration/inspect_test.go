@@ -24,7 +24,7 @@ func do(t testing.TB, s *servers.Server, command string, args ...any) any {
 	return reply
 }
 
-// The function all calls another function for every server at the same time. An error ends the test.
+// all runs a callback for all servers concurrently. An error ends the test.
 func all(t testing.TB, nodes []*servers.Server, what func(*servers.Server) error) {
 	t.Helper()
 	errs := make([]error, len(nodes))
@@ -38,7 +38,7 @@ func all(t testing.TB, nodes []*servers.Server, what func(*servers.Server) error
 	}
 }
 
-// command returns a function that sends the command to a server. This function can be an argument of the function all.
+// command returns a function that sends the command to a server. The result can be passed to all().
 func command(name string, args ...any) func(*servers.Server) error {
 	return func(s *servers.Server) error {
 		_, err := s.Do(name, args...)
@@ -46,8 +46,8 @@ func command(name string, args ...any) func(*servers.Server) error {
 	}
 }
 
-// eventually waits until the given condition is true. If the condition is still false after testTimeout, the test fails
-// with a message that contains the given text.
+// eventually waits until the given condition is true. If the condition is still false after testTimeout, the test
+// fails with a message that contains the given text.
 func eventually(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	for start := time.Now(); !is(); {
@@ -58,7 +58,7 @@ func eventually(t testing.TB, what string, is func() bool) {
 	}
 }
 
-// The function held waits until the key has the given value on every node.
+// held waits until the key has the given value on every node.
 func held(t testing.TB, nodes []*servers.Server, name, value string) {
 	t.Helper()
 	eventually(t, "the key on every node", func() bool {
@@ -161,8 +161,8 @@ func extendedOnAll(t testing.TB, nodes []*servers.Server, name string) {
 	})
 }
 
-// The function commands returns how often the server has run each command since its statistics were reset. It also
-// counts the commands that scripts have run.
+// commands returns how often the server has run each command since its statistics were reset. It also counts the
+// commands that scripts have run.
 func commands(t testing.TB, s *servers.Server) map[string]int {
 	t.Helper()
 	calls := make(map[string]int)

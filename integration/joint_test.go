@@ -53,7 +53,7 @@ func TestJointExcludesOldAndNew(t *testing.T) {
 	})
 }
 
-// The only node of the old configuration is down. The joint configuration needs this node. So TryLock fails, and leaves
+// The only node of the old configuration is down. The joint configuration needs this node, so TryLock fails and leaves
 // no keys on the other nodes.
 func TestJointWithOldNodeKilled(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {

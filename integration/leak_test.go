@@ -105,7 +105,7 @@ func wantNoGoroutineLeak(t *testing.T, before int) {
 	}
 }
 
-// maxConnections returns the number of connections to the node that has the most connections.
+// maxConnections returns the highest connection count among the nodes.
 func maxConnections(t *testing.T, nodes []*servers.Server) int {
 	t.Helper()
 	most := 0

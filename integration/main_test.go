@@ -115,7 +115,7 @@ func lifetime() time.Duration {
 	return 24 * time.Hour
 }
 
-// skipped lists the tests that were skipped because there is no Docker engine.
+// skipped is the list of tests that were skipped because there is no Docker engine.
 var skipped testList
 
 type testList struct {

@@ -15,8 +15,7 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// A fault is a temporary failure of a server. The function begin causes the failure, and the function end repairs the
-// server.
+// A fault is a temporary failure of a server. Calling begin() causes the failure, and end() repairs the server.
 type fault struct{ begin, end func(*servers.Server) error }
 
 var (
@@ -61,8 +60,8 @@ func TestMinorityDisconnectedWithDialContext(t *testing.T) {
 }
 
 // testMinority causes the fault in a minority of the servers before one of the calls. This call and all later calls
-// succeed while the fault lasts. No call waits for the node timeout. Such a call would fail, because its context times
-// out earlier. When the fault has ended, all keys are deleted.
+// succeed while the fault lasts. A call that waited for the node timeout would fail, because its context times out
+// earlier. When the fault has ended, all keys are deleted.
 func testMinority(t *testing.T, numbers []int, f fault, newPool func(testing.TB, *servers.Server) *redis.Pool) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {
@@ -167,7 +166,7 @@ func testMajority(t *testing.T, numbers []int, f fault, option redlatch.Option) 
 func wantNodeErrors(t *testing.T, call string, err error, n int) {
 	t.Helper()
 	failures := nodeErrors(err)
-	// Another client may have the lock on a node. This does not count as a failure of the node.
+	// Another client might hold the lock on a node. This does not count as a failure of the node.
 	maps.DeleteFunc(failures, func(_ int, e *redlatch.NodeError) bool { return errors.Is(e, inner.ErrOther) })
 	for node := range n {
 		if failures[node] == nil {

@@ -19,8 +19,8 @@ type situation struct {
 	prepare func(*caseRunner, contextMutex)
 }
 
-// lockAndShorten locks the mutex, and reduces the time to live of its keys to half a minute. So a test can see whether
-// a later call extends the lock.
+// lockAndShorten locks the mutex, and reduces the time to live of its keys to half a minute, so that a test can see
+// whether a later call extends the lock.
 func lockAndShorten(r *caseRunner, m contextMutex) {
 	r.lock(m)
 	r.awaitKeys(m.Value())
@@ -138,8 +138,8 @@ func newOptionComparison(t *testing.T, nodes []*servers.Server, name string) *op
 	return c
 }
 
-// compare makes the same call with redsync and with the drop-in replacement, and compares the results. The runner ours
-// makes the call with the drop-in replacement.
+// compare makes the same call with redsync and with the drop-in replacement, and compares the results. The given runner
+// uses the drop-in replacement.
 func (c *optionComparison) compare(option, call string, ours *caseRunner, found chan<- string) {
 	c.t.Helper()
 	checkDifferences(c.t, c.name, optionDifferences, found, func(bool) (*caseRunner, *caseRunner) {
@@ -155,7 +155,7 @@ func (c *optionComparison) compare(option, call string, ours *caseRunner, found 
 	})
 }
 
-// run makes the call with the library of r, and records the results in r. The argument theirs contains the results of
+// run makes the call with the library of r, and records the results in r. The argument "theirs" contains the results of
 // redsync. It must be nil if r itself uses redsync.
 func (c *optionComparison) run(r *caseRunner, option, call string, theirs []string) {
 	valuesMade, delaysMade := 0, 0

@@ -186,7 +186,7 @@ func (q queue) wantNotification(notifications <-chan string, want string) {
 	}
 }
 
-// The order of the queue depends on how long each client has waited, and not on when it has joined the queue.
+// The order of the queue depends on how long each client has waited, not on when it joined the queue.
 func TestQueueIsOrderedByWaitingTime(t *testing.T) {
 	onQueue(t, func(q queue) {
 		q.join("a", "", time.Second)
@@ -273,7 +273,7 @@ func TestQueueSkipsEndedProcesses(t *testing.T) {
 		q.wantNotification(notifications, "a")
 		q.want(pool.Yes, q.acquire("a", nil))
 		addEnded("4")
-		// The queue has never contained this client.
+		// The client in req.Next was never in the queue.
 		q.want(pool.Yes, q.release("a", func(req *pool.Request) { req.Next = "ended 0" }))
 		nothingLeft(t, []*servers.Server{q.server})
 	})

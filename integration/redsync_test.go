@@ -72,8 +72,8 @@ func otherLibrary(library string) string {
 	return "redsync"
 }
 
-// onBoth runs the test twice for each image and number of nodes. In the first run, the function one returns mutexes of
-// redsync, and the function two returns mutexes of redlatch. In the second run, the two functions are exchanged.
+// onBoth runs the test twice for each image and number of nodes. In the first run, one() returns redsync mutexes and
+// two returns redlatch mutexes. The second run swaps them.
 func onBoth(t *testing.T, test func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc)) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		for _, n := range oneAndThree {
@@ -88,7 +88,7 @@ func onBoth(t *testing.T, test func(t *testing.T, nodes []*servers.Server, one, 
 	})
 }
 
-// redsync and redlatch store a lock in the same way. The lock is a string key that has the name of the lock and a time
+// redsync and redlatch store a lock in the same way. Both use a string key that is named after the lock and has a time
 // to live.
 func TestKeyMatchesRedsync(t *testing.T) {
 	const name = "resource {1}"

@@ -21,8 +21,8 @@ type lossyPool struct {
 	unreachable atomic.Bool // dialling fails
 }
 
-// lose makes the proxy drop the next reply and close the connection. So the server executes the next command, but the
-// client receives no reply. Before that, lose waits until all earlier replies have arrived.
+// lose makes the proxy drop the next reply and close the connection. The server thus executes the next command, but the
+// client receives no reply. The method first waits until all earlier replies have arrived.
 func (l *lossyPool) lose(t *testing.T) {
 	t.Helper()
 	eventually(t, "one connection, which is idle", func() bool {
@@ -81,7 +81,7 @@ func TestLockWithReplyLostAndThenUnreachable(t *testing.T) {
 		unlock(t, warm)
 		nothingLeft(t, nodes)
 
-		// Another client has the lock on the other nodes, so that TryLock fails regardless of the number of nodes.
+		// Another client has the lock on the other nodes, so TryLock fails regardless of the number of nodes.
 		for _, s := range nodes[1:] {
 			do(t, s, "SET", "lock", "another's")
 		}

@@ -39,8 +39,8 @@ func noop(*testing.T, *pair) {}
 
 func killAndStart(t *testing.T, p *pair) { must(t, restart(p.primary)) }
 
-// replicateAndDisconnect copies the data of the primary to a new replica, and then stops the replication. So the
-// replica does not receive later writes.
+// replicateAndDisconnect copies the data of the primary to a new replica, and then stops the replication, so that the
+// replica misses later writes.
 func replicateAndDisconnect(t *testing.T, p *pair) {
 	p.replica = p.group.Spare(t, 1)[0]
 	must(t, p.replica.Follow(p.primary))
@@ -204,7 +204,7 @@ type fenceChecker struct {
 	last uint64
 }
 
-// The method next requests a fencing token, and checks that it is greater than the previous token.
+// next requests a fencing token, and checks that it is greater than the previous token.
 func (c *fenceChecker) next(t *testing.T) {
 	t.Helper()
 	req := fencedAndGuarded
@@ -238,8 +238,7 @@ func awaitVote(t *testing.T, s *servers.Server, key string, guard time.Duration)
 	}
 }
 
-// A server that was started long ago can replace another server. The new server then does not have the locks of the old
-// server. So the restart guard must not rely on the uptime of a server.
+// The restart guard must not rely on uptime: a long-running server can replace another server without having its locks.
 func TestRestartGuardOfAReplacedServer(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		const guard = time.Second

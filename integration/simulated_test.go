@@ -105,7 +105,7 @@ func (c *twoServers) begin() {
 	c.double.Flush()
 }
 
-// The method do sends a command to both servers, and checks that the replies are the same.
+// do sends a command to both servers, and checks that the replies are the same.
 func (c *twoServers) do(args []any) {
 	c.Helper()
 	c.commands = append(c.commands, describeCommand(args))

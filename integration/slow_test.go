@@ -21,14 +21,14 @@ func withSlowNode(t *testing.T, nodes []*servers.Server) (l *redlatch.Locker, aw
 		MaxIdle: 10,
 		Dial: func() (redis.Conn, error) {
 			connecting <- struct{}{}
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // simulates a node that is slow to connect
 			return redis.Dial("tcp", nodes[last].Addr())
 		},
 	})
 	l = redlatch.New(append(pools(t, nodes[:last]), redigo.NewPool(slow))...)
 	return l, func() {
 		<-connecting
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond) // lets the dial stay pending for a while before the test continues
 	}
 }
 

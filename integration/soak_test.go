@@ -115,8 +115,8 @@ func (c *campaign) figures() soak.Stats {
 	return c.done.Add(c.now())
 }
 
-// report prints the progress of the campaign at regular intervals. The function stop ends these reports, and prints the
-// final results.
+// report prints the progress of the campaign at regular intervals. The returned function ends these reports, and prints
+// the final results.
 func (c *campaign) report() (stop func()) {
 	start := time.Now()
 	done, ended := make(chan struct{}), make(chan struct{})

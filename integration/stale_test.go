@@ -34,7 +34,7 @@ func openIdle(t *testing.T, p *redis.Pool, n int) {
 	}
 }
 
-// Each call succeeds, although the server closes all idle connections before the call.
+// Each call succeeds even though the server closes all idle connections before the call.
 func TestConnectionsClosedByTheServer(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l, redigos := lockerAndPools(t, nodes)

@@ -63,8 +63,8 @@ func waitForQueue(t *testing.T, nodes []*servers.Server, n int, notified bool) {
 }
 
 // takeTurns makes several Lockers contend for one lock. It starts when all Lockers can receive notifications, and stops
-// when they have acquired the lock the given number of times in total. Whenever a Locker has acquired the lock,
-// takeTurns calls the function do. takeTurns returns how often each Locker has acquired the lock.
+// when they have acquired the lock the given number of times in total. The callback runs after each acquisition.
+// takeTurns returns how often each Locker has acquired the lock.
 func takeTurns(t *testing.T, nodes []*servers.Server, option redlatch.Option, lockers, turns int, do func()) []int {
 	t.Helper()
 	holder := locker(t, nodes).NewMutex("lock", longTimeout)
@@ -101,8 +101,8 @@ func takeTurns(t *testing.T, nodes []*servers.Server, option redlatch.Option, lo
 	return got
 }
 
-// Clients that contend for a lock acquire it equally often. The test accepts one or two exceptions, because a
-// connection can stall on a busy machine. But each client acquires the lock at least once.
+// Clients that contend for a lock acquire it about equally often. The test tolerates two outliers, because a connection
+// can stall on a busy machine. But each client acquires the lock at least once.
 func TestTurnsAreEqual(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		const each = 12

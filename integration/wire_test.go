@@ -115,7 +115,7 @@ func TestExtendIsOneCommand(t *testing.T) {
 	})
 }
 
-// TryLock runs one script. If another client has the lock, the script returns the value of this client.
+// TryLock runs one script. If another client has the lock, the script returns the holder's value.
 func TestTryLockIsOneCommand(t *testing.T) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		l, s := warmLocker(t, g)

@@ -55,7 +55,7 @@ func (s series) ended(e redlatch.Event) series {
 	return s.failed(e.Err)
 }
 
-// failed returns the series with the type of err, if err is not nil.
+// failed returns s with error.type set, if err is not nil.
 func (s series) failed(err error) series {
 	if err != nil {
 		s.errorType = errorType(err)
@@ -63,7 +63,7 @@ func (s series) failed(err error) series {
 	return s
 }
 
-// taken is the type of an error that does not mark a span as failed.
+// taken is the only value of error.type that does not mark a span as failed.
 const taken = "taken"
 
 // errorTypes maps errors to values of error.type. The first match applies.

@@ -14,11 +14,11 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// If no event ends the hold of a lock, the hold ends when expiryDelay has passed since the expiry of the lock. This
-// delay gives Do enough time to report a lost lock with a Lost event.
+// expiryDelay is how long an expired lock still counts as held if no event reports its release or loss. This delay
+// gives Do enough time to report a lost lock with a Lost event.
 const expiryDelay = time.Second
 
-// A hook reports metrics and traces. NewHook returns its method handle.
+// A hook reports metrics and traces. NewHook returns hook.handle.
 type hook struct {
 	config
 	meter
@@ -26,10 +26,10 @@ type hook struct {
 
 	mu    sync.Mutex
 	holds map[uint64]*hold                    // current holds, by HoldID; guarded by mu
-	sets  map[series]metric.MeasurementOption // the options that the method with has created; guarded by mu
+	sets  map[series]metric.MeasurementOption // the cache of hook.with; guarded by mu
 }
 
-// maxSets is the maximum size of sets. By default, OpenTelemetry limits a metric to this number of series.
+// maxSets is the maximum size of hook.sets. By default, OpenTelemetry limits a metric to this number of series.
 const maxSets = 2000
 
 type hold struct {
@@ -82,7 +82,7 @@ func (h *hook) handle(ctx context.Context, e redlatch.Event) {
 	}
 }
 
-// with returns the attributes of a series as an option for the instruments. It caches the options in sets, because
+// with returns the attributes of a series as an option for the instruments. It caches the options in h.sets, because
 // creating an option takes longer than the rest of the hook.
 func (h *hook) with(s series) metric.MeasurementOption {
 	h.mu.Lock()
@@ -97,7 +97,7 @@ func (h *hook) with(s series) metric.MeasurementOption {
 	return set
 }
 
-// traceAcquire creates the span of a Lock that has returned at the time now.
+// traceAcquire creates the span for a call to Lock that returned at the given time.
 func (h *hook) traceAcquire(ctx context.Context, e redlatch.Event, now time.Time) trace.Span {
 	_, span := h.tracer.Start(ctx, "redlatch.acquire", trace.WithTimestamp(now.Add(-e.Took)))
 	h.describe(span, e)

@@ -13,25 +13,25 @@
 //	redlatch.extend.duration          histogram  how long extensions took, including renewals in the background
 //	redlatch.release.duration         histogram  how long releases took
 //	redlatch.held                     gauge      locks that are held now
-//	redlatch.waiting                  gauge      calls that wait for a lock now
-//	redlatch.lost                     counter    locks that were lost while Do, Lead or Hold renewed them
-//	redlatch.node.failing             gauge      nodes that fail now
+//	redlatch.waiting                  gauge      calls that are waiting for a lock
+//	redlatch.lost                     counter    locks that were lost while Do, Lead or Hold held them
+//	redlatch.node.failing             gauge      nodes that are failing
 //	redlatch.node.failures            counter    how often a node has begun to fail
 //	redlatch.configuration.conflicts  counter    conflicting configurations of other clients that were found
 //
-// Durations are in seconds. Histograms also count the calls. A metric has each of these attributes only if it applies:
+// Durations are in seconds. Histograms also count the calls. Metrics have these attributes, where applicable:
 //
 //	redlatch.configuration  the nodes of the Locker: majority(#0,#1,#2)
 //	redlatch.lock.name      the name of the lock, only with WithLockName
 //	redlatch.outcome        how a call or a hold has ended: see below
 //	redlatch.node           the index of the node
-//	error.type              the reason of a failure: see below
+//	error.type              the reason for a failure: see below
 //
 // For redlatch.acquire.duration, the attribute redlatch.outcome is "acquired" or "failed". For redlatch.hold.duration,
 // it is "released", "retained", "release_failed" or "lost".
 //
 // After a failure, a node counts as failing until a call finds that the node works again. That can take a long time if
-// the program does not use locks. A lock that is neither extended nor released counts as held until a second after its
+// the program rarely uses locks. A lock that is neither extended nor released counts as held until a second after its
 // expiry. A retained lock does not count as held.
 //
 // # Traces
@@ -41,7 +41,7 @@
 // Both spans are children of the span in the caller's context.
 //
 // The spans have the same attributes as the metrics. They also have the name of the lock, and the attribute
-// redlatch.fence with the fencing token. In a span redlatch.hold, the attribute redlatch.outcome can also be "expired".
+// redlatch.fence with the fencing token. In a redlatch.hold span, the attribute redlatch.outcome can also be "expired".
 // If a call fails because another client holds the lock, its span is not marked as failed.
 //
 // # Errors
@@ -54,7 +54,7 @@
 //	quarantined   nodes grant no locks because of redlatch.WithRestartGuard
 //	no_answer     nodes have not answered in time
 //	no_quorum     too few nodes have agreed
-//	not_retained  the work is done, but the nodes do not retain the lock: see redlatch.WithMinHold
+//	not_retained  the work is done, but the nodes might not retain the lock: see redlatch.WithMinHold
 //	lost          the lock has expired, or the nodes have lost it
 //	not_held      there was no lock to extend or to release
 //	canceled      the caller's context was cancelled
@@ -96,8 +96,7 @@ func WithTracerProvider(p trace.TracerProvider) Option { return func(c *config) 
 // the attribute.
 //
 // Each value adds a series to every metric, so the function should return only a few different values. For example, it
-// can return "order" for all locks whose names contain the number of an order. Spans always have the full name of the
-// lock.
+// can return "order" for all locks whose names contain an order number. Spans always have the full name of the lock.
 func WithLockName(of func(name string) string) Option { return func(c *config) { c.lockName = of } }
 
 // WithAttributes adds attributes to all metrics and spans, for example the name of the group of servers.
@@ -105,7 +104,7 @@ func WithAttributes(attributes ...attribute.KeyValue) Option {
 	return func(c *config) { c.attributes = append(c.attributes, attributes...) }
 }
 
-// NewHook returns a hook for [redlatch.WithHooks] that reports metrics and traces. Errors of the providers go to
+// NewHook returns a hook for [redlatch.WithHooks] that reports metrics and traces. Errors from the providers go to
 // OpenTelemetry's error handler.
 func NewHook(options ...Option) redlatch.Hook {
 	c := config{meters: otel.GetMeterProvider(), tracers: otel.GetTracerProvider()}

@@ -214,7 +214,7 @@ func TestMetricsOfConflictingClients(t *testing.T) {
 	})
 }
 
-// A lock that is never unlocked no longer counts as held after it has expired.
+// An expired lock stops counting as held, even without a call to Unlock.
 func TestMetricsOfAnExpiredLock(t *testing.T) {
 	inWorld(t, []pool.Pool{memory.New()}, nil, func(w *world) {
 		m := w.locker.NewMutex("a", w.hooks, redlatch.WithExpiry(10*time.Second))

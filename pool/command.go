@@ -36,7 +36,7 @@ func (req *Request) required() helpers {
 }
 
 // NeedsFenceOrGuard reports whether the request requires a fencing token or the restart guard. If
-// the node does not support them, the request must fail.
+// the node lacks a required feature, the request must fail.
 func (req *Request) NeedsFenceOrGuard() bool { return req.required() != 0 }
 
 // command returns the script for the request with the given helper keys, and the command that runs
@@ -115,9 +115,8 @@ func (req *Request) handoverFlags() string {
 	return "hand"
 }
 
-// QueueScript returns the script that serves a request with the wait queue, and the arguments of
-// the script. The first two arguments are the script's keys. Call [Request.PrepareRetain] before
-// QueueScript.
+// QueueScript returns the script and the arguments for a request that uses the wait queue. The
+// first two arguments are the script's keys. Call [Request.PrepareRetain] before QueueScript.
 //
 // QueueScript returns false if the request does not use the wait queue, or if the lock cannot have
 // a wait queue: see [HasHelperKeys]. It also returns false if the request requires a fencing token

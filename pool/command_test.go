@@ -119,8 +119,8 @@ func TestQueueCommands(t *testing.T) {
 	}
 }
 
-// If a server refuses the helper keys for any reason, each operation works with the lock's key
-// alone. After a permanent refusal, requests avoid the wait queue for a while.
+// If a server denies access to the helper keys for any reason, each operation works with the lock's
+// key alone. After a permanent refusal, requests avoid the wait queue for a while.
 func TestRefusedHelperKeys(t *testing.T) {
 	request := func(op Op, change func(req *Request)) Request {
 		req := Request{Op: op, Name: "k", Value: "v", Expiry: 1500 * time.Millisecond, Timeout: time.Second, Inbox: "in"}
@@ -209,7 +209,7 @@ func TestRefusedForOtherReasons(t *testing.T) {
 	}
 }
 
-// If the server refuses the lock's own key as well, the refusal of the helper keys is not recorded.
+// Ask records no refusal if the server also denies access to the lock's own key.
 func TestAllKeysRefused(t *testing.T) {
 	wait := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Timeout: time.Second, Wait: true}
 	server := &scripted{t: t, replies: []any{noPerm, wrong}}

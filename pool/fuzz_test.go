@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Ask returns for any replies and any broken connections. It never returns an answer that the
-// replies do not justify.
+// Ask always returns, whatever the server replies and even if connections break. It never returns
+// an answer that the replies do not justify.
 func FuzzRedis(f *testing.F) {
 	plain, timed := Request{Op: Acquire}, Request{Op: Acquire, Timeout: time.Second}
 	explain, reused := Request{Op: Acquire, Explain: true}, Request{Op: Acquire, Reused: true}
@@ -379,7 +379,7 @@ func (s *fuzzServer) bytes(n int) []byte {
 }
 
 // justified reports whether the last reply justifies the state that Ask has returned for req. The
-// parameter elapsed is the duration of the call.
+// last argument is the duration of the call.
 func justified(req Request, state State, sent []exchange, elapsed time.Duration) bool {
 	if len(sent) == 0 || sent[len(sent)-1].err != nil {
 		return false
@@ -421,8 +421,7 @@ func justified(req Request, state State, sent []exchange, elapsed time.Duration)
 }
 
 // hasFenceAndGuard checks the last command and its reply. The command must contain the fencing
-// token and the restart guard that req requires. The reply must contain the fencing token of the
-// answer a.
+// token and the restart guard that req requires. The reply must contain the token a.Fence.
 func hasFenceAndGuard(req Request, a Answer, sent []exchange) bool {
 	last := sent[len(sent)-1]
 	reply, _ := last.reply.([]any)
@@ -440,8 +439,8 @@ func usesFenceOrGuard(sent []exchange) bool {
 	return slices.ContainsFunc(sent, func(e exchange) bool { return strings.Contains(command(e), "+") })
 }
 
-// numbers returns the state and the time to live in milliseconds from a reply. If the reply
-// contains neither, numbers returns a state that does not exist.
+// numbers returns the state and the time to live in milliseconds from a reply. The state is invalid
+// if the reply lacks either number.
 func numbers(reply any) (n, ttl int64) {
 	if pair, _ := reply.([]any); len(pair) >= 2 && len(pair) <= 7 { // an owner, a place and a fencing token can follow
 		n, ok := pair[0].(int64)

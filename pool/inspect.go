@@ -25,10 +25,10 @@ type Inspector interface {
 	// received.
 	Inspect(ctx context.Context, timeout time.Duration) (Inspection, error)
 
-	// DryRun tests whether the node would serve req without acquiring the lock. The operation of
-	// req must be Acquire. DryRun returns nil if this client may acquire, extend and release the
-	// lock. The result does not depend on whether another client holds the lock. If the node would
-	// refuse the request, DryRun returns the same kind of error as Ask.
+	// DryRun tests whether the node would serve req, but does not acquire the lock. The operation
+	// of req must be Acquire. DryRun returns nil if this client is allowed to acquire, extend and
+	// release the lock. The result does not depend on whether another client holds the lock. If the
+	// node would refuse the request, DryRun returns the same kind of error as Ask.
 	//
 	// If req.Wait is set, DryRun instead tests whether the node supports a wait queue for the lock.
 	// If req.Fenced is set, DryRun instead tests whether the node issues fencing tokens for the
@@ -43,7 +43,7 @@ type Inspector interface {
 	// the first call of Guard, or with the first request that sets Request.Guard. If d is 0, the
 	// call only tests whether the restart guard works, and does not start the measurement.
 	//
-	// The parameter name is the name of any lock that this client may use. It can be empty.
+	// The name argument is either empty or names any lock that this client has access to.
 	Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error
 }
 
@@ -110,7 +110,7 @@ func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection,
 	return i.Inspection, i.err
 }
 
-// inspecting is a call of Inspect in progress.
+// inspecting holds the state of a running Inspect.
 type inspecting struct {
 	redis   *Redis
 	ctx     context.Context

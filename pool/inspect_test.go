@@ -63,8 +63,8 @@ func TestInspect(t *testing.T) {
 	})
 }
 
-// If the client may not run a command, the corresponding fields are unknown, and Inspect returns no
-// error.
+// If the client is not allowed to run a command, the corresponding fields are unknown, and Inspect
+// returns no error.
 func TestInspectWithoutFacts(t *testing.T) {
 	i := &informer{t: t, replies: map[string]any{}}
 	got, err := NewRedis(i).Inspect(t.Context(), time.Second)

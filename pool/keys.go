@@ -16,13 +16,13 @@ const (
 // hash tag {redlatch}, these keys are all in the same slot of a Redis Cluster.
 const serverKeys = "{redlatch}:"
 
-// maxNameWithHelpers is the maximum length of a lock's name in bytes if the lock has helper keys.
+// maxNameWithHelpers is the length in bytes of the longest lock name that can have helper keys.
 const maxNameWithHelpers = 1024
 
 // helperKey returns the name of a lock's helper key, or "" if the lock cannot have helper keys. The
-// helper key begins with the name of the lock. So a Redis user with access to the keys app:* can
-// also use the helper keys of these locks. In a Redis Cluster, the helper key is in the same slot
-// as the lock. No two locks have the same helper key.
+// helper key begins with the name of the lock, so an access rule such as app:* covers both keys. In
+// a Redis Cluster, the helper key is in the same slot as the lock. No two locks have the same
+// helper key.
 func helperKey(name, kind string) string {
 	switch {
 	case len(name) > maxNameWithHelpers:
@@ -48,8 +48,8 @@ func hasHashTag(name string) bool {
 	return found && strings.IndexByte(after, '}') > 0
 }
 
-// IsHelperKey reports whether redlatch may use a key with this name for data other than a lock,
-// such as a wait queue.
+// IsHelperKey reports whether the key name is reserved for data other than a lock, such as a wait
+// queue.
 func IsHelperKey(name string) bool {
 	if strings.HasPrefix(name, serverKeys) {
 		return true
@@ -111,23 +111,22 @@ func hash(name string) uint32 {
 // duration refusalTTL.
 const refusalTTL = 5 * time.Second
 
-// Refusals records for which locks a server has refused a wait queue. Later requests can then avoid
-// the queue, and need not be sent twice. The zero value is ready to use. Refusals is safe for
-// concurrent use.
+// Refusals records the wait queues to which a server has denied access. Later requests can then
+// skip those queues instead of failing and being resent. The zero value is ready to use. Refusals
+// is safe for concurrent use.
 type Refusals struct {
 	any   atomic.Bool      // whether there was a refusal
 	until [64]atomic.Int64 // by the hash of the lock's name: when to try the queue again, in Unix nanoseconds
 }
 
-// Recent reports whether the server has recently refused the wait queue of the lock with this name.
+// Recent reports whether the server has recently denied access to the named lock's wait queue.
 func (r *Refusals) Recent(name string) bool {
 	return r.any.Load() && time.Now().UnixNano() < r.until[hash(name)%uint32(len(r.until))].Load()
 }
 
-// Note records that the server has refused the wait queue of the lock with this name. The parameter
-// err is the server's error. Call Note only after the server has accepted the same request without
-// the wait queue. Note ignores err if [Forbidden] returns false for it, because the refusal may be
-// temporary.
+// Note adds the named lock to r after the server has denied access to the lock's wait queue with
+// the error err. Call it only if the same request then succeeded without the queue. It does nothing
+// unless [Forbidden] reports that err is permanent.
 func (r *Refusals) Note(name string, err error) {
 	if Forbidden(err) {
 		r.until[hash(name)%uint32(len(r.until))].Store(time.Now().Add(refusalTTL).UnixNano())

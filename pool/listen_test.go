@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A channel simulates a server with one subscriber. It can be used in a bubble of testing/synctest.
+// A channel simulates a server with one subscriber. It can be used in a testing/synctest bubble.
 type channel struct {
 	scripted
 	publish  func() (any, error) // returns the reply to PUBLISH
@@ -45,13 +45,13 @@ func (c *channel) Subscribe(ctx context.Context, _ string, subscribed func(), me
 	}
 }
 
-// listen calls Listen. It returns the recorded calls of up and handed, and the error of Listen.
+// listen calls Listen. It returns the recorded calls of up() and handed(), and the error of Listen.
 func listen(ctx context.Context, c *channel) (calls []string, err error) {
 	err = NewRedis(c).Listen(ctx, "in", func() { calls = append(calls, "up") }, func(value string) { calls = append(calls, value) })
 	return calls, err
 }
 
-// Listen calls the function up when its own test message arrives. It ignores earlier messages.
+// Listen calls up() when its own test message arrives. It ignores earlier messages.
 func TestListen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &channel{messages: make(chan string, 10)}
@@ -73,8 +73,8 @@ func TestListen(t *testing.T) {
 	})
 }
 
-// If its own test message does not arrive, Listen never calls the function up. It returns when the
-// context is done.
+// If its own test message does not arrive, Listen never calls up(). It returns when the context is
+// done.
 func TestListenWithoutAnEcho(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &channel{messages: make(chan string, 10), publish: func() (any, error) { return int64(1), nil }}

@@ -4,8 +4,8 @@
 // releases or checks one lock.
 //
 // [NewRedis] returns a node for a Redis server. It requires a [Commander], which sends commands to
-// that server. The packages goredis, redigo, rueidis and valkeygo in the subdirectories return
-// nodes for the clients of these libraries.
+// that server. The subpackages goredis, redigo, rueidis and valkeygo are drivers for common client
+// libraries. Each has a NewPool function that turns a client into a node.
 package pool
 
 import (
@@ -31,14 +31,14 @@ type Pool interface {
 	// If the request has timed out, the error matches [ErrNoAnswer]. If ctx is done, the error
 	// matches the context's error.
 	//
-	// Ask is safe for concurrent use. It sends a request again only if that is harmless.
+	// Ask is safe for concurrent use. It resends a request only if doing so is harmless.
 	Ask(ctx context.Context, req Request) (Answer, error)
 }
 
-// Bounded is implemented by a Pool that can guarantee that Ask returns in time. If a Locker uses
-// only one such node, it calls Ask in the caller's goroutine. In all other cases, it calls Ask in a
-// separate goroutine, so that a driver that hangs does not delay the caller. A separate goroutine
-// makes the call slower. The conformance tests of package pooltest check the guarantee.
+// Bounded is implemented by a Pool that can guarantee that Ask returns in time. If such a Pool is a
+// Locker's only node, the Locker calls Ask in the caller's goroutine. Otherwise, the Locker starts
+// a goroutine for the call, which is slower but keeps a hung driver from blocking the caller. The
+// conformance tests of package pooltest check the guarantee.
 type Bounded interface {
 	Pool
 
@@ -61,12 +61,12 @@ type Op uint8
 
 const (
 	// Acquire sets the key to Value, with the time to live Expiry, unless the key exists. The
-	// answer is Yes if the request has set the key. The answer is Other if the key existed, even if
-	// the key already held Value.
+	// answer is Yes if the request set the key. The answer is Other if the key existed, even if the
+	// key already held Value.
 	//
-	// If the connection breaks before the reply arrives, Ask sends the request again. If the first
-	// attempt has set the key, the answer is also Yes. If Reused is set, Ask returns an error
-	// instead, because another request may have set the key to the same Value.
+	// If the connection breaks before the reply arrives, Ask sends the request again. The answer is
+	// still Yes if the first attempt set the key. If Reused is set, Ask returns an error instead,
+	// because another request may have set the key to the same Value.
 	Acquire Op = 1 + iota
 	// Extend sets the key's time to live to Expiry if the key holds Value.
 	Extend
@@ -107,9 +107,9 @@ type Request struct {
 	// slow or the call was cancelled.
 	Timeout time.Duration
 
-	// Reused means that other requests may use the same Value. So if an Acquire finds Value in the
-	// key, it cannot tell whether it has set the key itself. A Release with Reused may be sent
-	// while several Acquires with the same Value are still in progress.
+	// Reused means that other requests might use the same Value. An Acquire that finds Value in the
+	// key then cannot tell which request wrote it. A Release with Reused may be sent while several
+	// Acquires with the same Value are still in progress.
 	Reused bool
 
 	// Explain makes an Acquire report the value and the time to live of an existing key. If this
@@ -118,8 +118,8 @@ type Request struct {
 	Explain bool
 
 	// Wait adds the client to the wait queue of the lock if an Acquire fails because the key
-	// exists. Waited is how long the client has already waited. It determines the client's place in
-	// the queue. Wait implies Explain. Not every node has a wait queue: see Answer.Place.
+	// exists. Waited, the time that the client has spent waiting so far, determines the client's
+	// place in the queue. Wait implies Explain. Not every node has a wait queue: see Answer.Place.
 	//
 	// A Release with HandOver hands the lock to the first client in the queue. The node sets the
 	// key to this client's value for the duration [Reservation]. Within this time, the client must
@@ -129,8 +129,8 @@ type Request struct {
 	Wait   bool
 	Waited time.Duration
 
-	// Again means that the client may already be in the wait queue. An Acquire with Again reports
-	// the client's place, and a Release with Again removes the client from the queue.
+	// Again means that the client might already be in the wait queue. If this field is set, an
+	// Acquire reports the client's place, and a Release removes the client from the queue.
 	Again bool
 
 	// Inbox is the channel on which the node notifies this client. It must not contain spaces.
@@ -139,10 +139,11 @@ type Request struct {
 	Inbox   string
 	Listens bool
 
-	// HandOver makes a Release hand the lock to the first client in the wait queue. Next can name
-	// another client. If that client still waits, it receives the lock instead: see Answer.Next.
-	// The node notifies the client that receives the lock, unless this client polls. It skips
-	// clients whose subscription has ended. If no client waits, the node deletes the key.
+	// HandOver makes a Release hand the lock to the first client in the wait queue. If the Next
+	// field names a client that is still waiting, that client receives the lock instead: see
+	// Answer.Next. The node notifies the client that receives the lock, unless this client polls.
+	// Clients whose subscription has ended are skipped. If no client is waiting, the node deletes
+	// the key.
 	HandOver bool
 	Next     string
 
@@ -151,9 +152,9 @@ type Request struct {
 	// late Extend or Release with Value has no effect. Repeating the Release does not retain the
 	// key for longer. HandOver and Next have no effect on a Release with RetainAs.
 	//
-	// If the key now expires earlier than before, the node notifies the first waiting client that
-	// listens. This client can then adjust to the new time. If less than a millisecond is left
-	// until RetainUntil when the request is sent, RetainAs has no effect. See also Answer.Retained.
+	// If the Release shortens the key's time to live, the node notifies the first subscribed client
+	// in the queue, so that the client can retry sooner. If less than a millisecond is left until
+	// RetainUntil when the request is sent, RetainAs has no effect. See also Answer.Retained.
 	RetainAs    string
 	RetainUntil time.Time
 
@@ -171,9 +172,9 @@ type Request struct {
 	Fenced bool
 
 	// Fence is a lower limit for fencing tokens. After a successful Acquire or Extend, the node
-	// issues only tokens that are greater than Fence. If the node cannot guarantee that, an Acquire
-	// fails. An Extend still extends the lock in this case, but Answer.Fence is 0. A Fence of 0 has
-	// no effect.
+	// issues only tokens that are greater than Fence. If the node cannot guarantee this limit, an
+	// Acquire fails, while an Extend succeeds with Answer.Fence set to 0. A Fence of 0 has no
+	// effect.
 	Fence uint64
 
 	// Guard makes an Acquire fail with [ErrQuarantined] until the node has kept its data for at
@@ -214,8 +215,8 @@ func (req *Request) PrepareRetain() {
 // node may have lost locks that have not expired yet: see Request.Guard.
 var ErrQuarantined = errors.New("the restart guard allows no new locks on this server, since it may have lost locks")
 
-// Quarantined returns an error that matches [ErrQuarantined]. The parameter left is how long the
-// restart guard will still refuse new locks. The error is a [*ServerError].
+// Quarantined returns an error that matches [ErrQuarantined]. The argument is the time until the
+// restart guard allows new locks. The error is a [*ServerError].
 func Quarantined(left time.Duration) error {
 	unit := time.Millisecond
 	if left > 10*time.Second {
@@ -225,8 +226,8 @@ func Quarantined(left time.Duration) error {
 	return &ServerError{Message: fmt.Sprintf("QUARANTINE the restart guard allows no new locks on this server for another %v", left), Err: ErrQuarantined}
 }
 
-// quarantined converts an error reply of the restart guard with [Quarantined]. It returns any other
-// error unchanged.
+// quarantined converts the restart guard's error reply into a [Quarantined] error. It returns any
+// other error unchanged.
 func quarantined(err error) error {
 	var reply *ServerError
 	var left int64 // in milliseconds
@@ -240,7 +241,7 @@ func quarantined(err error) error {
 }
 
 const (
-	// Reservation is the time that a waiting client has to acquire a lock that was handed to it.
+	// Reservation is how long a lock stays reserved for the client that it was handed to.
 	Reservation = 300 * time.Millisecond
 
 	// QueueTTL is the time to live of a wait queue. Each request of a waiting client renews the
@@ -252,10 +253,10 @@ const (
 type Listener interface {
 	Pool
 
-	// Listen subscribes to the channel inbox, which no other client uses. When the subscription
-	// works, Listen calls the function up. After that, it calls the function handed each time a
-	// waiting client should repeat its Acquire. Usually, the node has handed the lock to this
-	// client. The parameter value is the Value of the client's request.
+	// Listen subscribes to the channel named by inbox, which no other client uses. It calls up()
+	// once the subscription is active. After that, it calls handed(value) whenever the waiting
+	// client with that Value should repeat its Acquire, usually because the node has handed over
+	// the lock.
 	//
 	// Listen makes these calls one at a time. It makes no call after it has returned.
 	//
@@ -322,8 +323,8 @@ type Answer struct {
 	// support RetainAs deletes the key and leaves Retained false.
 	Retained bool
 
-	// NotSubscribed means that an Acquire has set Listens, but that the node has no subscriber for
-	// the Inbox of the request. The client must poll until it has subscribed again.
+	// NotSubscribed means that the node found no subscriber for the Inbox of an Acquire, even
+	// though Request.Listens was true. The client must poll until it has subscribed again.
 	NotSubscribed bool
 
 	// Next identifies the first client in the wait queue after a successful Acquire with
@@ -339,14 +340,14 @@ type Answer struct {
 	// Guarded means that the node has applied the restart guard to a successful Acquire.
 	Guarded bool
 
-	// Queued means that the client may still be in the wait queue after a Release with Again,
+	// Queued means that a Release with Request.Again might have left the client in the wait queue,
 	// because the node temporarily refuses access to the queue. The caller can repeat the Release
 	// later.
 	Queued bool
 
 	// Resent means that the request may have been sent more than once, because a connection broke
-	// before the reply arrived. If the first attempt of a Release has released the lock, the State
-	// can be Absent or Other instead of Yes, because the State describes the last attempt.
+	// before the reply arrived. State describes only the last attempt, so a Release whose first
+	// attempt succeeded can report Absent or Other instead of Yes.
 	Resent bool
 }
 
@@ -355,7 +356,7 @@ type Answer struct {
 var ErrNoAnswer = errors.New("no answer")
 
 // NoAnswer returns the error of a request that has timed out. The error matches [ErrNoAnswer], but
-// not [context.DeadlineExceeded], since the caller's context may not be done.
+// not [context.DeadlineExceeded], since the caller's context might still be active.
 func NoAnswer(timeout time.Duration) error {
 	return fmt.Errorf("%w within %v", ErrNoAnswer, timeout)
 }
@@ -385,10 +386,10 @@ func (e *ServerError) Error() string { return e.Message }
 // Unwrap returns Err.
 func (e *ServerError) Unwrap() error { return e.Err }
 
-// AnswerSentTwice returns the answer to an Acquire that was sent more than once, if the key exists
-// and holds the request's Value. Either the first attempt has set the key, or another client uses
-// the same value. The age of the key distinguishes the two cases. The parameter ttl is the key's
-// time to live. The parameter elapsed is the time since the first attempt began.
+// AnswerSentTwice returns the answer to an Acquire that was resent and found its own Value in the
+// key. Either the first attempt set the key, or another client uses the same value. The age of the
+// key distinguishes the two cases. The arguments are the key's time to live and the time since the
+// first attempt began.
 //
 // If the key is older than the first attempt, the answer is Other. If the first attempt may have
 // set the key, the answer is Yes. If Reused is set, AnswerSentTwice returns an error instead of

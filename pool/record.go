@@ -83,11 +83,11 @@ func recordOf(reply any) (Record, bool) {
 	return record, true
 }
 
-// ForceRelease takes a lock away from its owner. The owner may rely on the lock until it next tries
-// to extend the lock. So ForceRelease does not delete the key. Instead, it sets the key to the
-// parameter value, and extends the key's time to live by the parameter longer. Other clients can
-// acquire the lock when the key has expired. To release the lock earlier, send a Release with the
-// new value.
+// ForceRelease takes a lock away from its owner. It does not delete the key, because the owner
+// might keep working until it next tries to extend the lock. Instead, ForceRelease stores the given
+// value in the key, and adds its last argument to the key's time to live. Other clients can acquire
+// the lock when the key has expired. To release the lock earlier, send a Release with the new
+// value.
 //
 // The answer is Yes if the owner held the lock. The TTL of this answer is the time to live that the
 // key had before the call. If the TTL is [NoExpiry], or 0 because it is unknown, ForceRelease has

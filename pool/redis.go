@@ -30,11 +30,11 @@ type Commander interface {
 	// [ErrClosed] if the connection was closed. It matches [ErrNoAnswer] if the timeout has passed,
 	// and the context's error if ctx is done.
 	//
-	// If the server replies READONLY, it has become a replica. A new connection may lead to the new
-	// master. So Do closes the connection, and returns a [*ServerError] that also matches
+	// A READONLY reply means that the server has become a replica. Do then closes the connection,
+	// since a new one might reach the new master, and returns a [*ServerError] that also matches
 	// ErrClosed.
 	//
-	// The result resent reports whether the client library may have sent the command more than
+	// The boolean result reports whether the client library may have sent the command more than
 	// once. Some libraries send a command again if no reply arrives. The reply to the second
 	// attempt may then depend on the effect of the first attempt. An error reply always belongs to
 	// the last attempt.
@@ -49,12 +49,12 @@ type Commander interface {
 type Subscriber interface {
 	Commander
 
-	// Subscribe subscribes to a channel. When the server has confirmed the subscription, Subscribe
-	// calls the function subscribed. After that, it calls the function message for each message. It
-	// makes these calls one at a time and in order. It makes no call after it has returned.
+	// Subscribe subscribes to a channel. It calls subscribed() once the server has confirmed the
+	// subscription, and then message(payload) for each message. It makes these calls one at a time
+	// and in order. It makes no call after it has returned.
 	//
-	// Subscribe uses a separate connection, which Do must not use. If this connection is dead,
-	// Subscribe detects that within a minute.
+	// Subscribe uses a separate connection, which Do must not use. Subscribe detects a dead
+	// connection within a minute.
 	//
 	// Subscribe blocks until ctx is done or the connection breaks, and returns the reason. It
 	// returns a [*ServerError] if the server refuses the subscription. Subscribe closes the
@@ -62,7 +62,7 @@ type Subscriber interface {
 	Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error
 }
 
-// Redis is a node on a Redis server, or on another server with the same protocol.
+// Redis is a node backed by a Redis server, or by another server with the same protocol.
 //
 // A lock is a string key with the lock's name and a time to live. The value of the key identifies
 // the client that holds the lock. Helper keys store the wait queue and the counter of fencing
@@ -82,9 +82,9 @@ func NewRedis(c Commander) *Redis { return &Redis{commander: c} }
 func (r *Redis) Commander() Commander { return r.commander }
 
 // Ask implements [Pool]. Usually, it sends one command for each request. If the server has not
-// loaded a script, Ask sends the whole script. If the server refuses optional helper keys, Ask
-// repeats the request without these keys. If the server has closed the connection, Ask repeats the
-// command. If an Acquire was sent more than once and the key exists, Ask also reads the key.
+// loaded a script, Ask sends the whole script. If the server denies access to optional helper keys,
+// Ask repeats the request without these keys. If the server has closed the connection, Ask repeats
+// the command. If an Acquire was sent more than once and the key exists, Ask also reads the key.
 func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
 	if err := req.Validate(); err != nil {
 		return Answer{}, err
@@ -98,8 +98,8 @@ func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
 	return a, err
 }
 
-// unknownOutcome is the error of a request whose last command was refused or not sent, although an
-// earlier command may have had an effect. It does not match ErrNotSent or ServerError, because
+// unknownOutcome is the error of a request whose last command was refused or not sent, but whose
+// earlier commands might have taken effect. It does not match ErrNotSent or ServerError, because
 // these errors mean that the request had no effect. Apart from that, it matches the same errors as
 // err.
 type unknownOutcome struct{ err error }
@@ -113,7 +113,7 @@ func (e *unknownOutcome) As(target any) bool {
 	return !refusal && errors.As(e.err, target)
 }
 
-// call is a call of Ask in progress.
+// A call holds the state of a running Ask.
 type call struct {
 	redis  *Redis
 	ctx    context.Context
@@ -123,7 +123,7 @@ type call struct {
 
 	resentByClient bool // the client library may have sent a command again, for an unknown reason
 
-	queueRefused bool // the server temporarily refuses the wait queue
+	queueRefused bool // the server temporarily denies access to the wait queue
 	Request
 }
 
@@ -169,8 +169,8 @@ func (c *call) set() (Answer, error) {
 }
 
 // run runs the script for the request, and returns the reply and the helper keys that the script
-// has used. If the server refuses helper keys that the request does not require, run repeats the
-// request without them.
+// has used. If the server denies access to optional helper keys, run repeats the request without
+// them.
 func (c *call) run() (reply any, used helpers, err error) {
 	k := c.redis.keys.of(c.Name)
 	wanted, required := c.helpers(), c.required()
@@ -197,16 +197,16 @@ func refusesKeys(err error) bool {
 }
 
 // Forbidden reports whether err means that the server permanently refuses a command. Either the
-// server does not support the command, or the user may not run it. A proxy can refuse commands in
-// the same way. Forbidden returns false for temporary errors, for example if the server has reached
-// its limit of connections.
+// server does not support the command, or the user is not allowed to run it. A proxy can refuse
+// commands in the same way. Forbidden returns false for temporary errors, for example if the server
+// has reached its limit of connections.
 func Forbidden(err error) bool {
 	return refusedWith(err, "NOPERM") || refusedWith(err, "CROSSSLOT") ||
 		refusedWith(err, "ERR") && !refusedWith(err, "ERR max number of clients")
 }
 
-// acquired converts the reply of a script that acquires a lock. The parameter used contains the
-// helper keys that the script has used.
+// acquired converts the reply of a script that acquires a lock. The last argument is the set of
+// helper keys that the script used.
 func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 	fence := int64(0)
 	if used&(withCounter|withGuard) != 0 {
@@ -248,8 +248,8 @@ func (c *call) explained(reply any) (Answer, error) {
 	return a, nil
 }
 
-// checkResentAcquire returns the answer to an acquire that was sent more than once, if the key
-// exists. It reads the key to find out whether the first attempt has set it.
+// checkResentAcquire returns the answer to an acquire that was resent and found an existing key. It
+// reads the key to find out whether the first attempt has set it.
 func (c *call) checkResentAcquire() (Answer, error) {
 	check := c.Request
 	check.Op = Check
@@ -265,7 +265,7 @@ func (c *call) checkResentAcquire() (Answer, error) {
 	return a, nil
 }
 
-// errNotRetained is returned by the method do if RetainUntil has passed before the command could be
+// errNotRetained is returned by [call.do] if RetainUntil has passed before the command could be
 // sent.
 var errNotRetained = errors.New("RetainUntil has passed")
 
@@ -323,8 +323,8 @@ func (c *call) do(args ...any) (any, error) {
 		case !errors.Is(err, ErrClosed) || c.ctx.Err() != nil:
 			return nil, err
 		}
-		// The other idle connections may also be closed, or may lead to the same replica. So this
-		// function tries all idle connections, and then a new one.
+		// The other idle connections may also be closed, or may lead to the same replica. Try each
+		// of them, and then a new one.
 		if stale < 0 {
 			stale = c.redis.commander.Idle() + 1
 		}

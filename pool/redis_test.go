@@ -67,8 +67,7 @@ func integers(n ...int64) []any {
 	return reply
 }
 
-// found returns a reply of acquire.lua. If a fencing token is given, found appends it to the reply,
-// as vote.lua does.
+// found returns a reply of acquire.lua. It appends the fencing token, if any, as vote.lua does.
 func found(state, ttl int64, owner string, fence ...int64) []any {
 	return append([]any{state, ttl, owner}, integers(fence...)...)
 }
@@ -240,8 +239,8 @@ func TestTimeoutBeforeTheNextCommand(t *testing.T) {
 	}
 }
 
-// If the last command was not sent, the error reports the reason, but does not match ErrNotSent,
-// because an earlier command was sent.
+// If an earlier command was sent but the last one was not, the error reports why, but does not
+// match ErrNotSent.
 func TestLastCommandNotSent(t *testing.T) {
 	for _, want := range []error{context.Canceled, ErrNoAnswer} {
 		server := &scripted{t: t, replies: []any{errClosed, nil, NotSent(want)}, idle: 1}

@@ -7,13 +7,12 @@ import (
 	"time"
 )
 
-// A Registrar is a Pool that stores the configurations of its clients. So a client can detect other
-// clients with an incompatible configuration. Two such clients could hold the same lock at the same
-// time.
+// A Registrar is a Pool that stores the configurations of its clients, so that clients can detect
+// conflicts. Two clients with conflicting configurations could hold the same lock at the same time.
 type Registrar interface {
 	Pool
 
-	// Register registers a client's configuration. It returns the node's name and the
+	// Register stores a client's configuration on the node. It returns the node's name and the
 	// configurations of all clients. The timeout of r has the same meaning as in a [Request], and
 	// the errors are the same as those of Ask. Register is safe for concurrent use, and a
 	// registration may be repeated.

@@ -61,8 +61,8 @@ var (
 	raiseExtendScript = script("8f41f57e255035d97c398c418f13175b28ab015f", around(extendText, fenceText, raiseText))
 )
 
-// around returns a script that consists of the text before, a function named ask, and the text
-// after. The body of the function is the given script.
+// around wraps script in a Lua function named "ask", and places that function between the other two
+// arguments.
 func around(script, before, after string) string {
 	return before + "\nlocal function ask()\n" + script + "end\n\n" + after
 }

@@ -36,8 +36,8 @@ func (c *call) cutFence(reply any) (inner any, fence int64, err error) {
 	return list[:len(list)-1], fence, nil
 }
 
-// whyRefused explains an error if the server has refused a fencing token or the restart guard. It
-// adds the commands and keys that the server must allow.
+// whyRefused annotates err with the commands and keys that the server must allow, if a request
+// failed because it needs a fencing token or the restart guard.
 func (c *call) whyRefused(err error) error {
 	needs := c.required()
 	switch {

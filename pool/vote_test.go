@@ -22,7 +22,7 @@ var (
 )
 
 // An Acquire with Fenced fails if the reply contains no fencing token. An Acquire with Guard fails
-// if the server refuses the restart guard.
+// if the server cannot apply the restart guard.
 func TestVote(t *testing.T) {
 	plain := Request{Op: Acquire, Name: "k", Value: "v", Expiry: 1500 * time.Millisecond}
 	fenced, fence, guarded, all, reused := plain, plain, plain, plain, plain
@@ -122,8 +122,8 @@ func TestVote(t *testing.T) {
 	}
 }
 
-// If the server refuses a fencing token or the restart guard, the error lists the commands and keys
-// that the server must allow.
+// If a request lacks permissions for a fencing token or the restart guard, the error lists the
+// commands and keys that the server must allow.
 func TestWhyRefused(t *testing.T) {
 	guarded := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Timeout: time.Second, Guard: time.Second}
 	fenced, both := guarded, guarded

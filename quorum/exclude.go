@@ -1,19 +1,17 @@
 package quorum
 
-// Exclude reports whether the rules a and b exclude each other. If they do, a client that uses a and a client that uses
-// b can never hold the same lock at the same time. Two rules exclude each other if every winning set of votes of a
-// shares a node with every winning set of votes of b.
+// Exclude reports whether every quorum of one rule shares a node with every quorum of the other. If so, two clients
+// that each use one of the rules can never hold the same lock at the same time.
 //
-// Exclude is fast for realistic configurations. For joint rules of 64 nodes that are constructed to be slow, it
-// examines a few million ways to split the votes.
+// Exclude is fast for realistic configurations. For worst-case joint rules of 64 nodes, it examines a few million ways
+// to split the votes.
 func Exclude(a, b Rule) bool {
 	s := split{of: [4]Set{a.halves[0], a.halves[1], b.halves[0], b.halves[1]}}
 	for i, half := range s.of {
 		s.need[i] = half.Len()/2 + 1
 	}
-	// A winning set still wins if nodes are added to it. If there are two winning sets without a common node, there are
-	// therefore also two such sets that together contain all nodes. So it is enough to try all ways to divide the nodes
-	// between two sides.
+	// A winning set still wins if nodes are added to it. Two disjoint winning sets can thus be grown until they cover
+	// all nodes, so it is enough to try all ways to divide the nodes between two sides.
 	s.divide()
 	return !s.canWin(0)
 }
@@ -55,7 +53,7 @@ func (s *split) divide() {
 	}
 }
 
-// give counts n nodes of kind k for each set whose index i is in the range from <= i < to.
+// give credits n nodes of kind k to each set in s.of[from:to] that contains such nodes.
 func (s *split) give(k kind, from, to, n int) {
 	for i := from; i < to; i++ {
 		if k.in[i] {

@@ -34,9 +34,9 @@ func overlap(a, b naive, nodes int) bool {
 	return true
 }
 
-// memberships distributes nodes to the sets with the given indices in all possible ways, and calls f for each way.
-// nodes is the maximum number of nodes, and most is the maximum size of a set. Ways that differ only in the order of
-// the nodes are omitted.
+// memberships distributes nodes to the sets with the given indices in all possible ways, and calls f for each
+// distribution. The first two arguments limit the number of nodes and the size of a set. Distributions that differ only
+// in the order of the nodes are omitted.
 func memberships(nodes, most int, sets []int, f func(sets [4]Set, nodes int)) {
 	var of [4]Set
 	var add func(node, least int)

@@ -1,9 +1,9 @@
-// Package quorum decides whether the votes of a set of nodes are a quorum.
+// Package quorum decides whether enough nodes have voted yes to form a quorum.
 //
 // Every [Rule] has two properties, which the tests prove by enumeration:
 //
-//   - Any two winning sets of votes of one Rule share a node. Any winning set of Joint(a, b) shares a node with every
-//     winning set of Majority(a), and with every winning set of Majority(b).
+//   - Any two quorums (winning sets of nodes) of one Rule share a node. Every quorum of Joint(a, b) shares a node with
+//     every quorum of Majority(a), and with every quorum of Majority(b).
 //   - The verdicts Won and Lost are final: further votes do not change them.
 package quorum
 
@@ -22,9 +22,9 @@ type Verdict uint8
 const (
 	// Pending means that the result depends on nodes that have not voted yet.
 	Pending Verdict = 1 + iota
-	// Won means that the yes votes are enough, whatever the other nodes vote.
+	// Won means that the yes votes form a quorum, however the other nodes vote.
 	Won
-	// Lost means that the yes votes can no longer be enough, whatever the other nodes vote.
+	// Lost means that the yes votes can no longer form a quorum, however the other nodes vote.
 	Lost
 )
 
@@ -84,7 +84,7 @@ func (s Set) String() string {
 	return b.String()
 }
 
-// Votes contains the votes of the nodes in one round. A node that has failed counts as a no vote.
+// Votes contains the votes of the nodes in one round. A node that has failed counts as voting no.
 type Votes struct{ Yes, No Set }
 
 // Cast records the vote of node i. Only the first vote of each node counts, so that a verdict can be final.
@@ -98,15 +98,15 @@ func (v *Votes) Cast(i int, yes bool) {
 	}
 }
 
-// A Rule decides whether votes are a quorum. It contains two sets of nodes, and requires yes votes from a majority of
-// each set. If the two sets are equal, the Rule is a plain majority. Rules can be compared with ==. With the zero
-// value, no votes are a quorum.
+// A Rule decides whether votes form a quorum. It contains two sets of nodes, and requires yes votes from a majority of
+// each set. If the two sets are equal, the Rule is a plain majority. Rules can be compared with ==. The zero Rule is
+// never satisfied.
 type Rule struct{ halves [2]Set }
 
-// Majority returns the Rule that requires more than half of the nodes. If the set is empty, no votes are a quorum.
+// Majority returns the Rule that requires more than half of the nodes. For an empty set, it is never satisfied.
 func Majority(nodes Set) Rule { return Joint(nodes, nodes) }
 
-// Joint returns the Rule that requires a majority of a and a majority of b. Clients use this Rule while they move from
+// Joint returns the Rule that requires a majority of each of the two sets. Clients use this Rule while they move from
 // one configuration to another. Every quorum of this Rule shares a node with every quorum of Majority(a), and with
 // every quorum of Majority(b).
 func Joint(a, b Set) Rule { return Rule{[2]Set{a, b}} }

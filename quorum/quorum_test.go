@@ -65,7 +65,7 @@ func (n naive) wins(yes *[MaxNodes]bool) bool {
 	return true
 }
 
-// ballots calls f with every combination of votes of the nodes in all: yes, no, or no vote yet.
+// ballots calls f with every combination of votes of the given nodes: yes, no, or no vote yet.
 func ballots(all Set, f func(Votes)) {
 	for yes := all; ; yes = (yes - 1) & all {
 		rest := all &^ yes
@@ -81,7 +81,7 @@ func ballots(all Set, f func(Votes)) {
 	}
 }
 
-// winners returns every subset of all that is a quorum of rule.
+// winners returns every subset of the given nodes that satisfies the rule.
 func winners(rule Rule, all Set) []Set {
 	var sets []Set
 	for yes := all; ; yes = (yes - 1) & all {

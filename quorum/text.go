@@ -15,8 +15,8 @@ func (r Rule) String() string {
 	return r.Text(names)
 }
 
-// Text returns the rule with the names of the nodes: "majority(a,b,c)" or "joint(majority(a),majority(a,b,c))". names
-// contains the name of each node at the index of the node.
+// Text returns the rule with the names of the nodes: "majority(a,b,c)" or "joint(majority(a),majority(a,b,c))". The
+// name of node i is names[i].
 func (r Rule) Text(names []string) string {
 	first := majorityText(r.halves[0], names)
 	if r.Plain() {
@@ -34,8 +34,8 @@ func majorityText(nodes Set, names []string) string {
 	return "majority(" + strings.Join(of, ",") + ")"
 }
 
-// Parse is the inverse of [Rule.Text]. The function index returns the index of the node with the given name, or false
-// if the name is not valid. Parse returns false if text is not a rule.
+// Parse is the inverse of [Rule.Text]. The callback maps a node's name to its index, and returns false if the name is
+// not valid. Parse returns false if text is not a rule.
 func Parse(text string, index func(name string) (int, bool)) (Rule, bool) {
 	if inner, ok := within(text, "joint"); ok {
 		first, second, ok := strings.Cut(inner, "),")

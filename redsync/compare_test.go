@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/redsync"
 )
 
-// situations causes the errors that programs distinguish. It returns each error with the name of its situation.
+// situations returns the errors that programs need to tell apart, keyed by the situation that caused each one.
 func (w *world) situations() map[string]error {
 	clear := func() {
 		synctest.Wait()
@@ -57,8 +57,8 @@ func (w *world) situations() map[string]error {
 	return errs
 }
 
-// This test lists the ways in which public programs compare the errors of redsync 4.5 to 4.18. Each comparison must be
-// true in the listed situations, and false in all others.
+// This test lists the ways in which open-source programs check the errors of redsync 4.5 to 4.18. Each comparison must
+// be true in the listed situations, and false in all others.
 func TestHowProgramsCompareErrors(t *testing.T) {
 	taken := []string{"Lock: taken", "TryLock: taken"}
 	lost := []string{"Extend: expired", "Extend: taken", "Extend: too late", "Extend: unlocked"}

@@ -8,13 +8,13 @@
 //	github.com/redlatch/redlatch/redsync
 //
 // in the imports of your program. While a client of one package holds a lock, clients of the other package cannot
-// acquire it. You can therefore change the processes of a service one by one.
+// acquire it. You can therefore migrate a service one process at a time.
 //
-// [Redsync.Redlatch], [Mutex.Redlatch] and [WithRedlatch] give access to features that redsync does not have.
+// [Redsync.Redlatch], [Mutex.Redlatch] and [WithRedlatch] give access to features that the original redsync lacks.
 //
 // These are the most important differences:
 //
-//   - a call returns in time even if a server hangs;
+//   - a call does not hang, even if a server does;
 //   - a failed call leaves no keys on the servers;
 //   - an invalid configuration causes an error.
 //

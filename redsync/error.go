@@ -25,8 +25,8 @@ var ErrLockAlreadyExpired = errors.New("redsync: failed to unlock, lock was alre
 // the lock's key on a quorum of the nodes. Extend and Valid also return an *ErrTaken if this Mutex no longer holds the
 // lock.
 //
-// An *ErrTaken of Lock or TryLock matches [ErrFailed]. An *ErrTaken of Extend or Valid matches [ErrLockAlreadyExpired]
-// if the lock has expired or was released.
+// An *ErrTaken from Lock or TryLock matches [ErrFailed]. An *ErrTaken from Extend or Valid matches
+// [ErrLockAlreadyExpired] if the lock has expired or was released.
 type ErrTaken struct {
 	// Nodes lists the nodes on which the lock is taken or has expired. It contains their indices among the arguments of
 	// New, in ascending order. Nodes is empty if Extend was called after the lock had expired or was released, because
@@ -42,7 +42,7 @@ type reason int
 
 const (
 	notAcquired reason = iota
-	lost               // another client has acquired the lock since
+	lost               // another client has since acquired the lock
 	expired            // the key no longer exists on some nodes, or the validity of the lock has passed
 	notHeld            // this Mutex has not acquired the lock, or has released it
 )
@@ -76,9 +76,9 @@ func (err ErrTaken) Error() string {
 // Is reports whether err matches target, which can be [ErrFailed], [ErrLockAlreadyExpired] or [redlatch.ErrNotHeld].
 func (err *ErrTaken) Is(target error) bool { return err.reason.is(target) }
 
-// ErrNodeTaken means that another client has the lock's key on one node, but not on a quorum of the nodes. In errors of
-// Extend and Valid, it can also mean that the node no longer has the key. The methods of a Mutex return an
-// *ErrNodeTaken joined with the errors of other nodes. It matches the same errors as an [ErrTaken].
+// ErrNodeTaken means that another client has the lock's key on one node, but not on a quorum of the nodes. In errors
+// from Extend and Valid, it can also mean that the node no longer has the key. The methods of a Mutex return an
+// *ErrNodeTaken joined with the errors of other nodes. An *ErrNodeTaken matches the same errors as an [ErrTaken].
 type ErrNodeTaken struct {
 	Node int // the index of the node among the arguments of New
 
@@ -100,7 +100,7 @@ func (err *ErrNodeTaken) Is(target error) bool { return err.reason.is(target) }
 // other nodes.
 type RedisError struct {
 	Node int   // the index of the node among the arguments of New
-	Err  error // the reason; an error of the client library is unchanged
+	Err  error // the cause; client library errors are passed on unchanged
 }
 
 // Error implements error.
@@ -110,8 +110,8 @@ func (e RedisError) Error() string { return fmt.Sprintf("node #%d: %s", e.Node, 
 func (e RedisError) Unwrap() error { return e.Err }
 
 // failed is the type of ErrFailed. A value of this type can also contain the error of a context, but must still be
-// equal to ErrFailed, because programs compare errors with ==. The sign of a zero therefore marks the error of the
-// context, because zero and negative zero are equal.
+// equal to ErrFailed, because programs compare errors with ==. The context's error is therefore encoded by setting one
+// field to negative zero, which compares equal to zero.
 type failed struct{ canceled, late float64 }
 
 var negativeZero = math.Copysign(0, -1)

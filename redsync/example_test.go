@@ -27,7 +27,7 @@ func Example() {
 	}
 }
 
-// workBesideTicker extends the lock in a goroutine. Programs for redsync need such a goroutine to hold a lock for
+// workBesideTicker extends the lock in a goroutine. Programs that use redsync need such a goroutine to hold a lock for
 // longer than its expiry.
 func workBesideTicker(ctx context.Context, mutex *redsync.Mutex, work func(context.Context) error) error {
 	if err := mutex.Lock(); err != nil {

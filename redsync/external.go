@@ -28,7 +28,7 @@ import (
 type externalNode struct {
 	pool    redis.Pool
 	id      any
-	resends bool // the client library may send a SET NX twice without reporting it
+	resends bool // the client library might send a SET NX twice without reporting it
 	known   bool // the pool comes from one of redsync's packages, which all use a Redis server
 
 	refusals pool.Refusals
@@ -75,8 +75,8 @@ func wrapperOf(p redis.Pool) (reflect.Value, bool) {
 	return v, v.Kind() == reflect.Struct && v.NumField() == 1
 }
 
-// maxStale limits how often Ask repeats a request whose connection was closed. A client can keep many idle connections
-// that the server has already closed. The timeout of the request also limits the attempts.
+// maxStale limits how many times Ask repeats a request whose connection was closed. A client can keep many idle
+// connections that the server has already closed. The timeout of the request also limits the attempts.
 const maxStale = 64
 
 // Ask implements [pool.Pool]. If the connection turns out to be closed, Ask repeats the request on another connection.
@@ -113,7 +113,7 @@ func (n *externalNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, 
 
 var errNoFenceOrGuard = pool.NotSent(errors.New("redsync: this pool supports neither fencing tokens nor the restart guard: use a pool of the packages below redlatch/redsync/redis"))
 
-// ask sends req on one connection. The argument again tells whether req was sent before.
+// ask sends req on one connection. If req was sent before, the "again" argument is true.
 func (n *externalNode) ask(ctx context.Context, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
 	conn, err := n.pool.Get(ctx)
 	if err == nil && nilable.IsNil(conn) {
@@ -124,7 +124,7 @@ func (n *externalNode) ask(ctx context.Context, req pool.Request, start time.Tim
 	}
 	defer conn.Close()
 	if req.PrepareRetain(); !n.known {
-		req.RetainAs = "" // other pools may not support the script
+		req.RetainAs = "" // other pools might not support the script
 	}
 	if a, done, err := n.askWithQueue(conn, req, start, again); done {
 		return a, err
@@ -161,7 +161,7 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 	return readKey(conn, req)
 }
 
-// notSet returns the answer to an acquire that has found a key, and may have been sent twice.
+// notSet returns the answer to an acquire that found an existing key and might have been sent twice.
 func notSet(conn redis.Conn, req pool.Request, start time.Time) (pool.Answer, error) {
 	value, err := conn.Get(req.Name)
 	switch {
@@ -196,8 +196,8 @@ func run(conn redis.Conn, req pool.Request, script *redis.Script, args ...any) (
 	case reply != int64(0):
 		return pool.Answer{State: pool.Yes}, nil
 	}
-	// redsync's script for Extend also replies 0 if there is no key. If the key holds the value now, it was set after
-	// the script had run.
+	// redsync's script for Extend also replies 0 if there is no key. If the key now holds req.Value, the key was set
+	// after the script ran.
 	a, err := readKey(conn, req)
 	if a.State == pool.Yes {
 		a.State = pool.Other

@@ -100,8 +100,8 @@ func TestExternalPoolUsesTheQueue(t *testing.T) {
 	}
 }
 
-// If a server rejects the scripts for the wait queue, the node sends redsync's commands instead, and does not try the
-// scripts again.
+// If a server rejects the scripts for the wait queue, the node sends redsync's commands instead, and skips the scripts
+// on the next request.
 func TestExternalPoolQueueForbidden(t *testing.T) {
 	for _, reply := range []string{"-NOPERM No permissions to access a key", "-CROSSSLOT Keys in request", "-ERR unknown command"} {
 		l := newExternalTest(t)
@@ -137,8 +137,8 @@ func retains(value string) pool.Request {
 	return pool.Request{Op: pool.Release, Value: value, HandOver: true, RetainAs: "kept", RetainUntil: time.Now().Add(30 * time.Second)}
 }
 
-// With a pool of one of redsync's packages, a Release can retain the key. That also works if the server rejects the
-// wait queue.
+// With a pool of one of redsync's packages, a Release can retain the key. This works even if the server rejects the
+// queue's scripts.
 func TestExternalPoolRetains(t *testing.T) {
 	retained := pool.Answer{State: pool.Yes, Retained: true}
 	for name, refusal := range map[string]string{"queue": "", "no queue": "-NOPERM No permissions to access a key"} {
@@ -157,7 +157,7 @@ func TestExternalPoolRetains(t *testing.T) {
 }
 
 // A Release deletes the key, instead of retaining it, if less than a millisecond is left. It also deletes the key if
-// the pool may not support the script.
+// the pool might not support the script.
 func TestExternalPoolDoesNotRetain(t *testing.T) {
 	l := newExternalTest(t)
 	late := retains("a")
@@ -188,7 +188,7 @@ func TestUnknownPoolDoesNotUseTheQueue(t *testing.T) {
 	l.want(handsOver("a"), pool.Answer{State: pool.Absent})
 }
 
-// A losing is a connection that loses the replies of the next *lose commands.
+// losing is a connection that drops replies. Its lose field counts the replies still to be dropped.
 type losing struct {
 	client.Conn
 	lose *int

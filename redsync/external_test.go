@@ -148,7 +148,7 @@ func (c *externalConn) Close() error {
 func (c *externalConn) Set(string, string) (bool, error) { panic("not used") }
 func (c *externalConn) ScriptLoad(*redis.Script) error   { panic("not used") }
 
-// change calls f, which changes the faults of the pool, while mu is locked.
+// change calls f with mu held, so that f can change the pool's faults.
 func (p *externalPool) change(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -279,8 +279,8 @@ func TestExternalPoolSameValue(t *testing.T) {
 
 var constant = redsync.WithGenValueFunc(func() (string, error) { return "constant", nil })
 
-// If the connection breaks, and other clients may use the same value, the node cannot find out which client has set the
-// key. The attempt therefore fails, and releases the key.
+// If the connection breaks, and other clients might use the same value, the node cannot find out which client has set
+// the key. The attempt therefore fails, and releases the key.
 func TestExternalPoolSameValueOnABrokenConnection(t *testing.T) {
 	inExternalWorld(t, 1, func(w *world, pools []*externalPool) {
 		pools[0].change(func() { pools[0].lose = 1 })
@@ -517,8 +517,8 @@ func TestExternalPoolSendsOneCommand(t *testing.T) {
 	}
 }
 
-// A node that uses a pool of redsync's interface does not grant locks with WithFence or WithRestartGuard. It still
-// grants other locks.
+// A node whose pool implements only redsync's interface does not grant locks with WithFence or WithRestartGuard. It
+// still grants other locks.
 func TestExternalPoolWithoutFenceOrGuard(t *testing.T) {
 	inExternalWorld(t, 1, func(w *world, pools []*externalPool) {
 		for what, option := range map[string]redlatch.Option{

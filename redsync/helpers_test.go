@@ -93,7 +93,7 @@ func (w *world) wantTrue(ok bool, err error) {
 	}
 }
 
-// wantShape checks that shape returns the given text for err.
+// wantShape checks that shape(err) returns the given text.
 func (w *world) wantShape(err error, want string) {
 	w.Helper()
 	if got := shape(err); got != want {

@@ -9,10 +9,10 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 )
 
-// A Mutex is a distributed lock. Only one client at a time can hold the lock with a given name on the same nodes.
-// [Redsync.NewMutex] returns a Mutex. Like a [redlatch.Mutex], it is safe for concurrent use.
+// A Mutex is a distributed lock. Among clients that use the same nodes and lock name, only one can hold the lock at a
+// time. Create a Mutex with [Redsync.NewMutex]. Like a [redlatch.Mutex], it is safe for concurrent use.
 //
-// The zero value is for tests that run without a server. Its methods Unlock and Valid return true, and all attempts to
+// The zero value is for tests that run without a server. Its Unlock and Valid methods return true, and all attempts to
 // acquire the lock fail.
 type Mutex struct {
 	mutex *redlatch.Mutex
@@ -21,8 +21,8 @@ type Mutex struct {
 
 func (m *Mutex) quorum() int { return m.nodes/2 + 1 }
 
-// Redlatch returns a Mutex of package redlatch for the same lock. The returned Mutex has more methods, and returns the
-// errors of package redlatch. Both mutexes may be used at the same time.
+// Redlatch returns a [redlatch.Mutex] for the same lock. The returned Mutex has more methods, and returns the errors of
+// package redlatch. It is safe to use both mutexes at the same time.
 func (m *Mutex) Redlatch() *redlatch.Mutex { return m.inner() }
 
 // Name returns the name of the lock, which is also the name of its key on the nodes.
@@ -33,8 +33,8 @@ func (m *Mutex) Name() string { return m.inner().Name() }
 // [WithValue].
 func (m *Mutex) Value() string { return m.inner().Value() }
 
-// Until returns the time until which the latest lock is valid. After this time, another client may hold the lock. Each
-// successful Extend changes the time, and Unlock does not change it. Before the first successful Lock, Until returns
+// Until returns the time until which the most recently acquired lock is valid. After that, another client might hold
+// the lock. Each successful Extend updates the time; Unlock does not. Before the first successful Lock, Until returns
 // the zero time.
 func (m *Mutex) Until() time.Time { return m.inner().Until() }
 
@@ -50,8 +50,8 @@ func (m *Mutex) TryLockContext(ctx context.Context) error {
 // Lock calls [Mutex.LockContext] with context.Background.
 func (m *Mutex) Lock() error { return m.LockContext(context.Background()) }
 
-// LockContext acquires the lock. It blocks until the lock is acquired, all tries have failed ([WithTries]), or ctx has
-// ended. After a successful call, this Mutex holds the lock until it is released, or until the time that [Mutex.Until]
+// LockContext acquires the lock. It blocks until the lock is acquired, all tries have failed ([WithTries]), or ctx is
+// done. After a successful call, this Mutex holds the lock until it is released, or until the time that [Mutex.Until]
 // returns. A nil ctx means context.Background.
 //
 // LockContext returns one of these errors:
@@ -60,9 +60,9 @@ func (m *Mutex) Lock() error { return m.LockContext(context.Background()) }
 //   - the joined errors of the failed nodes, if a node has failed. Each of them is an [*ErrNodeTaken] or a
 //     [*RedisError];
 //   - [ErrFailed], if the nodes answered only after the lock had expired;
-//   - an error that is equal to ErrFailed (==) and matches the error of ctx, if ctx has ended. If [WithTries] allows
-//     only one try, LockContext returns the joined errors of the nodes instead;
-//   - the unchanged error of the function that was passed to [WithGenValueFunc];
+//   - an error that equals ErrFailed (==) and also matches ctx.Err(), if ctx is done. If [WithTries] allows only one
+//     try, LockContext returns the joined errors of the nodes instead;
+//   - the error from the [WithGenValueFunc] function, unchanged;
 //   - an error that matches [redlatch.ErrConfig] and ErrFailed, if the configuration is invalid.
 func (m *Mutex) LockContext(ctx context.Context) error {
 	tries := m.settings().Tries
@@ -76,9 +76,8 @@ func (m *Mutex) LockContext(ctx context.Context) error {
 // Unlock calls [Mutex.UnlockContext] with context.Background.
 func (m *Mutex) Unlock() (bool, error) { return m.UnlockContext(context.Background()) }
 
-// UnlockContext releases the lock on every node. It returns true if a quorum has confirmed that this client held the
-// lock until now. If ctx has already ended when UnlockContext is called, it still sends the release, and waits up to 20
-// ms for the nodes.
+// UnlockContext releases the lock on every node. It returns true if a quorum confirms that this client still held the
+// lock. Even if ctx is already done, UnlockContext sends the release, and waits up to 20 ms for the nodes.
 //
 // If another client holds the lock, the error is an [*ErrTaken]. Otherwise it joins the errors of the failed nodes.
 // Each of them is [ErrLockAlreadyExpired], an [*ErrNodeTaken] or a [*RedisError]. If ctx ends, nodes that have not
@@ -96,8 +95,8 @@ func (m *Mutex) UnlockContext(ctx context.Context) (bool, error) {
 // Extend calls [Mutex.ExtendContext] with context.Background.
 func (m *Mutex) Extend() (bool, error) { return m.ExtendContext(context.Background()) }
 
-// ExtendContext makes the lock valid for its whole expiry again, counted from this call. It returns true if a quorum of
-// the nodes still had the lock and has extended it.
+// ExtendContext renews the lock for a full expiry period, starting from this call. It returns true if a quorum of the
+// nodes still had the lock's key and extended it.
 //
 // If this Mutex does not hold the lock, the error is an [*ErrTaken]. This error also matches [ErrLockAlreadyExpired] if
 // the lock has expired or was released. If the lock expires during the call, the error is [ErrExtendFailed]. In all

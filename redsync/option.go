@@ -8,13 +8,13 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// A DelayFunc returns how long to wait before the next try. tries is the number of tries so far, at least 1. If the
-// result is 0 or less, the next try follows at once.
+// A DelayFunc returns how long to wait before the next try. Its argument is the number of tries so far, at least 1. If
+// the result is 0 or less, the next try follows at once.
 type DelayFunc func(tries int) time.Duration
 
 // An Option configures a Mutex.
 type Option interface {
-	// Apply configures the Mutex. No method of the Mutex may run at the same time.
+	// Apply configures the Mutex. It must not run concurrently with any method of the Mutex.
 	Apply(*Mutex)
 }
 
@@ -40,8 +40,8 @@ func WithRedlatch(option redlatch.Option) Option {
 // the minimum is 1 ms. Fractions of a millisecond are dropped.
 func WithExpiry(expiry time.Duration) Option { return WithRedlatch(redlatch.WithExpiry(expiry)) }
 
-// WithTries sets how often Lock tries to acquire the lock before it fails. The default is 32 tries, which take about 5
-// s with the default delays. If tries is less than 1, Lock always fails. TryLock ignores this option.
+// WithTries sets how many times Lock tries to acquire the lock before it fails. The default is 32 tries, which take
+// about 5 s with the default delays. If tries is less than 1, Lock always fails. TryLock ignores this option.
 func WithTries(tries int) Option {
 	return OptionFunc(func(m *Mutex) {
 		if tries < 1 {
@@ -70,14 +70,14 @@ func WithSetNXOnExtend() Option {
 	return OptionFunc(func(m *Mutex) { m.settings().SetNXOnExtend = true })
 }
 
-// WithDriftFactor sets, as a fraction of the expiry, how far the clocks of clients and servers may drift apart while a
-// lock is held. With the default factor, 0.01, and an expiry of 8 s, the clocks may drift apart by 80 ms. The factor
-// must be at least 0 and less than 1.
+// WithDriftFactor sets how much clock drift between clients and servers a lock tolerates, as a fraction of the expiry.
+// With the default factor of 0.01 and an expiry of 8 s, a lock tolerates 80 ms of drift. The factor must be at least 0
+// and less than 1.
 func WithDriftFactor(factor float64) Option { return WithRedlatch(redlatch.WithDriftFactor(factor)) }
 
 // WithTimeoutFactor sets how long a call waits for one node, as a fraction of the expiry. A factor greater than 1
-// counts as 1. If the factor is 0 or less, the timeout is a twentieth of the expiry, but at least 50 ms and at most 1
-// s. It is then never more than half the expiry. With the default expiry of 8 s, the default timeout is 400 ms.
+// counts as 1. If the factor is 0 or less, the default applies: a twentieth of the expiry, clamped between 50 ms and
+// 1 s, and then capped at half the expiry. With the default expiry of 8 s, the default timeout is 400 ms.
 func WithTimeoutFactor(factor float64) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().TimeoutFactor = min(factor, 1) })
 }
@@ -111,8 +111,8 @@ func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 // WithFailFast has no effect, because every call returns as soon as a quorum has decided.
 func WithFailFast(b bool) Option { return OptionFunc(func(*Mutex) {}) }
 
-// WithShufflePools makes every call begin with a random node. That hardly matters, because a call sends its requests to
-// all nodes at once. Errors always name a node by its index among the arguments of New.
+// WithShufflePools makes every call contact a random node first. The order hardly matters, because a call sends its
+// requests to all nodes at once. Errors always name a node by its index among the arguments of New.
 func WithShufflePools(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().Shuffle = b })
 }

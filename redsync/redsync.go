@@ -18,11 +18,11 @@ type Redsync struct {
 // New returns a Redsync for the given nodes. Each pool stands for one node. If there are several nodes, they must be
 // independent of each other, and a majority must grant each lock (Redlock).
 //
-// Packages such as github.com/redlatch/redlatch/redsync/redis/goredis/v9 create pools. New also accepts pools from
-// redsync's own packages, but these pools support fewer features.
+// Packages such as github.com/redlatch/redlatch/redsync/redis/goredis/v9 create pools. New also accepts pools from the
+// original redsync, but those support fewer features.
 //
-// The list must contain 1 to 64 pools, without nil and without duplicates. Otherwise, every call that uses a lock
-// returns an error that matches [redlatch.ErrConfig].
+// The list must contain 1 to 64 pools, all distinct and non-nil. Otherwise, every call that uses a lock returns an
+// error that matches [redlatch.ErrConfig].
 func New(pools ...redis.Pool) *Redsync {
 	nodes := make([]pool.Pool, len(pools))
 	for i, p := range pools {
@@ -37,7 +37,7 @@ func defaults(m *redlatch.Mutex) {
 	*dropin.Of(m).Settings = dropin.Settings{Tries: 32, Shares: true, WholeValidity: true, AnyName: true}
 }
 
-// nodeOf returns p if it is a pool of redlatch. Otherwise it returns a node that uses the connections of p.
+// nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p.
 func nodeOf(p redis.Pool) pool.Pool {
 	if nilable.IsNil(p) {
 		return nil
@@ -48,8 +48,7 @@ func nodeOf(p redis.Pool) pool.Pool {
 	return newExternalNode(p)
 }
 
-// Redlatch returns a Locker for the same nodes. Locks of this Locker have the defaults of redlatch, and not the
-// defaults of redsync.
+// Redlatch returns a Locker for the same nodes. The Locker uses redlatch's defaults, not redsync's.
 func (r *Redsync) Redlatch() *redlatch.Locker { return r.locker }
 
 // NewMutex returns a Mutex for the lock with the given name. The lock's key on the nodes has the same name, byte for

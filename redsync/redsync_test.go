@@ -544,7 +544,7 @@ func TestTextOfUnsentErrors(t *testing.T) {
 	})
 }
 
-// An identifiedNode is a node whose method ID returns the client. The nodes of the drivers do the same.
+// An identifiedNode is a node whose ID method returns the client, like the drivers' nodes.
 type identifiedNode struct {
 	native
 	client *client.Pool
@@ -566,7 +566,7 @@ func TestPoolsOfUnknownTypesAreDifferent(t *testing.T) {
 	})
 }
 
-// A redsync.Mutex and the redlatch.Mutex that its method Redlatch returns share one lock.
+// A Mutex m and m.Redlatch() share one lock.
 func TestRedlatch(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		m := w.lock()

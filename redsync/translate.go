@@ -14,13 +14,13 @@ import (
 // findings lists what an error of redlatch says about each node.
 type findings struct {
 	taken   []int         // the nodes on which another client has the key
-	quorum  bool          // the taken nodes may be a quorum
+	quorum  bool          // other clients might have the key on a quorum
 	absent  []int         // the nodes that no longer have the key
 	failed  []*RedisError // the errors of the other nodes
 	expired bool          // no node was asked, because the lock had expired
 }
 
-// find returns the findings in err, which a call of m with the context ctx has returned.
+// find extracts each node's outcome from err, the error of a method of m called with ctx.
 func (m *Mutex) find(ctx context.Context, err error) *findings {
 	f := &findings{}
 	f.walk(err)
@@ -51,7 +51,7 @@ func (f *findings) walk(err error) {
 	}
 }
 
-// originalError returns the error of a node as its client library has returned it.
+// originalError returns the error of a node as its client library returned it.
 func originalError(err error) error {
 	var refusal *pool.ServerError
 	if errors.As(err, &refusal) && refusal.Err != nil {
@@ -93,8 +93,8 @@ func (f *findings) addEnded(ctx context.Context, err error, nodes int) {
 }
 
 // join converts the findings to an error as redsync returns it: a single *ErrTaken, or the joined errors of all nodes,
-// or nil if there are no findings. taken is the reason for nodes on which another client has the key. absent returns
-// the error for a node that no longer has the key.
+// or nil if there are no findings. Nodes on which another client has the key are reported with the given reason. The
+// "absent" callback returns the error for a node that no longer has the key.
 func (f *findings) join(taken reason, absent func(node int) error) error {
 	if f.quorum {
 		return &ErrTaken{Nodes: f.taken, reason: taken}
@@ -125,8 +125,8 @@ type generateError struct{ error }
 
 func (e *generateError) Unwrap() error { return e.error }
 
-// unsentError is the error of a call that has sent nothing to the nodes. It matches both name, which is an error of
-// redsync, and err, which is an error of redlatch.
+// unsentError is the error of a call that has sent nothing to the nodes. It matches both of its fields: a redsync error
+// (name) and a redlatch error (err).
 type unsentError struct{ name, err error }
 
 func (r *unsentError) Error() string {
@@ -139,7 +139,7 @@ func (r *unsentError) Error() string {
 
 func (r *unsentError) Unwrap() []error { return []error{r.name, r.err} }
 
-// lockError converts err to an error of redsync. err is the error of a Lock that may use the given number of tries.
+// lockError converts an error from Lock to a redsync error. The Lock call was limited to the given number of tries.
 func (m *Mutex) lockError(ctx context.Context, err error, tries int) error {
 	var generate *generateError
 	switch {

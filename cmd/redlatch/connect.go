@@ -36,7 +36,7 @@ variable REDLATCH_PASSWORD. Redlatch rejects passwords on the command line,
 because all users of the machine can read them.`
 
 // A connection contains the flags that name the servers, and the flags for passwords and certificates. If a flag is not
-// set, its environment variable replaces it.
+// set, its environment variable is used.
 type connection struct {
 	flags  *pflag.FlagSet
 	values map[string]*string // the keys are the names of the flags

@@ -7,8 +7,8 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// These exit statuses have the same meaning as in sysexits.h and in the commands timeout and env. If a signal ends
-// redlatch or its command, the exit status is 128 plus the number of the signal.
+// These exit statuses have the same meaning as in sysexits.h and in timeout(1) and env(1). If a signal ends redlatch or
+// its command, the exit status is 128 plus the number of the signal.
 const (
 	statusFailure  = 1
 	statusUsage    = 64 // EX_USAGE

@@ -26,8 +26,8 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// TestMain runs the test program as the command redlatch if its first argument is a subcommand, because go test passes
-// only flags. So tests can start redlatch as a separate process. Redlatch itself starts the test program as its
+// TestMain runs the test program as the redlatch command if its first argument is a subcommand (go test passes only
+// flags). This lets tests start redlatch as a separate process. Redlatch itself starts the test program as its
 // watchdog, and as a replica of the demo.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
@@ -87,8 +87,8 @@ func TestUsage(t *testing.T) {
 	}
 }
 
-// The commands that change locks reject the same names of locks as the library. These commands check the name before
-// they connect to a server.
+// The commands that change locks reject the same lock names as the library. These commands check the name before they
+// connect to a server.
 func TestInvalidNames(t *testing.T) {
 	for _, name := range []string{"night", "night{", "}", "{user}:night", "night:redlatch:{night}:fence", "{redlatch}:guard", strings.Repeat("n", 1025)} {
 		for _, test := range []struct {
@@ -153,8 +153,8 @@ func TestHelpLayout(t *testing.T) {
 	}
 }
 
-// No command prints names of the Go library. In errors and reports, commands name their flags instead of the library's
-// options.
+// No command prints the Go library's identifiers. In errors and reports, commands name their flags instead of the
+// library's options.
 func TestOutputWithoutGoNames(t *testing.T) {
 	names := regexp.MustCompile(`\bWith[A-Z]|Locker|Mutex|\bcontext\b`)
 	for _, message := range []string{"", "NOPERM no", "NOAUTH no", "ERR unknown command", "MOVED 1 b:1"} {
@@ -273,7 +273,7 @@ func (i *interrupter) Write(p []byte) (int, error) {
 }
 
 // enableInterrupts makes sure that a command reacts to interrupts, even if a shell has started the tests with
-// interrupts ignored. Call done after starting the command.
+// interrupts ignored. Call the returned function after starting the command.
 func enableInterrupts() (done func()) {
 	received := make(chan os.Signal, 1)
 	signal.Notify(received, os.Interrupt)

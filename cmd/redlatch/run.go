@@ -165,8 +165,8 @@ func newLogger(out io.Writer, s *servers.Configuration) *slog.Logger {
 }
 
 // exitBySIGINT ends this process by SIGINT, after SIGINT has ended the command. A shell script that runs redlatch then
-// ends, too. If redlatch returned an exit status instead, the script would continue. SIGINT cannot end this process if
-// it ignores SIGINT, or if it is the first process of a container. In these cases, the function returns.
+// ends, too. If redlatch returned an exit status instead, the script would continue. The function returns if this
+// process survives the signal, because it ignores SIGINT or is the first process of a container.
 func exitBySIGINT() {
 	if signal.Ignored(syscall.SIGINT) || os.Getpid() == 1 {
 		return

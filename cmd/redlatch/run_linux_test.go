@@ -27,8 +27,8 @@ func TestKilledByCommandLine(t *testing.T) {
 	if err := os.WriteFile(path, program, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	// Redlatch forwards signals to the command only after it has sent the ID of the process group to the watchdog. So
-	// when the command receives the signal, the watchdog is ready to kill the group.
+	// Redlatch forwards signals to the command only after it has sent the ID of the process group to the watchdog. By
+	// the time the command receives the signal, the watchdog is ready to kill the group.
 	cmd := exec.Command(path, "run", "night", "-c", `trap "" TERM; sleep 60 & trap "echo watched" TERM; echo ready; while :; do wait; done`)
 	cmd.Env = append(os.Environ(), "REDLATCH_REDIS="+newServer(t).Addr())
 	stdout, err := cmd.StdoutPipe()

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// notifySignals returns a channel that receives signals such as SIGTERM, which ask this program to end. The function
-// stop restores the default effect of these signals. If the parent process has disabled a signal, as nohup does with
-// SIGHUP, the signal stays disabled.
+// notifySignals returns a channel that receives signals such as SIGTERM, which ask this program to end. The returned
+// function restores the default effect of these signals. If the parent process has disabled a signal, as nohup does
+// with SIGHUP, the signal stays disabled.
 func notifySignals() (received chan os.Signal, stop func()) {
 	received = make(chan os.Signal, 16)
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {

@@ -121,7 +121,7 @@ func (v *printer) watch(ctx context.Context, c *servers.Configuration, names []s
 }
 
 // withoutTimes describes the state of the locks without their times, which change constantly. Unless the output is a
-// terminal, the method watch prints the locks only when this description changes.
+// terminal, printer.watch prints the locks only when this description changes.
 func withoutTimes(locks []status.Lock) string {
 	var b strings.Builder
 	for _, l := range locks {

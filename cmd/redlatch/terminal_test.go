@@ -138,8 +138,7 @@ func (s *terminalSession) typeText(text string) {
 	}
 }
 
-// typeAndWait types a line and waits until cat repeats it. After that, cat is ready for further input. Before that,
-// input can be lost.
+// typeAndWait types a line and waits until cat repeats it. Input that is typed before cat is ready can be lost.
 func (s *terminalSession) typeAndWait() {
 	s.Helper()
 	s.typeText("hello\n")
@@ -259,7 +258,7 @@ func TestTerminalSuspend(t *testing.T) {
 	s.typeAndWait()
 	s.typeText(ctrlZ)
 	s.waitFor("Stopped")
-	server.SetTTL("night", time.Millisecond) // simulates that the lock expires while the job is stopped
+	server.SetTTL("night", time.Millisecond) // makes the lock expire while the job is stopped
 	other := startTerminal(t, server, os.Args[0], "run", "night", "-c", cat)
 	other.waitFor("ready")
 	s.typeText("fg\n")
@@ -294,8 +293,8 @@ func TestTerminalReadInBackground(t *testing.T) {
 	s.waitFor(`\$ $`)
 }
 
-// A command can read from the terminal before redlatch has passed the terminal on to it. The test starts many commands,
-// because only some of them read so early.
+// Reading from the terminal works even if the command tries before it is in the foreground. The test starts many
+// commands, because only some of them read so early.
 func TestTerminalReadAtStart(t *testing.T) {
 	const starts = 30
 	s := startTerminal(t, newServer(t), "bash", "--norc", "-i")
@@ -318,7 +317,7 @@ func TestTerminalInterruptOfScript(t *testing.T) {
 	wantFree(t, server, "night")
 }
 
-// Break asks for confirmation, and releases the lock only if the answer is yes.
+// The break command asks for confirmation, and releases the lock only if the answer is yes.
 func TestTerminalConfirmation(t *testing.T) {
 	server := newServer(t)
 	for _, answer := range []string{"\n", "no\n", ctrlC} {

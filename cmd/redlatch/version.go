@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// version is set by make install. Other builds find their version in the build information.
+// version is set by "make install". Other builds find their version in the build information.
 var version string
 
 func newVersion() *cobra.Command {

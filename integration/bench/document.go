@@ -54,7 +54,7 @@ Without a lock, the same steps lose updates or do things twice. The last column 
 	return b.String()
 }
 
-// about describes the machine and the versions of the software. The argument info is the server's reply to INFO.
+// about describes the machine and the software versions. The argument info is the server's reply to INFO.
 func about(info string, quick bool) string {
 	_, server, _ := strings.Cut(info, "redis_version:")
 	server, _, _ = strings.Cut(server, "\r")
@@ -75,7 +75,7 @@ func about(info string, quick bool) string {
 	return text
 }
 
-// compared lists the modules of the libraries that the benchmark compares with redlatch.
+// compared is the list of modules that the benchmark compares with redlatch.
 var compared = []string{
 	"github.com/bsm/redislock", "github.com/go-redsync/redsync/v4", "github.com/gomodule/redigo", "github.com/redis/go-redis/v9", "github.com/redis/rueidis",
 }

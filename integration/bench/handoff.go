@@ -158,7 +158,7 @@ func away(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// The function handoff measures these numbers of processes and these libraries.
+// The function handoff measures each of these peers with each number of processes.
 var (
 	processCounts = []int{2, 16, 64}
 	handoffPeers  = []string{peer.RedlatchGoRedis, peer.RedsyncGoRedis, peer.Redislock, peer.RedlatchRueidis, peer.Rueidislock}

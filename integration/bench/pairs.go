@@ -17,8 +17,8 @@ import (
 // and redsync.
 const expiry = 8 * time.Second
 
-// open starts a process, which connects to the servers with the libraries of the named peer. The argument by can
-// contain a command that starts the process, such as firstCore.
+// open starts a process, which connects to the servers with the libraries of the named peer. Any arguments after expiry
+// form a wrapper command, such as firstCore.
 func open(ctx context.Context, name string, servers []string, expiry time.Duration, by ...string) (*worker.Process, error) {
 	p, err := worker.Start(ctx, by...)
 	if err != nil {
@@ -91,7 +91,7 @@ func ratio(one, other []worker.Times) float64 {
 	return report.Quantile(ratios, 0.5)
 }
 
-// quantile returns a quantile of the times of all pairs.
+// quantile returns a quantile of the durations of all Lock/Unlock pairs.
 func quantile(rounds []worker.Times, q float64) float64 {
 	var all []time.Duration
 	for _, t := range rounds {
@@ -100,8 +100,8 @@ func quantile(rounds []worker.Times, q float64) float64 {
 	return float64(report.Quantile(all, q))
 }
 
-// single runs the clients on the same processor core as the server. So no process has to wait until another core wakes
-// up, and the times hardly depend on the other load of the machine.
+// single runs the clients on the same processor core as the server. That way, no process waits for another core to
+// wake up, and other load on the machine hardly affects the times.
 func single(ctx context.Context, b *bench) error {
 	return b.onFirstCore(func() error {
 		c := comparison{servers: b.addresses(1), pairs: worker.Pairs{Goroutines: 1, Each: 100}, rounds: 60, by: firstCore}
@@ -156,8 +156,8 @@ func namesPicture(r report.Results) string {
 	return picture.SVG()
 }
 
-// hung compares two median times for acquiring and releasing a lock. The first median is measured while all servers
-// work, and the second median while the last server hangs.
+// hung compares the median time to acquire and release a lock in two states: while all servers work, and while the
+// last server hangs.
 func hung(ctx context.Context, b *bench) (err error) {
 	p, err := open(ctx, peer.RedlatchRedigo, b.addresses(3), expiry)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 )
 
-// waiting measures the memory and the commands of 2,000 goroutines that wait for a lock in one process.
+// waiting measures the memory use and command rate of 2,000 goroutines that wait for a lock in one process.
 func waiting(ctx context.Context, b *bench) error {
 	bytes := make(map[string]float64)
 	for _, name := range shuffled(peer.RedlatchRedigo, peer.RedsyncRedigo) {

@@ -72,7 +72,7 @@ func TestAlertsAreExplained(t *testing.T) {
 // series contains the labels of each time series, including __name__.
 type series []map[string]string
 
-// The method any reports whether at least one time series matches all filters.
+// any reports whether at least one time series matches all filters.
 func (s series) any(filters []metricsql.LabelFilter) bool {
 	for _, labels := range s {
 		all := true

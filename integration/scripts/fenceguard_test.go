@@ -17,7 +17,7 @@ func fenced(value string) pool.Request {
 	return req
 }
 
-// issued is the answer to a request that acquires the lock with the given fencing token.
+// issued returns the answer to a request that acquires the lock with the given fencing token.
 func issued(token uint64) pool.Answer { return pool.Answer{State: pool.Yes, Fence: token} }
 
 func (w *world) release(value string) {
@@ -173,8 +173,7 @@ func TestRestartGuardCountsToTheMillisecond(t *testing.T) {
 	})
 }
 
-// The function called returns a line of INFO commandstats. According to this line, the server has run the command the
-// given number of times.
+// called returns a line of INFO commandstats that reports the given number of calls of the command.
 func called(command string, calls int) string {
 	return fmt.Sprintf("cmdstat_%s:calls=%d,usec=9,usec_per_call=9.00,rejected_calls=0,failed_calls=0\r\n", command, calls)
 }

@@ -22,8 +22,8 @@ func (w *world) wantsDryRun(want string, req pool.Request) {
 	}
 }
 
-// A dry run reports all commands that a lock needs but the user may not run. The report does not depend on whether a
-// client holds the lock.
+// A dry run reports all commands that a lock needs but the user is not allowed to run. The report does not depend on
+// whether a client holds the lock.
 func TestDryRunReportsDeniedCommands(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		lock := request(pool.Acquire, "other")

@@ -8,21 +8,21 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The function waits returns a request to acquire the lock, or to wait for it in the queue. If the inbox is not empty,
-// the client listens to it.
+// waits returns a request to acquire the lock, or to wait for it in the queue. If an inbox is named, the client
+// listens to it.
 func waits(value, inbox string) pool.Request {
 	req := request(pool.Acquire, value)
 	req.Wait, req.Listens, req.Inbox = true, inbox != "", inbox
 	return req
 }
 
-// The function again marks req as a request of a client that may already be in the queue.
+// again marks req as coming from a client that might already be in the queue.
 func again(req pool.Request) pool.Request {
 	req.Again = true
 	return req
 }
 
-// taken is the answer to a client that has to wait because "holder" has the lock.
+// taken returns the answer to a client that has to wait because "holder" has the lock.
 func taken(ttl time.Duration, place int) pool.Answer {
 	return pool.Answer{State: pool.Other, TTL: ttl, Owner: "holder", Place: place}
 }
@@ -57,7 +57,7 @@ func TestWaitJoinsTheQueue(t *testing.T) {
 }
 
 // A client that polls has a place after all clients that have waited longer. The first client that listens has place 1,
-// even if clients that poll have waited longer. The server does not notify those clients when the lock is released.
+// even if clients that poll have waited longer. The server does not notify polling clients when the lock is released.
 func TestPlaceInTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		w.listen("in")
@@ -132,8 +132,8 @@ func TestWaitAcquiresAFreeLock(t *testing.T) {
 	}
 }
 
-// handOver returns a request to release the lock and hand it to another client. The argument next names this client. If
-// next is empty, the first client in the queue receives the lock.
+// handOver returns a request to release the lock and hand it to another client. The second argument names the
+// recipient. If it is empty, the first client in the queue receives the lock.
 func handOver(value, next string) pool.Request {
 	req := request(pool.Release, value)
 	req.HandOver, req.Next = true, next
@@ -156,7 +156,7 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 
 		w.wants(pool.Answer{State: pool.Yes}, handOver("a", "in d"))
 		in.wants("d")
-		// Client a has left the queue, so b receives the lock. Since b polls, it is not notified.
+		// Client "a" has left the queue, so "b" receives the lock. Since "b" polls, it is not notified.
 		w.wants(pool.Answer{State: pool.Yes}, handOver("d", "in a"))
 		in.wants()
 		w.wantsKeys("k = b, 300ms", queueKey+` = "in c" 946684800000002, 1m29.700999s`)
@@ -188,8 +188,7 @@ func TestReleaseSkipsClientsThatStoppedListening(t *testing.T) {
 	})
 }
 
-// If a client stops waiting, it leaves the queue. If this client was the first client in the queue, the server notifies
-// the next client.
+// If a client stops waiting, it leaves the queue. If it was first in the queue, the server notifies the next client.
 func TestReleaseLeavesTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")

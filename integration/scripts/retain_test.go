@@ -7,8 +7,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The function retains returns a request that releases the lock "k", but retains its key. The retained key has the
-// value "kept", and expires after the duration d.
+// retains returns a request that releases the lock "k", but retains its key. The retained key has the value "kept",
+// and expires after the duration d.
 func retains(value string, d time.Duration) pool.Request {
 	req := handOver(value, "")
 	req.RetainAs, req.RetainUntil = "kept", time.Now().Add(d)
@@ -78,7 +78,7 @@ func TestRetainNotifiesOfEarlierExpiry(t *testing.T) {
 	}
 }
 
-// A key can be retained even if it never expires. The retained key then has a time to live.
+// A key can be retained even if it had no time to live. Retaining the key gives it one.
 func TestRetainOfAKeyThatNeverExpires(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")

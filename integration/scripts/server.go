@@ -61,7 +61,7 @@ func (s *Server) SetStats(stats string) {
 	s.stats = stats
 }
 
-// Deny makes the server reject the given commands, also in scripts. The server accepts all other commands.
+// Deny makes the server reject the given commands, even in scripts. The server accepts all other commands.
 func (s *Server) Deny(commands ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -81,8 +81,8 @@ func (s *Server) Commands() []string {
 	return commands
 }
 
-// answer replies to denied commands, and to INFO for sections that miniredis does not support. It returns false for all
-// other commands.
+// answer replies to denied commands, and to INFO for sections that miniredis does not support. It returns false for
+// all other commands.
 func (s *Server) answer(c *server.Peer, command string, args ...string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

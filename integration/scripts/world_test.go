@@ -45,7 +45,7 @@ func request(op pool.Op, value string) pool.Request {
 	return pool.Request{Op: op, Name: "k", Value: value, Expiry: 1500 * time.Millisecond}
 }
 
-// The method wants sends a request and checks the answer.
+// wants sends a request and checks the answer.
 func (w *world) wants(want pool.Answer, req pool.Request) {
 	w.Helper()
 	if got, err := w.node.Ask(context.Background(), req); got != want || err != nil {
@@ -88,7 +88,7 @@ type inbox struct {
 	leave    func()
 }
 
-// listen subscribes to the channel. The subscription ends when the test ends or the function leave is called.
+// listen subscribes to the channel. The subscription ends when the test ends or leave() is called.
 func (w *world) listen(channel string) *inbox {
 	in := &inbox{w: w}
 	s := w.NewSubscriber()
@@ -105,7 +105,7 @@ func (w *world) listen(channel string) *inbox {
 	return in
 }
 
-// The method wants checks the messages that have arrived since its last call.
+// wants checks the messages that have arrived since its last call.
 func (in *inbox) wants(want ...string) {
 	in.w.Helper()
 	synctest.Wait()

@@ -47,8 +47,7 @@ func (s *Server) servesCluster() error {
 }
 
 // MoveSlot moves a slot to another server of the same Redis Cluster, in the same way as redis-cli --cluster reshard. It
-// moves the keys in several steps, and the argument keys is the number of keys in each step. Before each step and after
-// the last step, it calls the function between.
+// moves the given number of keys at a time, and runs the callback before each batch and after the last one.
 func (s *Server) MoveSlot(slot int, to *Server, keys int, between func()) error {
 	source, err := redis.String(s.Do("CLUSTER", "MYID"))
 	if err != nil {

@@ -29,7 +29,7 @@ import (
 )
 
 // ErrNoEngine means that no Docker engine listens at the default address, and that no environment variable contains
-// another address. The error of [Find] matches ErrNoEngine.
+// another address. In that case, the error of [Find] matches it.
 var ErrNoEngine = errors.New("no Docker engine")
 
 const (
@@ -155,7 +155,7 @@ func oneLine(err error) string { return strings.Join(strings.Fields(err.Error())
 
 // Lease returns a group of servers that only the test t uses. When t ends, the servers are repaired and can be used by
 // another test. Lease never waits for the servers of another test, because that could cause a deadlock. The other test
-// may wait for its subtests, and these subtests cannot start while too many tests run in parallel.
+// might be waiting for its subtests, and these subtests cannot start while too many tests run in parallel.
 func (e *Engine) Lease(t TB, image string) *Group {
 	t.Helper()
 	e.mu.Lock()

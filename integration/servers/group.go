@@ -11,7 +11,7 @@ import (
 // Max is the maximum number of servers in a [Group].
 const Max = 5
 
-// durable is the index of the server that keeps its data when it is killed. This is the last server. So a test uses it
+// durable is the index of the server that keeps its data when it is killed. This is the last server, so a test uses it
 // only if the test needs all servers or calls [Group.NodesAndDurable].
 const durable = Max - 1
 
@@ -74,7 +74,7 @@ func (g *Group) take(t TB, places []int) []*Server {
 	return slices.Clone(servers)
 }
 
-// ready repairs and resets s. If s is nil or cannot be repaired, ready starts a new server instead.
+// ready repairs and resets s, or starts a new server if s is nil or cannot be repaired.
 func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	if s != nil {
 		if s.repair() == nil && s.reset() == nil {
@@ -95,7 +95,7 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	return s, s.reset() // removes the statistics of the commands that the server received while it started
 }
 
-// repair ends all faults of the servers. If a server does not recover, ready replaces it when a test needs it again.
+// repair ends all faults of the servers. If a server does not recover, it is replaced when a test needs it again.
 func (g *Group) repair() {
 	var group sync.WaitGroup
 	for _, s := range g.servers {

@@ -13,10 +13,10 @@ import (
 // Guard starts a separate guard process. If the program crashes, for example because of a panic or SIGKILL, the guard
 // process removes the containers of this run.
 //
-// The guard process runs the same program. The argument environment is an additional environment variable for the guard
-// process, in the form KEY=value. If this variable is set, the program must call [KeepGuard] with os.Args[1].
+// The guard process runs the same program. The argument is an additional environment variable for the guard process, in
+// the form KEY=value. If this variable is set, the program must call [KeepGuard] with os.Args[1].
 //
-// The function stop ends the guard process, and waits until it has ended.
+// The returned function stops the guard process and waits for it to exit.
 func (e *Engine) Guard(environment string) (stop func() error, err error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -40,8 +40,8 @@ func (e *Engine) Guard(environment string) (stop func() error, err error) {
 // KeepGuard is the main function of the guard's process. It waits until its standard input ends, and then removes the
 // containers of the given run.
 func KeepGuard(run string) error {
-	// A terminal sends these signals to all processes of this run. The guard must ignore them, because it must run for
-	// longer than the other processes.
+	// A terminal sends these signals to all processes of this run. The guard must ignore them, because it must outlive
+	// the other processes.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	io.Copy(io.Discard, os.Stdin)
 	e, err := Find(0)

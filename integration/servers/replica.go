@@ -41,7 +41,7 @@ func (g *Group) spare(t TB, n int, options []string) []*Server {
 	return servers
 }
 
-// Follow makes the server a replica of primary, and returns when the server has received all data.
+// Follow makes the server a replica of the given primary, and returns when the server has received all data.
 func (s *Server) Follow(primary *Server) error {
 	host, err := primary.ContainerIP()
 	if err != nil {

@@ -38,7 +38,7 @@ type Server struct {
 	paused, down, disconnected bool
 }
 
-// pauseAttempts is how often Pause tries to pause a container before it gives up.
+// pauseAttempts is how many times Pause tries to pause a container before it gives up.
 const pauseAttempts = 10
 
 // These options determine which data a server keeps when it is killed.
@@ -78,8 +78,8 @@ func (e *Engine) create(image string, options []string) (*Server, error) {
 	return &Server{engine: e, resource: resource, port: port}, nil
 }
 
-// launch creates and starts a container of the image, with the labels of this run. The function host can change the
-// host configuration of the container. It may be nil.
+// launch creates and starts a container of the image, with the labels of this run. The callback, if not nil, can change
+// the container's host configuration.
 func (e *Engine) launch(image string, options *dockertest.RunOptions, host func(*dc.HostConfig)) (*dockertest.Resource, error) {
 	options.Name = fmt.Sprintf("redlatch-%s-%x", e.run, rand.Uint64()) // random, so that names are unique
 	options.Repository, options.Tag = split(image)

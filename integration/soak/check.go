@@ -24,8 +24,8 @@ type Verdict struct {
 	info       porcupine.LinearizationInfo
 }
 
-// Check checks whether two clients have held the same lock at the same time, and whether the calls are linearizable.
-// The check for linearizability stops if it takes longer than limit.
+// Check determines whether two clients have held the same lock at the same time, and whether the calls are
+// linearizable. The check for linearizability stops if it takes longer than limit.
 func Check(calls []history.Call, limit time.Duration) Verdict {
 	v := Verdict{Overlaps: history.Overlaps(history.Holds(calls)), operations: operations(calls)}
 	v.Order, v.info = porcupine.CheckOperationsVerbose(model, v.operations, limit)
@@ -116,8 +116,8 @@ var model = porcupine.Model{
 // possible time. A failed Unlock may have an effect. All other failed calls have no effect.
 //
 // If a process was killed during a Lock, Extend or Valid, the history does not contain that call. The call may have
-// acquired or extended a lock, but no client has relied on it. So the other calls must be linearizable without this
-// call. If a process was killed during an Unlock, the history contains the Unlock as a failed call.
+// acquired or extended a lock, but no client has relied on it. The other calls must therefore be linearizable without
+// this call. If a process was killed during an Unlock, the history contains the Unlock as a failed call.
 func operations(calls []history.Call) []porcupine.Operation {
 	byEnd := slices.Clone(calls)
 	slices.SortStableFunc(byEnd, func(a, b history.Call) int { return int(a.End - b.End) })
@@ -211,9 +211,8 @@ func (h *hold) end(horizon time.Duration) porcupine.Operation {
 // unplaced returns an operation that makes the calls non-linearizable. The error about the violation describes this
 // operation.
 //
-// For each lock, porcupine reports valid orders that contain only some of the operations. unplaced looks for operations
-// that are missing in the longest order, and returns the missing operation with the earliest end. It returns false if
-// no operation is missing.
+// For each lock, porcupine reports valid orders that contain only some of the operations. Of the operations missing
+// from the longest order, the method returns the one that ends first. It returns false if no operation is missing.
 func (v Verdict) unplaced() (first porcupine.Operation, found bool) {
 	placed := make(map[int]bool)
 	for _, orders := range v.info.PartialLinearizationsOperations() {

@@ -113,8 +113,8 @@ func connect(id uint64, addresses []string, send func(message)) (*redlatch.Locke
 	}
 }
 
-// A reportingNode reports values that may remain in the node's wait queue. A waiting client sends requests that add its
-// value to the queue. If the node has not answered such a request, or the client has sent it twice, the request can
+// A reportingNode reports values that might remain in the node's wait queue. A waiting client sends requests that add
+// its value to the queue. If the node has not answered such a request, or the client has sent it twice, the request can
 // reach the node late. The node then adds the value again after the client has left the queue.
 type reportingNode struct {
 	node
@@ -135,8 +135,8 @@ func (n reportingNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, 
 	return a, err
 }
 
-// newSender returns a function that writes each message to w at once, as a line of JSON. So if a process is killed,
-// only the last message can be missing.
+// newSender returns a function that writes each message to w at once, as a line of JSON, so that a killed process loses
+// at most its last message.
 func newSender(w io.Writer) func(message) {
 	var mu sync.Mutex
 	return func(m message) {

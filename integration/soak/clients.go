@@ -77,7 +77,7 @@ func (c *clients) start(slot int) error {
 	p := &process{number: number, cmd: exec.Command(program, args...), done: make(chan struct{}), begun: make(map[string]history.Call)}
 	// A program built with the race detector would wait for a second before it ends.
 	p.cmd.Env = append(os.Environ(), c.environment, "GORACE=atexit_sleep_ms=0")
-	// The client has its own process group. If this process ends while the client is stopped, the system resumes the
+	// The client has its own process group. If the parent ends while the client is stopped, the system resumes the
 	// client and terminates it. If the client is running, it ends by itself, because its standard input is closed.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	stderr := new(bytes.Buffer)
@@ -126,8 +126,7 @@ func (c *clients) readOutput(p *process, out io.Reader, stderr *bytes.Buffer) {
 		c.log.addViolation("client %s has ended unexpectedly: %v\n%s", p.number, err, stderr)
 	}
 	for _, call := range p.begun {
-		// An unfinished Unlock may have released the lock. The function operations explains why
-		// other calls are ignored.
+		// An unfinished Unlock may have released the lock. See operations() for why other calls are ignored.
 		if call.Op == history.Unlock {
 			call.End, call.Err = now, "killed"
 			c.log.call(call)
@@ -214,10 +213,9 @@ func (c *clients) slowDown(to Pace) {
 	}
 }
 
-// leavesQueue reports whether the value of a client must have disappeared from all wait queues. The value may remain in
-// a queue if the client was killed or has never called Unlock. It may also remain if the network has delivered a
-// request after the release that followed this request. A remaining value delays other clients only briefly, and
-// expires.
+// leavesQueue reports whether the value of a client must have disappeared from all wait queues. The value can remain in
+// a queue if the client was killed or has never called Unlock. It can also remain if a release overtook an earlier
+// request on the network. A remaining value delays other clients only briefly, and expires.
 func (c *clients) leavesQueue(value string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,5 +17,5 @@
 // and chooses a [Pace] at which all timeouts are much longer than the round trips.
 //
 // All processes read the same clock. The seed determines the actions and their order. The timing differs from run to
-// run. So if a round fails, another round with the same seed is likely to fail, too, but not certain to fail.
+// run. Reusing a seed is therefore likely, but not certain, to reproduce a failure.
 package soak

@@ -11,8 +11,7 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// faultLimit is how long a fault may take to begin or to end. If a fault takes longer to begin or to end, the test
-// environment does not work.
+// faultLimit is how long a fault may take to begin or to end. Exceeding it means that the test environment is broken.
 const faultLimit = time.Minute
 
 // A fault is a temporary failure of a node, of its network or of a client process.
@@ -146,12 +145,12 @@ func (fi *faultInjector) clientFault(r *rand.Rand, slot int) fault {
 	}
 }
 
-// The method between returns a random duration in the interval [from, to), multiplied by the pace of the round.
+// between returns a random duration in the interval [from, to), multiplied by the pace of the round.
 func (fi *faultInjector) between(r *rand.Rand, from, to time.Duration) time.Duration {
 	return fi.pace.of(between(r, from, to))
 }
 
-// This function returns a function that calls do for every proxy, one after the other.
+// each returns a function that runs the callback for every proxy in turn.
 func each(links []*link, do func(*link) error) func() error {
 	return func() error { return eachOf(links, do) }
 }
@@ -164,8 +163,8 @@ func eachOf[T any](all []T, do func(T) error) error {
 	return errors.Join(errs...)
 }
 
-// The function within calls another function and returns its error. If the call takes longer than limit, within returns
-// an error and does not wait any longer.
+// within runs the callback and returns its error. If the call exceeds the limit, within() stops waiting and returns
+// an error.
 func within(limit time.Duration, do func() error) error {
 	done := make(chan error, 1) // buffered, because no receiver is left after a timeout
 	go func() { done <- do() }()

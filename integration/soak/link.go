@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// A stopped proxy must be able to use its port again. So its port is outside the range from which the system
+	// A stopped proxy must be able to use its port again, so its port is outside the range from which the system
 	// assigns ports to clients, and outside the range that the servers use.
 	minPort, maxPort = 12000, 19000
 
@@ -77,7 +77,7 @@ func (l *link) clear() error {
 	return l.open()
 }
 
-// The function both returns two toxics of the same type, one for each direction.
+// both returns two toxics of the same type, one for each direction.
 func both(kind string, attributes map[string]any) []toxic {
 	return []toxic{requests(kind, attributes), replies(kind, attributes)}
 }

@@ -89,8 +89,8 @@ func (l *log) call(c history.Call) {
 	}
 }
 
-// checkDuration records a violation if a call took much longer than bound. The argument took is the duration of the
-// call without the time for which its process was stopped.
+// checkDuration records a violation if a call took much longer than the given bound. The measured duration excludes any
+// time during which the process was stopped.
 func (l *log) checkDuration(c history.Call, took, bound time.Duration) {
 	l.mu.Lock()
 	if took > l.stats.Longest {
@@ -102,7 +102,7 @@ func (l *log) checkDuration(c history.Call, took, bound time.Duration) {
 	}
 }
 
-// fault records that a fault begins. The statistics contain the kind of the fault, and the history contains the
+// fault records the start of a fault. The statistics contain the kind of the fault, and the history contains the
 // formatted text.
 func (l *log) fault(kind, format string, args ...any) {
 	l.mu.Lock()

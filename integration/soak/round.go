@@ -165,8 +165,7 @@ func checkWithNewClient(nodes []*servers.Server, keys func(*servers.Server) (int
 	return err
 }
 
-// sumOf calls the function count for each node, and returns the sum of the results. It returns -1 if count fails for a
-// node.
+// sumOf runs the callback for each node, and returns the sum of the results, or -1 if a call fails.
 func sumOf(nodes []*servers.Server, count func(*servers.Server) (int, error)) int {
 	sum := 0
 	for _, s := range nodes {
@@ -210,7 +209,7 @@ func connections(s *servers.Server) (int, error) {
 	return n - 1, err
 }
 
-// eventually waits until the given condition is true, and returns true. If that takes too long, it returns false.
+// eventually waits for the given condition, and reports whether it was met in time.
 func eventually(pace Pace, is func() bool) bool {
 	for start := time.Now(); !is(); {
 		if time.Since(start) > pace.of(recoveryTimeout) {

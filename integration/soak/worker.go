@@ -34,9 +34,9 @@ type message struct {
 	Bound      time.Duration  `json:",omitempty"` // how long the call may take
 	Goroutines map[string]int `json:",omitempty"` // the numbers of goroutines "before" and "after" the workers ran
 
-	// MayRemain is a value that may remain in a wait queue. One reason is a node that has not answered the client, and
-	// adds the value later. Another reason is a client that never releases its lock: the value then remains on nodes
-	// that have not granted the lock.
+	// MayRemain is a value that might remain in a wait queue. A node that has not answered the client can still add the
+	// value later. Also, if a client never releases its lock, the value stays queued on nodes that have not granted the
+	// lock.
 	MayRemain string `json:",omitempty"`
 }
 
@@ -50,7 +50,7 @@ type worker struct {
 	mutexes map[string]*redlatch.Mutex // the latest Mutex for each name and expiry
 }
 
-// work calls turn repeatedly until stop is true.
+// work calls w.turn repeatedly until the stop flag is set.
 func (w *worker) work(stop *atomic.Bool) {
 	w.mutexes = make(map[string]*redlatch.Mutex)
 	for turn := uint64(0); !stop.Load(); turn++ {
@@ -192,8 +192,8 @@ func (w *worker) call(op history.Op, m *redlatch.Mutex, limit, bound time.Durati
 	return w.report(c, limit, bound, func(ctx context.Context) (*redlatch.Mutex, error) { return m, do(ctx) })
 }
 
-// report calls the function do, reports this call, and returns whether it has succeeded. If limit is not 0, the context
-// of the call times out after limit. The function do returns the mutex that holds the lock.
+// report runs the callback, reports the call, and returns whether it succeeded. If limit is not 0, the context of the
+// call times out after limit. The callback returns the mutex that holds the lock.
 func (w *worker) report(c history.Call, limit, bound time.Duration, do func(context.Context) (*redlatch.Mutex, error)) bool {
 	ctx := context.Background()
 	c.Client, c.Start = w.name, Clock()
@@ -215,7 +215,7 @@ func (w *worker) report(c history.Call, limit, bound time.Duration, do func(cont
 	return c.OK
 }
 
-// The function between returns a random duration in the interval [from, to).
+// between returns a random duration in the interval [from, to).
 func between(r *rand.Rand, from, to time.Duration) time.Duration {
 	return from + time.Duration(r.Int64N(int64(to-from)))
 }

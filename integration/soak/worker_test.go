@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// runWorkers runs 8 workers until they have acquired 50 locks and every kind of call has succeeded. The function node
+// runWorkers runs 8 workers until they have acquired 50 locks and every kind of call has succeeded. The callback
 // returns the node that worker i uses. runWorkers returns all calls.
 func runWorkers(t *testing.T, node func(i int) pool.Pool) []history.Call {
 	t.Helper()

@@ -10,27 +10,25 @@ import (
 	"time"
 )
 
-// Max is the number of overdue calls after which Run starts no further calls. When any call
-// returns, the Group starts to count the overdue calls from zero again. Max is greater than one
-// because a client library can hang on several dead connections before it dials a new one.
+// Max is the number of overdue calls at which Run refuses new calls. When any call returns, the count is reset to zero.
+// Max is greater than one because a client library can hang on several dead connections before it dials a new one.
 const Max = 16
 
 // ErrFull is returned by Run if Max calls are overdue.
 var ErrFull = errors.New("too many earlier calls have not returned yet")
 
-// A Group counts the overdue calls to one node. A call is overdue if it has not returned although
-// its context is done.
+// A Group counts the overdue calls to one node. A call is overdue if it is still running after its context is done.
 type Group struct {
 	overdue atomic.Int32 // the number of calls that have become overdue since a call last returned
 }
 
-// Run runs call in a separate goroutine and returns its result. If ctx is done first, Run returns
-// the error of ctx. When call returns later, its value is passed to the function late.
+// Run runs the function call in a separate goroutine and returns its result. If ctx is done first, Run returns the
+// error of ctx. The value that call() eventually returns is then passed to late().
 //
 // If extraWait is not nil, Run keeps waiting after the deadline of ctx, for the duration that
 // extraWait returns.
 //
-// If too many calls are overdue, Run returns [ErrFull] without running call.
+// If too many calls are overdue, Run returns [ErrFull] without running the function.
 func Run[T any](ctx context.Context, g *Group, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
 	var none T
 	if g.overdue.Load() >= Max {

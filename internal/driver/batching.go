@@ -17,13 +17,12 @@ import (
 type Batcher interface {
 	pool.Subscriber
 
-	// DoAll sends the commands of a batch in one write, and returns one result for each command.
-	// The caller never cancels ctx. DoAll returns when the timeout has passed if the client
-	// supports timeouts.
+	// DoAll sends the commands of a batch in one write, and returns one result for each command. The caller never
+	// cancels ctx. If the client supports timeouts, DoAll returns within the timeout.
 	//
-	// Right before the write, DoAll calls the function begin. If begin returns an error, DoAll
-	// sends nothing. This error matches [pool.ErrClosed]. Only the first call of begin can succeed,
-	// so that the client library cannot send the commands again by itself.
+	// Right before the write, DoAll calls begin(). If that call fails, its error matches [pool.ErrClosed], and DoAll
+	// sends nothing. Only the first call of begin can succeed, so that the client library cannot send the commands
+	// again by itself.
 	DoAll(ctx context.Context, timeout time.Duration, commands [][]any, begin func() error) []Result
 }
 
@@ -68,7 +67,7 @@ type batch struct {
 
 	mu      sync.Mutex
 	begun   bool // the commands may have been sent; guarded by mu
-	givenUp bool // a call was given up before the batch was sent, so the batch must not be sent; guarded by mu
+	givenUp bool // a caller gave up before the write, so the batch must not be sent; guarded by mu
 
 	done    chan struct{}
 	results []Result // the results of the commands; written before done is closed
@@ -178,8 +177,8 @@ func (b *batch) begin() error {
 	return nil
 }
 
-// giveUp returns the error of a call that has failed with err. If the batch was not sent yet,
-// giveUp prevents the batch from being sent, and the returned error matches [pool.ErrNotSent].
+// giveUp returns the error of a call that has failed with err. If the batch was not sent yet, giveUp cancels it, and
+// the returned error matches [pool.ErrNotSent].
 func (b *batch) giveUp(err error) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -68,8 +68,8 @@ func (c *client) DoAll(_ context.Context, _ time.Duration, commands [][]any, beg
 	return results
 }
 
-// A batchTest tests the Commander that Batching returns for a client. One additional call always
-// counts as in progress, so that all calls of the test join a batch.
+// A batchTest tests the Commander that Batching returns. It pretends that one more call is always in progress, so that
+// all calls of the test join a batch.
 type batchTest struct {
 	*testing.T
 	*client
@@ -186,8 +186,8 @@ func TestBatchLimits(t *testing.T) {
 	}
 }
 
-// If many batches are in progress, further calls wait until one of these batches returns or the
-// next batch is full. So a distant server can serve many calls through a few connections.
+// If many batches are in progress, further calls wait until one of these batches returns or the next batch is full.
+// This way, a distant server can serve many calls through a few connections.
 func TestBatchesGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newBatchTest(t, &client{sent: make(chan struct{})})
@@ -222,8 +222,8 @@ func TestBatchesGrow(t *testing.T) {
 	})
 }
 
-// If a call is given up before its batch is sent, its command is never sent. The other commands of
-// the batch are still sent.
+// If a call is abandoned before its batch is sent, its command is never sent. The other commands of the batch are still
+// sent.
 func TestGivenUpBeforeItIsSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connected := make(chan struct{})
@@ -243,8 +243,8 @@ func TestGivenUpBeforeItIsSent(t *testing.T) {
 	})
 }
 
-// If a call is given up after its batch was sent, its error does not match ErrNotSent. The other
-// calls of the batch return their replies.
+// If a call is abandoned after its batch was sent, its error does not match ErrNotSent. The other calls of the batch
+// return their replies.
 func TestGivenUpAfterItWasSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newBatchTest(t, &client{sent: make(chan struct{})})
@@ -263,8 +263,7 @@ func TestGivenUpAfterItWasSent(t *testing.T) {
 	})
 }
 
-// A batch is sent only once. A batch is not sent at all if its timeout has passed or one of its
-// calls was given up.
+// A batch is sent only once. A batch is not sent at all if its timeout has passed or one of its calls was abandoned.
 func TestBegin(t *testing.T) {
 	gone := errors.New("gone")
 	later := time.Now().Add(time.Hour)

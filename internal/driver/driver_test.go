@@ -33,7 +33,7 @@ func TestWithTimeout(t *testing.T) {
 	})
 }
 
-// noticed is a context whose deadline has passed, but whose Err is still nil.
+// noticed is a context type whose deadline has passed, but whose Err is still nil.
 type noticed struct{ context.Context }
 
 func (noticed) Err() error { return nil }

@@ -16,9 +16,9 @@ import (
 // A PubSubConn is a connection that is used only for a subscription to one channel. The
 // subscription has been requested, but the server may not have confirmed it yet.
 type PubSubConn interface {
-	// Receive returns the next event on the connection. It waits for at most the timeout. The kind
-	// of the event is "subscribe" or "message". Events of other kinds only show that the server
-	// still replies. Only one goroutine calls Receive. After Close, Receive returns an error.
+	// Receive returns the next event on the connection. It waits no longer than the timeout. An event whose kind is
+	// neither "subscribe" nor "message" only shows that the server still replies. Only one goroutine calls Receive.
+	// After Close, Receive returns an error.
 	Receive(timeout time.Duration) (kind, payload string, err error)
 
 	// Ping sends a PING, and may wait for the reply. One goroutine calls Ping while another
@@ -32,16 +32,15 @@ type PubSubConn interface {
 const (
 	pingInterval = 15 * time.Second
 
-	// unresponsiveAfter is how long a server may fail to reply to pings before the connection is considered
-	// dead.
+	// unresponsiveAfter is how long pings can go unanswered before the connection is considered dead.
 	unresponsiveAfter = 2*pingInterval + pingInterval/2
 )
 
 var errUnresponsive = fmt.Errorf("%w: the server has not replied for %v", pool.ErrClosed, unresponsiveAfter)
 
-// Subscribe implements [pool.Subscriber] for the connection that the function open returns. It
-// calls open through [aside.Run] with the group g, because open may ignore ctx. The function
-// explain converts an error of the connection into an error of package pool.
+// Subscribe implements [pool.Subscriber] for the connection that open() returns. Since open() might ignore ctx,
+// Subscribe runs it with [aside.Run] in the group g. It uses explain() to convert connection errors into errors of
+// package pool.
 func Subscribe(ctx context.Context, g *aside.Group, open func() (PubSubConn, error), explain func(error) error, subscribed func(), message func(string)) error {
 	if err := ctx.Err(); err != nil {
 		return pool.NotSent(err)

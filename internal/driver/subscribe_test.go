@@ -54,8 +54,7 @@ func (w *fakeConn) Ping() error {
 
 func (w *fakeConn) Close() { close(w.closed) }
 
-// subscribe calls [driver.Subscribe]. It returns the recorded calls of subscribed and message, and
-// the error of Subscribe.
+// subscribe calls [driver.Subscribe]. It returns the recorded calls of the two callbacks, and the error of Subscribe.
 func subscribe(ctx context.Context, open func() (driver.PubSubConn, error)) (calls []string, err error) {
 	explain := func(err error) error { return fmt.Errorf("explained: %w", err) }
 	err = driver.Subscribe(ctx, new(aside.Group), open, explain,
@@ -119,7 +118,7 @@ func TestSubscribeWithinTheContext(t *testing.T) {
 		if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, pool.ErrNotSent) || took != time.Second {
 			t.Errorf("got %v after %v", err, took)
 		}
-		<-w.closed // the connection is closed after open returns
+		<-w.closed // the connection is closed after open() returns
 		if took := time.Since(start); took != time.Minute {
 			t.Errorf("the connection was closed after %v", took)
 		}

@@ -1,5 +1,5 @@
-// Package dropin gives the drop-in replacement for redsync access to internals of a redlatch.Mutex. The replacement
-// needs this package because it is a separate module. The simulator and tests also use the package.
+// Package dropin gives the drop-in replacement for redsync access to internals of a redlatch.Mutex. The replacement is
+// a separate module, so it has no other access. The simulator and tests also use the package.
 package dropin
 
 import (
@@ -19,17 +19,17 @@ type Mutex struct {
 	Settings *Settings        // may be changed while no method of the mutex runs
 	Machine  *machine.Machine // provides the clock and random numbers; may be changed while no method of the mutex runs
 
-	// Valid returns nil if a quorum of the nodes has the lock's key with its value. Otherwise, it returns the same kind
-	// of error as Extend.
+	// Valid returns nil if a quorum of the nodes has the lock's key with the holder's value. Otherwise, it returns the
+	// same kind of error as Extend.
 	Valid func(context.Context) error
 
-	// Reacquire acquires an expired lock again, unless another client holds it. The argument lost is the error that
-	// Extend has returned. If the mutex has no expired lock, Reacquire returns this error.
+	// Reacquire acquires an expired lock again, unless another client holds it. Its second argument is the error from
+	// Extend. If the mutex has no expired lock, Reacquire returns this error.
 	Reacquire func(ctx context.Context, lost error) error
 }
 
-// Settings contains settings that the drop-in replacement for redsync needs. If all fields are zero, the mutex behaves
-// like any other redlatch.Mutex.
+// Settings contains the options that the drop-in replacement for redsync needs. If all fields are zero, the mutex
+// behaves like any other redlatch.Mutex.
 type Settings struct {
 	// Err is set if an option of redsync has an invalid argument. Each method of the mutex then fails for this reason.
 	Err error
@@ -37,8 +37,8 @@ type Settings struct {
 	// Tries is the maximum number of times that Lock tries to acquire the lock. 0 means no limit.
 	Tries int
 
-	// Delay returns how long to wait after a try. Its argument is the number of tries so far, from 1. If Delay is nil,
-	// the delays are random.
+	// Delay returns how long to wait after a try. Its argument is the number of tries so far, at least 1. If Delay is
+	// nil, the delays are random.
 	Delay func(tries int) time.Duration
 
 	// TimeoutFactor sets the node timeout to a fraction of the expiry. 0 has no effect.
@@ -48,7 +48,7 @@ type Settings struct {
 	// value.
 	Generate func() (string, error)
 
-	// OneValue makes all tries of one Lock call use the same value. Other clients may use this value as well.
+	// OneValue makes all tries of one Lock call use the same value. Other clients might use this value too.
 	OneValue bool
 
 	// SetNXOnExtend makes Extend set the key again on a node that has lost it. The node then counts as having extended
@@ -58,12 +58,12 @@ type Settings struct {
 	// Shuffle makes each call send its first request to a random node.
 	Shuffle bool
 
-	// Shares gives clients of redsync a chance to acquire a lock that is always in demand. For a short time in every
-	// few seconds, clients with Shares do not acquire a lock that was just released.
+	// Shares gives clients of redsync a chance to acquire a lock that is always in demand. Every few seconds, clients
+	// with this setting briefly refrain from acquiring a lock that was just released.
 	Shares bool
 
-	// WholeValidity makes Until 2 ms later, as in redsync. By default, redlatch subtracts 2 ms, because keys and clocks
-	// are not exact to the millisecond.
+	// WholeValidity adds 2 ms to the result of Mutex.Until, as in redsync. By default, redlatch subtracts 2 ms, because
+	// keys and clocks are not exact to the millisecond.
 	WholeValidity bool
 
 	// AnyName allows lock names that redlatch reserves for its helper keys.
@@ -74,7 +74,7 @@ type Settings struct {
 type Failure interface {
 	error
 
-	// Taken reports whether other clients may have the lock on a quorum of the nodes. Like redsync, it does not count
+	// Taken reports whether other clients might hold the lock on a quorum of the nodes. Like redsync, it does not count
 	// nodes that cannot be reached.
 	Taken() bool
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// refusal returns the error reply of the server that err wraps, or nil if err wraps no error reply.
+// refusal returns the server's error reply if err wraps one, or else nil.
 func (c Client) refusal(err error) error {
 	var coded interface {
 		error
@@ -23,8 +23,8 @@ func (c Client) refusal(err error) error {
 	return coded
 }
 
-// explain converts an error of go-redis into an error of package pool. The parameter sent is the
-// number of attempts that may have had an effect. The context bounded is ctx with the timeout.
+// explain converts an error of go-redis into an error of package pool. The parameter "sent" is the number of attempts
+// that may have had an effect. The second context is ctx with the timeout applied.
 func (c *commander) explain(ctx, bounded context.Context, timeout time.Duration, sent int, err error) error {
 	refusal := c.client.refusal(err)
 	switch {

@@ -1,11 +1,10 @@
 // Package goredis contains the code that the drivers for all versions of go-redis share. It does
 // not import go-redis. Instead, each driver describes its version of go-redis with a [Client].
 //
-// Go-redis differs from other client libraries in two ways. First, it sends a command again if it
-// receives no reply. If the first attempt of a SET NX has acquired the lock, the second attempt
-// fails because the key exists. So the driver adds a mark to each command. The mark counts how
-// often the command is sent. Second, most versions keep waiting for a reply after the context is
-// done. So the driver sends each command in a separate goroutine, and stops waiting for that
+// Go-redis differs from other client libraries in two ways. First, it sends a command again if it receives no reply. If
+// the first attempt of a SET NX has acquired the lock, the second attempt fails because the key exists. To detect this,
+// the driver counts how often each command is sent: see [mark]. Second, most versions keep waiting for a reply after
+// the context is done. The driver therefore sends each command in a separate goroutine, and stops waiting for that
 // goroutine when the context is done.
 package goredis
 
@@ -27,17 +26,17 @@ type Client struct {
 	Nil  error      // redis.Nil, the error for a nil reply
 	Idle func() int // returns the number of idle connections
 
-	// Command returns a command with the given arguments, and a function that sends the command and
-	// returns the reply. The command uses the slice args itself, not a copy. The function send
-	// returns when ctx is done if go-redis supports that.
+	// Command returns a command with the given arguments, and a function that sends the command and returns the reply.
+	// The command uses the slice args itself, not a copy. If go-redis supports cancellation, send() returns when ctx is
+	// done.
 	//
 	// The result cmd is nil if the command must not be accessed while it is being sent. In this
 	// case, the driver cannot see which attempts the server has refused, for example with a
 	// redirection of a Redis Cluster. It then assumes that these attempts may have had an effect.
 	Command func(ctx context.Context, args []any) (cmd Command, send func() (any, error))
 
-	// Pipeline creates a pipeline. The function add appends a command to the pipeline, and exec
-	// sends the pipeline. The field Pipeline is nil if the client may use several servers.
+	// Pipeline creates a pipeline. Call add() to append a command, and exec() to send the pipeline. Pipeline is nil if
+	// the client might use several servers.
 	Pipeline func(ctx context.Context) (add func(args []any) Result, exec func() error)
 
 	Subscribe Subscribe // nil if the client does not support subscriptions
@@ -50,8 +49,8 @@ type Client struct {
 	Dial func(ctx context.Context) error
 }
 
-// Subscribe opens a connection and requests a subscription to the channel. It returns when ctx is
-// done if go-redis supports that.
+// Subscribe opens a connection and requests a subscription to the channel. If go-redis supports cancellation, it
+// returns when ctx is done.
 type Subscribe func(ctx context.Context, channel string) (driver.PubSubConn, error)
 
 // A Command is a *redis.Cmd. Err returns the error of the last attempt to send the command, or nil
@@ -83,8 +82,7 @@ var _ driver.Batcher = (*commander)(nil)
 // Idle implements [pool.Commander].
 func (c *commander) Idle() int { return c.client.Idle() }
 
-// Do implements [pool.Commander]. After Do has returned, go-redis cannot send the command again if
-// the command has a mark.
+// Do implements [pool.Commander]. If the command has a mark, go-redis cannot resend it after Do has returned.
 func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, pool.NotSent(err)

@@ -47,7 +47,7 @@ func (c *command) send() error {
 	return nil
 }
 
-// client returns a commander that sends its commands with the function process.
+// client returns a commander that sends its commands by calling process().
 func client(process func(ctx context.Context, c *command)) *commander {
 	return &commander{client: Client{
 		Nil: errNil,

@@ -22,7 +22,7 @@ type mark struct {
 	closed  bool              // guarded by mu
 }
 
-// unknown stands for the number of attempts if a command has no mark.
+// unknown is the attempt count of a command that has no mark.
 const unknown = -1
 
 // marked returns a copy of args in which a mark replaces one of the arguments. If the command
@@ -38,10 +38,9 @@ func marked(args []any) ([]any, *mark) {
 	return args, m
 }
 
-// markable returns the index of the argument that a mark can replace, or 0 if there is no such
-// argument. A mark must not replace a key, because go-redis may need the key to find the server. So
-// a command with only two words cannot have a mark. The command SCRIPT cannot have a mark either,
-// because some versions of go-redis send it to several servers at the same time.
+// markable returns the index of the argument that a mark can replace, or 0 if there is no such argument. A mark must
+// not replace a key, because go-redis may need the key to find the server. This rules out commands with only two words.
+// The SCRIPT command is also ruled out, because some versions of go-redis send it to several servers at the same time.
 func markable(args []any) int {
 	name, _ := args[0].(string)
 	switch strings.ToUpper(name) {
@@ -81,9 +80,8 @@ func (m *mark) MarshalBinary() ([]byte, error) {
 	return []byte(m.text), nil
 }
 
-// refused reports whether the server has refused the previous attempt. It also clears the error of
-// the command, so that the next call of refused does not use an outdated error. The caller holds
-// mu.
+// refused reports whether the server has refused the previous attempt. It also clears the error of the command, so that
+// the next check does not see an outdated error. The caller holds mu.
 func (m *mark) refused() bool {
 	if m.cmd == nil {
 		return false
@@ -116,8 +114,7 @@ func (m *mark) close() int {
 	return m.sent
 }
 
-// A sendHook is an argument of the first command in a pipeline. It calls the function begin when
-// the pipeline is sent.
+// A sendHook is an argument of the first command in a pipeline. It calls begin() when the pipeline is sent.
 type sendHook struct {
 	text  string
 	begin func() error

@@ -16,8 +16,7 @@ import (
 // Result implements [Result].
 func (c *command) Result() (any, error) { return c.value, c.err }
 
-// When go-redis sends a pipeline, DoAll calls the function begin. If begin returns an error,
-// nothing is sent.
+// When go-redis sends a pipeline, DoAll calls begin(). If that call fails, nothing is sent.
 func TestPipeline(t *testing.T) {
 	loading, sentBefore := reply("LOADING"), driver.Closed(errors.New("sent before"))
 	c := &commander{client: Client{Nil: errNil, Pipeline: func(context.Context) (func([]any) Result, func() error) {

@@ -1,7 +1,7 @@
 // Package history analyzes the recorded calls of clients that use a lock. It detects whether two clients ever held the
 // lock at the same time.
 //
-// The package does not depend on a server. So it can check clients of simulated servers and clients of real servers.
+// The package does not depend on a server, so it works with both simulated and real servers.
 package history
 
 import (
@@ -58,8 +58,8 @@ type Call struct {
 type Hold struct {
 	Client, Name, Value string
 
-	// From is the time at which the client had acquired the lock. To is the time at which the lock expired, or at which
-	// the client called Unlock, whichever was earlier. To is never before From.
+	// From is the time at which the client acquired the lock. To is the time at which the lock expired or the client
+	// called Unlock, whichever was earlier. From <= To always holds.
 	From, To time.Duration
 }
 
@@ -68,7 +68,7 @@ func (h Hold) String() string {
 	return fmt.Sprintf("%s held %q as %s from %v to %v", h.Client, h.Name, h.Value, h.From, h.To)
 }
 
-// Holds returns the holds that result from the calls, ordered by their beginning. An Extend prolongs a hold. If the
+// Holds returns the periods in which the callers held a lock, ordered by start time. An Extend prolongs a hold. If the
 // hold has already ended, the Extend begins a new one.
 func Holds(calls []Call) []Hold {
 	byEnd := slices.Clone(calls)

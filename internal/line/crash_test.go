@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// If the next process in the wait queue has crashed, the process after it acquires the lock at once.
+// If the first process in the wait queue has crashed, the second acquires the lock at once.
 func TestCrashedProcessIsSkipped(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -33,14 +33,13 @@ func TestCrashedProcessIsSkipped(t *testing.T) {
 	})
 }
 
-// The nodes hand the lock to a process that hangs, but whose connections stay open. The nodes reserve the lock for this
-// process for a short time. After that, the next process acquires the lock with its next request. If the next process
-// has learned that it is second in the queue, it sends a request every 2 seconds. Otherwise, it sends a request after
-// 10 seconds at the latest.
+// The nodes hand the lock to a process that hangs, but whose connections stay open. The lock is briefly reserved for
+// the hung process. After that, the second process in the queue acquires the lock with its next request. It sends a
+// request every 2 seconds if it knows that it is second, and otherwise within 10 seconds.
 func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		// The first clients in the queue hold the lock only briefly, so the other clients do not learn their new
-		// places. quick is the number of these first clients.
+		// The first 0 or 10 clients in the queue hold the lock so briefly that the other clients do not learn their new
+		// places.
 		for _, quick := range []int{0, 10} {
 			held := w.Lock(locktest.NoTimers...)
 			all, processes := queueProcesses(w, quick+4, locktest.NoTimers...)
@@ -64,7 +63,7 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 			if took := time.Since(start); took < pool.Reservation || took > most+pool.Reservation {
 				w.Errorf("the next client acquired the lock after %v", took)
 			}
-			w.Shutdown(processes[0]) // its acquire arrives now
+			w.Shutdown(processes[0]) // the delayed acquire arrives now
 			<-all[0].Done
 			w.WantErr(all[0].Err, redlatch.ErrClosed)
 			for i, g := range all[1:] {
@@ -79,8 +78,8 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 }
 
 // This test injects random faults into connections, notifications and holders. Two clients must never hold the lock at
-// the same time, and every waiting client must acquire it in the end. After that, no keys and no places in wait queues
-// may be left.
+// the same time, and every waiting client must acquire it in the end. Afterwards, all keys and wait queues must be
+// gone.
 func TestWaitingUnderRandomFaults(t *testing.T) {
 	for _, n := range []int{1, 3, 5} {
 		for seed := range uint64(8) {
@@ -93,7 +92,7 @@ func TestWaitingUnderRandomFaults(t *testing.T) {
 
 // waitUnderFaults runs one random scenario of TestWaitingUnderRandomFaults.
 func waitUnderFaults(w *locktest.World, random *rand.Rand) {
-	var mu sync.Mutex // guards random and until
+	var mu sync.Mutex // guards the variables random and until
 	var until time.Time
 	randomInt := func(n int) int {
 		mu.Lock()

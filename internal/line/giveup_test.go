@@ -70,8 +70,8 @@ func TestFirstTryDoesNotQueue(t *testing.T) {
 	})
 }
 
-// Lock fails after the same delays as in redsync, whatever the client's place in the wait queue is. The last try sends
-// a request to the nodes, so it succeeds if the lock was released just before.
+// Lock fails after the same delays as in redsync, regardless of the client's place in the wait queue. The last try
+// sends a request to the nodes, so it succeeds if the lock was released just before.
 func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		for place := 1; place <= 3; place++ {
@@ -304,7 +304,7 @@ func TestMaxWaitOfAServerThatHangs(t *testing.T) {
 	})
 }
 
-// If ctx ends while a waiting client asks the nodes, the error still tells why the previous try failed.
+// If ctx ends while a waiting client asks the nodes, the error still explains why the previous try failed.
 func TestWaitEndsDuringARequest(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Take(w.All()...)

@@ -1,5 +1,5 @@
 // Package line contains the code that waits for locks. Each process has a queue of the goroutines that wait for a lock.
-// Only the first goroutine in this queue also joins the wait queues on the lock servers. The code calls a lock server a
+// Only the first goroutine in this queue also joins the wait queues on the lock servers. A lock server is called a
 // node.
 //
 // Invariant: when a goroutine stops waiting, it leaves all wait queues. If it has not acquired the lock, it also
@@ -35,7 +35,7 @@ func (l *Line) Busy(name string) bool { return l.queue.busy(name) }
 // Close ends the subscription to notifications from the nodes. After that, no new subscription can begin.
 func (l *Line) Close() { l.subscription.close() }
 
-// A Lock represents a lock that a goroutine waits for. Only this goroutine calls the methods.
+// A Lock represents a lock that a goroutine waits for. Only the waiting goroutine calls its methods.
 type Lock interface {
 	// Claim begins a new attempt to acquire the lock. The other methods apply to the latest attempt.
 	Claim() (*round.Claim, error)
@@ -50,12 +50,11 @@ type Lock interface {
 	// failure. The argument o is the outcome of the latest Acquire.
 	Abort(ctx context.Context, o *Outcome) error
 
-	// Failed returns the error for a goroutine that stops waiting because ctx has ended or the Locker was closed. The
-	// argument last is the error of the latest attempt to acquire the lock, or nil if no attempt has failed yet.
+	// Failed returns the error for a goroutine that stops waiting because ctx has ended or the Locker was closed. It is
+	// passed the error of the latest attempt, or nil if no attempt has failed yet.
 	Failed(ctx context.Context, last error) error
 
-	// ReportWait is called once, when the goroutine begins to wait. The argument last has the same meaning as in
-	// Failed.
+	// ReportWait is called once, when the goroutine begins to wait. Its arguments are as for Failed.
 	ReportWait(ctx context.Context, last error)
 
 	// RetryDelay returns how long to wait after the try with the given number. The first try has the number 1.

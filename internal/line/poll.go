@@ -15,8 +15,7 @@ func (l *Line) Poll(ctx context.Context, lock Lock, s Settings) error {
 	return l.poll(ctx, lock, s, 1, time.Now().Add(s.MaxWait))
 }
 
-// poll is like Poll, but begins with try number n. The argument until is a deadline, after which poll makes only one
-// more try.
+// poll is like Poll, but begins with try number n. After the given deadline, it makes only one more try.
 func (l *Line) poll(ctx context.Context, lock Lock, s Settings, n int, until time.Time) error {
 	for ; ; n++ {
 		if s.Shares && !l.leaveFree(ctx, until) {
@@ -36,8 +35,7 @@ func (l *Line) poll(ctx context.Context, lock Lock, s Settings, n int, until tim
 	}
 }
 
-// try makes one attempt to acquire the lock. See [pool.Request] for the meaning of explain, and [Outcome] for the
-// meaning of permanent.
+// try makes one attempt to acquire the lock. See [pool.Request.Explain] and [Outcome.Permanent] for the two flags.
 func (l *Line) try(ctx context.Context, lock Lock, name string, explain bool) (permanent bool, err error) {
 	if _, err := lock.Claim(); err != nil {
 		return true, err

@@ -26,8 +26,8 @@ func withoutNotifications(p pool.Pool) pool.Pool {
 	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) { return p.Ask(ctx, req) })
 }
 
-// A client that receives no notifications keeps its place in the wait queues, and polls. So it acquires the lock soon
-// after the release. If the nodes do not support wait queues, it acquires the lock after its retry delay.
+// A client that receives no notifications keeps its place in the wait queues, and polls. It therefore acquires the lock
+// soon after the release. If the nodes do not support wait queues, it acquires the lock after its retry delay.
 func TestHandoffWithoutNotifications(t *testing.T) {
 	const delay = 70 * time.Millisecond
 	refused := func(err error) func(w *locktest.World, p *locktest.Process) {
@@ -48,7 +48,7 @@ func TestHandoffWithoutNotifications(t *testing.T) {
 	}
 	for _, test := range []struct {
 		fault string
-		most  time.Duration // how long the handoff may take if the client has waited for half a second
+		most  time.Duration // the time limit for the handoff if the client has waited for half a second
 		make  func(w *locktest.World, p *locktest.Process)
 	}{
 		{"broken subscription", 26 * time.Millisecond, refused(locktest.ErrDown)},

@@ -107,7 +107,7 @@ func TestQueuedGoroutineUsesUpItsTries(t *testing.T) {
 	})
 }
 
-// If a goroutine gives up while it waits behind another goroutine, its error tells why the other goroutine still waits.
+// A goroutine that gives up reports why the lock is unavailable, even if it was not first in its process's queue.
 func TestErrorOfAQueuedGoroutine(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, want := range []error{redlatch.ErrTaken, redlatch.ErrNoQuorum} {
@@ -130,8 +130,8 @@ func TestErrorOfAQueuedGoroutine(t *testing.T) {
 	})
 }
 
-// The tries of a goroutine that waits behind another goroutine send no requests. So with a retry delay of 0, the
-// goroutine waits for 1 ms between two tries. Otherwise, it would run in a busy loop.
+// A goroutine that is not first in its process's queue sends no requests. To avoid a busy loop, it waits 1 ms between
+// tries if the retry delay is 0.
 func TestQueuedGoroutineWithoutRetryDelay(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock()
@@ -249,9 +249,8 @@ func TestPanicWhileWaiting(t *testing.T) {
 	})
 }
 
-// Some nodes may have granted the lock to a goroutine that must then wait behind another goroutine. This goroutine
-// releases the lock on these nodes, so that the first goroutine can acquire it there. This also applies to a node that
-// grants the lock late.
+// If a goroutine wins some votes but must then queue behind another goroutine, it releases those votes, including any
+// that arrive late. The goroutine at the front of the queue needs them.
 func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &locktest.World{T: t, Nodes: []*memory.Node{memory.New(), memory.New()}}
@@ -338,7 +337,8 @@ func TestContendedLockIsQueuedForAtOnce(t *testing.T) {
 	})
 }
 
-// The holder of a mutex needs one round trip to extend the lock, and one to release it, however many goroutines wait.
+// The holder of a mutex needs one round trip to extend the lock, and one to release it, no matter how many goroutines
+// wait.
 func TestWaitingGoroutinesDoNotDelayTheHolder(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{1, 3} {

@@ -80,8 +80,8 @@ func TestHandoffTime(t *testing.T) {
 	})
 }
 
-// After a handoff, Until counts from the time at which the new holder has sent its acquire. It does not count from the
-// notification or from the answers.
+// After a handoff, Mutex.Until is measured from when the new holder sent its acquire, not from the notification or the
+// answers.
 func TestUntilAfterAHandoff(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -103,7 +103,7 @@ func TestUntilAfterAHandoff(t *testing.T) {
 	})
 }
 
-// Clients wait in the order in which they have called Lock, however long their first try takes.
+// Clients wait in the order in which they called Lock, however long their first try takes.
 func TestQueueIsOrderedByTheTimeOfTheCall(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -123,8 +123,8 @@ func TestQueueIsOrderedByTheTimeOfTheCall(t *testing.T) {
 	})
 }
 
-// Two clients are in a different order in the wait queues of different nodes. When the holder's key has expired, one of
-// them still acquires the lock soon.
+// Even if the nodes' wait queues disagree on the order of two clients, one of the clients acquires the lock soon after
+// the holder's key expires.
 func TestQueuesInDifferentOrder(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Lock(redlatch.WithExpiry(11500 * time.Millisecond))
@@ -211,8 +211,8 @@ func TestUnansweredAcquireAfterAHandoff(t *testing.T) {
 	})
 }
 
-// If a waiting client needs the vote of only one more node, it asks again as soon as the first key of another client
-// has expired.
+// If a waiting client needs the vote of only one more node, it asks again as soon as one of the keys that block it
+// expires.
 func TestLockWhenOneOfTwoExpires(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1, 2)

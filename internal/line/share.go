@@ -9,12 +9,12 @@ import (
 )
 
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
-// of redsync never find the lock free. So calls with Settings.Shares follow two rules:
+// of redsync never find the lock free. To prevent that, calls with Settings.Shares follow two rules:
 //
 //   - In the first 150 ms of every 5 s, these calls do not acquire a busy lock. Most waiting clients of redsync poll at
 //     least once in 150 ms.
-//   - If a client that only polls holds the lock, all calls in this process also poll for the next minute. So all
-//     clients have the same chance to acquire the lock.
+//   - If a client that only polls holds the lock, all calls in this process also poll for the next minute, which gives
+//     every client the same chance to acquire the lock.
 const (
 	freeEvery = 5 * time.Second
 	freeFor   = 150 * time.Millisecond // clients of redsync poll every 50 to 250 ms
@@ -28,8 +28,8 @@ func (l *Line) HandsOver(name string) bool {
 	return !l.queue.polled(name) && afterFree(now) == now
 }
 
-// afterFree returns the earliest time at which a call with Settings.Shares may acquire a busy lock. The result is t or
-// a later time.
+// afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a busy lock. The
+// result is never before t.
 func afterFree(t time.Time) time.Time {
 	if since := time.Duration(t.UnixNano()) % freeEvery; since < freeFor {
 		return t.Add(freeFor - since)
@@ -37,9 +37,9 @@ func afterFree(t time.Time) time.Time {
 	return t
 }
 
-// leaveFree waits for the end of a period in which calls with Settings.Shares must not acquire the lock. The argument
-// until is a deadline. If the period ends after this deadline, or after the deadline of ctx, leaveFree does not wait.
-// It returns false if ctx has ended or the Locker was closed.
+// leaveFree waits for the end of a period in which calls with Settings.Shares must not acquire the lock. If the period
+// ends after the given deadline or the deadline of ctx, leaveFree does not wait. It returns false if ctx has ended or
+// the Locker was closed.
 func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 	end := afterFree(time.Now())
 	if deadline, ok := ctx.Deadline(); until.Before(end) || ok && deadline.Before(end) {
@@ -48,7 +48,7 @@ func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 	return pause(ctx, l.closed, time.Until(end))
 }
 
-// recordPoller checks the answers in t. If a client that only polls holds the lock, recordPoller records this.
+// recordPoller marks the lock as polled if the answers in t show that its holder is a client that only polls.
 func (q *processQueue) recordPoller(name string, t *round.Tally) {
 	for _, a := range t.Answers {
 		if a.Owner != "" && !owner.IsOurs(a.Owner) {

@@ -13,10 +13,10 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// sharing gives a mutex the settings that the drop-in replacement for redsync uses.
+// sharing is an option that gives a mutex the settings that the drop-in replacement for redsync uses.
 var sharing = locktest.Redsync(func(s *dropin.Settings) { s.Shares, s.Tries = true, 32 })
 
-// polling makes a mutex poll, and use the same kind of values as redsync.
+// polling is an option that makes a mutex poll and use the same kind of values as redsync.
 var polling = locktest.Redsync(func(s *dropin.Settings) {
 	s.Tries, s.OneValue = 32, true
 	s.Generate = func() (string, error) { return rand.Text(), nil }
@@ -30,14 +30,14 @@ type program struct {
 	longest time.Duration // the longest call of Lock
 }
 
-// A programStarter starts programs, which run until a given time. Each program counts how often it acquires the lock,
-// beginning at a given time.
+// A programStarter starts programs, which run until a given time. After a warm-up, each program counts how often it
+// acquires the lock.
 type programStarter struct {
 	*locktest.World
 	from, until time.Time
 }
 
-// start starts n programs. Each program has its own connections, and a mutex with the given option. The function wrap
+// start starts n programs. Each program has its own connections, and a mutex with the given option. The wrap function
 // can change how the connections behave.
 func (f *programStarter) start(n int, wrap func(pool.Pool) pool.Pool, option redlatch.Option) []*program {
 	var all []*program
@@ -91,7 +91,7 @@ func TestPollingClientsAcquireTheLock(t *testing.T) {
 				old, others := f.start(test.polling, withoutQueues, polling), f.start(8-test.polling, withQueues, sharing)
 				time.Sleep((minutes + 1) * time.Minute)
 				synctest.Wait()
-				// The clients poll at random times, so their shares differ. A client that starves has one turn.
+				// The clients poll at random times, so their shares differ. A starved client gets the lock only once.
 				const least = minutes * 60 * 1000 / 6 / 8 / 10 // a tenth of a client's fair share
 				if turns(old) < least || turns(others) < least {
 					t.Errorf("clients that only poll had %d turns, and others %d: want at least %d", turns(old), turns(others), least)
@@ -101,7 +101,7 @@ func TestPollingClientsAcquireTheLock(t *testing.T) {
 	}
 }
 
-// Soon after the last client that only polls has ended, the other clients wait in the queue again.
+// Soon after the last polling client has exited, the other clients wait in the queue again.
 func TestQueueReturnsAfterPollingClients(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()

@@ -13,7 +13,7 @@ import (
 
 // A vote is split if several clients have acquired the lock on some nodes, but no client has a quorum. After a split
 // vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, Try
-// fails, and a waiting client releases its votes even if it has the most.
+// fails, and a waiting client releases its votes even if it ranks first.
 const maxSplits = 8
 
 // Try acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
@@ -105,11 +105,11 @@ func mayHaveGranted(t *round.Tally) bool {
 	return false
 }
 
-// reusable reports whether the next attempt can use the same value. When reusable is called, acquires with this value
-// may still be under way. All releases of this value have ended (S1). If a node has wait queues, it accepts an acquire
-// even if its key already holds the value, and renews the whole expiry. A node without wait queues would refuse this
-// acquire, or report success although the key expires earlier. If it is unknown whether a node has wait queues, the
-// client can reuse the value only if the node certainly does not have the client's key.
+// reusable reports whether the next attempt can use the same value. At this point, acquires with the value may still be
+// under way, but all its releases have finished (rule S1 in docs/CONTRIBUTING.md). A node with wait queues accepts an
+// acquire even if the key already holds the value, and resets the expiry. A node without wait queues would refuse the
+// acquire, or report success without resetting the expiry. If a node's support for queues is unknown, the value is
+// reusable only if that node is known not to have the client's key.
 func (w *waiter) reusable() bool {
 	o := &w.last
 	for i, n := range w.line.nodes.All {
@@ -133,13 +133,12 @@ const (
 	taken   standing = iota // another client may hold the lock, or too few nodes answer
 	leads                   // the vote is split, and this client ranks first
 	behind                  // the vote is split, and another client ranks first
-	unknown                 // the vote is split, and a node does not report the client that has its vote
+	unknown                 // the vote is split, and a node does not report which client it voted for
 )
 
-// standingOf returns the standing of the client with the given value. The set mine contains the nodes that have voted
-// for this client. The client with the most votes ranks first. If several clients have the most votes, the lowest
-// random value decides. After a split vote, all clients usually compute the same ranking, so only one of them keeps its
-// votes.
+// standingOf returns the standing of the client with the given value and the given set of votes. The client with the
+// most votes ranks first. If several clients have the most votes, the lowest random value decides. After a split vote,
+// all clients usually compute the same ranking, so only one of them keeps its votes.
 func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) standing {
 	switch {
 	case t.Answers == nil: // the first try does not request the values of other clients

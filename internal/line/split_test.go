@@ -17,7 +17,7 @@ import (
 )
 
 // splitVotes starts as many processes as there are nodes. All of them try to acquire the lock at the same time. The
-// first request of each process arrives at a different node. So each process has the vote of one node, and none of them
+// first request of each process arrives at a different node, so each process has the vote of one node, and none of them
 // has a quorum.
 func splitVotes(w *locktest.World, wrap func(pool.Pool) pool.Pool, options ...redlatch.Option) (all []*locktest.Waiter, processes []*locktest.Process) {
 	const near, further = time.Millisecond, 2 * time.Millisecond
@@ -204,7 +204,7 @@ func TestLeadingClientReleasesItsVotesInTheEnd(t *testing.T) {
 		w.FindQueues(&locktest.Process{Locker: w.Locker})
 		for i, value := range []string{"~a", "~b"} { // greater than every generated value
 			w.Nodes[i+1].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour})
-			w.Faulty[i+1].Delay(0, time.Millisecond) // so that the client's own node answers first
+			w.Faulty[i+1].Delay(0, time.Millisecond) // so that the free node answers first
 		}
 		w.Sent(0)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -250,7 +250,7 @@ func TestLateVoteIsReleased(t *testing.T) {
 	}
 }
 
-// A distantNode delays each message by a random duration between least and 2*least.
+// A distantNode delays each message by a random duration between its minimum delay and twice that.
 type distantNode struct {
 	*memory.Node
 	least  time.Duration

@@ -37,20 +37,20 @@ const (
 
 	// A broken subscription is renewed after minRetry. The delay doubles with each failure, up to maxRetry. If the node
 	// refuses the subscription, the delay is refusedRetry. If the node seems to send no notifications, the delay grows
-	// from minRetry to refusedRetry. It begins at minRetry because the cause may be temporary: during a failover, the
-	// message that tests the subscription may go to the old master.
+	// from minRetry to refusedRetry. The first delay is short because the cause may be temporary: during a failover,
+	// the message that tests the subscription may go to the old master.
 	minRetry     = 50 * time.Millisecond
 	maxRetry     = 5 * time.Second
 	refusedRetry = time.Minute
 
 	// If this process has sent no request for a lock during askInterval, one of the waiting goroutines sends one. The
-	// answer shows whether the subscription still works. After a failover, the subscription may still lead to the old
-	// master.
+	// answer shows whether the subscription still works. After a failover, the subscription may still be connected to
+	// the old master.
 	askInterval = 700 * time.Millisecond
 )
 
-// add registers w for notifications. A node notifies w when it hands a lock to the client with the given value. add
-// returns the inbox, which all requests of w must contain.
+// add registers w for notifications. A node notifies w when it hands a lock to the client with the given value. The
+// result is the inbox, which w must name in every request.
 func (s *subscription) add(w *waiter, value string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +68,7 @@ func (s *subscription) add(w *waiter, value string) string {
 	return s.inbox
 }
 
-// remove undoes add.
+// remove unregisters the waiter with the given value.
 func (s *subscription) remove(value string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,8 +171,8 @@ func (s *subscription) askPeriodically(ctx context.Context) {
 	}
 }
 
-// setNotifying records whether node i sends notifications to the inbox. The function cancel ends the subscription. It
-// is nil if there is no subscription.
+// setNotifying records whether node i sends notifications to the inbox. The cancel function ends the subscription, and
+// is nil if there is none.
 func (s *subscription) setNotifying(i int, inbox string, cancel func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,7 +212,7 @@ func (s *subscription) end() {
 	}
 	s.stop()
 	s.stop = nil
-	for _, n := range s.nodes.All { // the next subscription has another inbox
+	for _, n := range s.nodes.All { // the next subscription uses a new inbox
 		n.Notifies.Store(false)
 	}
 }

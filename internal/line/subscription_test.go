@@ -223,8 +223,8 @@ func TestSubscriptionToAnOldMaster(t *testing.T) {
 }
 
 // If another server replaces the node's server, the new server reports that it has no subscription. The client then
-// asks again at once, and tells the server that it receives no notifications. It does not wait until the old
-// subscription has ended. The client asks once more when the new subscription has begun.
+// asks again at once, and reports that it receives no notifications, without waiting for the old subscription to end.
+// The client asks once more when the new subscription has begun.
 func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l, after := listeners[0], memory.New()
@@ -406,8 +406,8 @@ func TestCloseWaitsForSubscriptions(t *testing.T) {
 	})
 }
 
-// In each request, a waiting client tells the node whether it receives notifications. When this changes, the client
-// sends a new request.
+// In each request, a waiting client reports whether it receives notifications. When this changes, the client sends a
+// new request.
 func TestRequestReportsTheSubscription(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)

@@ -119,9 +119,8 @@ func TestTryWithoutAQuorum(t *testing.T) {
 	})
 }
 
-// splitTry makes other clients acquire the lock on single nodes. The argument others contains the value of the client
-// for each node, or "" for a free node. Then splitTry starts a call that tries to acquire the lock without waiting.
-// Each answer takes 100 ms.
+// splitTry sets a key with the given value on each node; "" leaves a node free. It then starts a call that tries to
+// acquire the lock without waiting. Each answer takes 100 ms.
 func splitTry(ctx context.Context, w *locktest.World, others ...string) *locktest.Waiter {
 	for i, value := range others {
 		if value != "" {

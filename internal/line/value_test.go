@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// If Lock uses one value for all its tries, it does not join a wait queue, because other clients may use the same
+// If Lock uses one value for all its tries, it does not join a wait queue, because other clients might use the same
 // value.
 func TestOneValueForAllTriesDoesNotQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {

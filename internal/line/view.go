@@ -10,24 +10,24 @@ import (
 )
 
 const (
-	// If the nodes do not notify the first client in a wait queue, the client polls. The delay between two polls is
-	// 1/pollShare of the time for which the client has waited, but at least minPoll and at most maxPoll.
+	// If the nodes do not notify the first client in a wait queue, the client polls. The delay between two polls is the
+	// waiting time so far divided by pollShare, but at least minPoll and at most maxPoll.
 	pollShare = 20
 	minPoll   = time.Millisecond
 	maxPoll   = 50 * time.Millisecond
 
-	// The first client in a wait queue asks for the lock every tryEvery, even without a notification. If the holder
-	// does not use wait queues, for example because it uses redsync, its release causes no notification.
+	// The first client in a wait queue asks for the lock at intervals of tryEvery, even without a notification. If the
+	// holder does not use wait queues, for example because it uses redsync, its release causes no notification.
 	tryEvery = 250 * time.Millisecond
 
 	// Clients further back in the wait queue also ask without a notification, because notifications can be lost. These
 	// clients must also find out when a new holder's key expires. The delay is watchEach for each client ahead in the
-	// queue, but at most maxWatch, and at most the expiry of the waiting client.
+	// queue, but at most maxWatch, and at most the waiting client's lock expiry.
 	watchEach = 2 * time.Second
 	maxWatch  = 10 * time.Second
 
-	// When the holder's key must have expired, the first client in the wait queue asks at once. Each other client asks
-	// expiryEach later than the client ahead of it, because the clients ahead may have stopped waiting.
+	// The first client in a wait queue asks as soon as the holder's key is due to expire. The other clients follow at
+	// intervals of expiryEach, in case the clients ahead of them have stopped waiting.
 	expiryEach = 50 * time.Millisecond
 )
 
@@ -36,11 +36,11 @@ type view struct {
 	at       time.Time // when the nodes answered; zero before the first request
 	place    int       // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
 	notified bool      // a quorum of the nodes notifies the client
-	free     time.Time // when the keys on a quorum of the nodes must have expired; zero if unknown
+	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 }
 
-// newView summarizes the answers in t. The argument now is the time at which the last answer arrived.
+// newView summarizes the answers in t. It is passed the arrival time of the last answer.
 func (l *Line) newView(t *round.Tally, now time.Time) view {
 	v := view{at: now}
 	var notifying, gone quorum.Set
@@ -80,15 +80,14 @@ func (l *Line) newView(t *round.Tally, now time.Time) view {
 	return v
 }
 
-// skipsTry reports whether a try needs no request, because the nodes notify the client when it can acquire the lock.
-// Some events cause no notification, so the client also sends a request at the time that next returns. The argument
-// customDelays is the field CustomDelays of the Settings.
+// skipsTry reports whether a try can skip its request because the nodes will notify the client. Some events cause no
+// notification, so the client still sends a request at the time given by [view.next]. For customDelays, see [Settings].
 func (v *view) skipsTry(customDelays bool) bool {
 	return v.notified && (v.place > 1 || v.place == 1 && !customDelays)
 }
 
-// next returns the time at which the client must ask the nodes again, even if no try is due. The argument since is the
-// time at which the client began to wait.
+// next returns the time at which the client must ask the nodes again, even if no try is due. It is passed the time at
+// which the client began to wait.
 func (v *view) next(since time.Time, expiry time.Duration, customDelays bool) time.Time {
 	next := v.at.Add(min(maxWatch, max(expiry, tryEvery)))
 	earlier := func(at time.Time) {

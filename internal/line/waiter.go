@@ -23,7 +23,7 @@ import (
 //	its process has sent no request for 0.7 s           a failover may have ended the subscription
 //	one or two round trips after a split vote           no client has a quorum
 //
-// Only this goroutine calls the methods, unless their comments say otherwise.
+// Only the waiting goroutine calls the methods, unless their comments say otherwise.
 type waiter struct {
 	Settings
 	line  *Line
@@ -33,7 +33,7 @@ type waiter struct {
 	claim      *round.Claim // nil if the next try needs a new value
 	registered bool         // the claim is registered with the subscription
 	last       Outcome      // of the latest attempt
-	view       view         // summarizes the answers in last
+	view       view         // summarizes the answers to the latest attempt
 
 	waited bool // the lock was taken, or other goroutines were already waiting for it
 
@@ -49,8 +49,8 @@ type waiter struct {
 }
 
 // Wait blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil
-// if the lock was acquired. If the caller has already tried to acquire the lock, c is the claim of that try, and first
-// is its outcome. Otherwise, c and first are nil.
+// if the lock was acquired. If the caller has already tried to acquire the lock, it passes the claim and the outcome of
+// that try. Otherwise, it passes nil for both.
 func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, first *Outcome) error {
 	if first == nil && s.Shares && l.queue.polled(s.Name) {
 		return l.Poll(ctx, lock, s)
@@ -62,7 +62,7 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 	w.until = w.since.Add(s.MaxWait)
 	w.countTry()
 	p := l.queue.enter(s.Name)
-	defer l.queue.leave(p) // runs last, even if a function of the user panics
+	defer l.queue.leave(p) // runs last, even if a user callback panics
 	defer w.release(ctx, true)
 	if first != nil {
 		w.last = *first
@@ -148,8 +148,8 @@ func (w *waiter) queue(ctx context.Context, p *place) error {
 	return w.failed(ctx)
 }
 
-// failed returns the error for a goroutine that stops waiting. The error tells why the latest attempt to acquire the
-// lock failed, even if another goroutine of this process has made that attempt.
+// failed returns the error for a goroutine that stops waiting. The error explains why the latest attempt to acquire the
+// lock failed, even if another goroutine of this process made that attempt.
 func (w *waiter) failed(ctx context.Context) error {
 	return w.lock.Failed(ctx, w.line.queue.lastFailure(w.Name))
 }
@@ -230,7 +230,7 @@ func (w *waiter) ask(ctx context.Context) error {
 	q.Inbox, q.Waited = c.Inbox, time.Since(w.since)
 	q.Reused, c.Reused = c.Reused, true
 	for len(w.handed) > 0 {
-		<-w.handed // the request below already responds to these notifications
+		<-w.handed // the request below covers these notifications
 	}
 	w.last = w.lock.Acquire(ctx, q)
 	w.line.subscription.lastAsked.Store(time.Now().UnixNano())

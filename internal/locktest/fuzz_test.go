@@ -44,7 +44,7 @@ const (
 	withLostReplies
 )
 
-// arguments contains the arguments of FuzzOptions, except the arguments that determine the pools.
+// arguments holds the inputs of FuzzOptions, except those that determine the pools.
 type arguments struct {
 	given                  uint32
 	expiry, timeout, guard time.Duration
@@ -57,7 +57,7 @@ type arguments struct {
 // an error, and must not send a request. If the configuration is valid, the mutex must acquire, extend and release the
 // lock on every node. The lock must not be valid for longer than its expiry minus the clock drift.
 //
-// The argument odd consists of pairs of bytes. Each pair replaces one pool by nil or by another pool.
+// The input named "odd" consists of pairs of bytes. Each pair replaces one pool by nil or by another pool.
 func FuzzOptions(f *testing.F) {
 	add := func(a arguments, nodes uint8, odd ...byte) {
 		f.Add(a.given, int64(a.expiry), int64(a.timeout), int64(a.guard), int64(a.length), a.drift, a.factor, a.text, nodes, odd)
@@ -175,7 +175,7 @@ func unusable(pools []pool.Pool) bool {
 
 var errNoValue = errors.New("no value")
 
-// choose sets the options. If no option uses an argument, choose sets the argument to its default.
+// choose builds the list of options. It resets an unused expiry, drift or timeout to the default.
 func (s *settings) choose() {
 	give := func(bit uint32, option redlatch.Option, works bool) {
 		if s.is(bit) {
@@ -224,7 +224,7 @@ func (s *settings) choose() {
 	}
 }
 
-// wantErr checks that a call has returned an error that matches, and that no pool has received a request.
+// wantErr checks that a call has returned the expected error, and that no pool has received a request.
 func (s *settings) wantErr(call string, err, match error) {
 	s.Helper()
 	if !errors.Is(err, match) {
@@ -238,7 +238,7 @@ func (s *settings) wantErr(call string, err, match error) {
 	}
 }
 
-// refuses checks that every call returns ErrConfig.
+// refuses fails the test unless every call returns ErrConfig.
 func (s *settings) refuses(m *redlatch.Mutex) {
 	ctx := s.Context()
 	for call, f := range map[string]func(context.Context) error{"TryLock": m.TryLock, "Lock": m.Lock, "Extend": m.Extend, "Unlock": m.Unlock} {
@@ -252,7 +252,7 @@ func (s *settings) refuses(m *redlatch.Mutex) {
 	s.wantErr("Hold", err, redlatch.ErrConfig)
 }
 
-// works checks that m acquires, extends and releases the lock, and that Do works.
+// works verifies that m acquires, extends and releases the lock, and that Do succeeds.
 func (s *settings) works(m *redlatch.Mutex) {
 	if s.is(givenValue) && m.Value() != s.text || !m.Until().IsZero() {
 		s.Errorf("before Lock the value is %q until %v", m.Value(), m.Until())
@@ -299,7 +299,7 @@ func (s *settings) must(call string, err error) {
 }
 
 // wantHeld checks that m holds the lock, and that its key is on every node. The lock was acquired or extended at the
-// time start, and must not be valid for longer than allowed.
+// given start time, and must not be valid for longer than allowed.
 func (s *settings) wantHeld(m *redlatch.Mutex, start time.Time) {
 	s.Helper()
 	expiry := s.expiry.Truncate(time.Millisecond)

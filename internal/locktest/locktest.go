@@ -131,8 +131,8 @@ func (w *World) Take(nodes ...int) {
 	}
 }
 
-// Free releases the lock that Take has acquired on all nodes. It does not notify waiting clients, because it behaves
-// like a client without wait queues.
+// Free undoes [World.Take] on all nodes. It does not notify waiting clients, because it behaves like a client without
+// wait queues.
 func (w *World) Free() {
 	w.Helper()
 	for i, node := range w.Nodes {
@@ -162,7 +162,7 @@ func (w *World) Sent(i int) []pool.Op {
 	return ops
 }
 
-// A PoolFunc is a pool that calls a function. The function may return after the timeout of the request.
+// A PoolFunc is a pool that calls a function. The function is allowed to exceed the request's timeout.
 type PoolFunc func(context.Context, pool.Request) (pool.Answer, error)
 
 // Ask calls f.

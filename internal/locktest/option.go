@@ -61,8 +61,8 @@ func OnMachine(other machine.Machine) redlatch.Option {
 	return func(m *redlatch.Mutex) { *dropin.Of(m).Machine = other }
 }
 
-// NoTimers contains a retry delay and an expiry that are longer than any test. So tests with these options show that
-// waiting clients do not depend on retries.
+// NoTimers contains a retry delay and an expiry that are longer than any test. Tests that pass with these options show
+// that waiting clients do not depend on retries.
 var NoTimers = []redlatch.Option{WithRetryDelay(time.Hour), redlatch.WithExpiry(2 * time.Hour)}
 
 // Valid returns nil if a quorum of the nodes has the lock's key with the value of m.

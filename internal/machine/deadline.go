@@ -2,9 +2,9 @@ package machine
 
 import "time"
 
-// A Deadline is a point in time that is checked on two clocks: the monotonic clock and the wall clock of a machine. It
-// has passed as soon as one of them has reached it. One clock alone is not reliable. The monotonic clock stands still
-// while the machine is suspended, and the wall clock can be set back. The zero Deadline has already passed.
+// A Deadline is a point in time that is checked on both the monotonic clock and the wall clock. The deadline has passed
+// as soon as either clock reaches it. One clock alone is not reliable. The monotonic clock stands still while the
+// machine is suspended, and the wall clock can be set back. The zero Deadline has already passed.
 type Deadline struct {
 	mono time.Time // with a monotonic reading
 	wall time.Time // without a monotonic reading
@@ -24,7 +24,7 @@ func (d Deadline) Before(by time.Duration) Deadline {
 	return Deadline{mono: d.mono.Add(-by), wall: d.wall.Add(-by)}
 }
 
-// Passed reports whether the deadline has passed at the time now.
+// Passed reports whether the deadline has passed at the given time.
 func (d Deadline) Passed(now time.Time) bool {
 	return !now.Before(d.mono) || !now.Round(0).Before(d.wall)
 }

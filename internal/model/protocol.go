@@ -15,7 +15,7 @@ package model
 
 const (
 	expiry  = 2 // the time to live of a key and the validity of a lock, in ticks
-	minHold = 3 // the time of WithMinHold, in ticks
+	minHold = 3 // the WithMinHold duration, in ticks
 )
 
 // A rule describes an event that can happen next. If the text contains {client} or {node}, the event can happen to each
@@ -71,13 +71,14 @@ type node struct {
 	token    int8 // the counter of fencing tokens; 0 if there is none
 
 	answers [3]answer // the latest answer to each client
-	// For each client: it has deleted its key on the node while it waited for the lock, and has not set it again since.
+	// For each client: whether it has deleted its key on the node while it waited for the lock, and has not set it
+	// again since.
 	releasedWaiting [3]bool
 	// For each client: ticks until its key expires in an old copy of the data, such as a replica or a snapshot.
 	oldKeys [3]int8
 }
 
-// An answer is the answer of a node to the latest request of a client.
+// An answer records how a node replied to a client's latest request.
 type answer struct {
 	yes   bool
 	token int8 // after this answer, the node issues only greater fencing tokens
@@ -87,7 +88,7 @@ type client struct {
 	phase         phase
 	config        int8 // an index into World.Configurations
 	until         int8 // ticks until the lock expires, starting when the client sends its request
-	nextUntil     int8 // the next value of until, if a quorum confirms the latest request
+	nextUntil     int8 // the next value of client.until, if a quorum confirms the latest request
 	extends       bool // the client has asked the nodes to extend the lock
 	token         int8 // the fencing token of the client's lock
 	previousToken int8 // the greatest fencing token of all holders when the client first asked for the lock
@@ -151,7 +152,8 @@ func (s *step) grant() bool {
 }
 
 // latestToken returns the greatest fencing token that the node may have issued. Nodes derive tokens from their clocks.
-// If a node has no counter, its clock is ahead of all tokens. Otherwise, its clock may be a tick behind.
+// The model assumes that the clock of a node without a counter is ahead of all tokens. Other nodes' clocks can be a
+// tick behind.
 func (s *step) latestToken() int8 {
 	switch {
 	case s.node.token == 0 && s.ClocksDiffer:
@@ -423,8 +425,8 @@ func (s *step) forgetAnswers() {
 	}
 }
 
-// quorum reports whether the client has the votes of a majority in each group of its configuration. If counts is not
-// nil, quorum ignores all answers for which counts returns false.
+// quorum reports whether the client has the votes of a majority in each group of its configuration. If the filter
+// function is not nil, only the answers that it accepts are counted.
 func (s *step) quorum(counts func(answer) bool) bool {
 	for _, group := range s.Configurations[s.client.config] {
 		votes, needed := 0, len(group)/2+1

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// An Event is an event that has happened in a world.
+// An Event describes one step in the history of a world.
 type Event struct {
 	Rule   string
 	Client int // the number of the client, counted from 1, if the event concerns a client
@@ -97,8 +97,8 @@ func (w *World) targets(r *rule) (clients, nodes int) {
 	return clients, nodes
 }
 
-// eventsTo returns the sequence of events that breaks a promise. The sequence leads from start to the state last, and
-// ends with the event that breaks the promise.
+// eventsTo returns the events that lead from the start state to the state with the given hash, followed by the event
+// that breaks a promise.
 func (w *World) eventsTo(start state, before map[uint64]uint64, last uint64) (events []Event) {
 	states := []uint64{0} // in reverse order; 0 stands for the state after the promise is broken
 	for h := last; before[h] != 0; h = before[h] {
@@ -126,7 +126,7 @@ func (w *World) hash(s *state) uint64 {
 	sum := maphash.Comparable(seed, rest)
 	for i, n := range s.nodes {
 		h := maphash.Comparable(seed, n)
-		if i == 0 && len(w.Configurations) > 1 { // some configurations contain only node a, so node a is special
+		if i == 0 && len(w.Configurations) > 1 { // some configurations contain only node "a", so it is special
 			h *= 3
 		}
 		sum += h

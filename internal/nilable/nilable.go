@@ -1,4 +1,4 @@
-// Package nilable reports whether an interface contains nil.
+// Package nilable detects nil values inside interfaces.
 package nilable
 
 import "reflect"

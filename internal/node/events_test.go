@@ -350,8 +350,8 @@ func TestPendingReleaseIsNotANodeFailure(t *testing.T) {
 	})
 }
 
-// If a node refuses one operation, it has not recovered when it serves another operation. But if it did not answer at
-// all, or temporarily refused every operation, it has recovered as soon as it serves any operation.
+// A node that refuses one operation does not recover by serving another. A node that was unresponsive, or temporarily
+// refused every operation, recovers as soon as it serves any operation.
 func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder
@@ -389,7 +389,7 @@ func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
 	})
 }
 
-// If a node cannot issue a fencing token, it has failed. It has not recovered when it serves another operation.
+// A node that cannot issue a fencing token counts as failing, even if it serves other operations.
 func TestNodeWithoutFencingTokensHasNotRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder
@@ -404,7 +404,7 @@ func TestNodeWithoutFencingTokensHasNotRecovered(t *testing.T) {
 		recorder.Take()
 		for range 2 {
 			locker.NewMutex(locktest.Name, redlatch.WithFence(), redlatch.WithHooks(recorder.Hook)).TryLock(t.Context())
-			synctest.Wait() // until its key is released
+			synctest.Wait() // until the key is released
 			plain.Extend(t.Context())
 		}
 		kinds := recorder.TakeKinds()

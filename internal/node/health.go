@@ -40,8 +40,8 @@ func refusedWith(err error, text string) bool {
 }
 
 // NoEffect reports whether a request that has failed with err certainly had no effect. This is the case if the request
-// was not sent, or if the server refuses all such requests. Other error replies do not prove this, because a proxy can
-// return an error after its server has run the command.
+// was not sent, or if the server refuses all such requests. Other error replies prove nothing, because a proxy can
+// return an error after the server behind it ran the command.
 func NoEffect(err error) bool {
 	_, permanent := pool.Remedy(err)
 	return permanent || errors.Is(err, pool.ErrNotSent)
@@ -51,7 +51,7 @@ func NoEffect(err error) bool {
 // support a feature that the request requires, such as a fencing token.
 var ErrNoVote = errors.New("the vote of this server does not count")
 
-// A health records whether a node works, and which state was last reported.
+// A health value records whether a node works, and which state was last reported.
 type health struct {
 	failing atomic.Bool // err is not nil; written under mu
 
@@ -59,15 +59,15 @@ type health struct {
 	err       error   // the latest error of the node; nil if it works; guarded by mu
 	op        pool.Op // the operation that has led to err; guarded by mu
 	reported  bool    // the last report was a failure; guarded by mu
-	reporting bool    // a goroutine is calling report, and will also report later changes; guarded by mu
+	reporting bool    // a goroutine is reporting a change, and will also report later ones; guarded by mu
 }
 
-// Observe records the result of op. The argument err is nil if the node has served the request. If the node has begun
-// to fail, Observe calls report with the error. If the node has recovered, Observe calls report with nil. Each change
-// is reported once, and two calls of report never run at the same time.
+// Observe records the result of op. The error is nil if the node served the request. The report callback receives the
+// error when the node begins to fail, and nil when the node recovers. Each change is reported once, and calls of the
+// callback never overlap.
 //
-// A node that refuses one operation and serves another is still failing. But if it has temporarily refused all
-// operations, it has recovered as soon as it serves one.
+// A node that refuses one operation and serves another is still failing. A node that temporarily refused all
+// operations, however, counts as recovered as soon as it serves one.
 func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
 	h := &n.health
 	if err == nil && !h.failing.Load() {
@@ -84,14 +84,14 @@ func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
 		return
 	}
 	h.reporting = true
-	defer func() { h.reporting = false }() // also if report panics
+	defer func() { h.reporting = false }() // even if the callback panics
 	for h.reported != (h.err != nil) {
 		h.reported = h.err != nil
 		h.unlocked(report, h.err)
 	}
 }
 
-// unlocked calls report while mu is unlocked. The caller holds mu.
+// unlocked runs the callback with mu unlocked. The caller holds mu.
 func (h *health) unlocked(report func(error), err error) {
 	h.mu.Unlock()
 	defer h.mu.Lock()

@@ -38,8 +38,8 @@ const (
 // sends one probe at a time, and retries pending releases. A probe changes nothing on the server. The goroutine ends
 // when there is no more work.
 //
-// A node is slow if several requests wait unusually long for its answers. This shows a problem before the node timeout
-// has passed. Calls send no requests to a slow node if the other nodes are enough for a quorum.
+// A node is slow if several requests wait unusually long for its answers. Slowness reveals a problem before the node
+// timeout has passed. Calls send no requests to a slow node if the other nodes are enough for a quorum.
 type Node struct {
 	pool    pool.Pool
 	bounded bool         // the pool always returns in time
@@ -49,7 +49,7 @@ type Node struct {
 	served   atomic.Bool // the node has answered a request
 	scripted atomic.Bool // the node has run a script
 
-	// Notifies means that the node notifies waiting clients of this process when it hands a lock to them.
+	// Notifies is true if the node notifies waiting clients of this process when it hands a lock to them.
 	Notifies atomic.Bool
 
 	mu           sync.Mutex
@@ -64,7 +64,7 @@ type Node struct {
 	sending      *release           // the pending release that is being sent; guarded by mu
 	maintained   bool               // the goroutine that maintains the node is running; guarded by mu
 	confirmed    []confirmedRelease // the latest confirmed releases; guarded by mu
-	oldest       int                // the index of the oldest confirmed release, once confirmed is full; guarded by mu
+	oldest       int                // the index of the oldest confirmed release, once the slice is full; guarded by mu
 	pending      atomic.Bool        // releases is not empty, or sending is not nil; written under mu
 
 	health health
@@ -90,8 +90,8 @@ type activeRequest struct {
 	req  pool.Request
 }
 
-// New returns the Node for p. Pass true for only if the Locker has no other node. The node runs its background work in
-// the group background.
+// New returns the Node for p. The flag tells whether this is the Locker's only node. Background work runs in the given
+// group.
 func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 	n := &Node{pool: p, only: only, background: background, wake: make(chan struct{}, 1)}
 	if b, ok := p.(pool.Bounded); ok {
@@ -103,9 +103,9 @@ func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 // Pool returns the pool of the node.
 func (n *Node) Pool() pool.Pool { return n.pool }
 
-// Permanent reports whether the node, which has returned err, will refuse all further requests until the user solves
-// the problem. If the node has served this client before, most problems are temporary, because an administrator may be
-// changing permissions or passwords. These problems are always permanent:
+// Permanent reports whether err means that the node will refuse all further requests until the user solves the problem.
+// If the node has served this client before, most problems count as temporary, because an administrator may be changing
+// permissions or passwords. These problems are always permanent:
 //
 //   - The client was closed.
 //   - The client does not support clusters, but the server belongs to a cluster.
@@ -124,8 +124,8 @@ func (n *Node) Bounded() bool { return n.bounded }
 // Queue reports whether the node supports wait queues, as far as this is known.
 func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
-// Ask sends req and returns the answer, like the method Ask of a [pool.Pool]. If req is an acquire, Ask suspends
-// pending releases of the same value, so that they do not delete the new key.
+// Ask sends req and returns the answer, like [pool.Pool.Ask]. If req is an acquire, Ask suspends pending releases of
+// the same value, so that they do not delete the new key.
 func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if !n.pending.Load() {
 		return n.send(ctx, req)
@@ -136,7 +136,7 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	a, err := n.send(ctx, req)
 	won := req.Op == pool.Acquire && err == nil && a.State == pool.Yes
 	if req.Op == pool.Release || req.Op == pool.Acquire && !won {
-		n.resume(req) // before this request, a pending release could have deleted the lock's key
+		n.resume(req) // pending releases can no longer delete the key of a held lock
 	}
 	return a, err
 }

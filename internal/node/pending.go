@@ -14,9 +14,8 @@ const (
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
 
-	// A node may run an unanswered acquire when it recovers. The new key then lasts for the whole expiry. So the
-	// release stays pending while the node is unresponsive, but it is dropped when maxUnresponsive has passed after the
-	// expiry.
+	// A node may run an unanswered acquire when it recovers. The new key then lasts for the whole expiry. The release
+	// therefore stays pending while the node is unresponsive, but for no longer than the expiry plus maxUnresponsive.
 	maxUnresponsive = time.Minute
 
 	// A release can overtake its acquire on the way to the server. Reordered is the longest possible delay of the
@@ -44,13 +43,13 @@ const (
 type release struct {
 	req     pool.Request
 	due     time.Time     // when to send it
-	until   time.Time     // when the key must have expired; see the method expired
+	until   time.Time     // when the key is sure to have expired; see release.expired
 	last    time.Time     // when the release is dropped in any case
 	backoff time.Duration // the delay after the latest failure
 	times   Confirmations // how many confirmations are still needed
 
-	// suspended means that the release is not retried now. A client has acquired a new lock with the same value, or is
-	// trying to, and the release must not delete the new key.
+	// suspended is true while retries are on hold. A client has acquired a new lock with the same value, or is trying
+	// to, and the release must not delete the new key.
 	suspended bool
 }
 
@@ -69,7 +68,7 @@ func (r *release) matches(req pool.Request) bool {
 }
 
 // before reports whether r must be sent before the other release. If both are due at the same time, the release with
-// the lower value is sent first. So the order does not depend on the order of the calls.
+// the lower value is sent first, so the order does not depend on the order of the calls.
 func (r *release) before(other *release) bool {
 	if c := r.due.Compare(other.due); c != 0 {
 		return c < 0
@@ -85,8 +84,8 @@ func (r *release) merge(earlier release) {
 // ErrReleasing is the error of an acquire that is not sent, because a release of the same value is being sent.
 var ErrReleasing = pool.NotSent(errors.New("not asked: an earlier lock with the same value is still being released on this server"))
 
-// Release sends req in the background when the given delay has passed, and the node can be reached. It repeats req
-// until the node has confirmed the release the given number of times, or the key has expired.
+// Release sends req in the background once the given delay has passed and the node can be reached. It repeats req until
+// the node has confirmed the release the given number of times, or the key has expired.
 func (n *Node) Release(req pool.Request, times Confirmations, after time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -167,7 +166,7 @@ func (n *Node) suspend(req pool.Request) bool {
 	return true
 }
 
-// resume undoes suspend.
+// resume reactivates the suspended releases of the value in req.
 func (n *Node) resume(req pool.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -115,7 +115,7 @@ func TestLockIsReleasedAfterTheNodeTimeout(t *testing.T) {
 	})
 }
 
-// With a single node, the release can overtake the acquire. So the release is repeated soon.
+// With a single node, the release can overtake the acquire, so the release is repeated soon.
 func TestOvertakingReleaseIsRepeatedSoon(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)

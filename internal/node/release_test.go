@@ -51,7 +51,7 @@ func TestReleaseExpires(t *testing.T) {
 		rule         string
 		until, last  time.Duration // from now
 		times        Confirmations
-		queued       bool          // the release also leaves the wait queue
+		queued       bool          // the release also removes the client from the wait queue
 		backoff      time.Duration // of the last failure
 		unresponsive bool
 		want         bool
@@ -73,7 +73,7 @@ func TestReleaseExpires(t *testing.T) {
 }
 
 // The release that is due first is sent first. If several releases are due at the same time, they are sent in the order
-// of their values. So the order does not depend on the order of the calls, and simulations are reproducible.
+// of their values. As a result, the order does not depend on the order of the calls, and simulations are reproducible.
 func TestReleaseOrder(t *testing.T) {
 	now := time.Now()
 	of := func(value string, due time.Duration) *release {

@@ -22,8 +22,7 @@ type confirmedRelease struct {
 	at  time.Time
 }
 
-// RecordRelease records a confirmed release, so that Replaced can repeat it. No client may reuse the value of the
-// release.
+// RecordRelease records a confirmed release, so that Replaced can repeat it. The released value must never be reused.
 func (n *Node) RecordRelease(req pool.Request) {
 	if !n.Notifies.Load() { // without notifications, the client does not notice that the server was replaced
 		return
@@ -40,7 +39,7 @@ func (n *Node) RecordRelease(req pool.Request) {
 }
 
 // Replaced is called when another server has replaced the node's server, for example when a replica was promoted. The
-// new server may have missed the latest releases. So Replaced sends them again. Otherwise, the released locks would
+// new server may have missed the latest releases, so Replaced sends them again. Otherwise, the released locks would
 // stay taken until they expire.
 func (n *Node) Replaced() {
 	n.mu.Lock()

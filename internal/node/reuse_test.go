@@ -16,7 +16,7 @@ import (
 
 var constantValue = locktest.WithGenValueFunc(func() (string, error) { return "constant", nil })
 
-// losesFirstAcquire returns a pool that loses the first acquire, and sends all other requests to node.
+// losesFirstAcquire returns a pool that loses the first acquire, and sends all other requests to the given node.
 func losesFirstAcquire(node pool.Pool) pool.Pool {
 	var lost atomic.Bool
 	return locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
@@ -80,8 +80,8 @@ func TestPendingReleaseKeepsALaterLock(t *testing.T) {
 	})
 }
 
-// While a client acquires or holds a lock, pending releases of the same value are suspended. They continue when the
-// acquire has failed, or when the lock was released.
+// While a client acquires or holds a lock, pending releases of the same value are suspended. They resume when the
+// acquire fails or the lock is released.
 func TestPendingReleaseResumesAfterALaterLock(t *testing.T) {
 	late := func(w *locktest.World) {
 		a, err := w.Nodes[0].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "constant", Expiry: locktest.Expiry})

@@ -15,8 +15,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A node that does not respond receives only a few requests, even before the node timeout has passed. This applies if
-// the other nodes are a quorum.
+// If the other nodes form a quorum, calls stop sending requests to a hung node even before the node timeout has passed.
 func TestSlowNodeIsSkipped(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {

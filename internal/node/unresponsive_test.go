@@ -186,7 +186,7 @@ func TestOnlyNodeUnresponsive(t *testing.T) {
 	}
 }
 
-// Every call asks the only node, even if the node has not answered for a long time.
+// With a single node, every call sends a request, even if the node has not answered for a long time.
 func TestOnlyNodeIsAlwaysAsked(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {

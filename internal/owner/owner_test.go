@@ -57,7 +57,7 @@ func TestRetained(t *testing.T) {
 	}
 }
 
-// Clients of redsync only poll. So redlatch must recognize whether one of its own clients has generated a value.
+// Clients of redsync only poll, so redlatch must recognize whether one of its own clients has generated a value.
 func TestIsOurs(t *testing.T) {
 	const random, redsyncs = "Pf/iQm3kUuOe1mYxZ5xGwA4=", "Pf/iQm3kUuOe1mYxZ5xGwA=="
 	for value, want := range map[string]bool{

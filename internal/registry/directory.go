@@ -54,8 +54,8 @@ type Directory struct {
 	unsure quorum.Set     // nodes that may have had a name that we do not know
 }
 
-// NewDirectory returns the Directory of a client with the given rule. The argument names contains the known names of
-// each node, and registered contains the latest answer of each node.
+// NewDirectory returns the Directory of a client with the given rule. The two slices hold the known names and the
+// latest answer of each node.
 func NewDirectory(rule quorum.Rule, names [][]string, registered []pool.Registrations) *Directory {
 	d := &Directory{rule: rule, nodes: len(names), byName: make(map[string]int)}
 	for i, known := range names {
@@ -63,8 +63,8 @@ func NewDirectory(rule quorum.Rule, names [][]string, registered []pool.Registra
 		for _, name := range withName(known, now.Name) {
 			d.byName[name] = i
 		}
-		// Other clients also know a name that we have known for a while. This can be an earlier name, or the name of a
-		// node that has not answered now.
+		// If we have known a name for a while, other clients know it too. That applies to a node's earlier names, and
+		// to the name of a node that did not answer this time.
 		wellKnown := len(known) > 1 || len(known) == 1 && now.Name == ""
 		// Other clients learn a new name within one interval. After that, their registrations with the earlier name
 		// expire within ttl.
@@ -89,7 +89,7 @@ func (d *Directory) Compare(text string) Compatibility {
 		return Unreadable
 	case quorum.Exclude(d.rule, rule):
 		return Compatible
-	case len(labels) > d.nodes && d.unsure&^named != 0: // an unknown name may belong to an unsure node
+	case len(labels) > d.nodes && d.unsure&^named != 0: // an unknown name may belong to a node in d.unsure
 		return Unknown
 	}
 	return Conflicting

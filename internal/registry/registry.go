@@ -24,7 +24,7 @@ const (
 
 	// ttl is the time after which a server forgets a registration. A client that is in use registers again every
 	// minute, so it stays registered even if two registrations in a row fail. During an upgrade to other servers, each
-	// step takes longer than ttl. So the registrations of the first step have expired before the third step begins.
+	// step takes longer than ttl, so the registrations of the first step have expired before the third step begins.
 	ttl = 3 * time.Minute
 
 	// reportInterval is the time after which the same conflict is reported again.
@@ -51,16 +51,15 @@ type Registry struct {
 	asking []atomic.Bool // for each node, whether a request is under way
 }
 
-// A Conflict is a configuration of other clients that conflicts with the configuration of the Registry. Clients with
-// the two configurations can hold the same lock at the same time.
+// A Conflict is a configuration of other clients that conflicts with the Registry's own. Clients with the two
+// configurations can hold the same lock at the same time.
 type Conflict struct {
 	Node          int    // the node on which the configuration was found
 	Configuration string // nodes of the Registry appear by index: "majority(#0)"
 }
 
-// New returns the Registry of a client that uses the given pools. The rule decides which votes are a quorum. The
-// function unresponsive reports whether a node currently does not respond. The function start runs a task in a new
-// goroutine.
+// New returns the Registry of a client that uses the given pools. The rule decides which votes are a quorum. The first
+// callback reports whether a node is currently unresponsive, and the second runs a task in a new goroutine.
 //
 // If any pool is not a [pool.Registrar], the Registry registers nothing, because a configuration contains the names of
 // all its nodes.
@@ -91,7 +90,7 @@ func (r *Registry) Due(now time.Time) bool {
 	return last != 0 || len(r.nodes) > 1
 }
 
-// due reports whether at least one interval has passed between last and now. Both times are in Unix nanoseconds.
+// due reports whether at least one interval has passed between the two times, which are in Unix nanoseconds.
 func due(last, now int64) bool {
 	return now-last >= int64(interval) || now < last // now < last: the clock was set back
 }
@@ -111,7 +110,7 @@ func (r *Registry) Exchange(ctx context.Context) []Conflict {
 	return r.conflicts(registered)
 }
 
-// inUse reports whether any client has registered a configuration that differs from own.
+// inUse reports whether any client has registered a configuration other than the given one.
 func inUse(registered pool.Registrations, own string) bool {
 	return slices.ContainsFunc(registered.Configurations, func(text string) bool { return text != own })
 }

@@ -188,7 +188,7 @@ func TestOldConfigurationIsReported(t *testing.T) {
 			t.Errorf("Check: got %v, want the conflict", err)
 		}
 
-		time.Sleep(5 * time.Minute) // the registrations of the next client have expired
+		time.Sleep(5 * time.Minute) // the registrations of the three-node client have expired
 		w.lock(old)
 		time.Sleep(3 * time.Minute)
 		if seen := w.registered(0).Configurations; len(seen) != 0 {
@@ -197,8 +197,8 @@ func TestOldConfigurationIsReported(t *testing.T) {
 	})
 }
 
-// The configurations of two consecutive steps of an upgrade do not conflict. If clients use the configurations of two
-// steps that are further apart, the conflict is reported once. It is reported again after ten minutes if it persists.
+// The configurations of two consecutive steps of an upgrade do not conflict. Those of steps further apart do. Such a
+// conflict is reported once, and again after ten minutes if it persists.
 func TestConflictIsReportedOnce(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		old, joint, next := redlatch.New(w.pools(0)...), redlatch.NewJoint(w.pools(0), w.pools(0, 1, 2)), redlatch.New(w.pools(1, 2, 0)...)

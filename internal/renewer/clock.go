@@ -6,8 +6,8 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// The wall clock can gain time on the monotonic clock between two checks. If it gains at least leap, the wall clock was
-// set forward, or the machine was suspended. If it gains less, the wall clock only runs slightly fast.
+// leap is the smallest gain of the wall clock over the monotonic clock that counts as a jump. A jump between two checks
+// means that the wall clock was set forward or the machine was suspended. Smaller gains are drift.
 const leap = time.Millisecond
 
 // A clock compares the wall clock of a machine with its monotonic clock.
@@ -18,7 +18,7 @@ type clock struct {
 	ahead   time.Duration // how much the wall clock has gained on the monotonic clock since start
 }
 
-// clock returns the clock of the given machine. If there is none, it creates the clock. The caller holds mu.
+// clock returns the clock of the given machine, creating it if necessary. The caller holds mu.
 func (r *Renewer) clock(of machine.Machine) *clock {
 	for _, c := range r.clocks {
 		if c.machine == of {

@@ -19,7 +19,7 @@ import (
 // A suspendable is a machine whose wall clock can be set. Tests set the wall clock forward to simulate a suspension,
 // because the monotonic clock does not run while a machine is suspended.
 type suspendable struct {
-	start time.Time // in the bubble's time
+	start time.Time // in synctest's virtual time
 	ahead atomic.Int64
 }
 
@@ -37,7 +37,7 @@ func (s *suspendable) Left(t time.Time) time.Duration {
 	return min(t.Sub(now), t.Round(0).Sub(now.Round(0)))
 }
 
-// set sets the wall clock forward, or back if by is negative.
+// set moves the wall clock forward, or back if the duration is negative.
 func (s *suspendable) set(by time.Duration) { s.ahead.Add(int64(by)) }
 
 var origin = time.Now() // has a monotonic reading, unlike the times in a synctest bubble
@@ -182,8 +182,8 @@ func TestClockIsFast(t *testing.T) {
 	})
 }
 
-// If the wall clock runs slightly fast, the small differences add up. So Do notices in time that the lock has expired,
-// although no renewal is due.
+// If the wall clock runs slightly fast, the small differences add up. Do still notices in time that the lock has
+// expired, even if no renewal is due.
 func TestClockIsSlightlyFast(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -195,7 +195,7 @@ func TestClockIsSlightlyFast(t *testing.T) {
 		})
 		err := w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
 			until := redlatch.FromContext(ctx).Until()
-			for s.Left(until) > 0 { // no renewal is due, so that the clocks alone can show the loss
+			for s.Left(until) > 0 { // no renewal is due, so only the clocks can reveal the loss
 				time.Sleep(100 * time.Millisecond)
 				s.set(900 * time.Microsecond)
 			}

@@ -64,7 +64,7 @@ func TestEventsOfRenewals(t *testing.T) {
 	})
 }
 
-// The hooks receive Acquired, Extended and Released with the same HoldID. If the lock is lost, the event Lost contains
+// The hooks receive Acquired, Extended and Released with the same HoldID. If the lock is lost, the Lost event reports
 // how long the lock was held. The following ReleaseFailed does not contain this duration.
 func TestEventsOfDo(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {

@@ -110,8 +110,8 @@ func TestHoldIsGarbageCollected(t *testing.T) {
 	})
 }
 
-// lead calls Lead in a new goroutine, until stop is called. The channel terms receives a context whenever Lead calls
-// its function. The channel result receives the error of Lead.
+// lead runs Lead in a new goroutine until the stop function is called. The first channel receives a context whenever
+// Lead calls its function, and the second receives Lead's error.
 func lead(w *locktest.World, l *redlatch.Locker, options ...redlatch.Option) (terms chan context.Context, stop func(), result chan error) {
 	terms, result = make(chan context.Context, 100), make(chan error, 1)
 	ctx, stop := context.WithCancel(context.Background())
@@ -262,8 +262,8 @@ func TestCloseWaitsForLead(t *testing.T) {
 	})
 }
 
-// If Release is called twice at the same time, the second call waits for the first call. While it waits, the virtual
-// time of a test continues.
+// If Release is called twice at the same time, the second call waits for the first call. While it waits, the test's
+// virtual time keeps advancing.
 func TestTwoReleasesAtOnce(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)

@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Do renews the lock after each third of its expiry. After a renewal, Until counts from the time at which the renewal
-// has begun.
+// Do renews the lock after each third of its expiry. After a renewal, Mutex.Until is measured from the start of that
+// renewal.
 func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		const delay = 100 * time.Millisecond
@@ -65,8 +65,8 @@ func TestRenewalOfAShortLock(t *testing.T) {
 	})
 }
 
-// If the function extends the lock itself, the next renewal is due a third of the expiry later. The function can also
-// set a shorter expiry.
+// If the function passed to Do extends the lock itself, the next renewal is due a third of the expiry later. The
+// function can also set a shorter expiry.
 func TestExtendPostponesTheRenewal(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {

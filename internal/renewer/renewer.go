@@ -15,8 +15,8 @@ import (
 // A Renewer serves all locks of a Locker with one timer. The zero value is ready to use. A Renewer is safe for
 // concurrent use.
 //
-// The timer does not run while the machine is suspended. So a Renewer also checks the clocks ten times a second. If a
-// wall clock has jumped forward, the Renewer calls the functions of all locks.
+// The timer does not run while the machine is suspended, so a Renewer also checks the clocks ten times a second. If a
+// wall clock has jumped forward, the Renewer calls the callbacks of all locks.
 type Renewer struct {
 	mu     sync.Mutex
 	locks  byDue       // guarded by mu
@@ -38,8 +38,8 @@ type Lock struct {
 // clockInterval is the time between two checks of the clocks.
 const clockInterval = 100 * time.Millisecond
 
-// NewLock returns a Lock that is held on the given machine. When the lock is due, the Renewer calls callback. This
-// function must not block, and must call Due to set the time of its next call.
+// NewLock returns a Lock that is held on the given machine. When the lock is due, the Renewer runs the callback, which
+// must not block, and must call Due to set the time of its next call.
 func NewLock(m machine.Machine, callback func()) *Lock {
 	return &Lock{machine: m, callback: callback, index: -1}
 }
@@ -71,7 +71,7 @@ func (r *Renewer) Remove(l *Lock) {
 	}
 }
 
-// Due makes the Renewer call the function of l after the given time. It does nothing if l was not added.
+// Due makes the Renewer run l's callback after the given delay. It does nothing if l was not added.
 func (r *Renewer) Due(l *Lock, left time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -84,8 +84,8 @@ func (r *Renewer) Due(l *Lock, left time.Duration) {
 	r.set(now)
 }
 
-// set sets the timer for the lock that is due first. It does nothing if the timer already fires earlier. The caller
-// holds mu.
+// set sets the timer for the lock that is due first. It does nothing if the timer is already set to fire earlier. The
+// caller holds mu.
 func (r *Renewer) set(now time.Time) {
 	at := now.Add(clockInterval)
 	if due := r.locks[0].due; due.Before(at) {
@@ -102,7 +102,7 @@ func (r *Renewer) set(now time.Time) {
 	r.at = at
 }
 
-// step calls the functions of the locks that are due.
+// step runs the callbacks of the locks that are due.
 func (r *Renewer) step() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,7 +121,7 @@ func (r *Renewer) step() {
 	}
 }
 
-// call calls the function of l. The caller holds mu, but mu is unlocked while the function runs.
+// call runs l's callback. The caller holds mu, which is unlocked while the callback runs.
 func (r *Renewer) call(l *Lock) {
 	if l.index < 0 { // l was removed meanwhile
 		return

@@ -63,15 +63,15 @@ func (c *Claim) correctRelease(a pool.Answer) pool.Answer {
 	return a
 }
 
-// confirmations returns how many times the only node must confirm the release of a failed acquire. The argument
-// acquired is the result of this acquire. If there is nothing to release, confirmations returns 0.
+// confirmations returns how many times the only node must confirm the release of a failed acquire. It is passed the
+// tally of that acquire, and returns 0 if there is nothing to release.
 func (c *Claim) confirmations(n *node.Node, acquired *Tally) node.Confirmations {
 	switch {
 	case c.Unanswered:
 		return node.Thrice
 	case acquired.Votes.Yes|acquired.NoVote != 0:
 		return node.Once
-	// A proxy can return an error although its server has run the command.
+	// A proxy can return an error even if the server behind it ran the command.
 	case acquired.Unknown != 0 && node.Refused(acquired.Errs[0]):
 		return node.Once
 	case acquired.Unknown != 0:

@@ -17,12 +17,12 @@ var (
 	errNoGuard   = fmt.Errorf("%w: its pool has no restart guard; use a driver of redlatch, or leave out WithRestartGuard", node.ErrNoVote)
 )
 
-// noVote returns an error if the node has served req, but does not support a feature that req requires. This can be a
-// fencing token, the restart guard, or the retention of a released lock. Such an answer does not count as a vote.
+// noVote returns an error if the node has served req, but does not support a feature that req requires. The feature can
+// be a fencing token, the restart guard, or the retention of a released lock. Such an answer does not count as a vote.
 //
 // While the lock is held, the key stays on the node, and later extensions count as votes. This is safe, because the key
-// excludes other clients. If another client requires a fencing token or the restart guard, the node has no vote for
-// that client either.
+// excludes other clients. If another client requires a fencing token or the restart guard, the node's vote does not
+// count for that client either.
 func noVote(req *pool.Request, a pool.Answer) error {
 	switch {
 	case a.State != pool.Yes:
@@ -50,17 +50,17 @@ func noVote(req *pool.Request, a pool.Answer) error {
 // Nodes that grant the lock while RaiseFence runs count as well. Otherwise, Lock would fail if a single node stopped
 // responding between the acquire and the extend.
 //
-// The extend may arrive late, but it never sets a missing key. If the Verdict of raised is not quorum.Won, the client
+// The extend may arrive late, but it never sets a missing key. If the returned verdict is not quorum.Won, the client
 // must not use the lock.
 //
 // The arguments t and r are the Tally and the Round of the acquire. Late answers to the acquire are added to t. The
-// result behind contains the nodes that had issued lower tokens.
+// returned set contains the nodes that had issued lower tokens.
 func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
 	upToDate := t.upToDate(q.Fence)
 	if ns.Rule.Judge(quorum.Votes{Yes: upToDate}) == quorum.Won {
 		return Tally{Verdict: quorum.Won}, 0
 	}
-	// Send no extend to nodes that have not answered the acquire. Such a node may grant the lock without the restart
+	// Send no extend to nodes that have not answered the acquire. Such a node might grant the lock without the restart
 	// guard. It would then confirm the extend, although its vote must not count.
 	behind = t.Votes.Yes &^ upToDate
 	second := ns.newRound(ctx, c, q)
@@ -118,7 +118,7 @@ func (t *Tally) countLate(a answer) {
 	t.count(a.node, a.Answer, a.err)
 }
 
-// sendToSkipped sends the request to node i, after the method send has skipped this node.
+// sendToSkipped sends the request to node i, which [Round.send] skipped.
 func (r *Round) sendToSkipped(i int, t *Tally) {
 	t.Votes.No &^= 1 << i
 	t.Errs[i] = nil

@@ -41,7 +41,7 @@ func TestFencingTokensRiseAmongLocksWithoutThem(t *testing.T) {
 }
 
 // Fence returns the fencing token of the latest lock that the mutex has acquired. If the mutex has not acquired a lock,
-// Fence returns 0, even if the mutex uses the lock of another mutex.
+// Fence returns 0, even if the mutex has adopted a lock through WithValue.
 func TestFenceIsZeroWithoutToken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.NewMutex(redlatch.WithFence())
@@ -108,7 +108,7 @@ func TestFencingTokensRiseOverRestarts(t *testing.T) {
 				m := lockers[random.IntN(len(lockers))].NewMutex(locktest.Name, redlatch.WithFence())
 				w.Must(m.Lock(w.Context()))
 				r.next(m.Fence())
-				if random.IntN(2) == 0 && len(w.Nodes) > 1 { // these nodes may have had the key, or not
+				if random.IntN(2) == 0 && len(w.Nodes) > 1 { // these nodes may or may not have had the key
 					restartMinority(w, random)
 					w.Must(m.Extend(w.Context()))
 					synctest.Wait()
@@ -185,7 +185,7 @@ func TestFencingTokensRiseAfterMovingBack(t *testing.T) {
 	})
 }
 
-// Extend sends the lock's fencing token to every node. So all nodes issue greater tokens after that, even nodes that
+// Extend sends the lock's fencing token to every node, so all nodes issue greater tokens after that, even nodes that
 // have lost their data.
 func TestExtendCarriesTheFencingToken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {

@@ -120,9 +120,9 @@ func TestKeyRestoredWithoutGuardIsNotAVote(t *testing.T) {
 	})
 }
 
-// The first client holds the lock on the nodes a and b. Node c has voted for the second client, but loses this vote in
-// a restart. After that, the first client must not set its key on c. Otherwise, the first client could extend the lock
-// with the votes of b and c, and the second client could acquire the lock with the votes of a and c.
+// Client 1 holds the lock on nodes A and B. Node C has voted for client 2, but loses this vote in a restart. Client 1
+// must not set its key on C after that. Otherwise, client 1 could extend the lock with the votes of B and C, while
+// client 2 acquires it with the votes of A and C.
 func TestForgottenVoteIsNotReplaced(t *testing.T) {
 	const a, c = 0, 2
 	for what, options := range map[string][]redlatch.Option{

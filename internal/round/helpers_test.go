@@ -10,13 +10,12 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// An alter function handles a request to node i, and returns the answer that the client receives. It can call ask to
-// send the request to the node.
+// An alter function handles a request to node i, and returns the answer that the client receives. The ask callback
+// forwards the request to the node.
 type alter func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error)
 
 // altered returns a Locker that uses the nodes of w, and passes each request to f. If a request asks for a fencing
-// token, the last node answers first. After setDifferentCounters, this node also issues the greatest token, so all
-// other nodes have issued lower tokens.
+// token, the last node answers first. After setDifferentCounters, this node also issues the greatest token.
 func altered(w *locktest.World, f alter) *redlatch.Locker {
 	var pools []pool.Pool
 	for i, faulty := range w.Faulty {
@@ -30,8 +29,8 @@ func altered(w *locktest.World, f alter) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// withoutSupport returns an alter function. If f returns true for a node, the node supports neither fencing tokens nor
-// the restart guard.
+// withoutSupport returns an alter function that disables fencing tokens and the restart guard on the nodes for which f
+// returns true.
 func withoutSupport(f func(i int) bool) alter {
 	return func(i int, req pool.Request, ask func() (pool.Answer, error)) (pool.Answer, error) {
 		a, err := ask()
@@ -74,7 +73,7 @@ func lockAndUnlock(w *locktest.World, m *redlatch.Mutex) uint64 {
 	return fence
 }
 
-// setCounter makes node i issue only fencing tokens that are greater than last.
+// setCounter makes node i issue only fencing tokens above the given one.
 func setCounter(w *locktest.World, i int, last uint64) {
 	w.Helper()
 	req := pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "counts", Expiry: time.Second, Fence: last}

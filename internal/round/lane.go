@@ -16,7 +16,7 @@ import (
 type Lanes []lane
 
 // A lane is a queue of commands for one node. A goroutine sends the commands one at a time, in the order in which they
-// were added. So a release never overtakes the acquire of the same lock. The goroutine ends when the queue is empty.
+// were added, so a release never overtakes the acquire of the same lock. The goroutine ends when the queue is empty.
 type lane struct {
 	mu    sync.Mutex
 	busy  bool   // the goroutine is running; guarded by mu
@@ -49,7 +49,7 @@ const (
 	stateGranted state = iota // the node has granted the lock, or another lane has sent the acquire
 	stateUnknown              // the node has not answered in time, or not yet
 	stateNothing              // the node has refused the lock, or was not asked
-	stateRefused              // the node has returned an error; a proxy's server may still have run the command
+	stateRefused              // the node has returned an error; behind a proxy, the command may still have run
 )
 
 var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
@@ -63,8 +63,8 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// If the lane is busy, a release joins the queue even if the node does not respond. The acquire of the same lock
-	// may still be in the queue, or under way. When the release is due, the state of this acquire shows whether there
-	// is anything to release.
+	// may still be in the queue, or under way. When the release reaches the front of the queue, the state of this
+	// acquire shows whether there is anything to release.
 	if !l.busy || r.q.Op != pool.Release {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
@@ -184,9 +184,9 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	l.mu.Unlock()
 	if r.q.Op == pool.Extend && r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
 		// The node has already confirmed a release of this value. If it still has the key, there are two possible
-		// reasons. Either the node has handed the lock to this client, or a replica that has missed the release has
-		// replaced the node. Such a replica may also have forgotten a vote for another client. So the node may vote for
-		// this client only if the restart guard allows it.
+		// reasons. Either the node has handed the lock to this client, or it was replaced by a replica that missed the
+		// release. Such a replica may also have forgotten a vote for another client, so the node's vote counts only if
+		// the restart guard allows it.
 		if a, err := r.restore(i); err != nil {
 			return a, err
 		}
@@ -194,7 +194,7 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	req := r.q.Request
 	req.Listens = req.Wait && n.Notifies.Load()
 
-	// The request has the whole node timeout, even if it has waited in the lane. With a shorter timeout, a missing
+	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.
 	a, err := n.Ask(r.ctx, req)
 	switch r.q.Op {
@@ -224,8 +224,8 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	return a, err
 }
 
-// confirm repeats a release in the background if the node may still have the key, or may set it later. The argument
-// acquire is the state of the lock's acquire. The arguments a and err are the node's answer to the release.
+// confirm repeats a release in the background if the node may still have the key, or may set it later. It is passed the
+// state of the lock's acquire and the node's answer to the release.
 func (r *Round) confirm(n *node.Node, acquire state, a pool.Answer, err error) {
 	switch {
 	case err != nil || a.Queued:
@@ -238,8 +238,8 @@ func (r *Round) confirm(n *node.Node, acquire state, a pool.Answer, err error) {
 	}
 }
 
-// restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. The goroutine
-// of the node's lane calls restore, so a later release is sent after this request.
+// restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in
+// the node's lane, so a later release is sent after this request.
 func (r *Round) restore(i int) (pool.Answer, error) {
 	req := r.q.restoreRequest()
 	l := &r.claim.Lanes[i]
@@ -247,8 +247,8 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 	before := l.stateOf(r.claim)
 	l.claim, l.state = r.claim, stateUnknown // this state remains if the node does not answer
 	l.mu.Unlock()
-	// Unlock marks the lock as released before it sends the release. So if the lock is still marked as held here, the
-	// release will be sent after this request.
+	// Unlock marks the lock as released before it sends the release. As a result, if the lock is still marked as held
+	// here, the release will be sent after this request.
 	if !r.claim.Owner.Holds() {
 		return pool.Answer{State: pool.Absent}, nil
 	}
@@ -266,7 +266,7 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 // as an extend does, and does not ask for a new token.
 //
 // The restart guard applies to this request, as it does to every acquire. A node that has lost its data may have voted
-// for another client before. That client may still acquire the lock with this vote.
+// for another client before. That client could still acquire the lock with this vote.
 func (q *Request) restoreRequest() pool.Request {
 	req := q.Request
 	req.Op, req.Guard = pool.Acquire, q.RestoreGuard
@@ -301,8 +301,8 @@ func (l *lane) stateOf(c *Claim) state {
 	return stateGranted
 }
 
-// recordAcquire records the answer to an acquire of the claim. The argument before is the state before this acquire.
-// This state remains if the acquire has had no effect.
+// recordAcquire records the answer to an acquire of the claim. If the acquire had no effect, the lane returns to the
+// given previous state.
 func (l *lane) recordAcquire(c *Claim, before state, a pool.Answer, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

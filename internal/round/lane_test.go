@@ -88,7 +88,7 @@ func TestSlowNodeReceivesTheLockAfterwards(t *testing.T) {
 }
 
 // A mutex sends its commands to a node one after the other. If a command has already waited for the whole node timeout,
-// it is not sent. Each command that is sent has the whole node timeout. With a shorter timeout, a missing answer would
+// it is not sent. Each command that is sent gets the full node timeout. With a shorter timeout, a missing answer would
 // not show that the node is unresponsive.
 func TestCommandsToOneNodeWaitForEachOther(t *testing.T) {
 	for _, test := range []struct {

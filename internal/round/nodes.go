@@ -16,7 +16,7 @@ type Nodes struct {
 	Rule       quorum.Rule
 	Background *tasks.Group // runs work that continues after a call has returned
 
-	// Direct means that there is only one node, and that its pool always returns in time. The caller's goroutine then
+	// Direct is true if there is only one node, and that its pool always returns in time. The caller's goroutine then
 	// sends the requests itself, without a lane.
 	Direct bool
 }
@@ -60,8 +60,8 @@ type Claim struct {
 	Queued bool   // the value may be in the nodes' wait queues
 	Reused bool   // several acquires of the value may be under way
 
-	// Unanswered means that the only node has left an acquire with this value unanswered. With several nodes, the lanes
-	// record such acquires.
+	// Unanswered is true if the Locker's only node failed to answer an acquire with this value. With several nodes, the
+	// lanes record such acquires.
 	Unanswered bool
 }
 
@@ -74,7 +74,7 @@ type Owner interface {
 	// Valid reports whether the lock is still valid. It returns false if the expiry is unknown.
 	Valid() bool
 
-	// Observe receives the result of op on node i. The argument err is nil if the node has served the request.
+	// Observe receives the result of op on node i. The error is nil if the node has served the request.
 	Observe(ctx context.Context, i int, op pool.Op, err error)
 }
 

@@ -50,9 +50,8 @@ func quorums(nodes int) []quorum.Set {
 	return sets
 }
 
-// testRaise checks one case of TestTokenIsRaisedOnNodesBehind. The digits of pattern encode the counters of the nodes,
-// and levels is the base of these digits. The arguments first and second are the quorums that grant the first lock and
-// the next lock.
+// testRaise checks one case of TestTokenIsRaisedOnNodesBehind. The pattern encodes the counter of each node as one
+// digit; the base is the number of levels. The two sets are the quorums that grant the first and the second lock.
 func testRaise(w *locktest.World, pattern, levels int, first, second quorum.Set) {
 	w.Helper()
 	base := tokenAhead(0)
@@ -102,8 +101,7 @@ func testRaise(w *locktest.World, pattern, levels int, first, second quorum.Set)
 	}
 }
 
-// Until counts from the start of the acquire, even if some nodes must still confirm the fencing token after the
-// acquire.
+// Mutex.Until is measured from the start of the acquire, even if some nodes confirm the fencing token later.
 func TestRaisingATokenDoesNotPostponeUntil(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {
 		for i, faulty := range w.Faulty {
@@ -119,8 +117,8 @@ func TestRaisingATokenDoesNotPostponeUntil(t *testing.T) {
 	})
 }
 
-// setDifferentCounters gives each node a different counter. So in every quorum, some nodes issue lower fencing tokens
-// than others.
+// setDifferentCounters gives each node a different counter, so that in every quorum some nodes issue lower fencing
+// tokens than others.
 func setDifferentCounters(w *locktest.World) {
 	w.Helper()
 	for i := range w.Nodes {
@@ -128,7 +126,7 @@ func setDifferentCounters(w *locktest.World) {
 	}
 }
 
-// raiseFaults contains faults of the extend with which Lock sends a greater fencing token to a node.
+// raiseFaults lists the ways in which the extend that raises a node's fencing token can fail.
 var raiseFaults = map[string]struct {
 	f     alter
 	match error
@@ -234,7 +232,7 @@ func TestTokenIsRaisedOnAQuorum(t *testing.T) {
 }
 
 // One node of the quorum becomes unresponsive after the acquire, before it has confirmed the fencing token. Another
-// node that grants the lock a little later can take its place. This works whether the other node has issued a lower
+// node that grants the lock a little later can take its place. This works whether the late node has issued a lower
 // token or a greater one.
 func TestTokenIsRaisedOnALateNode(t *testing.T) {
 	for _, counts := range [][]uint64{{20, 10, 0}, {20, 10, 30}} {

@@ -24,7 +24,7 @@ func TestFailedLockLeavesNothing(t *testing.T) {
 	})
 }
 
-// If Lock is cancelled, it leaves no keys. This also applies to a node that did not respond, and has recovered later.
+// If Lock is cancelled, it leaves no keys. This also applies to a node that stops responding and later recovers.
 func TestCancelledLockLeavesNothing(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1)
@@ -76,7 +76,7 @@ func TestNothingSentNothingReleased(t *testing.T) {
 }
 
 // If the server replies to an acquire with an error, the client releases the lock once, because a proxy can return an
-// error after its server has run the command.
+// error after the server behind it ran the command.
 func TestRefusedAcquireIsReleasedOnce(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {

@@ -76,7 +76,7 @@ func TestExtendRepairsWithValue(t *testing.T) {
 }
 
 // If Extend finds no key on a node, the node does not vote for the extension. Two of three nodes have granted the lock,
-// and one of them loses its data. So no quorum is left, although Extend could set the missing keys.
+// and one of them loses its data. No quorum is left, and Extend must not restore one by setting the missing keys.
 func TestRepairIsNotAVote(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Refuse(locktest.ErrDown)
@@ -243,6 +243,10 @@ func TestSetNXOnExtendWithValue(t *testing.T) {
 		m := w.NewMutex(locktest.WithSetNXOnExtend(), redlatch.WithValue(w.Lock().Value()))
 		w.Must(m.Extend(w.Context()))
 		time.Sleep(time.Second)
+		for _, node := range w.Nodes {
+			node.Clear()
+		}
+		w.Must(m.Extend(w.Context()))
 		w.Must(locktest.Valid(m))
 	})
 }

@@ -30,8 +30,8 @@ type Round struct {
 	won  bool       // the nodes have extended the lock; guarded by mu
 	lost quorum.Set // nodes that had no key; guarded by mu
 
-	// ctx has the values of the caller's context, but is not cancelled with it. So a command that was sent is always
-	// finished, and its effect is known.
+	// ctx has the values of the caller's context, but is not cancelled with it. A command that was sent therefore runs
+	// to completion, and its effect is known.
 	ctx context.Context
 }
 
@@ -110,9 +110,8 @@ func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 	r.WaitForRemaining(ctx, t, now.Add(2*now.Sub(r.start)))
 }
 
-// RemainingDeadline returns the time at which a call should stop waiting for the remaining nodes, after the other nodes
-// have decided. The argument elapsed is how long the other nodes took. A call does not wait for nodes that are much
-// slower than that.
+// RemainingDeadline returns the time at which a call should stop waiting for the remaining nodes once a round is
+// decided. The deadline depends on how long the decision took, so that the call does not wait for much slower nodes.
 func RemainingDeadline(timeout, elapsed time.Duration) time.Time {
 	return time.Now().Add(min(timeout, max(minRemainingWait, 2*elapsed)))
 }
@@ -202,7 +201,7 @@ func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 }
 
 // observe reports the result of the request on node i to the owner of the claim. It ignores errors that do not show
-// whether the node works, for example if there was nothing to release.
+// whether the node works, such as errNothingToRelease.
 func (r *Round) observe(ctx context.Context, i int, err error) { r.claim.observe(ctx, i, r.q.Op, err) }
 
 func (c *Claim) observe(ctx context.Context, i int, op pool.Op, err error) {
@@ -235,7 +234,7 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally
 }
 
 // RecordRelease records that the nodes have confirmed the release q. If a replica that has missed this release later
-// replaces a server, the release is sent again. No client may reuse the value in q.
+// replaces a server, the release is sent again. The value in q must never be reused.
 func (ns *Nodes) RecordRelease(q Request) {
 	for _, n := range ns.All {
 		n.RecordRelease(q.Request)

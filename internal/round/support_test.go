@@ -14,7 +14,7 @@ import (
 )
 
 // Locks with WithFence work even if a minority of the nodes does not issue fencing tokens. The votes of these nodes do
-// not count, but Unlock also deletes their keys.
+// not count, but Unlock still deletes their keys.
 func TestMinorityWithoutFencingTokens(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		most := (len(w.Nodes) - 1) / 2

@@ -86,11 +86,12 @@ func (t *Tally) complete() bool { return (t.Votes.Yes | t.Votes.No).Len() == t.n
 // Taken reports whether other clients have the key on so many nodes that the remaining nodes are not a quorum.
 func (t *Tally) Taken() bool { return t.noQuorumWithout(t.Other) }
 
-// Gone reports whether the lock is certainly lost. This is the case if so many nodes have no key, or the key of another
-// client, that the remaining nodes are not a quorum.
+// Gone reports whether the lock is certainly lost. That is the case if no quorum is possible without the nodes on which
+// the key is missing or belongs to another client.
 func (t *Tally) Gone() bool { return t.noQuorumWithout(t.Other | t.Absent) }
 
-// NoOtherQuorum reports whether no other client can have a quorum. Nodes that have failed count as if they had no key.
+// NoOtherQuorum reports whether the answers rule out a quorum for any other client. Nodes that have failed count as if
+// they had no key.
 func (t *Tally) NoOtherQuorum() bool { return t.noQuorumWithout((t.Votes.Yes | t.Votes.No) &^ t.Other) }
 
 // Permanent reports whether every retry would fail for the same reason.
@@ -127,8 +128,8 @@ func (t *Tally) Next() string {
 	return next
 }
 
-// Fence returns the fencing token of the lock. This is the greatest token that a node has issued when it granted the
-// lock, or 0 if no token was requested.
+// Fence returns the fencing token of the lock. This is the greatest token that a node issued when it granted the lock,
+// or 0 if no token was requested.
 func (t *Tally) Fence() uint64 {
 	if t.fences == nil {
 		return 0

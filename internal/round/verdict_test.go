@@ -139,7 +139,7 @@ func TestOldLockBlocksTheJointConfiguration(t *testing.T) {
 	})
 }
 
-// If both sets of a joint configuration contain only the same node, this node receives each command once.
+// If both sets of a joint configuration consist of the same single node, that node receives each command once.
 func TestJointOfOneNode(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		one := []pool.Pool{w.Faulty[0]}

@@ -21,8 +21,8 @@ type refusal interface {
 	IsNoScript() bool
 }
 
-// explain converts an error of the client into an error of package pool. It returns nil for a null
-// reply, which the client libraries treat as an error. The context bounded is ctx with the timeout.
+// explain converts an error of the client into an error of package pool. It returns nil for a null reply, which the
+// client libraries treat as an error. The second context is ctx with the timeout applied.
 func explain(ctx, bounded context.Context, timeout time.Duration, resent bool, err error) error {
 	var refused refusal
 	var network *net.OpError
@@ -42,8 +42,8 @@ func explain(ctx, bounded context.Context, timeout time.Duration, resent bool, e
 		}
 		return pool.NotSent(err)
 	case contextErr:
-		// The context of another call is done. This call has failed as well, because both calls
-		// have used or dialled the same connection. A retry can succeed.
+		// This call failed because it used or dialled the same connection as another call, whose context is done. A
+		// retry can succeed.
 		return fmt.Errorf("%w: %v", pool.ErrClosed, err)
 	case driver.Broken(err):
 		return driver.Closed(err)

@@ -1,9 +1,9 @@
 // Package rueidis contains the code that the drivers for rueidis and for its fork valkey-go share.
 // It imports neither library.
 //
-// Both libraries send all commands through a few connections, and match replies to commands by
-// their order. So a connection stays open even if a call is given up. Both libraries open a
-// connection only when a command needs it.
+// Both libraries send all commands through a few connections, and match replies to commands by their order. A
+// connection can therefore stay open even if a call is abandoned. Both libraries open a connection only when a command
+// needs it.
 package rueidis
 
 import (
@@ -23,8 +23,8 @@ type Client struct {
 	ID      any  // identifies the client
 	Cluster bool // the client is connected to a Redis Cluster
 
-	// Do sends one command. It returns the reply in the form that the library's method ToAny uses.
-	// If last is true, Do makes the server close the connection after the reply.
+	// Do sends one command. It returns the reply in the form that the library's method ToAny uses. If the "last" flag
+	// is set, Do makes the server close the connection after the reply.
 	Do func(ctx context.Context, args []any, last bool) (any, error)
 
 	// DoAll sends the commands in one write, and returns one result for each command.
@@ -55,10 +55,9 @@ var _ driver.Batcher = (*commander)(nil)
 // then 16 is enough, because the client itself detects most closed connections.
 func (c *commander) Idle() int { return 16 }
 
-// Do implements [pool.Commander]. The client ignores ctx while it waits for a connection that
-// another call is dialling. It also ignores ctx if 1024 commands are in progress, because the
-// connection then has no room for another command. So Do sends each command with a time limit in a
-// separate goroutine.
+// Do implements [pool.Commander]. The client ignores ctx while it waits for a connection that another call is dialling.
+// It also ignores ctx if 1024 commands are in progress, because the connection then has no room for another command. Do
+// therefore uses a separate goroutine if the call can time out or be cancelled.
 func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, pool.NotSent(err)
@@ -100,28 +99,27 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 	return results
 }
 
-// maxReadOnlyTries is the maximum number of attempts for a command that servers refuse with
-// READONLY. When a server becomes a replica, the client keeps its old connections to this server,
-// and chooses one of them at random for each command. So Do repeats the command until a connection
-// leads to the new master. Each repetition makes the server close the connection that was used.
-// Usually, the client has 4 connections to a server.
+// maxReadOnlyTries is the maximum number of attempts for a command that servers refuse with READONLY. When a server
+// becomes a replica, the client keeps its old connections to this server, and chooses one of them at random for each
+// command. Do therefore repeats the command until a connection leads to the new master. Each repetition makes the
+// server close the connection that was used. Usually, the client has 4 connections to a server.
 const maxReadOnlyTries = 6
 
-// A sending is the context that Do and DoAll pass to the client.
+// A sending value is the context that Do and DoAll pass to the client.
 type sending struct {
 	context.Context
 	times atomic.Int32
 	begin func() error // called before each attempt to send a batch
 }
 
-// Deadline hides the deadline from the client. If the context has a deadline, the client may
-// reserve the connection for this command. It then ignores a cancellation of the context. It also
-// closes the connection at the deadline, even if other calls need the connection.
+// Deadline hides the deadline from the client. If the context has a deadline, the client might reserve the connection
+// for this command. The client then ignores a cancellation of the context. It also closes the connection at the
+// deadline, even if other calls need the connection.
 func (s *sending) Deadline() (time.Time, bool) { return time.Time{}, false }
 
-// Err also counts how often the command is sent, because the client calls Err before each attempt.
-// The client calls Err in a few other cases as well, for example after a failure. So a command may
-// be reported as resent although it was sent only once.
+// Err also counts how often the command is sent, because the client calls Err before each attempt. The client calls Err
+// in a few other cases as well, for example after a failure. As a result, a command can be reported as resent even if
+// it was sent only once.
 //
 // The client repeats a command that the server has refused, for example with MOVED. It also repeats
 // a command if the connection breaks after ConnLifetime, even if the server has executed the
@@ -134,11 +132,10 @@ func (s *sending) Err() error {
 	return s.begin()
 }
 
-// Words splits a command into the words before the key, the key, and the words after the key. In a
-// Redis Cluster, the clients need the key to find the server. If the command has no key, the result
-// before contains all words. If the command has several keys, the result keys contains only the
-// first key. This key is enough, because a Redis Cluster requires all keys of a command to be on
-// the same server.
+// Words splits a command into the words before the key, the key, and the words after the key. In a Redis Cluster, the
+// clients need the key to find the server. If the command has no key, the first result contains all words. If the
+// command has several keys, the second result contains only the first key. This key is enough, because a Redis Cluster
+// requires all keys of a command to be on the same server.
 func Words(args []any) (before, keys, after []string) {
 	words := make([]string, len(args))
 	for i, arg := range args {

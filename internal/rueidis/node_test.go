@@ -144,8 +144,8 @@ func TestTimeouts(t *testing.T) {
 	})
 }
 
-// The client checks the context right before it sends a batch. If a call of the batch was given up
-// earlier, the client sends nothing.
+// The client checks the context right before it sends a batch. If a call of the batch was abandoned earlier, the client
+// sends nothing.
 func TestBatch(t *testing.T) {
 	refused := reply("WRONGTYPE")
 	readOnly := reply("READONLY You can't write against a read only replica.")

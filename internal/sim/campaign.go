@@ -26,8 +26,8 @@ type campaign struct {
 	failures []failure // guarded by mu
 }
 
-// A running contains the seed of the scenario that a goroutine plays, and the start time of the scenario. The start
-// time is 0 between two scenarios.
+// A running value holds the seed and the start time of a goroutine's current scenario. The start time is 0 between two
+// scenarios.
 type running struct{ seed, since atomic.Int64 }
 
 // A failure is a scenario that broke a rule.
@@ -43,7 +43,7 @@ type totals struct {
 	functions, lostLocks      int // functions that Do has run, and how many of them lost the lock
 	retained                  int // locks that were retained after the function had returned
 	fenced, quarantined       int // locks with a fencing token, and requests that the restart guard refused
-	// Violations that faults excuse: simultaneous holders, and fencing tokens that did not rise.
+	// Violations explained by faults: simultaneous holders, and fencing tokens that did not rise.
 	excused, clocksBehind int
 	mostPending           int // the most unanswered requests from a client to a node: see maxPendingRequests
 	real, virtual         time.Duration

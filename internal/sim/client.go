@@ -91,7 +91,7 @@ func (c *client) pools(epoch int) []pool.Pool {
 }
 
 // waitIfPaused blocks while the client is paused. The goroutines of the client call it between their steps. After a
-// pause, they continue one after the other, in an order that depends on their keys.
+// pause, they continue one after the other, in an order that the key argument determines.
 func (c *client) waitIfPaused(key uint64) {
 	w := c.world
 	for turn := uint64(1); ; turn++ {
@@ -107,7 +107,7 @@ func (c *client) waitIfPaused(key uint64) {
 }
 
 // maybePause pauses the client if a fault of kind pauseAtRandom requires a pause now. Then it calls waitIfPaused. The
-// argument point is 1 before a request, and 2 after it.
+// last argument is 1 before a request, and 2 after it.
 func (c *client) maybePause(key, point uint64) {
 	w := c.world
 	// Goroutines can send requests at the same moment, in an order that differs between replays. This delay separates
@@ -360,8 +360,8 @@ func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
 }
 
 // reacquire acquires an expired lock again. The drop-in replacement for redsync does this if the option
-// WithSetNXOnExtend is set. The argument lost is the error of the Extend that has failed. reacquire returns the value
-// of the lock with which the worker continues, and false if the worker has no lock.
+// WithSetNXOnExtend is set. The error argument comes from the failed Extend. The method returns the value of the lock
+// with which the worker continues, and false if the worker has no lock.
 func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost error) (string, bool) {
 	start := c.beginCall("Extend acquires the lock again", mixString(uint64(history.Lock), value))
 	err := dropin.Of(m.Mutex).Reacquire(ctx, lost)
@@ -375,8 +375,8 @@ func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost err
 	return value, c.finish(ctx, m, history.Call{Value: value, Op: history.Lock, OK: err == nil, Start: start}, err)
 }
 
-// call calls a method of m, and returns its error. It does nothing if m no longer holds the lock with the given value:
-// see owns.
+// call invokes a method of m, and returns its error. It does nothing if m no longer holds the lock with the given
+// value: see owns.
 func (c *client) call(ctx context.Context, m *mutex, value string, op history.Op, method func(context.Context) error) error {
 	start := c.beginCall(op.String(), mixString(uint64(op), value))
 	if !c.owns(m, value) {
@@ -432,8 +432,8 @@ func (c *client) finish(ctx context.Context, m *mutex, call history.Call, err er
 	return call.OK
 }
 
-// finishUnlock records that Do, Lead or the Release method of a Held has released a lock. The argument unconfirmed is
-// true if err does not tell whether the nodes have confirmed the release. The errors of Do and Lead never tell this.
+// finishUnlock records that Do, Lead or the Release method of a Held has released a lock. The last argument is true if
+// err does not show whether the nodes confirmed the release, as is always the case for Do and Lead.
 func (c *client) finishUnlock(m *mutex, call history.Call, err error, unconfirmed bool) {
 	w := c.world
 	w.mu.Lock()

@@ -7,7 +7,7 @@ import (
 )
 
 // A clock simulates the monotonic clock and the wall clock of a client's machine. All changes of the two clocks are
-// known when the world begins. So it is possible to compute when they will show a given time.
+// known when the world begins, so the simulator can compute when a clock will show a given time.
 type clock []segment // ordered by their beginning; the first one begins at 0
 
 // origin is the time that every clock shows when a world begins. This variable is set outside of synctest bubbles,
@@ -64,8 +64,8 @@ func (c clock) read(t time.Duration) time.Time {
 	return readings.With(origin.Add(s.mono), origin.Add(s.wall))
 }
 
-// timeOf returns the true time at which the first of the two clocks reaches the given time. If a clock has already
-// reached it, timeOf returns now.
+// timeOf returns the true time at which the first of the two clocks reaches the given time. If that has already
+// happened, the result is the current time.
 func (c clock) timeOf(now time.Duration, until time.Time) time.Duration {
 	mono, wall := until.Sub(origin), until.Round(0).Sub(origin.Round(0))
 	for i, s := range c {
@@ -85,7 +85,7 @@ func (c clock) timeOf(now time.Duration, until time.Time) time.Duration {
 }
 
 // timeOf returns the true time at which a clock reaches the target. If the clock stands still, timeOf returns the
-// constant never. The argument from is the time on the clock at the beginning of the segment.
+// constant "never". The first argument is the clock's reading at the beginning of the segment.
 func (s segment) timeOf(from time.Duration, rate float64, target time.Duration) time.Duration {
 	switch {
 	case target <= from:
@@ -97,7 +97,7 @@ func (s segment) timeOf(from time.Duration, rate float64, target time.Duration) 
 }
 
 // timerFiresAt returns the true time at which a timer fires if it is started now. The timer runs for the time that is
-// left until one of the two clocks shows t. It measures this time by the monotonic clock.
+// left until one of the two clocks shows t. The timer itself uses the monotonic clock.
 func (c clock) timerFiresAt(now time.Duration, t time.Time) time.Duration {
 	reading := c.read(now)
 	left := min(t.Sub(reading), t.Round(0).Sub(reading.Round(0)))

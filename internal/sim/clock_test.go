@@ -40,7 +40,7 @@ func TestTimeOf(t *testing.T) {
 	for _, x := range []struct {
 		name  string
 		clock clock
-		now   time.Duration // when the test adds 3 s to the time on the clock
+		now   time.Duration // when the test sets a deadline 3 s ahead
 		want  time.Duration
 	}{
 		{"before the machine is suspended", suspended, time.Second, 4 * time.Second},

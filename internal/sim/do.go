@@ -13,8 +13,8 @@ import (
 // errFunction is the error of a function that fails.
 var errFunction = errors.New("the function failed")
 
-// A function is the work that a client does while it holds a lock through Do, Hold or Lead. The world's mu guards all
-// fields that change.
+// A function value represents the work that a client does while it holds a lock through Do, Hold or Lead. The world's
+// mu guards all fields that change.
 type function struct {
 	client  *client
 	mutex   *mutex
@@ -82,8 +82,8 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 }
 
 // checkLeadsAgain is called when Lead tries to acquire the lock again. It checks that the previous function f has
-// returned, and that f had lost the lock. The argument next is the Mutex of the new attempt. It returns the time at
-// which Lead began to wait for the lock.
+// returned, and that f had lost the lock. The second argument is the Mutex of the new attempt. The result is the time
+// at which Lead began to wait for the lock.
 func (c *client) checkLeadsAgain(f *function, next *mutex) time.Duration {
 	lost := c.world.judge.lockLost(f)
 	w := c.world

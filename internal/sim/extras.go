@@ -8,8 +8,8 @@ import (
 )
 
 // Half of the scenarios test additional features: Do, fencing tokens, the restart guard, Close, and the replacement of
-// nodes. The generator adds these features at the end, with random numbers from a separate source. So the other half of
-// the scenarios did not change when these features were added.
+// nodes. The generator adds these features at the end, with random numbers from a separate source. This keeps the
+// features from affecting the other half of the scenarios.
 
 // extrasSalt determines which seeds have the additional features. With this value, the seeds of TestSeedsThatFoundBugs
 // do not have them.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A faultKind is a kind of fault.
+// A faultKind says what goes wrong.
 type faultKind uint8
 
 const (
@@ -41,7 +41,7 @@ const (
 	refuseHelpers     // a node refuses commands that use other keys in addition to the lock's key
 	faultKinds
 
-	basicFaultKinds = kill + 1 // the number of kinds that the method fault chooses from
+	basicFaultKinds = kill + 1 // the number of kinds that generator.fault chooses from
 )
 
 var faultNames = [faultKinds]string{
@@ -57,7 +57,7 @@ func (k faultKind) String() string { return faultNames[k] }
 // affectsNodes reports whether faults of this kind affect nodes or the network, and not clients.
 func (k faultKind) affectsNodes() bool { return k < pause || k > kill }
 
-// A fault is a fault in a scenario. The field at is its start time, and the field d is its duration.
+// A fault is a failure that a scenario injects. It starts at fault.at and lasts for fault.d.
 type fault struct {
 	part
 	kind   faultKind
@@ -193,7 +193,7 @@ func (s *scenario) excuses(client, node int, from, to, healed time.Duration) boo
 			continue
 		}
 		end := f.end() + recovery
-		if f.kind != pause && f.kind != suspend && f.kind != pauseAtRandom { // heal does not end the pause of a client
+		if f.kind != pause && f.kind != suspend && f.kind != pauseAtRandom { // world.heal does not end the pause of a client
 			end = min(f.end(), max(healed, f.at)) + recovery
 		}
 		switch f.kind {
@@ -214,16 +214,16 @@ func (s *scenario) excuses(client, node int, from, to, healed time.Duration) boo
 	return false
 }
 
-// wasSlow reports whether a fault has delayed the messages of a node at any time until now.
+// wasSlow reports whether a fault has delayed the messages of a node so far.
 func (s *scenario) wasSlow(node int, now time.Duration) bool { return s.hadFault(slow, node, now) }
 
-// mayRestoreKeys reports whether a fault until now may have restored a released key on the node. A fault that changes
+// mayRestoreKeys reports whether any fault so far might have restored a released key on the node. A fault that changes
 // when the keys of the node expire counts as well.
 func (s *scenario) mayRestoreKeys(node int, now time.Duration) bool {
 	return s.hadFault(restartOld, node, now) || s.hadFault(serverClock, node, now) || s.hadFault(promote, node, now) || s.hadFault(failOverAndBack, node, now)
 }
 
-// hadFault reports whether a fault of the given kind has affected a node at any time until now.
+// hadFault reports whether a fault of the given kind has affected a node so far.
 func (s *scenario) hadFault(k faultKind, node int, now time.Duration) bool {
 	for i := range s.faults {
 		if f := &s.faults[i]; f.kind == k && f.affects(node) && f.at <= now {

@@ -17,7 +17,7 @@ type fencedLock struct {
 	fence           uint64
 }
 
-// recordFence records the fencing token of a lock that a client has acquired. The argument asked is the time at which
+// recordFence records the fencing token of a lock that a client has acquired. The last argument is the time at which
 // the client asked the nodes for the lock.
 func (j *judge) recordFence(m *mutex, call history.Call, asked time.Duration) {
 	fence := m.Fence()
@@ -29,12 +29,12 @@ func (j *judge) recordFence(m *mutex, call history.Call, asked time.Duration) {
 	}
 }
 
-// confirmed returns the nodes that have confirmed the fencing token of a try. It also returns the time at which these
-// nodes were a quorum, or never. A node can confirm the token in two ways. Either the node itself has issued this token
+// confirmed returns the nodes that have confirmed the fencing token of a try. It also returns the time at which they
+// reached a quorum, or "never". A node can confirm the token in two ways. Either the node itself has issued this token
 // or a greater one, or it has answered a later request that contains the token.
 //
-// The arguments round and start identify the round in which the client acquired the lock. The argument decided is the
-// time at which a quorum had granted the lock. The argument last is the latest time at which a grant still counts.
+// The arguments "round" and "start" identify the round in which the client acquired the lock. A quorum had granted the
+// lock at the time "decided". Grants after the time "last" do not count.
 func (t *try) confirmed(rule naive, round, start, decided, last time.Duration) (quorum.Set, time.Duration) {
 	answers := slices.DeleteFunc(slices.Clone(t.answers), func(a answer) bool {
 		return !a.yes || a.asked < start || a.op == pool.Acquire && a.round != round
@@ -82,8 +82,8 @@ func (j *judge) clockWasBehind(lock int, first, second fencedLock) bool {
 
 // checkFences checks that each holder of a lock has a greater fencing token than all earlier holders. If a client asks
 // for a lock after another client has acquired it, the second token must be greater even if nodes have lost data. If
-// both clients ask at the same time, lost data are an excuse: see keysUnreliable. A clock that is behind is always an
-// excuse, because fencing tokens are only guaranteed to rise if the clocks are correct.
+// both clients ask at the same time, data loss excuses a violation: see keysUnreliable. A clock that is behind always
+// excuses a violation, because fencing tokens are only guaranteed to rise if the clocks are correct.
 func (j *judge) checkFences() {
 	for lock := range j.fences {
 		byTime := slices.Clone(j.fences[lock])

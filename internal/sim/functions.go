@@ -53,7 +53,7 @@ func (j *judge) contextCancelled(f *function, cause error) {
 }
 
 // maxHoldEnd returns the time until which WithMaxHold allows the function to hold the lock. Without this option, it
-// returns the constant never.
+// returns the constant "never".
 func (f *function) maxHoldEnd() time.Duration {
 	c := f.client
 	if c.spec.maxHold == 0 {
@@ -100,7 +100,7 @@ func (j *judge) keyMissing(f *function, asked, now time.Duration) {
 }
 
 // checkCancelledInTime checks that a function stopped soon after the nodes had answered that no quorum has its lock.
-// The argument by is the time at which the function returned or its context was cancelled.
+// The last argument is the time at which the function returned or its context was cancelled.
 func (j *judge) checkCancelledInTime(f *function, by time.Duration) {
 	if f.cancelBy+slack < by && !f.hadTimeout && !f.unlocked && f.client.pausedFor(f.started, by) == 0 {
 		j.report(ruleCancelsContext, "%s held %s until %v, but its context had to be cancelled by %v: no quorum has the key", f.client.name, f.try.value, by, f.cancelBy)
@@ -127,7 +127,7 @@ func (j *judge) functionReturned(f *function) {
 }
 
 // checkRenewed checks that a function's lock was extended after a third of its expiry, if a quorum of nodes was
-// healthy. The argument by is the time at which the function returned or its context was cancelled.
+// healthy. The last argument is the time at which the function returned or its context was cancelled.
 func (j *judge) checkRenewed(f *function, by time.Duration) {
 	c := f.client
 	if f.mutex.Value() != f.try.value || c.clockChanges() || c.killed || f.unlocked {
@@ -147,7 +147,7 @@ func (j *judge) checkRenewed(f *function, by time.Duration) {
 	j.report(ruleRenewal, "%s held %s until %v, but did not extend it at %v", c.name, f.try.value, by, due)
 }
 
-// validity returns how long a lock of the client is valid. This time begins just before the client sends its requests.
+// validity returns how long a lock of the client is valid. The period begins just before the client sends its requests.
 func (c *client) validity() time.Duration {
 	valid := c.spec.expiry.Truncate(time.Millisecond)
 	valid -= time.Duration(float64(valid) * c.spec.drift)
@@ -167,8 +167,8 @@ func (j *judge) checkStillValid(f *function) {
 	}
 }
 
-// checkValidityStart checks from which time the validity of a function's lock is counted. This time must be before the
-// latest request that acquired or extended the lock.
+// checkValidityStart checks that the validity period of a function's lock starts no later than the latest request that
+// acquired or extended the lock.
 func (j *judge) checkValidityStart(f *function) {
 	if f.mutex.Value() != f.try.value {
 		return
@@ -186,9 +186,9 @@ func (j *judge) checkValidityStart(f *function) {
 	}
 }
 
-// noticedBy returns the latest time at which the client must react to an event. The argument is the time of the event.
-// If the client is paused at this time, it reacts after the pause. After a suspension, the reaction takes a little
-// longer, because timers stand still while the machine is suspended.
+// noticedBy returns the latest time at which the client must react to an event that happens at the given time. If the
+// client is paused then, it reacts after the pause. After a suspension, the reaction takes a little longer, because
+// timers stand still while the machine is suspended.
 func (f *function) noticedBy(at time.Duration) time.Duration {
 	c := f.client
 	for _, pause := range c.pauses {
@@ -248,7 +248,7 @@ func (j *judge) lockLost(f *function) bool {
 }
 
 // checkCancelledBeforeNextHolder checks that the context of each function was cancelled before another client held the
-// lock. Some faults of nodes are an excuse: see excused.
+// lock. Some node faults excuse a violation: see judge.excused.
 func (j *judge) checkCancelledBeforeNextHolder(holds []history.Hold) {
 	for _, f := range j.functions {
 		first := history.Hold{Client: f.client.name, Name: lockNames[f.mutex.lock], Value: f.try.value, From: f.started, To: min(f.cancelled, f.returned)}

@@ -33,7 +33,7 @@ type counter struct {
 }
 
 // A guardRecord is the record that the restart guard stores on a server. It contains the ids of the server, and the
-// number of commands that have changed the server's master. The field since is the time at which the waiting time of
+// number of commands that have changed the server's master. The "since" field is the time at which the waiting time of
 // the guard began, in milliseconds on the server's clock.
 type guardRecord struct {
 	runID, replID        string
@@ -56,8 +56,8 @@ func (s *server) firstStart() {
 	s.saveSnapshot(0)
 }
 
-// restart begins another incarnation, with nothing in memory. If continues is true, the server also reports an earlier
-// replication id. A promoted replica always does this. A master that restarts with its data may do it, too.
+// restart begins another incarnation, with nothing in memory. If the argument is true, the server also reports an
+// earlier replication id. A promoted replica always does this. A master that restarts with its data sometimes does.
 func (s *server) restart(continues bool) {
 	s.incarnation.number++
 	n := s.incarnation.number

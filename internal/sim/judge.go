@@ -77,7 +77,7 @@ const manyTries = 6
 
 const never = time.Duration(1<<63 - 1)
 
-// An answer is the answer of a node to a request of a client.
+// An answer records how a node replied to a client's request.
 type answer struct {
 	node      int
 	op        pool.Op
@@ -285,8 +285,8 @@ func (t *try) lastRound() round {
 	return last
 }
 
-// triedLongEnough reports whether a failed call of Lock had made many tries. After so many tries, one of the competing
-// clients should have acquired the lock. The argument elapsed is how long the call took.
+// triedLongEnough reports whether a failed call of Lock made enough tries that one of the competing clients should have
+// acquired the lock. The argument is how long the call took.
 func (c *client) triedLongEnough(elapsed time.Duration) bool {
 	if c.spec.noWait { // even with WithNoWait, Lock tries again after a split vote
 		return !c.world.s.hasShortTimeout(c.id)

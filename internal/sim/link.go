@@ -88,8 +88,8 @@ func (l *link) Listen(ctx context.Context, channel string, up func(), handed fun
 }
 
 // requestKey returns the key of a request. This key determines the delays and faults of the request's messages. A
-// client may send a plain release at the same time as a release that hands over the lock. So these two count as
-// different kinds of requests.
+// client may send a plain release at the same time as a release that hands over the lock, so the two count as different
+// kinds of requests.
 func (l *link) requestKey(req pool.Request) uint64 {
 	w := l.world
 	w.mu.Lock()
@@ -127,7 +127,8 @@ func (l *link) Do(ctx context.Context, timeout time.Duration, args ...any) (any,
 	return r.reply, true, r.err
 }
 
-// exchange sends a command and returns its result. If done is closed first, exchange returns the error of ctx.
+// exchange sends a command and returns its result. If the done channel is closed first, exchange returns the error of
+// ctx.
 func (l *link) exchange(ctx context.Context, timeout time.Duration, args []any, done <-chan struct{}) result {
 	m := l.send(ctx, timeout, args)
 	if m.ignoresTimeout || done == nil {

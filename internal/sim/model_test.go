@@ -33,7 +33,7 @@ func TestAssumptionsOfTheModel(t *testing.T) {
 func TestErrorsOfTheModel(t *testing.T) {
 	for _, sc := range model.Selected(model.Errors) {
 		if sc.ReleasesWhileWaiting {
-			continue // a client releases nodes only while several clients wait: see TestRevivedKeyIsNotAVote
+			continue // a client releases votes only while several clients wait: see TestRevivedKeyIsNotAVote
 		}
 		t.Run(sc.Name, func(t *testing.T) {
 			if broken := playEvents(t, &sc); broken != "" {
@@ -100,7 +100,7 @@ type modelClient struct {
 	retained     time.Time // when the retained lock expires
 }
 
-// A command is a command that a client has sent, but that its node has not received yet.
+// A command is a Redis command in transit from a client to a node.
 type command struct {
 	client, node int
 	args         []any
@@ -205,8 +205,8 @@ func (c *command) reply(r result) {
 }
 
 // receive returns a function that plays an event in which a node receives commands of a client. The function delivers
-// the commands that run one of the given scripts. If there are none, it closes the connection, because the client may
-// send such a command after its earlier commands have failed. The earlier commands can still arrive later.
+// the commands that run one of the given scripts. If there are none, it closes the connection, because the client might
+// send such a command only after its earlier commands fail. The earlier commands can still arrive later.
 func receive(scripts []string) func(*modelReplay, model.Event) {
 	return func(s *modelReplay, e model.Event) {
 		for losses := 0; losses < 4 && !s.deliverAll(e, scripts); losses++ {
@@ -299,7 +299,7 @@ func (s *modelReplay) ask(e model.Event) {
 	if groups[1] != nil {
 		c.locker = redlatch.NewJoint(groups[0], groups[1])
 	}
-	// The expiry and the time of WithMinHold must not be longer than the client's restart guard.
+	// The expiry and the WithMinHold duration must not be longer than the client's restart guard.
 	expiry, guard, retains := modelExpiry, time.Duration(s.Guards[e.Client-1])*modelTick, s.Retains
 	if guard > 0 {
 		expiry, retains = min(expiry, guard), retains && guard >= modelMinHold

@@ -50,7 +50,7 @@ func (c *client) workerState(worker int) *workerState {
 	return *s
 }
 
-// mutex returns the latest Mutex of a worker. If the worker has none, it creates one.
+// mutex returns the latest Mutex of a worker. It creates one if the worker has none.
 func (c *client) mutex(worker int) *mutex {
 	c.world.mu.Lock()
 	defer c.world.mu.Unlock()
@@ -65,8 +65,8 @@ func (c *client) mutex(worker int) *mutex {
 }
 
 // newMutexes returns an option for Do, Hold and Lead, which create their own redlatch.Mutex. The option records each
-// new Mutex, so that the client's other worker can use it, too. The function latest returns the Mutex that was recorded
-// last.
+// new Mutex, so that the client's other worker can use it, too. Calling latest() returns the most recently recorded
+// Mutex.
 func (c *client) newMutexes(worker int, cy *cycle) (latest func() *mutex, option redlatch.Option) {
 	w := c.world
 	w.mu.Lock()

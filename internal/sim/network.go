@@ -79,11 +79,11 @@ func (w *world) affected(k faultKind, m *message, now time.Duration) bool {
 	return false
 }
 
-// isActive reports whether a fault is active at the time now. After a call of heal, no fault is active.
+// isActive reports whether a fault is active at the given time. After world.heal, no fault is active.
 func (w *world) isActive(f *fault, now time.Duration) bool { return f.activeAt(now) && !w.healed }
 
-// loseMessage records that m will not get a reply. If the client still waits when all faults are over, heal closes the
-// connection.
+// loseMessage records that m will not get a reply. If the client still waits when all faults are over, world.heal
+// closes the connection.
 func (w *world) loseMessage(m *message) { w.lostMessages = append(w.lostMessages, m) }
 
 // receive handles a request that reaches its node.

@@ -99,8 +99,8 @@ func (s *server) wait(t time.Duration, args []any) []any {
 	return []any{int64(0), k.expires - s.milliseconds(t), position, k.value, "", subscribed}
 }
 
-// positionOf returns the position of the entry own in the queue, counted from 1. It first removes clients at the front
-// whose subscriptions have ended, and also returns the remaining queue.
+// positionOf returns the position of the given entry in the queue, counted from 1. It first removes clients at the
+// front whose subscriptions have ended, and also returns the remaining queue.
 func (s *server) positionOf(q queue, own queueEntry, t time.Duration) (queue, int64) {
 	for i := 0; ; {
 		switch other := q[i]; {

@@ -16,8 +16,8 @@ func mix(a, b uint64) uint64 { // SplitMix64's finalizer
 	return x ^ x>>31
 }
 
-// uniform returns a pseudo-random number from 0 up to 1, which depends only on key and draw. Callers that need several
-// numbers for the same key use a different value of draw for each of them.
+// uniform returns a pseudo-random number from 0 up to 1, which depends only on the arguments. Callers that need several
+// numbers for the same key use a different "draw" argument each time.
 func uniform(key, draw uint64) float64 {
 	return float64(mix(key, draw)>>11) / (1 << 53)
 }

@@ -35,7 +35,8 @@ func (j *judge) checkExtendRequest(t *try, now time.Duration) {
 }
 
 // lockRetained records that the lock of f is retained. No other client may hold the lock until the duration d has
-// passed since f acquired it. This is true even if the client of f is killed. The caller must not hold the world's mu.
+// passed since f acquired the lock. This is true even if the client of f is killed. The caller must not hold the
+// world's mu.
 func (j *judge) lockRetained(f *function, d time.Duration) {
 	w := j.world
 	w.mu.Lock()

@@ -84,7 +84,7 @@ func (j *judge) checkPendingRequests(l *link) {
 		return
 	}
 	if c.spec.driver == ignoresTimeouts && (w.s.hadFault(loseRequests, l.node, w.now()) || w.s.hadFault(loseReplies, l.node, w.now())) {
-		return // this driver waits forever for each lost reply, although the node answers other requests
+		return // this driver waits forever for each lost reply, even if the node answers other requests
 	}
 	background := l.pending - 2*len(c.spec.workers)
 	if background <= c.maxPendingRequests() {
@@ -115,7 +115,7 @@ func (c *client) maxPendingRequests() int {
 	if untilSlow > 8 {
 		return 1 << 30 // with such short delays between tries, the number of requests has no limit
 	}
-	// While the restart guard refuses the lock, a client retries as often as without notifications.
+	// While the restart guard refuses the lock, a client retries as often as a polling client.
 	if c.spec.guard > 0 {
 		untilSlow += 4
 	}
@@ -189,7 +189,7 @@ func (c *client) pausedFor(from, to time.Duration) time.Duration {
 	return sum
 }
 
-// ops contains the request that each method sends to the nodes.
+// ops maps each method to the request that it sends to the nodes.
 var ops = map[history.Op]pool.Op{
 	history.Lock: pool.Acquire, history.Extend: pool.Extend, history.Unlock: pool.Release, history.Valid: pool.Check,
 }
@@ -225,7 +225,7 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	// answers may arrive too late to count. If a hook pauses the client, Lock returns a moment after the end of the
 	// pause.
 	paused := (c.spec.fenced || c.spec.hookPause > 0) && c.pausedFor(start, call.End) > 0
-	// If an answer arrives right after the node timeout, this function may count it, although the client does not.
+	// If an answer arrives right after the node timeout, the judge might count it even if the client does not.
 	inTime := decided <= start+j.world.s.nodeTimeout(c.id)
 	if call.OK && call.Op == history.Lock && !paused && inTime && decided+c.pausedFor(decided, call.End) < call.End {
 		j.report(ruleDuration, "%s's %s of %s was decided at %v, but returned later", call.Client, call.Op, call.Value, decided)
@@ -239,8 +239,8 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	if call.Op != history.Lock {
 		return // the answers may belong to an earlier call, a probe or a retried release
 	}
-	// The validity of the lock begins when the client wants to send the requests. They may first have to wait for
-	// earlier requests.
+	// The validity of the lock begins when the requests are ready to be sent, even if they then wait for earlier
+	// requests.
 	from := t.started
 	if round != noQueueKey {
 		from = min(start, call.Start+round)
@@ -284,8 +284,8 @@ func (j *judge) healthy(c *client, from, to time.Duration) quorum.Set {
 }
 
 // checkFailedRound reports a violation if a round has failed although the lock was free on a quorum of healthy nodes.
-// The argument from is the start of the round, and now is a time after its end. Callers must not pass a round that
-// failed because its context ended.
+// The two time arguments are the start of the round and a time after its end. Callers must not pass a round that failed
+// because its context ended.
 func (j *judge) checkFailedRound(t *try, from, now time.Duration) {
 	c := t.mutex.client
 	to := from + c.maxResponseTime()
@@ -430,7 +430,7 @@ func (j *judge) checkQueuesEmpty() {
 	for i, s := range w.servers {
 		for lock := range s.queues {
 			for _, e := range s.queue(lock, w.now()) {
-				// A client that has acquired the lock from other nodes leaves the queue of this node when it unlocks.
+				// A client that has acquired the lock from other nodes stays in this node's queue until it unlocks.
 				if t := j.tries[e.value]; (t.until == 0 || t.unlocked) && !w.s.hasShortTimeout(t.mutex.client.id) {
 					j.report(ruleCleanup, "%s is still in a wait queue on node %d", e.value, i)
 				}
@@ -439,8 +439,8 @@ func (j *judge) checkQueuesEmpty() {
 	}
 }
 
-// checkExclusion checks that two clients never held the same lock at the same time. Some faults of nodes are an excuse:
-// see excused.
+// checkExclusion checks that two clients never held the same lock at the same time. Some node faults excuse a
+// violation: see judge.excused.
 func (j *judge) checkExclusion(holds []history.Hold) {
 	for _, o := range history.Overlaps(holds) {
 		if !j.excused(o) {
@@ -470,9 +470,9 @@ func (j *judge) excused(o history.Overlap) bool {
 	return both
 }
 
-// grantedAt returns the time at which the server granted the lock for the hold h. It returns the constant never if the
-// key was released or had expired before the given time. If includeExpired is true, grantedAt ignores the expiry of the
-// key.
+// grantedAt returns the time at which the server granted the lock for the hold h. It returns the constant "never" if
+// the key was released or had expired before the given time. If includeExpired is true, grantedAt ignores the expiry of
+// the key.
 func (s *server) grantedAt(h history.Hold, at time.Duration, includeExpired bool) time.Duration {
 	first, until, lost := never, time.Duration(-1), false
 	for _, change := range s.changes {
@@ -494,9 +494,9 @@ func (s *server) grantedAt(h history.Hold, at time.Duration, includeExpired bool
 	return never
 }
 
-// lostKeyOf reports whether the server has lost a key of either holder in a certain period. This period begins at the
-// given time, and ends when the second client acquires the lock. If guarded is true, keys that were lost in a restart
-// or a promotion do not count.
+// lostKeyOf reports whether the server has lost a key of either holder between the given time and the moment when the
+// second client acquired the lock. If the "guarded" flag is set, keys that were lost in a restart or a promotion do not
+// count.
 func (s *server) lostKeyOf(o history.Overlap, from time.Duration, guarded bool) bool {
 	for _, change := range s.changes {
 		if change.value == "" && !(guarded && change.byRestart) && (change.lost == o.First.Value || change.lost == o.Second.Value) && from <= change.at && change.at <= o.Second.From {

@@ -22,7 +22,7 @@ type scenario struct {
 	highLatency bool              // messages are slow even without faults
 	latencies   [][]time.Duration // how long a message takes without faults, by client and node
 
-	// The nodes of the old and the new configuration. If reconfigures is true, all clients move from the old
+	// The nodes of the old and the new configuration. If scenario.reconfigures is true, all clients move from the old
 	// configuration to the joint one, and then to the new one. Otherwise both configurations are the same.
 	old, new     quorum.Set
 	reconfigures bool
@@ -36,13 +36,13 @@ type nodeSpec struct {
 	rate      float64 // how fast the clock runs; 1 is correct
 	wrongRate bool    // the error of the clock is greater than the drift factor
 
-	// The state of the node when the world begins. The field clock is the time on the node's clock. The field guardAge
+	// The state of the node when the world begins. The clock field is the time on the node's clock. The field guardAge
 	// is the age of the restart guard's record, and 0 if there is no record. The field fenceAge is the age of the
 	// latest fencing tokens, and 0 if there are none.
 	clock, guardAge, fenceAge time.Duration
 }
 
-// A driver determines how a client's Redis driver treats contexts and timeouts.
+// A driver value describes how a client's Redis library treats contexts and timeouts.
 type driver uint8
 
 const (
@@ -108,10 +108,10 @@ type cycle struct {
 	method   method
 	workTime time.Duration  // how long the function works after its actions
 	result   functionResult // how the function ends
-	minHold  time.Duration  // the time of WithMinHold; 0: none
+	minHold  time.Duration  // the WithMinHold duration; 0: none
 }
 
-// A method is the method that a worker calls to acquire a lock.
+// A method selects how a worker acquires a lock.
 type method uint8
 
 const (
@@ -180,7 +180,7 @@ func (g *generator) part() part { g.parts++; return g.parts - 1 }
 
 func (g *generator) chance(p float64) bool { return g.Float64() < p }
 
-// between returns a random duration from least to most. All orders of magnitude are equally likely.
+// between returns a random duration in the given range. All orders of magnitude are equally likely.
 func (g *generator) between(least, most time.Duration) time.Duration {
 	if most <= least {
 		return least
@@ -189,7 +189,7 @@ func (g *generator) between(least, most time.Duration) time.Duration {
 	return time.Duration(math.Exp(low + g.Float64()*(high-low)))
 }
 
-// upTo returns a random duration up to most. All durations are equally likely.
+// upTo returns a random duration up to the given limit. All durations are equally likely.
 func (g *generator) upTo(most time.Duration) time.Duration { return g.share(most, 0, 1) }
 
 func (g *generator) share(of time.Duration, least, most float64) time.Duration {
@@ -212,7 +212,7 @@ func (g *generator) scenario(seed uint64) *scenario {
 	drift := pick(g, 0.01, 0.01, 0.1, 0)
 	for range nodes {
 		n := nodeSpec{rate: g.rate(drift)}
-		g.Float64() // the result is not used, but without this call, every seed would produce another scenario
+		g.Float64() // the result is not used, but without this call, the scenario of every seed would change
 		if !g.noFaults && g.chance(0.02) {
 			n.rate, n.wrongRate = g.wrongRate(), true
 		}
@@ -273,8 +273,8 @@ func (g *generator) twoSets(nodes int) (a, b quorum.Set) {
 	return a, b
 }
 
-// rate returns a random rate for a clock. The rates of two clocks always differ by less than the drift factor, but the
-// difference is often almost as large.
+// rate returns a random rate for a clock. The difference between two rates is always below the drift factor, but often
+// close to it.
 func (g *generator) rate(drift float64) float64 {
 	return 1 + 0.49*drift*pick(g, -1, 1, 2*g.Float64()-1)
 }

@@ -20,13 +20,12 @@ type server struct {
 	queues      [numLocks]queue
 	queueExpiry [numLocks]int64 // when each queue expires, in milliseconds on the server's clock
 
-	// The function subscribers returns the number of subscribers of a channel. The function publish sends a
-	// notification to the subscribers of a channel, and returns their number.
+	// Both functions return the number of subscribers of a channel. The second also sends them a notification.
 	subscribers func(channel string) int
 	publish     func(channel, payload string, t time.Duration) int
 
-	// The judge needs the following fields. The field changes is a history of the keys. The server calls keyGone when a
-	// key expires or is released. It calls tokenByClock when it issues a fencing token that depends on its clock.
+	// The judge needs the following fields. The "changes" field is a history of the keys. The server calls keyGone when
+	// a key expires or is released. It calls tokenByClock when it issues a fencing token that depends on its clock.
 	changes      []keyChange
 	keyGone      func(key, time.Duration)
 	tokenByClock func(lock int, a clockToken)
@@ -110,7 +109,7 @@ func (s *server) trueTime(ms int64) time.Duration {
 	return time.Duration(float64(time.Duration(ms)*time.Millisecond-s.spec.clock-s.offset) / s.spec.rate)
 }
 
-// find returns the key of a lock. If the key has expired, find deletes it first.
+// find returns the key of a lock. If the key has expired, it is deleted first.
 func (s *server) find(lock int, t time.Duration) *key {
 	k := &s.keys[lock]
 	if k.value != "" && s.milliseconds(t) > k.expires {

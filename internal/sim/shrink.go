@@ -12,7 +12,7 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// without returns the scenario without the given parts.
+// without returns the scenario with the given parts removed.
 func (s *scenario) without(drop map[part]bool) *scenario {
 	smaller := *s
 	smaller.clients = slices.Clone(s.clients)
@@ -34,7 +34,7 @@ func (s *scenario) without(drop map[part]bool) *scenario {
 	return &smaller
 }
 
-// withoutDropped returns all elements except for those whose parts are in drop.
+// withoutDropped returns all elements except for those whose parts are in the given set.
 func withoutDropped[T any](all []T, drop map[part]bool, partOf func(*T) part) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return drop[partOf(&t)] })
 }
@@ -191,7 +191,7 @@ func (s *scenario) describe(out io.Writer) {
 
 var driverNames = [...]string{bounded: "bounded driver", boundedUnreported: "bounded driver that does not report it", ignoresTimeouts: "driver that ignores timeouts"}
 
-// report searches for a smaller scenario that breaks the same rule as the scenario of the seed. It writes the events of
+// report looks for a smaller scenario that breaks the same rule as the scenario of the seed. It writes the events of
 // the smaller scenario, and the commands that replay the two scenarios.
 func report(t *testing.T, out io.Writer, seed uint64) {
 	s := generate(seed)

@@ -39,7 +39,7 @@ func brokenScenario(t *testing.T) *scenario {
 	return nil
 }
 
-// Without the parts that shrink returns, the scenario still breaks the same rule. All other parts are necessary to
+// Without the parts that shrink() returns, the scenario still breaks the same rule. All other parts are necessary to
 // break it.
 func TestShrink(t *testing.T) {
 	s := brokenScenario(t)

@@ -1,10 +1,10 @@
 // Package sim tests the distributed lock in a simulator. It plays random scenarios in virtual time, and checks that the
 // lock behaves correctly.
 //
-// The function generate makes a random [scenario] from a seed. A [world] plays the scenario. The [client]s of a world
-// run the real code of the lock. The [server]s and the network (see [link]) are simulated. The [judge] checks the rules
-// that rules.go lists. A [campaign] plays many scenarios. If a scenario breaks a rule, the function shrink looks for a
-// smaller scenario that breaks the same rule.
+// [generate] makes a random [scenario] from a seed. A [world] plays the scenario. The [client]s of a world run the real
+// code of the lock. The [server]s and the network (see [link]) are simulated. The [judge] checks the rules that
+// rules.go lists. A [campaign] plays many scenarios. If a scenario breaks a rule, [shrink] looks for a smaller scenario
+// that breaks the same rule.
 package sim
 
 import (

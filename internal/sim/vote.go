@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// vote simulates the script vote.lua. The argument acquire simulates the script that acquires the lock.
+// vote simulates the script vote.lua. The function argument simulates the script that acquires the lock.
 func (s *server) vote(t time.Duration, args []any, acquire func(time.Duration, []any) []any) (any, error) {
 	n, keys := len(args)-3, 3+int(args[2].(int64))
 	fences, least, guard := args[n].(int64), args[n+1].(int64), args[n+2].(int64)
@@ -31,7 +31,7 @@ func (s *server) vote(t time.Duration, args []any, acquire func(time.Duration, [
 			s.storeFence(lock, last+fences, t)
 		}
 	}
-	inner := int64(1) // the number of keys that acquire uses
+	inner := int64(1) // the number of keys that acquire() uses
 	if flags, ok := args[n-1].(string); ok && strings.Contains(flags, "queue") {
 		inner = 2
 	}
@@ -76,7 +76,7 @@ func (s *server) storeFence(lock int, token int64, t time.Duration) {
 }
 
 // guardTimeLeft simulates the script guard.lua. It returns the remaining milliseconds until the restart guard allows
-// the server to grant locks. The result is 0 or less if the server may already grant locks.
+// the server to grant locks. The result is 0 or less if the guard already allows that.
 func (s *server) guardTimeLeft(t time.Duration, ms int64) int64 {
 	current, now := &s.incarnation, s.milliseconds(t)
 	current.guardedSince = min(current.guardedSince, t)

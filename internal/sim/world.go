@@ -189,7 +189,7 @@ func (w *world) closeConnections(node int, now time.Duration) {
 	w.closeSubscriptions(node, -1, now)
 }
 
-// resumeNode ends a fault that made a node hang. If no other fault makes the node hang, it then serves the requests
+// resumeNode ends a fault that made a node hang. If no other such fault is active, the node then serves the requests
 // that it has received in the meantime.
 func (w *world) resumeNode(node int, now time.Duration) {
 	w.hung[node]--
@@ -293,7 +293,7 @@ func (w *world) run() {
 		}
 	}
 	workers.Wait()
-	time.Sleep(2 * jitter(0)) // so that heal does not run at the same moment as another event
+	time.Sleep(2 * jitter(0)) // so that world.heal does not run at the same moment as another event
 	w.heal()
 	time.Sleep(w.cleanupTime())
 	w.judge.checkQueuesEmpty()
@@ -326,7 +326,7 @@ func (w *world) processEvents() {
 	}
 }
 
-// cleanupTime returns how long the clients may work in the background after all faults have ended. This is a little
+// cleanupTime returns how long the clients might work in the background after all faults have ended. This is a little
 // longer than the longest time to live of a key.
 func (w *world) cleanupTime() time.Duration {
 	var longest, retries time.Duration

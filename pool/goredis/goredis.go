@@ -15,15 +15,15 @@ import (
 // NewPool returns nil. A Locker with a nil pool returns an error when it is used. Closing a Locker
 // does not close client.
 //
-// The pool uses the connections, hooks and retries of client. If client is a *redis.Client, the
-// pool sends the commands of concurrent calls in one pipeline. Hooks then receive the whole
-// pipeline, and the context values of only one of these calls. A hook that modifies commands must
-// also modify the commands of pipelines. If a call is cancelled before its command is sent, the
-// command is never sent.
+// The pool uses the client's connections, hooks and retries. If client is a *redis.Client, the pool
+// sends the commands of concurrent calls in one pipeline. Hooks then see the whole pipeline, but
+// the context values of only one of these calls. A hook that modifies commands must also modify the
+// commands of pipelines. If a call is cancelled before its command is sent, the command is never
+// sent.
 //
-// Each call returns at its deadline, even without ContextTimeoutEnabled, because a separate
+// Each call returns by its deadline, even without ContextTimeoutEnabled, because a separate
 // goroutine sends the command. With ContextTimeoutEnabled, this goroutine also ends at the
-// deadline. Otherwise, it ends after the ReadTimeout of client. If ReadTimeout is disabled as well,
+// deadline. Otherwise, it ends after the client's ReadTimeout. If ReadTimeout is disabled as well,
 // the goroutine waits until the server replies or the connection breaks. If 16 of these goroutines
 // are past their deadline, further calls fail until one of the goroutines ends.
 //
@@ -94,9 +94,9 @@ func command(client redis.UniversalClient) func(context.Context, []any) (goredis
 			}
 		}
 	}
-	// The method Process of an autopipeline sends a command together with other commands. If the
-	// driver gives up this command, the other commands fail, too. The method Do sends the command
-	// alone. The driver also uses Do for clients of unknown types.
+	// With an autopipeline, Process sends commands in batches, so abandoning one command would fail
+	// the whole batch. The Do method sends each command alone. The driver also uses Do for clients
+	// of unknown types.
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 		return nil, func() (any, error) { return client.Do(ctx, args...).Result() }
 	}

@@ -22,9 +22,9 @@ func opened(t testing.TB, client redis.UniversalClient) pool.Pool {
 	return goredis.NewPool(client)
 }
 
-// greeted does the same as opened, but sends a PING first. It is meant for clients that begin by
-// asking the server for a list of its commands. If the server does not reply to that request,
-// go-redis has a data race.
+// greeted is like [opened], but sends a PING first. It is meant for clients that begin by asking
+// the server for a list of its commands. If the server does not reply to that request, go-redis has
+// a data race.
 func greeted(t testing.TB, c redis.UniversalClient) pool.Pool {
 	if err := c.Ping(context.Background()).Err(); err != nil {
 		t.Fatal(err)
@@ -82,8 +82,8 @@ var kinds = map[string]goredistest.Kind{
 
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
-// A *redis.Client supports notifications. Other clients may publish a message on a server to which
-// the Locker is not subscribed.
+// A *redis.Client supports notifications. Other client types might publish a message on a server to
+// which the Locker is not subscribed.
 func TestListening(t *testing.T) {
 	withoutNotifications := make(map[string]goredistest.Kind)
 	for kind, open := range kinds {

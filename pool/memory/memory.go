@@ -1,5 +1,5 @@
 // Package memory implements a lock server in memory. Use it in tests, or to try redlatch without a
-// Redis server. Its locks exclude only goroutines of the same process.
+// Redis server. Its locks work only within one process.
 package memory
 
 import (
@@ -152,7 +152,8 @@ func (n *Node) Keys() map[string]string {
 	return keys
 }
 
-// find returns the key with the given name if it exists at the time now. The caller holds mu.
+// find returns the key with the given name unless it is missing or has expired. The caller holds
+// mu.
 func (n *Node) find(name string, now time.Time) (key, bool) {
 	k, found := n.keys[name]
 	if found && !now.Before(k.ends) {
@@ -170,7 +171,7 @@ func (n *Node) set(name, value string, ends time.Time) {
 	n.keys[name] = key{value, ends}
 }
 
-// ends returns the expiry time of a key that req sets at the time now.
+// ends returns the expiry time of a key that req sets at the given time.
 func ends(req pool.Request, now time.Time) time.Time {
 	return now.Add(req.Expiry.Truncate(time.Millisecond))
 }

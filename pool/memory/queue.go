@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A place is a client's place in a wait queue.
+// A place is a client's entry in a wait queue.
 type place struct {
 	since time.Time
 	inbox string // empty if the client polls
@@ -59,8 +59,8 @@ func (n *Node) join(req pool.Request, now time.Time) int {
 }
 
 // placeOf returns a client's place in the wait queue. First, it removes clients whose subscription
-// has ended. A client that listens has the first place if all clients before it poll. The caller
-// holds mu.
+// has ended. A subscribed client counts as first if only polling clients are ahead of it. The
+// caller holds mu.
 func (n *Node) placeOf(req pool.Request) int {
 	queue := slices.DeleteFunc(n.queues[req.Name], func(p place) bool {
 		return p.inbox != "" && n.inboxes[p.inbox] == nil && p.value != req.Value
@@ -143,7 +143,7 @@ func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {
 	return a
 }
 
-// notify sends a message to the first waiting client that listens. The caller holds mu.
+// notify sends a message to the first subscribed client in the queue. The caller holds mu.
 func (n *Node) notify(name string) {
 	for _, p := range n.queues[name] {
 		if in := n.inboxes[p.inbox]; in != nil {
@@ -182,7 +182,7 @@ func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(
 	}
 }
 
-// A mailbox stores the messages to an inbox until its client reads them.
+// A mailbox buffers an inbox's messages until its client reads them.
 type mailbox struct {
 	full chan struct{} // signals that there are values
 

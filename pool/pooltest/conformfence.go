@@ -109,8 +109,8 @@ func (c conformance) fencesInQueue(t *testing.T) {
 	}
 }
 
-// guarded sends an Acquire with a Guard. It retries while the restart guard refuses, because the
-// node may have started only a moment ago.
+// guarded sends an Acquire with a Guard. It retries on ErrQuarantined, because the node may have
+// started only a moment ago.
 func (c conformance) guarded(t *testing.T, req pool.Request) pool.Answer {
 	t.Helper()
 	req.Expiry, req.Timeout = expiry, testTimeout

@@ -13,14 +13,12 @@ import (
 // test can count its own goroutines while other tests run in parallel.
 const labelKey = "pooltest"
 
-// label sets the name of the test as a label of this goroutine. Goroutines that this goroutine
-// starts later inherit the label.
+// label tags the calling goroutine with the test's name. Child goroutines inherit the label.
 func label(t *testing.T) {
 	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(labelKey, t.Name())))
 }
 
-// unlabel removes the label from this goroutine. Goroutines that this goroutine starts later have no
-// label either.
+// unlabel removes the label from the calling goroutine, so that new children do not inherit it.
 func unlabel() { pprof.SetGoroutineLabels(context.Background()) }
 
 // goroutines returns the number of goroutines with the label of the test.

@@ -8,9 +8,9 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// RunHelperKeys tests that each operation works with the lock's key alone if the server refuses the
-// helper keys. It also tests that requests use the helper keys again after a temporary refusal. The
-// parameter dial has the same meaning as in [RunNetwork].
+// RunHelperKeys tests that each operation works with the lock's key alone if the server denies
+// access to the helper keys. It also tests that requests use the helper keys again after a
+// temporary refusal. The parameter dial has the same meaning as in [RunNetwork].
 func RunHelperKeys(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 	for refusal, permanent := range map[string]bool{
 		"TRYAGAIN Multiple keys request during rehashing of slot": false,

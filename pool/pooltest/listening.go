@@ -83,9 +83,9 @@ func (l listening) subscribe(t *testing.T, channel string) *subscription {
 // reasons. Two leaked connections would exceed this number.
 const slack = 4
 
-// wantNothingLeft tests that the function do leaves no goroutines, connections or subscribers
-// behind. It calls do once, and counts the goroutines and connections. Then it calls do again for
-// the given number of rounds. These calls must not increase the numbers.
+// wantNothingLeft tests that the callback leaks no goroutines, connections or subscribers. It runs
+// the callback once to get baseline counts, and then for the given number of rounds. The counts
+// must not grow by more than the slack constant.
 func (l listening) wantNothingLeft(t *testing.T, rounds int, do func(channel string)) {
 	t.Helper()
 	channel := channel(t)

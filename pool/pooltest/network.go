@@ -17,7 +17,7 @@ import (
 // driver and the server. The proxy simulates failures of the network, such as lost replies and
 // refused connections.
 //
-// The parameter server is the address of a running server, as host:port. The function dial must
+// The server argument is the address of a running server, as host:port. The function dial must
 // create a new client for the server at addr, and return a node that uses this client. It must
 // close the client when the test ends.
 func RunNetwork(t *testing.T, server string, dial func(t testing.TB, addr string) pool.Pool) {
@@ -89,8 +89,8 @@ func (n network) askUntilAnswered(t *testing.T, req pool.Request) pool.Answer {
 	}
 }
 
-// wantReturn tests that a call returns with the given error although the node does not answer. In
-// some clients, several calls wait for the same new connection. If one of these calls is given up,
+// wantReturn tests that a call returns with the given error even if the node does not answer. In
+// some clients, several calls wait for the same new connection. If one of these calls is abandoned,
 // the other calls can fail before they have sent anything. In that case, wantReturn repeats the
 // call.
 func (n network) wantReturn(t *testing.T, ctx context.Context, req pool.Request, want error) {
@@ -287,7 +287,7 @@ func (n network) loseAny(t *testing.T, req pool.Request) {
 	}
 }
 
-// concurrent makes calls at the same time and cancels some of them. Each of the other calls must
+// concurrent makes calls at the same time and cancels some of them. Each remaining call must
 // receive the answer to its own request.
 func (n network) concurrent(t *testing.T) {
 	n.warmUp(t)

@@ -224,8 +224,8 @@ func (p *Proxy) pass(l *link, from, to net.Conn, reply bool) {
 }
 
 // answerAsReplica answers a client in the same way as a replica, until the client closes the
-// connection or sends QUIT. The parameter read contains data that the proxy has already received
-// from the client.
+// connection or sends QUIT. The byte slice holds data that the proxy has already received from the
+// client.
 func answerAsReplica(client net.Conn, read []byte) {
 	r := bufio.NewReader(io.MultiReader(bytes.NewReader(read), client))
 	for {

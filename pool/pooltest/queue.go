@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A waiter is an entry in a wait queue. The string member consists of the client's inbox, a space,
+// A waiter is an entry in a wait queue. Its member field consists of the client's inbox, a space,
 // and the client's value.
 type waiter struct {
 	member string
@@ -29,8 +29,7 @@ func (s *Server) wait(keys int, args []string) string {
 	if err := req.Validate(); err != nil {
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
-	// This function does not read the key first, because the key can expire before the next request
-	// to the node.
+	// Extend without checking first, because the key could expire between the two requests.
 	extend := req
 	extend.Op, req.Explain = pool.Extend, true
 	a := s.ask(extend)

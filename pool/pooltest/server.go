@@ -122,9 +122,9 @@ func (s *Server) Answer(command, reply string) {
 	s.answers[command] = reply
 }
 
-// RefuseHelperKeys makes the server refuse all scripts with more than one key. The parameter
-// refusal is the text of the error reply, such as "TRYAGAIN Multiple keys request". If it is empty,
-// the server no longer refuses these scripts.
+// RefuseHelperKeys makes the server refuse all scripts with more than one key. The argument is the
+// text of the error reply, such as "TRYAGAIN Multiple keys request". If it is empty, the server no
+// longer refuses these scripts.
 func (s *Server) RefuseHelperKeys(refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,8 +135,8 @@ func (s *Server) RefuseHelperKeys(refusal string) {
 // argument.
 var minWords = map[string]int{"SET": 3, "EVAL": 5, "EVALSHA": 5, "SUBSCRIBE": 2, "PUBLISH": 3, "PUBSUB": 3}
 
-// answer executes a command and writes the reply. It holds s.mu until the reply is written. So a
-// subscriber receives the confirmation of its subscription before the first message.
+// answer executes a command and writes the reply. It holds s.mu until the reply is written, so that
+// a subscriber receives the confirmation of its subscription before the first message.
 func (s *Server) answer(c *session, args []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -59,9 +59,8 @@ func (s *Server) withFenceOrGuard(around, inner string, keys int, args []string)
 	return reply
 }
 
-// count requests a fencing token from the node, and applies the restart guard, if req requires
-// them. It returns the token, or the error reply if the node refuses. For this purpose, it acquires
-// a lock with the name of the counter, and immediately releases this lock.
+// count issues a fencing token and applies the restart guard, as req requires, by briefly acquiring
+// a lock named after the counter. It returns the token, or the error reply if the node refuses.
 func (s *Server) count(req pool.Request) (first uint64, problem string) {
 	a, err := s.node.Ask(context.Background(), req)
 	switch {

@@ -69,7 +69,7 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 }
 
 // receive returns the next reply on a connection. If the connection supports timeouts, receive
-// stops waiting at the time that end specifies.
+// stops waiting at the given deadline.
 func receive(conn redis.Conn, end time.Time) (any, error) {
 	reply, err := redis.ReceiveWithTimeout(conn, max(time.Until(end), 1)) // 0 would mean no timeout
 	if lacksTimeouts(err) {

@@ -13,8 +13,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A conn simulates the connection to a server. Each Read calls the function reading, and then
-// returns the reply OK.
+// A conn simulates the connection to a server. Each Read runs the callback, and then returns the
+// reply OK.
 type conn struct {
 	net.Conn
 	reading func()
@@ -91,8 +91,8 @@ func TestCancelledCommand(t *testing.T) {
 	}
 }
 
-// If a call is given up before its batch is sent, the batch is not sent. The connection can then be
-// used again.
+// If a call is abandoned before its batch is sent, the batch is not sent. The connection can then
+// be used again.
 func TestBatchIsGivenUp(t *testing.T) {
 	c := connected(t, func(chan struct{}) { t.Error("the batch was sent") })
 	givenUp := errors.New("given up")

@@ -32,9 +32,9 @@ type Pool interface {
 // The commands of concurrent calls are sent together on one connection. If a call is cancelled
 // before its command is sent, the command is never sent.
 //
-// Each call returns at its deadline, regardless of the timeouts of the connection. If the server
+// Each call returns by its deadline, regardless of the timeouts of the connection. If the server
 // has not replied by then, the connection is closed. Redigo cannot interrupt p.Dial, p.TestOnBorrow
-// or a TLS handshake. So a separate goroutine gets the connection, unless an idle connection is
+// or a TLS handshake, so a separate goroutine gets the connection, unless an idle connection is
 // available immediately. If 16 of these goroutines are past their deadline, further calls fail
 // until one of the goroutines ends.
 //
@@ -53,7 +53,7 @@ func NewPool(p Pool) pool.Pool {
 
 type commander struct {
 	pool      Pool
-	redisPool *redis.Pool  // pool if it is a *redis.Pool, or else nil
+	redisPool *redis.Pool  // the pool field as a *redis.Pool, or nil
 	taking    atomic.Int32 // the number of calls that are about to take an idle connection
 	put       atomic.Int64 // when a connection was last returned, in Unix nanoseconds
 	aside     aside.Group
@@ -125,8 +125,8 @@ func closeConn(conn redis.Conn) { conn.Close() }
 
 var errOverdue = fmt.Errorf("redigo: %d calls to this server are overdue: set a timeout in the functions that dial and test connections", aside.Max)
 
-// release returns the connection to the pool, or closes it if it has failed. So a late reply is
-// never read as the reply to another command.
+// release returns the connection to the pool, or closes it if it has failed, so that a late reply
+// is never read as the reply to another command.
 func (c *commander) release(conn redis.Conn) {
 	if c.redisPool != nil && c.redisPool.IdleTimeout > 0 {
 		c.put.Store(time.Now().UnixNano())
@@ -134,8 +134,8 @@ func (c *commander) release(conn redis.Conn) {
 	conn.Close()
 }
 
-// discard closes the connection. A redis.Pool can reuse each connection that has not failed. So
-// discard first makes the connection fail, with a read whose deadline has passed.
+// discard closes the connection. A redis.Pool would reuse a healthy connection, so discard first
+// makes the connection fail, with a read whose deadline has passed.
 func (c *commander) discard(conn redis.Conn) {
 	redis.ReceiveWithTimeout(conn, -1)
 	c.release(conn)
@@ -163,7 +163,7 @@ func explain(ctx context.Context, timeout time.Duration, err error) error {
 	return err
 }
 
-// notSent converts an error of the method get into the error of a command that was not sent.
+// notSent converts an error from [commander.get] into the error of a command that was not sent.
 func notSent(err error) error {
 	var refusal redis.Error
 	if errors.As(err, &refusal) { // for example because of a wrong password

@@ -18,11 +18,11 @@ import (
 //
 // The pool pipelines its commands, even if client was created with DisableAutoPipelining. Except
 // with a Redis Cluster, the pool sends the commands of concurrent calls with a single DoMulti.
-// Hooks then receive all these commands, and the context values of only one of the calls. If a call
-// is cancelled before its command is sent, the command is never sent.
+// Hooks then see all these commands, but the context values of only one of the calls. If a call is
+// cancelled before its command is sent, the command is never sent.
 //
-// Each call returns at its deadline. The connection stays open, and client drops a late reply. If
-// the server does not reply on a connection within ConnWriteTimeout, client closes the connection.
+// Each call returns by its deadline. The connection stays open, and a late reply is discarded. If
+// the server does not reply on a connection within ConnWriteTimeout, the connection is closed.
 //
 // The server notifies waiting Lockers when a lock becomes free. The notifications use one
 // connection, which counts towards BlockingPoolSize. With a Redis Cluster, waiting Lockers poll the

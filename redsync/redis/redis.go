@@ -5,8 +5,8 @@ package redis
 import "github.com/go-redsync/redsync/v4/redis"
 
 type (
-	// A Pool returns connections. The pools of redlatch's packages, such as redsync/redis/redigo, also implement the
-	// interface pool.Pool of redlatch. Package redsync then uses this interface instead of connections.
+	// A Pool provides connections to a server. Pools from redlatch's packages, such as redsync/redis/redigo, also
+	// implement redlatch's pool.Pool, which package redsync uses instead of requesting connections.
 	Pool = redis.Pool
 
 	// A Conn is a connection to a server.
@@ -16,8 +16,8 @@ type (
 	Script = redis.Script
 )
 
-// NewScript returns a Script. If keyCount is negative, the first argument of Conn.Eval after the script is the number
-// of keys.
+// NewScript returns a Script. If keyCount is negative, pass the number of keys to Conn.Eval as the first argument after
+// the script.
 func NewScript(keyCount int, src, hash string) *Script {
 	return &Script{KeyCount: keyCount, Src: src, Hash: hash}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A Kind creates a client of one kind for the server at addr, and returns its node. The client is
-// closed when the test ends.
+// A Kind is a function that creates a go-redis client for the server at addr, and returns a node that uses the client.
+// The client is closed when the test ends.
 type Kind = func(t testing.TB, addr string) pool.Pool
 
 // RunKinds runs the conformance tests of package pooltest for each kind.
@@ -42,9 +42,9 @@ func RunNoNotifications(t *testing.T, kinds map[string]Kind) {
 	}
 }
 
-// RunGivenUp tests that go-redis does not repeat a command after the caller has given up. In the
-// test, the caller's context is cancelled, and then the reply is lost. The function open must
-// create a client that connects with dial and retries commands.
+// RunGivenUp tests that go-redis does not repeat a command after the caller has given up. In the test, the caller's
+// context is cancelled, and then the reply is lost. The client that open() creates must connect with dial() and retry
+// commands.
 func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, error)) pool.Pool) {
 	s := pooltest.NewServer(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -83,9 +83,8 @@ func underWay() bool {
 
 const testTimeout = 30 * time.Second
 
-// A lossyDialer dials connections. When the key "given up" is first written to a connection, the
-// lossyDialer calls the function sent. After that, the connection delivers no reply, and it breaks
-// when the channel release is closed.
+// A lossyDialer dials connections. When the key "given up" is first written to a connection, the lossyDialer calls
+// sent(). After that, the connection delivers no reply, and it breaks when the "release" channel is closed.
 type lossyDialer struct {
 	addr    string
 	sent    func()

@@ -48,8 +48,8 @@ func Run(t *testing.T, newClient New) {
 	}
 }
 
-// A conn is a connection that can lose one reply. If lose is set, the next read waits until the
-// lifetime of the connection has passed, and then reports that the connection is closed.
+// A conn is a connection that can lose one reply. If the "lose" flag is set, the next read waits until the lifetime of
+// the connection has passed, and then reports that the connection is closed.
 type conn struct {
 	net.Conn
 	lose *atomic.Bool
@@ -149,7 +149,7 @@ func dialHangs(t *testing.T, newClient New) {
 	})
 }
 
-// until calls the function try repeatedly until it returns true.
+// until retries the given function until it returns true.
 func until(t *testing.T, try func() (bool, error)) {
 	t.Helper()
 	for deadline := time.Now().Add(testTimeout); ; {

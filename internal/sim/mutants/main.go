@@ -3,7 +3,7 @@
 // for the number of seeds. The program fails if the simulator does not find a bug within this limit.
 //
 // Each bug is an edit of source files. The edited files are stored in a temporary directory, and the flag -overlay
-// makes the compiler read them. So the source tree does not change.
+// makes the compiler read them, so the source tree does not change.
 package main
 
 import (

@@ -217,7 +217,7 @@ var mutants = []mutant{
 	},
 	{
 		"Close does not wait", "Close does not wait for the functions that Do runs",
-		[]edit{{"do.go", "m.locker.background.Begin() // before it is known that the Locker is not closed\n\tdefer m.locker.background.End()\n", ""}}, 20000,
+		[]edit{{"do.go", "m.locker.background.Begin() // before m.lock checks whether the Locker is closed\n\tdefer m.locker.background.End()\n", ""}}, 20000,
 	},
 	{
 		"fence not sent", "nodes that have issued a lower fencing token do not learn the token of the lock",

@@ -15,11 +15,11 @@ import (
 )
 
 // New returns a pool that works with redsync and with its replacement in redlatch. The replacement uses the node
-// directly, and redsync uses the connections of the pool. node must come from a driver of redlatch. Each command on a
-// connection has the deadline of the context that Get has received. If node is nil, New returns nil.
+// directly, and redsync uses the connections of the pool. The node must come from a redlatch driver. Each command on a
+// connection has the deadline of the context passed to Get. If node is nil, New returns nil.
 //
-// On these connections, PTTL returns -2 for a key that does not exist, and -1 for a key that does not expire. unit is
-// the unit of these numbers, which depends on the client library.
+// On these connections, PTTL returns -2 for a key that does not exist, and -1 for a key that does not expire. Both
+// numbers are multiplied by the given unit, which depends on the client library.
 func New(node pool.Pool, unit time.Duration) redis.Pool {
 	if node == nil {
 		return nil
@@ -42,7 +42,7 @@ func (b *dualPool) Get(ctx context.Context) (redis.Conn, error) {
 
 // A conn is a virtual connection: the client may send each command on a different real connection.
 type conn struct {
-	ctx       context.Context // the context that Get has received
+	ctx       context.Context // the context passed to Get
 	commander pool.Commander
 	unit      time.Duration
 }

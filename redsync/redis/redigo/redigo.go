@@ -9,12 +9,12 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// A Pool is a pool of redigo, or another type with the same methods.
+// A Pool is a redigo connection pool, or another type with the same methods.
 type Pool = redigo.Pool
 
-// NewPool returns a pool that uses the connections of delegate. Pass the pool to redsync.New. If delegate is nil,
-// NewPool returns nil, which is an invalid argument for redsync.New. The pool has the same features as a pool of
-// redlatch's package pool/redigo.
+// NewPool returns a pool that wraps the given redigo pool. Pass the result to redsync.New. If delegate is nil, NewPool
+// returns nil, which is an invalid argument for redsync.New. The pool has the same features as one from redlatch's
+// package pool/redigo.
 func NewPool(delegate Pool) redis.Pool {
 	return dual.New(redigo.NewPool(delegate), time.Millisecond)
 }

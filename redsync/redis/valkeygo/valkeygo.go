@@ -12,13 +12,13 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// A Cmdable is a valkeycompat.Cmdable of version 1.0.72 or newer. This interface has only the method that the package
-// needs, so that the package does not have to import valkeycompat.
+// Cmdable is the subset of valkeycompat.Cmdable (version 1.0.72 or newer) that this package needs. Declaring it here
+// avoids importing valkeycompat.
 type Cmdable interface{ Client() valkey.Client }
 
-// NewPool returns a pool that uses the client of delegate. Pass the pool to redsync.New. If delegate is nil, NewPool
-// returns nil, which is an invalid argument for redsync.New. The pool has the same features as a pool of redlatch's
-// package pool/valkeygo.
+// NewPool returns a pool that uses the given client. Pass the pool to redsync.New. If delegate is nil, NewPool returns
+// nil, which is an invalid argument for redsync.New. The pool has the same features as one from redlatch's package
+// pool/valkeygo.
 func NewPool(delegate Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis/valkeygo"
 )
 
-// A cmdable is used instead of a valkeycompat.Cmdable.
+// A cmdable stands in for a valkeycompat.Cmdable.
 type cmdable struct{ client valkey.Client }
 
 func (c *cmdable) Client() valkey.Client { return c.client }

@@ -13,10 +13,10 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
-// stopTimeout is how long a replica may take to end after an order to stop.
+// stopTimeout is how long a replica has to exit after an order to stop.
 const stopTimeout = 3 * time.Second
 
-// A child represents the process of a replica in the parent process.
+// A child is the parent process's handle on a replica process.
 type child struct {
 	cmd    *exec.Cmd
 	out    io.Reader
@@ -46,8 +46,8 @@ func startChild(cmd *exec.Cmd, onStderr func(line string)) (*child, error) {
 	return &child{cmd: cmd, out: out, stderr: stderr, in: in}, nil
 }
 
-// receive calls handle for each message of the replica. If handle returns true, receive sends a confirmation to the
-// replica. It returns when the replica's process has ended. The error is nil if the replica's last message was sayDone,
+// receive passes each message from the replica to the callback, and confirms the message if the callback returns true.
+// The method returns when the replica's process has ended. The error is nil if the replica's last message was sayDone,
 // and its process exited successfully.
 func (c *child) receive(handle func(message) (confirm bool)) error {
 	finished := false
@@ -106,7 +106,7 @@ func (c *child) kill() {
 func (c *child) send(w word) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// If Encode fails, the replica has ended, and receive returns.
+	// If Encode fails, the replica has ended, and c.receive returns.
 	_ = json.NewEncoder(c.in).Encode(order{Do: w})
 }
 
@@ -129,7 +129,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	}
 }
 
-// If the text does not end with a newline, flush calls the function for the last line. Do not call Write after flush.
+// flush passes the last line to the callback if that line has no final newline. Do not call Write after flush.
 func (w *lineWriter) flush() {
 	if len(w.rest) > 0 {
 		w.line(string(w.rest))

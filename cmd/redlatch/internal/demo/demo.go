@@ -1,6 +1,6 @@
-// Package demo implements the command redlatch demo. The demo starts several processes, called replicas, which hold one
-// lock in turn. An independent referee checks whether two replicas hold the lock at the same time. The demo draws the
-// turns if the output is a terminal, and otherwise prints them.
+// Package demo implements the "redlatch demo" command. The demo starts several processes, called replicas, which hold
+// one lock in turn. An independent referee checks whether two replicas hold the lock at the same time. The demo draws
+// the turns if the output is a terminal, and otherwise prints them.
 package demo
 
 import (
@@ -27,15 +27,14 @@ type Config struct {
 	// Servers contains running servers that the demo uses. If Servers is nil, the demo starts its own servers.
 	Servers *servers.Configuration
 
-	// Replica returns a command that calls the function [Replica] in a separate process. The parameter embedded
-	// contains the addresses of the servers that the demo has started. If embedded is nil, the replica uses the servers
-	// in the field Servers.
+	// Replica returns a command that calls the function [Replica] in a separate process. The slice contains the
+	// addresses of the servers that the demo has started. If the slice is nil, the replica uses Config.Servers.
 	Replica func(number int, embedded []string, lock string) (*exec.Cmd, error)
 
 	Out io.Writer // for the turns and the summary
 	Err io.Writer // for text that the replicas write to stderr
 
-	schedule *schedule // if nil, For determines the schedule
+	schedule *schedule // if nil, Config.For determines the schedule
 }
 
 // A schedule contains a channel for each planned event of a demo. When the demo receives a value from a channel, the
@@ -101,7 +100,7 @@ type runner struct {
 	done     chan struct{} // closed when the last replica has ended
 }
 
-// open starts the embedded servers. If the field Servers is set, open only checks that these servers answer.
+// open starts the embedded servers. If Config.Servers is set, it only checks that the servers listed there answer.
 func (r *runner) open(ctx context.Context) error {
 	if r.Servers != nil {
 		r.names = r.Servers.Names()
@@ -120,8 +119,8 @@ func (r *runner) open(ctx context.Context) error {
 	return err
 }
 
-// start starts the replicas. If a replica cannot be started, start stops the others. The channel r.done is closed when
-// all started replicas have ended.
+// start starts the replicas. If one fails to start, the others are stopped. The channel r.done is closed when all
+// started replicas have ended.
 func (r *runner) start() error {
 	var all sync.WaitGroup
 	defer func() {

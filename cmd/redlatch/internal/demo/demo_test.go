@@ -89,7 +89,7 @@ func config(replicas int, role string) Config {
 	}
 }
 
-// configurationOf returns a configuration with the listed servers. The servers must already run.
+// configurationOf returns a configuration with the listed servers, which must be running.
 func configurationOf(list string) *servers.Configuration {
 	c, err := servers.New(list, servers.Access{})
 	if err != nil {
@@ -98,7 +98,7 @@ func configurationOf(list string) *servers.Configuration {
 	return c
 }
 
-// withServers returns a copy of c that uses the listed servers. The servers must already run.
+// withServers returns a copy of c that uses the listed servers, which must be running.
 func (c Config) withServers(list string) Config {
 	replica := c.Replica
 	c.Servers = configurationOf(list)
@@ -364,7 +364,7 @@ func TestReplicasEndWithParent(t *testing.T) {
 }
 
 // wantNoKeys checks that none of the keys belongs to a lock. It ignores the keys that record the configurations of
-// clients, because they expire.
+// clients, because those keys expire.
 func wantNoKeys(t *testing.T, keys []string) {
 	t.Helper()
 	keys = slices.DeleteFunc(keys, func(key string) bool {

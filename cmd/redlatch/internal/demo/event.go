@@ -11,8 +11,8 @@ type event struct {
 	at       time.Duration // since the start
 	replica  int           // the number of the replica, from 1; 0 if the event is not about a replica
 	node     int           // the number of the server, from 1; 0 if the event is not about a server
-	duration time.Duration // for acquired, how long the replica waited; for released, how long it held the lock
-	text     string        // details, such as the reason of a failure
+	duration time.Duration // the wait time of an "acquired" event, or the hold time of a "released" event
+	text     string        // details, such as the reason for a failure
 }
 
 type kind uint8

@@ -10,8 +10,8 @@ import (
 // releaseTimeout is how long a replica waits for pending releases before it exits.
 const releaseTimeout = 150 * time.Millisecond
 
-// AcquireOn returns a function that acquires the lock with the given name on the servers. Call done after the last
-// release. It waits briefly for servers that have not confirmed a release yet.
+// AcquireOn returns a function that acquires the lock with the given name on the servers. After the last release, call
+// done(), which waits briefly for servers that have not confirmed a release yet.
 func AcquireOn(c *servers.Configuration, name string) (acquire Acquire, done func()) {
 	locker := c.Locker()
 	mutex := locker.NewMutex(name)

@@ -11,7 +11,7 @@ package demo
 //	parent     {"do":"go"}                     the replica may release the lock
 //
 // When the replica receives an order to stop, or when stdin ends, it releases the lock and exits. Until the replica has
-// exited, the parent process continues to confirm the messages enter, leave and lost.
+// exited, the parent process continues to confirm "enter", "leave" and "lost" messages.
 type message struct {
 	Say    word   `json:"say"`
 	LeftMS int64  `json:"left_ms,omitempty"`
@@ -28,9 +28,9 @@ const (
 	sayWait   word = "wait"
 	sayEnter  word = "enter"
 	sayLeave  word = "leave"
-	sayLost   word = "lost"   // replaces leave if the lock has expired during the turn
-	sayUnsure word = "unsure" // the servers have not confirmed the release; error contains the reason
-	sayDone   word = "done"   // the replica exits; if its last attempt to lock failed, error contains the reason
+	sayLost   word = "lost"   // replaces "leave" if the lock has expired during the turn
+	sayUnsure word = "unsure" // the servers have not confirmed the release; "error" holds the reason
+	sayDone   word = "done"   // the replica exits; if its last attempt to lock failed, "error" holds the reason
 
 	doGo   word = "go"
 	doStop word = "stop"

@@ -35,7 +35,7 @@ type piece struct {
 	text  string
 }
 
-// A paint converts lines to text. The value true adds styles to the text.
+// A paint converts lines to text. If it is true, the text is styled.
 type paint bool
 
 // paintFor returns true if out is a terminal and the environment variable NO_COLOR is not set (see no-color.org).
@@ -43,7 +43,7 @@ func paintFor(out io.Writer) paint {
 	return paint(terminal.Of(out) != nil && os.Getenv("NO_COLOR") == "")
 }
 
-// text converts a line to text, and escapes control characters. If width is not 0, text cuts the line after width
+// text converts a line to text, and escapes control characters. If width is not 0, the line is cut to that many
 // columns.
 func (p paint) text(l line, width int) string {
 	var b strings.Builder

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// A recorder collects the events of the demo. For each replica, a goroutine adds the messages of the replica. Another
-// goroutine drains the events and shows them. That goroutine may be slow, because no replica waits for it. A recorder
-// is safe for concurrent use.
+// A recorder collects the events of the demo. One goroutine per replica adds that replica's messages. A separate
+// goroutine drains and displays the events, so a slow display never delays a replica. A recorder is safe for concurrent
+// use.
 type recorder struct {
 	start time.Time // the start of the demo; the times of events are relative to it
 
@@ -46,7 +46,7 @@ func (r *recorder) addMessage(replica int, m message) (confirm bool) {
 	return false
 }
 
-// addExit records that the process of a replica has ended. Err is nil if the process has ended normally.
+// addExit records that the process of a replica has ended. A nil err means a normal exit.
 func (r *recorder) addExit(replica int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,7 +83,7 @@ func (r *recorder) addNodeEvent(k kind, node int, text string) {
 func (r *recorder) add(events ...event) { r.events = append(r.events, events...) }
 
 // drain returns the events since the last call, and the current time. The result includes every event that was recorded
-// before this time. After the last replica has ended, drain returns the time at which this replica ended.
+// before this time. After the last replica has ended, the returned time stops advancing.
 func (r *recorder) drain() ([]event, time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

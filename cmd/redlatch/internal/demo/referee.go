@@ -9,8 +9,8 @@ import (
 
 // A referee finds out whether two replicas hold the lock at the same time. It relies on messages of the replicas, and
 // not on the lock. A replica reports the beginning of its turn after it has acquired the lock, and the end of its turn
-// before it releases the lock. After each report, the replica waits for a confirmation. So two turns overlap only if
-// two replicas hold the lock at the same time.
+// before it releases the lock. After each report, the replica waits for a confirmation. Two turns therefore overlap
+// only if two replicas hold the lock at the same time.
 //
 // A referee is not safe for concurrent use. All times are measured from the start of the demo. Each method returns the
 // events that result from the call.
@@ -42,7 +42,7 @@ func (r *referee) wait(replica int, now time.Duration) []event {
 	return []event{{kind: waiting, at: now, replica: replica}}
 }
 
-// enter records that a turn begins. The lock expires after the duration valid.
+// enter records that a turn begins. The lock expires at now+valid.
 func (r *referee) enter(replica int, now, valid time.Duration) []event {
 	events := r.expire(now)
 	s := &r.replicas[replica-1]
@@ -63,7 +63,7 @@ func (r *referee) leave(replica int, now time.Duration, lockLost bool) []event {
 	events := r.expire(now)
 	s := &r.replicas[replica-1]
 	switch {
-	case !s.holding: // expire has already recorded the end of this turn
+	case !s.holding: // r.expire has already recorded the end of this turn
 	case lockLost:
 		events = append(events, r.lose(replica, now))
 	default:
@@ -73,8 +73,8 @@ func (r *referee) leave(replica int, now time.Duration, lockLost bool) []event {
 	return events
 }
 
-// end records that a replica will not acquire the lock again. If the replica has failed, failure contains the reason. A
-// second call for the same replica records only the failure.
+// end records that a replica will not acquire the lock again. If the replica has failed, the last argument is the
+// reason. A second call for the same replica records only the failure.
 func (r *referee) end(replica int, now time.Duration, failure string) []event {
 	events := r.expire(now)
 	s := &r.replicas[replica-1]

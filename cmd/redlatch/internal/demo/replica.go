@@ -19,12 +19,12 @@ const (
 // is done. It returns the time at which the lock expires, and a function that releases the lock.
 type Acquire func(ctx context.Context) (until time.Time, release func() error, err error)
 
-// Replica acquires and releases the lock again and again. It stops when it reads an order to stop, or when the reader
-// in ends. At the beginning and at the end of each turn, it writes a message to out and waits for a confirmation. When
+// Replica acquires and releases the lock again and again. It stops when it reads an order to stop, or when its input
+// ends. At the beginning and at the end of each turn, it writes a message to out and waits for a confirmation. When
 // Replica returns, it has released the lock, even if reading or writing has failed.
 //
-// Replica returns an error if it cannot write to out, or if acquire fails before the order to stop. A goroutine
-// continues to read until the reader in ends.
+// Replica returns an error if it cannot write to out, or if it fails to acquire the lock before the order to stop. A
+// goroutine keeps reading until the input ends.
 func Replica(in io.Reader, out io.Writer, acquire Acquire) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -77,7 +77,7 @@ func (r *replica) turn(ctx context.Context) {
 	}
 }
 
-// readOrders reads and executes orders. When the reader in ends, readOrders calls stop.
+// readOrders reads and executes orders. When the input ends, it calls stop().
 func (r *replica) readOrders(in io.Reader, stop func()) {
 	defer close(r.acks)
 	defer stop()
@@ -105,8 +105,8 @@ func (r *replica) send(m message) bool {
 	return err == nil
 }
 
-// sendAndWait writes a message, and waits until the parent process confirms the message. At the end of the input, it no
-// longer waits.
+// sendAndWait writes a message, and waits until the parent process confirms the message. It stops waiting if the input
+// ends.
 func (r *replica) sendAndWait(m message) {
 	if r.send(m) {
 		<-r.acks

@@ -12,7 +12,7 @@ import (
 
 // The escape sequences that a screen uses.
 const (
-	hideCursor = "\x1b[?25l" // close shows the cursor again
+	hideCursor = "\x1b[?25l" // screen.close shows the cursor again
 	showCursor = "\x1b[?25h"
 	clearAll   = "\x1b[H\x1b[2J"
 	clearBelow = "\x1b[J"
@@ -117,7 +117,7 @@ func (s *screen) cursorUp() string {
 }
 
 // lines returns the text that replaces lines of the screen with the given lines. No line uses the last column, because
-// terminals treat text in that column differently.
+// terminals differ in how they handle that column.
 func (s *screen) lines(lines []line) string {
 	var b strings.Builder
 	for _, l := range lines {
@@ -126,7 +126,7 @@ func (s *screen) lines(lines []line) string {
 	return b.String()
 }
 
-// band returns the last band. If the band is too high for the screen, some of its rows are missing.
+// band returns the last band. If the band is too tall for the screen, some of its rows are omitted.
 func (s *screen) band(now time.Duration) []line {
 	band := s.timeline.band(time.Duration(s.current)*s.perBand(), s.cells(), now)
 	room := max(2, s.height-2) // two lines remain free, for the numbers and for the cursor

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A terminalModel simulates a terminal. It supports only the escape sequences that the type screen uses, and reports an
+// A terminalModel simulates a terminal. It supports only the escape sequences that the screen type uses, and reports an
 // error for all others. It also reports an error for lines that are too wide.
 type terminalModel struct {
 	t             *testing.T
@@ -102,7 +102,7 @@ func (m *terminalModel) text() string {
 
 func (m *terminalModel) size() (width, height int) { return m.width, m.height }
 
-// play simulates the time between from and to, and updates the screen every 7 ms. If from is 0, the screen also
+// play simulates the given period, and updates the screen every 7 ms. If the period starts at 0, the screen also
 // receives the events of threeTurns.
 func play(s *screen, from, to time.Duration) {
 	rest := threeTurns

@@ -29,7 +29,7 @@ func (s spans) close(at time.Duration) bool {
 // contains reports whether one of the spans includes the given time.
 func (s spans) contains(t time.Duration) bool { return s.intersects(t, t+1) }
 
-// intersects reports whether one of the spans includes a time t with from <= t < to.
+// intersects reports whether one of the spans includes a time in the range [from, to).
 func (s spans) intersects(from, to time.Duration) bool {
 	// It is enough to check the last span that began before the end of the range, because all earlier spans have ended
 	// sooner.

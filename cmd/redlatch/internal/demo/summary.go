@@ -111,7 +111,7 @@ func numbers(name string, waits []time.Duration, lastWait time.Duration, total i
 	return line{{plain, fmt.Sprintf(columns, name, strconv.Itoa(len(waits)), share, median, longest)}}
 }
 
-// bar returns a horizontal bar whose length is proportional to n. If n equals most, the bar has its full length. The
+// bar returns a horizontal bar whose length is proportional to n. The bar has its full length when n == most. The
 // length is rounded to an eighth of a column.
 func bar(n, most int) string {
 	const full = 10

@@ -8,8 +8,8 @@ import (
 
 const (
 	// perCell is the duration that one column of the drawing represents. Each half of a column represents 10 ms, and
-	// shows whether a replica held the lock in the middle of this time. Because a turn lasts for at least 10 ms, the
-	// drawing shows every turn. If two blocks are above each other, two turns overlap.
+	// shows whether a replica held the lock at the midpoint of those 10 ms. Because a turn lasts for at least 10 ms,
+	// the drawing shows every turn. One block above another means that two turns overlap.
 	perCell = 20 * time.Millisecond
 
 	// perTick is the interval between two labels on the time axis. It must be a multiple of perCell.
@@ -76,7 +76,7 @@ func (t *timeline) height() int {
 	return len(t.holds) + 1
 }
 
-// band draws a band with the given number of cells. The first cell begins at the time from. Cells after the current
+// band draws a band with the given number of cells. The first cell begins at the time "from". Cells after the current
 // time are empty. The last line of the band is the time axis.
 func (t *timeline) band(from time.Duration, cells int, now time.Duration) []line {
 	var band []line
@@ -160,7 +160,7 @@ func (t *timeline) down(before time.Duration) int {
 // axis draws the time axis below the cells. The axis has no labels after the current time.
 func axis(from time.Duration, cells int, now time.Duration) line {
 	row := []rune(strings.Repeat(" ", cells))
-	tick := (from + perTick - 1).Truncate(perTick) // the first label at or after the time from
+	tick := (from + perTick - 1).Truncate(perTick) // the first label at or after the band's start
 	for ; tick <= now && tick < from+time.Duration(cells)*perCell; tick += perTick {
 		text := fmt.Sprintf("╵%gs", tick.Seconds())
 		if tick >= time.Minute {

@@ -39,7 +39,7 @@ type Config struct {
 	Watchdog *exec.Cmd        // the command of the watchdog, which calls [job.Watch]
 
 	Err      io.Writer // for warnings and other messages
-	Terminal *os.File  // the terminal that Err writes to, or nil; while Run waits, it shows the holder there
+	Terminal *os.File  // the terminal that Err writes to, or nil; shows the lock's holder while Run waits
 }
 
 var (
@@ -173,8 +173,8 @@ func (r *run) run(cmd *exec.Cmd) error {
 	}
 }
 
-// A command can change its user at any time, as sudo does at its start. So run checks repeatedly whether redlatch still
-// has the permission to kill all processes of the command. The first pause between two checks is firstPause. Each
+// A command can change its user at any time, as sudo does at its start. Redlatch therefore checks repeatedly that it
+// still has permission to kill all processes of the command. The first pause between two checks is firstPause. Each
 // further pause is twice as long as the last one, up to longestPause.
 const (
 	firstPause   = 10 * time.Millisecond
@@ -192,9 +192,9 @@ func (r *run) warn(j *job.Job) bool {
 	return true
 }
 
-// release releases the lock, and returns the error that Run must return. The parameter err is the error of the method
-// run. If the command has ended by itself, a failed release only causes a warning, because the command did its work
-// while the lock was held.
+// release releases the lock, and returns the error that Run must return. Its argument is the result of r.run. If the
+// command has ended by itself, a failed release only causes a warning, because the command did its work while the lock
+// was held.
 func (r *run) release(err error) error {
 	held := r.lock.Context()
 	lost := held.Err() != nil
@@ -215,10 +215,10 @@ func (r *run) release(err error) error {
 	return nil
 }
 
-// killDeadline returns the time at which the command must be killed, unless the lock is extended before.
+// killDeadline returns the time at which the command must be killed, unless the lock is extended first.
 func (r *run) killDeadline() time.Time { return r.lock.Until().Add(-KillMargin) }
 
-// killAt returns the time at which to kill processes that receive SIGTERM now.
+// killAt returns when to send SIGKILL if SIGTERM is sent now.
 func (r *run) killAt() time.Time {
 	if at := time.Now().Add(r.Grace); at.Before(r.killDeadline()) {
 		return at

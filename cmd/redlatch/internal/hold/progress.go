@@ -18,7 +18,7 @@ import (
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
-// A progress is a line on a terminal that names the holder of the lock while redlatch waits.
+// progress is a status line on a terminal that names the holder of the lock while redlatch waits.
 type progress struct {
 	stop  context.CancelFunc
 	ended chan struct{}
@@ -29,7 +29,7 @@ const (
 	nextProgress  = time.Second
 )
 
-// showProgress shows a line with the holder of the lock, and updates the line until end is called.
+// showProgress shows a line with the holder of the lock, and updates the line until progress.end is called.
 func (w *waiter) showProgress() *progress {
 	ctx, stop := context.WithCancel(w.ctx)
 	p := &progress{stop, make(chan struct{})}
@@ -63,7 +63,7 @@ func (w *waiter) showProgress() *progress {
 	return p
 }
 
-// clearLine clears the line in which the cursor is.
+// clearLine clears the current line.
 const clearLine = "\r\x1b[K"
 
 // describe returns the text of the line. The holder has held the lock for at least the duration heldFor.
@@ -90,7 +90,7 @@ func positionIn(queue []status.Waiter) int {
 	return 1 + slices.IndexFunc(queue, func(waiter status.Waiter) bool { return strings.HasPrefix(waiter.Owner, owner.Process()+"/") })
 }
 
-// end removes the line from the terminal. It may be called several times, and on a nil progress.
+// end removes the line from the terminal. It is safe to call repeatedly or on a nil receiver.
 func (p *progress) end() {
 	if p != nil {
 		p.stop()

@@ -17,8 +17,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A waiter monitors the servers while Run waits for the lock. If too many servers fail, and do not recover within the
-// duration Expiry, the waiter ends the wait.
+// A waiter monitors the servers while Run waits for the lock. If too many servers fail, and do not recover within
+// Config.Expiry, the waiter ends the wait.
 type waiter struct {
 	Config
 	ctx      context.Context // the context of the call that acquires the lock

@@ -19,8 +19,8 @@ func endWithParent(attributes *syscall.SysProcAttr) {
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 }
 
-// protected looks for a descendant of this process to which this process has no permission to send signals. It returns
-// the name of that descendant, or "" if there is none.
+// protected looks for a descendant that this process is not permitted to signal. It returns the name of that
+// descendant, or "" if there is none.
 func protected(int) string { return protectedBelow("self") }
 
 func protectedBelow(process string) string {

@@ -10,8 +10,8 @@ import (
 // endWithParent does nothing on this system, because the watchdog kills all processes of the group.
 func endWithParent(*syscall.SysProcAttr) {}
 
-// protected returns "the command" if this process has no permission to send a signal to any process of the group.
-// Otherwise, it returns "".
+// protected returns "the command" if this process is permitted to signal none of the group's processes. Otherwise, it
+// returns "".
 func protected(group int) string {
 	if errors.Is(syscall.Kill(-group, 0), syscall.EPERM) {
 		return "the command"

@@ -1,8 +1,8 @@
 //go:build unix
 
-// Package job runs a program in its own process group, as a shell does. If this process is in the foreground of a
-// terminal, it brings the program to the foreground instead. When this process ends, even by SIGKILL, all processes of
-// the group end, too.
+// Package job runs a program in its own process group, as a shell does. If the calling process is in the foreground of
+// a terminal, the program takes its place there. When the calling process ends, even by SIGKILL, all processes of the
+// group end, too.
 package job
 
 import (
@@ -26,13 +26,13 @@ type Job struct {
 
 // Start starts a program. The input and the output of the program must be files. Until the program has ended, this
 // process must not have other child processes, except for a watchdog. The reason is that the Job collects the exit
-// statuses of all child processes. If the user stops the program by Ctrl-Z, this process stops, too. When this process
-// continues, it continues the program, unless ctx is done.
+// statuses of all child processes. If the user stops the program with Ctrl-Z, this process stops, too. When this
+// process resumes, so does the program, unless ctx is done.
 func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 	j := &Job{ended: make(chan struct{})}
 	started := make(chan error)
 	go func() {
-		// The system kills the program when the thread that has started it ends. So this goroutine keeps its thread
+		// The system kills the program when the thread that started it ends. This goroutine therefore keeps its thread
 		// until the program has ended.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
@@ -79,7 +79,7 @@ func (j *Job) wait(ctx context.Context) {
 			continue
 		}
 		if hadTerminal := j.terminal.reclaimFrom(j.group); hadTerminal && status.Signaled() && status.Signal() == syscall.SIGINT {
-			syscall.Kill(0, syscall.SIGINT) // also interrupt the shell script that may wait for this process
+			syscall.Kill(0, syscall.SIGINT) // also interrupt any shell script that is waiting for this process
 		}
 		return
 	}
@@ -88,12 +88,12 @@ func (j *Job) wait(ctx context.Context) {
 // stopped handles a signal that has stopped the program. There are four cases:
 //
 //   - The program was in the foreground, and the user has pressed Ctrl-Z. This process stops as well. When the shell
-//     continues this process, the program continues, too.
+//     resumes this process, the program resumes, too.
 //   - The program needs the terminal, but another job is in the foreground. This process stops and continues as after
 //     Ctrl-Z.
 //   - The program needed the terminal before Start had brought the program to the foreground. The program continues at
 //     once.
-//   - In any other case, the program stays stopped until another process continues it.
+//   - In any other case, the program stays stopped until another process resumes it.
 func (j *Job) stopped(ctx context.Context, by syscall.Signal) {
 	hadTerminal := j.terminal.reclaimFrom(j.group)
 	needsTerminal := by == syscall.SIGTTIN || by == syscall.SIGTTOU
@@ -116,8 +116,8 @@ func (j *Job) foreground() {
 	}
 }
 
-// stopOwnGroup stops the group of this process until another process continues it. If there is no shell that could
-// continue the group, the system ignores the signal. stopOwnGroup then returns after stopTimeout.
+// stopOwnGroup stops the group of this process until another process resumes it. If no shell could resume the group,
+// the system ignores the stop signal. stopOwnGroup then returns after stopTimeout.
 func stopOwnGroup() {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
@@ -142,9 +142,9 @@ func (j *Job) Signal(s syscall.Signal) { syscall.Kill(-j.group, s) }
 // Linux, it returns "" if this process has the permission to end at least one process of the group.
 func (j *Job) Protected() string { return protected(j.group) }
 
-// End ends all processes of the group and returns when none is left. End first sends SIGTERM. At the time that the
-// parameter kill contains, it sends SIGKILL to processes that are left. End returns 0 if all processes had already
-// ended, 1 if SIGTERM was enough, and 2 if SIGKILL was necessary.
+// End ends all processes of the group and returns when none is left. End first sends SIGTERM. At the given time, it
+// sends SIGKILL to any remaining processes. End returns 0 if all processes had already ended, 1 if SIGTERM was enough,
+// and 2 if SIGKILL was necessary.
 func (j *Job) End(kill time.Time) int {
 	if j.allEnded() {
 		return 0

@@ -12,8 +12,8 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 )
 
-// If a program stops itself as soon as it runs, it stays stopped until another process continues it. The program can
-// stop before or after Start returns. The test starts many programs, so that both cases occur.
+// If a program stops itself as soon as it runs, it stays stopped until another process resumes it. The program can stop
+// before or after Start returns. The test starts many programs, so that both cases occur.
 func TestStartKeepsProgramStopped(t *testing.T) {
 	for range 100 {
 		j, err := job.Start(t.Context(), exec.Command("sh", "-c", "kill -STOP $$"))

@@ -44,7 +44,7 @@ func (t *terminal) setForeground(group int) {
 	}
 }
 
-// reclaimFrom replaces the given group in the foreground with the group of this process. It returns false if the given
+// reclaimFrom moves this process's group to the foreground in place of the given group. It returns false if the given
 // group is not in the foreground.
 func (t *terminal) reclaimFrom(group int) bool {
 	if t.group() != group {

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// A Watchdog is a separate process that kills a process group when this process ends or a deadline has passed. So the
-// group ends even if this process is killed or stopped.
+// A Watchdog is a separate process that kills a process group when the watchdog's parent exits or a deadline passes.
+// The group therefore ends even if the parent is killed or stopped.
 type Watchdog struct {
 	cmd *exec.Cmd
 
@@ -40,7 +40,7 @@ func NewWatchdog(cmd *exec.Cmd) (*Watchdog, error) {
 // Watch makes the watchdog kill a group when this process ends.
 func (w *Watchdog) Watch(group int) { w.update(func() { w.group = group }) }
 
-// SetDeadline sets the time at which the watchdog kills the group. It replaces an earlier deadline.
+// SetDeadline sets the time at which the watchdog kills the group. It replaces any previous deadline.
 func (w *Watchdog) SetDeadline(deadline time.Time) { w.update(func() { w.deadline = deadline }) }
 
 // update applies a change and sends the new state to the watchdog. If the watchdog was killed, update has no effect.
@@ -62,8 +62,8 @@ func (w *Watchdog) Stop() {
 	w.cmd.Wait()
 }
 
-// Watch runs in the process of the watchdog. It reads the ID of a process group and a deadline from the reader in. It
-// kills the group at the deadline. When the reader ends, Watch kills the group and returns.
+// Watch runs in the process of the watchdog. It reads the ID of a process group and a deadline from its input. It kills
+// the group at the deadline. When the input ends, Watch kills the group and returns.
 func Watch(in io.Reader) {
 	orders := make(chan string)
 	go func() {

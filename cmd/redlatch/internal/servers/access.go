@@ -17,7 +17,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
-// dialTimeout is how long a server may take to accept a connection.
+// dialTimeout is how long to wait for a server to accept a connection.
 const dialTimeout = 2 * time.Second
 
 // An Access contains the passwords and certificates for servers.
@@ -35,12 +35,13 @@ const dialTimeout = 2 * time.Second
 type Access struct {
 	Password string // the password for servers whose address contains none
 
-	// OnCommandLine means that the addresses come from the command line. New then rejects addresses that contain a
+	// OnCommandLine means that the addresses come from the command line. [New] then rejects addresses that contain a
 	// password, because all users of the machine can read the command line.
 	OnCommandLine bool
 
-	// CA, Certificate and Key name PEM files for TLS. CA contains the trusted certificate authorities. If CA is empty,
-	// the client trusts the authorities of the system. Certificate and Key contain the client certificate and its key.
+	// CA, Certificate and Key are paths of PEM files for TLS. CA contains the trusted certificate authorities. If CA is
+	// empty, the client trusts the authorities of the system. Certificate and Key contain the client certificate and
+	// its key.
 	CA, Certificate, Key string
 }
 

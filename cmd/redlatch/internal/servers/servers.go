@@ -29,7 +29,7 @@ type Server struct {
 type Configuration struct {
 	Servers []*Server // the index is the node number
 
-	from, to quorum.Set // to is empty unless NewJoint has created the configuration
+	from, to quorum.Set // c.to is empty unless NewJoint has created the configuration
 }
 
 // New returns the configuration in which a majority of the listed servers must grant each lock. Commas or spaces
@@ -41,8 +41,8 @@ func New(list string, access Access) (*Configuration, error) {
 	return c, err
 }
 
-// NewJoint returns the configuration in which each lock needs a majority of the servers in from, and also a majority of
-// the servers in to. A server may be in both lists.
+// NewJoint returns the configuration in which each lock needs a majority of the servers in each of the two lists. A
+// server may be in both lists.
 func NewJoint(from, to string, access Access) (*Configuration, error) {
 	c, err := New(from, access)
 	if err == nil {
@@ -143,7 +143,7 @@ func (c *Configuration) Close() {
 	}
 }
 
-// Records can read and change the locks of all clients on a server.
+// Records is the interface for reading and changing the locks of all clients on a server.
 type Records interface {
 	Record(ctx context.Context, timeout time.Duration, name string) (pool.Record, error)
 	ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, extraTTL time.Duration) (pool.Answer, error)

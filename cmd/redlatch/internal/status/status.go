@@ -113,7 +113,7 @@ func (l *Lock) evaluate(records []pool.Record, rule quorum.Rule) {
 	}
 }
 
-// ttlOn returns how long a quorum of the nodes still has the lock's key.
+// ttlOn returns how much longer the lock's key will exist on a quorum.
 func (l *Lock) ttlOn(nodes quorum.Set, rule quorum.Rule) TTL {
 	longest := TTL(0)
 	for _, i := range nodes.Nodes() {

@@ -55,9 +55,9 @@ func (n Node) answer() string {
 	return fmt.Sprintf("%s, %v", Holder(n.Owner), n.TTL)
 }
 
-// Holder returns a text about the holder of a lock, such as "held by web-1, process 42 (Pf2iQm3k...)". The parameter
-// value is the value of the lock's key. For a retained lock, the text names the last holder, as in "retained after the
-// work of web-1, process 42 (Pf2iQm3k...)".
+// Holder describes the holder of a lock, such as "held by web-1, process 42 (Pf2iQm3k...)". The argument is the value
+// of the lock's key. For a retained lock, the text names the last holder, as in "retained after the work of web-1,
+// process 42 (Pf2iQm3k...)".
 func Holder(value string) string {
 	if owner.IsRetained(value) {
 		return "retained after the work of " + owner.Describe(value)

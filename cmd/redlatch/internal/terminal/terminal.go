@@ -1,4 +1,4 @@
-// Package terminal protects the user's terminal from control characters in texts of servers and other clients.
+// Package terminal protects the user's terminal from control characters in text from servers and other clients.
 package terminal
 
 import (
@@ -28,7 +28,7 @@ func (w writer) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// Of returns the terminal that out writes to. The writer out may be the result of NewWriter. Of returns nil if out does
+// Of returns the terminal behind the given writer, which can come from NewWriter. The result is nil if the writer does
 // not write to a terminal, or if the terminal does not support escape sequences. Text that is written to the returned
 // file is not escaped.
 func Of(out io.Writer) *os.File {

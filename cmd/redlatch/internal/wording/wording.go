@@ -1,4 +1,4 @@
-// Package wording formats durations for the user. In texts of the library, it replaces options with the flags of the
+// Package wording formats durations for the user. In the library's messages, it replaces options with the flags of the
 // command.
 package wording
 
@@ -44,8 +44,8 @@ var terms = map[string]string{
 }
 
 var (
-	// translated matches the text that Translate replaces. It also matches quoted text, such as the name of a lock,
-	// which Translate does not change.
+	// translated is the pattern for the text that Translate replaces. It also matches quoted text, such as the name of
+	// a lock, which Translate does not change.
 	translated = regexp.MustCompile(`"[^"\n]*"` +
 		`|\bWith([A-Z]\w*)(?:\(([^()]*)\))?` + // an option of the library, and its argument
 		`|(?:\b(?:node|server) )?#(\d+)\b` + // the index of a server
@@ -55,10 +55,10 @@ var (
 	capital = regexp.MustCompile(`[A-Z]`)
 )
 
-// Translate adapts a text of the library, such as an error, to users of the command. It replaces options of the library
+// Translate adapts a library message, such as an error, for users of the command. It replaces options of the library
 // with flags of the command, and the index of a server with the name of the server. It formats durations with
-// [Duration]. For example, "node #0: use WithRestartGuard(30s)" becomes "10.0.0.1:6379: use --restart-guard 30s". If
-// names is empty, the indices remain.
+// [Duration]. For example, "node #0: use WithRestartGuard(30s)" becomes "10.0.0.1:6379: use --restart-guard 30s". If no
+// names are given, the indices remain.
 func Translate(text string, names ...string) string {
 	return translated.ReplaceAllStringFunc(text, func(match string) string {
 		groups := translated.FindStringSubmatch(match)

@@ -9,7 +9,7 @@ import (
 )
 
 // connections is how many connections a pool keeps. The measurement with many lock names uses the same number of
-// goroutines. So the peers do not have to open connections during this measurement.
+// goroutines, so it needs no additional connections.
 const connections = 64
 
 func redigoClient(server string) *redis.Pool {

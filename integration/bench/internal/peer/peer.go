@@ -58,7 +58,7 @@ func Open(c Config) (Lock, error) {
 	return nil, fmt.Errorf("unknown peer %q", c.Peer)
 }
 
-// This function calls open for every server and returns the results.
+// each opens a client for every server.
 func each[T any](servers []string, open func(server string) (T, error)) ([]T, error) {
 	var all []T
 	for _, server := range servers {

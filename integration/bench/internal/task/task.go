@@ -1,6 +1,6 @@
 // Package task contains tasks for which services often use a lock, although Redis can do them in one step. Each task
-// has two versions. The first version has only one step. The second version has several steps, and needs a lock.
-// docs/need-a-lock.md shows the versions with one step.
+// has a one-step version, and a multi-step version that needs a lock. docs/need-a-lock.md shows the versions with one
+// step.
 package task
 
 import (
@@ -23,9 +23,9 @@ type Task struct {
 	// from 0.
 	OneStep, Steps func(ctx context.Context, client *redis.Client, call int) error
 
-	// The function Wrong returns the number of calls that had no effect, or repeated the work of another call. The
-	// argument calls is the number of all calls since the server was emptied. The result is 0 if no call was
-	// interrupted by another call between two steps.
+	// The function Wrong returns the number of calls that had no effect, or repeated the work of another call. Its last
+	// argument is the total number of calls since the server was emptied. The result is 0 if no call was interrupted by
+	// another call between two steps.
 	Wrong func(ctx context.Context, client *redis.Client, calls int) (int, error)
 }
 

@@ -36,8 +36,8 @@ func (w *Worker) Open(c peer.Config, _ *None) (err error) {
 	return err
 }
 
-// Pairs describes a measurement in which several goroutines acquire and release locks. Each is the number of locks that
-// each goroutine acquires.
+// Pairs describes a measurement in which several goroutines acquire and release locks. The field Each is the number of
+// acquisitions per goroutine.
 type Pairs struct{ Goroutines, Each int }
 
 // Times contains the duration of the whole measurement. For each acquisition of a lock, it also contains the time from

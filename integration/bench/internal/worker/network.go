@@ -21,7 +21,7 @@ type Distance struct {
 // returns the addresses of the proxies.
 func (w *Worker) Delay(d Distance, proxies *[]string) error {
 	// Each relay sleeps in a system call. At first, the sleeping relay still occupies one of the processors that
-	// GOMAXPROCS allows. So the other goroutines need additional processors.
+	// GOMAXPROCS allows, so the other goroutines need additional processors.
 	runtime.GOMAXPROCS(64)
 	for _, server := range d.Servers {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -60,8 +60,8 @@ func relay(to io.WriteCloser, from io.Reader, delay time.Duration) {
 		defer to.Close()
 		for c := range chunks {
 			sleep(time.Until(c.due))
-			// If this write fails, the relay for the other direction also ends. It then closes the connection from
-			// which this relay reads.
+			// If this write fails, the relay for the other direction also ends. That closes this relay's source
+			// connection.
 			to.Write(c.bytes)
 		}
 	}()

@@ -12,7 +12,7 @@ import (
 	"runtime"
 )
 
-// variable is an environment variable that is set only in worker processes.
+// variable is the name of an environment variable that is set only in worker processes.
 const variable = "REDLATCH_BENCH_WORKER"
 
 // ServeIfWorker serves the calls of the benchmark if this process is a worker. It then never returns. Otherwise it does
@@ -47,8 +47,8 @@ func (p parent) Read(b []byte) (int, error) {
 // A Process is a worker process. It is safe for concurrent use.
 type Process struct{ client *rpc.Client }
 
-// Start starts a worker process. The argument by can contain a command that starts the process, such as taskset. The
-// process is killed when ctx is done.
+// Start starts a worker process. Any arguments after ctx form a wrapper command, such as taskset. The process is killed
+// when ctx is done.
 func Start(ctx context.Context, by ...string) (*Process, error) {
 	program, err := os.Executable()
 	if err != nil {

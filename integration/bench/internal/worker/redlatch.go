@@ -11,8 +11,8 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 )
 
-// FreeArgs contains the arguments of [Worker.Free]. All is the number of locks. Contended is the number of these locks
-// for which two clients contend before the measurement.
+// FreeArgs contains the arguments of [Worker.Free]. The field All is the number of locks, and Contended is how many of
+// them two clients contend for before the measurement.
 type FreeArgs struct{ All, Contended int }
 
 // Free acquires and releases free locks, one after the other. Before that, two clients contend once for some of these
@@ -49,7 +49,7 @@ func (w *Worker) Free(n FreeArgs, waited *int) error {
 
 func freeName(i int) string { return fmt.Sprint("free-", i) }
 
-// contend acquires a lock with the Locker other. It then makes locker wait for this lock until other releases it.
+// contend makes the first Locker wait for a lock that the second Locker holds and then releases.
 func contend(ctx context.Context, locker, other *redlatch.Locker, name string) error {
 	holder := other.NewMutex(name)
 	if err := holder.Lock(ctx); err != nil {

@@ -20,7 +20,7 @@ const (
 	Steps     = "in steps, without a lock"
 )
 
-// A Job contains the name of a task, the way in which to do it, and the time of the beginning and the end.
+// A Job specifies which task to run, how to run it, and when to start and stop.
 type Job struct {
 	Server, Task, How string
 	Start, End        time.Time

@@ -11,8 +11,8 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// Run tests that the pool implements pool.Pool, and that its connections work. open must return a pool whose client is
-// connected to addr. open must also make the test close the client at its end.
+// Run tests that the pool implements pool.Pool, and that its connections work. The open function must return a pool
+// whose client is connected to addr and is closed when the test ends.
 func Run(t *testing.T, open func(t testing.TB, addr string) redis.Pool) {
 	p := open(t, pooltest.NewServer(t).Addr())
 	if _, ok := p.(pool.Pool); !ok {

@@ -13,12 +13,12 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// NewPool returns a pool that uses the client delegate. Pass the pool to redsync.New. If delegate is nil, NewPool
-// returns nil, which is an invalid argument for redsync.New.
+// NewPool returns a pool that uses the given client. Pass the pool to redsync.New. If delegate is nil, NewPool returns
+// nil, which is an invalid argument for redsync.New.
 //
 // Each command is sent by a separate goroutine, so that a call can return at its deadline even if the client library
-// still waits for a reply. After the deadline, the goroutine does not send the command. If delegate is a *redis.Client,
-// the commands of concurrent calls are sent together in a pipeline.
+// is still waiting for a reply. A command that is still unsent at the deadline is dropped. If delegate is a
+// *redis.Client, the commands of concurrent calls are sent together in a pipeline.
 func NewPool(delegate client.UniversalClient) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil

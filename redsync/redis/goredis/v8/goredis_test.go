@@ -22,7 +22,7 @@ func opened(t testing.TB, c client.UniversalClient) pool.Pool {
 	return goredis.NewPool(c).(pool.Pool)
 }
 
-// greeted does the same as opened, but first sends a PING. Some clients request the list of commands from the server
+// greeted is like the opened helper, but first sends a PING. Some clients request the list of commands from the server
 // before their first command. If the server does not answer this request, the client library has a data race.
 func greeted(t testing.TB, c client.UniversalClient) pool.Pool {
 	if err := c.Ping(context.Background()).Err(); err != nil {

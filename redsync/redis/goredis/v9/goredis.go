@@ -11,9 +11,9 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// NewPool returns a pool that uses the client delegate. Pass the pool to redsync.New. If delegate is nil, NewPool
-// returns nil, which is an invalid argument for redsync.New. The pool has the same features as a pool of redlatch's
-// package pool/goredis.
+// NewPool returns a pool that uses the given client. Pass the pool to redsync.New. If delegate is nil, NewPool returns
+// nil, which is an invalid argument for redsync.New. The pool has the same features as one from redlatch's package
+// pool/goredis.
 func NewPool(delegate client.UniversalClient) redis.Pool {
 	return dual.New(goredis.NewPool(delegate), time.Nanosecond)
 }
