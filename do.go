@@ -28,18 +28,20 @@ import (
 //
 // If the lock is lost, Do cancels the context before another client can acquire the lock. The package documentation
 // lists the conditions of this guarantee. A timer in this process cancels the context, so a server that hangs cannot
-// delay the cancellation. The timer follows the monotonic clock or the wall clock, whichever is ahead.
+// delay the cancellation. The timer fires as soon as either the monotonic clock or the wall clock shows that the lock
+// has expired.
 //
 // If the lock expires while the process is paused, Do cancels the context as soon as the process resumes. The Err
 // method of fn's context checks the clock, so it reports that the lock has expired even before the timer fires.
 // Contexts that are derived from fn's context do not check the clock. Goroutines that fn starts must end before fn
 // returns.
 //
-// If a renewal fails, Do retries it after about half a node timeout, as long as the lock is valid. If too few servers
-// still have the lock's key, Do cancels the context at once. It is safe for fn to call [Mutex.Extend].
+// If a renewal fails, Do retries it after about half a node timeout, as long as the lock is valid. If a renewal finds
+// the lock's key on too few servers, the lock is lost, and Do cancels the context at once. It is safe for fn to call
+// [Mutex.Extend].
 //
-// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. Otherwise, the error of Do
-// matches each of the following that applies:
+// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. If Do has acquired the lock,
+// its error can match one or more of these errors:
 //
 //	the error of fn  returned unchanged if nothing else has failed
 //	ErrLost          the lock was lost before fn returned; another client may have acquired it while fn was running
@@ -62,7 +64,7 @@ func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*hold, 
 	if fn == nil {
 		return nil, m.failed(badConfig("the function is nil"))
 	}
-	// Register this call first, so that a concurrent Close waits for it.
+	// Count this call as running, so that a concurrent Close waits for it.
 	m.locker.background.Begin() // before m.lock checks whether the Locker is closed
 	defer m.locker.background.End()
 	l, err := m.lock(ctx, m.tries())
@@ -92,7 +94,8 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 	l.background.Begin() // so that Close also waits while Lead pauses between two attempts
 	defer l.background.End()
 	for {
-		// Each term of the leader has its own Mutex, because a context of an earlier term must keep its fencing token.
+		// Use a new Mutex each time. With a shared Mutex, code that still has the context of an earlier call of fn
+		// could read the new fencing token through FromContext.
 		m := l.NewMutex(name, options...)
 		h, err := m.do(ctx, fn)
 		again := errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrConfig)
@@ -182,13 +185,14 @@ func FromContext(ctx context.Context) *Mutex {
 
 type holdKey struct{}
 
-// holdOf returns the innermost hold from which ctx is derived, or nil.
+// holdOf returns the *hold from which ctx is derived, or nil. If locks are nested, it returns the innermost *hold.
 func holdOf(ctx context.Context) *hold {
 	h, _ := ctx.Value(holdKey{}).(*hold)
 	return h
 }
 
-// heldBy reports whether ctx belongs to a function or a [Held] that already holds the lock of m.
+// heldBy reports whether the caller already holds the lock of m. That is the case if ctx comes from a call of Do, Lead
+// or Hold that still holds the same lock.
 func (m *Mutex) heldBy(ctx context.Context) bool {
 	for h := holdOf(ctx); h != nil; h = holdOf(h.caller) {
 		other := h.lease.mutex
@@ -199,7 +203,8 @@ func (m *Mutex) heldBy(ctx context.Context) bool {
 	return false
 }
 
-// A hold renews a lock. It is also the context that Do passes to its function and that [Held.Context] returns.
+// A hold keeps an acquired lock alive by renewing it in the background. It is also the context that Do passes to its
+// function and that [Held.Context] returns.
 type hold struct {
 	// The embedded context is cancelled when cancel is called, or when the caller's context ends. Embedding it lets the
 	// context package cancel derived contexts without extra goroutines.
@@ -274,7 +279,7 @@ func (h *hold) run(fn func(context.Context) error) (err error) {
 		reasons := h.end(returned && err == nil)
 		if returned { // otherwise fn has panicked or called runtime.Goexit, and Do does not return
 			// Do does not return an error for an unconfirmed release, because the work was done while the lock was
-			// held. Hooks receive this error, and the lock expires.
+			// held. The hooks still receive the error, and the lock expires on its own.
 			reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(reason, ErrNotReleased) })
 			err = h.joinErrors(reasons, err)
 		}
@@ -286,8 +291,8 @@ func (h *hold) run(fn func(context.Context) error) (err error) {
 	return err
 }
 
-// lostLeadership reports whether the lock was lost, or the limit of WithMaxHold was reached, before the function
-// returned.
+// lostLeadership reports whether the lock was lost, or the limit of WithMaxHold was reached, before the function passed
+// to Lead returned.
 func (h *hold) lostLeadership() bool {
 	h.lease.mutex.mu.Lock()
 	defer h.lease.mutex.mu.Unlock()
@@ -301,8 +306,8 @@ func (h *hold) isLost() bool {
 	return h.lost != nil
 }
 
-// end releases the lock, and returns all failures other than the error of the function. If the function succeeded (done
-// is true), the servers keep the lock for as long as WithMinHold requires.
+// end stops the renewals and releases the lock. It returns the errors that concern the lock, such as ErrLost. Pass true
+// if the caller's work has succeeded: the servers then keep the lock for as long as WithMinHold requires.
 func (h *hold) end(done bool) []error {
 	m := h.lease.mutex
 	m.mu.Lock()
@@ -318,7 +323,7 @@ func (h *hold) end(done bool) []error {
 	}
 	h.finish(errReleased) // ends the renewals
 	m.mu.Unlock()
-	h.cancelIfOver() // before another client can acquire the lock
+	h.cancelIfOver() // cancel first: after the release, another client can acquire the lock
 	h.reportLoss()
 	if unlocked {
 		if done && len(reasons) == 0 && h.remainingMinHold() > 0 {
@@ -335,7 +340,7 @@ func (h *hold) end(done bool) []error {
 		retain = h.remainingMinHold()
 	}
 	err := m.unlock(ctx, h.lease, retain)
-	// If the lock expired only during the release, it was still held when the function returned.
+	// It is not an error if the lock expired during the release, because the work had already finished by then.
 	expired := errors.Is(err, ErrLost) && retain == 0 && !h.lease.Valid()
 	if err != nil && !lost && !expired {
 		reasons = append(reasons, err)
@@ -343,16 +348,16 @@ func (h *hold) end(done bool) []error {
 	return reasons
 }
 
-// remainingMinHold returns how long the servers must still retain the lock. It returns 0 if the lock must be released
-// now.
+// remainingMinHold returns how much longer the servers must keep the lock to satisfy WithMinHold. It returns 0 if the
+// lock must be released now.
 func (h *hold) remainingMinHold() time.Duration {
 	m := h.lease.mutex
 	if m.minHold == 0 {
 		return 0
 	}
 	// Use the monotonic clock: a jump of the wall clock could release the lock too early, and another client would
-	// repeat the work. The monotonic clock can stop while the machine is suspended, but any suspension was short,
-	// because the lock is still valid.
+	// repeat the work. The monotonic clock can stop while the machine is suspended. That does little harm here: after a
+	// long suspension, the lock would have expired, and this code would not run.
 	rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)
 	if rest < time.Millisecond { // the shortest expiry of a key is a millisecond
 		return 0
@@ -360,7 +365,8 @@ func (h *hold) remainingMinHold() time.Duration {
 	return rest
 }
 
-// finish ends the hold. The caller must hold h.lease.mutex.mu, and must call cancelIfOver after unlocking it.
+// finish stops renewing the lock, and records why the context must be cancelled. The caller must hold h.lease.mutex.mu,
+// and must call cancelIfOver after unlocking it.
 func (h *hold) finish(cause error) {
 	h.over = true
 	if h.cause == nil {
@@ -390,7 +396,7 @@ func (h *hold) lose(reason error, now time.Time) {
 }
 
 // checkDeadlines marks the lock as lost if it has expired by the given time. If the limit of WithMaxHold is reached,
-// checkDeadlines sets the cause to ErrMaxHold. The caller must hold h.lease.mutex.mu, and must call cancelIfOver after
+// checkDeadlines sets h.cause to ErrMaxHold. The caller must hold h.lease.mutex.mu, and must call cancelIfOver after
 // unlocking it.
 func (h *hold) checkDeadlines(now time.Time) {
 	switch l := h.lease; {
@@ -489,22 +495,22 @@ func (h *hold) renewed() {
 	h.setTimer()
 }
 
-// renew extends the lock, unless the function has just extended it or the hold has ended.
+// renew extends the lock once. It does nothing if renewals have stopped, or if the application has just called Extend.
 func (h *hold) renew() {
 	m := h.lease.mutex
 	m.mu.Lock()
-	if h.cause != nil || m.machine.Left(h.renewal()) > 0 { // the hold has ended, or the function has extended the lock
+	if h.cause != nil || m.machine.Left(h.renewal()) > 0 { // the renewal is no longer needed
 		h.renewing = false
 		h.setTimer()
 		m.mu.Unlock()
 		return
 	}
-	// Do holds the lock until the function returns, even if the caller's context has ended.
+	// Ignore a cancellation of the caller's context: Do must keep renewing the lock until its function returns.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(h.caller))
 	defer cancel()
 	h.stop = cancel
 	m.mu.Unlock()
-	start := m.machine.Now() // read before the request is sent, so that the lock expires before its keys do (S3)
+	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until, err := m.extend(ctx, h.lease, start)
 	m.mu.Lock()
 	h.renewing, h.stop = false, nil
@@ -520,9 +526,10 @@ func (h *hold) renew() {
 	}
 }
 
-// joinErrors returns the error of Do or Release. err is the error of the function, and reasons are the other failures.
+// joinErrors returns the error of Do or Release. It combines err, which the caller's function has returned, with the
+// errors that concern the lock, such as ErrLost.
 func (h *hold) joinErrors(reasons []error, err error) error {
-	// The function may have returned the cause of its context, which must not be listed twice.
+	// If the function has returned context.Cause(ctx), err already contains one of the reasons. Drop the duplicate.
 	reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
 	if len(reasons) == 0 {
 		return err

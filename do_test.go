@@ -25,7 +25,7 @@ func TestDoHoldsTheLock(t *testing.T) {
 		type key struct{}
 		w.Must(w.Locker.Do(context.WithValue(context.Background(), key{}, "the caller's"), locktest.Name, func(c context.Context) error {
 			ctx = c
-			synctest.Wait() // until all nodes have the key
+			synctest.Wait() // wait until all nodes have the key
 			w.WantHeld(ctx)
 			if got := ctx.Value(key{}); got != "the caller's" {
 				t.Errorf("got the value %v, want the caller's value", got)
@@ -130,7 +130,7 @@ func TestDoFailsToRelease(t *testing.T) {
 			for _, faulty := range w.Faulty {
 				faulty.Refuse(nil)
 			}
-			time.Sleep(2 * time.Second) // until the pending releases are sent
+			time.Sleep(2 * time.Second) // wait until the pending releases are sent
 			w.WantNoKeys()
 		}
 	})
@@ -317,7 +317,7 @@ func TestDoWithCancelledCaller(t *testing.T) {
 			w.WantErr(w.NewProcess().NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
 			w.Must(locktest.Valid(redlatch.FromContext(ctx)))
 			for _, faulty := range w.Faulty {
-				faulty.Delay(50*time.Millisecond, 0) // Do waits for the release
+				faulty.Delay(50*time.Millisecond, 0) // Do must wait for the delayed release
 			}
 			return ctx.Err()
 		})
@@ -328,8 +328,8 @@ func TestDoWithCancelledCaller(t *testing.T) {
 	})
 }
 
-// When the function's context is cancelled, all contexts that are derived from it are cancelled as well. No goroutines
-// are needed for that.
+// When the function's context is cancelled, all contexts that are derived from it are cancelled as well. Deriving a
+// context must not start a goroutine.
 func TestContextsDerivedInDo(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
@@ -403,8 +403,8 @@ func TestDoLosesTheLockToItsOwnMutex(t *testing.T) {
 	})
 }
 
-// If the lock was lost, and the same Mutex has acquired it again with TryLock, Do does not release the new lock. That
-// is also true if another goroutine waits for the lock.
+// If the lock was lost, and the same Mutex has acquired it again with TryLock, Do does not release the new lock. The
+// new lock must stay held even if another goroutine is waiting for it.
 func TestLostDoKeepsTheNextLock(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var m *redlatch.Mutex
@@ -491,7 +491,7 @@ func TestMinHoldRetainsTheLock(t *testing.T) {
 				time.Sleep(work)
 				return nil
 			}, redlatch.WithMinHold(time.Minute)))
-			w.Must(w.Locker.Close(w.Context())) // does not wait until the retained lock expires
+			w.Must(w.Locker.Close(w.Context())) // must not wait for the duration of WithMinHold to pass
 			other := w.NewProcess().NewMutex(locktest.Name)
 			time.Sleep(time.Minute - work - 1)
 			w.WantErr(other.TryLock(w.Context()), redlatch.ErrTaken)
@@ -506,8 +506,8 @@ func TestMinHoldRetainsTheLock(t *testing.T) {
 	}
 }
 
-// Do retains the lock only after successful work. It does not retain a lock that was lost, or that was held for longer
-// than WithMinHold requires.
+// With WithMinHold, the servers keep the lock only if the function has succeeded. They must not keep a lock that was
+// lost, or that was already held for the minimum duration.
 func TestMinHoldAppliesOnlyAfterSuccess(t *testing.T) {
 	for name, work := range map[string]func(w *locktest.World, ctx context.Context) error{
 		"an error":    func(*locktest.World, context.Context) error { return errFunction },
@@ -532,14 +532,14 @@ func TestMinHoldAppliesOnlyAfterSuccess(t *testing.T) {
 					w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error { return work(w, ctx) },
 						redlatch.WithMinHold(time.Minute), redlatch.WithMaxHold(time.Minute+1))
 				}()
-				time.Sleep(time.Second) // until the node has received pending releases
+				time.Sleep(time.Second) // wait until the node has received pending releases
 				w.WantNoKeys()
 			})
 		})
 	}
 }
 
-// If no quorum retains the lock, Do returns ErrNotRetained.
+// If too few nodes confirm that they keep the lock for WithMinHold, Do returns ErrNotRetained.
 func TestNotRetained(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for name, fail := range map[string]func(){
@@ -570,8 +570,8 @@ func TestNotRetained(t *testing.T) {
 	})
 }
 
-// A waiting client acquires a retained lock as soon as this lock expires. That is also true if the lock had a later
-// expiry when the client began to wait.
+// A waiting client acquires the lock as soon as the holder's WithMinHold duration has passed. The client must not wait
+// for the much longer expiry that the key had at first.
 func TestWaitForARetainedLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		p := w.NewProcess()
@@ -601,7 +601,8 @@ func TestUnlockWithTheFunctionsContext(t *testing.T) {
 	})
 }
 
-// A lost lock is not retained, even on slow servers. The next client can therefore do the work.
+// If the lock was lost, even slow servers must not keep it for WithMinHold. Otherwise, the next client could not do the
+// work.
 func TestSlowServersDoNotRetainALostLock(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		_, joint, _ := w.Upgrade()
@@ -625,7 +626,7 @@ func TestUnlockedLockIsNotRetained(t *testing.T) {
 	})
 }
 
-// Do does not retain the lock if WithMaxHold or WithGrace has cancelled the function's context.
+// Do ignores WithMinHold and releases the lock if WithMaxHold or WithGrace has cancelled the function's context.
 func TestMinHoldAfterTheEnd(t *testing.T) {
 	for name, option := range map[string]redlatch.Option{"longest hold": redlatch.WithMaxHold(time.Second), "grace": redlatch.WithGrace(time.Second)} {
 		t.Run(name, func(t *testing.T) {

@@ -28,18 +28,19 @@
 //     when it fails over to a replica that lags behind, and when it evicts keys. With three servers, the lock is safe
 //     as long as two of them keep the key.
 //
-// [WithRestartGuard] prevents a server from granting a lock a second time after a restart or a failover.
+// A server can forget a lock in a restart or a failover. [WithRestartGuard] prevents such a server from granting the
+// lock to a second client.
 //
 // Clients acquire the lock in the order in which they began to wait. With several servers, and after failures, the
-// order can differ. Clients that poll, such as clients of redsync, seldom acquire a lock while other clients wait in
-// the queue.
+// order can differ. Some clients, such as those of redsync, poll instead of joining the wait queue. They seldom acquire
+// the lock while the queue is not empty.
 //
 // # Failures
 //
 // A call returns when its context ends. Each server must answer within the node timeout ([WithNodeTimeout]). With
-// several servers, a call returns as soon as a majority has decided, so a single server that hangs does not delay it.
-// If a call fails to acquire the lock, it deletes any keys that it has set. On slow servers, this cleanup continues in
-// the background.
+// several servers, a call returns as soon as a majority has granted or rejected the request, so a single server that
+// hangs does not delay it. If a call fails to acquire the lock, it deletes any keys that it has set. On slow servers,
+// this cleanup continues in the background.
 //
 // To find out why a call failed, use errors.Is with [ErrTaken], [ErrLost] and the other errors of this package. Use
 // errors.As with a *[NodeError] to find out why a particular server failed. Hooks report events to logs, metrics and

@@ -47,8 +47,8 @@ var (
 	ErrClosed = errors.New("redlatch: the Locker is closed")
 
 	// ErrConfig means that the configuration is invalid, so no retry can succeed. A call with an invalid pool, option
-	// or argument sends nothing to the servers. If too many servers reject this client, for example because of a wrong
-	// password, the error also matches ErrNoQuorum.
+	// or argument sends nothing to the servers. ErrConfig is also returned if too many servers reject this client, for
+	// example because of a wrong password. That error matches both ErrConfig and ErrNoQuorum.
 	ErrConfig = errors.New("redlatch: bad configuration")
 )
 
@@ -60,7 +60,7 @@ type NodeError struct {
 	Err   error  // the answer of the server, or the error of the connection
 }
 
-// Error returns the reason and, if known, the remedy.
+// Error returns a message that says why the server has failed and, if known, how to fix the problem.
 func (e NodeError) Error() string {
 	if e.Owner != "" {
 		return fmt.Sprintf("node #%d: %v: %s", e.Node, e.Err, e.Owner)
@@ -145,11 +145,11 @@ func (f *failure) Unwrap() []error { return f.reasons }
 // Taken implements [dropin.Failure].
 func (f *failure) Taken() bool { return f.taken }
 
-// holders lists the error of each node when the lock is taken. Nodes that have another client's key come first.
+// A holders error lists the error of each node when another client holds the lock. Nodes that have another client's key
+// come first.
 type holders struct{ nodes []error }
 
-// Error returns the name of the client that has the key on the most nodes, or "" if the values of the keys contain no
-// names.
+// Error returns the name of the client that has the key on the most nodes, or "" if no client's name is known.
 func (h *holders) Error() string {
 	votes, holder := make(map[string]int), ""
 	for _, err := range h.nodes {
@@ -167,8 +167,8 @@ func (h *holders) Error() string {
 func (h *holders) Unwrap() []error { return h.nodes }
 
 // tallyError returns an error that consists of the given reason and the error of each node that has failed. If ctx
-// ended before the nodes had decided, the error begins with the error of ctx, and does not contain the reason
-// ErrNoQuorum.
+// ended before enough nodes had answered, the error begins with the error of ctx. In that case, ErrNoQuorum is left
+// out, because a quorum might still have agreed.
 func (m *Mutex) tallyError(ctx context.Context, t *round.Tally, reason error) error {
 	f := &failure{lock: m.name, taken: t.Taken() && !t.NoOtherQuorum()}
 	if t.Ended {
@@ -231,7 +231,7 @@ func (m *Mutex) degraded() error {
 	return m.failed(reasons...)
 }
 
-// ended returns the error of ctx, and also the cause if it is a different error. ctx must have ended.
+// ended returns the error of ctx, followed by context.Cause(ctx) if the two differ. ctx must have ended.
 func ended(ctx context.Context) []error {
 	reasons := []error{ctx.Err()}
 	if cause := context.Cause(ctx); cause != reasons[0] {

@@ -121,8 +121,8 @@ func ExampleNew_majority() {
 	// <nil>
 }
 
-// To move from one server to three, clients first change to the joint configuration, one by one. When all clients use
-// the joint configuration, they change to the new configuration, one by one.
+// Moving from one server to three takes two steps. First, the clients switch to NewJoint, one by one. Once all of them
+// have switched, they switch to New with the three servers, again one by one.
 func ExampleNewJoint() {
 	ctx := context.Background()
 	a, b, c := memory.New(), memory.New(), memory.New()
@@ -226,8 +226,8 @@ func ExampleLocker_Lead() {
 	// <nil>
 }
 
-// Each holder has a greater fencing token than the previous holder. A database can therefore reject late writes from
-// the previous holder: see package fence.
+// Each holder has a greater fencing token than the previous holder. A database can therefore reject writes from a
+// client that has lost the lock: see package fence.
 func ExampleMutex_Fence() {
 	locker := redlatch.New(memory.New()).With(redlatch.WithFence())
 	var tokens []uint64

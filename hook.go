@@ -31,9 +31,9 @@ type Hook func(ctx context.Context, e Event)
 
 // An Event describes what has happened to a lock or a server. Fields that do not apply to an event are zero.
 //
-// For traces, a hook can compute two earlier times from the time of an event. Subtract Took to get the time at which
-// the call began. Subtract Held to get the time at which the lock was acquired. All events of one acquisition have the
-// same HoldID.
+// To build traces, a hook can compute start times from the current time. Subtract the Took field to get the time at
+// which the call began. Subtract the Held field to get the time at which the lock was acquired. All events of one
+// acquisition have the same HoldID.
 type Event struct {
 	Kind EventKind
 	Name string // the name of the lock
@@ -90,7 +90,8 @@ const (
 	// other clients may have to wait until the lock has expired.
 	ReleaseFailed
 	// NodeFailed means that a server does not answer, or rejects commands. A Locker reports each failure only once, to
-	// the hooks of the first call that encounters it. Therefore, use the same hooks for all locks of a Locker.
+	// the hooks of the first call that encounters it. Use the same hooks for all locks of a Locker, or some hooks will
+	// miss failures.
 	NodeFailed
 	// NodeRecovered means that a server works again after a failure. For each server, NodeFailed and NodeRecovered
 	// events alternate.
@@ -123,11 +124,11 @@ func WithHooks(hooks ...Hook) Option {
 	return func(m *Mutex) { m.hooks = slices.Concat(m.hooks, hooks) }
 }
 
-// notify calls the hooks. The caller must not hold a mutex.
+// notify calls the hooks. The caller must not hold any sync.Mutex, because a hook may call back into this package.
 func (m *Mutex) notify(ctx context.Context, e Event) {
 	e.Name, e.Configuration = m.name, m.locker.configuration
 	for _, hook := range m.hooks {
-		if hook != nil { // a nil hook causes an error, which the other hooks receive
+		if hook != nil { // a nil hook makes the call fail with ErrConfig; the other hooks still receive that event
 			hook(ctx, e)
 		}
 	}
@@ -232,8 +233,8 @@ func (e *Event) setLock(l *lease) {
 	}
 }
 
-// untilIfHeld returns the time until which the lock is valid. It returns the zero time if the Mutex has acquired
-// another lock meanwhile.
+// untilIfHeld returns the time until which the lock is valid. It returns the zero time if the Mutex has acquired the
+// lock again since it acquired l.
 func (l *lease) untilIfHeld() time.Time {
 	l.mutex.mu.Lock()
 	defer l.mutex.mu.Unlock()

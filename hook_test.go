@@ -281,7 +281,7 @@ func TestEventKindString(t *testing.T) {
 	}
 }
 
-// counting is a machine.Machine that counts how often its clock is read.
+// The counting type is a machine.Machine that counts how often its clock is read.
 type counting struct{ reads *int }
 
 func (c counting) Now() time.Time                  { *c.reads++; return time.Now() }
@@ -306,7 +306,7 @@ func TestClockIsNotReadWithoutHooks(t *testing.T) {
 	})
 }
 
-// A hook costs at most one allocation for each lock.
+// A hook costs at most one allocation for each pair of Lock and Unlock calls.
 func TestHooksAllocateNothing(t *testing.T) {
 	locker := redlatch.New(memory.New())
 	events := 0
@@ -328,7 +328,7 @@ func TestHooksAllocateNothing(t *testing.T) {
 	}
 }
 
-// timeless removes the time of a log line.
+// timeless removes the timestamp from a log line.
 func timeless(_ []string, a slog.Attr) slog.Attr {
 	if a.Key == slog.TimeKey {
 		return slog.Attr{}
@@ -385,8 +385,8 @@ func TestLogLines(t *testing.T) {
 	}
 }
 
-// Events that can recur on every call are logged at most once every 10 seconds. The next line contains the number of
-// events that were left out.
+// Events that can recur on every call are logged at most once every 10 seconds. Each log line contains the number of
+// events that were skipped since the previous line.
 func TestLogLimitsRepeatedLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer

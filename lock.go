@@ -29,7 +29,7 @@ type lease struct {
 	// The fields below are guarded by mutex.mu.
 	held  bool             // neither released nor known to be lost
 	until machine.Deadline // zero if unknown
-	since time.Time        // when the current validity period began
+	since time.Time        // when the latest successful request to acquire or extend the lock was sent
 	hold  *hold            // renews the lock; nil if the lock is not renewed
 	ended bool             // an event has reported how long the lock was held
 
@@ -41,8 +41,8 @@ var _ round.Owner = (*lease)(nil)
 // leases is the number of locks that this process has acquired.
 var leases atomic.Uint64
 
-// newLease returns a lease with the given value. On each node, the lease's commands are ordered after all earlier
-// commands for the same value, and after the latest release by this Mutex.
+// newLease returns a lease with the given value. On each node, the commands of the new lease are sent only after all
+// earlier commands with the same value, and after the latest release by this Mutex.
 func (m *Mutex) newLease(value string) *lease {
 	l := &lease{mutex: m}
 	m.mu.Lock()
@@ -103,7 +103,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	return m.wait(ctx, tries, l, &o)
 }
 
-// tryLease returns a lease with a new value.
+// tryLease returns the lease for a new attempt to acquire the lock, with a newly generated value.
 func (m *Mutex) tryLease() (*lease, error) {
 	if m.redsync.Generate == nil {
 		return m.newLease(m.values.Next()), nil
@@ -121,7 +121,7 @@ func (m *Mutex) tryLease() (*lease, error) {
 // ask requests the lock from the nodes, and evaluates their answers. If the request has failed, some nodes may still
 // have set the key, so the caller must release the lock.
 func (m *Mutex) ask(ctx context.Context, l *lease, q round.Request) line.Outcome {
-	start := m.machine.Now() // read before the request is sent, so that the lock expires before its keys do (S3)
+	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until := m.validUntil(start)
 	t, r := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	now := m.machine.Now()
@@ -191,7 +191,7 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 	h.cancelIfOver()
 }
 
-// abort releases the keys that a failed attempt may have set on the nodes, and returns the error of the attempt.
+// abort deletes the keys that a failed attempt may have set on the nodes, and returns the error of the attempt.
 func (m *Mutex) abort(ctx context.Context, l *lease, o *line.Outcome) error {
 	until := round.RemainingDeadline(m.timeout(), o.Elapsed)
 	m.locker.nodes.Abort(ctx, &l.Claim, m.request(pool.Release, l), &o.Tally, until, l.Queued)
@@ -282,7 +282,7 @@ func (w *waitingCall) ReportWait(ctx context.Context, last error) {
 func (w *waitingCall) RetryDelay(try int) time.Duration { return w.mutex.retryDelay(try) }
 
 // extend extends the lock l, and returns the time until which the lock is then valid. The new expiry is measured from
-// the start time, which must precede the request.
+// the "start" argument, a time that the caller must read before this call.
 func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time) (machine.Deadline, error) {
 	m.mu.Lock()
 	old, held := machine.Deadline{}, l != nil && l.held
@@ -318,13 +318,13 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	old := m.lease
 	expired := old != nil && old.held && !old.until.IsZero() && old.until.Passed(m.machine.Now())
 	if expired {
-		m.freed = old.Lanes // so that each node receives the release below before the new acquire
+		m.freed = old.Lanes // so that each node deletes the old key before it is asked for the lock again
 	}
 	m.mu.Unlock()
 	if !expired {
 		return lost
 	}
-	q := m.request(pool.Release, old) // the key expires a little later than the lock, so it may still exist
+	q := m.request(pool.Release, old) // the nodes keep the key slightly beyond old.until, so it may still exist
 	q.HandOver = true
 	m.locker.nodes.Ask(ctx, &old.Claim, q)
 	l, err := m.lock(ctx, 1)
@@ -349,8 +349,8 @@ func (m *Mutex) extendError(ctx context.Context, t *round.Tally) error {
 	return m.tallyError(ctx, t, ErrNoQuorum)
 }
 
-// lose marks the lock as lost if it is being renewed, and stops the renewals. The reason is the error from an extension
-// that found the key on too few nodes.
+// lose marks the lock as lost if it is being renewed, and stops the renewals. It is called with the error of an attempt
+// to extend the lock, after that attempt found the key on too few nodes.
 func (l *lease) lose(reason error) {
 	l.mutex.mu.Lock()
 	h := l.hold
@@ -373,7 +373,7 @@ func (l *lease) prolong(start time.Time, until machine.Deadline) error {
 		return errReleased
 	case !l.until.IsZero() && l.until.Passed(now), until.Passed(now): // the answers have arrived too late (S11)
 		return fmt.Errorf("%w: %w", ErrLost, errTooLate)
-	case !start.Before(l.since): // otherwise a later Extend has already succeeded
+	case !start.Before(l.since): // skip the update if an Extend that started later has already succeeded
 		l.until, l.since = until, start
 		if l.hold != nil {
 			l.hold.renewed()
@@ -391,7 +391,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	if ctx.Err() != nil { // wait briefly for the nodes, because the program may exit when this call returns
 		timeout = minUnlockWait
 	}
-	repeated, current := l.endHold() // cancels ctx if ctx is the context of the hold
+	repeated, current := l.endHold() // this cancels ctx if ctx comes from Do, Lead or Hold for this lock
 	if !current {
 		return m.failed(ErrNotHeld)
 	}
@@ -403,8 +403,8 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	}
 	q := m.request(pool.Release, l)
 	q.HandOver, q.Next, q.Reused = !m.redsync.Shares || m.locker.line.HandsOver(m.name), l.Next, l.Reused
-	// The value may still be in the wait queues of the nodes, so the release must also remove it there. If there is
-	// only one node, it removed the value when it granted the lock.
+	// If this client had to wait for the lock, it may still be in the wait queues of some nodes, and the release must
+	// remove it from them. A single node needs no such cleanup: it removed the client when it granted the lock.
 	q.Again, q.Inbox = l.Queued && !m.locker.nodes.Direct, l.Inbox
 	if retain > 0 {
 		q.RetainAs, q.RetainUntil = m.values.Retained(), time.Now().Add(retain)
@@ -435,8 +435,9 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q ro
 	case t.Gone() && repeated:
 		return m.tallyError(ctx, t, ErrNotHeld)
 	case t.Gone() && q.RetainAs != "":
-		// The lock is lost, but some nodes might have retained it. These nodes must release it, so that another client
-		// can do the work. The release uses the lanes of l, so it cannot overtake the request to retain the lock.
+		// The lock is lost, but some nodes might have agreed to keep it for WithMinHold. Delete their keys, so that
+		// another client can do the work. The deletion goes through the same command queues (l.Lanes) as the request to
+		// keep the lock, and therefore cannot overtake that request.
 		c := round.Claim{Owner: l, Value: q.RetainAs, Lanes: l.Lanes}
 		q.Value, q.RetainAs = q.RetainAs, ""
 		m.locker.nodes.Abort(ctx, &c, q, t, time.Now(), true)
@@ -452,9 +453,9 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q ro
 // minUnlockWait is how long Unlock waits for the nodes if its context has already ended.
 const minUnlockWait = 20 * time.Millisecond
 
-// endHold stops the renewals of l, and cancels the context of its hold. The first result reports whether l was released
-// before. The second is false if the Mutex has acquired the lock again with the same value. In this case, the key on
-// the nodes belongs to the new lock.
+// endHold stops the renewals of l, and cancels the context that Do, Lead or Hold has created for l. The first result
+// reports whether l was released before. The second is false if the Mutex has acquired the lock again with the same
+// value. The caller must then not delete the key, which now belongs to the new lock.
 func (l *lease) endHold() (repeated, current bool) {
 	m := l.mutex
 	m.mu.Lock()

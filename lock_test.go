@@ -41,7 +41,7 @@ func TestLockAfterExpiry(t *testing.T) {
 	})
 }
 
-// If a quorum grants the lock only after its validity has passed, Lock fails and releases the lock.
+// If the nodes answer so slowly that the lock has already expired, Lock fails and deletes the keys.
 func TestLockAnsweredTooLate(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -62,7 +62,7 @@ func TestLockAnsweredTooLate(t *testing.T) {
 	})
 }
 
-// The validity of a lock begins before the first command is sent.
+// Until is computed from the time just before the first command is sent, not from the time of the answers.
 func TestUntilCountsFromBeforeTheRequest(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -77,8 +77,8 @@ func TestUntilCountsFromBeforeTheRequest(t *testing.T) {
 	})
 }
 
-// A lock is valid for its expiry minus the drift, minus 2 ms. If the expiry is too short for that, only the drift is
-// subtracted.
+// A lock is valid for its expiry, minus an allowance for clock drift, minus 2 ms. The 2 ms are not subtracted if they
+// would leave no time at all.
 func TestValidity(t *testing.T) {
 	for _, test := range []struct {
 		expiry time.Duration
@@ -250,7 +250,7 @@ func TestUnlockWithCancelledContextReportsIt(t *testing.T) {
 			if err := m.Unlock(ctx); !errors.Is(err, context.Canceled) {
 				t.Errorf("N=%d: got %v, want context.Canceled", n, err)
 			}
-			time.Sleep(time.Hour) // until no more releases are pending
+			time.Sleep(time.Hour) // wait until no more releases are pending
 		})
 	}
 }
@@ -289,7 +289,7 @@ func TestContextEndsWhileLockWaits(t *testing.T) {
 	})
 }
 
-// If the context ends while a node answers, Lock returns the error of the context.
+// If the context ends at the moment when a node answers that the lock is taken, Lock returns the error of the context.
 func TestContextEndsWithTheAnswer(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -419,7 +419,8 @@ func TestErrorOfACancelledLock(t *testing.T) {
 	})
 }
 
-// If the servers have granted the lock to different clients, the error names the client with the most votes.
+// If the servers have granted the lock to different clients, the error names the client that has the key on the most
+// servers.
 func TestErrorNamesTheHolder(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Must(redlatch.New(w.Pools(0)...).NewMutex(locktest.Name, redlatch.WithOwner("one")).TryLock(w.Context()))

@@ -23,15 +23,15 @@ import (
 // A Locker acquires locks on a set of servers. A program usually has one Locker. A Locker is safe for concurrent use.
 //
 // While a call waits for a lock, and for ten seconds afterwards, the Locker is subscribed to notifications from each
-// server. All waiting calls share one connection and one goroutine for each server. [Locker.Close] ends the
-// subscriptions.
+// server. Each subscription uses one connection and one goroutine, however many calls are waiting. [Locker.Close] ends
+// the subscriptions.
 type Locker struct {
 	*servers          // shared with the Lockers that Locker.With returns
 	defaults settings // the settings of new locks
-	problem  error    // an error in an option of Locker.With that settings.check cannot detect
+	problem  error    // set if Locker.With received a nil option or WithValue
 }
 
-// servers contains the servers of a Locker, and the state that all its locks share.
+// The servers type contains the nodes of a Locker, and the state that all locks of the Locker share.
 type servers struct {
 	nodes round.Nodes
 	err   error // why the configuration is invalid, or nil
@@ -72,11 +72,11 @@ func New(pools ...pool.Pool) *Locker {
 // no client may begin to use New(new...) before the last client has stopped using New(old...). See docs/redlock.md for
 // the steps of the move, and how to check them.
 //
-// Clients with several servers register their configuration on these servers when they acquire or extend a lock, at
-// most once a minute. A registration expires after three minutes. If a client finds a configuration that conflicts with
-// its own configuration, the client's hooks receive a [ConfigurationConflict] event. [Locker.Check] also reports such
-// conflicts. A client with a single server registers its configuration only if the server already has a registered
-// configuration.
+// To detect such a mistake, a client that uses several servers registers its configuration (its list of servers) on
+// each of them. It does so when it acquires or extends a lock, at most once a minute. A registration expires after
+// three minutes. If a client finds a configuration that conflicts with its own configuration, the client's hooks
+// receive a [ConfigurationConflict] event. [Locker.Check] also reports such conflicts. A client with a single server
+// registers its configuration only if it finds an existing registration on that server.
 //
 // A pool may be in both lists. If a list of pools is invalid, every call that uses a lock returns [ErrConfig].
 func NewJoint(old, new []pool.Pool) *Locker {
@@ -192,8 +192,8 @@ func (l *servers) shares(other *servers) bool {
 	})
 }
 
-// registerConfiguration registers the configuration in the background, if a registration is due. It reports conflicts
-// to the hooks of m.
+// registerConfiguration stores the Locker's configuration on the nodes, in the background, unless that was done
+// recently. If other clients have stored conflicting configurations, it notifies the hooks of m.
 func (m *Mutex) registerConfiguration(now time.Time) {
 	l := m.locker
 	if !l.registry.Due(now) || l.isClosed() {
@@ -243,8 +243,9 @@ func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 // begin with the text before the *. Without names, Check tests a name that no lock uses. If the Redis user is
 // restricted to certain keys, this test cannot succeed, so pass the names of your locks.
 //
-// Check uses the options of the Locker: see [Locker.With]. It does not change any lock. With [WithRestartGuard], the
-// guard's initial waiting period begins with the first Check or the first lock, whichever is earlier.
+// Check uses the options of the Locker: see [Locker.With]. It does not change any lock. However, Check counts as a use
+// of [WithRestartGuard]. A server grants no locks for a while after the first use of that option, so an early Check
+// lets this time pass before clients need locks.
 //
 // Check returns when all servers have answered, or when ctx has ended. If a server does not answer within the node
 // timeout, the report contains a [check.Finding] about this server. A nil ctx means context.Background.

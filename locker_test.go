@@ -79,7 +79,8 @@ func TestBadConfiguration(t *testing.T) {
 	}
 }
 
-// A lock cannot have the name of a helper key. Locks with certain other names cannot use fencing tokens.
+// The names of redlatch's own keys, such as wait queues, are not valid lock names. WithFence rejects some more names,
+// such as the empty name.
 func TestNames(t *testing.T) {
 	l := redlatch.New(memory.New())
 	defer l.Close(t.Context())
@@ -163,7 +164,7 @@ type incomparable struct {
 
 func (incomparable) ID() any { return []int{1} }
 
-// Pools of size zero count as different pools, even if they have the same address.
+// Two pointers to empty structs count as different pools, even if the pointers are equal.
 func TestPoolsOfZeroSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := redlatch.New(&sizeless{}, &sizeless{}).NewMutex(locktest.Name).Lock(t.Context()); err != nil {
@@ -179,7 +180,7 @@ func (*sizeless) Ask(context.Context, pool.Request) (pool.Answer, error) {
 	return pool.Answer{State: pool.Yes}, nil
 }
 
-// The largest and smallest allowed configurations and options work.
+// Configurations and options at the limits of their allowed ranges are accepted.
 func TestLimitsOfConfiguration(t *testing.T) {
 	var most []pool.Pool
 	for range 64 {
@@ -360,7 +361,8 @@ func TestCloseEndsGoroutinesThatWait(t *testing.T) {
 	})
 }
 
-// If all tries of a Lock use the same value, the call does not wait in a queue. Close ends such a call, too.
+// A call of Lock that uses the same value for every attempt polls instead of joining the wait queue. Close must end
+// such a call, too.
 func TestCloseEndsLockWithOneValue(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		w.Take(w.All()...)
@@ -424,7 +426,7 @@ func TestCloseWhileLockAsksNodes(t *testing.T) {
 		for _, faulty := range w.Faulty {
 			faulty.Hang()
 		}
-		time.Sleep(200 * time.Millisecond) // until Lock asks the nodes
+		time.Sleep(200 * time.Millisecond) // wait until Lock asks the nodes
 		w.WantErr(w.Locker.Close(cancelled), context.Canceled)
 		time.Sleep(50 * time.Millisecond)
 		for _, faulty := range w.Faulty {
@@ -438,7 +440,7 @@ func TestCloseWhileLockAsksNodes(t *testing.T) {
 	})
 }
 
-// An Unlock after Close still notifies the next client.
+// An Unlock after Close still notifies the next client in the wait queue.
 func TestUnlockAfterClose(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		p := w.NewProcess()

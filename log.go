@@ -16,8 +16,8 @@ import (
 //	Warn   ExtendFailed, ReleaseFailed, NodeFailed, Degraded
 //	Error  Lost, ConfigurationConflict
 //
-// AcquireFailed has a different level in two cases: Debug if another client held the lock and the call did not wait for
-// it, and Error if the configuration is invalid.
+// There are two exceptions for AcquireFailed. It is logged at Debug if another client held the lock and the call did
+// not wait. It is logged at Error if the configuration is invalid.
 //
 // The "lock" attribute is the name of the lock. The attributes "hold", "fence", "node", "took", "held", "until" and
 // "error" contain the other fields of the event, unless they are zero. The value of a lock is never logged, because any
@@ -120,7 +120,7 @@ func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
 // ofNode reports whether the event is about a node.
 func (e *Event) ofNode() bool { return e.Kind == NodeFailed || e.Kind == NodeRecovered }
 
-// A throttle limits how often events of one kind and node are logged.
+// A throttle limits how often events are logged. Each combination of event kind and node has its own limit.
 type throttle struct {
 	mu   sync.Mutex
 	last map[subject]*logged // guarded by mu

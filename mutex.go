@@ -21,14 +21,14 @@ import (
 type Mutex struct {
 	locker *servers
 	name   string
-	err    error // an error in an option that settings.check cannot detect, or nil
+	err    error // set if an option is nil, or if WithValue was passed to Locker.With
 	settings
 
 	mu     sync.Mutex
 	lease  *lease      // the latest acquired lock, or the lock from WithValue; guarded by mu
-	latest string      // the value of the latest try; guarded by mu
-	lanes  round.Lanes // the lanes of the latest try; guarded by mu
-	freed  round.Lanes // the lanes of the latest Unlock, if no try has followed; guarded by mu
+	latest string      // the key's value in the latest attempt to acquire the lock; guarded by mu
+	lanes  round.Lanes // the per-node command queues that the latest attempt used; guarded by mu
+	freed  round.Lanes // the command queues of the latest Unlock, until the next attempt reuses them; guarded by mu
 }
 
 func init() {
@@ -62,9 +62,9 @@ func (m *Mutex) Value() string {
 // successful Extend changes the time, and Unlock does not change it. Before the first successful Lock, Until returns
 // the zero time.
 //
-// The validity of a lock begins when the request is sent to the servers. It lasts for the expiry, minus an allowance
-// for clock drift ([WithDriftFactor]), minus 2 ms. The result of Until has a monotonic clock reading. The monotonic
-// clock can stop while the machine is suspended. On such a machine, also compare the wall clock:
+// Until is the time at which the request was sent to the servers, plus the expiry, minus a safety margin. The margin is
+// 2 ms plus an allowance for clock drift ([WithDriftFactor]). The result of Until has a monotonic clock reading. The
+// monotonic clock can stop while the machine is suspended. On such a machine, check the wall clock too:
 // time.Now().Round(0).Before(m.Until().Round(0)).
 func (m *Mutex) Until() time.Time {
 	m.mu.Lock()
@@ -125,7 +125,7 @@ func (m *Mutex) TryLock(ctx context.Context) error {
 // lock acquires the lock, and calls the hooks.
 func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 	ctx = orBackground(ctx)
-	// Register this call before m.acquire checks whether the Locker is closed, so that Close waits for it.
+	// Count this call as running before m.acquire checks whether the Locker is closed, so that Close waits for it.
 	m.locker.background.Begin()
 	defer m.locker.background.End()
 	start := m.clock()
@@ -138,15 +138,16 @@ func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 // lock and has extended it. In the background, Extend restores the key on servers that have lost it. At the next
 // Extend, these servers count toward the quorum again.
 //
-// Extend returns when the quorum has decided, or ctx has ended. A nil ctx means context.Background. After the time that
-// [Mutex.Until] returns, Extend always fails, even if the servers still have the key.
+// Extend returns as soon as enough servers have answered to decide the result, or when ctx ends. A nil ctx means
+// context.Background. After the time that [Mutex.Until] returns, Extend always fails, even if the servers still have
+// the key.
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNoQuorum], [ErrConfig], or the error of ctx. A failed Extend does not
 // change the result of Until. After ErrNoQuorum, a retry can succeed.
 func (m *Mutex) Extend(ctx context.Context) error {
 	ctx = orBackground(ctx)
 	l := m.current()
-	start := m.machine.Now() // read before the request is sent, so that the lock expires before its keys do (S3)
+	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until, err := machine.Deadline{}, m.ready(ctx)
 	if err == nil {
 		until, err = m.extend(ctx, l, start)
@@ -158,10 +159,10 @@ func (m *Mutex) Extend(ctx context.Context) error {
 // Unlock releases the lock on every server. It returns nil if a quorum has confirmed that this client held the lock
 // until now.
 //
-// When the quorum has decided, Unlock waits briefly for the other servers, and then returns. It also returns when ctx
-// ends. If ctx has already ended when Unlock is called, Unlock still sends the release, and waits up to 20 ms for the
-// servers. A nil ctx means context.Background. If a server does not answer, Unlock retries in the background until the
-// key is certain to have expired.
+// Once enough servers have answered to decide the result, Unlock waits briefly for the other servers, and then returns.
+// It also returns when ctx ends. If ctx has already ended when Unlock is called, Unlock still sends the release, and
+// waits up to 20 ms for the servers. A nil ctx means context.Background. If a server does not answer, Unlock retries in
+// the background until the key is certain to have expired.
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
 // have to wait until the lock expires.
@@ -195,8 +196,8 @@ func (m *Mutex) valid(ctx context.Context) error {
 	return m.extendError(ctx, &t)
 }
 
-// ready returns an error if the configuration is invalid or ctx has ended. Each call checks the settings, because an
-// option may be applied at any time.
+// ready returns an error if the configuration is invalid or ctx has ended. The settings are checked on every call,
+// because an Option can be applied to a Mutex after NewMutex has returned.
 func (m *Mutex) ready(ctx context.Context) error {
 	if err := m.problem(); err != nil {
 		return m.failed(err)
@@ -227,8 +228,8 @@ func (m *Mutex) problem() error {
 	return m.check()
 }
 
-// unusable returns an error if neither Lock nor Unlock can work. It does not check the settings that only some methods
-// need.
+// unusable returns an error if a configuration problem, such as a nil pool, affects every method of m. It does not
+// check the settings that only some methods need.
 func (m *Mutex) unusable() error {
 	switch {
 	case m.err != nil:

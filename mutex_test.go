@@ -242,7 +242,7 @@ func TestNilContext(t *testing.T) {
 	}
 }
 
-// Errors name a node by its index among the arguments of New, even if calls begin with a random node.
+// Errors name a node by its index among the arguments of New, even if each call picks a random node to contact first.
 func TestShufflePoolsKeepsNodeNumbers(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(1)
@@ -337,7 +337,7 @@ func contend(t *testing.T, enter func(ctx context.Context, work func())) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	var inside, entered atomic.Int64
-	unguarded := 0 // not synchronized, so that the race detector checks the lock
+	unguarded := 0 // deliberately not synchronized: the race detector reports it if the lock fails
 	var wait sync.WaitGroup
 	for range 8 {
 		wait.Go(func() {
@@ -371,14 +371,14 @@ func TestAllocationsOnOneNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	if allocations > 3 { // one more for the race detector
+	if allocations > 3 { // the race detector can add a third allocation
 		t.Errorf("got %v allocations, want 2", allocations)
 	}
 }
 
 // BenchmarkPair measures an uncontended Lock and Unlock, without a network.
 func BenchmarkPair(b *testing.B) {
-	discard := slog.New(slog.NewTextHandler(io.Discard, nil)) // at the level Info, so that it writes nothing
+	discard := slog.New(slog.NewTextHandler(io.Discard, nil)) // its level is Info, so it skips the Debug events
 	for _, n := range []int{1, 3} {
 		for _, c := range []struct {
 			name    string

@@ -24,9 +24,9 @@ const (
 	minRetryDelay = 50 * time.Millisecond
 	maxRetryDelay = 250 * time.Millisecond
 
-	// expiryPrecision is subtracted from the validity of a lock in addition to the drift, as in Redlock. It covers two
-	// inaccuracies: servers expire keys with a precision of a millisecond, and clocks can drift apart by another
-	// millisecond in a short time.
+	// expiryPrecision is a safety margin from Redlock. A client treats its lock as expired this much earlier, in
+	// addition to the allowance of WithDriftFactor. The margin covers two inaccuracies: servers expire keys with a
+	// precision of a millisecond, and clocks can drift apart by another millisecond in a short time.
 	expiryPrecision = 2 * time.Millisecond
 )
 
@@ -84,15 +84,15 @@ func WithMaxWait(d time.Duration) Option {
 // choice for d. If the replicas start the job up to s seconds apart, d must be longer than s seconds, and shorter than
 // the period minus s seconds.
 //
-// [Locker.Do] retains the lock if its function has returned nil and the lock is still valid. After an error, a panic or
-// the loss of the lock, another replica can acquire the lock and do the work at once. [Held.Release] retains the lock
-// if it is still valid.
+// With [Locker.Do], the servers keep the lock only if the function has returned nil and the lock is still valid. After
+// an error, a panic or the loss of the lock, another replica can acquire the lock and do the work at once. With
+// [Held.Release], the servers keep the lock if it is still valid.
 //
 // In each period, at most one call of Do returns nil. The work can still be done twice if a process crashes after its
-// work, but before the servers have confirmed that they retain the lock.
+// work, but before the servers have confirmed that they will keep the lock.
 //
-// [Locker.Close] neither releases a retained lock nor waits until it expires. If [WithRestartGuard] is used as well,
-// its duration must be at least d.
+// [Locker.Close] does not release a lock that the servers keep in this way, and does not wait for it to expire. If
+// [WithRestartGuard] is used as well, its duration must be at least d.
 func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.minHold = d } }
 
 // WithMaxHold limits how long [Locker.Do], [Locker.Lead] and [Locker.Hold] renew a lock. After the duration d, the
@@ -101,9 +101,9 @@ func WithMinHold(d time.Duration) Option { return func(m *Mutex) { m.minHold = d
 func WithMaxHold(d time.Duration) Option { return func(m *Mutex) { m.maxHold = d } }
 
 // WithGrace gives a function time to stop before its lock expires. If the lock cannot be renewed, the function's
-// context is cancelled with the cause [ErrLost] as soon as the remaining validity ([Mutex.Until]) drops to d. From then
-// on, the lock counts as lost. The default, 0, suits a function that stops at once. If d leaves too little time to
-// renew the lock and to retry once, calls return [ErrConfig].
+// context is cancelled with the cause [ErrLost] when only the duration d is left before the lock expires
+// ([Mutex.Until]). From then on, the lock counts as lost. The default, 0, suits a function that stops at once. If d
+// leaves too little time to renew the lock and to retry once, calls return [ErrConfig].
 func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.grace = d } }
 
 // WithFence gives each holder a fencing token: a number that is greater than the tokens of all earlier holders. The
@@ -116,13 +116,13 @@ func WithFence() Option { return func(m *Mutex) { m.fenced = true } }
 
 // WithRestartGuard prevents a server that has lost its data from granting locks that other clients still hold. A server
 // grants no locks for the duration d after it was started or promoted from a replica. The same applies to a server that
-// has replaced another server. All clients must use the guard. The duration must be at least the longest expiry and the
-// longest [WithMinHold] that any client uses. The default, 0, means no guard.
+// has replaced another server. All clients must use this option. The duration must be at least the longest expiry and
+// the longest [WithMinHold] that any client uses. The default, 0, means no guard.
 //
-// If there is only one server, no client can acquire a lock while the guard is active, and errors match
+// If there is only one server, no client can acquire a lock during this waiting period, and errors match
 // [pool.ErrQuarantined]. With several servers, clients can acquire locks as long as the other servers form a quorum.
-// Clients can always extend and release the locks that they hold. A server counts toward the quorum only if its reply
-// to INFO includes its run ID.
+// Clients can always extend and release the locks that they hold. The guard detects restarts by the run ID in a
+// server's reply to INFO, so a server that reports no run ID does not count toward the quorum.
 //
 // The guard cannot detect every loss of data, such as the eviction of a key when memory is low. See
 // docs/CONTRIBUTING.md for these cases and the precautions.
@@ -140,8 +140,8 @@ func WithOwner(text string) Option {
 }
 
 // WithNodeTimeout sets how long a call waits for one server. By default, or if d is 0, the timeout is a twentieth of
-// the expiry, clamped to between 50 ms and 1 s and then capped at half the expiry. With the default expiry of 8 s, the
-// timeout is 400 ms.
+// the expiry, but at least 50 ms and at most 1 s. If the expiry is shorter than 100 ms, the default is half the expiry
+// instead. With the default expiry of 8 s, the timeout is 400 ms.
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.nodeTimeout = d } }
 
 // WithDriftFactor sets how much drift between the clocks of clients and servers a lock tolerates, as a fraction of the
@@ -198,7 +198,7 @@ func (s *settings) validUntil(start time.Time) machine.Deadline {
 	return machine.NewDeadline(start.Add(s.validity()))
 }
 
-// validity returns how long a lock is valid: its expiry, less the drift of the clocks during this time (S7).
+// validity returns how long a lock is valid: its expiry, minus an allowance for clock drift (S7).
 func (s *settings) validity() time.Duration {
 	expiry := s.expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
 	valid := expiry - time.Duration(float64(expiry)*s.driftFactor)
@@ -230,8 +230,8 @@ func (s *settings) timeout() time.Duration {
 	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
 }
 
-// longestGrace returns the longest grace period that leaves enough time to renew the lock. The renewal begins at a
-// third of the expiry, and may need a second attempt if no node answers the first one.
+// longestGrace returns the longest grace period that leaves enough time to renew the lock. A renewal begins when a
+// third of the expiry has passed, and there must be time for two attempts of one node timeout each.
 func (s *settings) longestGrace() time.Duration {
 	return s.validity() - s.expiry/3 - 2*s.timeout()
 }

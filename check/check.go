@@ -1,8 +1,9 @@
-// Package check tests which features of redlatch work on the servers. It also finds problems that the settings of the
+// Package check tests which features of redlatch the servers support. It also finds problems that the settings of the
 // servers can cause. To check your servers, call [github.com/redlatch/redlatch.Locker.Check], which returns a [Report].
 //
-// A check does not change any lock, and does not register a configuration. If the locks use the restart guard, the
-// guard's initial waiting period begins with the first check of each server.
+// A check does not change any lock, and does not add its configuration to those that clients store on the servers.
+// However, a check counts as a use of WithRestartGuard if that option is set. A server grants no locks for a while
+// after the first use of the option, so an early check lets this time pass before clients need locks.
 package check
 
 import (
@@ -21,14 +22,14 @@ type Setup struct {
 
 	Pools []pool.Pool
 	Rule  quorum.Rule
-	Names [][]string // for each node, the names that registered configurations may use for it
+	Names [][]string // for each node, the names under which it can appear in the configurations of clients
 
 	Expiry      time.Duration
 	NodeTimeout time.Duration // how long to wait for each answer of a node
 	Guard       time.Duration // the duration of the restart guard; 0 if the locks do not use the guard
 	Fence       bool          // whether the locks use fencing tokens
 
-	Go func(task func()) // runs a task in a goroutine; the task may outlast the check
+	Go func(task func()) // runs a task in a goroutine; the task can still be running when Run returns
 }
 
 // Run checks all nodes at the same time. It returns when each node has answered or timed out, or when ctx has ended.
@@ -74,7 +75,8 @@ var relations = map[registry.Compatibility]Relation{
 	registry.Conflicting: RelationConflicting,
 }
 
-// others returns the configurations that clients have registered. The last argument is the configuration being checked.
+// others returns the configurations that clients have stored on the nodes. The last argument is the configuration being
+// checked.
 func others(directory *registry.Directory, registered []pool.Registrations, own string) []Configuration {
 	var all []Configuration
 	index := make(map[string]int) // maps a configuration's text to its index in the result
@@ -91,7 +93,8 @@ func others(directory *registry.Directory, registered []pool.Registrations, own 
 				}
 				all = append(all, Configuration{Text: text, Is: is})
 			}
-			// A configuration can be listed twice if one of its nodes has changed its name.
+			// If a node has changed its name, the same configuration can be stored under both names. Avoid adding this
+			// node to the list twice.
 			if nodes := all[i].Nodes; len(nodes) == 0 || nodes[len(nodes)-1] != node {
 				all[i].Nodes = append(nodes, node)
 			}

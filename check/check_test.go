@@ -17,7 +17,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A server is a node in memory that reports facts like a real server.
+// A server is an in-memory node that reports its version, role and settings like a real server.
 type server struct {
 	*memory.Node
 	facts  pool.Inspection
@@ -66,7 +66,7 @@ func TestFindings(t *testing.T) {
 		name    string
 		do      func(s []*server)
 		options []redlatch.Option
-		want    string // the severity and words of the expected finding; empty if none is expected
+		want    string // the expected finding's severity, then part of its text; empty if none is expected
 	}{
 		{name: "good servers", do: func([]*server) {}},
 		{"one server twice", func(s []*server) { s[2].facts.RunID = s[0].facts.RunID }, nil, "error same server as #0"},
@@ -166,8 +166,8 @@ func refuses(err error, selected func(pool.Request) bool) func(pool.Request) err
 	}
 }
 
-// The check decides separately for each lock whether enough servers can grant it. A permanent failure has
-// SeverityError, even if it affects only one server.
+// The check decides separately for each lock whether enough servers can grant it. A failure that no retry can fix is
+// reported with SeverityError, even if it affects only one server.
 func TestLocks(t *testing.T) {
 	noPerm, oom, moved := refusal("NOPERM no"), refusal("OOM no"), refusal("MOVED 1 b:1")
 	tests := []struct {
@@ -278,7 +278,7 @@ func slot(key string) int {
 	return int(crc) % 16384
 }
 
-// While the restart guard is active on a server, this server cannot vote for clients that use the guard.
+// A server that WithRestartGuard currently blocks must not count toward the quorum of clients that use this option.
 func TestConclusionCountsServersThatMayVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := []*server{goodServer("a"), goodServer("b"), goodServer("c")}

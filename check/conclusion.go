@@ -7,7 +7,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// lacking returns the nodes that lack an ability, and the nodes on which the ability is unknown.
+// lacking returns the nodes that do not support a feature, and the nodes for which support is unknown. The callback
+// selects the feature from a node's report.
 func lacking(nodes []NodeReport, of func(n *NodeReport) Ability) (no, unknown quorum.Set) {
 	for i := range nodes {
 		switch n := &nodes[i]; {
@@ -20,8 +21,8 @@ func lacking(nodes []NodeReport, of func(n *NodeReport) Ability) (no, unknown qu
 	return no, unknown
 }
 
-// vote tells whether the node can now grant the locks of the target with the given index. It considers only the
-// features that the locks use.
+// vote reports whether node n can currently grant the locks of n.targets[target]. The node needs to support fencing
+// tokens or the restart guard only if the locks use them.
 func (s *Setup) vote(n *NodeReport, target int) Ability {
 	a := n.targets[target].lock
 	if s.Fence {
@@ -39,7 +40,7 @@ func conclusion(r *Report, s *Setup, targets []target) string {
 	votes := func(down quorum.Set) string {
 		return fmt.Sprintf("%d of %d servers can vote", len(r.Nodes)-down.Len(), len(r.Nodes))
 	}
-	var down quorum.Set // for the target with the fewest votes: the nodes that might not grant its locks
+	var down quorum.Set // the nodes that might not grant a lock, for the target that has the most such nodes
 	known := true
 	for i, t := range targets {
 		no, unknown := lacking(r.Nodes, func(n *NodeReport) Ability { return s.vote(n, i) })

@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// findings returns the problems that the facts in r reveal, most severe first.
+// findings examines the test results in r and returns the problems, most severe first.
 func findings(r *Report, s *Setup, targets []target) []Finding {
 	f := finder{report: r, setup: s, targets: targets}
 	for i := range r.Nodes {
@@ -40,8 +40,8 @@ type finder struct {
 	found   []Finding
 }
 
-// add adds a finding about a node, or about the whole configuration if node is -1. The same finding about several nodes
-// is listed once.
+// add adds a finding about a node, or about the whole configuration if node is -1. If several nodes have the same
+// problem, they share one finding.
 func (f *finder) add(s Severity, node int, format string, args ...any) {
 	one := Finding{Severity: s, Text: fmt.Sprintf(format, args...)}
 	for i, other := range f.found {
@@ -56,8 +56,8 @@ func (f *finder) add(s Severity, node int, format string, args ...any) {
 	f.found = append(f.found, one)
 }
 
-// failing returns the severity of a missing ability: an error if the nodes that have the ability are not a quorum, and
-// a warning otherwise.
+// failing returns the severity to report when a node does not support a feature. The result is SeverityWarning if the
+// remaining nodes can still form a quorum. If they cannot, it is SeverityError.
 func (f *finder) failing(of func(n *NodeReport) Ability) Severity {
 	if no, _ := lacking(f.report.Nodes, of); f.setup.Rule.Judge(quorum.Votes{No: no}) == quorum.Lost {
 		return SeverityError
@@ -65,7 +65,8 @@ func (f *finder) failing(of func(n *NodeReport) Ability) Severity {
 	return SeverityWarning
 }
 
-// independence adds a finding for nodes that are not independent of each other.
+// independence adds a finding if n and an earlier node are the same server, or if one is a replica or a copy of the
+// other.
 func (f *finder) independence(n *NodeReport) {
 	for i := range n.Node {
 		other := &f.report.Nodes[i]
@@ -80,14 +81,14 @@ func (f *finder) independence(n *NodeReport) {
 	}
 }
 
-// locks adds a finding for each lock that this client cannot use, or can use only without a wait queue or fencing
-// tokens.
+// locks is a step of the check that adds a finding for each lock that this client cannot use, or can use only without a
+// wait queue or fencing tokens.
 func (f *finder) locks(n *NodeReport) {
 	for i, t := range f.targets {
 		has := n.targets[i]
 		advice, permanent := remedy(has.lock.Why)
 		switch {
-		case has.lock.State == AbilityNo && n.Role == "replica" && n.Mode != "cluster": // reported by f.role
+		case has.lock.State == AbilityNo && n.Role == "replica" && n.Mode != "cluster": // f.role reports replicas
 		case has.lock.State == AbilityNo:
 			s := f.failing(func(n *NodeReport) Ability { return n.targets[i].lock })
 			if permanent {
@@ -115,7 +116,8 @@ func (f *finder) locks(n *NodeReport) {
 	}
 }
 
-// features adds a finding for each feature that is unavailable to all locks.
+// features is a step of the check that adds a finding for each server-wide feature, such as notifications, that n does
+// not support.
 func (f *finder) features(n *NodeReport) {
 	if n.Notifications.State == AbilityNo {
 		advice, _ := remedy(n.Notifications.Why)
@@ -131,13 +133,13 @@ func (f *finder) features(n *NodeReport) {
 		f.add(f.failing((*NodeReport).guarded), n.Node, "the server grants no locks yet: %s", n.Guard.Why)
 	case n.Guard.State == AbilityNo && f.setup.Guard > 0:
 		f.add(f.failing((*NodeReport).guarded), n.Node, "the restart guard does not work: %s; a lock that uses WithRestartGuard counts this server as failed%s", n.Guard.Why, advice)
-	case n.Guard.State == AbilityNo && n.Mode != "cluster": // reported by f.role
+	case n.Guard.State == AbilityNo && n.Mode != "cluster": // for a cluster, f.role reports the problem
 		f.add(SeverityNote, n.Node, "the restart guard does not work: %s; locks cannot use WithRestartGuard here%s", n.Guard.Why, advice)
 	}
 }
 
-// quorum adds a finding to the report for each unresponsive node. It also adds one if the number of nodes is even,
-// because 2n nodes tolerate no more failures than 2n-1.
+// quorum is a step of the check that adds a finding to the report for each unresponsive node. It also adds one if the
+// number of nodes is even, because 2n nodes tolerate no more failures than 2n-1.
 func (f *finder) quorum() {
 	for i, n := range f.report.Nodes {
 		if n.Error == "" {
@@ -155,7 +157,8 @@ func (f *finder) quorum() {
 	}
 }
 
-// configurations adds a finding if other clients' configurations conflict, or might conflict, with the checked one.
+// configurations is a step of the check that adds a finding if other clients' configurations conflict, or might
+// conflict, with the checked one.
 func (f *finder) configurations() {
 	for _, c := range f.report.Others {
 		switch c.Is {

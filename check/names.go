@@ -58,7 +58,8 @@ func targetOf(text string) target {
 			t.name += "}"
 		}
 	} else {
-		// The client might have permission for this lock only, so tryLock ignores permission errors for otherSlots.
+		// The names in otherSlots begin with the lock's name. The client might have no permission to use these longer
+		// names, so tryLock ignores permission errors for them.
 		start += ":"
 	}
 	for _, tag := range tags {

@@ -66,7 +66,7 @@ func inTime[T any](p *probe, timeouts int, f func(ctx context.Context) (T, error
 	defer cancel()
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
-	results := make(chan result, 1) // buffered, so that a late result does not block the task
+	results := make(chan result, 1) // buffered, so that the goroutine can end even after inTime has returned
 	p.setup.Go(func() {
 		value, err := f(ctx)
 		results <- result{value, err}
@@ -87,12 +87,11 @@ func (p *probe) acquire(name string) pool.Request {
 	return pool.Request{Op: pool.Acquire, Name: name, Value: "check", Expiry: p.setup.Expiry, Timeout: p.setup.NodeTimeout}
 }
 
-// inspections is the maximum duration of Inspect, in node timeouts. Inspect sends several commands, and stops at the
-// first command that is not answered.
+// inspections limits how long Inspect may take: at most this many times the node timeout. Inspect sends several
+// commands, and stops at the first command that is not answered.
 const inspections = 10
 
-// inspect reads the facts that the node reports about itself. If the node is behind a proxy, all these facts can be
-// unknown.
+// inspect asks the node for its version, role and settings. A proxy in front of the node can hide all of them.
 func (p *probe) inspect() {
 	inspector, ok := p.pool.(pool.Inspector)
 	if !ok {
@@ -111,7 +110,8 @@ func (p *probe) inspect() {
 	p.report.Inspection = *i
 }
 
-// readRegistrations reads the registered configurations, without registering one.
+// readRegistrations reads the configurations that clients have stored on the node. It does not add the configuration
+// that is being checked.
 func (p *probe) readRegistrations() {
 	r, ok := p.pool.(pool.Registrar)
 	if !ok {
@@ -201,8 +201,9 @@ func (p *probe) tryLock(t target) Ability {
 // moved reports whether the server has answered that the lock belongs to another server of a Redis Cluster.
 func moved(a Ability) bool { return strings.HasPrefix(a.Why, "MOVED") }
 
-// tryGuard tests the restart guard. If the locks use the guard, the first test starts the guard's initial waiting
-// period. Operators can thus let this period pass before clients begin to use the guard.
+// tryGuard tests the restart guard. A node grants no locks for a while after the guard is first used on it. If the
+// locks are configured with the guard, this test counts as a use. Operators can thus run a check early, so that the
+// wait is over before clients need locks.
 func (p *probe) tryGuard() {
 	if p.report.Mode == "cluster" {
 		p.report.Guard = Ability{AbilityNo, "this is a Redis Cluster"}

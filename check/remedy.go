@@ -2,8 +2,9 @@ package check
 
 import "github.com/redlatch/redlatch/pool"
 
-// remedy returns the remedy for an error reply, as the end of a sentence: "; use its master". It returns "" if no
-// remedy is known. The second result has the same meaning as in [pool.Remedy].
+// remedy returns advice on how to fix a server's error, in a form that can be appended to a message: "; use its
+// master". It returns "" if no remedy is known. The second result is true if retries fail until the cause is fixed: see
+// [pool.Remedy].
 func remedy(refusal string) (text string, permanent bool) {
 	text, permanent = pool.Remedy(&pool.ServerError{Message: refusal})
 	if text != "" {

@@ -23,29 +23,29 @@ type NodeReport struct {
 	Node  int    `json:"node"`            // the index of the node's pool
 	Error string `json:"error,omitempty"` // why the node does not answer; empty if it answers
 
-	// Name is the name of the node in registered configurations. It is empty unless a multi-node client has used this
-	// node recently.
+	// Name identifies the node in the configurations that clients store on the servers. It is empty unless a multi-node
+	// client has used this node recently.
 	Name string `json:"name"`
 
 	pool.Inspection
 
-	// These fields tell whether all checked locks can use a feature.
+	// Each of these fields is "yes" only if the node supports the feature for every checked lock.
 	Locks  Ability `json:"locks"`  // clients can acquire, extend and release the lock
 	Queue  Ability `json:"queue"`  // the node keeps a queue of the clients that wait for the lock
-	Fences Ability `json:"fences"` // WithFence works
+	Fences Ability `json:"fences"` // the node supports WithFence
 
 	Notifications Ability `json:"notifications"` // the node notifies the next client in the queue
-	Guard         Ability `json:"guard"`         // WithRestartGuard works
+	Guard         Ability `json:"guard"`         // the node supports WithRestartGuard
 	Registrations Ability `json:"registrations"` // the configurations of other clients can be read
 
-	targets []targetReport // by the index of the target
+	targets []targetReport // one report for each checked lock name or prefix
 	moved   bool           // this client knows only one server of a Redis Cluster
 }
 
-// A targetReport tells which features work for one target on one node.
+// A targetReport tells which features one node supports for one lock name or prefix.
 type targetReport struct{ lock, queue, fences Ability }
 
-// summarize sets the abilities that the locks of all targets have in common.
+// summarize sets each of n.Locks, n.Queue and n.Fences to the worst result among the checked locks.
 func (n *NodeReport) summarize() {
 	n.Locks, n.Queue, n.Fences = n.targets[0].lock, n.targets[0].queue, n.targets[0].fences
 	for _, t := range n.targets[1:] {
@@ -60,8 +60,9 @@ func worse(a, b Ability) Ability {
 	return a
 }
 
-// guarded tells whether the node now grants locks that use WithRestartGuard. In contrast, n.Guard is "yes" whenever the
-// guard works, even during its waiting period.
+// guarded reports whether the node currently grants locks that use WithRestartGuard. It returns "no" while the node
+// must wait, for example after a restart. The field n.Guard is "yes" even then, because that field only says whether
+// the node supports the option.
 func (n *NodeReport) guarded() Ability {
 	if n.Guard.State == AbilityYes && n.Guard.Why != "" {
 		return Ability{AbilityNo, n.Guard.Why}
@@ -69,7 +70,7 @@ func (n *NodeReport) guarded() Ability {
 	return n.Guard
 }
 
-// An Ability tells whether a feature works on a node.
+// An Ability tells whether a node supports a feature.
 type Ability struct {
 	State AbilityState `json:"state"`
 	Why   string       `json:"why,omitempty"` // why the feature does not work, or does not work yet
@@ -84,10 +85,11 @@ const (
 	AbilityUnknown AbilityState = "unknown"
 )
 
-// A Configuration is a set of nodes and its quorum rule, as registered by clients within the last three minutes.
+// A Configuration describes which nodes a client uses, and which of them must agree to grant a lock. Clients store
+// their configurations on the nodes, where each entry expires after three minutes.
 type Configuration struct {
-	// Text has the form of Report.Configuration. Nodes that were not checked appear by name. If this version of
-	// redlatch cannot read the configuration, the text is in quotation marks.
+	// Text has the same format as Report.Configuration. A node that is not part of this check has no index, so its name
+	// is shown instead. If this version of redlatch cannot read the configuration, the text is in quotation marks.
 	Text  string   `json:"text"`
 	Nodes []int    `json:"nodes"` // the nodes on which the configuration is registered
 	Is    Relation `json:"is"`

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// clockTolerance is the smallest difference between two clocks that causes a finding.
+// Two clocks must differ by at least clockTolerance before the check reports the difference.
 const clockTolerance = time.Second
 
-// unguarded returns the severity of a risk against which the restart guard protects.
+// unguarded returns the severity to report if n could lose locks in a restart or a failover. That is only a note if
+// WithRestartGuard protects the locks on n. Without this protection, it is a warning.
 func (f *finder) unguarded(n *NodeReport) Severity {
 	if f.setup.Guard > 0 && n.Guard.State != AbilityNo {
 		return SeverityNote
@@ -17,7 +18,7 @@ func (f *finder) unguarded(n *NodeReport) Severity {
 	return SeverityWarning
 }
 
-// guardAdvice returns the remedy for a risk against which the restart guard protects.
+// guardAdvice returns the advice about WithRestartGuard for a node that could lose locks in a restart or a failover.
 func (f *finder) guardAdvice(n *NodeReport) string {
 	switch {
 	case n.Guard.State == AbilityNo:
@@ -28,7 +29,7 @@ func (f *finder) guardAdvice(n *NodeReport) string {
 	return fmt.Sprintf("use WithRestartGuard(%v) or longer", f.setup.Expiry)
 }
 
-// role adds findings about the risks of replication.
+// role is a step of the check that adds findings about the risks of replication.
 func (f *finder) role(n *NodeReport) {
 	switch {
 	case n.Mode == "cluster":
@@ -47,10 +48,11 @@ func plural(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// memory adds a finding if the server might evict locks, or reject them because its memory is full.
+// memory is a step of the check that adds a finding if the server might evict locks, or reject them because its memory
+// is full.
 func (f *finder) memory(n *NodeReport) {
 	policy := n.Memory.Policy
-	// The volatile policies evict keys that have an expiry, and all locks have one.
+	// The volatile-* policies can evict locks too: they evict keys that have an expiry, and every lock has one.
 	evicts := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-")
 	switch {
 	case evicts && n.Memory.Max > 0:
@@ -82,7 +84,7 @@ func (f *finder) persistence(n *NodeReport) {
 	}
 }
 
-// clock adds a finding if a server's clock differs from the clock of this machine.
+// clock is a step of the check that adds a finding if a server's clock differs from the clock of this machine.
 func (f *finder) clock(n *NodeReport) {
 	if n.Clock == nil || n.Clock.Offset.Abs()-n.Clock.Error < clockTolerance {
 		return
@@ -94,7 +96,8 @@ func (f *finder) clock(n *NodeReport) {
 	f.add(SeverityNote, n.Node, "the server's clock is %s %s the clock of this machine: that does not affect when locks expire", brief(n.Clock.Offset.Abs()), where)
 }
 
-// clocks compares the two servers whose clocks differ most.
+// clocks is a step of the check that adds a finding if the clocks of two servers differ too much. It reports only the
+// pair with the largest difference.
 func (f *finder) clocks() {
 	var first, last *NodeReport
 	for i := range f.report.Nodes {

@@ -40,7 +40,7 @@ func (r Report) String() string {
 	return b.String()
 }
 
-// nodeTable returns a row for each fact, with a column for each node.
+// nodeTable returns a table with one column for each node and one row for each property, such as the role.
 func nodeTable(nodes []NodeReport) [][]string {
 	rows := []struct {
 		name string
@@ -133,7 +133,7 @@ func durationOr(d time.Duration) string {
 	return d.String()
 }
 
-// shortened returns the beginning of an identifier, which is long enough to distinguish it from other identifiers.
+// shortened returns the first 12 bytes of id, which are enough to tell identifiers apart.
 func shortened(id string) string { return id[:min(len(id), 12)] }
 
 func memoryOf(m pool.Memory) string {

@@ -18,15 +18,16 @@
 // # Storing the greatest token
 //
 // Store the greatest token in the same place as the data, so that a restart cannot lose one without the other. If a
-// server restarts from a snapshot, the token and the data are both rolled back. A late write can then succeed until the
-// next holder has written.
+// server restarts from a snapshot, the token and the data are both rolled back. A client that has lost the lock might
+// then be able to write again, until a later holder has written.
 //
 // # Reading before writing
 //
 // The resource rejects a write from a former holder only after it has seen a greater token. Until then, such a late
-// write does no harm: the result is the same as if the write had arrived in time. However, a holder that reads,
-// modifies and writes data must also present its token before the read. From then on, the resource rejects the tokens
-// of all earlier holders.
+// write does no harm: the result is the same as if the write had arrived in time. However, if a holder reads data,
+// modifies it and writes it back, a former holder could write in between. To prevent that, have the resource check the
+// token before the read as well, for example with [Redis.Check]. From then on, the resource rejects the tokens of all
+// earlier holders.
 //
 // [redlatch.WithFence]: https://pkg.go.dev/github.com/redlatch/redlatch#WithFence
 package fence

@@ -25,8 +25,9 @@ import (
 // Do not modify this key or set an expiry on it. In a Redis Cluster, the key must be in the same slot as the data: use
 // "{account}:fence" for "{account}:balance". Writes that bypass these methods are not checked.
 //
-// If a method returns an error that matches neither [ErrStale] nor [ErrNone], the server may have run the script. Check
-// and Set are safe to retry. If a later holder has used its token meanwhile, these methods return ErrStale.
+// If a method returns an error that matches neither [ErrStale] nor [ErrNone], it is unknown whether the server has run
+// the script. Check and Set are safe to retry. If a later holder has used its token meanwhile, these methods return
+// ErrStale.
 type Redis func(ctx context.Context, script string, keys []string, args ...any) (any, error)
 
 //go:embed guard.lua
@@ -109,8 +110,9 @@ func (r Redis) Set(ctx context.Context, highest string, fence uint64, key string
 	return err
 }
 
-// Check returns nil if no greater fencing token was used before. After this call, lower tokens are rejected. Check does
-// not protect what the caller does next, because a later holder can use a greater token at any time.
+// Check rejects the given fencing token if it is lower than a token that was used before. After this call, lower
+// tokens are rejected. A successful Check does not make a separate write safe, because another client can acquire
+// the lock between the two calls.
 func (r Redis) Check(ctx context.Context, highest string, fence uint64) error {
 	_, err := r.Run(ctx, highest, fence, "return 1", nil)
 	return err

@@ -25,8 +25,9 @@ func (r *Register) Do(fence uint64, write func() error) error {
 	return write()
 }
 
-// Check returns nil if no greater fencing token was used before. After this call, lower tokens are rejected. Check does
-// not protect what the caller does next, because a later holder can use a greater token at any time.
+// Check rejects the given fencing token if it is lower than a token that was used before. After this call, lower
+// tokens are rejected. A successful Check does not make a separate write safe, because another client can acquire
+// the lock between the two calls.
 func (r *Register) Check(fence uint64) error {
 	return r.Do(fence, func() error { return nil })
 }

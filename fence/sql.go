@@ -42,9 +42,9 @@ ON CONFLICT (resource) DO UPDATE SET fence = excluded.fence WHERE redlatch_fence
 // COMMITTED, PostgreSQL returns an error to one of two transactions that call SQL at the same time. In SQLite, only one
 // transaction writes at a time. The other transactions wait for up to busy_timeout, and then fail.
 //
-// If the protected row has a column for the fencing token, no separate table is needed. A single statement can then
-// compare the token, store it and write the data. This statement affects no row if a greater token was used before, or
-// if the protected row does not exist:
+// Instead of calling SQL, you can store the fencing token in a column of the row that the lock protects. A single
+// statement can then compare the token, store it and write the data. This statement affects no row if a greater
+// token was used before, or if the protected row does not exist:
 //
 //	UPDATE account SET balance = $1, fence = $2 WHERE id = 7 AND fence <= $2
 //

@@ -21,7 +21,7 @@ const (
 	dropinPath  = "github.com/redlatch/redlatch/redsync"
 )
 
-// replaced lists the packages of redsync that have a drop-in replacement. The paths are relative to redsync's root
+// replaced lists the redsync packages that have a drop-in replacement. The paths are relative to redsync's root
 // package.
 var replaced = []string{"", "/redis", "/redis/redigo", "/redis/goredis/v8", "/redis/goredis/v9", "/redis/rueidis"}
 
@@ -58,7 +58,8 @@ func TestExportedNamesMatchRedsync(t *testing.T) {
 	}
 }
 
-// loader returns an importer for the packages. The importer reads the files that the go command has compiled.
+// loader returns an importer for the packages of redsync and of its drop-in replacement. The importer reads the files
+// that the go command has compiled.
 func loader(t *testing.T) types.Importer {
 	t.Helper()
 	args := []string{"list", "-export", "-deps", "-json=ImportPath,Export"}

@@ -292,12 +292,12 @@ var cases = []struct {
 	}},
 	{"shared mutex", anyNodeCount, func(r *caseRunner) {
 		m := r.lockedMutex()
-		r.onAll("DEL", r.lockName) // the lock of the first user expires
-		r.lock(m)                  // the second user locks
+		r.onAll("DEL", r.lockName) // simulates that the lock expires while caller A holds it
+		r.lock(m)                  // caller B locks the same mutex
 		r.awaitKeys(m.Value())
-		r.unlock(m) // the first user unlocks too late
+		r.unlock(m) // caller A unlocks, although its lock has expired
 		r.keys(m, "none")
-		r.unlock(m) // the second user unlocks
+		r.unlock(m) // caller B unlocks
 	}},
 	{"locked twice", anyNodeCount, func(r *caseRunner) {
 		m := r.lockedMutex()
@@ -326,8 +326,8 @@ type reason struct {
 	optional bool // whether the difference is absent in some runs
 }
 
-// This method returns an optional copy of r. It is for differences that do not occur in every run, because they depend
-// on which node answers first.
+// This method returns a copy of r with the field optional set. Use it for a difference that occurs only in some runs,
+// depending on which node answers first.
 func (r reason) sometimes() reason {
 	r.optional = true
 	return r

@@ -113,7 +113,8 @@ func TestCheck(t *testing.T) {
 	})
 }
 
-// dump describes all keys of the servers except the registrations, which clients can change at any time.
+// dump describes the keys that keysOf finds on the servers. This excludes the keys in which clients register their
+// configurations, because clients can change those keys at any time.
 func dump(t *testing.T, nodes []*servers.Server) string {
 	t.Helper()
 	var all []string
@@ -227,8 +228,8 @@ func TestCheckOfInvalidConfigurations(t *testing.T) {
 	})
 }
 
-// Check reports these servers: a replica whose master is also in the configuration, a server of a Redis Cluster, and a
-// server that hangs.
+// Check reports a problem for each of these servers: a replica whose master is also in the configuration, a server of a
+// Redis Cluster, and a server that hangs.
 func TestCheckOfDependentServers(t *testing.T) {
 	onImages(t, images[len(images)-1:], func(t *testing.T, g *servers.Group) {
 		nodes := append(g.Spare(t, 3), g.Cluster(t, 1)...)
@@ -238,7 +239,7 @@ func TestCheckOfDependentServers(t *testing.T) {
 		r := l.With(shortTimeout, redlatch.WithRestartGuard(time.Minute)).Check(context.Background())
 		t.Logf("\n%v", r)
 		wantFindings(t, r, "error a master and its replica", "error this server is a replica", "error no answer within", "error the restart guard does not work: this is a Redis Cluster", "warning this is a Redis Cluster")
-		// The restart guard still prevents the master from granting locks.
+		// Even the healthy master does not count, because the restart guard does not let it grant locks yet.
 		if !strings.Contains(r.Conclusion, "0 of 4 servers can vote, which is not a quorum") {
 			t.Error(r.Conclusion)
 		}

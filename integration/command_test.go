@@ -21,8 +21,8 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// buildCommand installs the command redlatch and its manual with a strict umask. It returns the directory of the
-// program.
+// buildCommand installs the redlatch command and its manual under a restrictive umask. It returns the directory that
+// contains the executable.
 var buildCommand = sync.OnceValues(func() (dir string, err error) {
 	prefix, err := filepath.Abs("../bin/installed")
 	if err != nil {
@@ -69,8 +69,8 @@ func TestCommandIsInstalledForAll(t *testing.T) {
 }
 
 // The container image runs as a user other than root, and specifies this user by number. If runAsNonRoot is set,
-// Kubernetes rejects images that run as root or specify the user by name. The test builds only the last stage of the
-// Dockerfile, with files from this machine, because the first stage needs an image registry.
+// Kubernetes rejects images that run as root or specify the user by name. The first stage of the Dockerfile needs an
+// image registry, so the test builds only the last stage, from local files.
 func TestCommandImage(t *testing.T) {
 	t.Parallel()
 	needServers(t)
@@ -189,7 +189,7 @@ func TestCommandOnTwoHosts(t *testing.T) {
 	})
 }
 
-// The scripts test every exit status that the manual lists.
+// Every exit status in the manual must be tested by a script in testdata/command.
 func TestCommandStatuses(t *testing.T) {
 	dir, err := buildCommand()
 	if err != nil {
@@ -313,8 +313,8 @@ func runScript(t *testing.T, g *servers.Group, script string) {
 	})
 }
 
-// sequentialT is a testing.T that ignores calls of Parallel. This makes testscript.RunT wait until the script has
-// ended.
+// sequentialT is a testing.T that ignores calls of Parallel. Passing a sequentialT makes testscript.RunT wait until the
+// script has ended.
 type sequentialT struct{ *testing.T }
 
 func (t sequentialT) Parallel()     {}

@@ -201,7 +201,7 @@ func noPanic(f func() error) (err error) {
 	return f()
 }
 
-// A customPool is like a pool that a program defines for its own tests. It stores one key, and records all calls.
+// A customPool imitates a mock pool that a user of redsync might write. It stores one key and records all calls.
 type customPool struct{ calls, value string }
 
 func (p *customPool) Get(context.Context) (redsyncredis.Conn, error) { return &customConn{p}, nil }
@@ -237,8 +237,8 @@ func (c *customConn) Set(string, string) (bool, error)      { c.record("Set"); r
 func (c *customConn) ScriptLoad(*redsyncredis.Script) error { c.record("ScriptLoad"); return nil }
 func (c *customConn) Close() error                          { c.record("Close"); return nil }
 
-// The drop-in replacement passes the same arguments to a program's own pool as redsync does. Such a pool might rely on
-// the types of these arguments.
+// If a program implements its own pool, the drop-in replacement must call that pool with the same arguments as redsync
+// does. The pool might rely on the types of the arguments.
 func TestCustomPoolReceivesSameCalls(t *testing.T) {
 	var theirs, ours customPool
 	use := func(mutex interface {

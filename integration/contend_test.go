@@ -72,8 +72,9 @@ func startContender(t *testing.T, messages chan<- message, name, library string,
 	return c
 }
 
-// runContenders makes processes with the given libraries contend for one lock, and returns the number of turns of each
-// process. It returns an error if two processes hold the lock at the same time, or if the contenders take too long.
+// runContenders starts one process for each given library and lets the processes contend for one lock. It returns how
+// often each process acquired the lock. It returns an error if two processes hold the lock at the same time, or if the
+// processes take too long.
 func runContenders(t *testing.T, nodes []*servers.Server, libraries ...string) (map[string]int, error) {
 	t.Helper()
 	// The channel has room for three messages of each contender. Sending never blocks, because a contender waits for
@@ -123,7 +124,7 @@ func runContenders(t *testing.T, nodes []*servers.Server, libraries ...string) (
 			if m.text == releasing && enough() {
 				answer = finish
 			}
-			fmt.Fprintln(m.in, answer) // fails if the contender has ended; a later message reports that
+			fmt.Fprintln(m.in, answer) // fails if the contender has exited, but a later message reports the exit
 		}
 	}
 	return checker.turns, nil
@@ -142,7 +143,7 @@ func TestProcessesOfBothLibrariesContend(t *testing.T) {
 	})
 }
 
-// The exclusionChecker reports processes that do not use a lock.
+// If the processes use no lock, the exclusionChecker must detect that their work overlaps.
 func TestProcessesWithoutLockAreReported(t *testing.T) {
 	turns, err := runContenders(t, nil, "none", "none", "none", "none")
 	if err == nil || !strings.Contains(err.Error(), " holds the lock while ") {

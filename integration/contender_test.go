@@ -28,16 +28,16 @@ const (
 	acquired, releasing = "acquired", "releasing"
 	proceed, finish     = "proceed", "finish"
 
-	// The lock of a contender must not expire if this machine pauses for a while. Otherwise a second process could
-	// acquire the lock, and the test would report an error.
+	// The expiry is long, so that a contender keeps its lock even if this machine stalls for a while. Otherwise a
+	// second process could acquire the lock, and the test would report an error.
 	contenderExpiry = time.Minute
 
 	manyTries = 1_000_000
 	workTime  = time.Millisecond
 
-	// upgradeWork is how long contenders hold the lock in the later steps of an upgrade. The lock is then nearly always
-	// held. The earlier steps need a shorter time, because clients of redsync poll, and would seldom find the lock
-	// free.
+	// upgradeWork is how long a contender holds the lock in the upgrade steps that use three or five nodes. It is so
+	// long that the lock is almost never free. The earlier steps use the shorter workTime, because redsync clients poll
+	// and would rarely find the lock free.
 	upgradeWork = 80 * time.Millisecond
 )
 
@@ -95,11 +95,11 @@ func contend(library, name string, addresses []string) error {
 // often.
 func contenderDelay(int) time.Duration { return time.Millisecond + rand.N(9*time.Millisecond) }
 
-// contenderLock returns functions that lock and unlock a mutex of the given library. The function lock returns the
-// fencing token, or 0 if the lock has no token. The process must call the function end before it exits.
+// contenderLock returns functions that lock and unlock a mutex of the given library. The first function returns the
+// fencing token, or 0 if the lock has no token. The process must call the third function before it exits.
 //
-// If library is "redsync/1", redsync uses only the first node. If library is "upgrade/1+3", redlatch uses fencing
-// tokens, and the nodes for the step "1+3" of an upgrade. The function stepLocker describes these steps.
+// If library is "redsync/1", redsync uses only the first node. If library is "upgrade/1+3", the mutex is a redlatch
+// mutex with fencing tokens, configured for step "1+3" of an upgrade. See stepLocker for the step names.
 func contenderLock(library, name string, addresses []string) (lock func() (uint64, error), unlock func() (bool, error), end func() error, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), contentionTimeout)
 	_ = cancel // the context is needed until the process ends

@@ -37,7 +37,7 @@ func TestUnlockWithCancelledContext(t *testing.T) {
 		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lockOnAll(t, m, nodes)
 		ctx, cause := cancelledContext()
-		if err := m.Unlock(ctx); err != nil { // a quorum may have answered before Unlock checked ctx
+		if err := m.Unlock(ctx); err != nil { // Unlock can succeed if a quorum answers before it checks ctx
 			wantErrorIs(t, "Unlock", err, context.Canceled, cause, redlatch.ErrNotReleased)
 		}
 		nothingLeftForGood(t, nodes)
@@ -70,7 +70,7 @@ func TestLockCancelledAtAnyTime(t *testing.T) {
 			m := l.NewMutex("lock", mediumTimeout)
 			ctx, cancel := context.WithCancel(context.Background())
 			go func() {
-				time.Sleep(time.Duration(i) * 10 * time.Microsecond) // ctx is cancelled before, during or after Lock
+				time.Sleep(time.Duration(i) * 10 * time.Microsecond) // varies when ctx is cancelled relative to Lock
 				cancel()
 			}()
 			if err := m.Lock(ctx); err == nil {

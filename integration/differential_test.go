@@ -136,7 +136,7 @@ func (r *caseRunner) newMutex(change ...func(*settings)) contextMutex {
 	return dropin.New(r.pools...).NewMutex(r.lockName, set.dropin()...)
 }
 
-// record records a result, which consists of a name and values.
+// record adds one result to r.results. A result consists of a name and a list of values.
 func (r *caseRunner) record(name string, values ...any) {
 	r.results = append(r.results, name+": "+strings.TrimSpace(fmt.Sprintln(values...)))
 }
@@ -213,19 +213,19 @@ func (r *caseRunner) awaitExpiry() {
 	nothingLeft(r.t, r.reachable())
 }
 
-// The method keys records a description of the lock's key on the nodes. It first waits a limited time for the wanted
-// description.
+// The method keys records the state of the lock's key on the nodes. It first waits until the state matches the argument
+// want, or until a timeout passes.
 func (r *caseRunner) keys(m contextMutex, want string) {
 	r.t.Helper()
 	wait := testTimeout / 2
-	if r.library == "redsync" { // redsync deletes no keys in the background
+	if r.library == "redsync" { // a long wait is pointless: redsync deletes no keys in the background
 		wait = time.Second / 2
 	}
 	r.record("keys", r.keysWithin(m, wait, func(got string) bool { return got == want }))
 }
 
-// keysWithin returns a description of the lock's key on the nodes. Before that, it waits until done(description) is
-// true, but no longer than the given time.
+// keysWithin polls the lock's key on the nodes until the callback accepts the description of the key, or until the
+// given time has passed. It returns the last description.
 func (r *caseRunner) keysWithin(m contextMutex, wait time.Duration, done func(string) bool) string {
 	r.t.Helper()
 	// The loop polls, because servers do not report changes.
@@ -290,7 +290,7 @@ func (r *caseRunner) onReachable(args ...any) {
 	all(r.t, r.reachable(), command(args[0].(string), args[1:]...))
 }
 
-// quorum and minority() return the node indices of the smallest quorum and of the largest minority.
+// quorum returns the node indices of the smallest quorum. The next method returns those of the largest minority.
 func (r *caseRunner) quorum() []int   { return r.indices(len(r.nodes)/2 + 1) }
 func (r *caseRunner) minority() []int { return r.indices((len(r.nodes) - 1) / 2) }
 
@@ -302,9 +302,8 @@ func (r *caseRunner) indices(n int) []int {
 	return all
 }
 
-// describeError describes an error. For equivalent errors of both libraries, the descriptions are the same. A
-// description lists the kinds of errors in err. It also says whether err is equal to an exported variable such as
-// ErrFailed.
+// describeError returns a description of err that is the same for equivalent errors of both libraries. The description
+// lists the kinds of errors in err. It also says whether err is equal to an exported variable such as ErrFailed.
 func describeError(err error) string {
 	if err == nil {
 		return "nil"
@@ -362,7 +361,7 @@ func nodeCounts(n ...int) []int { return n }
 var anyNodeCount = nodeCounts(1, 2, 3, 5)
 
 // TestDifferential runs every case with redsync and with its drop-in replacement on the same servers, and compares the
-// results. The test fails if the results differ in any way that the variable differences does not list.
+// results. The test fails on any difference that is not listed in the map named differences.
 func TestDifferential(t *testing.T) {
 	t.Parallel()
 	needServers(t)
@@ -435,8 +434,8 @@ func wantAllFound(t *testing.T, allowed map[string]map[string]reason, found <-ch
 	}
 }
 
-// diffResults returns the results that differ between two runs. Each line has the form "result in theirs -> result in
-// ours".
+// diffResults returns the results that differ between two runs. Each line has the form "result of redsync -> result of
+// the drop-in replacement".
 func diffResults(theirs, ours []string) []string {
 	var lines []string
 	for i := range max(len(theirs), len(ours)) {

@@ -1,8 +1,8 @@
 // Package integration tests redlatch on real Redis and Valkey servers, which it runs in containers. It also tests
 // redlatch together with redsync, and with servers that are paused, killed, restarted or disconnected.
 //
-// The package contains only tests. If there is no Docker engine, the tests that need servers are skipped, and one line
-// of output reports that. If the environment variable REDLATCH_DOCKER is "require", the tests fail without an engine.
-// With -short, most tests run on one server version only. The engine pulls missing images. If it cannot pull an image,
-// run images.sh to build the image.
+// The package contains only tests. If there is no Docker engine, the tests that need servers are skipped, and a
+// one-line notice is printed. If the environment variable REDLATCH_DOCKER is "require", the tests fail without an
+// engine. With -short, most tests run on one server version only. The engine pulls missing images. If it cannot pull an
+// image, run images.sh to build the image.
 package integration

@@ -80,8 +80,8 @@ func closeAfter(t testing.TB, c io.Closer) { t.Cleanup(func() { c.Close() }) }
 // nodeOf converts a pool of the drop-in replacement to a pool.Pool.
 func nodeOf(p dropinredis.Pool) pool.Pool { return p.(pool.Pool) }
 
-// subscribingDrivers lists the drivers whose subscriptions are tested. The other drivers for these client libraries use
-// the same code.
+// subscribingDrivers lists the drivers whose subscriptions are tested. Other drivers for the same client libraries
+// share the subscription code, so they need no separate test.
 var subscribingDrivers = []string{"redigo", "go-redis 9", "rueidis", "valkey-go"}
 
 // Every driver fulfils the contract of pool.Pool, even if the network fails. To save time, each driver is tested on

@@ -20,8 +20,8 @@ import (
 
 // There are two ways in which a program can switch from redsync to the drop-in replacement.
 const (
-	rootReplaced = "root replaced" // the program imports a new root package, but still uses pools of redsync
-	allReplaced  = "all replaced"  // the program also uses pools of the drop-in replacement
+	rootReplaced = "root replaced" // the program replaces only redsync's root package and keeps redsync's pools
+	allReplaced  = "all replaced"  // the program replaces both the root package and the pools
 )
 
 // dropinPools contains a function for rootReplaced and a function for allReplaced. Each function returns a pool that
@@ -73,7 +73,7 @@ func lockDropin(t testing.TB, m *dropin.Mutex, nodes []*servers.Server) {
 	held(t, nodes, m.Name(), m.Value())
 }
 
-// mustDo makes a call, and ends the test if the call does not return true.
+// mustDo calls the given function and stops the test unless the function returns true.
 func mustDo(t testing.TB, name string, call func(context.Context) (bool, error)) {
 	t.Helper()
 	if ok, err := call(testContext(t)); !ok || err != nil {
@@ -135,9 +135,10 @@ func testDropinManyTimes(t *testing.T, nodes []*servers.Server, rs *dropin.Redsy
 	goroutines := runtime.NumGoroutine()
 	all(t, nodes[last:], paused.begin)
 	cycleOf(rs.NewMutex("long timeout", longTimeoutDropin)) // fails if a call waits for the paused node
-	// At first, calls still send requests to the paused node, and goroutines wait for the replies. After a while,
-	// redlatch treats the node as slow, and no more goroutines wait. If this machine is busy, that takes longer. But
-	// the number of waiting goroutines must stay far below the number of cycles, and must hardly grow in later cycles.
+	// At first, calls still send requests to the paused node, and goroutines wait for the replies. Once redlatch has
+	// marked the node as slow, no new goroutines wait for it. A busy machine reaches that point later, so the limit is
+	// generous: the number of waiting goroutines must stay far below the number of cycles. In the second batch of
+	// cycles, the number must stay almost constant.
 	for range cycles {
 		cycle()
 	}
@@ -193,8 +194,8 @@ func TestDropinLockContextOnOneNodePaused(t *testing.T) {
 	})
 }
 
-// The context of LockContext is cancelled before the result is certain. One node has granted the lock, another client
-// has the lock on the second node, and the third node hangs.
+// The context of LockContext is cancelled before enough nodes have answered to decide the attempt. One node has granted
+// the lock, another client has the lock on the second node, and the third node hangs.
 func TestDropinLockCancelledWithOneNodePaused(t *testing.T) {
 	onDropin(t, []int{3}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		free, taken, hung := nodes[:1], nodes[1:2], nodes[2:]
@@ -317,7 +318,7 @@ func TestDropinUnlockWithCancelledContext(t *testing.T) {
 		lockDropin(t, m, nodes)
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		if ok, err := m.UnlockContext(ctx); !ok { // a quorum may have answered before UnlockContext checked ctx
+		if ok, err := m.UnlockContext(ctx); !ok { // the call can succeed if a quorum answers before it checks ctx
 			wantErrorIs(t, "Unlock", err, context.Canceled)
 		}
 		nothingLeftForGood(t, nodes)
@@ -325,7 +326,8 @@ func TestDropinUnlockWithCancelledContext(t *testing.T) {
 }
 
 // A mutex uses the same value for all attempts to acquire the lock. The first attempt times out, so the client later
-// sends a release for it. This release must not delete the key of the attempt that acquires the lock.
+// sends a release in case that attempt set the key. This release must not delete the key that a later, successful
+// attempt has set.
 func TestDropinOneValueAndFirstTryHangs(t *testing.T) {
 	onDropinWithOneValue(t, func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex {
 		tried := make(chan int, 10_000) // so large that sending never blocks
@@ -345,8 +347,8 @@ func TestDropinOneValueAndFirstTryHangs(t *testing.T) {
 	})
 }
 
-// Two mutexes use the same value. The attempt of the first mutex times out, so the client later sends a release for it.
-// This release must not delete the key of the second mutex, which acquires the lock.
+// Two mutexes use the same value. The attempt of the first mutex times out, so the client later sends a release in case
+// that attempt set the key. This release must not delete the key of the second mutex, which acquires the lock.
 func TestDropinOneValueAndOtherMutexHangs(t *testing.T) {
 	onDropinWithOneValue(t, func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex {
 		err := rs.NewMutex("lock", shortTimeoutDropin, oneValue).TryLock()
@@ -367,7 +369,8 @@ var oneValue = dropin.WithGenValueFunc(func() (string, error) { return "the same
 // lock, and return the mutex. Then onDropinWithOneValue checks that the mutex keeps the lock.
 //
 // The callback runs twice: first with a free lock, and then with a lock that another client holds. In the second case,
-// the first release finds no key to delete, and the client repeats the release after the node timeout.
+// the release that cleans up after the timed-out attempt finds nothing to delete, so the client sends the release again
+// after the node timeout.
 func onDropinWithOneValue(t *testing.T, test func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex) {
 	onDropin(t, []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		for _, taken := range []bool{false, true} {
@@ -395,7 +398,7 @@ func wantKept(t *testing.T, nodes []*servers.Server, m *dropin.Mutex) {
 		if n := keys(nodes...); n != len(nodes) {
 			t.Fatalf("got %d keys %v after Lock, want %d", n, time.Since(start), len(nodes))
 		}
-		time.Sleep(10 * time.Millisecond) // a late release would delete a key in the meantime
+		time.Sleep(10 * time.Millisecond) // gives a delayed release time to arrive before the next check
 	}
 	held(t, nodes, m.Name(), m.Value())
 	mustDo(t, "Extend", m.ExtendContext)
@@ -500,8 +503,8 @@ func TestDropinWithRedlatchsExpiry(t *testing.T) {
 	})
 }
 
-// If the drop-in replacement has no driver for a program's client library, the program can keep redsync's pools.
-// Programs with redlatch's drivers cannot acquire a lock while this program holds it.
+// If the drop-in replacement has no driver for a program's client library, the program can keep redsync's pools. A lock
+// that is held through such a pool still excludes clients that use redlatch's drivers.
 func TestDropinOnPoolsOfOldClients(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		for library, open := range oldPools {

@@ -6,8 +6,8 @@ import (
 )
 
 // An exclusionChecker checks that no two processes hold the lock at the same time. Each process sends a message after
-// it has acquired the lock, and another message before it releases the lock. An error therefore proves that two
-// processes held the lock at the same time.
+// it has acquired the lock, and another message before it releases the lock. The process holds the lock for the whole
+// time between its two messages. If these intervals overlap for two processes, both held the lock at once.
 type exclusionChecker struct {
 	holder string         // the process that holds the lock; "" if the lock is free
 	turns  map[string]int // how often each process has acquired the lock

@@ -49,7 +49,7 @@ func TestFailoverBehindAName(t *testing.T) {
 					mu.Lock()
 					turns = append(turns, driver)
 					mu.Unlock()
-					busy.Unlock(ctx) // fails if the failover has lost the lock
+					busy.Unlock(ctx) // fails if the lock was lost in the failover
 				}
 			})
 		}
@@ -71,7 +71,8 @@ func TestFailoverBehindAName(t *testing.T) {
 		must(t, s[1].Promote())
 		must(t, s[0].Follow(s[1]))
 		proxy.Redirect(s[1].Addr())
-		// The idle clients also wait for a lock, because waiting clients have to subscribe.
+		// Make the idle clients wait for a held lock. Waiting clients subscribe to notifications, so this checks that
+		// their subscriptions reach the new master.
 		holder := locker(t, s[1:]).NewMutex("held", longTimeout)
 		lock(t, holder)
 		results := make(chan error, len(idle))
@@ -125,7 +126,7 @@ func TestFailoverBySentinel(t *testing.T) {
 		})
 		must(t, s[0].RefuseConnections())
 		eventually(t, "the Sentinel promotes the replica", func() bool {
-			// Without this command, the Sentinel would wait for 30 s.
+			// Force the failover. Otherwise the Sentinel would wait 30 s before starting it.
 			return sentinel.Failover(t.Context(), "mymaster").Err() == nil
 		})
 		useAll()

@@ -23,8 +23,8 @@ const (
 var fencedAndGuarded = pool.Request{Op: pool.Acquire, Name: "lock", Value: "v", Expiry: time.Minute, Timeout: testTimeout, Fenced: true, Guard: time.Millisecond}
 
 // Fencing tokens and the restart guard store their data in one key each. If one of these keys contains unexpected data,
-// Acquire returns an error that describes the problem. Extend still extends the lock. But if the key of the fencing
-// tokens is unusable, Extend does not confirm the token.
+// Acquire returns an error that describes the problem. Extend still extends the lock. If the unexpected data is in the
+// key of the token counter, the answer to Extend contains no fencing token.
 func TestUnexpectedDataInFenceAndGuardKeys(t *testing.T) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
@@ -116,8 +116,8 @@ func TestFenceAndGuardForbidden(t *testing.T) {
 	})
 }
 
-// A server's fencing token counter falls behind while only other servers grant a lock. When the server grants the lock
-// again, it derives the next token from its clock instead of the old counter.
+// If a server misses some acquisitions of a lock, its fencing token counter falls behind those of the other servers.
+// The next time this server grants the lock, it derives the next token from its clock instead of the old counter.
 func TestTokensFollowTheClock(t *testing.T) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		s := g.Nodes(t, 1)[0]
@@ -136,8 +136,8 @@ func TestTokensFollowTheClock(t *testing.T) {
 	})
 }
 
-// A server whose memory is full rejects new locks, but still extends and releases existing locks. The test uses locks
-// with and without a fencing token. The same holds if the token counter is lost.
+// A server whose memory is full rejects new locks. It still extends and releases existing locks, even if its fencing
+// token counter has been deleted. The test uses locks with and without a fencing token.
 func TestFullServerKeepsLocks(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 1)[0]

@@ -34,7 +34,7 @@ const (
 	fencedDuration     = 12 * time.Second
 )
 
-// A fencedHold is the report of a process that has acquired the lock.
+// A fencedHold describes one acquisition of the lock, as reported by a client process.
 type fencedHold struct {
 	At    time.Duration // a time at which the process held the lock, as soak.Clock returns it
 	Fence uint64
@@ -108,7 +108,7 @@ type fencedProcess struct {
 	in        io.Closer
 	cmd       *exec.Cmd
 	out       *bufio.Scanner
-	holds     []fencedHold // only readOutput may use holds until it returns
+	holds     []fencedHold // other goroutines must not use this field until readOutput returns
 	holdCount atomic.Int64 // the length of holds
 }
 

@@ -21,7 +21,7 @@ type fleet struct {
 	nodes    []*servers.Server
 	messages chan message
 	checker  *exclusionChecker
-	active   map[string]bool // the running processes; true if the process must end after its next turn
+	active   map[string]bool // the running processes; true if the process must exit after it next holds the lock
 	joined   int             // number of processes that were started
 	ended    int             // number of processes that have ended
 	fence    uint64          // the latest fencing token
@@ -53,8 +53,8 @@ func (f *fleet) join(library string) string {
 	return name
 }
 
-// replace starts a process with the given library, and ends the named process after its next turn. It returns the name
-// of the new process when the round is over.
+// replace starts a process with the given library, and tells the named process to exit after it next holds the lock. It
+// then calls f.round and returns the name of the new process.
 func (f *fleet) replace(name, library string) string {
 	f.t.Helper()
 	successor := f.join(library)
@@ -63,7 +63,7 @@ func (f *fleet) replace(name, library string) string {
 	return successor
 }
 
-// stop ends all processes after their next turn, and waits until they have ended.
+// stop tells each process to exit after it next holds the lock, and waits until all processes have exited.
 func (f *fleet) stop() {
 	f.t.Helper()
 	for name := range f.active {
@@ -72,8 +72,8 @@ func (f *fleet) stop() {
 	f.handleMessages("some processes have not ended", func() bool { return f.ended == f.joined })
 }
 
-// round waits until each process has acquired and released the lock f.turns times. A process that must end acquires the
-// lock only once more.
+// round waits until each process has acquired and released the lock f.turns times. A process that is marked to exit
+// acquires the lock only once more.
 func (f *fleet) round() {
 	f.t.Helper()
 	before := maps.Clone(f.checker.turns)
@@ -88,9 +88,9 @@ func (f *fleet) round() {
 	f.handleMessages(fmt.Sprintf("some processes have not had all turns of the round; turns before: %v", before), done)
 }
 
-// handleMessages reads and answers the messages of the processes until done returns true. The test fails at once if a
-// process reports an error or breaks a rule. If contentionTimeout passes before done returns true, the test fails with
-// timeoutMessage.
+// handleMessages reads and answers the messages of the processes until the callback returns true. The test fails at
+// once if f.handle returns an error, for example because two processes hold the lock. If the callback has not returned
+// true within contentionTimeout, the test fails with timeoutMessage.
 func (f *fleet) handleMessages(timeoutMessage string, done func() bool) {
 	f.t.Helper()
 	for limit := time.After(contentionTimeout); !done(); {
@@ -154,7 +154,7 @@ func (f *fleet) handle(m message) error {
 	default:
 		return fmt.Errorf("%s has printed the unknown message %q", m.name, m.text)
 	}
-	fmt.Fprintln(m.in, answer) // fails if the process has ended; a later message reports that
+	fmt.Fprintln(m.in, answer) // fails if the process has exited, but a later message reports the exit
 	return nil
 }
 

@@ -76,8 +76,9 @@ func TestCodeInGuides(t *testing.T) {
 	}
 }
 
-// codeOf returns a declaration from a Go file. If whole is false, codeOf returns only the body of the function. If name
-// is "all", it returns the whole file. If name is "the code", it returns everything after the imports.
+// codeOf returns a declaration from a Go file. If the argument whole is false, codeOf returns only the body of the
+// function. If name is "all", it returns the whole file. If name is "the code", it returns everything after the
+// imports.
 func codeOf(path, name string, whole bool) (string, error) {
 	source, err := os.ReadFile(path)
 	if err != nil {
@@ -171,8 +172,8 @@ func TestNamesInGuides(t *testing.T) {
 	}
 }
 
-// declares reports whether a Go file declares name. The name can be a package, function, type, variable or constant. A
-// method has the form Type.Method.
+// declares reports whether a Go file declares the given name. The name can be a package, function, type, variable or
+// constant. A method has the form Type.Method.
 func declares(source, name string) bool {
 	kind := `(package|func|type|var|const) `
 	if receiver, method, ok := strings.Cut(name, "."); ok {
@@ -219,8 +220,8 @@ func anchors(text string) string {
 	return all.String()
 }
 
-// rulesInGuide returns the two ACL rules in docs/operating.md. Each rule consists of the arguments of the command ACL.
-// Users need the second rule if they use several servers or the restart guard.
+// rulesInGuide returns the two ACL rules in docs/operating.md. Each rule is returned as the argument list of an ACL
+// command. Users need the second rule if they use several servers or the restart guard.
 func rulesInGuide(t *testing.T) [][]any {
 	text, err := os.ReadFile("../docs/operating.md")
 	if err != nil {

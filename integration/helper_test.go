@@ -20,23 +20,24 @@ var (
 	threeAndFive = []int{3, 5}
 )
 
-// testTimeout is how long a test waits until a condition is met. It is shorter than the expiry of locks with
-// longTimeout. If the key of such a lock disappears during the wait, a client must have deleted it.
+// testTimeout is the longest time that a test waits for a condition. It is shorter than the expiry that longTimeout
+// sets. If the key of a lock with that option disappears during the wait, it was therefore deleted and did not expire.
 const testTimeout = 40 * time.Second
 
 // These options set both the expiry and the node timeout of a lock.
 var (
-	// If a call with longTimeout returns soon, it has not waited for a hanging node.
+	// With longTimeout, waiting for a hanging node takes 30 s. A call that returns sooner has not waited for the node.
 	longTimeout = withTimeouts(time.Minute, 30*time.Second)
 
 	// With mediumTimeout, a client repeats a release after the node timeout, long before the lock expires. The second
 	// release is necessary if the first release reaches the node before the request to acquire the lock.
 	mediumTimeout = withTimeouts(time.Minute, 3*time.Second)
 
-	// With shortTimeout, a test can wait until the node timeout has passed.
+	// With shortTimeout, the node timeout is short enough for a test to wait for it.
 	shortTimeout = withTimeouts(time.Minute, 600*time.Millisecond)
 
-	// With shortExpiry, a test can wait until the lock has expired. The node timeout is as long as the expiry.
+	// With shortExpiry, the lock expires soon enough for a test to wait for the expiry. The node timeout is as long as
+	// the expiry.
 	shortExpiry = withTimeouts(time.Second, time.Second)
 )
 
@@ -63,8 +64,8 @@ func redigoContextPool(t testing.TB, s *servers.Server) *redis.Pool {
 	})
 }
 
-// closing closes p and all its connections when the test ends. After that, p opens no new connections. Otherwise a
-// Locker that the test has not closed could send commands to a server that another test uses.
+// closing arranges for p and all its connections to be closed when the test ends. After that, p opens no new
+// connections. Otherwise a Locker that the test has not closed could send commands to a server that another test uses.
 func closing(t testing.TB, p *redis.Pool) *redis.Pool {
 	ended, end := context.WithCancel(context.Background())
 	t.Cleanup(func() {

@@ -34,8 +34,8 @@ type loss struct {
 }
 
 // A holder loses its connections to the nodes right after it has acquired the lock. Do cancels the context of the
-// holder's function before another client acquires the lock. The function usually notices the cancellation with time to
-// spare. The test prints this margin.
+// holder's function before another client acquires the lock. The test prints the time from when the function notices
+// the cancellation until the other client acquires the lock.
 func TestDoWhileDisconnected(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		var cut atomic.Bool
@@ -65,7 +65,7 @@ func TestDoWhileNodesArePaused(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		losses := loseAll(t, nodes, func(nodes []*servers.Server) *redlatch.Locker { return locker(t, nodes) }, func() {
 			all(t, nodes, paused.begin)
-			time.Sleep(holdExpiry + time.Second) // the lock must have expired on the servers
+			time.Sleep(holdExpiry + time.Second) // lets the lock expire on the servers
 			all(t, nodes, paused.end)
 		})
 		wantCancelledInTime(t, losses)
@@ -73,8 +73,8 @@ func TestDoWhileNodesArePaused(t *testing.T) {
 	})
 }
 
-// A discardingConn is a connection that discards all commands as soon as cut is true. The server then sends no replies
-// either.
+// A discardingConn is a connection that discards all writes once its cut flag is set. The server then receives no
+// commands and therefore sends no replies.
 type discardingConn struct {
 	net.Conn
 	cut *atomic.Bool
@@ -94,8 +94,8 @@ const holdExpiry = 8 * time.Second
 // loseAll starts two groups of lock holders. The first group uses only the first node, and the second group uses all
 // nodes. All holders use Lockers that newLocker returns. For each lock, another client waits.
 //
-// When all holders have acquired their locks, loseAll calls cut(), which makes the holders lose their locks. loseAll
-// returns when the waiting clients have acquired all locks.
+// When all holders have acquired their locks, loseAll calls the function passed as cut, which must make the holders
+// lose their locks. loseAll returns when the waiting clients have acquired all locks.
 func loseAll(t *testing.T, nodes []*servers.Server, newLocker func([]*servers.Server) *redlatch.Locker, cut func()) []*loss {
 	var losses []*loss
 	var holding, done sync.WaitGroup
@@ -114,20 +114,20 @@ func loseAll(t *testing.T, nodes []*servers.Server, newLocker func([]*servers.Se
 	return losses
 }
 
-// hold acquires the lock with the first Locker, and calls ready(). It returns when the first Locker has lost the lock,
-// and the second Locker has acquired it.
+// hold acquires the lock with the first Locker and then calls the callback. It returns when the first Locker has lost
+// the lock and the second Locker has acquired it.
 func (l *loss) hold(holder, next *redlatch.Locker, ready func()) {
 	defer ready()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*testTimeout)
 	defer cancel()
 	var waits sync.WaitGroup
-	// The nodes respond slowly if a hundred clients send requests at the same time.
+	// The node timeout is long, because the nodes respond slowly when a hundred clients send requests at once.
 	options := []redlatch.Option{redlatch.WithExpiry(holdExpiry), redlatch.WithNodeTimeout(holdExpiry / 4)}
 	l.err = holder.Do(context.Background(), l.name, func(lost context.Context) error {
 		until := redlatch.FromContext(lost).Until()
 		waits.Go(func() {
-			// Wait until just before the lock can expire. A hundred clients that ask for locks earlier would only keep
-			// the machine busy.
+			// Wait until just before the lock can expire. Earlier attempts would fail, and with a hundred clients they
+			// would slow down the machine.
 			time.Sleep(time.Until(until) - time.Second)
 			l.acquireErr = next.Do(ctx, l.name, func(context.Context) error {
 				l.cancelled = lost.Err() != nil
@@ -143,9 +143,9 @@ func (l *loss) hold(holder, next *redlatch.Locker, ready func()) {
 	waits.Wait()
 }
 
-// wantCancelledInTime checks that the context of each holder was cancelled before the next client acquired the lock.
-// The holder's function usually notices the cancellation with time to spare. This margin is printed but not checked,
-// because a busy machine can delay the function.
+// wantCancelledInTime checks that the context of each holder was cancelled before the next client acquired the lock. It
+// also prints how long before that acquisition the holders noticed the cancellation. This time is not checked, because
+// a busy machine can delay a holder.
 func wantCancelledInTime(t *testing.T, losses []*loss) {
 	t.Helper()
 	for len(losses) > 0 {

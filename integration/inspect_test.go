@@ -38,7 +38,7 @@ func all(t testing.TB, nodes []*servers.Server, what func(*servers.Server) error
 	}
 }
 
-// command returns a function that sends the command to a server. The result can be passed to all().
+// command returns a function that sends the command to a server. The function can be passed to the helper named all.
 func command(name string, args ...any) func(*servers.Server) error {
 	return func(s *servers.Server) error {
 		_, err := s.Do(name, args...)
@@ -76,8 +76,8 @@ func nothingLeft(t testing.TB, nodes []*servers.Server) {
 	eventually(t, "no key on any node", func() bool { return keys(nodes...) == 0 })
 }
 
-// nothingLeftForGood waits until the nodes have had no keys for a while. This time is long enough for late commands to
-// arrive.
+// nothingLeftForGood waits until the nodes have had no keys for 50 ms. That is long enough for a delayed command to
+// arrive, so the check notices if such a command sets a key again.
 func nothingLeftForGood(t testing.TB, nodes []*servers.Server) {
 	t.Helper()
 	defer logKeys(t, nodes)
@@ -86,7 +86,7 @@ func nothingLeftForGood(t testing.TB, nodes []*servers.Server) {
 		if keys(nodes...) != 0 {
 			since = time.Now()
 		}
-		return time.Since(since) > 50*time.Millisecond // many round trips
+		return time.Since(since) > 50*time.Millisecond // long enough for many round trips
 	})
 }
 
@@ -125,8 +125,8 @@ func keys(nodes ...*servers.Server) int {
 	return sum
 }
 
-// keysOf returns the names of all keys on s that belong to locks. It omits the three keys that belong to the server
-// itself.
+// keysOf returns the names of all keys on s that belong to locks. It omits the three keys in which redlatch stores the
+// server's identity, the clients' configurations and the state of the restart guard.
 func keysOf(s *servers.Server) ([]string, error) {
 	names, err := redis.Strings(s.Do("KEYS", "*"))
 	return slices.DeleteFunc(names, func(name string) bool {

@@ -53,8 +53,8 @@ func TestJointExcludesOldAndNew(t *testing.T) {
 	})
 }
 
-// The only node of the old configuration is down. The joint configuration needs this node, so TryLock fails and leaves
-// no keys on the other nodes.
+// The only node of the old configuration is down. A joint configuration needs a quorum of both the old and the new
+// nodes, so TryLock fails and leaves no keys on the other nodes.
 func TestJointWithOldNodeKilled(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		p := pools(t, nodes)
@@ -69,7 +69,7 @@ func TestJointWithOldNodeKilled(t *testing.T) {
 	})
 }
 
-// The joint configuration works while one of the new nodes hangs.
+// A client with the joint configuration can still use locks while one of the new nodes hangs.
 func TestJointWithOneNewNodePaused(t *testing.T) {
 	onNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		p := pools(t, nodes)

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	cycles = 250 // each consists of Lock, Extend and Unlock
+	cycles = 250 // one cycle calls Lock, Extend and Unlock
 
-	// maxGrowth is how many additional goroutines or connections a test allows, regardless of the number of cycles. A
-	// client needs some goroutines and connections for each node. It also needs goroutines and connections for the
-	// commands that it has already sent to a hanging node.
+	// maxGrowth limits how much the number of goroutines or connections can grow during a test, regardless of the
+	// number of cycles. Some growth is normal, because a client needs some goroutines and connections for each node. It
+	// also needs goroutines and connections for the commands that it has already sent to a hanging node.
 	maxGrowth = 40
 )
 
@@ -54,8 +54,9 @@ func TestOneMutexManyTimesWithOneNodePaused(t *testing.T) {
 	})
 }
 
-// Each cycle uses a new Mutex while a node hangs. After the node timeout, the Locker treats the node as unresponsive
-// for all of its mutexes. From then on, goroutines and connections do not accumulate.
+// While a node hangs, the test locks and unlocks many times, each time with a new Mutex. After the node timeout, the
+// Locker treats the node as unresponsive for all of its mutexes. From then on, goroutines and connections do not
+// accumulate.
 func TestManyMutexesWithOneNodePaused(t *testing.T) {
 	onNodesSequentially(t, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)

@@ -44,7 +44,7 @@ func TestLockAndUnlock(t *testing.T) {
 	})
 }
 
-// Only the node timeout differs from its default: it is longer, because the machine may be busy.
+// The mutex uses the default options, except for a longer node timeout in case the machine is busy.
 func TestDefaultExpiry(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		m := locker(t, nodes).NewMutex("lock", redlatch.WithNodeTimeout(4*time.Second))
@@ -84,7 +84,7 @@ func TestWithExpiry(t *testing.T) {
 	})
 }
 
-// If a client does not wait for a lock, its error names the process that holds the lock.
+// If a lock is taken and the client does not wait for it, the error names the process that holds the lock.
 func TestLockOfTakenLock(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)

@@ -45,7 +45,7 @@ func TestLockWhoseKeyWasDeleted(t *testing.T) {
 	})
 }
 
-// wantLost checks that every call of the last holder returns ErrLost.
+// wantLost checks that each call in holderCalls returns ErrLost for m.
 func wantLost(t *testing.T, m *redlatch.Mutex) {
 	t.Helper()
 	for _, c := range holderCalls {
@@ -110,7 +110,7 @@ func TestExtendRepairsNode(t *testing.T) {
 	})
 }
 
-// If the key of a lock is a list, the lock is neither held nor free. Each call returns the server's error.
+// If the key of a lock contains a Redis list instead of a string, each call returns the server's error.
 func TestKeyOfAnotherType(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		all(t, nodes, command("RPUSH", "lock", "element"))

@@ -27,8 +27,8 @@ var oldestAndNewest = []string{images[0], images[len(images)-1]}
 // engine runs the servers. It is nil if there is no Docker engine.
 var engine *servers.Engine
 
-// The test program also starts itself in other processes, for example as a client. The environment variable
-// roleVariable selects the role of such a process.
+// roleVariable is the name of an environment variable. The test binary starts copies of itself as child processes, and
+// this variable tells each child what to do, for example to act as a client.
 const roleVariable = "REDLATCH_INTEGRATION_ROLE"
 
 func TestMain(m *testing.M) {
@@ -115,7 +115,7 @@ func lifetime() time.Duration {
 	return 24 * time.Hour
 }
 
-// skipped is the list of tests that were skipped because there is no Docker engine.
+// skipped lists the tests that were skipped because there is no Docker engine.
 var skipped testList
 
 type testList struct {

@@ -15,7 +15,8 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// A fault is a temporary failure of a server. Calling begin() causes the failure, and end() repairs the server.
+// A fault is a temporary failure of a server. Its first function causes the failure, and its second function repairs
+// the server.
 type fault struct{ begin, end func(*servers.Server) error }
 
 var (
@@ -59,9 +60,9 @@ func TestMinorityDisconnectedWithDialContext(t *testing.T) {
 	testMinority(t, []int{3}, disconnected, redigoContextPool)
 }
 
-// testMinority causes the fault in a minority of the servers before one of the calls. This call and all later calls
-// succeed while the fault lasts. A call that waited for the node timeout would fail, because its context times out
-// earlier. When the fault has ended, all keys are deleted.
+// testMinority makes a minority of the servers fail just before Lock, Extend or Unlock. That call and all later calls
+// must succeed without waiting for the failed servers. A call that did wait would fail, because its context times out
+// before the node timeout. After the servers have recovered, no keys must remain.
 func testMinority(t *testing.T, numbers []int, f fault, newPool func(testing.TB, *servers.Server) *redis.Pool) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {

@@ -89,8 +89,8 @@ var testedCalls = map[string]func(context.Context, contextMutex) (any, error){
 
 // TestDifferentialOfOptions compares redsync with its drop-in replacement. It tests each combination of a call, an
 // option and a situation. To save time, it tests each combination with only one number of nodes, and with only one of
-// the two ways to use the drop-in replacement. The test fails if the results differ in any way that optionDifferences
-// does not list.
+// the two ways to use the drop-in replacement. The test fails if the results differ in any way that is not listed in
+// optionDifferences.
 func TestDifferentialOfOptions(t *testing.T) {
 	t.Parallel()
 	needServers(t)
@@ -121,7 +121,7 @@ func TestDifferentialOfOptions(t *testing.T) {
 type optionComparison struct {
 	t       *testing.T
 	name    string
-	runners []*caseRunner // in the order of the variable libraries
+	runners []*caseRunner // one runner for each element of libraries, in the same order
 	runs    int
 }
 
@@ -194,8 +194,8 @@ func (c *optionComparison) run(r *caseRunner, option, call string, theirs []stri
 	}))
 }
 
-// optionDifferences lists the intended differences for each situation. It has the same format as the variable
-// differences.
+// optionDifferences lists the intended differences for each situation. It has the same format as the map named
+// differences in cases_test.go.
 var optionDifferences = map[string]map[string]reason{
 	"a minority down, free": {
 		"Extend, keys: mine for a minute -> Extend, keys: none":                             noLockByExtend,

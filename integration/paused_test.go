@@ -19,7 +19,7 @@ func shortContext(t testing.TB) context.Context {
 	return ctx
 }
 
-// whilePaused pauses the only node, makes the call, and resumes the node.
+// whilePaused pauses the only node, calls the given function, and resumes the node.
 func whilePaused(t *testing.T, s *servers.Server, call func()) {
 	t.Helper()
 	only := []*servers.Server{s}
@@ -88,8 +88,7 @@ func TestCallsOnOneNodePaused(t *testing.T) {
 	})
 }
 
-// wantNoAnswer checks that err matches the target. It also checks that err contains the error pool.ErrNoAnswer of the
-// only node.
+// wantNoAnswer checks that err matches the target. It also checks that err reports pool.ErrNoAnswer for the only node.
 func wantNoAnswer(t *testing.T, call string, err, target error) {
 	t.Helper()
 	wantErrorIs(t, call, err, target)
@@ -99,9 +98,9 @@ func wantNoAnswer(t *testing.T, call string, err, target error) {
 	}
 }
 
-// The context of Lock is cancelled before the result is certain. At this time, some nodes have granted the lock,
-// another client has the lock on one node, and the remaining nodes hang. Lock deletes its own keys, and does not change
-// the key of the other client.
+// The context of Lock is cancelled before enough nodes have answered to decide the attempt. At this time, some nodes
+// have granted the lock, another client has the lock on one node, and the remaining nodes hang. Lock deletes its own
+// keys, and does not change the key of the other client.
 func TestLockCancelledWithMinorityPaused(t *testing.T) {
 	onNodes(t, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
 		few := len(nodes) / 2
@@ -138,7 +137,7 @@ func TestLockRefusedWithMinorityPaused(t *testing.T) {
 	})
 }
 
-// A client that waits for a killed node acquires the lock when the node has restarted.
+// Lock keeps trying while the only node is down, and acquires the lock after the node has restarted.
 func TestLockWaitsForOneNodeKilled(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
 		all(t, nodes, killed.begin)

@@ -41,7 +41,7 @@ func receivedCommands(t *testing.T, s *servers.Server) string {
 		go func() { done <- m.Lock(testContext(t)) }()
 		eventually(t, "the server can notify the client in the queue", func() bool {
 			queue, err := redis.Strings(do(t, s, "ZRANGE", "report:redlatch:{report}:queue", 0, -1), nil)
-			return err == nil && len(queue) == 1 && strings.HasPrefix(queue[0], "redlatch-") // the client's inbox
+			return err == nil && len(queue) == 1 && strings.HasPrefix(queue[0], "redlatch-") // a Pub/Sub channel name
 		})
 		return done
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// A queue tests the wait queue of one lock on one node.
+// A queue is a test fixture for the wait queue of one lock on one node.
 type queue struct {
 	t      *testing.T
 	server *servers.Server
@@ -121,7 +121,8 @@ func (q queue) wantReserved(value string) {
 // lock for 90 s instead of [pool.Reservation], because a busy machine can delay a test for longer than
 // [pool.Reservation]. 90 s is more than the expiry of the locks in these tests.
 //
-// The changed script is as long as the original script, because the client's command contains the length of the script.
+// The changed script must have the same length as the original. The replacement is made in the encoded command, which
+// already states the length of the script.
 var longReservation = func() *strings.Replacer {
 	script := pool.Scripts()["handover"]
 	original := fmt.Sprintf("'PX', %d)", pool.Reservation.Milliseconds())
@@ -151,8 +152,8 @@ func reservingPool(t *testing.T, s *servers.Server, options ...redis.DialOption)
 	}))
 }
 
-// listen subscribes to the inbox until the test ends. It returns a channel that receives the values in the node's
-// notifications.
+// listen subscribes to the Pub/Sub channel named by inbox until the test ends. Each notification contains the lock
+// value of a waiting client. The returned Go channel receives these values.
 func (q queue) listen(inbox string) <-chan string {
 	q.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -231,8 +232,8 @@ func TestReleaseToNamedClient(t *testing.T) {
 	})
 }
 
-// The server notifies clients that listen. The first client that listens has place 1, even if clients that poll have
-// waited longer.
+// The server notifies waiting clients that have subscribed to notifications. It reports place 1 to the first subscribed
+// client in the queue, even if clients that poll have waited longer.
 func TestQueueNotifiesListeners(t *testing.T) {
 	onQueue(t, func(q queue) {
 		notifications := q.listen("in")
@@ -279,7 +280,7 @@ func TestQueueSkipsEndedProcesses(t *testing.T) {
 	})
 }
 
-// A client can leave the queue. A client keeps its place if it starts or stops listening.
+// A client can leave the queue. A client keeps its place when it switches between polling and receiving notifications.
 func TestClientsLeaveQueue(t *testing.T) {
 	onQueue(t, func(q queue) {
 		q.listen("in")
@@ -380,7 +381,7 @@ func TestQueueWithOddNames(t *testing.T) {
 func TestQueueNeedsFewCommands(t *testing.T) {
 	onQueue(t, func(q queue) {
 		notifications := q.listen("in")
-		q.join("a", "in", time.Hour) // sends the text of the script
+		q.join("a", "in", time.Hour) // makes the server load the script
 		q.want(pool.Yes, q.release("holder", nil))
 		q.wantNotification(notifications, "a")
 		q.want(pool.Yes, q.acquire("a", nil))
@@ -404,8 +405,8 @@ func (q queue) withPermissions(rules ...any) queue {
 	return q
 }
 
-// A client without permissions for the wait queue can still use locks. But such a client has no place in the queue, or
-// receives no notifications.
+// A client without permissions for the wait queue can still use locks. Depending on which permissions are missing, the
+// client cannot join the queue, cannot receive notifications, or both.
 func TestQueueWithoutPermissions(t *testing.T) {
 	onQueue(t, func(q queue) {
 		for _, test := range []struct {

@@ -68,8 +68,8 @@ func TestRecipes(t *testing.T) {
 	})
 }
 
-// Several replicas schedule the same job. The time between two runs of the job is nevertheless at least half of the
-// period.
+// Several instances of a service schedule the same periodic job. Any two runs of the job must still be at least half a
+// period apart.
 func TestSchedulerRecipe(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		const period = 400 * time.Millisecond

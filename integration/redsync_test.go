@@ -43,8 +43,8 @@ func (a mutexAdapter) Valid() (bool, error)  { return confirmed(locktest.Valid(a
 
 func confirmed(err error) (bool, error) { return err == nil, err }
 
-// A newMutexFunc returns a mutex with an expiry of a minute. If value is not empty, it is the value of a lock that is
-// already held.
+// A newMutexFunc returns a mutex with an expiry of a minute. If value is not empty, the mutex takes over the existing
+// lock that has this value.
 type newMutexFunc func(name, value string) mutex
 
 // newMutexFuncs returns a newMutexFunc for each library. Each library uses its own connections.
@@ -72,8 +72,8 @@ func otherLibrary(library string) string {
 	return "redsync"
 }
 
-// onBoth runs the test twice for each image and number of nodes. In the first run, one() returns redsync mutexes and
-// two returns redlatch mutexes. The second run swaps them.
+// onBoth runs the test twice for each image and number of nodes. In the first run, the test's first newMutexFunc
+// returns redsync mutexes and its second returns redlatch mutexes. The second run swaps the libraries.
 func onBoth(t *testing.T, test func(t *testing.T, nodes []*servers.Server, one, two newMutexFunc)) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		for _, n := range oneAndThree {

@@ -18,7 +18,7 @@ import (
 type lossyPool struct {
 	proxy       *pooltest.Proxy
 	pool        *redis.Pool
-	unreachable atomic.Bool // dialling fails
+	unreachable atomic.Bool // if true, attempts to connect fail
 }
 
 // lose makes the proxy drop the next reply and close the connection. The server thus executes the next command, but the
@@ -122,7 +122,7 @@ func TestUnlockAfterReplyLostAndThenUnreachable(t *testing.T) {
 }
 
 // A node rejects all commands for a while. Servers do this while they run a long script or load their data. When the
-// node accepts commands again, the client also releases the lock there.
+// node accepts commands again, the client releases the lock on that node, as it already has on the others.
 func TestUnlockWithOneNodeBusy(t *testing.T) {
 	onNodes(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		m := locker(t, nodes).NewMutex("lock", longTimeout)
@@ -146,8 +146,8 @@ func TestUnlockOnOneNodeBusy(t *testing.T) {
 	})
 }
 
-// whileBusy starts an endless script on s, so that s rejects all other commands. It then makes the call, and stops the
-// script.
+// whileBusy starts an endless script on s, so that s rejects all other commands. It then calls the given function and
+// stops the script.
 func whileBusy(t *testing.T, s *servers.Server, call func()) {
 	t.Helper()
 	do(t, s, "CONFIG", "SET", "busy-reply-threshold", "10")

@@ -15,7 +15,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A dataLoss makes a server lose a lock that it has granted.
+// A dataLoss describes one way to make a server lose a lock that it has granted.
 type dataLoss struct {
 	name          string
 	before, after func(t *testing.T, p *pair) // called before and after the server grants the lock
@@ -107,10 +107,11 @@ var dataLosses = []dataLoss{
 	}},
 }
 
-// A server that has lost its data grants no locks to clients with the restart guard. The test sends many requests at
-// the same time, and flushes the server's scripts meanwhile. A client without the restart guard acquires the lock
-// although the first client still holds it. When the duration of the restart guard has passed, the server grants locks
-// again. Each new fencing token is greater than all earlier tokens, even if the server has lost its data.
+// A server that has just lost its data must grant no locks to clients that use the restart guard. The test checks this
+// with many concurrent requests, while it flushes the server's scripts. A client without the restart guard is not
+// protected: it acquires a lock that another client still holds. Once the duration of the restart guard has passed, the
+// server grants locks to all clients again. Each new fencing token must be greater than all earlier tokens, despite the
+// data loss.
 func TestRestartGuard(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, loss := range dataLosses {
@@ -127,7 +128,8 @@ func testRestart(t *testing.T, g *servers.Group, loss dataLoss) {
 	client := func(options ...redlatch.Option) *redlatch.Mutex {
 		return locker(t, []*servers.Server{p.primary}).NewMutex("lock", append(options, longTimeout, redlatch.WithNoWait())...)
 	}
-	// After this call, the server stores a record of the restart guard. A replica will receive a copy of this record.
+	// This call makes the server create the key that stores the state of the restart guard. If the test adds a replica
+	// later, the replica receives a copy of this key.
 	must(t, awaitVote(t, p.primary, "before", time.Second))
 	fences := fenceChecker{pair: p}
 	fences.next(t)
@@ -168,8 +170,8 @@ func clockOf(t *testing.T, s *servers.Server) int64 {
 	return now[0]*1000 + now[1]/1000
 }
 
-// dataKeptSince returns the start time in the record of the restart guard. According to this record, the server has
-// lost no data since then.
+// dataKeptSince returns the timestamp that the restart guard has stored on s. The restart guard assumes that the server
+// has lost no data since that time.
 func dataKeptSince(t *testing.T, s *servers.Server) int64 {
 	t.Helper()
 	record, err := redis.String(s.Do("GET", guardKey))
@@ -198,7 +200,8 @@ func wantAllQuarantined(t *testing.T, s *servers.Server) {
 	}
 }
 
-// fenceChecker checks that the fencing tokens of the primary rise. It uses a separate lock.
+// A fenceChecker checks that each fencing token from the primary is greater than the previous one. It uses a different
+// lock than the rest of the test.
 type fenceChecker struct {
 	*pair
 	last uint64
@@ -217,7 +220,8 @@ func (c *fenceChecker) next(t *testing.T) {
 	c.last = a.Fence
 }
 
-// vote asks the server for a lock with the given name and restart guard. It returns the error.
+// vote asks the server for the named lock, using a restart guard of the given duration. It returns the error of the
+// request.
 func vote(t *testing.T, s *servers.Server, key string, guard time.Duration) error {
 	a, err := pools(t, []*servers.Server{s})[0].Ask(testContext(t), pool.Request{
 		Op: pool.Acquire, Name: key, Value: "v", Expiry: time.Minute, Timeout: testTimeout, Guard: guard,
@@ -230,7 +234,7 @@ func vote(t *testing.T, s *servers.Server, key string, guard time.Duration) erro
 
 // awaitVote waits until the server grants locks to clients that use the restart guard with the given duration.
 func awaitVote(t *testing.T, s *servers.Server, key string, guard time.Duration) error {
-	// The restart guard uses the server's clock, and the server sends no notification, so the test polls.
+	// Poll, because the server sends no notification when the duration of the restart guard has passed on its clock.
 	for deadline := time.Now().Add(testTimeout); ; time.Sleep(10 * time.Millisecond) {
 		if err := vote(t, s, key, guard); !errors.Is(err, pool.ErrQuarantined) || time.Now().After(deadline) {
 			return err
@@ -238,12 +242,13 @@ func awaitVote(t *testing.T, s *servers.Server, key string, guard time.Duration)
 	}
 }
 
-// The restart guard must not rely on uptime: a long-running server can replace another server without having its locks.
+// The restart guard must not rely on uptime. A server that has been up for a long time can take the place of another
+// server, and then lacks the locks that the other server granted.
 func TestRestartGuardOfAReplacedServer(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		const guard = time.Second
 		s := g.Spare(t, 1)[0]
-		// Wait until the server has been up for three seconds.
+		// Poll until the server has been up for three seconds, which is longer than the restart guard lasts.
 		for deadline := time.Now().Add(testTimeout); ; time.Sleep(10 * time.Millisecond) {
 			info, err := s.Info("server")
 			must(t, err)
@@ -278,7 +283,7 @@ func TestRestartGuardIgnoresBacklogChanges(t *testing.T) {
 		must(t, vote(t, s[0], "a replica", 2*time.Second))
 		do(t, s[0], "CONFIG", "SET", "repl-backlog-ttl", "1")
 		must(t, s[1].Promote())
-		// The server frees its replication backlog after a while.
+		// Poll until the replication id changes, because the server frees its replication backlog only after a delay.
 		for deadline := time.Now().Add(testTimeout); replid() == ids[1]; time.Sleep(10 * time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatal("the server has not freed its replication backlog")

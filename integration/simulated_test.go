@@ -30,13 +30,13 @@ func TestScriptsMatchRealServer(t *testing.T) {
 	compareWithRealServer(t, func(t testing.TB) double { return scriptServer{scripts.NewServer(t).Node(t).Commander()} })
 }
 
-// A double is a server that replaces a real server in tests.
+// A double is a fake server that tests use in place of a real one.
 type double interface {
 	Do(args ...any) (any, error)
 	Flush() // deletes the scripts
 }
 
-// scriptServer makes the server of package scripts usable as a double.
+// scriptServer adapts the fake server in package scripts to the interface named double.
 type scriptServer struct{ pool.Commander }
 
 func (s scriptServer) Do(args ...any) (any, error) {
@@ -59,7 +59,8 @@ func compareWithRealServer(t *testing.T, newDouble func(testing.TB) double) {
 			if args[1] != pool.Scripts()["handover"].Text && args[1] != pool.Scripts()["handover"].Hash {
 				continue
 			}
-			// The client that has received the lock extends it, so that the lock does not expire during the test.
+			// The handover script reserves the lock for the next client only briefly. Extend the lock so that it does
+			// not expire during the test. Any client could have received it, so try the value of each client.
 			for _, value := range values {
 				c.do(scriptCommand("extend", args[3], value, longMilliseconds))
 			}
@@ -70,18 +71,18 @@ func compareWithRealServer(t *testing.T, newDouble func(testing.TB) double) {
 	})
 }
 
-// twoServers contains a real server and its double. Both servers receive the same commands.
+// twoServers contains a real server and a fake one. Both servers receive the same commands.
 type twoServers struct {
 	*testing.T
 	real      *servers.Server
 	newDouble func(testing.TB) double
 	double    double
-	commands  []string         // the commands since the last call of begin
+	commands  []string         // the commands sent since the servers were last reset
 	fences    [2]map[any]int64 // for each lock, the latest token of the real server and of its double
 }
 
-// begin deletes all keys and scripts of both servers. It also waits until both servers grant locks to clients with a
-// restart guard of a millisecond. Otherwise, the replies to the commands of fencedOrGuardedCommand could differ.
+// begin resets both servers by deleting all keys and scripts. It also waits until both servers grant locks to clients
+// with a restart guard of a millisecond. Otherwise, the replies to the commands of fencedOrGuardedCommand could differ.
 func (c *twoServers) begin() {
 	c.Helper()
 	c.double, c.commands = c.newDouble(c), nil
@@ -120,10 +121,10 @@ func (c *twoServers) do(args []any) {
 	}
 }
 
-// comparableFences returns a function that makes the fencing token in a reply comparable. The servers derive most
-// tokens from their clocks, so the tokens of the two servers differ. The function replaces such a token by a text. The
-// text says whether the token is the first token for its lock, and whether it is greater than the previous token.
-// Tokens above highFence do not depend on a clock, and stay unchanged.
+// comparableFences returns a function that rewrites the fencing token in a reply, so that the replies of the two
+// servers can be compared. The servers derive most tokens from their clocks, so the tokens of the two servers differ.
+// The function replaces such a token by a text. The text says whether the token is the first token for its lock, and
+// whether it is greater than the previous token. Tokens above highFence do not depend on a clock, and stay unchanged.
 func (c *twoServers) comparableFences(args []any, server int) func(any, error) (any, error) {
 	return func(reply any, err error) (any, error) {
 		all, _ := reply.([]any)
@@ -248,8 +249,9 @@ func (r *recorder) Do(_ context.Context, _ time.Duration, args ...any) (any, boo
 
 func (r *recorder) Idle() int { return 0 }
 
-// queueRequest returns a random request that uses the wait queue. No client listens to the inboxes. The waiting times
-// of the clients differ by minutes. Otherwise, the order of the clients could differ between the two servers.
+// queueRequest returns a random request that uses the wait queue. No client subscribes to notifications. The waiting
+// times of the clients differ by minutes, so that small timing differences cannot make the two servers order the
+// clients differently.
 func queueRequest(r *rand.Rand, name, value string) pool.Request {
 	randomBool := func() bool { return r.IntN(2) == 0 }
 	inboxes := []string{"", "in", "another"}

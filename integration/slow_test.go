@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// withSlowNode returns a Locker that needs a second to connect to the last node. The function awaitDial waits
+// withSlowNode returns a Locker that needs a second to connect to the last node. The returned function awaitDial waits
 // until a connection attempt has lasted for 100 ms.
 func withSlowNode(t *testing.T, nodes []*servers.Server) (l *redlatch.Locker, awaitDial func()) {
 	t.Helper()
@@ -54,8 +54,8 @@ func TestLockByTheVoteOfOneSlowNode(t *testing.T) {
 	})
 }
 
-// One of three nodes is slow, and a second node has lost the key. Extend succeeds, because the slow node confirms it in
-// time.
+// One of three nodes is slow, and a second node has lost the key. Extend succeeds, because the slow node extends the
+// lock before the node timeout has passed.
 func TestExtendByTheVoteOfOneSlowNode(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		l, awaitDial := withSlowNode(t, nodes)

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// If the environment variable SOAK_FOR is set, faults occur for the duration roundLength in each round. Otherwise,
-	// faults occur for the duration briefLength. On a busy machine, a round lasts longer: see soak.Pace.
+	// roundLength is how long each round injects faults if the environment variable SOAK_FOR is set. If it is not set,
+	// briefLength applies. On a busy machine, a round lasts longer: see soak.Pace.
 	roundLength = 10 * time.Second
 	briefLength = 2 * time.Second
 
@@ -63,7 +63,7 @@ func TestSoak(t *testing.T) {
 	t.Logf("\n%v", c.figures())
 }
 
-// A campaign contains the results of its rounds.
+// A campaign runs the rounds of TestSoak and adds up their results.
 type campaign struct {
 	length time.Duration
 

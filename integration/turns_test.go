@@ -23,7 +23,7 @@ func noPolling(m *redlatch.Mutex) {
 	locktest.WithRetryDelay(time.Hour)(m)
 }
 
-// closingLocker closes l when the test ends. The connections of l are closed after that.
+// closingLocker arranges for l to be closed when the test ends, before its connections are closed.
 func closingLocker(t *testing.T, l *redlatch.Locker) *redlatch.Locker {
 	t.Cleanup(func() {
 		if err := l.Close(testContext(t)); err != nil {
@@ -42,8 +42,8 @@ func lockInBackground(t *testing.T, m *redlatch.Mutex) <-chan error {
 	return done
 }
 
-// waitForQueue waits until n clients are in the wait queue of every node. If notified is true, all of these clients
-// must receive notifications. Otherwise all clients must poll.
+// waitForQueue waits until n clients are in the wait queue of every node. If the last argument is true, all n clients
+// must have subscribed to notifications. If it is false, all of them must be polling.
 func waitForQueue(t *testing.T, nodes []*servers.Server, n int, notified bool) {
 	t.Helper()
 	eventually(t, "all clients are in the wait queue", func() bool {
@@ -131,8 +131,8 @@ func TestTurnsWithBrokenSubscriptions(t *testing.T) {
 		for range 3 {
 			m := closingLocker(t, locker(t, nodes)).NewMutex("lock", longTimeout)
 			done := lockInBackground(t, m)
-			// The clients may acquire the lock in any order, because the order depends on which client subscribes again
-			// first.
+			// The test does not check the order in which the clients acquire the lock, because the order depends on
+			// which client resubscribes first.
 			group.Go(func() {
 				if err := <-done; err != nil {
 					t.Errorf("Lock: %v", err)

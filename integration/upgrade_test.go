@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// stepLocker returns the Locker for a step of an upgrade. The step "3" uses the first three nodes. The step "1+3" is
-// the joint configuration of the first node and the first three nodes.
+// stepLocker returns the Locker for a step of an upgrade. The step "3" uses the first three nodes. The step "1+3" is a
+// joint configuration: a lock needs both the first node and a quorum of the first three nodes.
 func stepLocker(step string, addresses []string, open func(address string) pool.Pool) *redlatch.Locker {
 	pools := make([]pool.Pool, len(addresses))
 	first := func(number string) []pool.Pool {
@@ -74,8 +74,8 @@ func TestUpgradeFromRedsyncOnOneToFive(t *testing.T) {
 	})
 }
 
-// Hooks and Check report two clients if their configurations are two steps of an upgrade apart. They do not report
-// clients whose configurations are neighbouring steps.
+// Hooks and Check report a conflict if one client is two upgrade steps ahead of another. They report no conflict if the
+// clients are only one step apart.
 func TestConflictingConfigurationIsReported(t *testing.T) {
 	onNodesOf(t, oldestAndNewest, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 		var addresses []string
@@ -96,12 +96,12 @@ func TestConflictingConfigurationIsReported(t *testing.T) {
 					conflicts[step] = append(conflicts[step], e.Err.Error())
 				}
 			})
-			for minute := range 2 { // with only one server, the first lock of a client does not check for conflicts
+			for minute := range 2 { // lock twice: a client with one server skips the conflict check the first time
 				m := l.NewMutex("lock of "+step, longTimeout, hook, locktest.OnMachine(machineAt(time.Duration(minute)*time.Minute)))
 				lock(t, m)
 				unlock(t, m)
 			}
-			if err := l.Close(testContext(t)); err != nil { // waits for registrations
+			if err := l.Close(testContext(t)); err != nil { // waits until l has finished registering its configuration
 				t.Fatal(err)
 			}
 			return l
@@ -121,7 +121,7 @@ func TestConflictingConfigurationIsReported(t *testing.T) {
 			return r
 		}
 		joint := lockTwice("1+3")
-		lockTwice("1") // this client registers its configuration, because it finds the joint configuration
+		lockTwice("1") // this client finds "1+3" registered on the server, so it registers its own configuration, too
 		mu.Lock()
 		if len(conflicts) != 0 {
 			t.Errorf("with neighbouring steps only: got conflicts %q, want none", conflicts)

@@ -15,7 +15,7 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// counts tells how often a server has run each command, including the commands of scripts.
+// counts maps each command to how often a server has run it, including calls from scripts.
 type counts map[string]int
 
 // warmLocker returns a Locker for one server. The Locker has already opened a connection, and the server has loaded the
@@ -84,7 +84,7 @@ func TestOneServerStoresOnlyTheLock(t *testing.T) {
 		for minute := range 4 {
 			pair(machineAt(time.Duration(minute) * time.Minute))
 		}
-		if err := l.Close(testContext(t)); err != nil { // waits for registrations
+		if err := l.Close(testContext(t)); err != nil { // waits in case l is registering its configuration
 			t.Fatal(err)
 		}
 		if keys := do(t, s, "DBSIZE"); keys != int64(0) {
@@ -134,8 +134,8 @@ func TestLockOfTakenLockIsOneCommandPerTry(t *testing.T) {
 		l, s := warmLocker(t, g)
 		do(t, s, "SET", "lock", "another's")
 		tries := func(n int) error {
-			// With a shorter delay, a busy machine could start an attempt too late. Lock counts such an attempt, but
-			// sends no command for it.
+			// With a shorter retry delay, a busy machine could miss the time at which an attempt is due. Lock would
+			// count the missed attempt but send no command for it, so the counts below would be wrong.
 			return l.NewMutex("lock", longTimeout, locktest.WithTries(n), locktest.WithRetryDelay(100*time.Millisecond)).Lock(t.Context())
 		}
 		wantTaken(t, "Lock", tries(2), 1) // makes the server load the scripts

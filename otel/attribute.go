@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A series identifies one series of a metric by its attributes. Missing attributes are "".
+// A series contains the attribute values that identify one time series of a metric. An unset attribute is "".
 type series struct {
 	configuration, lock, node string
 	outcome, errorType        string
@@ -34,7 +34,7 @@ func (s series) attributes(common []attribute.KeyValue) []attribute.KeyValue {
 	return all
 }
 
-// ofLock returns the series of the lock that e is about, for metrics.
+// ofLock returns the metric attributes that identify the lock in e.
 func (c *config) ofLock(e redlatch.Event) series {
 	s := series{configuration: e.Configuration}
 	if c.lockName != nil {
@@ -46,10 +46,10 @@ func (c *config) ofLock(e redlatch.Event) series {
 var outcomes = map[redlatch.EventKind]string{
 	redlatch.Acquired: "acquired", redlatch.AcquireFailed: "failed",
 	redlatch.Released: "released", redlatch.Retained: "retained", redlatch.ReleaseFailed: "release_failed", redlatch.Lost: "lost",
-	0: "expired", // no event reports an expiry
+	0: "expired", // there is no EventKind for an expired lock, so the timer in hook.begin uses 0
 }
 
-// ended returns the series for calls or holds with the outcome of e.
+// ended returns a copy of s with the outcome and the error type of e.
 func (s series) ended(e redlatch.Event) series {
 	s.outcome = outcomes[e.Kind]
 	return s.failed(e.Err)
@@ -63,7 +63,8 @@ func (s series) failed(err error) series {
 	return s
 }
 
-// taken is the only value of error.type that does not mark a span as failed.
+// taken is the error.type of a call that failed because another client holds the lock. Unlike other errors, it does not
+// mark the span as failed.
 const taken = "taken"
 
 // errorTypes maps errors to values of error.type. The first match applies.

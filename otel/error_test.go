@@ -23,7 +23,7 @@ func TestErrorType(t *testing.T) {
 		{"taken", errors.Join(context.DeadlineExceeded, redlatch.ErrTaken)}, // the context ended during the wait
 		{"quarantined", errors.Join(redlatch.ErrNoQuorum, &redlatch.NodeError{Err: pool.ErrQuarantined})},
 		{"no_answer", errors.Join(redlatch.ErrNoQuorum, refused, silent)},
-		{"no_answer", errors.Join(redlatch.ErrLost, redlatch.ErrNoQuorum, silent)}, // why Extend has failed
+		{"no_answer", errors.Join(redlatch.ErrLost, redlatch.ErrNoQuorum, silent)}, // lost because renewals timed out
 		{"no_quorum", errors.Join(redlatch.ErrNoQuorum, refused)},
 		{"no_quorum", errors.Join(redlatch.ErrNotReleased, refused)},
 		{"not_retained", redlatch.ErrNotRetained},

@@ -25,7 +25,7 @@ type hook struct {
 	tracer trace.Tracer
 
 	mu    sync.Mutex
-	holds map[uint64]*hold                    // current holds, by HoldID; guarded by mu
+	holds map[uint64]*hold                    // the locks that are held now, by HoldID; guarded by mu
 	sets  map[series]metric.MeasurementOption // the cache of hook.with; guarded by mu
 }
 
@@ -35,7 +35,7 @@ const maxSets = 2000
 type hold struct {
 	span       trace.Span
 	attributes metric.MeasurementOption // attributes of the gauge redlatch.held
-	expiry     *time.Timer              // ends the hold if no event ends it
+	expiry     *time.Timer              // calls hook.end if the lock expires without an event
 }
 
 // handle implements redlatch.Hook.
@@ -54,7 +54,8 @@ func (h *hook) handle(ctx context.Context, e redlatch.Event) {
 		acquire := h.traceAcquire(ctx, e, now)
 		h.acquire.Record(trace.ContextWithSpan(ctx, acquire), e.Took.Seconds(), h.with(lock.ended(e)))
 		h.begin(ctx, e, now, acquire)
-		// Create these series now: Prometheus does not see the increase if a series begins with 1.
+		// Start these metrics at 0. Prometheus computes rates from the difference between samples, so it would miss the
+		// first event if the first sample were already 1.
 		h.waiting.Add(ctx, 0, h.with(lock))
 		h.lost.Add(ctx, 0, h.with(lock))
 		h.conflicts.Add(ctx, 0, h.with(locker))
@@ -82,8 +83,8 @@ func (h *hook) handle(ctx context.Context, e redlatch.Event) {
 	}
 }
 
-// with returns the attributes of a series as an option for the instruments. It caches the options in h.sets, because
-// creating an option takes longer than the rest of the hook.
+// with is a helper that converts s to the option that attaches its attributes to a measurement. It caches the options
+// in h.sets, because creating an option takes longer than the rest of the hook.
 func (h *hook) with(s series) metric.MeasurementOption {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -119,7 +120,7 @@ func (h *hook) describe(span trace.Span, e redlatch.Event) {
 	}
 }
 
-// begin starts the span of a hold, and counts the lock as held.
+// begin starts the redlatch.hold span of a newly acquired lock, and counts the lock as held.
 func (h *hook) begin(ctx context.Context, e redlatch.Event, now time.Time, acquire trace.Span) {
 	_, span := h.tracer.Start(ctx, "redlatch.hold", trace.WithTimestamp(now),
 		trace.WithLinks(trace.Link{SpanContext: acquire.SpanContext()}))
@@ -138,7 +139,7 @@ func (h *hook) extended(e redlatch.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch hold := h.holds[e.HoldID]; {
-	case hold == nil: // another Mutex has acquired the lock, or the hold has already ended
+	case hold == nil: // this hook has not seen the Acquired event, or the lock's span has already ended
 	case e.Err != nil:
 		hold.span.AddEvent("extend failed", trace.WithAttributes(attribute.String("error.type", errorType(e.Err))))
 	default:
@@ -146,7 +147,7 @@ func (h *hook) extended(e redlatch.Event) {
 	}
 }
 
-// end ends a hold, unless it has already ended.
+// end finishes the lock's redlatch.hold span, and stops counting the lock as held. A second call does nothing.
 func (h *hook) end(ctx context.Context, e redlatch.Event) {
 	h.mu.Lock()
 	hold := h.holds[e.HoldID]

@@ -14,8 +14,8 @@ type meter struct {
 	lost, failures, conflicts      metric.Int64Counter
 }
 
-// These are the upper bounds of the buckets of the histograms, in seconds. lockBuckets is for the durations of waits
-// and holds. requestBuckets is for the durations of single requests to the nodes.
+// These are the upper bounds of the buckets of the histograms, in seconds. lockBuckets is for the time spent waiting
+// for a lock or holding it. requestBuckets is for the durations of single requests to the nodes.
 var (
 	lockBuckets    = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600}
 	requestBuckets = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}

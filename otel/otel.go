@@ -19,7 +19,8 @@
 //	redlatch.node.failures            counter    how often a node has begun to fail
 //	redlatch.configuration.conflicts  counter    conflicting configurations of other clients that were found
 //
-// Durations are in seconds. Histograms also count the calls. Metrics have these attributes, where applicable:
+// Durations are in seconds. To get the number of calls, use the count of a histogram. Metrics have these attributes,
+// where applicable:
 //
 //	redlatch.configuration  the nodes of the Locker: majority(#0,#1,#2)
 //	redlatch.lock.name      the name of the lock, only with WithLockName
@@ -28,11 +29,11 @@
 //	error.type              the reason for a failure: see below
 //
 // For redlatch.acquire.duration, the attribute redlatch.outcome is "acquired" or "failed". For redlatch.hold.duration,
-// it is "released", "retained", "release_failed" or "lost".
+// it is "released", "retained" (kept for WithMinHold), "release_failed" or "lost".
 //
 // After a failure, a node counts as failing until a call finds that the node works again. That can take a long time if
 // the program rarely uses locks. A lock that is neither extended nor released counts as held until a second after its
-// expiry. A retained lock does not count as held.
+// expiry. Once the work is done, a lock no longer counts as held, even if the servers keep it for WithMinHold.
 //
 // # Traces
 //

@@ -163,7 +163,7 @@ func TestMetricsOfALostLock(t *testing.T) {
 	})
 }
 
-// A retained lock does not count as held.
+// A lock that the servers keep only because of WithMinHold does not count as held.
 func TestMetricsOfARetainedLock(t *testing.T) {
 	inWorld(t, []pool.Pool{memory.New()}, nil, func(w *world) {
 		w.hook(w.Context(), redlatch.Event{Kind: redlatch.Acquired, Name: "a", HoldID: 1, Until: time.Now().Add(time.Minute)})
@@ -235,7 +235,7 @@ func TestMetricsOfAnExpiredLock(t *testing.T) {
 		if len(spans) != 2 || spans[1].Status().Code != codes.Error {
 			t.Errorf("got the spans %v, want two, the second with an error", spans)
 		}
-		m.Unlock(w.Context()) // releases the lock after it has expired: the hold must end only once
+		m.Unlock(w.Context()) // the lock has already expired, so this must not decrement the gauge again
 		w.must(w.locker.NewMutex("b", w.hooks, redlatch.WithExpiry(10*time.Second)).Lock(w.Context()))
 		if got := w.series(); got["held{}"] != "1" {
 			t.Errorf("got %v while another lock is held, want one held lock", got)

@@ -2,13 +2,14 @@ package pool
 
 import "time"
 
-// helpers is a set of helper keys.
+// helpers is a set of helper keys, which are the keys that a script uses in addition to the lock's
+// own key.
 type helpers uint8
 
 const (
 	withQueue   helpers = 1 << iota // the wait queue
 	withCounter                     // the counter of fencing tokens
-	withGuard                       // the record of the restart guard
+	withGuard                       // the state of the restart guard
 )
 
 // helpers returns all helper keys that the request can use. Some of them are optional: see
@@ -27,7 +28,8 @@ func (req *Request) helpers() helpers {
 	return h
 }
 
-// required returns the helper keys without which the request must fail.
+// required returns the helper keys that are not optional. If the server denies access to one of
+// them, the request must fail.
 func (req *Request) required() helpers {
 	if req.Op != Acquire {
 		return 0
@@ -39,8 +41,8 @@ func (req *Request) required() helpers {
 // the node lacks a required feature, the request must fail.
 func (req *Request) NeedsFenceOrGuard() bool { return req.required() != 0 }
 
-// command returns the script for the request with the given helper keys, and the command that runs
-// the script.
+// command selects the script that serves the request, and builds the EVALSHA command for this
+// script. The command includes only the helper keys in h.
 func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	c := append(make([]any, 0, 9), "EVALSHA", nil, nil, k.lock)
 	if h&withQueue != 0 {
@@ -148,7 +150,7 @@ func (req *Request) waitAnswer(reply any) (Answer, error) {
 		next, ok5 := r[4].(string)
 		subscribed, ok6 := r[5].(int64)
 		s, ok7 := stateOf(state)
-		if ttl == 0 && s == Other { // the key still exists, but a TTL of 0 would mean that its time to live is unknown
+		if ttl == 0 && s == Other { // the key is about to expire; report 1ms, because a TTL of 0 means unknown
 			ttl = 1
 		}
 		if ok1 && ok2 && ok3 && ok4 && ok5 && ok6 && ok7 && s != Absent && place >= int64(Joined) {

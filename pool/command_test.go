@@ -209,7 +209,8 @@ func TestRefusedForOtherReasons(t *testing.T) {
 	}
 }
 
-// Ask records no refusal if the server also denies access to the lock's own key.
+// If the server denies access even to the lock's own key, Ask must not mark the wait queue as
+// inaccessible.
 func TestAllKeysRefused(t *testing.T) {
 	wait := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second, Timeout: time.Second, Wait: true}
 	server := &scripted{t: t, replies: []any{noPerm, wrong}}

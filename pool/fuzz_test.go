@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Ask always returns, whatever the server replies and even if connections break. It never returns
-// an answer that the replies do not justify.
+// Ask always returns, whatever the server replies and even if connections break. Its answer must be
+// consistent with the server's replies.
 func FuzzRedis(f *testing.F) {
 	plain, timed := Request{Op: Acquire}, Request{Op: Acquire, Timeout: time.Second}
 	explain, reused := Request{Op: Acquire, Explain: true}, Request{Op: Acquire, Reused: true}
@@ -155,9 +155,9 @@ func encodeScript(idle byte, steps ...any) []byte {
 	return script
 }
 
-// moreFlags is a value of the three lowest bits in the second byte of a request. It stands for an
-// expiry of 1500ms, and means that a third byte follows. The third byte contains flags for the
-// fencing token, the restart guard and RetainAs.
+// moreFlags marks an encoded request that has a third byte. The marker is stored in the three
+// lowest bits of the second byte, and also selects an expiry of 1500ms. The third byte contains
+// flags for the fencing token, the restart guard and RetainAs.
 const moreFlags = 7
 
 // A fuzzServer is a server that returns the replies in its script. After the end of the script, it
@@ -249,9 +249,10 @@ func (s *fuzzServer) Idle() int { return s.idle }
 
 // Do implements [Commander].
 func (s *fuzzServer) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
-	// Ask runs at most four scripts: two that retain the key, and two others. It sends each script
-	// first by its hash, and then in full. It repeats each of these commands once for each idle
-	// connection, and once on a new connection.
+	// Ask runs at most four scripts: two while RetainAs applies (with and without helper keys), and
+	// two more after RetainUntil has passed. It sends each script first by its hash, and then in
+	// full. It repeats each of these commands once for each idle connection, and once on a new
+	// connection.
 	if most := 8 * (1 + s.idle + 1); len(s.sent) == most {
 		s.t.Fatalf("more than %d commands, with %d idle connections: %.60q", most, s.idle, args)
 	}
@@ -378,8 +379,8 @@ func (s *fuzzServer) bytes(n int) []byte {
 	return taken
 }
 
-// justified reports whether the last reply justifies the state that Ask has returned for req. The
-// last argument is the duration of the call.
+// justified reports whether the last reply is consistent with the state that Ask has returned for
+// req. The last argument is the duration of the call.
 func justified(req Request, state State, sent []exchange, elapsed time.Duration) bool {
 	if len(sent) == 0 || sent[len(sent)-1].err != nil {
 		return false
@@ -388,7 +389,8 @@ func justified(req Request, state State, sent []exchange, elapsed time.Duration)
 	n, ttl := numbers(reply)
 	states := map[int64]State{1: Yes, 0: Other, -1: Absent}
 	// If a reply was lost, the key can hold the client's value because an earlier attempt has set
-	// the key. The key's time to live then matches the age of the request.
+	// the key. The key's time to live is then at least the expiry minus the time since the request
+	// began.
 	lost := Other
 	if young := ttl != -1 && max(ttl, 0) >= (req.Expiry-elapsed).Milliseconds()-1; young {
 		lost = Yes

@@ -17,8 +17,8 @@ type Inspector interface {
 	Pool
 
 	// Inspect returns information about the node, such as its version and its memory. If the node
-	// does not report some of this information, the corresponding fields are unknown, and Inspect
-	// returns no error.
+	// does not report some of this information, Inspect marks the corresponding fields as unknown
+	// (see [Inspection]) and returns no error.
 	//
 	// The timeout applies to each command that Inspect sends. If the node does not reply in time,
 	// Inspect stops. It then returns an error together with the information that it has already
@@ -39,11 +39,13 @@ type Inspector interface {
 	// It returns nil if the request would be allowed. If the restart guard still refuses new locks,
 	// the error matches [ErrQuarantined].
 	//
-	// The restart guard measures how long the node has kept its data. The measurement starts with
-	// the first call of Guard, or with the first request that sets Request.Guard. If d is 0, the
-	// call only tests whether the restart guard works, and does not start the measurement.
+	// The restart guard measures how long the node has run without losing data. The measurement
+	// starts with the first call of Guard, or with the first request that sets Request.Guard. If d
+	// is 0, the call only tests whether the restart guard is supported, and does not start the
+	// measurement.
 	//
-	// The name argument is either empty or names any lock that this client has access to.
+	// The name argument can be empty. If it is not, it must be the name of a lock that this client
+	// is allowed to access.
 	Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error
 }
 
@@ -120,8 +122,9 @@ type inspecting struct {
 }
 
 // ask sends a command and returns the reply, or nil if the server refuses the command. It returns
-// false if no reply has arrived. The error of a closed connection is not stored in err, because
-// some proxies close the connection when they receive an unsupported command.
+// false if no reply has arrived. A closed connection does not set i.err, so the inspection
+// continues. The reason is that some proxies close the connection when they receive an unsupported
+// command.
 func (i *inspecting) ask(args ...any) (reply any, answered bool) {
 	if i.err != nil {
 		return nil, false
@@ -152,7 +155,7 @@ func (i *inspecting) clock() {
 	}
 }
 
-// timeOf converts the reply to the command TIME.
+// timeOf converts the reply to the TIME command into a time.Time.
 func timeOf(reply any) (time.Time, bool) {
 	r, _ := reply.([]any)
 	if len(r) != 2 {

@@ -28,7 +28,7 @@ func (i *informer) Do(_ context.Context, timeout time.Duration, args ...any) (an
 	}
 	i.sent = append(i.sent, command)
 	if i.delay > 0 && command == "TIME" && len(i.sent) == 1 {
-		time.Sleep(i.delay) // the first reply takes twice as long, so Inspect must not use it
+		time.Sleep(i.delay) // the first reply takes twice as long, so Inspect must prefer a later one
 	}
 	time.Sleep(i.delay)
 	reply, known := i.replies[command]

@@ -19,10 +19,10 @@ const serverKeys = "{redlatch}:"
 // maxNameWithHelpers is the length in bytes of the longest lock name that can have helper keys.
 const maxNameWithHelpers = 1024
 
-// helperKey returns the name of a lock's helper key, or "" if the lock cannot have helper keys. The
-// helper key begins with the name of the lock, so an access rule such as app:* covers both keys. In
-// a Redis Cluster, the helper key is in the same slot as the lock. No two locks have the same
-// helper key.
+// helperKey returns the name of the key that stores a lock's wait queue or fencing token counter.
+// It returns "" if the lock cannot have such helper keys. The helper key begins with the name of
+// the lock, so an ACL key pattern such as app:* covers both keys. In a Redis Cluster, the helper
+// key is in the same slot as the lock. No two locks have the same helper key.
 func helperKey(name, kind string) string {
 	switch {
 	case len(name) > maxNameWithHelpers:
@@ -68,14 +68,15 @@ func IsHelperKey(name string) bool {
 	return false
 }
 
-// keyCache caches the names of recently used locks and of their wait queues, in the form of command
-// arguments. Without the cache, acquiring and releasing a free lock would allocate 50% more memory.
+// keyCache caches the names of recently used locks and of their wait queues, already converted to
+// type any for use as command arguments. Without the cache, acquiring and releasing a free lock
+// would allocate 50% more memory.
 type keyCache [64]atomic.Pointer[keys]
 
 // keys contains the names of a lock's keys.
 type keys struct {
 	name  string
-	lock  any // the same as name, as a command argument
+	lock  any // the name field, already converted to type any
 	queue any // the wait queue, or nil if the lock cannot have helper keys
 }
 
@@ -116,7 +117,7 @@ const refusalTTL = 5 * time.Second
 // is safe for concurrent use.
 type Refusals struct {
 	any   atomic.Bool      // whether there was a refusal
-	until [64]atomic.Int64 // by the hash of the lock's name: when to try the queue again, in Unix nanoseconds
+	until [64]atomic.Int64 // when to try a queue again, in Unix nanoseconds; indexed by the hash of the lock's name
 }
 
 // Recent reports whether the server has recently denied access to the named lock's wait queue.
@@ -124,9 +125,9 @@ func (r *Refusals) Recent(name string) bool {
 	return r.any.Load() && time.Now().UnixNano() < r.until[hash(name)%uint32(len(r.until))].Load()
 }
 
-// Note adds the named lock to r after the server has denied access to the lock's wait queue with
-// the error err. Call it only if the same request then succeeded without the queue. It does nothing
-// unless [Forbidden] reports that err is permanent.
+// Note marks the named lock's wait queue as inaccessible for a few seconds. The argument err is the
+// error with which the server denied access to the queue. Call it only if the same request then
+// succeeded without the queue. It does nothing unless [Forbidden] reports that err is permanent.
 func (r *Refusals) Note(name string, err error) {
 	if Forbidden(err) {
 		r.until[hash(name)%uint32(len(r.until))].Store(time.Now().Add(refusalTTL).UnixNano())

@@ -9,7 +9,8 @@ import (
 )
 
 // Listen implements [Listener]. The error matches [ErrNoNotifications] if the client cannot
-// subscribe, or if the server finds no subscriber for a test message.
+// subscribe, or if Listen publishes a test message and the server reports that no subscriber
+// received it.
 func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	s, ok := r.commander.(Subscriber)
 	if !ok {

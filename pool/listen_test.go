@@ -45,13 +45,14 @@ func (c *channel) Subscribe(ctx context.Context, _ string, subscribed func(), me
 	}
 }
 
-// listen calls Listen. It returns the recorded calls of up() and handed(), and the error of Listen.
+// listen calls Listen. It returns a log of the callbacks that Listen ran, and the error that Listen
+// returned.
 func listen(ctx context.Context, c *channel) (calls []string, err error) {
 	err = NewRedis(c).Listen(ctx, "in", func() { calls = append(calls, "up") }, func(value string) { calls = append(calls, value) })
 	return calls, err
 }
 
-// Listen calls up() when its own test message arrives. It ignores earlier messages.
+// Listen calls the up callback when its own test message arrives. It ignores earlier messages.
 func TestListen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &channel{messages: make(chan string, 10)}
@@ -73,8 +74,8 @@ func TestListen(t *testing.T) {
 	})
 }
 
-// If its own test message does not arrive, Listen never calls up(). It returns when the context is
-// done.
+// If Listen does not receive its own test message, it never calls the up callback. It returns when
+// the context is done.
 func TestListenWithoutAnEcho(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &channel{messages: make(chan string, 10), publish: func() (any, error) { return int64(1), nil }}

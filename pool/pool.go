@@ -35,20 +35,22 @@ type Pool interface {
 	Ask(ctx context.Context, req Request) (Answer, error)
 }
 
-// Bounded is implemented by a Pool that can guarantee that Ask returns in time. If such a Pool is a
-// Locker's only node, the Locker calls Ask in the caller's goroutine. Otherwise, the Locker starts
-// a goroutine for the call, which is slower but keeps a hung driver from blocking the caller. The
-// conformance tests of package pooltest check the guarantee.
+// Bounded is implemented by a Pool that can guarantee that Ask returns in time, that is, when its
+// context is done or its timeout has passed. If such a Pool is a Locker's only node, the Locker
+// calls Ask in the caller's goroutine. Otherwise, the Locker starts a goroutine for the call, which
+// is slower but keeps a hung driver from blocking the caller. The conformance tests of package
+// pooltest check the guarantee.
 type Bounded interface {
 	Pool
 
-	// Bounded reports whether Ask always returns in time.
+	// Bounded reports whether Ask always returns when its context is done or its timeout has
+	// passed, even if the node hangs.
 	Bounded() bool
 }
 
 // Identified is implemented by a Pool that can identify its node. Two Pools with equal IDs (==)
 // represent the same node. A Locker rejects a list of Pools that contains the same node twice,
-// since this node would have two votes.
+// since this node would count twice towards the majority that a lock needs.
 type Identified interface {
 	Pool
 
@@ -60,13 +62,13 @@ type Identified interface {
 type Op uint8
 
 const (
-	// Acquire sets the key to Value, with the time to live Expiry, unless the key exists. The
-	// answer is Yes if the request set the key. The answer is Other if the key existed, even if the
-	// key already held Value.
+	// Acquire creates the lock's key if the key does not exist. The new key holds Request.Value and
+	// expires after Request.Expiry. The answer is Yes if the request set the key. The answer is
+	// Other if the key existed, even if the key already held Value.
 	//
 	// If the connection breaks before the reply arrives, Ask sends the request again. The answer is
-	// still Yes if the first attempt set the key. If Reused is set, Ask returns an error instead,
-	// because another request may have set the key to the same Value.
+	// still Yes if the first attempt set the key. If Request.Reused is set, Ask returns an error in
+	// that case, because another request may have set the key to the same Value.
 	Acquire Op = 1 + iota
 	// Extend sets the key's time to live to Expiry if the key holds Value.
 	Extend
@@ -102,14 +104,14 @@ type Request struct {
 	Expiry time.Duration
 
 	// Timeout is the longest time to wait for the answer. If it is 0, only the context limits the
-	// time. Timeout is separate from the context for two reasons. A driver can set a deadline on
-	// its connection instead of starting a timer. Also, the error shows whether the node was too
-	// slow or the call was cancelled.
+	// time. Because the timeout is not part of the context, a driver can set a deadline on its
+	// connection instead of starting a timer. The caller can also tell from the error whether the
+	// node was too slow or the call was cancelled.
 	Timeout time.Duration
 
 	// Reused means that other requests might use the same Value. An Acquire that finds Value in the
-	// key then cannot tell which request wrote it. A Release with Reused may be sent while several
-	// Acquires with the same Value are still in progress.
+	// key then cannot tell which request wrote it. When a Release with Reused is sent, several
+	// Acquires with the same Value might still be in progress.
 	Reused bool
 
 	// Explain makes an Acquire report the value and the time to live of an existing key. If this
@@ -121,21 +123,22 @@ type Request struct {
 	// exists. Waited, the time that the client has spent waiting so far, determines the client's
 	// place in the queue. Wait implies Explain. Not every node has a wait queue: see Answer.Place.
 	//
-	// A Release with HandOver hands the lock to the first client in the queue. The node sets the
-	// key to this client's value for the duration [Reservation]. Within this time, the client must
-	// repeat its Acquire, which then succeeds.
+	// A Release with HandOver hands the lock to the first client in the queue. The node stores this
+	// client's value in the key, with [Reservation] as the time to live. To keep the lock, the
+	// client must repeat its Acquire before the key expires.
 	//
 	// The queue expires if no waiting client sends a request for the duration [QueueTTL].
 	Wait   bool
 	Waited time.Duration
 
-	// Again means that the client might already be in the wait queue. If this field is set, an
-	// Acquire reports the client's place, and a Release removes the client from the queue.
+	// Again is set if an earlier request might have added the client to the wait queue. If this
+	// field is set, an Acquire reports the client's place, and a Release removes the client from
+	// the queue.
 	Again bool
 
-	// Inbox is the channel on which the node notifies this client. It must not contain spaces.
-	// Listens means that the client is subscribed to the channel: see [Listener]. If Listens is
-	// false, the client polls.
+	// Inbox names the Pub/Sub channel on which the node notifies this client. It must not contain
+	// spaces. The Listens field is true if the client is subscribed to the channel: see [Listener].
+	// If Listens is false, the client polls.
 	Inbox   string
 	Listens bool
 
@@ -147,19 +150,21 @@ type Request struct {
 	HandOver bool
 	Next     string
 
-	// RetainAs makes a Release retain the key until RetainUntil instead of deleting it. Until then,
-	// no client can acquire the lock. The retained key holds RetainAs instead of Value, so that a
-	// late Extend or Release with Value has no effect. Repeating the Release does not retain the
-	// key for longer. HandOver and Next have no effect on a Release with RetainAs.
+	// RetainAs, if not empty, makes a Release keep the key until RetainUntil instead of deleting
+	// it. Until then, no client can acquire the lock. The node changes the key's value to RetainAs,
+	// so that a delayed Extend or Release with the old value has no effect. Repeating the Release
+	// does not postpone the key's expiry. HandOver and Next have no effect on a Release with
+	// RetainAs.
 	//
 	// If the Release shortens the key's time to live, the node notifies the first subscribed client
 	// in the queue, so that the client can retry sooner. If less than a millisecond is left until
-	// RetainUntil when the request is sent, RetainAs has no effect. See also Answer.Retained.
+	// RetainUntil when the request is sent, RetainAs is ignored and the lock is released as usual.
+	// See also Answer.Retained.
 	RetainAs    string
 	RetainUntil time.Time
 
-	// ReportNext makes a successful Acquire with Wait report the next client in the queue: see
-	// Answer.Next.
+	// ReportNext asks the node to identify the next waiting client in Answer.Next. It applies only
+	// to a successful Acquire that has Wait set.
 	ReportNext bool
 
 	// Fenced makes a successful Acquire return a fencing token in Answer.Fence. The token is
@@ -177,20 +182,23 @@ type Request struct {
 	// effect.
 	Fence uint64
 
-	// Guard makes an Acquire fail with [ErrQuarantined] until the node has kept its data for at
-	// least this duration. The node starts to measure the duration when it receives the first
-	// request with a Guard. The measurement starts again after a restart, after a promotion from a
-	// replica, and after a loss of data.
+	// Guard enables the restart guard, which stops a node from granting locks soon after it may
+	// have lost data. An Acquire fails with [ErrQuarantined] until the node has run for this
+	// duration without losing data. The node starts to measure the duration when it receives the
+	// first request with a Guard. The measurement starts again when the node restarts, is promoted
+	// from replica to master, or loses data.
 	//
-	// The restart guard also applies to a lock that was handed to this client. If another client
-	// holds the lock, the answer is Other. If the node cannot tell whether it has kept its data,
-	// the Acquire fails. If the Acquire succeeds, the node sets Answer.Guarded. Guard is rounded
-	// down to whole milliseconds. A Guard of 0 has no effect.
+	// The restart guard refuses the Acquire even if a Release has handed the lock to this client.
+	// If another client holds the lock, Ask answers Other and does not return ErrQuarantined. If
+	// the node cannot tell whether it has kept its data, the Acquire fails. If the Acquire
+	// succeeds, the node sets Answer.Guarded. Guard is rounded down to whole milliseconds. A Guard
+	// of 0 has no effect.
 	Guard time.Duration
 }
 
 // maxFence is the greatest fencing token that a request may contain. Lua numbers are exact up to
-// 1<<53. A clock in microseconds reaches that number in the year 2255.
+// 1<<53. Tokens are based on the Unix time in microseconds, which reaches that number in the year
+// 2255.
 const maxFence = 1<<53 - 1<<11
 
 // PrepareRetain sets Expiry to the time left until RetainUntil, rounded up to whole milliseconds.
@@ -198,7 +206,7 @@ const maxFence = 1<<53 - 1<<11
 // request without RetainAs.
 //
 // Call PrepareRetain before each attempt to send a request with RetainAs. Otherwise, a repeated
-// request would retain the key for too long.
+// request would keep the key beyond RetainUntil.
 func (req *Request) PrepareRetain() {
 	if req.RetainAs == "" {
 		return
@@ -244,8 +252,8 @@ const (
 	// Reservation is how long a lock stays reserved for the client that it was handed to.
 	Reservation = 300 * time.Millisecond
 
-	// QueueTTL is the time to live of a wait queue. Each request of a waiting client renews the
-	// queue.
+	// QueueTTL is the time to live of a wait queue. Each request of a waiting client resets the
+	// queue's expiry.
 	QueueTTL = 90 * time.Second
 )
 
@@ -253,15 +261,16 @@ const (
 type Listener interface {
 	Pool
 
-	// Listen subscribes to the channel named by inbox, which no other client uses. It calls up()
-	// once the subscription is active. After that, it calls handed(value) whenever the waiting
-	// client with that Value should repeat its Acquire, usually because the node has handed over
-	// the lock.
+	// Listen subscribes to the channel named by inbox, which no other client uses. It calls the up
+	// callback once the subscription is active. After that, it passes a waiting client's Value to
+	// the handed callback whenever that client should repeat its Acquire, usually because the node
+	// has handed over the lock.
 	//
-	// Listen makes these calls one at a time. It makes no call after it has returned.
+	// The callbacks run one at a time, and never after Listen has returned.
 	//
 	// Listen blocks until ctx is done or the subscription breaks, and returns the reason. The error
-	// matches [ErrNoNotifications] if a retry would fail as well.
+	// matches [ErrNoNotifications] if the failure is permanent, so there is no point in calling
+	// Listen again.
 	Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error
 }
 
@@ -295,7 +304,7 @@ func (s State) String() string {
 	return fmt.Sprintf("State(%d)", uint8(s))
 }
 
-// Joined is the place of a client that has just joined the wait queue: see Answer.Place.
+// Joined is the value of Answer.Place for a client that has just joined the wait queue.
 const Joined = -1
 
 // NoExpiry is the time to live of a key that never expires.
@@ -319,8 +328,8 @@ type Answer struct {
 	// Explain or Wait sets Owner if the key exists.
 	Owner string
 
-	// Retained means that a Release with RetainAs has retained the key. A Pool that does not
-	// support RetainAs deletes the key and leaves Retained false.
+	// Retained means that a Release with RetainAs has kept the key instead of deleting it. A Pool
+	// that does not support RetainAs deletes the key and leaves Retained false.
 	Retained bool
 
 	// NotSubscribed means that the node found no subscriber for the Inbox of an Acquire, even
@@ -332,12 +341,13 @@ type Answer struct {
 	// waits.
 	Next string
 
-	// Fence is the fencing token that an Acquire with Fenced has received. After an Extend with
-	// Request.Fence, it equals Request.Fence if the node now issues only greater tokens. In all
-	// other cases, it is 0.
+	// Fence is the fencing token that an Acquire with Fenced has received. After an Extend that
+	// sets Request.Fence, this field repeats that number if the node guarantees that all future
+	// tokens will be greater. In all other cases, it is 0.
 	Fence uint64
 
-	// Guarded means that the node has applied the restart guard to a successful Acquire.
+	// Guarded means that the node checked the restart guard before it granted the lock: see
+	// Request.Guard.
 	Guarded bool
 
 	// Queued means that a Release with Request.Again might have left the client in the wait queue,
@@ -386,19 +396,19 @@ func (e *ServerError) Error() string { return e.Message }
 // Unwrap returns Err.
 func (e *ServerError) Unwrap() error { return e.Err }
 
-// AnswerSentTwice returns the answer to an Acquire that was resent and found its own Value in the
-// key. Either the first attempt set the key, or another client uses the same value. The age of the
-// key distinguishes the two cases. The arguments are the key's time to live and the time since the
-// first attempt began.
+// AnswerSentTwice decides whether an Acquire succeeded if the request was sent twice and the second
+// attempt found req.Value already in the key. Either the first attempt set the key, or another
+// client uses the same value. The age of the key distinguishes the two cases. The arguments are the
+// key's time to live and the time since the first attempt began.
 //
-// If the key is older than the first attempt, the answer is Other. If the first attempt may have
-// set the key, the answer is Yes. If Reused is set, AnswerSentTwice returns an error instead of
-// Yes, since an earlier request may have set the key. The result is correct even if the server's
+// If the key was set before the first attempt began, the answer is Other. If the first attempt may
+// have set the key, the answer is Yes. If Reused is set, AnswerSentTwice returns an error instead
+// of Yes, since an earlier request may have set the key. The result is correct even if the server's
 // clock runs twice as fast as the client's clock.
 func (req Request) AnswerSentTwice(ttl, elapsed time.Duration) (Answer, error) {
 	const rounding = time.Millisecond
 	switch since := ttl >= req.Expiry.Truncate(time.Millisecond)-2*elapsed-rounding; {
-	case !since, ttl == NoExpiry: // the key is older, so another client uses the same value
+	case !since, ttl == NoExpiry: // the key predates the first attempt, so another client uses the same value
 		return Answer{State: Other, TTL: ttl, Owner: req.Value}, nil
 	case req.Reused:
 		return Answer{}, errReused

@@ -21,7 +21,7 @@ type Record struct {
 type Waiter struct {
 	Value    string
 	Waited   time.Duration
-	Notified bool // the server notifies the client; otherwise, the client polls
+	Notified bool // true if the client waits for a notification, false if it polls
 }
 
 // maxWaiters is the maximum length of Record.Queue.
@@ -57,7 +57,7 @@ func (r *Redis) Record(ctx context.Context, timeout time.Duration, name string) 
 	return record, nil
 }
 
-// recordOf converts the reply of record.lua.
+// recordOf converts the reply of record.lua into a Record.
 func recordOf(reply any) (Record, bool) {
 	r, _ := reply.([]any)
 	if len(r) < 4 || len(r)%3 != 1 {
@@ -83,11 +83,11 @@ func recordOf(reply any) (Record, bool) {
 	return record, true
 }
 
-// ForceRelease takes a lock away from its owner. It does not delete the key, because the owner
-// might keep working until it next tries to extend the lock. Instead, ForceRelease stores the given
-// value in the key, and adds its last argument to the key's time to live. Other clients can acquire
-// the lock when the key has expired. To release the lock earlier, send a Release with the new
-// value.
+// ForceRelease takes a lock away from its owner. The owner notices the loss only when it next tries
+// to extend the lock, and might keep working until then. To keep other clients out during that
+// time, ForceRelease does not delete the key. It stores the given value in the key, and increases
+// the key's time to live by the duration in the last argument. Other clients can acquire the lock
+// when the key has expired. To release the lock earlier, send a Release with the new value.
 //
 // The answer is Yes if the owner held the lock. The TTL of this answer is the time to live that the
 // key had before the call. If the TTL is [NoExpiry], or 0 because it is unknown, ForceRelease has

@@ -49,11 +49,11 @@ type Commander interface {
 type Subscriber interface {
 	Commander
 
-	// Subscribe subscribes to a channel. It calls subscribed() once the server has confirmed the
-	// subscription, and then message(payload) for each message. It makes these calls one at a time
-	// and in order. It makes no call after it has returned.
+	// Subscribe subscribes to a channel. It runs the first callback once the server has confirmed
+	// the subscription, and then passes each message to the second callback. The callbacks run one
+	// at a time and in order, and never after Subscribe has returned.
 	//
-	// Subscribe uses a separate connection, which Do must not use. Subscribe detects a dead
+	// Subscribe must not share its connection with the Do method. Subscribe detects a dead
 	// connection within a minute.
 	//
 	// Subscribe blocks until ctx is done or the connection breaks, and returns the reason. It
@@ -84,7 +84,8 @@ func (r *Redis) Commander() Commander { return r.commander }
 // Ask implements [Pool]. Usually, it sends one command for each request. If the server has not
 // loaded a script, Ask sends the whole script. If the server denies access to optional helper keys,
 // Ask repeats the request without these keys. If the server has closed the connection, Ask repeats
-// the command. If an Acquire was sent more than once and the key exists, Ask also reads the key.
+// the command. If an Acquire was sent more than once and the key exists, Ask reads the key to find
+// out whether an earlier attempt set it.
 func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
 	if err := req.Validate(); err != nil {
 		return Answer{}, err
@@ -190,8 +191,8 @@ func (c *call) run() (reply any, used helpers, err error) {
 	return reply, required, c.whyRefused(err)
 }
 
-// refusesKeys reports whether the server may have refused a command because of its keys. After
-// other errors, it is useless to repeat the command with fewer keys.
+// refusesKeys reports whether the server may have refused a command because of its keys. Only then
+// is it worth repeating the command without its optional keys.
 func refusesKeys(err error) bool {
 	return refusedWith(err, "") && !errors.Is(err, ErrNotSent) && !errors.Is(err, ErrClosed) && !refusedWith(err, "QUARANTINE")
 }
@@ -205,8 +206,8 @@ func Forbidden(err error) bool {
 		refusedWith(err, "ERR") && !refusedWith(err, "ERR max number of clients")
 }
 
-// acquired converts the reply of a script that acquires a lock. The last argument is the set of
-// helper keys that the script used.
+// acquired converts the reply of a lock-acquiring script into an Answer. The last argument is the
+// set of helper keys that the script used.
 func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 	fence := int64(0)
 	if used&(withCounter|withGuard) != 0 {
@@ -229,8 +230,8 @@ func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 	return a, nil
 }
 
-// explained converts the reply of acquire.lua. If the script has found a key, the reply contains
-// the value and the time to live of that key.
+// explained converts the reply of acquire.lua into an Answer. If the script has found a key, the
+// reply contains the value and the time to live of that key.
 func (c *call) explained(reply any) (Answer, error) {
 	list, _ := reply.([]any)
 	if len(list) != 3 {
@@ -248,8 +249,9 @@ func (c *call) explained(reply any) (Answer, error) {
 	return a, nil
 }
 
-// checkResentAcquire returns the answer to an acquire that was resent and found an existing key. It
-// reads the key to find out whether the first attempt has set it.
+// checkResentAcquire decides whether an Acquire request succeeded if it was sent twice and the
+// second attempt found an existing key. It reads the key to find out whether the first attempt
+// created the key.
 func (c *call) checkResentAcquire() (Answer, error) {
 	check := c.Request
 	check.Op = Check
@@ -292,9 +294,9 @@ func (c *call) eval(s *Script, command []any) (any, error) {
 }
 
 // do sends a command. It repeats the command if the server has closed the connection or has become
-// a replica. All commands of this package can be repeated safely. No command changes a key that
-// holds another client's value. If an acquire finds an existing key, it checks whether an earlier
-// attempt has set this key.
+// a replica. Repeating is safe, because no command changes a key that holds another client's value.
+// In addition, if a repeated Acquire finds an existing key, Ask checks whether an earlier attempt
+// set this key.
 func (c *call) do(args ...any) (any, error) {
 	stale := -1
 	var broken error // the error of an earlier attempt, which may have had an effect
@@ -323,8 +325,8 @@ func (c *call) do(args ...any) (any, error) {
 		case !errors.Is(err, ErrClosed) || c.ctx.Err() != nil:
 			return nil, err
 		}
-		// The other idle connections may also be closed, or may lead to the same replica. Try each
-		// of them, and then a new one.
+		// This connection was closed or led to a replica, and the same might be true of every idle
+		// connection. Retry once for each idle connection, and once more on a new connection.
 		if stale < 0 {
 			stale = c.redis.commander.Idle() + 1
 		}
@@ -348,7 +350,7 @@ func (c *call) left() (time.Duration, bool) {
 	return left, left > 0
 }
 
-// stateAnswer converts the reply of a script that returns one integer.
+// stateAnswer converts a script's integer reply into an Answer.
 func (req *Request) stateAnswer(reply any) (Answer, error) {
 	if n, ok := reply.(int64); ok {
 		if s, ok := stateOf(n); ok {
@@ -358,7 +360,7 @@ func (req *Request) stateAnswer(reply any) (Answer, error) {
 	return Answer{}, unexpected(req.Op, reply)
 }
 
-// stateAndTTL converts the reply of a script that returns a state and a time to live.
+// stateAndTTL builds an Answer from a script's reply, which consists of a state and a time to live.
 func (c *call) stateAndTTL(reply any, err error) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
@@ -406,7 +408,7 @@ func unexpected(op Op, reply any) error {
 // refusedWith reports whether err is an error reply of the server that begins with code.
 func refusedWith(err error, code string) bool {
 	if err == nil {
-		return false // avoids the allocation of refusal
+		return false // avoids allocating the variable below
 	}
 	var refusal *ServerError
 	return errors.As(err, &refusal) && strings.HasPrefix(refusal.Message, code)

@@ -239,8 +239,8 @@ func TestTimeoutBeforeTheNextCommand(t *testing.T) {
 	}
 }
 
-// If an earlier command was sent but the last one was not, the error reports why, but does not
-// match ErrNotSent.
+// If an earlier command was sent but the last one was not, the error must report why the last one
+// was not sent. It must not match ErrNotSent, because the earlier command might have taken effect.
 func TestLastCommandNotSent(t *testing.T) {
 	for _, want := range []error{context.Canceled, ErrNoAnswer} {
 		server := &scripted{t: t, replies: []any{errClosed, nil, NotSent(want)}, idle: 1}

@@ -12,19 +12,19 @@ import (
 type Registrar interface {
 	Pool
 
-	// Register stores a client's configuration on the node. It returns the node's name and the
-	// configurations of all clients. The timeout of r has the same meaning as in a [Request], and
-	// the errors are the same as those of Ask. Register is safe for concurrent use, and a
-	// registration may be repeated.
+	// Register stores a client's configuration on the node. It returns the node's name and the configurations that
+	// clients have registered there. The timeout of r has the same meaning as in a [Request], and the errors are the
+	// same as those of Ask. Register is safe for concurrent use, and it is harmless to repeat a registration.
 	Register(ctx context.Context, r Registration) (Registrations, error)
 }
 
 // A Registration contains the configuration that a client registers on a node. The zero value
 // registers nothing.
 type Registration struct {
-	// Name becomes the name of the node if the node has no name. It must be random, so that two
-	// nodes never have the same name. It must not contain spaces. Known means that the client has
-	// already seen this name on the node, for example before the node lost its data.
+	// Name is a proposed name for the node, used only if the node does not have one yet. It must be
+	// random, so that two nodes never have the same name. It must not contain spaces. The Known
+	// field is true if the client has already seen this name on the node, for example before the
+	// node lost its data.
 	Name  string
 	Known bool
 
@@ -39,8 +39,8 @@ type Registration struct {
 // Registrations describes a node and the configurations of its clients.
 type Registrations struct {
 	Name           string        // the node's name, or empty if it has none
-	Age            time.Duration // how long the node has had its name; many years if Known was set
-	Configurations []string      // the configurations of all registered clients, without duplicates
+	Age            time.Duration // how long the node has had its name; many years if named with Registration.Known set
+	Configurations []string      // the registered configurations, without duplicates; Redis returns at most 64
 }
 
 // NameTTL is how long a node keeps its name after the last registration.
@@ -79,7 +79,7 @@ func (r *Redis) Register(ctx context.Context, m Registration) (Registrations, er
 	return registrations, nil
 }
 
-// registrationsOf converts the reply of register.lua.
+// registrationsOf parses the reply of register.lua.
 func registrationsOf(reply any) (Registrations, bool) {
 	r, _ := reply.([]any)
 	if len(r) < 2 {

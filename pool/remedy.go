@@ -40,7 +40,8 @@ const (
 	allowScripts  = "the server, or a proxy before it, must allow the commands EVAL and EVALSHA"
 )
 
-// remedies lists known error replies. A reply matches if it begins with code and contains text.
+// remedies lists known error replies. A reply matches an entry if it begins with the entry's code
+// and contains the entry's text.
 var remedies = []struct {
 	code, text string
 	permanent  bool

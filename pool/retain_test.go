@@ -19,8 +19,8 @@ func (s distant) Do(ctx context.Context, timeout time.Duration, args ...any) (an
 	return s.scripted.Do(ctx, timeout, args...)
 }
 
-// A release that retains the key sends the remaining time with each attempt. If less than a
-// millisecond is left, the release deletes the key instead.
+// Each attempt of a Release with RetainAs sends the time that is left until RetainUntil. If less
+// than a millisecond is left, the release deletes the key instead.
 func TestRetain(t *testing.T) {
 	retain := Request{Op: Release, Name: "k", Value: "v", RetainAs: "r", HandOver: true, Next: "in w", Inbox: "in"}
 	again, braced := retain, retain

@@ -3,12 +3,12 @@ package pool
 import _ "embed" // for go:embed
 
 // A Script is a Lua script for a Redis server. Hash is the SHA-1 hash of Text in hexadecimal, which
-// identifies the script on the server. The hashes are constants, because a program that allows only
-// the algorithms of FIPS 140 cannot compute SHA-1. A test checks the constants.
+// identifies the script on the server. The hashes are hard-coded, because a program that runs in
+// FIPS 140-only mode cannot compute SHA-1. A test checks that the hashes match the scripts.
 type Script struct {
 	Hash, Text string
 
-	hash any // the same as Hash, as a command argument
+	hash any // Hash, already converted to type any
 }
 
 func script(hash, text string) Script { return Script{hash, text, hash} }
@@ -69,7 +69,8 @@ func around(script, before, after string) string {
 
 // Scripts returns all scripts that this package sends to a Redis server. Use it in tests, and in
 // proxies that allow only known scripts. The keys of the map are the names of the script files
-// without ".lua". The key "vote+wait" stands for vote.lua with the script wait.lua inside.
+// without ".lua". The key "vote+wait" stands for the combined script in which vote.lua wraps
+// wait.lua.
 func Scripts() map[string]Script {
 	return map[string]Script{
 		"acquire": acquireScript, "extend": extendScript, "release": releaseScript, "check": checkScript,

@@ -2,12 +2,13 @@ package pool
 
 import "fmt"
 
-// guardKey is the key that stores the record of the restart guard. In a Redis Cluster, this key and
-// the keys of the locks are in different slots, so the restart guard does not work there.
+// guardKey is the key in which the restart guard tracks how long the server has run without losing
+// data. In a Redis Cluster, this key and the keys of the locks are in different slots, so the
+// restart guard does not work there.
 const guardKey = serverKeys + "guard"
 
-// around returns a script that runs s with fencing tokens or the restart guard. It also returns the
-// command that runs this script.
+// around returns the variant of script s that supports fencing tokens or the restart guard. The
+// second result is the given command with the variant's extra arguments appended.
 func (req *Request) around(s *Script, command []any) (*Script, []any) {
 	if req.Op == Extend {
 		return &raiseExtendScript, append(command, int64(req.Fence))
@@ -23,7 +24,8 @@ func (req *Request) around(s *Script, command []any) (*Script, []any) {
 	return &voteAcquireScript, command
 }
 
-// cutFence splits the reply of vote.lua into the reply of the inner script and the fencing token.
+// cutFence splits the reply of vote.lua into two parts: the reply of the script that vote.lua
+// wraps, and the fencing token.
 func (c *call) cutFence(reply any) (inner any, fence int64, err error) {
 	list, _ := reply.([]any)
 	if len(list) == 0 {
@@ -36,8 +38,9 @@ func (c *call) cutFence(reply any) (inner any, fence int64, err error) {
 	return list[:len(list)-1], fence, nil
 }
 
-// whyRefused annotates err with the commands and keys that the server must allow, if a request
-// failed because it needs a fencing token or the restart guard.
+// whyRefused adds an explanation to err if the server refused a request that needs a fencing token
+// or the restart guard. If permissions are missing, the explanation lists the commands and keys
+// that the server must allow.
 func (c *call) whyRefused(err error) error {
 	needs := c.required()
 	switch {

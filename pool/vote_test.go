@@ -53,7 +53,7 @@ func TestVote(t *testing.T) {
 		req     Request
 		replies []any
 		want    Answer
-		err     error // errAny means any error; other errors must match
+		err     error // errAny means any error; any other value is the expected error
 		sent    []string
 	}{
 		{"fences", fenced, []any{found(1, 0, "", 42)}, yes, nil, []string{voteFenced}},
@@ -198,7 +198,7 @@ func TestQuarantined(t *testing.T) {
 	}
 }
 
-// A request without Fence and Guard does not allocate memory for them.
+// Fencing tokens and the restart guard must add no allocations to a request that uses neither.
 func TestNoAllocationsWithoutFenceOrGuard(t *testing.T) {
 	node := NewRedis(&yes{})
 	req := Request{Op: Acquire, Name: "k", Value: "v", Expiry: time.Second}

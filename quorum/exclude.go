@@ -3,27 +3,28 @@ package quorum
 // Exclude reports whether every quorum of one rule shares a node with every quorum of the other. If so, two clients
 // that each use one of the rules can never hold the same lock at the same time.
 //
-// Exclude is fast for realistic configurations. For worst-case joint rules of 64 nodes, it examines a few million ways
-// to split the votes.
+// Exclude is fast for realistic configurations. In the worst case, two [Joint] rules with 64 nodes, it tries a few
+// million ways to divide the nodes between the two clients.
 func Exclude(a, b Rule) bool {
 	s := split{of: [4]Set{a.halves[0], a.halves[1], b.halves[0], b.halves[1]}}
 	for i, half := range s.of {
 		s.need[i] = half.Len()/2 + 1
 	}
-	// A winning set still wins if nodes are added to it. Two disjoint winning sets can thus be grown until they cover
-	// all nodes, so it is enough to try all ways to divide the nodes between two sides.
+	// Search for a counterexample: one quorum for each rule, with no node in common. A quorum stays a quorum when nodes
+	// are added to it, so the search can give every node to one of the two rules and leave none unused.
 	s.divide()
 	return !s.canWin(0)
 }
 
-// A split distributes nodes between two sides. Each side has two sets of nodes, and needs a majority of each set.
+// A split is an attempt to divide the nodes between two rules, called sides, so that both have a quorum. Each side has
+// two sets of nodes, and needs a majority of each set.
 type split struct {
 	of    [4]Set // the sets of nodes: first the two sets of one side, then the two sets of the other side
 	need  [4]int // for each set, how many nodes its side still needs
 	kinds []kind // the nodes that both sides could use, and that neither side has received yet
 }
 
-// A kind stands for all nodes that are members of the same sets.
+// A kind is a group of nodes that are interchangeable, because they belong to exactly the same sets in split.of.
 type kind struct {
 	in    [4]bool
 	count int
@@ -53,7 +54,8 @@ func (s *split) divide() {
 	}
 }
 
-// give credits n nodes of kind k to each set in s.of[from:to] that contains such nodes.
+// give assigns n nodes of kind k to the side whose sets are s.of[from:to]. Each of these sets that contains such nodes
+// then needs n fewer.
 func (s *split) give(k kind, from, to, n int) {
 	for i := from; i < to; i++ {
 		if k.in[i] {
@@ -62,7 +64,7 @@ func (s *split) give(k kind, from, to, n int) {
 	}
 }
 
-// canWin reports whether the nodes in s.kinds[from:] can be split so that both sides win.
+// canWin reports whether the nodes in s.kinds[from:] can be split so that both sides have a quorum.
 func (s *split) canWin(from int) bool {
 	enough := true
 	for i, need := range s.need {
@@ -80,7 +82,7 @@ func (s *split) canWin(from int) bool {
 	if enough {
 		return true
 	}
-	k := s.kinds[from] // this kind exists, because a side still needs nodes, and enough nodes are left
+	k := s.kinds[from] // the index is valid: the checks above have returned if no nodes are left
 	for n := range k.count + 1 {
 		before := s.need
 		s.give(k, 0, 2, n)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// overlap is a second implementation of Exclude. It compares all pairs of winning sets.
+// overlap is a second implementation of Exclude. It compares all pairs of quorums.
 func overlap(a, b naive, nodes int) bool {
 	wins := func(n naive, set Set) bool {
 		var yes [MaxNodes]bool
@@ -34,9 +34,9 @@ func overlap(a, b naive, nodes int) bool {
 	return true
 }
 
-// memberships distributes nodes to the sets with the given indices in all possible ways, and calls f for each
-// distribution. The first two arguments limit the number of nodes and the size of a set. Distributions that differ only
-// in the order of the nodes are omitted.
+// memberships calls f once for each way to assign nodes to sets. Of the four sets, it fills only those whose indices
+// are given. The first two arguments limit the number of nodes and the size of a set. Distributions that differ only in
+// the order of the nodes are omitted.
 func memberships(nodes, most int, sets []int, f func(sets [4]Set, nodes int)) {
 	var of [4]Set
 	var add func(node, least int)
@@ -112,7 +112,8 @@ func TestExcludeAgainstNaiveAtRandom(t *testing.T) {
 	}
 }
 
-// Clients in two consecutive steps of an upgrade cannot hold the same lock at the same time.
+// A service moves from one node to three and then to five. Clients that are one step apart in this move must not be
+// able to hold the same lock at the same time.
 func TestExcludeAlongAnUpgrade(t *testing.T) {
 	one, three, five := First(1), First(3), First(5)
 	steps := []Rule{Majority(one), Joint(one, three), Majority(three), Joint(three, five), Majority(five)}

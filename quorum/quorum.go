@@ -1,6 +1,6 @@
 // Package quorum decides whether enough nodes have voted yes to form a quorum.
 //
-// Every [Rule] has two properties, which the tests prove by enumeration:
+// Every [Rule] has two properties, which the tests prove by trying all combinations of votes on small sets of nodes:
 //
 //   - Any two quorums (winning sets of nodes) of one Rule share a node. Every quorum of Joint(a, b) shares a node with
 //     every quorum of Majority(a), and with every quorum of Majority(b).
@@ -16,15 +16,15 @@ import (
 // MaxNodes is the largest number of nodes in a [Set].
 const MaxNodes = 64
 
-// A Verdict is the result of a vote. The zero value is not a verdict.
+// A Verdict is the result of a vote. The zero value is invalid.
 type Verdict uint8
 
 const (
 	// Pending means that the result depends on nodes that have not voted yet.
 	Pending Verdict = 1 + iota
-	// Won means that the yes votes form a quorum, however the other nodes vote.
+	// Won means that the yes votes form a quorum, no matter how the other nodes vote.
 	Won
-	// Lost means that the yes votes can no longer form a quorum, however the other nodes vote.
+	// Lost means that the yes votes can no longer form a quorum, no matter how the other nodes vote.
 	Lost
 )
 
@@ -84,10 +84,11 @@ func (s Set) String() string {
 	return b.String()
 }
 
-// Votes contains the votes of the nodes in one round. A node that has failed counts as voting no.
+// Votes contains the votes of the nodes on one request. A node that has failed counts as voting no.
 type Votes struct{ Yes, No Set }
 
-// Cast records the vote of node i. Only the first vote of each node counts, so that a verdict can be final.
+// Cast records the vote of node i. Only the first vote of each node counts. Otherwise, a second vote could change a
+// result that is already decided.
 func (v *Votes) Cast(i int, yes bool) {
 	switch {
 	case v.Yes.Has(i) || v.No.Has(i):
@@ -111,10 +112,11 @@ func Majority(nodes Set) Rule { return Joint(nodes, nodes) }
 // every quorum of Majority(b).
 func Joint(a, b Set) Rule { return Rule{[2]Set{a, b}} }
 
-// Plain reports whether r is the majority of a single set.
+// Plain reports whether r requires a majority of only one set of nodes, like the rules that [Majority] returns.
 func (r Rule) Plain() bool { return r.halves[0] == r.halves[1] }
 
-// Judge returns the verdict of the votes. Votes of nodes that are not in the sets of the Rule do not count.
+// Judge reports whether the yes votes form a quorum (Won), can no longer form one (Lost), or still might (Pending).
+// Votes of nodes that are not in the sets of the Rule do not count.
 func (r Rule) Judge(v Votes) Verdict {
 	verdict := Won
 	for _, half := range r.halves {

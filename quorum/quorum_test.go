@@ -132,8 +132,8 @@ func TestJointAgainstNaive(t *testing.T) {
 	t.Logf("%d patterns of votes", patterns)
 }
 
-// Any two winning sets of one Rule share a node. A winning set of a joint Rule also shares a node with every winning
-// set of each of its two majorities.
+// Any two quorums of one Rule share a node. Every quorum of Joint(a, b) shares a node with every quorum of Majority(a),
+// and with every quorum of Majority(b).
 func TestWinningSetsIntersect(t *testing.T) {
 	meet := func(one, other Rule, all Set) {
 		for _, x := range winners(one, all) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// String returns the rule with the indices of the nodes: "majority(#0,#1,#2)".
+// String formats the rule, and identifies each node by its index: "majority(#0,#1,#2)".
 func (r Rule) String() string {
 	names := make([]string, MaxNodes)
 	for i := range names {
@@ -15,8 +15,8 @@ func (r Rule) String() string {
 	return r.Text(names)
 }
 
-// Text returns the rule with the names of the nodes: "majority(a,b,c)" or "joint(majority(a),majority(a,b,c))". The
-// name of node i is names[i].
+// Text formats the rule, and identifies each node by its name: "majority(a,b,c)" or
+// "joint(majority(a),majority(a,b,c))". The name of node i is names[i].
 func (r Rule) Text(names []string) string {
 	first := majorityText(r.halves[0], names)
 	if r.Plain() {

@@ -111,7 +111,7 @@ func TestExtendAcquiresAnExpiredLock(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		inWorld(t, n, func(w *world) {
 			m := w.lock(redsync.WithSetNXOnExtend())
-			// After the first of these durations, the keys still exist.
+			// After the first of these delays, the client considers the lock expired, but the keys still exist.
 			for _, late := range []time.Duration{expiry - expiry/200, expiry, time.Minute} {
 				time.Sleep(late)
 				start := time.Now()
@@ -153,7 +153,7 @@ func TestExtendAcquiresAnExpiredLock(t *testing.T) {
 	}
 }
 
-// If Unlock is called while Extend acquires an expired lock, the lock is free after both calls.
+// If Unlock is called while Extend is reacquiring an expired lock, the lock is free after both calls.
 func TestUnlockWhileExtendAcquires(t *testing.T) {
 	for _, after := range []time.Duration{0, 5, 15, 25, 35, 45} {
 		inWorld(t, 1, func(w *world) {

@@ -7,8 +7,8 @@
 //
 //	github.com/redlatch/redlatch/redsync
 //
-// in the imports of your program. While a client of one package holds a lock, clients of the other package cannot
-// acquire it. You can therefore migrate a service one process at a time.
+// in the imports of your program. A lock that is held through this package cannot be acquired through the original
+// redsync, and vice versa. You can therefore migrate a service one process at a time.
 //
 // [Redsync.Redlatch], [Mutex.Redlatch] and [WithRedlatch] give access to features that the original redsync lacks.
 //

@@ -10,8 +10,8 @@ import (
 )
 
 // ErrFailed means that Lock or TryLock has not acquired the lock. These methods return ErrFailed itself if no more
-// specific error applies: see [Mutex.LockContext]. If they return an [ErrTaken] or an [ErrNodeTaken], it matches
-// ErrFailed.
+// specific error applies: see [Mutex.LockContext]. When they return an [ErrTaken] or an [ErrNodeTaken], errors.Is(err,
+// ErrFailed) is true as well.
 var ErrFailed error = failed{}
 
 // ErrExtendFailed is returned by Extend if no more specific error applies: see [Mutex.ExtendContext].
@@ -28,22 +28,22 @@ var ErrLockAlreadyExpired = errors.New("redsync: failed to unlock, lock was alre
 // An *ErrTaken from Lock or TryLock matches [ErrFailed]. An *ErrTaken from Extend or Valid matches
 // [ErrLockAlreadyExpired] if the lock has expired or was released.
 type ErrTaken struct {
-	// Nodes lists the nodes on which the lock is taken or has expired. It contains their indices among the arguments of
-	// New, in ascending order. Nodes is empty if Extend was called after the lock had expired or was released, because
-	// Extend does not ask the nodes in this case.
+	// Nodes lists the nodes on which the lock is taken or has expired. Each node is identified by its index in the list
+	// of pools passed to New. The indices are in ascending order. Nodes is empty if Extend was called after the lock
+	// had expired or was released, because Extend does not ask the nodes in this case.
 	Nodes []int
 
 	reason reason
 }
 
-// A reason tells why a method has returned an ErrTaken or an ErrNodeTaken. Lock and TryLock use the zero value, so that
-// their errors are equal to the errors that programs create in their tests.
+// A reason tells why a method has returned an ErrTaken or an ErrNodeTaken. Lock and TryLock use the zero value. Their
+// errors therefore equal an ErrTaken or ErrNodeTaken literal in a user's test, which cannot set the reason.
 type reason int
 
 const (
 	notAcquired reason = iota
 	lost               // another client has since acquired the lock
-	expired            // the key no longer exists on some nodes, or the validity of the lock has passed
+	expired            // the key no longer exists on some nodes, or the lock has expired by the client's clock
 	notHeld            // this Mutex has not acquired the lock, or has released it
 )
 
@@ -80,7 +80,7 @@ func (err *ErrTaken) Is(target error) bool { return err.reason.is(target) }
 // from Extend and Valid, it can also mean that the node no longer has the key. The methods of a Mutex return an
 // *ErrNodeTaken joined with the errors of other nodes. An *ErrNodeTaken matches the same errors as an [ErrTaken].
 type ErrNodeTaken struct {
-	Node int // the index of the node among the arguments of New
+	Node int // the index of the node in the list of pools passed to New
 
 	reason reason
 }
@@ -99,7 +99,7 @@ func (err *ErrNodeTaken) Is(target error) bool { return err.reason.is(target) }
 // RedisError describes the failure of one node. The methods of a Mutex return a *RedisError joined with the errors of
 // other nodes.
 type RedisError struct {
-	Node int   // the index of the node among the arguments of New
+	Node int   // the index of the node in the list of pools passed to New
 	Err  error // the cause; client library errors are passed on unchanged
 }
 
@@ -109,14 +109,15 @@ func (e RedisError) Error() string { return fmt.Sprintf("node #%d: %s", e.Node, 
 // Unwrap returns Err.
 func (e RedisError) Unwrap() error { return e.Err }
 
-// failed is the type of ErrFailed. A value of this type can also contain the error of a context, but must still be
-// equal to ErrFailed, because programs compare errors with ==. The context's error is therefore encoded by setting one
-// field to negative zero, which compares equal to zero.
+// failed is the type of ErrFailed. A value of this type can wrap context.Canceled or context.DeadlineExceeded, but must
+// still equal ErrFailed, because programs compare errors with ==. To record which error is wrapped, the corresponding
+// field is set to negative zero. Unwrap can detect the sign, but == treats negative zero as zero.
 type failed struct{ canceled, late float64 }
 
 var negativeZero = math.Copysign(0, -1)
 
-// failedIn returns an error that is equal to ErrFailed, but also matches the error of ctx. ctx must have ended.
+// failedIn returns an error that is equal to ErrFailed, but also matches the context's error. The context must already
+// be done.
 func failedIn(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return failed{late: negativeZero}

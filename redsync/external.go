@@ -19,25 +19,26 @@ import (
 
 // An externalNode is a node that uses a pool from outside redlatch. Such a pool implements only redsync's interface.
 // The node therefore uses only SetNX, Get, PTTL, and scripts with the same arguments and replies as redsync's own
-// scripts. Pools that imitate Redis, for example in tests, work as well.
+// scripts. Pools that imitate Redis, for example in tests, are supported too.
 //
-// If the pool comes from one of redsync's packages, the node also runs the scripts for the wait queue and for retained
-// keys. Such a pool cannot subscribe to notifications, so its clients poll while they wait.
+// If the pool comes from the original redsync module, the node also runs the scripts that implement the wait queue and
+// WithMinHold. Such a pool cannot subscribe to notifications, so its clients poll while they wait.
 //
-// An externalNode is not a pool.Bounded. Some pools ignore the context that Get receives, so the node may answer late.
+// An externalNode does not implement pool.Bounded, because it cannot promise to answer within the request's timeout:
+// some pools ignore the context passed to Get.
 type externalNode struct {
 	pool    redis.Pool
 	id      any
 	resends bool // the client library might send a SET NX twice without reporting it
-	known   bool // the pool comes from one of redsync's packages, which all use a Redis server
+	known   bool // the pool comes from the original redsync, so it talks to a real Redis server
 
 	refusals pool.Refusals
 }
 
 var _ pool.Identified = (*externalNode)(nil)
 
-// newExternalNode returns a node that uses p, or nil if the client in p is nil. If p comes from one of redsync's
-// packages, two nodes with the same client have the same ID.
+// newExternalNode returns a node that uses p, or nil if the client in p is nil. If p comes from the original redsync,
+// two nodes with the same client have the same ID.
 func newExternalNode(p redis.Pool) pool.Pool {
 	n := &externalNode{pool: p, id: p, resends: true}
 	if wrapper, ok := wrapperOf(p); ok {
@@ -64,8 +65,8 @@ func (n *externalNode) ID() any { return n.id }
 
 const redsyncRedis = "github.com/go-redsync/redsync/v4/redis/"
 
-// wrapperOf returns the struct that p points to, if p comes from one of redsync's packages. The only field of this
-// struct is the client.
+// wrapperOf returns the struct that p points to, if p comes from the original redsync. The only field of this struct is
+// the client.
 func wrapperOf(p redis.Pool) (reflect.Value, bool) {
 	v := reflect.ValueOf(p)
 	if v.Kind() != reflect.Pointer || !strings.HasPrefix(v.Type().Elem().PkgPath(), redsyncRedis) {
@@ -75,13 +76,14 @@ func wrapperOf(p redis.Pool) (reflect.Value, bool) {
 	return v, v.Kind() == reflect.Struct && v.NumField() == 1
 }
 
-// maxStale limits how many times Ask repeats a request whose connection was closed. A client can keep many idle
-// connections that the server has already closed. The timeout of the request also limits the attempts.
+// maxStale limits how many times Ask repeats a request whose connection was closed. The limit is high because a client
+// can keep many idle connections that the server has already closed. The timeout of the request also limits the
+// attempts.
 const maxStale = 64
 
 // Ask implements [pool.Pool]. If the connection turns out to be closed, Ask repeats the request on another connection.
-// That is harmless, because no request changes a key that holds another client's value. If a repeated acquire finds a
-// key, Ask checks whether the first attempt has set this key.
+// Repeating is safe, because no request changes a key that holds another client's value. If a repeated Acquire request
+// finds that the key exists, Ask checks whether the first attempt created the key.
 func (n *externalNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if err := req.Validate(); err != nil {
 		return pool.Answer{}, err
@@ -92,7 +94,7 @@ func (n *externalNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, 
 	bounded, cancel := driver.WithTimeout(ctx, req.Timeout)
 	defer cancel()
 	start := time.Now()
-	var broken error // the error of the previous attempt, whose outcome is not known
+	var broken error // the error of the previous attempt, which the server may or may not have executed
 	for range 1 + maxStale {
 		a, err := n.ask(bounded, req, start, broken != nil)
 		if err == nil {
@@ -124,7 +126,7 @@ func (n *externalNode) ask(ctx context.Context, req pool.Request, start time.Tim
 	}
 	defer conn.Close()
 	if req.PrepareRetain(); !n.known {
-		req.RetainAs = "" // other pools might not support the script
+		req.RetainAs = "" // a pool of an unknown type might not support the script for WithMinHold
 	}
 	if a, done, err := n.askWithQueue(conn, req, start, again); done {
 		return a, err
@@ -145,8 +147,8 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 		case again || n.resends && !req.Reused:
 			return notSet(conn, req, start)
 		}
-		// If values are reused, the key may hold the value of this request. Even then, another client has probably set
-		// the key, because client libraries hardly ever send a command twice.
+		// The key exists. If the program reuses lock values, the key might even hold req.Value. Assume that another
+		// client set it anyway: the alternative, that the client library sent this SET NX twice, is very rare.
 		return pool.Answer{State: pool.Other}, nil
 	case pool.Extend:
 		return run(conn, req, extendScript, int(req.Expiry.Milliseconds())) // an int, as in redsync
@@ -161,7 +163,8 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 	return readKey(conn, req)
 }
 
-// notSet returns the answer to an acquire that found an existing key and might have been sent twice.
+// notSet returns the answer to an Acquire request whose SET NX found an existing key. The command might have been sent
+// twice, so notSet checks whether the first copy created the key.
 func notSet(conn redis.Conn, req pool.Request, start time.Time) (pool.Answer, error) {
 	value, err := conn.Get(req.Name)
 	switch {
@@ -184,8 +187,8 @@ func scriptOf(name string) *redis.Script {
 	return redis.NewScript(1, s.Text, s.Hash)
 }
 
-// run runs one of the scripts, and interprets its reply like redsync: -1 means that there is no key, 0 means no, and
-// any other reply means yes.
+// run runs one of the scripts, and interprets its reply as redsync does: -1 means that the key does not exist, 0 means
+// failure, and any other reply means success.
 func run(conn redis.Conn, req pool.Request, script *redis.Script, args ...any) (pool.Answer, error) {
 	reply, err := conn.Eval(script, append([]any{req.Name, req.Value}, args...)...)
 	switch {
@@ -196,8 +199,9 @@ func run(conn redis.Conn, req pool.Request, script *redis.Script, args ...any) (
 	case reply != int64(0):
 		return pool.Answer{State: pool.Yes}, nil
 	}
-	// redsync's script for Extend also replies 0 if there is no key. If the key now holds req.Value, the key was set
-	// after the script ran.
+	// A reply of 0 is ambiguous: redsync's Extend script returns it both for another client's key and for a missing
+	// key. Read the key to find out which. If the key now holds req.Value, it was set after the script ran, so the
+	// request has still failed.
 	a, err := readKey(conn, req)
 	if a.State == pool.Yes {
 		a.State = pool.Other
@@ -222,7 +226,7 @@ func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
 	switch {
 	case err != nil:
 		return pool.Answer{}, err
-	case a.TTL == -2 || a.TTL == -2*time.Millisecond: // expired meanwhile; the unit depends on the library
+	case a.TTL == -2 || a.TTL == -2*time.Millisecond: // the key just expired; client libraries report -2 ns or -2 ms
 		return pool.Answer{State: pool.Absent}, nil
 	case a.TTL < 0:
 		a.TTL = pool.NoExpiry
@@ -230,7 +234,7 @@ func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
 	return a, nil
 }
 
-// errorReply matches the code with which an error reply of a server begins.
+// errorReply matches the error code, such as ERR, at the start of a server's error reply.
 var errorReply = regexp.MustCompile(`^[A-Z]+ `)
 
 // refusalOf returns a [*pool.ServerError] if err is an error reply of a server. Otherwise it returns err.
@@ -239,7 +243,7 @@ func refusalOf(err error) error {
 	switch {
 	case errorReply.MatchString(err.Error()):
 		return &pool.ServerError{Message: err.Error(), Err: err}
-	case errors.As(err, &rueidis): // rueidis removes the code ERR
+	case errors.As(err, &rueidis): // rueidis strips the "ERR " prefix, so restore it
 		return &pool.ServerError{Message: "ERR " + err.Error(), Err: err}
 	}
 	return err

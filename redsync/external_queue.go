@@ -8,8 +8,9 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// askWithQueue sends req if req uses the wait queue. It returns done == false if req does not, or if the server has
-// recently rejected the queue's scripts. Clients in the queue poll, because the pool cannot subscribe to notifications.
+// askWithQueue sends req by running one of the wait queue's scripts. It sends nothing and returns done == false if req
+// does not involve the queue, if the pool is of an unknown type, or if the server has recently rejected the queue's
+// scripts. Clients in the queue poll, because the pool cannot subscribe to notifications.
 func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start time.Time, again bool) (a pool.Answer, done bool, err error) {
 	req.Listens = false
 	script, keysAndArgs, ok := req.QueueScript()
@@ -26,7 +27,7 @@ func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start tim
 		return pool.Answer{}, true, err
 	}
 	a, err = n.askWithoutQueue(conn, req, start, again)
-	if err == nil { // the server rejects only the queue's script
+	if err == nil { // the plain command succeeded, so the server rejects only the queue's script
 		n.refusals.Note(req.Name, refusal)
 		a.Queued = req.Op == pool.Release && req.Again && !pool.Forbidden(refusal)
 	}

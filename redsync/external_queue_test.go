@@ -15,7 +15,7 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// An externalTest contains a server and a node for this server. The node uses a pool of one of redsync's packages.
+// An externalTest contains a server and a node for this server. The node uses a pool from the original redsync.
 type externalTest struct {
 	*testing.T
 	server *pooltest.Server
@@ -69,11 +69,11 @@ func handsOver(value string) pool.Request {
 
 var (
 	yes   = pool.Answer{State: pool.Yes}
-	taken = pool.Answer{State: pool.Yes, Place: pool.Joined} // the answer of the script for waiting clients
+	taken = pool.Answer{State: pool.Yes, Place: pool.Joined} // the queue's script has granted the lock
 )
 
-// With a pool of one of redsync's packages, a client waits in the queue of the server, and polls even if it has an
-// inbox.
+// With a pool from the original redsync, a client waits in the server's queue. The client polls even if its request
+// asks for notifications.
 func TestExternalPoolUsesTheQueue(t *testing.T) {
 	l := newExternalTest(t)
 	l.want(waits("a"), taken)
@@ -114,7 +114,8 @@ func TestExternalPoolQueueForbidden(t *testing.T) {
 	}
 }
 
-// If a server also rejects redsync's commands, the reason is not the wait queue, so the node tries the scripts again.
+// If a server rejects both the queue's scripts and redsync's plain commands, the problem is not specific to the wait
+// queue. The node must therefore try the scripts again on the next request.
 func TestExternalPoolQueueNotForbidden(t *testing.T) {
 	l := newExternalTest(t)
 	l.want(waits("a"), taken)
@@ -132,13 +133,13 @@ func TestExternalPoolQueueNotForbidden(t *testing.T) {
 	l.want(waitsAgain("c"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " b"})
 }
 
-// retains returns a Release that makes the server keep the lock for another 30 s.
+// retains returns a Release request that makes the server keep the lock for another 30 s.
 func retains(value string) pool.Request {
 	return pool.Request{Op: pool.Release, Value: value, HandOver: true, RetainAs: "kept", RetainUntil: time.Now().Add(30 * time.Second)}
 }
 
-// With a pool of one of redsync's packages, a Release can retain the key. This works even if the server rejects the
-// queue's scripts.
+// With a pool from the original redsync, a Release request can keep the key for the minimum hold time, even if the
+// server rejects the queue's scripts.
 func TestExternalPoolRetains(t *testing.T) {
 	retained := pool.Answer{State: pool.Yes, Retained: true}
 	for name, refusal := range map[string]string{"queue": "", "no queue": "-NOPERM No permissions to access a key"} {
@@ -156,8 +157,8 @@ func TestExternalPoolRetains(t *testing.T) {
 	}
 }
 
-// A Release deletes the key, instead of retaining it, if less than a millisecond is left. It also deletes the key if
-// the pool might not support the script.
+// A Release request deletes the key if less than a millisecond of the minimum hold time is left. It also deletes the
+// key if the pool might not support the script that keeps the key.
 func TestExternalPoolDoesNotRetain(t *testing.T) {
 	l := newExternalTest(t)
 	late := retains("a")
@@ -203,8 +204,8 @@ func (c losing) Do(command string, args ...any) (any, error) {
 	return reply, err
 }
 
-// If the connection breaks, the node repeats the request. If the first acquire was successful, the answer is Yes. If a
-// release was repeated, the field Resent of the answer is true.
+// If the connection breaks, the node repeats the request. A repeated Acquire request returns Yes if the first attempt
+// acquired the lock. The answer to a repeated Release request has its Resent field set.
 func TestExternalPoolReplyLost(t *testing.T) {
 	l := newExternalTest(t)
 	lose := 0
@@ -225,7 +226,7 @@ func TestExternalPoolReplyLost(t *testing.T) {
 	l.want(handsOver("b"), pool.Answer{State: pool.Absent, Resent: true})
 }
 
-// clientError is an error reply as rueidis returns it.
+// clientError imitates the error that rueidis returns for a server's error reply.
 type clientError string
 
 func (e clientError) Error() string    { return string(e) }

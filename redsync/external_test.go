@@ -22,7 +22,7 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis"
 )
 
-// An externalPool implements the pool interface of redsync, but not pool.Pool. It uses a node in memory.
+// An externalPool implements the pool interface of redsync, but not pool.Pool. It is backed by an in-memory node.
 type externalPool struct {
 	node *memory.Node
 
@@ -37,7 +37,7 @@ type externalPool struct {
 	special       string        // the error reply to all commands, or ""; guarded by mu
 }
 
-// A wrapper is a pool of an unknown type. It may have no client yet.
+// A wrapper is a pool of an unknown type. Its client can be nil.
 type wrapper struct{ client redis.Pool }
 
 func (w *wrapper) Get(ctx context.Context) (redis.Conn, error) {
@@ -148,14 +148,14 @@ func (c *externalConn) Close() error {
 func (c *externalConn) Set(string, string) (bool, error) { panic("not used") }
 func (c *externalConn) ScriptLoad(*redis.Script) error   { panic("not used") }
 
-// change calls f with mu held, so that f can change the pool's faults.
+// change calls f with mu held, so that f can change which faults the pool simulates.
 func (p *externalPool) change(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f()
 }
 
-// inExternalWorld runs f in a world whose nodes use pools of an unknown type.
+// inExternalWorld runs f in a test environment whose nodes use pools of an unknown type.
 func inExternalWorld(t *testing.T, n int, f func(w *world, pools []*externalPool)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -176,7 +176,7 @@ func inExternalWorld(t *testing.T, n int, f func(w *world, pools []*externalPool
 				}
 			})
 			synctest.Wait()
-			time.Sleep(time.Hour) // until all goroutines have ended: otherwise synctest panics
+			time.Sleep(time.Hour) // let all goroutines finish, or synctest panics
 			p.change(func() {
 				if p.open != 0 {
 					t.Errorf("%d connections of node %d are still in use", p.open, i)
@@ -263,8 +263,8 @@ func TestExternalClientSendsAgain(t *testing.T) {
 	})
 }
 
-// If another client has acquired the lock with the same value, Lock returns ErrTaken. It does not matter how long ago
-// that was.
+// Lock returns ErrTaken if another client holds the lock with the same value, no matter how long ago that client
+// acquired it.
 func TestExternalPoolSameValue(t *testing.T) {
 	for _, pause := range []time.Duration{0, time.Second} {
 		inExternalWorld(t, 1, func(w *world, _ []*externalPool) {
@@ -339,8 +339,8 @@ func TestExternalPoolErrors(t *testing.T) {
 	})
 }
 
-// If a node hangs, calls return in time, even if the client library ignores contexts. If the node grants a lock later,
-// this lock is released.
+// If a node hangs, calls return in time, even if the client library ignores contexts. If the node grants the lock after
+// the call has returned, the client releases that lock.
 func TestExternalNodeHangs(t *testing.T) {
 	for _, ignoreContext := range []bool{false, true} {
 		t.Run(fmt.Sprint("ignoreContext=", ignoreContext), func(t *testing.T) {
@@ -440,7 +440,7 @@ func (c mapConn) Eval(_ *redis.Script, keysAndArgs ...any) (any, error) {
 	case len(keysAndArgs) == 2:
 		delete(c, name)
 	}
-	return true, nil // any reply other than 0 means yes
+	return true, nil // any reply other than 0 means success
 }
 
 func (c mapConn) PTTL(name string) (time.Duration, error) {

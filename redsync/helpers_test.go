@@ -22,7 +22,8 @@ const (
 	expiry = 8 * time.Second // the default expiry
 )
 
-// A world contains nodes in memory. It runs in virtual time, and tests can inject faults into its nodes.
+// A world is a test environment with in-memory nodes. It runs in virtual time, and tests can inject faults into its
+// nodes.
 type world struct {
 	*testing.T
 	nodes  []*memory.Node
@@ -30,8 +31,8 @@ type world struct {
 	rs     *redsync.Redsync
 }
 
-// native is a node that also implements the pool interface of redsync, like the pools that the packages below
-// redsync/redis create.
+// native is a node that also implements the pool interface of redsync, like the pools from the subpackages of
+// redsync/redis.
 type native struct{ *pooltest.Faulty }
 
 func (native) Get(context.Context) (redis.Conn, error) {
@@ -53,7 +54,7 @@ func inWorld(t *testing.T, n int, f func(w *world)) {
 		for _, faulty := range w.faulty {
 			faulty.Resume()
 		}
-		time.Sleep(time.Hour) // until all goroutines have ended: otherwise synctest panics
+		time.Sleep(time.Hour) // let all goroutines finish, or synctest panics
 	})
 }
 

@@ -79,10 +79,10 @@ func (m *Mutex) Unlock() (bool, error) { return m.UnlockContext(context.Backgrou
 // UnlockContext releases the lock on every node. It returns true if a quorum confirms that this client still held the
 // lock. Even if ctx is already done, UnlockContext sends the release, and waits up to 20 ms for the nodes.
 //
-// If another client holds the lock, the error is an [*ErrTaken]. Otherwise it joins the errors of the failed nodes.
-// Each of them is [ErrLockAlreadyExpired], an [*ErrNodeTaken] or a [*RedisError]. If ctx ends, nodes that have not
-// answered yet fail with the error of ctx. If this Mutex has never acquired the lock, the error matches
-// ErrLockAlreadyExpired and [redlatch.ErrNotHeld].
+// If another client holds the lock, the error is an [*ErrTaken]. For other failures, the error combines the errors of
+// the failed nodes with errors.Join. Each node's error is [ErrLockAlreadyExpired], an [*ErrNodeTaken] or a
+// [*RedisError]. If ctx ends, nodes that have not answered yet fail with the error of ctx. If this Mutex has never
+// acquired the lock, the error matches ErrLockAlreadyExpired and [redlatch.ErrNotHeld].
 func (m *Mutex) UnlockContext(ctx context.Context) (bool, error) {
 	if m.mutex == nil {
 		return true, nil
@@ -136,7 +136,7 @@ func (m *Mutex) inner() *redlatch.Mutex {
 	return m.mutex
 }
 
-// settings returns the settings that redsync has, but package redlatch does not export.
+// settings returns the redsync-specific settings, which are not part of package redlatch's public API.
 func (m *Mutex) settings() *dropin.Settings { return dropin.Of(m.inner()).Settings }
 
 func orBackground(ctx context.Context) context.Context {

@@ -45,7 +45,7 @@ func WithExpiry(expiry time.Duration) Option { return WithRedlatch(redlatch.With
 func WithTries(tries int) Option {
 	return OptionFunc(func(m *Mutex) {
 		if tries < 1 {
-			tries = -1 // 0 means no limit
+			tries = -1 // Tries == 0 would mean unlimited tries
 		}
 		m.settings().Tries = tries
 	})
@@ -76,8 +76,9 @@ func WithSetNXOnExtend() Option {
 func WithDriftFactor(factor float64) Option { return WithRedlatch(redlatch.WithDriftFactor(factor)) }
 
 // WithTimeoutFactor sets how long a call waits for one node, as a fraction of the expiry. A factor greater than 1
-// counts as 1. If the factor is 0 or less, the default applies: a twentieth of the expiry, clamped between 50 ms and
-// 1 s, and then capped at half the expiry. With the default expiry of 8 s, the default timeout is 400 ms.
+// counts as 1. If the factor is 0 or less, the default timeout is used. The default is a twentieth of the expiry,
+// clamped between 50 ms and 1 s. If that is more than half the expiry, half the expiry is used instead. With the
+// default expiry of 8 s, the default timeout is 400 ms.
 func WithTimeoutFactor(factor float64) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().TimeoutFactor = min(factor, 1) })
 }
@@ -108,11 +109,11 @@ func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 // again later, its value changes.
 func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 
-// WithFailFast has no effect, because every call returns as soon as a quorum has decided.
+// WithFailFast has no effect, because every call returns as soon as enough nodes have answered to determine the result.
 func WithFailFast(b bool) Option { return OptionFunc(func(*Mutex) {}) }
 
 // WithShufflePools makes every call contact a random node first. The order hardly matters, because a call sends its
-// requests to all nodes at once. Errors always name a node by its index among the arguments of New.
+// requests to all nodes at once. Errors always name a node by its index in the list of pools passed to New.
 func WithShufflePools(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().Shuffle = b })
 }

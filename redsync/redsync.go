@@ -32,7 +32,7 @@ func New(pools ...redis.Pool) *Redsync {
 	return &Redsync{locker, locker.With(defaults, redlatch.WithOwner("")), len(nodes)}
 }
 
-// defaults is an option that sets the defaults of redsync.
+// defaults is an option that applies the default settings of the original redsync.
 func defaults(m *redlatch.Mutex) {
 	*dropin.Of(m).Settings = dropin.Settings{Tries: 32, Shares: true, WholeValidity: true, AnyName: true}
 }
@@ -55,7 +55,7 @@ func (r *Redsync) Redlatch() *redlatch.Locker { return r.locker }
 // byte. If an option is invalid, the methods of the Mutex that use this option return an error that matches
 // [redlatch.ErrConfig].
 func (r *Redsync) NewMutex(name string, options ...Option) *Mutex {
-	if r.locker == nil { // the zero value
+	if r.locker == nil { // r is a zero Redsync, not created by New
 		return New().NewMutex(name, options...)
 	}
 	m := &Mutex{r.mutexes.NewMutex(name), r.nodes}

@@ -35,7 +35,8 @@ func TestLockExtendUnlock(t *testing.T) {
 			if err := m.Lock(); err != nil {
 				w.Fatal(err)
 			}
-			// Like redsync, a Mutex subtracts only the drift from the expiry.
+			// As in redsync, the lock is valid for the expiry minus the allowance for clock drift, with no further
+			// margin.
 			if got, want := m.Until().Sub(start), expiry-expiry/100; got != want {
 				w.Errorf("Until is %v from now, want %v", got, want)
 			}
@@ -106,7 +107,8 @@ func TestLockErrors(t *testing.T) {
 	}
 }
 
-// If the lock's key is a list, the lock counts as taken. It does not matter which command the server rejects.
+// If the lock's key holds another Redis type, such as a list, the lock counts as taken, no matter which command fails
+// with WRONGTYPE.
 func TestLockOfAnotherType(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rs := redsync.New(&wrongType{}, &wrongType{}, &wrongType{})
@@ -120,7 +122,7 @@ func TestLockOfAnotherType(t *testing.T) {
 
 type wrongType struct {
 	redis.Pool
-	_ int // so that different values have different addresses
+	_ int // makes the size nonzero, so that each wrongType has its own address
 }
 
 func (*wrongType) Ask(_ context.Context, req pool.Request) (pool.Answer, error) {
@@ -343,7 +345,7 @@ func TestRedisErrors(t *testing.T) {
 	})
 }
 
-// Each Lock calls the function of WithGenValueFunc once, and returns its error unchanged.
+// Each Lock calls the function passed to WithGenValueFunc once, and returns that function's error unchanged.
 func TestWithGenValueFunc(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		w.take(0, 1)
@@ -506,7 +508,8 @@ func TestOptionsOutOfRange(t *testing.T) {
 			w.wantTrue(m.Unlock())
 		}
 
-		// Some programs release the lock of another Mutex with a Mutex that has no expiry.
+		// Some programs create a second Mutex with an expiry of 0, only to release a lock that the first Mutex
+		// acquired.
 		for _, option := range []redsync.Option{redsync.WithExpiry(0), redsync.WithDriftFactor(-1)} {
 			m := w.rs.NewMutex(name, redsync.WithValue(w.lock().Value()), option)
 			w.wantTrue(m.Valid())
@@ -544,7 +547,7 @@ func TestTextOfUnsentErrors(t *testing.T) {
 	})
 }
 
-// An identifiedNode is a node whose ID method returns the client, like the drivers' nodes.
+// An identifiedNode is a node whose ID method returns its client, as the nodes of the real drivers do.
 type identifiedNode struct {
 	native
 	client *client.Pool
@@ -555,7 +558,7 @@ func (k *identifiedNode) ID() any { return k.client }
 // structClient is a client whose type is a struct.
 type structClient struct{ *client.Pool }
 
-// Pools of an unknown type count as different nodes, even if the values are equal.
+// Two pools of an unknown type count as different nodes, even if their contents look the same.
 func TestPoolsOfUnknownTypesAreDifferent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rs := redsync.New(&wrapper{}, &wrapper{&externalPool{node: memory.New()}}, &wrapper{&externalPool{node: memory.New()}})
@@ -630,7 +633,7 @@ func TestZeroMutex(t *testing.T) {
 	redsync.WithExpiry(time.Second).Apply(&m)
 }
 
-// Programs may apply options to a Mutex that they have already used.
+// Programs are allowed to apply options to a Mutex that they have already used.
 func TestOptionsAppliedLater(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		m := w.rs.NewMutex(name)
@@ -670,7 +673,7 @@ func TestDefaultTimeout(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.faulty[0].Hang()
 		for expiry, want := range map[time.Duration]time.Duration{
-			10 * time.Millisecond:  5 * time.Millisecond, // half of a short expiry
+			10 * time.Millisecond:  5 * time.Millisecond, // capped at half the expiry
 			200 * time.Millisecond: 50 * time.Millisecond,
 			8 * time.Second:        400 * time.Millisecond,
 			time.Minute:            time.Second,

@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// findings lists what an error of redlatch says about each node.
+// findings holds the per-node results that were extracted from a redlatch error.
 type findings struct {
 	taken   []int         // the nodes on which another client has the key
 	quorum  bool          // other clients might have the key on a quorum
@@ -20,7 +20,7 @@ type findings struct {
 	expired bool          // no node was asked, because the lock had expired
 }
 
-// find extracts each node's outcome from err, the error of a method of m called with ctx.
+// find extracts each node's result from err. The error must come from a call on m that used ctx.
 func (m *Mutex) find(ctx context.Context, err error) *findings {
 	f := &findings{}
 	f.walk(err)
@@ -93,8 +93,8 @@ func (f *findings) addEnded(ctx context.Context, err error, nodes int) {
 }
 
 // join converts the findings to an error as redsync returns it: a single *ErrTaken, or the joined errors of all nodes,
-// or nil if there are no findings. Nodes on which another client has the key are reported with the given reason. The
-// "absent" callback returns the error for a node that no longer has the key.
+// or nil if there are no findings. Nodes on which another client has the key are reported with the given reason. For
+// each node that no longer has the key, the function argument supplies the error.
 func (f *findings) join(taken reason, absent func(node int) error) error {
 	if f.quorum {
 		return &ErrTaken{Nodes: f.taken, reason: taken}
@@ -115,12 +115,12 @@ func (f *findings) join(taken reason, absent func(node int) error) error {
 func nodeExpired(node int) error { return &ErrNodeTaken{Node: node, reason: expired} }
 func alreadyExpired(int) error   { return ErrLockAlreadyExpired }
 
-// ended reports whether the end of ctx is a reason for err.
+// ended reports whether ctx is done and err matches the context's error.
 func ended(ctx context.Context, err error) bool {
 	return ctx.Err() != nil && errors.Is(err, ctx.Err())
 }
 
-// generateError is an error of the function that generates values.
+// generateError wraps an error returned by the function passed to WithGenValueFunc.
 type generateError struct{ error }
 
 func (e *generateError) Unwrap() error { return e.error }
@@ -203,8 +203,8 @@ func (m *Mutex) validError(ctx context.Context, err error) error {
 	return m.lostError(ctx, err)
 }
 
-// lostError returns the error of redsync for a lock that this Mutex has lost or has never acquired. Programs stop their
-// work when they receive an *ErrTaken, so nodes that no longer have the key count as taken.
+// lostError returns the redsync error for a lock that this Mutex has lost or has never acquired. It reports a node as
+// taken even if the key is merely missing there, because programs rely on an *ErrTaken to stop their work.
 func (m *Mutex) lostError(ctx context.Context, err error) error {
 	if errors.Is(err, redlatch.ErrNotHeld) {
 		return &ErrTaken{reason: notHeld}
@@ -217,7 +217,7 @@ func (m *Mutex) lostError(ctx context.Context, err error) error {
 	return f.join(lost, nodeExpired)
 }
 
-// misconfigured reports whether err was returned before any node was asked.
+// misconfigured reports whether err is a configuration error that was detected before any request was sent.
 func misconfigured(err error) bool {
 	return errors.Is(err, redlatch.ErrConfig) && !errors.Is(err, redlatch.ErrNoQuorum)
 }

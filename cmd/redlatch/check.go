@@ -92,7 +92,7 @@ Otherwise it is 0.`,
 	return cmd
 }
 
-// translate replaces options of the Go library with flags of the command in the texts of a report.
+// translate rewrites the messages in a report so that they name command-line flags instead of the Go library's options.
 func translate(r *check.Report) {
 	for i := range r.Findings {
 		r.Findings[i].Text = wording.Translate(r.Findings[i].Text)

@@ -11,7 +11,7 @@ import (
 
 const defaultServer = "127.0.0.1:6379"
 
-// connectHelp is the part of the help texts that describes the flags for servers.
+// connectHelp is the help text for the flags that select the servers.
 const connectHelp = `The flag --redis names the servers of the lock, separated by commas. A server is
 host:port, or one of
 
@@ -75,8 +75,8 @@ func (c *connection) hasServerFlag() bool {
 	return c.flags.Changed("redis") || c.flags.Changed("from") || c.flags.Changed("to")
 }
 
-// serverLists returns the values of --redis, --from and --to, or of their environment variables. It ignores environment
-// variables that contradict a flag on the command line.
+// serverLists returns the values of --redis, --from and --to, or of their environment variables. The command line takes
+// precedence: for example, --redis causes REDLATCH_FROM and REDLATCH_TO to be ignored.
 func (c *connection) serverLists() (list, from, to string) {
 	list, from, to = c.value("redis"), c.value("from"), c.value("to")
 	switch {

@@ -20,7 +20,7 @@ func TestConnection(t *testing.T) {
 	if err := os.WriteFile(file, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var none quorum.Rule // the rule for tests that expect an error
+	var none quorum.Rule // a placeholder for test cases that expect an error
 	joint := quorum.Joint(0b001, 0b111)
 	tests := []struct {
 		environment, flags string

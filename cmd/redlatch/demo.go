@@ -96,7 +96,7 @@ func (f demoFlags) config() (demo.Config, error) {
 	case f.nodes > 1:
 		c.For = defaultDurationNodes
 	}
-	if !f.hasServerFlag() { // without these flags, the demo starts its own servers and ignores the environment
+	if !f.hasServerFlag() { // without --redis, --from or --to, start embedded servers and ignore the environment
 		return c, nil
 	}
 	var err error
@@ -108,7 +108,7 @@ func (f demoFlags) config() (demo.Config, error) {
 const replicaSubcommand = "demo-replica"
 
 // replicaCommand returns the command that runs one replica. The command reads the addresses of the servers from
-// environment variables, because all users of the machine can read command lines.
+// environment variables. Command-line arguments would be visible to all users of the machine.
 func (f demoFlags) replicaCommand(number int, embedded []string, lock string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {

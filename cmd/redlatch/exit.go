@@ -48,8 +48,9 @@ func (e *statusError) Error() string {
 
 func (e *statusError) Unwrap() error { return e.err }
 
-// A usageError reports invalid flags or arguments. An error that matches redlatch.ErrConfig has the same exit status,
-// unless it also matches redlatch.ErrNoQuorum. In that case, a server has caused the error.
+// A usageError reports invalid flags or arguments. An error that matches redlatch.ErrConfig results in the same exit
+// status as a usageError. The exception is an error that also matches redlatch.ErrNoQuorum, because such an error is
+// caused by a server and not by the user.
 type usageError struct{ reason string }
 
 func (e *usageError) Error() string { return e.reason }

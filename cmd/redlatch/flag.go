@@ -13,7 +13,7 @@ import (
 // defaultExpiry is the default of --expiry.
 const defaultExpiry = 30 * time.Second
 
-// seconds is a flag for a duration. Its value is a number of seconds, as in flock(1), or a duration such as 1m30s.
+// seconds is a flag type for durations. It accepts a number of seconds, as in flock(1), or a duration such as 1m30s.
 type seconds time.Duration
 
 var errDuration = errors.New("invalid duration: use 90 or 1m30s")
@@ -34,7 +34,8 @@ func (s *seconds) Set(text string) error {
 	return nil
 }
 
-// maxSeconds is the limit for a number of seconds. It is more than a hundred years, and fits into a time.Duration.
+// maxSeconds is the largest number of seconds that a flag accepts. It is more than a hundred years, but still fits in a
+// time.Duration.
 const maxSeconds = 4e9
 
 // String implements [pflag.Value].
@@ -70,7 +71,7 @@ func checkLock(l *redlatch.Locker, name string, options ...redlatch.Option) erro
 	return nil
 }
 
-// An integer is a flag for a number from min to max.
+// An integer is a flag that accepts a whole number between min and max, inclusive.
 type integer struct {
 	value    *int
 	min, max int

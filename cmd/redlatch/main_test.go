@@ -272,8 +272,8 @@ func (i *interrupter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// enableInterrupts makes sure that a command reacts to interrupts, even if a shell has started the tests with
-// interrupts ignored. Call the returned function after starting the command.
+// enableInterrupts makes sure that a command reacts to interrupts, even if the test process was started with SIGINT
+// ignored. Call the returned function after starting the command.
 func enableInterrupts() (done func()) {
 	received := make(chan os.Signal, 1)
 	signal.Notify(received, os.Interrupt)

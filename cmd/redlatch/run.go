@@ -92,7 +92,7 @@ redlatch does not remove.
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.SetInterspersed(false) // flags that follow the COMMAND are its arguments
+	flags.SetInterspersed(false) // flags after COMMAND are passed to COMMAND
 	flags.BoolVarP(&f.nonblock, "nonblock", "n", false, "fail at once if another client holds the lock")
 	flags.VarP(&f.wait, "wait", "w", "wait for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
@@ -146,8 +146,8 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	return f.status(ended, err)
 }
 
-// newLogger returns a logger for the events of the lock. It replaces node numbers with the names of the servers, and
-// options of the library with flags of the command.
+// newLogger returns a logger for the events of the lock. The logger prints server names instead of node numbers. Where
+// a message mentions a library option, the logger prints the corresponding flag.
 func newLogger(out io.Writer, s *servers.Configuration) *slog.Logger {
 	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		switch value := a.Value.Any().(type) {
@@ -164,9 +164,9 @@ func newLogger(out io.Writer, s *servers.Configuration) *slog.Logger {
 	}}))
 }
 
-// exitBySIGINT ends this process by SIGINT, after SIGINT has ended the command. A shell script that runs redlatch then
-// ends, too. If redlatch returned an exit status instead, the script would continue. The function returns if this
-// process survives the signal, because it ignores SIGINT or is the first process of a container.
+// exitBySIGINT kills this process with SIGINT. Call it when the command has died from SIGINT. A shell script that runs
+// redlatch then aborts too, whereas it would continue if redlatch exited normally. The function returns only if this
+// process survives the signal, which happens if it ignores SIGINT or is the first process of a container.
 func exitBySIGINT() {
 	if signal.Ignored(syscall.SIGINT) || os.Getpid() == 1 {
 		return
@@ -227,7 +227,7 @@ func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
 	case errors.Is(err, redlatch.ErrLost): // must precede ErrNoQuorum, because an error can match both
 		return &statusError{statusLost, fmt.Errorf("the command was ended: %w", err)}
 	case errors.Is(err, redlatch.ErrTaken):
-		return &statusError{status: f.conflict} // without a message, like flock
+		return &statusError{status: f.conflict} // like flock, print no message
 	case errors.Is(err, hold.ErrNoQuorum), errors.Is(err, redlatch.ErrNoQuorum):
 		return &statusError{statusNoQuorum, err}
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, fs.ErrNotExist):

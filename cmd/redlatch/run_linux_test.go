@@ -82,8 +82,8 @@ func TestCommandOfAnotherUser(t *testing.T) {
 	}
 	started := make(chan error)
 	go func() {
-		// This thread is about to lose a capability. It ends with this goroutine, because the goroutine does not call
-		// UnlockOSThread.
+		// This thread is about to drop a Linux capability, so other goroutines must not reuse it. Because this
+		// goroutine never calls UnlockOSThread, the thread exits when the goroutine does.
 		runtime.LockOSThread()
 		if err := unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_KILL, 0, 0, 0); err != nil {
 			started <- err

@@ -8,8 +8,8 @@ import (
 )
 
 // notifySignals returns a channel that receives signals such as SIGTERM, which ask this program to end. The returned
-// function restores the default effect of these signals. If the parent process has disabled a signal, as nohup does
-// with SIGHUP, the signal stays disabled.
+// function restores the default effect of these signals. A signal that was ignored when this process started, such as
+// SIGHUP under nohup, stays ignored.
 func notifySignals() (received chan os.Signal, stop func()) {
 	received = make(chan os.Signal, 16)
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {

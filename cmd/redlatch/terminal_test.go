@@ -60,7 +60,7 @@ func startTerminal(t *testing.T, server *miniredis.Miniredis, name string, args 
 		}
 	}()
 	t.Cleanup(func() {
-		terminal.Close() // as when a window is closed, all processes of the terminal receive SIGHUP
+		terminal.Close() // sends SIGHUP to all processes of the terminal, like closing a terminal window
 		defer time.AfterFunc(testTimeout, func() { cmd.Process.Kill() }).Stop()
 		cmd.Wait()
 		<-s.ended
@@ -118,8 +118,9 @@ func (s *terminalSession) matchWithin(limit time.Duration, pattern string) bool 
 	}
 }
 
-// interruptUntil presses Ctrl-C until the output matches the pattern. A single Ctrl-C may not be enough. If it arrives
-// just before the shell reads a line, the shell runs its trap only after it has read this line.
+// interruptUntil presses Ctrl-C until the output matches the pattern. A single Ctrl-C may not be enough. If the signal
+// arrives just before the shell starts to read a line, the shell does not run its trap handler until it has read that
+// line.
 func (s *terminalSession) interruptUntil(pattern string) {
 	s.Helper()
 	for start := time.Now(); time.Since(start) < testTimeout; {
@@ -205,8 +206,8 @@ func TestTerminalShowsHolder(t *testing.T) {
 	wantFree(t, server, "night")
 }
 
-// While redlatch run waits for a retained lock, it shows that the lock is retained. When redlatch break releases the
-// lock, redlatch run acquires it.
+// If a lock is still taken only because of --min-hold, a waiting redlatch run shows it as "retained". When redlatch
+// break releases the lock, redlatch run acquires it.
 func TestTerminalShowsRetainedLock(t *testing.T) {
 	server := newServer(t)
 	server.Set("night", "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ=/retained")
@@ -235,8 +236,9 @@ func TestTerminalInput(t *testing.T) {
 	wantFree(t, server, "night")
 }
 
-// Ctrl-Z stops redlatch and its command, and fg continues both. If the lock has expired in the meantime, redlatch ends
-// the command instead. Without a shell, Ctrl-Z has no effect, because no process could continue the command.
+// Ctrl-Z suspends redlatch and its command, and fg resumes both. If the lock has expired in the meantime, redlatch
+// terminates the command instead of resuming it. Without a shell, Ctrl-Z has no effect, because no process could resume
+// the command.
 func TestTerminalSuspend(t *testing.T) {
 	server := newServer(t)
 	s := startTerminal(t, server, "bash", "--norc", "-i")
@@ -293,8 +295,8 @@ func TestTerminalReadInBackground(t *testing.T) {
 	s.waitFor(`\$ $`)
 }
 
-// Reading from the terminal works even if the command tries before it is in the foreground. The test starts many
-// commands, because only some of them read so early.
+// A command can read from the terminal even if it starts reading before redlatch has moved it to the foreground. The
+// test starts many commands, because only some of them read that early.
 func TestTerminalReadAtStart(t *testing.T) {
 	const starts = 30
 	s := startTerminal(t, newServer(t), "bash", "--norc", "-i")

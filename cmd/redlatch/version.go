@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// version is set by "make install". Other builds find their version in the build information.
+// version is set by "make install". If it is not set, the version is read from the binary's build information.
 var version string
 
 func newVersion() *cobra.Command {

@@ -19,11 +19,12 @@ import (
 // lock again.
 const hold = 2 * time.Millisecond
 
-// A contention contains the results of processes that take turns under one lock.
+// A contention contains the measurements from several processes that take turns holding the same lock.
 type contention struct {
 	lock string
 	mu   sync.Mutex
-	// handoffs contains the times from an Unlock to the return of the next Lock in another process; guarded by mu.
+	// handoffs contains the duration of each handoff: the time from one process calling Unlock until Lock returns in
+	// the next process. It is guarded by mu.
 	handoffs []time.Duration
 	longest  time.Duration // the longest wait; guarded by mu
 	served   []int         // the number of turns of each process; each goroutine writes only its own entry
@@ -51,7 +52,7 @@ func contend(ctx context.Context, name string, n int, servers []string, lasts ti
 		return nil, err
 	}
 	c := &contention{lock: fmt.Sprint(name, n), served: make([]int, n)} // no other measurement uses this lock
-	turns := make(chan worker.Turn)                                     // from each holder to the previous holder
+	turns := make(chan worker.Turn)                                     // the new holder notifies the previous holder
 	go func() { <-turns }()                                             // the first holder has no previous holder
 	var turnLoops errgroup.Group
 	for i, p := range processes {
@@ -80,7 +81,7 @@ func contend(ctx context.Context, name string, n int, servers []string, lasts ti
 func (c *contention) turn(ctx context.Context, p *worker.Process, i int, turns chan worker.Turn) error {
 	called := time.Now()
 	turn, err := worker.Call[worker.Turn](p, "Lock", c.lock)
-	if ctx.Err() != nil { // the process has waited until the end of the measurement
+	if ctx.Err() != nil { // the process was still waiting when the measurement ended
 		c.add(0, time.Since(called))
 		return nil
 	}
@@ -118,7 +119,7 @@ func (c *contention) add(handoff, wait time.Duration) {
 	c.longest = max(c.longest, wait)
 }
 
-// away measures locks on servers behind a network with a round trip time of one millisecond.
+// away measures the speed of locking when each round trip to the servers takes one millisecond.
 func away(ctx context.Context, b *bench) error {
 	network, err := worker.Start(ctx)
 	if err != nil {
@@ -158,7 +159,7 @@ func away(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// The function handoff measures each of these peers with each number of processes.
+// The handoff measurement runs once for every combination of these process counts and peers.
 var (
 	processCounts = []int{2, 16, 64}
 	handoffPeers  = []string{peer.RedlatchGoRedis, peer.RedsyncGoRedis, peer.Redislock, peer.RedlatchRueidis, peer.Rueidislock}
@@ -211,7 +212,7 @@ func handoffPicture(r report.Results) string {
 	return picture.SVG()
 }
 
-// bar returns the bar of a peer, labelled with the name of its library.
+// bar returns the bar that represents a peer in a chart. Its label is the name of the peer's lock library.
 func bar(name string, value float64, text string) report.Bar {
 	library, _, _ := strings.Cut(name, "/")
 	return report.Bar{Name: library, Value: value, Text: text, Ours: library == "redlatch"}

@@ -26,16 +26,16 @@ import (
 )
 
 const (
-	// guard is an environment variable that is set only in the guard process. If the benchmark crashes, the guard
-	// process removes the containers: see servers.Engine.Guard.
+	// guard is the name of an environment variable that makes this program run as a cleanup process. That process
+	// removes the containers if the benchmark crashes. See servers.Engine.Guard.
 	guard = "REDLATCH_BENCH_GUARD"
 
-	image    = "redis:7.0"     // of the servers
+	image    = "redis:7.0"     // the Docker image of the servers
 	lifetime = time.Hour       // if this program crashes, a later run can remove the containers after this time
 	runLimit = 2 * time.Minute // the time limit for one run of a section
 )
 
-// A bench contains the servers and the results. Only one section uses it at a time.
+// A bench contains the servers and the results. The sections of the benchmark use it one at a time.
 type bench struct {
 	servers []*servers.Server
 	quick   bool
@@ -172,8 +172,8 @@ func (b *bench) measure(ctx context.Context, only []string) error {
 	return nil
 }
 
-// The method once runs a section a single time, on empty servers. At the end, all processes that the section has
-// started are killed.
+// This method runs one section of the benchmark a single time, on empty servers. Afterwards, it kills all processes
+// that the section started.
 func (b *bench) once(ctx context.Context, s section) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, runLimit, fmt.Errorf("a run took longer than %v", runLimit))
 	defer cancel()

@@ -31,25 +31,25 @@ func open(ctx context.Context, name string, servers []string, expiry time.Durati
 // A comparison measures how fast peers acquire and release uncontended locks.
 type comparison struct {
 	servers []string
-	pairs   worker.Pairs // in each round
+	pairs   worker.Pairs // the work that each peer does in one round
 	rounds  int
-	by      []string // see open
+	by      []string // an optional wrapper command for the processes, such as firstCore
 }
 
-// firstCore starts a process on the first processor core, and secondCore starts a process on the second core.
+// firstCore and secondCore are wrapper commands that pin a process to the first or second CPU core.
 var (
 	firstCore  = []string{"taskset", "--cpu-list", "0"}
 	secondCore = []string{"taskset", "--cpu-list", "1"}
 )
 
-// onFirstCore calls measure while the first server can use only the first processor core.
+// onFirstCore pins the first server to the first CPU core while it runs the callback.
 func (b *bench) onFirstCore(measure func() error) error {
 	server := b.servers[0]
 	return errors.Join(server.Confine("0"), measure(), server.Confine(""))
 }
 
-// run returns the times of each peer in each round. Each peer has its own process. In each round, the processes run one
-// after the other in random order, so that a disturbance of the machine affects all peers.
+// run measures each peer in a separate process, and returns the timings of every round. In each round, the processes
+// run one after the other in random order, so that background load does not always slow down the same peer.
 func (c comparison) run(ctx context.Context, peers ...string) (map[string][]worker.Times, error) {
 	processes := make(map[string]*worker.Process)
 	for _, name := range peers {
@@ -66,7 +66,7 @@ func (c comparison) run(ctx context.Context, peers ...string) (map[string][]work
 			if err != nil {
 				return nil, err
 			}
-			if round > 0 { // the first round does not count, because the peers still connect
+			if round > 0 { // skip the first round, in which the peers are still opening connections
 				times[name] = append(times[name], t)
 			}
 		}
@@ -100,8 +100,8 @@ func quantile(rounds []worker.Times, q float64) float64 {
 	return float64(report.Quantile(all, q))
 }
 
-// single runs the clients on the same processor core as the server. That way, no process waits for another core to
-// wake up, and other load on the machine hardly affects the times.
+// The function single measures one uncontended lock on one server. The clients and the server share a CPU core. That
+// way, no process waits for another core to wake up, and other load on the machine hardly affects the timings.
 func single(ctx context.Context, b *bench) error {
 	return b.onFirstCore(func() error {
 		c := comparison{servers: b.addresses(1), pairs: worker.Pairs{Goroutines: 1, Each: 100}, rounds: 60, by: firstCore}
@@ -181,7 +181,8 @@ func hung(ctx context.Context, b *bench) (err error) {
 	return err
 }
 
-// busy runs the clients and the busy server on different processor cores, as if the server were on another machine.
+// The function busy measures locking on a heavily loaded server. The clients and the server run on different CPU cores,
+// as if they were on different machines.
 func busy(ctx context.Context, b *bench) error {
 	return b.onFirstCore(func() error {
 		server := b.addresses(1)
@@ -189,7 +190,7 @@ func busy(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		go worker.Call[worker.None](load, "Load", server[0]) // until the end of the run
+		go worker.Call[worker.None](load, "Load", server[0]) // loads the server until the run ends
 		c := comparison{servers: server, pairs: worker.Pairs{Goroutines: 1, Each: 50}, rounds: 40, by: secondCore}
 		var peers []string
 		for _, client := range clients {

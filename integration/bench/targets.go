@@ -6,8 +6,8 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/report"
 )
 
-// targets lists the figures that users would notice, and a goal for each figure. A figure compares redlatch with
-// another library that uses the same client library, or with a physical limit.
+// targets lists the performance goals of redlatch. Each goal is set against a physical limit, such as the round-trip
+// time, or against another lock library that uses the same Redis client.
 var targets = []report.Target{
 	{Number: 1, What: "free locks whose hooks report a wait, of 20,000", Figure: "free", Goal: 0},
 	{Number: 2, What: "one server, no contention, redigo: time of Lock and Unlock / redsync's", Figure: "single", Goal: 0.9},
@@ -29,11 +29,11 @@ var targets = []report.Target{
 	{Number: 12, What: "busy server, rueidis: 99th percentile of the time / redsync's", Figure: "busy rueidis", Goal: 1},
 }
 
-// A section measures figures that belong together.
+// A section is a group of related measurements.
 type section struct {
 	name  string
 	about string
-	run   func(context.Context, *bench) error // measures each figure once
+	run   func(context.Context, *bench) error // takes each measurement once
 }
 
 var sections = []section{

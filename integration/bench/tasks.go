@@ -13,8 +13,8 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 )
 
-// tasks measures how often 16 processes can do each task in one step, in several steps under a lock, and in several
-// steps without a lock.
+// The function tasks measures the throughput of 16 processes for each task. It compares three versions: a single step,
+// several steps under a lock, and several steps without a lock.
 func tasks(ctx context.Context, b *bench) error {
 	processes := make([]*worker.Process, 16)
 	for i := range processes {

@@ -13,7 +13,8 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 )
 
-// waiting measures the memory use and command rate of 2,000 goroutines that wait for a lock in one process.
+// The function waiting makes 2,000 goroutines in one process wait for a lock. It measures how much memory they use and
+// how many commands they send per second.
 func waiting(ctx context.Context, b *bench) error {
 	bytes := make(map[string]float64)
 	for _, name := range shuffled(peer.RedlatchRedigo, peer.RedsyncRedigo) {
@@ -74,7 +75,8 @@ func countCommands(server string, during time.Duration) (perSecond float64, err 
 	}
 }
 
-// crash measures the time from the expiry of a crashed process's lock until another process acquires the lock.
+// The function crash kills a process that holds locks. It measures how soon after each lock expires another process
+// acquires it.
 func crash(ctx context.Context, b *bench) error {
 	const (
 		locks  = 10

@@ -36,7 +36,7 @@ To view the metrics, import integration/metrics/dashboard.json into Grafana.
 const (
 	replicas  = 3
 	nodes     = 3
-	firstPort = 9464 // also in prometheus.yml
+	firstPort = 9464 // must match prometheus.yml
 )
 
 func main() {
@@ -119,7 +119,7 @@ func process(ctx context.Context, address string, servers []string) error {
 	return nil
 }
 
-// outages stops the server for ten seconds of each minute, until ctx is done.
+// The function outages stops the server for ten seconds every minute, until ctx is done.
 func outages(ctx context.Context, server *miniredis.Miniredis, address string) error {
 	for sleep(ctx, 50*time.Second) == nil {
 		server.Close()

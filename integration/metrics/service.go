@@ -56,8 +56,8 @@ func newService(servers ...string) (*service, error) {
 	}, nil
 }
 
-// kind returns the kind of a lock, such as "order" for "order:4711". The metrics contain the kinds instead of the
-// names, because there are only a few kinds.
+// kind returns the category of a lock name, such as "order" for "order:4711". The metrics are labelled by category,
+// because labelling them by name would create too many time series.
 func kind(name string) string {
 	kind, _, _ := strings.Cut(name, ":")
 	return kind
@@ -70,7 +70,7 @@ func (s *service) work(ctx context.Context) {
 		if rand.N(2) == 0 {
 			name = fmt.Sprintf("order:%d", rand.N(3))
 		}
-		// The hooks log and measure errors.
+		// The error can be ignored, because the hooks log it and count it in the metrics.
 		_ = s.locker.Do(ctx, name, func(ctx context.Context) error {
 			return sleep(ctx, rand.N(600*time.Millisecond))
 		}, s.hooks, redlatch.WithExpiry(1500*time.Millisecond))

@@ -56,7 +56,7 @@ func TestQueriesMatchMetrics(t *testing.T) {
 	}
 }
 
-// docs/operating.md explains each alert.
+// Every alert must be explained in docs/operating.md.
 func TestAlertsAreExplained(t *testing.T) {
 	guide, err := os.ReadFile("../../docs/operating.md")
 	if err != nil {
@@ -90,7 +90,8 @@ func (s series) any(filters []metricsql.LabelFilter) bool {
 	return false
 }
 
-// measure causes all kinds of events for locks on n servers, and returns the time series that Prometheus reads.
+// measure uses locks on n servers so that every kind of event occurs. It returns the time series that Prometheus would
+// scrape.
 func measure(t *testing.T, n int) series {
 	var servers []*miniredis.Miniredis
 	var addresses []string
@@ -156,8 +157,8 @@ func measure(t *testing.T, n int) series {
 	return all
 }
 
-// dashboard returns the queries of dashboard.json. It replaces the variables in the queries, so that the queries match
-// all values.
+// dashboard returns the queries in dashboard.json. It replaces each dashboard variable with a wildcard or a fixed
+// duration.
 func dashboard(t *testing.T) []string {
 	var d struct {
 		Panels []struct {

@@ -108,7 +108,7 @@ func TestSchedulers(t *testing.T) {
 	}
 }
 
-// One replica is the leader, and runs the jobs. When this replica ends, another replica immediately becomes the leader.
+// One replica is the leader, and runs the jobs. When it shuts down, another replica immediately becomes the leader.
 func TestLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, replicas := memory.New(), make([]Leader, 2)
@@ -142,7 +142,7 @@ func TestLeader(t *testing.T) {
 	})
 }
 
-// Two processes that acquire the same locks in opposite order do not deadlock.
+// Two processes that pass the same lock names to DoAll in opposite order do not deadlock.
 func TestDoAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := memory.New()

@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// The scripts on miniredis fulfil the contract of pool.Pool, like the drivers on real servers.
+// The Lua scripts on miniredis must pass the same conformance tests as the drivers do on real servers.
 func TestConformance(t *testing.T) {
 	t.Run("node", func(t *testing.T) { pooltest.Run(t, NewServer(t).Node(t)) })
 	t.Run("fencing tokens and the restart guard", func(t *testing.T) { pooltest.RunFences(t, NewServer(t).Node(t)) })

@@ -17,7 +17,7 @@ func fenced(value string) pool.Request {
 	return req
 }
 
-// issued returns the answer to a request that acquires the lock with the given fencing token.
+// issued returns the answer that a server gives when it grants the lock and issues the given fencing token.
 func issued(token uint64) pool.Answer { return pool.Answer{State: pool.Yes, Fence: token} }
 
 func (w *world) release(value string) {
@@ -25,8 +25,8 @@ func (w *world) release(value string) {
 	w.wants(pool.Answer{State: pool.Yes}, request(pool.Release, value))
 }
 
-// The server derives new fencing tokens from its clock. Normally, it uses the time of the last full second. If the
-// server may have lost its token counter, it uses the exact time.
+// The server derives new fencing tokens from its clock. Normally, it rounds the time down to a whole second. If the
+// server might have lost its token counter, it uses the exact time.
 func TestFencingTokensFollowTheClock(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		time.Sleep(1_234_567 * us)
@@ -104,7 +104,7 @@ func TestExtendRaisesTheCounter(t *testing.T) {
 		w.wants(pool.Answer{State: pool.Yes, Fence: extend.Fence}, extend) // the counter does not change
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684800000100 b1, 23h59m59s")
 
-		// Without a counter, the script uses the clock.
+		// If the token counter is missing, the script recreates it from the server's clock.
 		w.Del(fenceKey)
 		w.wants(pool.Answer{State: pool.Yes, Fence: extend.Fence}, extend)
 		w.wantsKeys("k = a, 1.5s", fenceKey+" = 946684801000050 b1, 24h0m0s")
@@ -129,8 +129,8 @@ func TestCounterThatCannotBeUsed(t *testing.T) {
 	})
 }
 
-// guarded returns a request with a restart guard of 5 s. A server refuses this request until it has kept its data for 5
-// s.
+// guarded returns an acquire request with a restart guard of five seconds. A server rejects this request until it has
+// run for five seconds without losing data.
 func guarded(value string) pool.Request {
 	req := request(pool.Acquire, value)
 	req.Guard = 5 * time.Second
@@ -173,15 +173,15 @@ func TestRestartGuardCountsToTheMillisecond(t *testing.T) {
 	})
 }
 
-// called returns a line of INFO commandstats that reports the given number of calls of the command.
+// The helper called returns a line of INFO commandstats, which says that the command ran the given number of times.
 func called(command string, calls int) string {
 	return fmt.Sprintf("cmdstat_%s:calls=%d,usec=9,usec_per_call=9.00,rejected_calls=0,failed_calls=0\r\n", command, calls)
 }
 
-// If an event may have caused a loss of locks, the waiting time of the restart guard starts again. Other events have no
-// such effect.
+// The restart guard starts a new waiting period after any event in which the server might have lost locks. Harmless
+// events must not start a new waiting period.
 func TestRestartGuardAfterEvents(t *testing.T) {
-	const before = "a1 b1 1 946684800000" // the record of the restart guard before each event
+	const before = "a1 b1 1 946684800000" // the value of the restart guard's key before each event
 	for _, e := range []struct {
 		name  string
 		event func(w *world)
@@ -237,8 +237,7 @@ func TestRestartGuardWithFencingTokens(t *testing.T) {
 	})
 }
 
-// The waiting time of the restart guard starts with the first request, even if another client holds the lock at that
-// time.
+// The first request starts the restart guard's waiting period, even if another client holds the lock at that time.
 func TestRestartGuardCountsWhileTheLockIsTaken(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))

@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// wantsDryRun checks the error of a dry run, and that the dry run changes no keys.
+// wantsDryRun checks that a dry run of req returns the expected error and changes no keys.
 func (w *world) wantsDryRun(want string, req pool.Request) {
 	w.Helper()
 	before := fmt.Sprint(w.Keys())
@@ -22,8 +22,8 @@ func (w *world) wantsDryRun(want string, req pool.Request) {
 	}
 }
 
-// A dry run reports all commands that a lock needs but the user is not allowed to run. The report does not depend on
-// whether a client holds the lock.
+// A dry run reports every required command that the Redis user is not allowed to run. The report is the same whether or
+// not the lock is held.
 func TestDryRunReportsDeniedCommands(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		lock := request(pool.Acquire, "other")
@@ -54,7 +54,7 @@ func TestDryRunReportsDeniedCommands(t *testing.T) {
 	})
 }
 
-// The waiting time of the restart guard starts with the first call of Guard that has a duration other than 0.
+// The restart guard's waiting period starts when Guard is first called with a nonzero duration.
 func TestDryRunOfGuard(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		wants := func(want error, d time.Duration) {

@@ -8,21 +8,21 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// waits returns a request to acquire the lock, or to wait for it in the queue. If an inbox is named, the client
-// listens to it.
+// The helper waits returns a request that acquires the lock or, if the lock is taken, joins the wait queue. The
+// argument inbox names the channel on which the client listens for notifications. It is empty if the client polls.
 func waits(value, inbox string) pool.Request {
 	req := request(pool.Acquire, value)
 	req.Wait, req.Listens, req.Inbox = true, inbox != "", inbox
 	return req
 }
 
-// again marks req as coming from a client that might already be in the queue.
+// The helper again marks req as a retry by a client that might already be in the queue.
 func again(req pool.Request) pool.Request {
 	req.Again = true
 	return req
 }
 
-// taken returns the answer to a client that has to wait because "holder" has the lock.
+// taken returns the answer that a waiting client receives while the client named "holder" holds the lock.
 func taken(ttl time.Duration, place int) pool.Answer {
 	return pool.Answer{State: pool.Other, TTL: ttl, Owner: "holder", Place: place}
 }
@@ -56,8 +56,9 @@ func TestWaitJoinsTheQueue(t *testing.T) {
 	})
 }
 
-// A client that polls has a place after all clients that have waited longer. The first client that listens has place 1,
-// even if clients that poll have waited longer. The server does not notify polling clients when the lock is released.
+// The server normally reports a client's position in order of arrival. The exception is the first client that listens
+// for notifications: it is given position 1 even if polling clients arrived earlier. The server does not notify polling
+// clients when the lock is released.
 func TestPlaceInTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		w.listen("in")
@@ -98,7 +99,8 @@ func TestWaitRemovesClientsThatStoppedListening(t *testing.T) {
 	})
 }
 
-// If a client starts or stops listening, it keeps its place, and does not get a second place.
+// A client that switches between polling and listening for notifications keeps its position in the queue. It must not
+// be queued twice.
 func TestWaitChangesBetweenPollingAndListening(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		w.listen("in")
@@ -113,7 +115,7 @@ func TestWaitChangesBetweenPollingAndListening(t *testing.T) {
 	})
 }
 
-// A client that finds the lock free acquires it for the whole expiry, and leaves the queue.
+// If a queued client retries and finds the lock free, it acquires the lock with the full expiry and leaves the queue.
 func TestWaitAcquiresAFreeLock(t *testing.T) {
 	for _, inbox := range []string{"", "in"} {
 		inVirtualTime(t, func(w *world) {
@@ -151,7 +153,7 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 		w.wantsKeys("k = a, 300ms", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.999999s`)
 
 		time.Sleep(299 * ms)
-		w.wants(acquired, again(waits("a", "in"))) // claims the lock for the whole expiry
+		w.wants(acquired, again(waits("a", "in"))) // "a" accepts the lock, and the key gets the full expiry
 		w.wantsKeys("k = a, 1.5s", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.700999s`)
 
 		w.wants(pool.Answer{State: pool.Yes}, handOver("a", "in d"))
@@ -205,13 +207,15 @@ func TestReleaseLeavesTheQueue(t *testing.T) {
 		in.wants()
 		w.wantsKeys("k = holder, 1.499996s", queueKey+` = "in b" 946684800000001, "in d" 946684800000003, 1m29.999999s`)
 
-		// If a client has the lock and is still in the queue, its release deletes the key.
+		// A client can hold the lock while it is still listed in the queue. Its release must then delete both the lock
+		// key and the queue entry.
 		w.Set("k", "b")
 		w.wants(pool.Answer{State: pool.Yes}, leaves("b"))
 		in.wants()
 		w.wantsKeys(queueKey + ` = "in d" 946684800000003, 1m29.999999s`)
 
-		// If a client in the queue hands over its lock, the server does not give the lock back to this client.
+		// If the holder is still listed in the queue when it hands over the lock, the server must not choose it as the
+		// next holder.
 		w.Set("k", "d")
 		both := handOver("d", "")
 		both.Again, both.Inbox = true, "in"

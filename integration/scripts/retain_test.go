@@ -7,8 +7,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// retains returns a request that releases the lock "k", but retains its key. The retained key has the value "kept",
-// and expires after the duration d.
+// The helper retains returns a request that releases the lock "k" without deleting its key. Instead, the key gets the
+// value "kept" and expires after the duration d.
 func retains(value string, d time.Duration) pool.Request {
 	req := handOver(value, "")
 	req.RetainAs, req.RetainUntil = "kept", time.Now().Add(d)
@@ -17,7 +17,8 @@ func retains(value string, d time.Duration) pool.Request {
 
 var retained = pool.Answer{State: pool.Yes, Retained: true}
 
-// Late requests of the last holder do not change the key of a retained lock.
+// A release can retain the key, that is, leave it on the server for a while. After that, delayed or repeated requests
+// from the former holder must not change the key.
 func TestRetain(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		retain := retains("holder", 800*ms)
@@ -29,7 +30,7 @@ func TestRetain(t *testing.T) {
 		w.wants(retained, retain)
 		w.wantsKeys("k = kept, 501ms")
 		time.Sleep(100 * ms)
-		w.wants(retained, retain) // repeated because the reply was lost
+		w.wants(retained, retain) // a retry, as if the first reply had been lost
 		w.wants(retained, retains("holder", time.Minute))
 		w.wants(pool.Answer{State: pool.Other}, request(pool.Extend, "holder"))
 		w.wants(pool.Answer{State: pool.Other}, request(pool.Release, "holder"))
@@ -45,8 +46,8 @@ func TestRetain(t *testing.T) {
 	})
 }
 
-// Clients that wait for a retained lock stay in the queue. The server notifies the first client that listens, but only
-// if the key now expires earlier than before.
+// If a release leaves the key on the server, waiting clients stay in the queue. If the release also shortens the key's
+// time to live, the server notifies the first client that listens for notifications.
 func TestRetainNotifiesOfEarlierExpiry(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -78,7 +79,7 @@ func TestRetainNotifiesOfEarlierExpiry(t *testing.T) {
 	}
 }
 
-// A key can be retained even if it had no time to live. Retaining the key gives it one.
+// A release that leaves the key on the server sets a time to live, even if the key had none before.
 func TestRetainOfAKeyThatNeverExpires(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")
@@ -90,8 +91,9 @@ func TestRetainOfAKeyThatNeverExpires(t *testing.T) {
 	})
 }
 
-// A release that retains the key also removes the client from the queue. It does so even if the client does not have
-// the lock. If this client was the first in the queue, the server notifies the next client that listens.
+// A release that asks the server to keep the key still removes the client from the queue, even if the client does not
+// hold the lock. If the client was first in the queue, the server notifies the next client that listens for
+// notifications.
 func TestRetainLeavesTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")
@@ -117,7 +119,7 @@ func TestRetainLeavesTheQueue(t *testing.T) {
 	})
 }
 
-// The key is retained even if the server rejects the commands for the wait queue.
+// A release that asks the server to keep the key succeeds even if the commands for the wait queue are denied.
 func TestRetainWithoutTheQueue(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")

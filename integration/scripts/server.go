@@ -18,8 +18,8 @@ import (
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
-// A Server is a miniredis server whose keys expire as time passes. It also reports the ids that the restart guard and
-// the fencing tokens need. In a synctest bubble, the server uses the clock of the bubble.
+// A Server is a miniredis server whose keys expire as time passes. Its INFO reply includes the run ID and the
+// replication ID, which the scripts use to detect data loss. In a synctest bubble, the server uses the bubble's clock.
 type Server struct {
 	*miniredis.Miniredis
 
@@ -81,8 +81,8 @@ func (s *Server) Commands() []string {
 	return commands
 }
 
-// answer replies to denied commands, and to INFO for sections that miniredis does not support. It returns false for
-// all other commands.
+// answer intercepts commands before miniredis runs them. It rejects denied commands, and serves the INFO sections that
+// miniredis does not support. For any other command it returns false, and miniredis handles the command.
 func (s *Server) answer(c *server.Peer, command string, args ...string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,15 +116,15 @@ func (s *Server) dial(t testing.TB) redis.Conn {
 	return redis.NewConn(conn, 0, 0)
 }
 
-// Node returns a node of package pool that uses the server.
+// Node returns a pool.Redis that is connected to the server.
 func (s *Server) Node(t testing.TB) *pool.Redis {
 	p := &redis.Pool{MaxIdle: 10, Dial: func() (redis.Conn, error) { return s.dial(t), nil }}
 	t.Cleanup(func() { p.Close() })
 	return pool.NewRedis(redigo.NewPool(p).(interface{ Commander() pool.Commander }).Commander())
 }
 
-// Keys describes all keys in the order of their names. A description contains the time to live of the key. It also
-// contains the value of a string, or the members and scores of a sorted set.
+// Keys returns a description of each key, sorted by name. A description shows the key's contents and its time to live.
+// For a sorted set, the contents are the members and their scores.
 func (s *Server) Keys() []string {
 	var keys []string
 	for _, key := range s.Miniredis.Keys() {

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The scripts use these keys for the lock "k", and for the server itself.
+// These are keys that the scripts use. The first two belong to the lock "k", and the others exist once per server.
 const (
 	queueKey          = "k:redlatch:{k}:queue"
 	fenceKey          = "k:redlatch:{k}:fence"
@@ -25,7 +25,7 @@ const (
 // bubbleStart is the time at which the clock of a synctest bubble starts, in microseconds since 1970.
 const bubbleStart = 946_684_800_000_000
 
-// A world contains a test and its server, which runs in virtual time.
+// A world is the fixture of one test. Its server runs in virtual time.
 type world struct {
 	*testing.T
 	*Server
@@ -53,7 +53,7 @@ func (w *world) wants(want pool.Answer, req pool.Request) {
 	}
 }
 
-// wantsRefusal checks the error of a request that the server refuses.
+// wantsRefusal sends a request and checks that the server rejects it with the given message.
 func (w *world) wantsRefusal(message string, req pool.Request) {
 	w.Helper()
 	var refusal *pool.ServerError
@@ -62,7 +62,7 @@ func (w *world) wantsRefusal(message string, req pool.Request) {
 	}
 }
 
-// wantsKeys checks the description of all keys on the server.
+// wantsKeys checks that the server has exactly the given keys, in the format of Server.Keys.
 func (w *world) wantsKeys(want ...string) {
 	w.Helper()
 	if got := w.Keys(); !slices.Equal(got, want) {
@@ -88,7 +88,7 @@ type inbox struct {
 	leave    func()
 }
 
-// listen subscribes to the channel. The subscription ends when the test ends or leave() is called.
+// listen subscribes to the channel. The subscription lasts until the test ends or calls the inbox's leave function.
 func (w *world) listen(channel string) *inbox {
 	in := &inbox{w: w}
 	s := w.NewSubscriber()
@@ -105,7 +105,7 @@ func (w *world) listen(channel string) *inbox {
 	return in
 }
 
-// wants checks the messages that have arrived since its last call.
+// wants checks that exactly the given messages have arrived since the previous check.
 func (in *inbox) wants(want ...string) {
 	in.w.Helper()
 	synctest.Wait()

@@ -4,9 +4,9 @@
 // An [Engine] reuses its containers for later tests, and deletes the data of the servers before each test. A test can
 // use up to [Max] servers of the same image.
 //
-// [Engine.Close] removes all containers. If the program crashes before it calls Close, the process that [Engine.Guard]
-// has started removes the containers. If this process crashes, too, a later run removes the containers: [Find] removes
-// each container whose lifetime is over.
+// [Engine.Close] removes all containers. If the program crashes before it calls Close, a cleanup process removes them
+// (see [Engine.Guard]). If the cleanup process crashes too, the containers remain until a later run calls [Find], which
+// removes every container whose lifetime is over.
 package servers
 
 import (
@@ -28,13 +28,13 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// ErrNoEngine means that no Docker engine listens at the default address, and that no environment variable contains
-// another address. In that case, the error of [Find] matches it.
+// ErrNoEngine means that no Docker engine listens at the default address, and that no environment variable specifies
+// another address. Use errors.Is to check whether [Find] failed for this reason.
 var ErrNoEngine = errors.New("no Docker engine")
 
 const (
-	// Each container has two labels. They contain the ID of the run that has started the container, and the end of the
-	// container's lifetime in Unix seconds.
+	// Each container has two labels. One identifies the program run that started the container. The other gives the
+	// Unix time, in seconds, after which other runs are allowed to remove the container.
 	runLabel      = "redlatch.integration.run"
 	deadlineLabel = "redlatch.integration.deadline"
 
@@ -45,7 +45,7 @@ const (
 	removals = 4 // how many containers removeAll removes at the same time
 )
 
-// An Engine manages the containers of this run on a Docker engine. It is safe for concurrent use.
+// An Engine manages the Docker containers that this process starts. It is safe for concurrent use.
 type Engine struct {
 	docker   *dockertest.Pool
 	run      string
@@ -57,8 +57,8 @@ type Engine struct {
 }
 
 // Find returns the Docker engine at the address in the environment variable DOCKER_HOST, or at the default address. The
-// containers of this run get the given lifetime. Find removes a container of an earlier run if the container's lifetime
-// is over.
+// lifetime says how long other runs of the program must leave this run's containers alone. Find removes containers left
+// by earlier runs if their lifetime is over.
 //
 // If there is no engine, the error matches [ErrNoEngine]. If an engine exists but does not work, Find returns a
 // different error. It also returns a different error if the environment contains the address of an engine that does not
@@ -99,7 +99,7 @@ func connect(timeout time.Duration) (*dockertest.Pool, error) {
 	return docker, nil
 }
 
-// A transport adds the remedy to the error of a request that has timed out.
+// A transport wraps timeout errors with the advice to restart the Docker engine.
 type transport struct{ *http.Transport }
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -153,9 +153,10 @@ func split(image string) (repository, tag string) {
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
-// Lease returns a group of servers that only the test t uses. When t ends, the servers are repaired and can be used by
-// another test. Lease never waits for the servers of another test, because that could cause a deadlock. The other test
-// might be waiting for its subtests, and these subtests cannot start while too many tests run in parallel.
+// Lease returns a group of servers for the exclusive use of the test t. When t ends, any paused, killed or disconnected
+// servers are restored, and another test can use the group. Lease never waits for another test to return a group,
+// because that could deadlock: the other test might be waiting for subtests, which cannot start while too many tests
+// run in parallel.
 func (e *Engine) Lease(t TB, image string) *Group {
 	t.Helper()
 	e.mu.Lock()
@@ -195,7 +196,7 @@ func (e *Engine) list(label string) ([]dc.APIContainers, error) {
 	return containers, nil
 }
 
-// purge removes the containers of a run.
+// purge removes all containers that are labelled with the given run ID.
 func (e *Engine) purge(run string) error {
 	containers, err := e.list(runLabel + "=" + run)
 	if err != nil {
@@ -204,7 +205,7 @@ func (e *Engine) purge(run string) error {
 	return e.removeAll(containers)
 }
 
-// sweep removes the containers of earlier runs whose lifetime is over.
+// sweep removes containers left by earlier runs, if the lifetime of those containers is over.
 func (e *Engine) sweep() error {
 	containers, err := e.list(deadlineLabel)
 	if err != nil {
@@ -216,8 +217,8 @@ func (e *Engine) sweep() error {
 	}))
 }
 
-// removeAll removes containers, a few at a time: an engine that stops many containers at once on a busy machine can hang
-// forever. After the first error, removeAll returns without removing the other containers.
+// removeAll removes containers, a few at a time. On a busy machine, Docker can hang forever if it stops many containers
+// at once. After the first error, removeAll returns without removing the remaining containers.
 func (e *Engine) removeAll(containers []dc.APIContainers) error {
 	group, ctx := errgroup.WithContext(context.Background())
 	group.SetLimit(removals)

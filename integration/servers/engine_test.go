@@ -42,7 +42,8 @@ func TestFindRemovesOnlyExpiredContainers(t *testing.T) {
 	}
 }
 
-// These calls run before or after the tests, where the timeout of go test does not apply.
+// If the Docker engine hangs, the methods for setup and cleanup must time out by themselves. They run before or after
+// the tests, where the timeout of go test does not apply.
 func TestHungEngineCausesErrors(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer server.Close()

@@ -22,8 +22,8 @@ type TB interface {
 	Fatal(args ...any)
 }
 
-// A Group contains the servers of one image. Each server is started when it is needed for the first time. A Group is
-// not safe for concurrent use.
+// A Group is a set of servers that run the same Docker image. Each server is started when it is first needed. A Group
+// is not safe for concurrent use.
 type Group struct {
 	engine  *Engine
 	image   string
@@ -74,7 +74,8 @@ func (g *Group) take(t TB, places []int) []*Server {
 	return slices.Clone(servers)
 }
 
-// ready repairs and resets s, or starts a new server if s is nil or cannot be repaired.
+// ready returns a running, empty server. It reuses s if possible, and starts a new server if s is nil or does not
+// recover.
 func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	if s != nil {
 		if s.repair() == nil && s.reset() == nil {
@@ -92,10 +93,11 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s, s.reset() // removes the statistics of the commands that the server received while it started
+	return s, s.reset() // clears the command statistics collected during startup
 }
 
-// repair ends all faults of the servers. If a server does not recover, it is replaced when a test needs it again.
+// repair undoes any Pause, Disconnect or Kill of the servers. If a server does not recover, it is replaced when a test
+// next needs it.
 func (g *Group) repair() {
 	var group sync.WaitGroup
 	for _, s := range g.servers {

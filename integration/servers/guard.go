@@ -37,11 +37,11 @@ func (e *Engine) Guard(environment string) (stop func() error, err error) {
 	}, nil
 }
 
-// KeepGuard is the main function of the guard's process. It waits until its standard input ends, and then removes the
-// containers of the given run.
+// KeepGuard is the main function of the cleanup process that [Engine.Guard] starts. It waits until its standard input
+// is closed, and then removes the containers with the given run ID.
 func KeepGuard(run string) error {
-	// A terminal sends these signals to all processes of this run. The guard must ignore them, because it must outlive
-	// the other processes.
+	// A terminal sends these signals to the whole process group. Ignore them, because this process has to clean up
+	// after the others have exited.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	io.Copy(io.Discard, os.Stdin)
 	e, err := Find(0)

@@ -8,9 +8,9 @@ import (
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
-// StartLocal starts a server of the image for measurements, and returns when the server answers. The server uses the
-// network of this machine directly, so that no proxy delays its clients. This works only if the Docker engine runs
-// directly on this machine, and not in a virtual machine. [Engine.Close] removes the server.
+// StartLocal starts a server for benchmarks from the given image, and returns when the server answers. The server uses
+// the host network, so that Docker's proxy adds no delay. This requires a Docker engine that runs directly on this
+// machine, and not in a virtual machine. [Engine.Close] removes the server.
 func (e *Engine) StartLocal(image string) (*Server, error) {
 	port, err := freePort()
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// Spare starts n servers that are not part of the group, and removes them when the test ends. Use these servers for
-// tests whose effects cannot be undone, such as snapshots or a replication history.
+// Spare starts n servers that are not part of the group, and removes them when the test ends. Use them in tests that
+// change a server permanently, for example by saving a snapshot or setting up replication.
 func (g *Group) Spare(t TB, n int) []*Server {
 	t.Helper()
 	return g.spare(t, n, noPersistence)
@@ -59,7 +59,7 @@ func (s *Server) Follow(primary *Server) error {
 	})
 }
 
-// Promote makes a replica a primary.
+// Promote turns a replica into a primary.
 func (s *Server) Promote() error {
 	_, err := s.Do("REPLICAOF", "NO", "ONE")
 	return err
@@ -81,8 +81,8 @@ func (s *Server) Info(section string) (map[string]string, error) {
 	return info, nil
 }
 
-// Sentinel starts a Sentinel in the server's container. The Sentinel monitors master under the name "mymaster". It ends
-// when the container stops. When the Sentinel accepts connections, the method returns its address.
+// Sentinel starts a Redis Sentinel in the container of s, waits until it accepts connections, and returns its address.
+// The Sentinel monitors the given master under the name "mymaster", and runs until the container stops.
 func (s *Server) Sentinel(master *Server) (addr string, err error) {
 	address, err := master.ContainerIP()
 	if err != nil {

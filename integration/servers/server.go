@@ -20,8 +20,8 @@ const (
 	pollInterval  = 10 * time.Millisecond
 	adminTimeout  = 5 * time.Second
 
-	// The ports of the servers are below the range from which the system assigns ports to clients. Otherwise, a client
-	// could occupy the port of a server that is down.
+	// The servers listen on ports below the system's ephemeral port range. Otherwise, an outgoing connection could take
+	// a server's port while the server is down, and the server could not restart.
 	minPort, maxPort = 20000, 32000
 
 	network = "bridge" // the default network of all containers
@@ -34,7 +34,7 @@ type Server struct {
 	port     string
 	settings map[string]string // the original settings; the keys are the parameters of CONFIG
 
-	// These fields describe the current faults of the server.
+	// These fields record whether Pause, Kill or Disconnect is in effect.
 	paused, down, disconnected bool
 }
 
@@ -179,8 +179,8 @@ func (s *Server) send(commands ...[]any) error {
 	return nil
 }
 
-// reset deletes the server's keys, scripts, users and statistics. It restores the settings that the server had at the
-// first call of reset.
+// reset deletes the server's keys, scripts, users and statistics. The first call saves the server's settings, and
+// later calls restore them.
 func (s *Server) reset() error {
 	settings, err := redis.StringMap(s.Do("CONFIG", "GET", "*"))
 	if err != nil {
@@ -207,7 +207,7 @@ func (s *Server) reset() error {
 	return s.send(append(commands, []any{"CONFIG", "RESETSTAT"})...)
 }
 
-// repair ends the faults of the server.
+// repair undoes any Pause, Disconnect or Kill of the server.
 func (s *Server) repair() error {
 	if s.paused {
 		if err := s.Unpause(); err != nil {
@@ -247,7 +247,8 @@ func (s *Server) Unpause() error {
 	return s.await()
 }
 
-// Kill kills the server's process, so that connections are refused. Only a durable server keeps its data.
+// Kill kills the server's process, so that connections are refused. The server loses its data unless it was started
+// with persistence (see [Group.NodesAndDurable]).
 func (s *Server) Kill() error {
 	s.down = true
 	return s.engine.docker.Client.KillContainer(dc.KillContainerOptions{ID: s.id(), Signal: dc.SIGKILL})

@@ -12,7 +12,7 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// A Verdict is the result of checking a history.
+// A Verdict is the result of [Check].
 type Verdict struct {
 	Overlaps []history.Overlap
 
@@ -59,7 +59,8 @@ func (v Verdict) Err() error {
 	return errors.New(strings.Join(wrong, "\n"))
 }
 
-// A step is the effect of a call on a lock. The state of a lock is the value of its owner, or "" if the lock is free.
+// A step is the effect of a call on a lock. The model represents a lock as a string: the unique value that identifies
+// the current holder, or "" if the lock is free.
 type step struct {
 	effect            effect
 	name, value, call string
@@ -112,8 +113,9 @@ var model = porcupine.Model{
 	DescribeOperationMetadata: func(any) string { return "" },
 }
 
-// operations returns the effects of the calls on the locks. For each effect, it returns the earliest and the latest
-// possible time. A failed Unlock may have an effect. All other failed calls have no effect.
+// operations converts the calls to porcupine operations. Each operation is an effect on a lock, with the earliest and
+// latest time at which it can have happened. Failed calls are ignored, except for Unlock, which might have released the
+// lock despite the error.
 //
 // If a process was killed during a Lock, Extend or Valid, the history does not contain that call. The call may have
 // acquired or extended a lock, but no client has relied on it. The other calls must therefore be linearizable without
@@ -166,7 +168,7 @@ func operations(calls []history.Call) []porcupine.Operation {
 	return found
 }
 
-// A hold contains the data that determines when a lock became free.
+// A hold describes one acquisition of a lock. It collects the times needed to work out when the lock became free again.
 type hold struct {
 	client      int
 	name, value string
@@ -201,18 +203,18 @@ func (h *hold) end(horizon time.Duration) porcupine.Operation {
 		// background, or never. If the lock was never released, it has expired, perhaps before Unlock was called.
 		o.Call, o.Return = int64(min(h.from, h.until)), int64(horizon)
 	default:
-		// The lock expires, but not before the time h.until. It can expire much later, because a failed Extend may have
-		// extended the lock on some nodes.
+		// Unlock was never called, so the lock becomes free when it expires, at h.until or later. It can be much later,
+		// because a failed Extend might still have extended the lock on some nodes.
 		o.Call, o.Return = int64(h.until), int64(horizon)
 	}
 	return o
 }
 
-// unplaced returns an operation that makes the calls non-linearizable. The error about the violation describes this
-// operation.
+// unplaced returns an operation that makes the calls non-linearizable, for use in the error message.
 //
-// For each lock, porcupine reports valid orders that contain only some of the operations. Of the operations missing
-// from the longest order, the method returns the one that ends first. It returns false if no operation is missing.
+// For each lock, porcupine reports the valid sequences of operations that it found before it got stuck. The method
+// looks at the operations missing from the longest sequence, and returns the one that ends first. It returns false if
+// no operation is missing.
 func (v Verdict) unplaced() (first porcupine.Operation, found bool) {
 	placed := make(map[int]bool)
 	for _, orders := range v.info.PartialLinearizationsOperations() {

@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// call returns a successful call of a client for the lock that all clients share.
+// call returns the record of a successful call by the given client. All such records use the same lock name.
 func call(client string, op history.Op, start, end time.Duration) history.Call {
 	return history.Call{Client: client, Name: "lock", Value: client + "'s value", Op: op, OK: true, Start: start, End: end}
 }
@@ -111,7 +111,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// If Check times out, the verdict is an error.
+// If Check times out, Verdict.Err must return an error.
 func TestCheckTimeout(t *testing.T) {
 	var calls []history.Call
 	for i := range 60 { // all calls overlap, so Check has to try a huge number of orders
@@ -125,8 +125,8 @@ func TestCheckTimeout(t *testing.T) {
 	}
 }
 
-// The error shows the calls and the faults around the violation. It also contains the name of the file with the
-// visualization.
+// When the check fails, the error must list the calls and faults from around the time of the failure. It must also name
+// the file that contains the visualization.
 func TestConclude(t *testing.T) {
 	l := newLog()
 	l.event("node #1: pause")
@@ -149,7 +149,7 @@ func TestConclude(t *testing.T) {
 	os.Remove(file)
 }
 
-// The error also contains the violations that were recorded during the round.
+// The error of log.conclude must include the violations that were recorded while the round was running.
 func TestConcludeViolations(t *testing.T) {
 	l := newLog()
 	if _, err := l.conclude(); err != nil {

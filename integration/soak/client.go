@@ -27,8 +27,9 @@ import (
 const (
 	workers = 2 // the number of workers of each client
 
-	// exitTimeout is how long a client process may take to end after its workers have stopped, at a pace of 1. During
-	// this time, redlatch retries releases in the background, until a second after the expiry of the lock.
+	// exitTimeout is how long a client process is allowed to take to exit after its workers have stopped. It is
+	// multiplied by the Pace. The process needs this time because redlatch keeps retrying a failed release until one
+	// second after the lock expires.
 	exitTimeout = longestExpiry + 10*time.Second
 )
 
@@ -113,9 +114,9 @@ func connect(id uint64, addresses []string, send func(message)) (*redlatch.Locke
 	}
 }
 
-// A reportingNode reports values that might remain in the node's wait queue. A waiting client sends requests that add
-// its value to the queue. If the node has not answered such a request, or the client has sent it twice, the request can
-// reach the node late. The node then adds the value again after the client has left the queue.
+// A reportingNode wraps a node, and tells the parent process about entries that might be left in the node's wait queue.
+// If a request to join the queue got no answer or was sent twice, it might still be in transit when the client leaves
+// the queue. When the request finally arrives, the node adds the client's entry again.
 type reportingNode struct {
 	node
 	send func(message)

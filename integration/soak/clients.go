@@ -20,7 +20,8 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// The type clients manages the client processes of a round. It replaces each process that it has killed.
+// The type clients manages the client processes of a round. Each process occupies a numbered slot. When a process is
+// killed as a fault, a new process takes over its slot.
 type clients struct {
 	environment string // the environment variable that makes the program run as a client
 	seed        uint64
@@ -33,7 +34,7 @@ type clients struct {
 	started   int        // how many processes were started; guarded by mu
 
 	killed    map[string]bool // the workers of killed processes; guarded by mu
-	mayRemain map[string]bool // the values that may remain in a wait queue; guarded by mu
+	mayRemain map[string]bool // lock values that might be left in a wait queue; guarded by mu
 }
 
 // A process is one client process.
@@ -48,7 +49,7 @@ type process struct {
 	stops      []span                  // the periods in which the process was stopped; guarded by mu
 	begun      map[string]history.Call // the unfinished call of each worker; guarded by mu
 	goroutines map[string]int          // the numbers of goroutines that the process reported at its end; guarded by mu
-	stopped    time.Duration           // when the process was stopped; 0 if it runs; guarded by mu
+	stopped    time.Duration           // when the process was suspended; 0 if it is running; guarded by mu
 }
 
 // A span is a period of time.
@@ -75,10 +76,10 @@ func (c *clients) start(slot int) error {
 		args = append(args, l.addr)
 	}
 	p := &process{number: number, cmd: exec.Command(program, args...), done: make(chan struct{}), begun: make(map[string]history.Call)}
-	// A program built with the race detector would wait for a second before it ends.
+	// Without this GORACE setting, a program built with the race detector sleeps for a second before it exits.
 	p.cmd.Env = append(os.Environ(), c.environment, "GORACE=atexit_sleep_ms=0")
-	// The client has its own process group. If the parent ends while the client is stopped, the system resumes the
-	// client and terminates it. If the client is running, it ends by itself, because its standard input is closed.
+	// Give the client its own process group, so that the system terminates a suspended client when the parent exits. A
+	// running client exits by itself, because its standard input is closed.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	stderr := new(bytes.Buffer)
 	p.cmd.Stderr = stderr
@@ -102,7 +103,7 @@ func (c *clients) start(slot int) error {
 	return nil
 }
 
-// readOutput records the output of a process, until it ends.
+// readOutput records the output of a process until the process exits.
 func (c *clients) readOutput(p *process, out io.Reader, stderr *bytes.Buffer) {
 	defer close(p.done)
 	lines := bufio.NewReader(out)
@@ -126,7 +127,8 @@ func (c *clients) readOutput(p *process, out io.Reader, stderr *bytes.Buffer) {
 		c.log.addViolation("client %s has ended unexpectedly: %v\n%s", p.number, err, stderr)
 	}
 	for _, call := range p.begun {
-		// An unfinished Unlock may have released the lock. See operations() for why other calls are ignored.
+		// An unfinished Unlock might have released the lock. The comment on the operations function explains why other
+		// unfinished calls are ignored.
 		if call.Op == history.Unlock {
 			call.End, call.Err = now, "killed"
 			c.log.call(call)
@@ -134,7 +136,7 @@ func (c *clients) readOutput(p *process, out io.Reader, stderr *bytes.Buffer) {
 	}
 }
 
-// record records a message of the process.
+// record handles one message from the process p.
 func (c *clients) record(p *process, m message) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -213,9 +215,9 @@ func (c *clients) slowDown(to Pace) {
 	}
 }
 
-// leavesQueue reports whether the value of a client must have disappeared from all wait queues. The value can remain in
-// a queue if the client was killed or has never called Unlock. It can also remain if a release overtook an earlier
-// request on the network. A remaining value delays other clients only briefly, and expires.
+// leavesQueue reports whether the given lock value must be gone from all wait queues at the end of the round. The value
+// is allowed to remain if its client was killed or never called Unlock, or if a request to join the queue might have
+// arrived after the release. Such a leftover entry delays other clients only briefly, and eventually expires.
 func (c *clients) leavesQueue(value string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

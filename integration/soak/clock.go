@@ -15,11 +15,12 @@ func Clock() time.Duration {
 	return time.Duration(now.Nano())
 }
 
-// onClock converts the expiry of a lock to a time of Clock. The monotonic clock and the wall clock can give different
-// results. onClock returns the earlier result, because the holder must stop at the earlier time.
+// onClock converts the time at which a lock expires to the time scale of Clock. The monotonic clock and the wall clock
+// can disagree about how much time is left. onClock uses the shorter time, because the holder must stop as soon as
+// either clock says that the lock has expired.
 func onClock(until time.Time) time.Duration {
-	// Read Clock first, and the wall clock afterwards. If the process is stopped between these calls, the result is too
-	// early. A result that is too late could make Check report an overlap that never happened.
+	// Call Clock before time.Now. If the process is suspended between the two calls, the computed expiry is then too
+	// early, which is harmless. In the opposite order it would be too late, and Check could wrongly report two holders.
 	at := Clock()
 	now := time.Now()
 	return at + min(until.Sub(now), until.Round(0).Sub(now.Round(0)))

@@ -11,7 +11,7 @@ import (
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-// faultLimit is how long a fault may take to begin or to end. Exceeding it means that the test environment is broken.
+// faultLimit is the timeout for injecting a fault or undoing it. If it is exceeded, the test environment is broken.
 const faultLimit = time.Minute
 
 // A fault is a temporary failure of a node, of its network or of a client process.
@@ -20,8 +20,7 @@ type fault struct {
 	begin, end func() error
 	duration   time.Duration
 
-	// minDuration is the minimum duration of the fault. The fault lasts for this time even if the round ends all other
-	// faults.
+	// minDuration is how long the fault must last, even if the round is over before then.
 	minDuration time.Duration
 }
 
@@ -36,8 +35,9 @@ type faultInjector struct {
 	busy    []sync.Mutex // one mutex for each node; locked while the node has a fault
 }
 
-// run causes faults until ctx is done, and returns when all faults have ended. At any time, at most one client and a
-// minority of the nodes have a fault. If there are fewer than three nodes, one of them can have a fault.
+// run injects faults until ctx is done, and returns when all faults have ended. At any time, faults affect at most one
+// client and a minority of the nodes. As an exception, a round with only one or two nodes still lets one node fail at a
+// time.
 func (fi *faultInjector) run(ctx context.Context) {
 	fi.busy = make([]sync.Mutex, len(fi.nodes))
 	var group sync.WaitGroup
@@ -100,8 +100,9 @@ func (fi *faultInjector) nodeFault(r *rand.Rand, node int) fault {
 	case 3, 4:
 		f.kind, f.begin, f.end = "restart with data", s.Kill, s.Start
 		if !durable {
-			// A node that has lost its data must not answer until all locks that it has granted before have expired.
-			// Meanwhile, the holders can extend these locks on the other nodes.
+			// A node that has lost its data must stay down for longer than the longest expiry. Otherwise, it could
+			// grant a lock that it has forgotten to a second client. While the node is down, holders can still extend
+			// their locks on the other nodes.
 			f.kind, f.minDuration = "restart without data", fi.pace.of(longestExpiry+100*time.Millisecond)
 		}
 	case 5:
@@ -117,8 +118,8 @@ func (fi *faultInjector) nodeFault(r *rand.Rand, node int) fault {
 	return f
 }
 
-// linksTo returns the proxies between a node and all clients. In a third of all cases, it returns only the proxy
-// between the node and a random client.
+// linksTo chooses the proxies that a network fault affects. Usually, it returns the proxies between the node and all
+// clients. One time in three, it returns only the proxy of one random client.
 func (fi *faultInjector) linksTo(r *rand.Rand, node int) []*link {
 	var links []*link
 	for _, ofClient := range fi.links {
@@ -140,7 +141,7 @@ func (fi *faultInjector) clientFault(r *rand.Rand, slot int) fault {
 		kind:  "client stopped",
 		begin: func() error { return fi.clients.stop(slot) },
 		end:   func() error { return fi.clients.resume(slot) },
-		// About half of these faults last for longer than any lock.
+		// About half of these pauses are longer than the longest lock expiry.
 		duration: fi.between(r, 100*time.Millisecond, 2*longestExpiry),
 	}
 }
@@ -150,7 +151,7 @@ func (fi *faultInjector) between(r *rand.Rand, from, to time.Duration) time.Dura
 	return fi.pace.of(between(r, from, to))
 }
 
-// each returns a function that runs the callback for every proxy in turn.
+// The helper each returns a function that runs the callback for every proxy in turn.
 func each(links []*link, do func(*link) error) func() error {
 	return func() error { return eachOf(links, do) }
 }
@@ -163,8 +164,8 @@ func eachOf[T any](all []T, do func(T) error) error {
 	return errors.Join(errs...)
 }
 
-// within runs the callback and returns its error. If the call exceeds the limit, within() stops waiting and returns
-// an error.
+// The helper within runs the callback and returns its error. If the callback takes longer than the limit, the helper
+// stops waiting and returns a timeout error.
 func within(limit time.Duration, do func() error) error {
 	done := make(chan error, 1) // buffered, because no receiver is left after a timeout
 	go func() { done <- do() }()

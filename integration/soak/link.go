@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// A stopped proxy must be able to use its port again, so its port is outside the range from which the system
-	// assigns ports to clients, and outside the range that the servers use.
+	// The port of a stopped proxy must stay free until the proxy restarts. This range therefore avoids both the
+	// system's ephemeral ports and the ports of the Redis servers.
 	minPort, maxPort = 12000, 19000
 
 	attempts = 100 // how often newLink tries to find a free port
@@ -27,7 +27,7 @@ func init() { zerolog.SetGlobalLevel(zerolog.Disabled) } // some parts of toxipr
 type link struct {
 	server string
 	proxy  *toxiproxy.Proxy
-	addr   string // where the proxy listens; toxiproxy changes its own copy when the proxy starts
+	addr   string // the listen address; stored here because toxiproxy overwrites proxy.Listen on each start
 }
 
 // newLink starts a proxy for the server at the given address.
@@ -42,7 +42,7 @@ func newLink(server string) (*link, error) {
 	return nil, fmt.Errorf("no port for a proxy: %w", err)
 }
 
-// open starts a new proxy at the same address as before.
+// open starts a new proxy that listens on l.addr.
 func (l *link) open() error {
 	api := toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()) // this API server is never started
 	l.proxy = toxiproxy.NewProxy(api, l.addr, l.addr, l.server)
@@ -53,7 +53,7 @@ func (l *link) open() error {
 func (l *link) refuse() error { l.proxy.Stop(); return nil }
 func (l *link) accept() error { return l.proxy.Start() }
 
-// A toxic is a fault of the network in one direction, in the format of toxiproxy.
+// A toxic is toxiproxy's description of a network fault. It affects either the requests or the replies.
 type toxic struct {
 	Name       string         `json:"name"`
 	Type       string         `json:"type"`
@@ -70,8 +70,8 @@ func (l *link) add(t toxic) error {
 	return err
 }
 
-// clear replaces the proxy by a new proxy without toxics. This closes all connections. It would be possible to remove a
-// toxic from an open connection, but that can hang if the connection breaks at the same time.
+// clear ends all network faults by replacing the proxy with a new one, which closes all connections. Removing the
+// faults from the running proxy instead could hang if a connection broke at the same time.
 func (l *link) clear() error {
 	l.proxy.Stop()
 	return l.open()
@@ -100,7 +100,7 @@ func randomToxics(r *rand.Rand, pace Pace) (kind string, toxics []toxic) {
 		return "lost requests", []toxic{requests("timeout", map[string]any{"timeout": 0})}
 	case 2: // the server executes the commands, but the client receives no replies
 		return "lost replies", []toxic{replies("timeout", map[string]any{"timeout": 0})}
-	case 3: // at a pace of 1, up to 400 ms in each direction
+	case 3: // delays data by up to 400 ms in each direction, multiplied by the pace
 		latency := ms(5*time.Millisecond, 200*time.Millisecond)
 		return "latency", both("latency", map[string]any{"latency": latency, "jitter": latency})
 	case 4: // at 1 KB/s, a command takes 0.1 to 0.2 s

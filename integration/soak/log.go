@@ -9,8 +9,8 @@ import (
 	"github.com/redlatch/redlatch/internal/history"
 )
 
-// tolerance is how much longer a call may take than expected. It is long, because a busy machine can delay a call, and
-// the test only has to find calls that hang.
+// A call is reported as too slow only if it exceeds its expected duration by more than this tolerance. The value is
+// generous, because a busy machine can delay a call, and the test only has to find calls that hang.
 const tolerance = 10 * time.Second
 
 // A log records the history of a round. All times are measured from the beginning of the round. A log is safe for
@@ -29,7 +29,7 @@ type log struct {
 type Stats struct {
 	Rounds, Calls, Locks, Extensions, Failed int
 	AfterExpiry                              int  // locks acquired after the previous holder's lock had expired
-	Pace                                     Pace // the slowest
+	Pace                                     Pace // the slowest pace that was used
 	Longest                                  time.Duration
 	LongestCall                              string
 	Faults                                   map[string]int
@@ -69,7 +69,7 @@ func newLog() *log {
 // now returns the time since the beginning of the round.
 func (l *log) now() time.Duration { return Clock() - l.start }
 
-// call records a call. The times in c must be times of Clock.
+// This method adds c to the history. The times in c must come from Clock.
 func (l *log) call(c history.Call) {
 	c.Start, c.End = c.Start-l.start, c.End-l.start
 	if c.Until != 0 {
@@ -102,8 +102,8 @@ func (l *log) checkDuration(c history.Call, took, bound time.Duration) {
 	}
 }
 
-// fault records the start of a fault. The statistics contain the kind of the fault, and the history contains the
-// formatted text.
+// fault records the start of a fault. It increments the counter for that kind of fault, and adds the formatted message
+// to the history.
 func (l *log) fault(kind, format string, args ...any) {
 	l.mu.Lock()
 	l.stats.Faults[kind]++
@@ -126,7 +126,7 @@ func (l *log) event(format string, args ...any) {
 	l.events = append(l.events, history.Event{At: l.now(), Column: faults, Text: fmt.Sprintf(format, args...)})
 }
 
-// addViolation records that a rule was broken.
+// addViolation records a problem that makes the round fail.
 func (l *log) addViolation(format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

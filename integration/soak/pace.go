@@ -10,18 +10,17 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// A Pace is the factor by which a round is slower than on a quiet machine. It applies to the expiries and node timeouts
-// of the locks, to the durations of the faults, and to the length of the round. At a pace of 1, the node timeouts are
-// 50 to 150 ms. On a busy machine, round trips can take longer than that. Without a slower pace, no client could then
-// acquire a lock.
+// A Pace is a factor that slows a round down on a busy machine. Lock expiries, node timeouts, fault durations and the
+// length of the round are all multiplied by it. At a pace of 1, the node timeouts are 50 to 150 ms. If round trips took
+// longer than the timeouts, no client could acquire a lock.
 type Pace int64
 
 func (p Pace) of(d time.Duration) time.Duration { return time.Duration(p) * d }
 
-// String returns the pace as [Client] parses it.
+// String formats the pace as a decimal number, which is the format that [Client] expects.
 func (p Pace) String() string { return strconv.FormatInt(int64(p), 10) }
 
-// margin is the minimum ratio of the node timeouts to the slowest round trip.
+// Each node timeout must be at least this many times as long as the slowest round trip.
 const margin = 3
 
 // slowestStart is the slowest pace at which a round can begin. Without this limit, one slow round trip could make the
@@ -33,9 +32,8 @@ func paceFor(slowest time.Duration) Pace {
 	return Pace(1 + margin*slowest/(shortestExpiry/timeoutShare))
 }
 
-// measure repeatedly makes round trips to the nodes through the proxies of all clients. Each round trip uses a new
-// connection. measure stops when ctx is done and it has used every proxy. It returns the duration of the slowest
-// successful round trip.
+// measure repeatedly pings the nodes through the proxies of all clients, each time on a new connection. It continues
+// until ctx is done, but uses every proxy at least once. It returns the duration of the slowest successful round trip.
 func measure(ctx context.Context, links [][]*link) (slowest time.Duration) {
 	var mu sync.Mutex
 	var group sync.WaitGroup

@@ -45,7 +45,7 @@ func (l *log) conclude() (Stats, error) {
 	return l.stats, errors.New(strings.Join(wrong, "\n"))
 }
 
-// lockedAfterExpiry returns how many locks were acquired although the previous holder had not released them.
+// lockedAfterExpiry counts how often a client acquired a lock that the previous holder had not released.
 func lockedAfterExpiry(calls []history.Call) int {
 	byEnd := slices.Clone(calls)
 	slices.SortStableFunc(byEnd, func(a, b history.Call) int { return int(a.End - b.End) })
@@ -82,8 +82,8 @@ func (l *log) show(v Verdict) string {
 	return ""
 }
 
-// table returns a table of the calls for a lock, and of the faults of nodes and clients. The table covers the given
-// period, one second before it, and a tenth of a second after it. It omits attempts that did not acquire the lock.
+// table returns a table that lists the calls on the named lock and the injected faults. The table starts one second
+// before the given period and ends 100 ms after it. It omits attempts that did not acquire the lock.
 func (l *log) table(name string, from, to time.Duration) string {
 	from, to = from-time.Second, to+100*time.Millisecond
 	var events []history.Event

@@ -20,11 +20,11 @@ const (
 	// slots is the number of client processes that run at the same time.
 	slots = 4
 
-	// recoveryTimeout is the time limit for each condition that a round checks after the faults have ended, at a pace
-	// of 1.
+	// recoveryTimeout is how long a round waits for each sign of recovery after the faults have ended, for example for
+	// every worker to acquire a lock. It is multiplied by the Pace.
 	recoveryTimeout = 20 * time.Second
 
-	// measuringTime is how long a round measures round trips before the clients start.
+	// measuringTime is how long Run measures the latency of the nodes before it starts the clients.
 	measuringTime = 500 * time.Millisecond
 
 	// checkTimeout is the time limit for checking whether the calls are linearizable.
@@ -35,7 +35,7 @@ const (
 type Round struct {
 	Seed        uint64
 	Nodes       []*servers.Server // the last node keeps its data when it is killed
-	Length      time.Duration     // how long faults occur, at a pace of 1
+	Length      time.Duration     // how long to inject faults; multiplied by the Pace
 	Environment string            // an environment variable, as KEY=value, that makes this program call Client
 
 	// Progress is called when the round begins. Its argument is a function that returns the current statistics of the
@@ -95,8 +95,9 @@ func newLinks(nodes []*servers.Server) (links [][]*link, closeAll func(), err er
 	return links, closeAll, nil
 }
 
-// awaitRecovery waits until every worker has acquired a lock after the faults. If round trips have become too slow for
-// the pace, awaitRecovery gives the clients a slower pace and waits again. It returns the last pace.
+// awaitRecovery waits until every worker has acquired a lock after the faults have ended. If the wait times out and
+// round trips have become too slow for the clients' timeouts, it slows the pace and waits again. It returns the final
+// pace.
 func awaitRecovery(c *clients, l *log, pace Pace) Pace {
 	since := l.now()
 	withoutLock := func() (names []string) {
@@ -116,13 +117,14 @@ func awaitRecovery(c *clients, l *log, pace Pace) Pace {
 			l.addViolation("%v after all faults have ended, these clients have not acquired a lock: %v", l.now()-since, withoutLock())
 			return pace
 		default:
-			pace = min(slower, 2*pace) // at most twice as slow, because only one round trip may have been slow
+			pace = min(slower, 2*pace) // at most double the factor, because the slow round trip might be an outlier
 			c.slowDown(pace)
 		}
 	}
 }
 
-// checkNodes checks the nodes after all clients have ended.
+// checkNodes checks that the clients left no lock keys or connections behind, and that a new client can acquire every
+// lock.
 func checkNodes(nodes []*servers.Server, c *clients, l *log, pace Pace) {
 	ended := time.Now()
 	keys := func(s *servers.Server) (int, error) { return keys(s, c.leavesQueue) }
@@ -157,8 +159,8 @@ func checkWithNewClient(nodes []*servers.Server, keys func(*servers.Server) (int
 			err = errors.Join(err, fmt.Errorf("unlocking %q: %w", name, failed))
 		}
 	}
-	// Do not close the pools yet. If a connection to a node is slow, this node releases the locks only after Unlock has
-	// returned.
+	// Keep the pools open until the keys are gone. Unlock can return before its request has reached a slow node, and
+	// closing the pools could abort that request.
 	if !eventually(pace, func() bool { return sumOf(nodes, keys) == 0 }) {
 		err = errors.Join(err, fmt.Errorf("after Unlock, the nodes still have keys: %s", describeKeys(nodes)))
 	}
@@ -178,8 +180,8 @@ func sumOf(nodes []*servers.Server, count func(*servers.Server) (int, error)) in
 	return sum
 }
 
-// The function keys returns how many keys of locks a node has. It ignores a wait queue if leavesQueue returns false for
-// all values in the queue.
+// The function keys counts the keys on a node that belong to locks. It skips a wait queue if all of its entries are
+// allowed to remain, that is, if leavesQueue returns false for each of them.
 func keys(s *servers.Server, leavesQueue func(value string) bool) (int, error) {
 	names, err := redis.Strings(s.Do("KEYS", "*"))
 	n := 0
@@ -209,13 +211,13 @@ func connections(s *servers.Server) (int, error) {
 	return n - 1, err
 }
 
-// eventually waits for the given condition, and reports whether it was met in time.
+// The helper eventually polls the condition, and reports whether it became true before the timeout.
 func eventually(pace Pace, is func() bool) bool {
 	for start := time.Now(); !is(); {
 		if time.Since(start) > pace.of(recoveryTimeout) {
 			return false
 		}
-		time.Sleep(10 * time.Millisecond) // polls, because servers do not notify clients of this
+		time.Sleep(10 * time.Millisecond) // polls, because nothing signals when the condition becomes true
 	}
 	return true
 }

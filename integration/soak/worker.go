@@ -14,7 +14,7 @@ import (
 // names contains the names of the locks for which all workers contend. There are fewer locks than workers.
 var names = []string{"red", "green", "blue"}
 
-// expiries contains the expiries of the locks, at a pace of 1.
+// expiries lists the lock expiries from which workers choose. The chosen expiry is multiplied by the Pace.
 var expiries = []time.Duration{shortestExpiry, 800 * time.Millisecond, longestExpiry}
 
 const (
@@ -26,17 +26,17 @@ const (
 	timeoutShare = 10
 )
 
-// A message is a report of a client process. It reports the beginning or the end of a call, the end of the process, or
-// a value that may remain in a wait queue.
+// A message is sent by a client process to its parent. It reports that a call has begun or ended, that the process is
+// exiting, or that an entry might be left in a wait queue.
 type message struct {
 	Begin      *history.Call  `json:",omitempty"`
 	Call       *history.Call  `json:",omitempty"`
-	Bound      time.Duration  `json:",omitempty"` // how long the call may take
+	Bound      time.Duration  `json:",omitempty"` // the longest time that the call should take
 	Goroutines map[string]int `json:",omitempty"` // the numbers of goroutines "before" and "after" the workers ran
 
-	// MayRemain is a value that might remain in a wait queue. A node that has not answered the client can still add the
-	// value later. Also, if a client never releases its lock, the value stays queued on nodes that have not granted the
-	// lock.
+	// MayRemain is a lock value that might be left in a wait queue. This can happen in two ways. An unanswered request
+	// to join the queue can arrive after the client has left the queue. Or the client never calls Unlock, so it stays
+	// queued on the nodes that did not grant it the lock.
 	MayRemain string `json:",omitempty"`
 }
 
@@ -54,8 +54,8 @@ type worker struct {
 func (w *worker) work(stop *atomic.Bool) {
 	w.mutexes = make(map[string]*redlatch.Mutex)
 	for turn := uint64(0); !stop.Load(); turn++ {
-		// Each turn has its own source of random numbers, because the number of calls in earlier turns depends on the
-		// timing.
+		// Each turn gets its own random source, so that the same seed repeats the same choices. With a shared source,
+		// the choices would depend on how many numbers earlier turns consumed, which varies with timing.
 		w.turn(rand.New(rand.NewPCG(w.seed, turn)))
 	}
 }
@@ -91,7 +91,7 @@ func (w *worker) turn(r *rand.Rand) {
 		}
 	}
 	switch r.IntN(32) {
-	case 0: // never unlocked
+	case 0: // the worker abandons the lock without calling Unlock
 		w.send(message{MayRemain: m.Value()})
 		return
 	case 1: // the worker sleeps for longer than the expiry, and then still tries to use the lock
@@ -106,9 +106,9 @@ func (w *worker) turn(r *rand.Rand) {
 	}
 }
 
-// renewedTurn is like turn, but redlatch renews the lock in the background (see Locker.Hold). The worker repeatedly
-// checks the context of the lock. If the context is not cancelled, the worker must hold the lock until the time that
-// m.Until returns. The worker reports such a check as a successful Extend.
+// renewedTurn is like w.turn, but redlatch renews the lock in the background (see Locker.Hold). The worker repeatedly
+// checks the lock's context. A context that is not cancelled makes the same promise as a successful Extend: the lock is
+// held until m.Until. The worker therefore reports each check as a call to Extend.
 func (w *worker) renewedTurn(r *rand.Rand, name string, expiry, maxWait, bound time.Duration, waits bool) {
 	options := w.options(r, expiry)
 	if !waits {
@@ -133,7 +133,8 @@ func (w *worker) renewedTurn(r *rand.Rand, name string, expiry, maxWait, bound t
 	w.call(history.Unlock, m, 0, w.bound(expiry), func(context.Context) error { return held.Release() })
 }
 
-// mutex returns the latest mutex with the given name and expiry, or a new one.
+// mutex returns a Mutex with the given name and expiry. It randomly either reuses the previous one or creates a new
+// one.
 func (w *worker) mutex(r *rand.Rand, name string, expiry time.Duration) *redlatch.Mutex {
 	key := name + expiry.String()
 	if w.mutexes[key] == nil || r.IntN(2) == 0 {
@@ -158,7 +159,7 @@ func (w *worker) options(r *rand.Rand, expiry time.Duration) []redlatch.Option {
 	}
 }
 
-// hold waits while the worker holds the lock. It usually waits for a short time, and sometimes for up to half of the
+// hold sleeps to simulate work under the lock. The sleep is usually short, but sometimes lasts up to half of the
 // expiry.
 func (w *worker) hold(r *rand.Rand, expiry time.Duration) {
 	if r.IntN(16) == 0 {
@@ -179,11 +180,12 @@ func (w *worker) limit(r *rand.Rand) time.Duration {
 // atPace returns d multiplied by the current pace.
 func (w *worker) atPace(d time.Duration) time.Duration { return Pace(w.pace.Load()).of(d) }
 
-// bound returns how long a call may take if nodes do not answer. The result is certain after one node timeout. A second
-// node timeout may pass while the call waits for late replies, or releases the lock after a failed attempt.
+// bound returns the longest time that a call should take if nodes do not answer: two node timeouts. After the first
+// timeout, the call knows whether it has succeeded. It can spend a second timeout waiting for slow nodes, or releasing
+// the lock after a failed attempt.
 func (w *worker) bound(expiry time.Duration) time.Duration { return 2 * expiry / timeoutShare }
 
-// This method calls a method of m, and reports the call.
+// This method runs the callback, which performs the operation op on m, and reports the call to the parent process.
 func (w *worker) call(op history.Op, m *redlatch.Mutex, limit, bound time.Duration, do func(context.Context) error) bool {
 	c := history.Call{Name: m.Name(), Op: op}
 	if op != history.Lock {
@@ -192,8 +194,9 @@ func (w *worker) call(op history.Op, m *redlatch.Mutex, limit, bound time.Durati
 	return w.report(c, limit, bound, func(ctx context.Context) (*redlatch.Mutex, error) { return m, do(ctx) })
 }
 
-// report runs the callback, reports the call, and returns whether it succeeded. If limit is not 0, the context of the
-// call times out after limit. The callback returns the mutex that holds the lock.
+// report runs the callback, and notifies the parent process when the callback starts and ends. It returns true if the
+// callback succeeded. A nonzero limit is the timeout of the callback's context. The callback returns the mutex that
+// holds the lock.
 func (w *worker) report(c history.Call, limit, bound time.Duration, do func(context.Context) (*redlatch.Mutex, error)) bool {
 	ctx := context.Background()
 	c.Client, c.Start = w.name, Clock()
@@ -223,5 +226,5 @@ func between(r *rand.Rand, from, to time.Duration) time.Duration {
 // truncate returns the first n bytes of s.
 func truncate(s string, n int) string { return s[:min(n, len(s))] }
 
-// shortValue returns the beginning of a value, which contains the name of the worker.
+// shortValue shortens a lock value for display. The remaining prefix includes the name of the worker.
 func shortValue(value string) string { return truncate(value, 8) }

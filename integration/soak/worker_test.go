@@ -62,7 +62,8 @@ func TestWorkersOnOneNode(t *testing.T) {
 	}
 }
 
-// Check reports workers that do not exclude each other: their locks overlap, and the calls are not linearizable.
+// Workers that use different nodes can hold the same lock at the same time. Check must report the overlaps, and must
+// find that the calls are not linearizable.
 func TestWorkersOnDifferentNodesAreReported(t *testing.T) {
 	calls := runWorkers(t, func(int) pool.Pool { return memory.New() })
 	v := Check(calls, time.Minute)

@@ -46,8 +46,7 @@ func onEachDatabase(t *testing.T, f func(t *testing.T, db *sql.DB)) {
 	}
 }
 
-// set changes the balance in a transaction, like the holder of a lock with the fencing token n. The transaction also
-// checks this token.
+// set changes the balance as a lock holder would: it checks the fencing token n and writes in the same transaction.
 func set(db *sql.DB, n uint64, balance int) error {
 	ctx := context.Background()
 	tx, err := db.BeginTx(ctx, nil)

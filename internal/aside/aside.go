@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// Max is the number of overdue calls at which Run refuses new calls. When any call returns, the count is reset to zero.
-// Max is greater than one because a client library can hang on several dead connections before it dials a new one.
+// Max limits the calls that are still running after their context is done. Once a Group has counted Max such calls, Run
+// refuses new ones. When any call returns, the count is reset to zero. Max is greater than one because a client library
+// can hang on several dead connections before it dials a new one.
 const Max = 16
 
 // ErrFull is returned by Run if Max calls are overdue.
@@ -22,8 +23,9 @@ type Group struct {
 	overdue atomic.Int32 // the number of calls that have become overdue since a call last returned
 }
 
-// Run runs the function call in a separate goroutine and returns its result. If ctx is done first, Run returns the
-// error of ctx. The value that call() eventually returns is then passed to late().
+// Run calls the "call" function in a separate goroutine and returns its result. If ctx is done first, Run returns
+// ctx.Err and leaves the goroutine running. When the call eventually returns, the goroutine passes the returned value
+// to the "late" function.
 //
 // If extraWait is not nil, Run keeps waiting after the deadline of ctx, for the duration that
 // extraWait returns.
@@ -81,8 +83,7 @@ func (r *result[T]) set(value T, err error) bool {
 	return true
 }
 
-// abandon records that Run returns without the result. It returns false if the result has already
-// arrived.
+// abandon records that Run has stopped waiting for the result. It returns false if the result has already arrived.
 func (r *result[T]) abandon(g *Group) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

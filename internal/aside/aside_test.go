@@ -63,8 +63,8 @@ func TestOverdueCallsAreBounded(t *testing.T) {
 	})
 }
 
-// With extraWait, Run also returns the result of a call that returns shortly after the deadline. If
-// the context is cancelled, Run returns immediately.
+// If extraWait is set and the call finishes shortly after the deadline, Run still returns the call's result. If the
+// context is cancelled before the deadline, Run returns immediately.
 func TestExtraWait(t *testing.T) {
 	for _, test := range []struct {
 		late   time.Duration

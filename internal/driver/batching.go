@@ -20,9 +20,9 @@ type Batcher interface {
 	// DoAll sends the commands of a batch in one write, and returns one result for each command. The caller never
 	// cancels ctx. If the client supports timeouts, DoAll returns within the timeout.
 	//
-	// Right before the write, DoAll calls begin(). If that call fails, its error matches [pool.ErrClosed], and DoAll
-	// sends nothing. Only the first call of begin can succeed, so that the client library cannot send the commands
-	// again by itself.
+	// Right before the write, DoAll calls the begin function. If that function returns an error, DoAll sends nothing.
+	// Such an error matches [pool.ErrClosed]. The function succeeds at most once, which prevents the client library
+	// from resending the commands by itself.
 	DoAll(ctx context.Context, timeout time.Duration, commands [][]any, begin func() error) []Result
 }
 
@@ -42,7 +42,7 @@ const maxBatches = 16
 
 type batching struct {
 	Batcher
-	calls atomic.Int32  // in progress
+	calls atomic.Int32  // the number of calls of Do in progress
 	slots chan struct{} // one element for each batch in progress that is not full
 	aside aside.Group
 
@@ -50,8 +50,8 @@ type batching struct {
 	next *batch // the batch that further calls join, or nil; guarded by mu
 }
 
-// Batching returns a Commander that sends the commands of concurrent calls in batches. If only one
-// call is in progress, the Commander uses b.Do.
+// Batching returns a Commander that sends the commands of concurrent calls in batches. A call that is the only one in
+// progress goes directly to b.Do.
 func Batching(b Batcher) pool.Subscriber {
 	return &batching{Batcher: b, slots: make(chan struct{}, maxBatches)}
 }
@@ -76,8 +76,8 @@ type batch struct {
 // Do implements [pool.Commander].
 func (t *batching) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	defer t.calls.Add(-1)
-	// All commands that acquire, extend, release or check a lock have at least four words. Shorter
-	// commands are rare, and some drivers cannot send them in a batch.
+	// All commands that acquire, extend, release or check a lock have at least four elements in args. Shorter commands
+	// are rare, and some drivers cannot send them in a batch.
 	if t.calls.Add(1) == 1 || timeout == 0 || ctx.Err() != nil || len(args) < 4 || Size(args) > maxBatch/4 {
 		return t.Batcher.Do(ctx, timeout, args...)
 	}
@@ -129,8 +129,8 @@ func (t *batching) join(ctx context.Context, deadline time.Time, timeout time.Du
 	return b, len(b.commands) - 1
 }
 
-// fits reports whether another call can join the batch. All calls of a batch have about the same
-// deadline.
+// fits reports whether another call can join the batch. The call's command must fit within maxBatch, and its deadline
+// must be close to the deadline of the batch.
 func (b *batch) fits(deadline time.Time, timeout time.Duration, size int) bool {
 	return b.size+size <= maxBatch && deadline.Sub(b.deadline).Abs() <= timeout/128
 }
@@ -177,8 +177,8 @@ func (b *batch) begin() error {
 	return nil
 }
 
-// giveUp returns the error of a call that has failed with err. If the batch was not sent yet, giveUp cancels it, and
-// the returned error matches [pool.ErrNotSent].
+// giveUp is called when one call of the batch fails with err. If the batch may have been sent already, giveUp returns
+// err unchanged. Otherwise, it prevents the batch from being sent, and wraps err so that it matches [pool.ErrNotSent].
 func (b *batch) giveUp(err error) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

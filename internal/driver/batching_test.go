@@ -68,8 +68,8 @@ func (c *client) DoAll(_ context.Context, _ time.Duration, commands [][]any, beg
 	return results
 }
 
-// A batchTest tests the Commander that Batching returns. It pretends that one more call is always in progress, so that
-// all calls of the test join a batch.
+// A batchTest tests the Commander that Batching returns. A call that runs alone is never batched, so batchTest pretends
+// that another call is always in progress.
 type batchTest struct {
 	*testing.T
 	*client
@@ -124,8 +124,8 @@ func TestSingleCallIsSentAlone(t *testing.T) {
 	}
 }
 
-// Calls that start before a batch is sent join this batch. The test uses a single processor, so
-// that many calls start in time.
+// Calls that start before a batch is sent join this batch. The test uses a single processor, so that many calls start
+// before the goroutine that sends the batch gets to run.
 func TestConcurrentCallsAreSentTogether(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
@@ -149,7 +149,7 @@ func TestConcurrentCallsAreSentTogether(t *testing.T) {
 	})
 }
 
-// Long commands, short commands and commands without a timeout are sent alone.
+// A command is not batched if it is very large, has few arguments, or has no timeout.
 func TestCommandsSentAlone(t *testing.T) {
 	c := newBatchTest(t, &client{})
 	c.do(t.Context(), time.Second, strings.Repeat("x", maxBatch/4), false)
@@ -186,8 +186,8 @@ func TestBatchLimits(t *testing.T) {
 	}
 }
 
-// If many batches are in progress, further calls wait until one of these batches returns or the next batch is full.
-// This way, a distant server can serve many calls through a few connections.
+// If many batches are in progress, further calls wait until one of these batches returns or the next batch is full. The
+// batches therefore grow, and a few connections can carry many calls even if the latency is high.
 func TestBatchesGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newBatchTest(t, &client{sent: make(chan struct{})})
@@ -367,7 +367,7 @@ func TestBatchFails(t *testing.T) {
 	}
 }
 
-// If a reply was lost at the deadline, the command is not sent again.
+// If a reply is lost and the deadline has been reached, the command is not sent again.
 func TestNoTimeToSendAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newBatchTest(t, &client{})

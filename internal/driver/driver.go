@@ -22,8 +22,8 @@ func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 	return context.WithTimeout(ctx, timeout)
 }
 
-// Ended reports whether ctx is done or its deadline has passed. If a connection has the same
-// deadline as ctx, it can time out a moment before ctx is done.
+// Ended reports whether ctx is done or its deadline has passed. Checking ctx.Err is not enough: a connection with the
+// same deadline as ctx can time out a moment before ctx is done.
 func Ended(ctx context.Context) bool {
 	end, ok := ctx.Deadline()
 	return ctx.Err() != nil || ok && !time.Now().Before(end)

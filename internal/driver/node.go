@@ -2,7 +2,7 @@ package driver
 
 import "github.com/redlatch/redlatch/pool"
 
-// A Node is a [pool.Redis] that is identified by its client.
+// A Node is a [pool.Redis] whose ID method returns the underlying Redis client.
 type Node struct {
 	*pool.Redis
 	client any

@@ -16,12 +16,12 @@ import (
 // A PubSubConn is a connection that is used only for a subscription to one channel. The
 // subscription has been requested, but the server may not have confirmed it yet.
 type PubSubConn interface {
-	// Receive returns the next event on the connection. It waits no longer than the timeout. An event whose kind is
-	// neither "subscribe" nor "message" only shows that the server still replies. Only one goroutine calls Receive.
-	// After Close, Receive returns an error.
+	// Receive returns the next event on the connection. It waits no longer than the timeout. Events of kinds other than
+	// "subscribe" and "message" just show that the server is still responding. Only one goroutine calls Receive. After
+	// Close, Receive returns an error.
 	Receive(timeout time.Duration) (kind, payload string, err error)
 
-	// Ping sends a PING, and may wait for the reply. One goroutine calls Ping while another
+	// Ping sends a PING. It is allowed to block until the reply arrives. One goroutine calls Ping while another
 	// goroutine calls Receive.
 	Ping() error
 
@@ -38,9 +38,9 @@ const (
 
 var errUnresponsive = fmt.Errorf("%w: the server has not replied for %v", pool.ErrClosed, unresponsiveAfter)
 
-// Subscribe implements [pool.Subscriber] for the connection that open() returns. Since open() might ignore ctx,
-// Subscribe runs it with [aside.Run] in the group g. It uses explain() to convert connection errors into errors of
-// package pool.
+// Subscribe implements [pool.Subscriber] on the connection that the "open" function returns. That function might ignore
+// ctx, so Subscribe runs it with [aside.Run] in the group g. The "explain" function converts connection errors into the
+// errors that package pool defines.
 func Subscribe(ctx context.Context, g *aside.Group, open func() (PubSubConn, error), explain func(error) error, subscribed func(), message func(string)) error {
 	if err := ctx.Err(); err != nil {
 		return pool.NotSent(err)

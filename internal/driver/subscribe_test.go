@@ -118,7 +118,7 @@ func TestSubscribeWithinTheContext(t *testing.T) {
 		if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, pool.ErrNotSent) || took != time.Second {
 			t.Errorf("got %v after %v", err, took)
 		}
-		<-w.closed // the connection is closed after open() returns
+		<-w.closed // the connection is closed once the slow dial has finished
 		if took := time.Since(start); took != time.Minute {
 			t.Errorf("the connection was closed after %v", took)
 		}

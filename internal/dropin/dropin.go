@@ -1,5 +1,5 @@
-// Package dropin gives the drop-in replacement for redsync access to internals of a redlatch.Mutex. The replacement is
-// a separate module, so it has no other access. The simulator and tests also use the package.
+// Package dropin exposes internals of a redlatch.Mutex to this project's redsync-compatible API. That API is in a
+// separate module, and cannot reach the unexported fields of the mutex. The simulator and tests also use this package.
 package dropin
 
 import (
@@ -24,14 +24,15 @@ type Mutex struct {
 	Valid func(context.Context) error
 
 	// Reacquire acquires an expired lock again, unless another client holds it. Its second argument is the error from
-	// Extend. If the mutex has no expired lock, Reacquire returns this error.
+	// Extend. If the mutex has no expired lock to reacquire, Reacquire returns that argument unchanged.
 	Reacquire func(ctx context.Context, lost error) error
 }
 
 // Settings contains the options that the drop-in replacement for redsync needs. If all fields are zero, the mutex
 // behaves like any other redlatch.Mutex.
 type Settings struct {
-	// Err is set if an option of redsync has an invalid argument. Each method of the mutex then fails for this reason.
+	// Err is set if an option of redsync has an invalid argument. The methods of the mutex then fail and report this
+	// error.
 	Err error
 
 	// Tries is the maximum number of times that Lock tries to acquire the lock. 0 means no limit.
@@ -41,14 +42,15 @@ type Settings struct {
 	// nil, the delays are random.
 	Delay func(tries int) time.Duration
 
-	// TimeoutFactor sets the node timeout to a fraction of the expiry. 0 has no effect.
+	// TimeoutFactor sets the node timeout to TimeoutFactor times the expiry. It is ignored if it is 0.
 	TimeoutFactor float64
 
 	// Generate returns the value that identifies the holder of a lock. If Generate is nil, redlatch generates the
 	// value.
 	Generate func() (string, error)
 
-	// OneValue makes all tries of one Lock call use the same value. Other clients might use this value too.
+	// OneValue makes all tries of one Lock call write the same value to the lock's key. The value is not assumed to be
+	// unique: other clients might use the same one.
 	OneValue bool
 
 	// SetNXOnExtend makes Extend set the key again on a node that has lost it. The node then counts as having extended
@@ -62,8 +64,8 @@ type Settings struct {
 	// with this setting briefly refrain from acquiring a lock that was just released.
 	Shares bool
 
-	// WholeValidity adds 2 ms to the result of Mutex.Until, as in redsync. By default, redlatch subtracts 2 ms, because
-	// keys and clocks are not exact to the millisecond.
+	// WholeValidity makes Mutex.Until return a time that is 2 ms later, to match redsync. By default, redlatch
+	// subtracts a safety margin of 2 ms, because key expiry and clocks are not exact to the millisecond.
 	WholeValidity bool
 
 	// AnyName allows lock names that redlatch reserves for its helper keys.
@@ -79,13 +81,12 @@ type Failure interface {
 	Taken() bool
 }
 
-// If a node has answered that it does not have the client's key, the Err of its redlatch.NodeError is one of these
-// errors.
+// These errors appear in redlatch.NodeError.Err when a node answers that this client does not hold the lock there.
 var (
 	ErrOther  = errors.New("another client holds the lock")
 	ErrAbsent = errors.New("its key has expired, or was deleted")
 )
 
-// ErrExpired is matched by the error of Extend if the lock had already expired before the call. Extend then sends no
-// request.
+// ErrExpired means that the lock had already expired when Extend was called. In that case, Extend sends no request, and
+// returns an error that matches ErrExpired.
 var ErrExpired = errors.New("the lock has expired")

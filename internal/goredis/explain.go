@@ -23,8 +23,9 @@ func (c Client) refusal(err error) error {
 	return coded
 }
 
-// explain converts an error of go-redis into an error of package pool. The parameter "sent" is the number of attempts
-// that may have had an effect. The second context is ctx with the timeout applied.
+// explain converts a go-redis error into one of the errors that package pool defines. The parameter "sent" is the
+// number of times that the server may have executed the command. The parameter "bounded" is ctx with the timeout
+// applied.
 func (c *commander) explain(ctx, bounded context.Context, timeout time.Duration, sent int, err error) error {
 	refusal := c.client.refusal(err)
 	switch {
@@ -50,7 +51,7 @@ func (c *commander) explain(ctx, bounded context.Context, timeout time.Duration,
 	return err
 }
 
-// isTimeout reports whether err only means that a timeout has passed or that a context is done.
+// isTimeout reports whether err is a timeout or a context error. Such errors do not reveal the underlying problem.
 func isTimeout(err error) bool {
 	var network net.Error
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.As(err, &network) && network.Timeout()

@@ -27,16 +27,16 @@ type Client struct {
 	Idle func() int // returns the number of idle connections
 
 	// Command returns a command with the given arguments, and a function that sends the command and returns the reply.
-	// The command uses the slice args itself, not a copy. If go-redis supports cancellation, send() returns when ctx is
-	// done.
+	// The command uses the slice args itself, not a copy. If this version of go-redis supports cancellation, the send
+	// function returns when ctx is done.
 	//
-	// The result cmd is nil if the command must not be accessed while it is being sent. In this
-	// case, the driver cannot see which attempts the server has refused, for example with a
-	// redirection of a Redis Cluster. It then assumes that these attempts may have had an effect.
+	// The result cmd is nil if it is unsafe to access the command while go-redis is sending it. The driver then cannot
+	// see whether the server refused an attempt, for example with a Redis Cluster redirection. It therefore assumes
+	// that the server may have executed every attempt.
 	Command func(ctx context.Context, args []any) (cmd Command, send func() (any, error))
 
-	// Pipeline creates a pipeline. Call add() to append a command, and exec() to send the pipeline. Pipeline is nil if
-	// the client might use several servers.
+	// Pipeline creates a pipeline. Of the two returned functions, the first appends a command and the second sends the
+	// pipeline. Pipeline is nil if the client might use several servers.
 	Pipeline func(ctx context.Context) (add func(args []any) Result, exec func() error)
 
 	Subscribe Subscribe // nil if the client does not support subscriptions
@@ -44,13 +44,12 @@ type Client struct {
 	// Cluster means that the client follows the redirections of a Redis Cluster.
 	Cluster bool
 
-	// Dial opens a connection to the server, closes it, and returns the error of this attempt. Dial
-	// may be nil.
+	// Dial tests whether the server is reachable by opening a connection and closing it again. Dial may be nil.
 	Dial func(ctx context.Context) error
 }
 
-// Subscribe opens a connection and requests a subscription to the channel. If go-redis supports cancellation, it
-// returns when ctx is done.
+// Subscribe opens a connection and requests a subscription to the channel. If this version of go-redis supports
+// cancellation, Subscribe returns when ctx is done.
 type Subscribe func(ctx context.Context, channel string) (driver.PubSubConn, error)
 
 // A Command is a *redis.Cmd. Err returns the error of the last attempt to send the command, or nil
@@ -82,7 +81,8 @@ var _ driver.Batcher = (*commander)(nil)
 // Idle implements [pool.Commander].
 func (c *commander) Idle() int { return c.client.Idle() }
 
-// Do implements [pool.Commander]. If the command has a mark, go-redis cannot resend it after Do has returned.
+// Do implements [pool.Commander]. Where possible, it puts a [mark] in the command, which stops go-redis from resending
+// the command after Do has returned.
 func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, pool.NotSent(err)
@@ -150,8 +150,8 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 	return results
 }
 
-// reservedTime returns the part of the timeout that is reserved for [commander.whyNotSent]. It
-// returns 0 if Dial is nil, or if the deadline of ctx is earlier than the timeout.
+// reservedTime returns how much of the timeout to set aside, so that [commander.whyNotSent] has time to diagnose a
+// connection failure. It returns 0 if Dial is nil, or if ctx will expire before the timeout does.
 func (c *commander) reservedTime(ctx context.Context, timeout time.Duration) time.Duration {
 	if end, ok := ctx.Deadline(); c.client.Dial == nil || ok && time.Until(end) <= timeout {
 		return 0
@@ -159,9 +159,9 @@ func (c *commander) reservedTime(ctx context.Context, timeout time.Duration) tim
 	return timeout / 10
 }
 
-// whyNotSent returns the reason why the client cannot connect to the server. If it does not find a
-// reason within the time left, it returns err. The client does not report the reason itself.
-// Instead, it dials until the context is done, and then returns the error of the context.
+// whyNotSent dials the server to find out why the client cannot connect. If it finds no reason within the given
+// duration, it returns err. The extra dial is needed because go-redis hides the reason: it keeps dialling until the
+// context is done, and then returns only the context's error.
 func (c *commander) whyNotSent(ctx context.Context, left time.Duration, err error) error {
 	if left == 0 || !isTimeout(err) {
 		return err

@@ -47,7 +47,7 @@ func (c *command) send() error {
 	return nil
 }
 
-// client returns a commander that sends its commands by calling process().
+// client returns a commander that passes each command to the given function instead of a server.
 func client(process func(ctx context.Context, c *command)) *commander {
 	return &commander{client: Client{
 		Nil: errNil,
@@ -111,7 +111,7 @@ func TestResent(t *testing.T) {
 // instead.
 func TestStaleRefusal(t *testing.T) {
 	d := client(func(_ context.Context, c *command) {
-		c.err = reply("MOVED 1 127.0.0.1:1") // the reply to the greeting, which the client sends before the command
+		c.err = reply("MOVED 1 127.0.0.1:1") // the reply to the handshake, which comes before the command
 		c.send()
 		c.send()
 		c.value, c.err = "OK", nil
@@ -121,7 +121,8 @@ func TestStaleRefusal(t *testing.T) {
 	}
 }
 
-// If the command must not be accessed, the driver also counts attempts that the server has refused.
+// If Client.Command returns a nil command, the driver cannot see which attempts the server refused, so it counts all of
+// them.
 func TestNoCommand(t *testing.T) {
 	d := attempts("OK", true, reply("MOVED 1 127.0.0.1:1"), nil)
 	command := d.client.Command

@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// A mark is a command argument that counts how often the command is sent. All clients of all
-// versions of go-redis call MarshalBinary each time they write the command to the buffer of a
-// connection.
+// A mark is a command argument that counts how often the command is sent. Counting works because every version of
+// go-redis calls the argument's MarshalBinary method each time it writes the command to a connection's buffer.
 type mark struct {
 	text string
 
@@ -22,7 +21,8 @@ type mark struct {
 	closed  bool              // guarded by mu
 }
 
-// unknown is the attempt count of a command that has no mark.
+// unknown is the value of mark.sent if the attempts cannot be counted, because no argument of the command can be
+// replaced by a mark.
 const unknown = -1
 
 // marked returns a copy of args in which a mark replaces one of the arguments. If the command
@@ -39,13 +39,14 @@ func marked(args []any) ([]any, *mark) {
 }
 
 // markable returns the index of the argument that a mark can replace, or 0 if there is no such argument. A mark must
-// not replace a key, because go-redis may need the key to find the server. This rules out commands with only two words.
-// The SCRIPT command is also ruled out, because some versions of go-redis send it to several servers at the same time.
+// not replace a key, because go-redis may need the key to find the server. This rules out commands with a single
+// argument, such as GET key. The SCRIPT command is also ruled out, because some versions of go-redis send it to several
+// servers at the same time.
 func markable(args []any) int {
 	name, _ := args[0].(string)
 	switch strings.ToUpper(name) {
 	case "EVAL", "EVALSHA":
-		return 1 // the last argument can be a key
+		return 1 // the script or its hash, because the last argument can be a key
 	case "SCRIPT":
 		return 0
 	}
@@ -55,7 +56,7 @@ func markable(args []any) int {
 	return len(args) - 1
 }
 
-// watch makes the mark count only attempts that the server has not refused.
+// watch lets the mark read the error of cmd, so that attempts that the server refused are not counted.
 func (m *mark) watch(cmd Command, refusal func(error) error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -105,8 +106,8 @@ func (m *mark) extraWait(reserved time.Duration) time.Duration {
 // String returns the original argument, so that hooks can print the command.
 func (m *mark) String() string { return m.text }
 
-// close prevents further attempts to send the command. It returns the number of attempts that may
-// have had an effect.
+// close prevents further attempts to send the command. It returns the number of times that the server may have executed
+// the command.
 func (m *mark) close() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -114,7 +115,8 @@ func (m *mark) close() int {
 	return m.sent
 }
 
-// A sendHook is an argument of the first command in a pipeline. It calls begin() when the pipeline is sent.
+// A sendHook is an argument of the first command in a pipeline. When go-redis encodes this argument to send the
+// pipeline, the sendHook calls its begin function.
 type sendHook struct {
 	text  string
 	begin func() error

@@ -16,7 +16,8 @@ import (
 // Result implements [Result].
 func (c *command) Result() (any, error) { return c.value, c.err }
 
-// When go-redis sends a pipeline, DoAll calls begin(). If that call fails, nothing is sent.
+// DoAll calls the begin function when go-redis is about to send the pipeline. If that function returns an error,
+// nothing is sent.
 func TestPipeline(t *testing.T) {
 	loading, sentBefore := reply("LOADING"), driver.Closed(errors.New("sent before"))
 	c := &commander{client: Client{Nil: errNil, Pipeline: func(context.Context) (func([]any) Result, func() error) {

@@ -36,8 +36,8 @@ func (op Op) String() string {
 	return fmt.Sprintf("Op(%d)", uint8(op))
 }
 
-// A Call records one call of a method from the caller's point of view. All times are readings of the same monotonic
-// clock, and count from the same moment.
+// A Call records one call of a method from the caller's point of view. All times are offsets from a common starting
+// point on one monotonic clock.
 type Call struct {
 	Client string
 	Name   string // the name of the lock
@@ -48,7 +48,7 @@ type Call struct {
 	// Start is the time before the call, and End is the time after it.
 	Start, End time.Duration
 
-	// Until is the time at which the lock expires for the caller. Only a successful Lock or Extend sets it.
+	// Until is the time at which the caller expects the lock to expire. Only a successful Lock or Extend sets it.
 	Until time.Duration
 
 	Err string `json:",omitempty"`
@@ -59,7 +59,7 @@ type Hold struct {
 	Client, Name, Value string
 
 	// From is the time at which the client acquired the lock. To is the time at which the lock expired or the client
-	// called Unlock, whichever was earlier. From <= To always holds.
+	// called Unlock, whichever was earlier. From is never later than To.
 	From, To time.Duration
 }
 
@@ -68,8 +68,8 @@ func (h Hold) String() string {
 	return fmt.Sprintf("%s held %q as %s from %v to %v", h.Client, h.Name, h.Value, h.From, h.To)
 }
 
-// Holds returns the periods in which the callers held a lock, ordered by start time. An Extend prolongs a hold. If the
-// hold has already ended, the Extend begins a new one.
+// Holds returns the periods in which the callers held a lock, ordered by start time. A successful Extend moves the end
+// of the current period. If that period is already over when Extend returns, a new period begins.
 func Holds(calls []Call) []Hold {
 	byEnd := slices.Clone(calls)
 	slices.SortStableFunc(byEnd, func(a, b Call) int { return cmp.Compare(a.End, b.End) })
@@ -99,7 +99,7 @@ func Holds(calls []Call) []Hold {
 	return holds
 }
 
-// An Overlap consists of two holds of the same lock that overlap in time.
+// An Overlap is a pair of periods during which two clients held the same lock at once.
 type Overlap struct{ First, Second Hold }
 
 // String describes both holds.
@@ -107,8 +107,9 @@ func (o Overlap) String() string {
 	return fmt.Sprintf("two holders for %v:\n  %v\n  %v", min(o.First.To, o.Second.To)-o.Second.From, o.First, o.Second)
 }
 
-// Overlaps returns all pairs of overlapping holds that have the same lock but different values. Two holds do not
-// overlap if one ends exactly when the other begins.
+// Overlaps finds all cases in which a lock had two holders at once. It returns the pairs of periods that overlap in
+// time and have the same Name but a different Value. Two periods do not overlap if one ends exactly when the other
+// begins.
 func Overlaps(holds []Hold) []Overlap {
 	byFrom := slices.Clone(holds)
 	slices.SortStableFunc(byFrom, func(a, b Hold) int { return cmp.Compare(a.From, b.From) })

@@ -16,7 +16,7 @@ type Event struct {
 	Text   string
 }
 
-// gap separates two columns. maxWidth is the greatest width of a column, but does not apply to the last column.
+// The gap constant is the text between two columns. All columns except the last are at most maxWidth characters wide.
 const (
 	gap      = "  "
 	maxWidth = 48

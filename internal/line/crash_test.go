@@ -38,8 +38,8 @@ func TestCrashedProcessIsSkipped(t *testing.T) {
 // request every 2 seconds if it knows that it is second, and otherwise within 10 seconds.
 func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		// The first 0 or 10 clients in the queue hold the lock so briefly that the other clients do not learn their new
-		// places.
+		// In the second run, ten clients at the front of the queue hold the lock so briefly that the clients behind
+		// them do not notice that they have moved up.
 		for _, quick := range []int{0, 10} {
 			held := w.Lock(locktest.NoTimers...)
 			all, processes := queueProcesses(w, quick+4, locktest.NoTimers...)

@@ -62,8 +62,8 @@ func TestEventsOfAShortWait(t *testing.T) {
 	})
 }
 
-// If Lock finds a previously contended lock free, it does not report a wait. The next call of Lock begins with a plain
-// acquire again.
+// If Lock finds a previously contended lock free, it does not report a wait. The next call of Lock then makes its first
+// try without joining the wait queues.
 func TestFreeLockAfterContention(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)

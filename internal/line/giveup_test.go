@@ -28,8 +28,8 @@ func TestLockGivesUp(t *testing.T) {
 		if want := []int{1, 2, 3}; !slices.Equal(tries, want) {
 			w.Errorf("the delay function was called with %v, want %v", tries, want)
 		}
-		// The client sends additional acquires to join the wait queue, and whenever its process has sent nothing for
-		// 0.7 s. The release removes the client from the queue.
+		// In addition to its tries, the client sends acquire requests to join the wait queue. It also sends one
+		// whenever its process has sent nothing for 0.7 s. The release removes the client from the queue.
 		for i := range w.Nodes {
 			got := w.Sent(i)
 			if n := len(got) - 1; n < 4 || n > 4+2+len(w.Nodes)+9 || !slices.Equal(got, append(slices.Repeat([]pool.Op{pool.Acquire}, n), pool.Release)) {
@@ -70,8 +70,8 @@ func TestFirstTryDoesNotQueue(t *testing.T) {
 	})
 }
 
-// Lock fails after the same delays as in redsync, regardless of the client's place in the wait queue. The last try
-// sends a request to the nodes, so it succeeds if the lock was released just before.
+// Lock takes as long to use up its tries as it does in redsync, regardless of the client's place in the wait queue. The
+// last try sends a request to the nodes, so it succeeds if the lock was released just before.
 func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3, 5}, func(w *locktest.World) {
 		for place := 1; place <= 3; place++ {
@@ -123,7 +123,7 @@ func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 	})
 }
 
-// Lost subscriptions and notifications do not count as tries.
+// Requests that are triggered by a notification or a lost subscription do not count toward the limit on tries.
 func TestNotificationsUseUpNoTries(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock()
@@ -265,7 +265,7 @@ func TestQueueIsLeftWhenItsNodeRecovers(t *testing.T) {
 	})
 }
 
-// If Lock gives up while a slow hook delays its acquire, the acquire leaves no key and no place in a wait queue.
+// If Lock gives up while a slow hook is delaying its acquire request, no key and no wait queue entry are left behind.
 func TestUnsentAcquireIsReleased(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)

@@ -1,6 +1,6 @@
-// Package line contains the code that waits for locks. Each process has a queue of the goroutines that wait for a lock.
-// Only the first goroutine in this queue also joins the wait queues on the lock servers. A lock server is called a
-// node.
+// Package line contains the code that waits for locks. Within a process, the goroutines that wait for the same lock
+// form a queue. Only the first goroutine in this queue also joins the wait queues on the lock servers. A lock server is
+// called a node.
 //
 // Invariant: when a goroutine stops waiting, it leaves all wait queues. If it has not acquired the lock, it also
 // releases its keys on all nodes that can be reached.
@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Line manages all goroutines that wait for locks of one Locker.
+// A Line manages all goroutines that are waiting to acquire a lock through the same Locker.
 type Line struct {
 	nodes        *round.Nodes
 	closed       <-chan struct{}
@@ -50,8 +50,8 @@ type Lock interface {
 	// failure. The argument o is the outcome of the latest Acquire.
 	Abort(ctx context.Context, o *Outcome) error
 
-	// Failed returns the error for a goroutine that stops waiting because ctx has ended or the Locker was closed. It is
-	// passed the error of the latest attempt, or nil if no attempt has failed yet.
+	// Failed returns the error for a goroutine that stops waiting because ctx has ended or the Locker was closed. The
+	// second argument is the error of the latest attempt, or nil if no attempt has failed yet.
 	Failed(ctx context.Context, last error) error
 
 	// ReportWait is called once, when the goroutine begins to wait. Its arguments are as for Failed.
@@ -80,8 +80,8 @@ type Settings struct {
 	Tries   int
 	MaxWait time.Duration // after this time, the call makes one last try
 
-	// CustomDelays means that the user has set the delays between tries. The first client in a wait queue then sends a
-	// request after each delay, even if the nodes notify it when the lock is released.
+	// CustomDelays means that the user has set the delays between tries. If it is true, the first client in a wait
+	// queue sends a request after each delay instead of relying on notifications from the nodes.
 	CustomDelays bool
 
 	Shares bool // from time to time, the call lets polling clients acquire the lock first

@@ -249,8 +249,8 @@ func TestPanicWhileWaiting(t *testing.T) {
 	})
 }
 
-// If a goroutine wins some votes but must then queue behind another goroutine, it releases those votes, including any
-// that arrive late. The goroutine at the front of the queue needs them.
+// If a goroutine sets its key on some nodes but must then queue behind another goroutine, it releases those keys, even
+// on nodes that have not answered yet. Otherwise, the keys would block the goroutine at the front of the queue.
 func TestQueuedGoroutineReleasesItsVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &locktest.World{T: t, Nodes: []*memory.Node{memory.New(), memory.New()}}
@@ -300,8 +300,8 @@ func TestWaitWithoutValue(t *testing.T) {
 	})
 }
 
-// If a lock is not contended, Lock begins with a plain acquire. If a goroutine of this process has waited for the lock
-// in the last 10 seconds, Lock joins the wait queues at once.
+// If a lock is not contended, Lock makes its first try without joining the wait queues. If a goroutine of this process
+// has waited for the lock in the last 10 seconds, Lock joins the wait queues at once.
 func TestContendedLockIsQueuedForAtOnce(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		want := func(what string, waits bool) {

@@ -86,7 +86,7 @@ func (p *place) isFirst() bool {
 }
 
 // recordFailure records the error of the latest attempt to acquire the lock. Goroutines further back in the queue send
-// no requests themselves. When they give up, their errors contain the recorded error.
+// no requests themselves, so they report this error when they give up.
 func (q *processQueue) recordFailure(name string, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

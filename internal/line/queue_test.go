@@ -273,7 +273,7 @@ func TestHolderWithoutQueue(t *testing.T) {
 	})
 }
 
-// Clients of the old, the joint and the new configuration notify each other.
+// A release wakes the next waiting client, whether the clients use the old set of nodes, the new set, or both.
 func TestWaitingForAJointConfiguration(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		old, joint, next := w.Upgrade()

@@ -11,8 +11,8 @@ import (
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
 // of redsync never find the lock free. To prevent that, calls with Settings.Shares follow two rules:
 //
-//   - In the first 150 ms of every 5 s, these calls do not acquire a busy lock. Most waiting clients of redsync poll at
-//     least once in 150 ms.
+//   - In the first 150 ms of every 5 s, these calls leave a contended lock free for other clients. Most waiting clients
+//     of redsync poll at least once in 150 ms.
 //   - If a client that only polls holds the lock, all calls in this process also poll for the next minute, which gives
 //     every client the same chance to acquire the lock.
 const (
@@ -28,7 +28,7 @@ func (l *Line) HandsOver(name string) bool {
 	return !l.queue.polled(name) && afterFree(now) == now
 }
 
-// afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a busy lock. The
+// afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a contended lock. The
 // result is never before t.
 func afterFree(t time.Time) time.Time {
 	if since := time.Duration(t.UnixNano()) % freeEvery; since < freeFor {
@@ -37,9 +37,9 @@ func afterFree(t time.Time) time.Time {
 	return t
 }
 
-// leaveFree waits for the end of a period in which calls with Settings.Shares must not acquire the lock. If the period
-// ends after the given deadline or the deadline of ctx, leaveFree does not wait. It returns false if ctx has ended or
-// the Locker was closed.
+// leaveFree blocks during the short, recurring period in which the lock is left to polling clients. If the period ends
+// after the given deadline or the deadline of ctx, leaveFree does not wait. It returns false if ctx has ended or the
+// Locker was closed.
 func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 	end := afterFree(time.Now())
 	if deadline, ok := ctx.Deadline(); until.Before(end) || ok && deadline.Before(end) {
@@ -48,7 +48,8 @@ func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 	return pause(ctx, l.closed, time.Until(end))
 }
 
-// recordPoller marks the lock as polled if the answers in t show that its holder is a client that only polls.
+// recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait
+// queues. If so, it records this fact for the duration pollerTTL.
 func (q *processQueue) recordPoller(name string, t *round.Tally) {
 	for _, a := range t.Answers {
 		if a.Owner != "" && !owner.IsOurs(a.Owner) {

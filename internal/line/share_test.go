@@ -79,8 +79,8 @@ func turns(all []*program) int {
 	return sum / len(all)
 }
 
-// Some clients of a busy lock only poll, and the other clients use wait queues. Clients of both kinds acquire the lock
-// often enough, however many clients of each kind there are.
+// Clients that poll compete for a lock with clients that use wait queues. Neither kind is starved, however many clients
+// of each kind there are.
 func TestPollingClientsAcquireTheLock(t *testing.T) {
 	for _, test := range []struct{ nodes, polling int }{{1, 1}, {1, 4}, {1, 7}, {3, 4}} {
 		t.Run(fmt.Sprintf("%d of 8 only poll, N=%d", test.polling, test.nodes), func(t *testing.T) {

@@ -13,12 +13,12 @@ import (
 
 // A vote is split if several clients have acquired the lock on some nodes, but no client has a quorum. After a split
 // vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, Try
-// fails, and a waiting client releases its votes even if it ranks first.
+// fails, and a waiting client releases the keys that it has set, even if it has more votes than any other client.
 const maxSplits = 8
 
 // Try acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
-// the vote, so that none of them has a quorum. All clients then release their votes. The client with the most votes
-// tries again at once, and the other clients try again after random delays.
+// the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
+// most votes tries again at once, and the other clients try again after random delays.
 func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration) error {
 	for splits := 1; ; splits++ {
 		c, err := lock.Claim()
@@ -50,9 +50,10 @@ func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) 
 	}
 }
 
-// resolve is called after a failed attempt to acquire the lock. It decides whether the client keeps or releases its
-// votes, and whether the client soon asks the nodes again. If possible, the client keeps using the same value, because
-// its places in the wait queues belong to this value.
+// resolve is called after a failed attempt to acquire the lock. It decides whether the client keeps or releases the
+// keys that the attempt has set, and whether the client soon asks the nodes again. If possible, the client keeps using
+// the same lock value. The wait queues identify clients by their values, so a client with a new value would have to
+// join them again.
 func (w *waiter) resolve(ctx context.Context) {
 	o := &w.last
 	base := max(o.Elapsed, minPoll)
@@ -95,7 +96,7 @@ func (w *waiter) askSoon(base time.Duration) {
 	w.view.soon = time.Now().Add(base + w.Random(base<<min(w.splits, 8)))
 }
 
-// mayHaveGranted reports whether a node that has not answered may have granted the lock.
+// mayHaveGranted reports whether any node may have granted the lock without its answer reaching the client.
 func mayHaveGranted(t *round.Tally) bool {
 	for _, i := range t.Unknown.Nodes() {
 		if !node.Refused(t.Errs[i]) {
@@ -105,11 +106,12 @@ func mayHaveGranted(t *round.Tally) bool {
 	return false
 }
 
-// reusable reports whether the next attempt can use the same value. At this point, acquires with the value may still be
-// under way, but all its releases have finished (rule S1 in docs/CONTRIBUTING.md). A node with wait queues accepts an
-// acquire even if the key already holds the value, and resets the expiry. A node without wait queues would refuse the
-// acquire, or report success without resetting the expiry. If a node's support for queues is unknown, the value is
-// reusable only if that node is known not to have the client's key.
+// reusable reports whether the next attempt can use the same lock value as the last one. When it is called, acquire
+// requests with this value may still be under way, but all release requests have finished (rule S1 in
+// docs/CONTRIBUTING.md). A node with wait queues accepts an acquire even if the key already holds the value, and resets
+// the expiry. A node without wait queues would refuse the acquire, or report success without resetting the expiry. If
+// it is not yet known whether a node supports wait queues, the client reuses the value only if it is sure that it has
+// no key on that node.
 func (w *waiter) reusable() bool {
 	o := &w.last
 	for i, n := range w.line.nodes.All {
@@ -136,9 +138,9 @@ const (
 	unknown                 // the vote is split, and a node does not report which client it voted for
 )
 
-// standingOf returns the standing of the client with the given value and the given set of votes. The client with the
-// most votes ranks first. If several clients have the most votes, the lowest random value decides. After a split vote,
-// all clients usually compute the same ranking, so only one of them keeps its votes.
+// standingOf ranks a client against its competitors, given its lock value and the nodes that have voted for it. The
+// client with the most votes ranks first. If several clients have the most votes, the one with the lowest random value
+// ranks first. After a split vote, all clients usually compute the same ranking, so only one of them keeps its votes.
 func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) standing {
 	switch {
 	case t.Answers == nil: // the first try does not request the values of other clients

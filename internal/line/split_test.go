@@ -87,7 +87,7 @@ func TestSplitVoteIsResolved(t *testing.T) {
 	}
 }
 
-// If the votes are split, the client with the most votes keeps its votes, and the other clients release their votes.
+// If the votes are split, the client with the most votes keeps its keys, and the other clients release theirs.
 func TestSplitVoteGoesToTheClientWithMostNodes(t *testing.T) {
 	locktest.Run(t, 4, func(w *locktest.World) {
 		most, least := w.NewProcess(), w.NewProcess()
@@ -135,7 +135,7 @@ func hasReleased(p *locktest.Process) bool {
 	return false
 }
 
-// If two clients have the same number of votes, exactly one of them releases its votes.
+// If two clients have the same number of votes, exactly one of them releases its keys.
 func TestEvenlySplitVote(t *testing.T) {
 	locktest.Run(t, 2, func(w *locktest.World) {
 		all, processes := splitVotes(w, func(p pool.Pool) pool.Pool { return p }, locktest.NoTimers...)
@@ -154,7 +154,7 @@ func TestEvenlySplitVote(t *testing.T) {
 	})
 }
 
-// If the nodes that answer are not a quorum, a waiting client releases its votes, and does not send more requests than
+// If too few nodes answer to form a quorum, a waiting client releases its keys, and does not send more requests than
 // usual.
 func TestVotesAreReleasedWithoutAQuorum(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
@@ -198,7 +198,7 @@ func TestSplitVoteIsResolvedBetweenTries(t *testing.T) {
 	}
 }
 
-// If a client ranks first in a split vote, it sends eight more requests before it releases its votes.
+// If a client ranks first in a split vote, it sends eight more requests before it releases its keys.
 func TestLeadingClientReleasesItsVotesInTheEnd(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.FindQueues(&locktest.Process{Locker: w.Locker})

@@ -36,9 +36,9 @@ const (
 	idleTimeout = 10 * time.Second
 
 	// A broken subscription is renewed after minRetry. The delay doubles with each failure, up to maxRetry. If the node
-	// refuses the subscription, the delay is refusedRetry. If the node seems to send no notifications, the delay grows
-	// from minRetry to refusedRetry. The first delay is short because the cause may be temporary: during a failover,
-	// the message that tests the subscription may go to the old master.
+	// refuses the subscription, the delay is refusedRetry. If the node accepts the subscription but no notifications
+	// arrive, the delay grows from minRetry to refusedRetry. It starts short because the cause may be temporary: during
+	// a failover, the message that tests the subscription may go to the old master.
 	minRetry     = 50 * time.Millisecond
 	maxRetry     = 5 * time.Second
 	refusedRetry = time.Minute
@@ -50,7 +50,7 @@ const (
 )
 
 // add registers w for notifications. A node notifies w when it hands a lock to the client with the given value. The
-// result is the inbox, which w must name in every request.
+// result is the name of the notification channel (the inbox), which w must include in every request.
 func (s *subscription) add(w *waiter, value string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,8 +136,8 @@ func (s *subscription) listen(ctx context.Context, i int, l pool.Listener, inbox
 	}
 }
 
-// subscriptionLost is called when node i has reported that it has no subscription to the inbox. If there was a
-// subscription before, another server has taken the node's place, for example in a failover.
+// subscriptionLost is called when node i has reported that it has no subscription to the inbox. If this process had
+// subscribed successfully, it must now be talking to a different server, for example after a failover.
 func (s *subscription) subscriptionLost(i int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +157,7 @@ func (s *subscription) askPeriodically(ctx context.Context) {
 		}
 		s.mu.Lock()
 		if slices.ContainsFunc(s.cancels, func(cancel func()) bool { return cancel != nil }) {
-			lowest := "" // the lowest value, so that simulations are reproducible
+			lowest := "" // pick the lowest value, because map order would make simulations irreproducible
 			for value := range s.waiters {
 				if lowest == "" || value < lowest {
 					lowest = value
@@ -181,8 +181,8 @@ func (s *subscription) setNotifying(i int, inbox string, cancel func()) {
 	}
 }
 
-// setCancel records the function that ends the subscription to node i, or nil if there is no subscription. If the
-// subscription has begun or ended, all waiters ask the nodes again, because notifications may have been lost. The new
+// setCancel records the function that ends the subscription to node i, or nil if there is no subscription. Whenever a
+// subscription begins or ends, all waiters ask the nodes again, because notifications may have been lost. The new
 // requests also tell the nodes whether the waiters receive notifications. The caller holds mu.
 func (s *subscription) setCancel(i int, cancel func()) {
 	if cancel == nil && s.cancels[i] == nil {
@@ -195,8 +195,9 @@ func (s *subscription) setCancel(i int, cancel func()) {
 	}
 }
 
-// dispatch is called when node i has handed a lock to the client with the given value. If this client no longer waits,
-// its release is already under way, and the node then hands the lock to the next client.
+// dispatch is called when node i has handed a lock to the client with the given value. If this client has stopped
+// waiting, there is nothing to do: it is already sending a release, which makes the node hand the lock to the next
+// client.
 func (s *subscription) dispatch(i int, value string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -131,7 +131,8 @@ func splitTry(ctx context.Context, w *locktest.World, others ...string) *locktes
 	return w.StartLockContext(ctx, w.NewMutex(redlatch.WithNoWait()))
 }
 
-// TryLock fails after nine split votes, because the other keys may belong to clients that have crashed.
+// TryLock gives up after nine split votes. The competing clients may have crashed, and would then never release their
+// keys.
 func TestTryGivesUpAfterSplitVotes(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		g := splitTry(context.Background(), w, "a", "b", "c")
@@ -164,7 +165,7 @@ func TestContextEndsAfterASplitVote(t *testing.T) {
 	})
 }
 
-// If the Locker is closed after a split vote, TryLock releases its votes and returns. Close waits until TryLock has
+// If the Locker is closed after a split vote, TryLock releases its keys and returns. Close waits until TryLock has
 // returned.
 func TestCloseAfterASplitVote(t *testing.T) {
 	for _, test := range []struct {

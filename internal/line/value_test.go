@@ -73,8 +73,8 @@ func TestReleasedValueIsReused(t *testing.T) {
 	}
 }
 
-// A replica that has missed a release can replace a server. The released key then exists again. With the restart guard,
-// Extend does not count this key as a vote, because the node may have voted for another client after the release.
+// If a replica misses a release and is then promoted, the released key reappears. With the restart guard, Extend does
+// not count this key as a vote, because the node may have voted for another client after the release.
 func TestRevivedKeyIsNotAVote(t *testing.T) {
 	tests := map[string][]redlatch.Option{
 		"a waiting client":        nil,

@@ -16,18 +16,20 @@ const (
 	minPoll   = time.Millisecond
 	maxPoll   = 50 * time.Millisecond
 
-	// The first client in a wait queue asks for the lock at intervals of tryEvery, even without a notification. If the
-	// holder does not use wait queues, for example because it uses redsync, its release causes no notification.
+	// tryEvery is how often the first client in a wait queue asks for the lock without being notified. This is needed
+	// because the nodes send no notification when the lock is released by a client that does not use wait queues, such
+	// as redsync.
 	tryEvery = 250 * time.Millisecond
 
-	// Clients further back in the wait queue also ask without a notification, because notifications can be lost. These
-	// clients must also find out when a new holder's key expires. The delay is watchEach for each client ahead in the
-	// queue, but at most maxWatch, and at most the waiting client's lock expiry.
+	// Clients further back in the wait queue ask for the lock from time to time as well, because notifications can be
+	// lost. These clients must also find out when a new holder's key expires. The delay between two requests is
+	// watchEach times the number of clients ahead in the queue. It is capped at maxWatch and at the waiting client's
+	// lock expiry.
 	watchEach = 2 * time.Second
 	maxWatch  = 10 * time.Second
 
-	// The first client in a wait queue asks as soon as the holder's key is due to expire. The other clients follow at
-	// intervals of expiryEach, in case the clients ahead of them have stopped waiting.
+	// The first client in a wait queue asks for the lock as soon as the holder's key is due to expire. Each further
+	// client asks expiryEach later than the one before it, in case the clients ahead have stopped waiting.
 	expiryEach = 50 * time.Millisecond
 )
 
@@ -40,7 +42,7 @@ type view struct {
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 }
 
-// newView summarizes the answers in t. It is passed the arrival time of the last answer.
+// newView summarizes the answers in t. The second argument is the time at which the last answer arrived.
 func (l *Line) newView(t *round.Tally, now time.Time) view {
 	v := view{at: now}
 	var notifying, gone quorum.Set
@@ -80,14 +82,15 @@ func (l *Line) newView(t *round.Tally, now time.Time) view {
 	return v
 }
 
-// skipsTry reports whether a try can skip its request because the nodes will notify the client. Some events cause no
-// notification, so the client still sends a request at the time given by [view.next]. For customDelays, see [Settings].
+// skipsTry reports whether the client can rely on notifications instead of sending a request after each retry delay.
+// The lock can also become free without a notification, so the client still sends a request at the time given by
+// [view.next]. For customDelays, see [Settings].
 func (v *view) skipsTry(customDelays bool) bool {
 	return v.notified && (v.place > 1 || v.place == 1 && !customDelays)
 }
 
-// next returns the time at which the client must ask the nodes again, even if no try is due. It is passed the time at
-// which the client began to wait.
+// next returns the time at which the client must ask the nodes again, even if its retry delay has not passed. The first
+// argument is the time at which the client began to wait.
 func (v *view) next(since time.Time, expiry time.Duration, customDelays bool) time.Time {
 	next := v.at.Add(min(maxWatch, max(expiry, tryEvery)))
 	earlier := func(at time.Time) {
@@ -110,7 +113,7 @@ func (v *view) next(since time.Time, expiry time.Duration, customDelays bool) ti
 	return next
 }
 
-// askWithin makes the client ask again after the given time at the latest.
+// askWithin makes sure that the client sends its next request within the given duration.
 func (v *view) askWithin(after time.Duration) {
 	if at := time.Now().Add(after); v.soon.IsZero() || at.Before(v.soon) {
 		v.soon = at

@@ -32,7 +32,7 @@ type waiter struct {
 
 	claim      *round.Claim // nil if the next try needs a new value
 	registered bool         // the claim is registered with the subscription
-	last       Outcome      // of the latest attempt
+	last       Outcome      // the result of the latest attempt
 	view       view         // summarizes the answers to the latest attempt
 
 	waited bool // the lock was taken, or other goroutines were already waiting for it
@@ -43,7 +43,7 @@ type waiter struct {
 	nextTry time.Time // when the next try is due
 	until   time.Time // when the last try is due, because of MaxWait
 
-	// These are used while the goroutine waits in the wait queues of the nodes.
+	// These channels wake the goroutine while it is in the nodes' wait queues.
 	handed chan int      // receives the nodes that have handed the lock to this goroutine; has room for each node twice
 	again  chan struct{} // signals that the goroutine must ask the nodes again; has room for one signal
 }
@@ -70,7 +70,7 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 		w.claim.Unanswered, w.claim.Reused = first.Unknown != 0, true
 		if p.isFirst() {
 			w.resolve(ctx)
-		} else { // the first goroutine in the queue needs the votes that this try may have received
+		} else { // any keys that the failed try has set would block the first goroutine in the queue
 			w.release(ctx, false)
 		}
 	}
@@ -112,7 +112,7 @@ func (w *waiter) countTry() {
 	}
 }
 
-// skipsTry reports whether a try needs no request to the nodes.
+// skipsTry reports whether the goroutine can rely on notifications instead of sending a request after each retry delay.
 func (w *waiter) skipsTry() bool { return w.view.skipsTry(w.CustomDelays) }
 
 // queue waits until the goroutine is the first in the queue of this process. Then it waits in the wait queues of the
@@ -154,13 +154,13 @@ func (w *waiter) failed(ctx context.Context) error {
 	return w.lock.Failed(ctx, w.line.queue.lastFailure(w.Name))
 }
 
-// waitAtNodes waits in the wait queues of the nodes.
+// waitAtNodes joins the nodes' wait queues, and blocks until the goroutine acquires the lock or gives up.
 func (w *waiter) waitAtNodes(ctx context.Context, p *place) error {
 	if w.Shares && !w.line.leaveFree(ctx, w.until) {
 		return w.failed(ctx)
 	}
-	// The channels have room for every notification that may arrive while the goroutine asks the nodes. If a channel is
-	// full, the goroutine asks again anyway.
+	// The channels have room for every notification that may arrive while the goroutine asks the nodes. If a channel
+	// does fill up, further signals can be dropped, because the buffered ones already cause a new request.
 	w.handed, w.again = make(chan int, 2*len(w.line.nodes.All)), make(chan struct{}, 1)
 	for {
 		last := w.try >= w.Tries
@@ -200,7 +200,7 @@ func (w *waiter) waitAtNodes(ctx context.Context, p *place) error {
 // the lock.
 func (w *waiter) mustPoll() bool { return w.Shares && w.line.queue.polled(w.Name) }
 
-// poll leaves all queues, and polls from the next try on.
+// poll leaves all queues, waits until the next try is due, and then polls for the lock.
 func (w *waiter) poll(ctx context.Context, p *place) error {
 	w.release(ctx, true)
 	w.line.queue.leave(p)
@@ -222,19 +222,19 @@ func (w *waiter) ask(ctx context.Context) error {
 	c := w.claim
 	q := w.lock.Request(pool.Acquire)
 	q.Wait, q.Again, q.ReportNext = true, c.Queued, len(w.line.nodes.All) > 1
-	if !w.registered { // before a node can hand the lock to this goroutine
+	if !w.registered { // register before sending the request, so that no notification is missed
 		w.registered, c.Inbox = true, w.line.subscription.add(w, c.Value)
 	}
 	queued := c.Queued
-	c.Queued = true // before another goroutine can use the claim
+	c.Queued = true // set this now: once the lock is acquired, other goroutines can read c
 	q.Inbox, q.Waited = c.Inbox, time.Since(w.since)
 	q.Reused, c.Reused = c.Reused, true
 	for len(w.handed) > 0 {
-		<-w.handed // the request below covers these notifications
+		<-w.handed // discard old notifications, because all nodes are about to be asked anyway
 	}
 	w.last = w.lock.Acquire(ctx, q)
 	w.line.subscription.lastAsked.Store(time.Now().UnixNano())
-	if w.last.Won { // from now on other goroutines may use the claim
+	if w.last.Won { // do not modify c any more, because other goroutines can now read it
 		return nil
 	}
 	w.line.queue.recordPoller(w.Name, &w.last.Tally)
@@ -251,8 +251,8 @@ func (w *waiter) ask(ctx context.Context) error {
 	return nil
 }
 
-// release releases the keys that the claim may have set, and leaves the wait queues of the nodes. If handOver is true,
-// the nodes hand the lock to the next client.
+// release deletes any keys that the current attempt has set, and leaves the wait queues of the nodes. If handOver is
+// true, the nodes hand the lock to the next client.
 func (w *waiter) release(ctx context.Context, handOver bool) {
 	if c := w.claim; c != nil {
 		w.end()
@@ -260,7 +260,7 @@ func (w *waiter) release(ctx context.Context, handOver bool) {
 	}
 }
 
-// end discards the claim, and unregisters it from the subscription.
+// end stops the notifications for the current attempt, and clears w.claim.
 func (w *waiter) end() {
 	if w.registered {
 		w.line.subscription.remove(w.claim.Value)
@@ -284,8 +284,8 @@ func (w *waiter) waitForEvent(ctx context.Context) bool {
 	var handed quorum.Set
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	// If ctx has ended, the goroutine gives up. If a try and another request are due at the same time, the try comes
-	// first.
+	// If ctx has ended, the goroutine gives up. Only the end of a retry delay counts toward the limit w.Tries. If a
+	// request is due for another reason at the same moment, the try is still counted.
 	for ctx.Err() == nil {
 		at, counts := w.view.next(w.since, w.Expiry, w.CustomDelays), false
 		if w.Shares {
@@ -312,7 +312,7 @@ func (w *waiter) waitForEvent(ctx context.Context) bool {
 			}
 			w.view.askWithin(max(2*w.last.Elapsed, minPoll)) // the notifications of the other nodes will arrive soon
 		case <-w.again:
-			w.view.askWithin(minPoll) // the other subscriptions may change at the same time
+			w.view.askWithin(minPoll) // wait briefly, in case subscriptions to other nodes also begin or end
 		case <-timer.C:
 		case <-ctx.Done():
 		case <-w.line.closed:

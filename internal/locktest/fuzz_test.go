@@ -34,7 +34,8 @@ const (
 	givenValue
 	givenNil
 
-	// These are settings of the drop-in replacement for redsync. The replacement itself checks the range of the factor.
+	// The following bits select settings of the redsync-compatible API. That API validates the timeout factor itself,
+	// so this test uses only valid factors.
 	givenFactor
 	givenGenerator
 	givenFailingGenerator
@@ -57,7 +58,8 @@ type arguments struct {
 // an error, and must not send a request. If the configuration is valid, the mutex must acquire, extend and release the
 // lock on every node. The lock must not be valid for longer than its expiry minus the clock drift.
 //
-// The input named "odd" consists of pairs of bytes. Each pair replaces one pool by nil or by another pool.
+// The input named "odd" consists of pairs of bytes. In each pair, the first byte selects a pool. The second byte
+// decides whether that pool is replaced by nil or by a duplicate of another pool.
 func FuzzOptions(f *testing.F) {
 	add := func(a arguments, nodes uint8, odd ...byte) {
 		f.Add(a.given, int64(a.expiry), int64(a.timeout), int64(a.guard), int64(a.length), a.drift, a.factor, a.text, nodes, odd)
@@ -175,7 +177,8 @@ func unusable(pools []pool.Pool) bool {
 
 var errNoValue = errors.New("no value")
 
-// choose builds the list of options. It resets an unused expiry, drift or timeout to the default.
+// choose builds the list of options. If the option for the expiry, drift or timeout is not selected, the corresponding
+// field of s is set to the default.
 func (s *settings) choose() {
 	give := func(bit uint32, option redlatch.Option, works bool) {
 		if s.is(bit) {
@@ -192,7 +195,7 @@ func (s *settings) choose() {
 	if !s.is(givenTimeout) {
 		s.timeout = 0
 	}
-	least := s.expiry // the shortest valid restart guard
+	least := s.expiry // the shortest nonzero duration that WithRestartGuard accepts
 	if s.is(givenMinHold) {
 		least = max(least, s.length)
 	}
@@ -203,7 +206,7 @@ func (s *settings) choose() {
 	give(givenNoWait, redlatch.WithNoWait(), true)
 	give(givenMinHold, redlatch.WithMinHold(s.length), s.length >= 0)
 	give(givenMaxHold, redlatch.WithMaxHold(s.length), s.length >= 0)
-	if s.length <= 0 || s.length > s.expiry-s.expiry/3 { // for other lengths, the node timeout also matters
+	if s.length <= 0 || s.length > s.expiry-s.expiry/3 { // any other grace period is valid only with some node timeouts
 		give(givenGrace, redlatch.WithGrace(s.length), s.length == 0)
 	}
 	give(givenGuard, redlatch.WithRestartGuard(s.guard), s.guard == 0 || s.guard >= least)
@@ -298,8 +301,9 @@ func (s *settings) must(call string, err error) {
 	}
 }
 
-// wantHeld checks that m holds the lock, and that its key is on every node. The lock was acquired or extended at the
-// given start time, and must not be valid for longer than allowed.
+// wantHeld checks that m holds the lock, and that its key is on every node. It also checks that the lock is valid for
+// no longer than the expiry minus the clock drift. This duration counts from the given start time, when the lock was
+// acquired or extended.
 func (s *settings) wantHeld(m *redlatch.Mutex, start time.Time) {
 	s.Helper()
 	expiry := s.expiry.Truncate(time.Millisecond)

@@ -22,7 +22,7 @@ const (
 	Name = "the lock"
 
 	Expiry      = 8 * time.Second        // the default expiry
-	NodeTimeout = 400 * time.Millisecond // the node timeout that follows from Expiry
+	NodeTimeout = 400 * time.Millisecond // the default node timeout for this expiry
 	Validity    = Expiry - Expiry/100 - 2*time.Millisecond
 )
 
@@ -38,20 +38,21 @@ type World struct {
 	Locker *redlatch.Locker
 }
 
-// Run calls f with a World of n nodes. The driver respects contexts and timeouts. After f has returned, Run repairs all
-// connections. The test fails if a goroutine is still running two hours later.
+// Run calls f with a World of n nodes. Requests to these nodes return when their context is done or their timeout has
+// passed. After f has returned, Run repairs all connections. The test fails if a goroutine is still running two hours
+// later.
 func Run(t *testing.T, n int, f func(w *World)) {
 	t.Helper()
 	run(t, n, pooltest.Wrap, f)
 }
 
-// RunUnbounded is like Run, but its driver ignores contexts and timeouts.
+// RunUnbounded is like Run, but simulates a driver that ignores contexts and timeouts.
 func RunUnbounded(t *testing.T, n int, f func(w *World)) {
 	t.Helper()
 	run(t, n, pooltest.WrapUnbounded, f)
 }
 
-// Drivers contains Run and RunUnbounded, for tests that must pass with both drivers.
+// Drivers contains Run and RunUnbounded, for tests that must pass whether or not the driver respects timeouts.
 var Drivers = map[string]func(t *testing.T, n int, f func(w *World)){"bounded": Run, "unbounded": RunUnbounded}
 
 // RunEach runs f in a subtest for each of the given numbers of nodes.
@@ -80,7 +81,7 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *W
 	})
 }
 
-// All returns the numbers of all nodes.
+// All returns the indices of all nodes.
 func (w *World) All() []int {
 	var all []int
 	for i := range w.Nodes {
@@ -98,8 +99,8 @@ func (w *World) Pools(nodes ...int) []pool.Pool {
 	return pools
 }
 
-// Upgrade returns three Lockers for an upgrade from node 0 to the nodes 0, 1 and 2. The first uses the old
-// configuration, the second the joint configuration, and the third the new configuration.
+// Upgrade returns three Lockers for an upgrade from node 0 to the nodes 0, 1 and 2. The first uses only node 0, and the
+// third uses all three nodes. The second is for the transition, and needs a quorum in both configurations.
 func (w *World) Upgrade() (old, joint, next *redlatch.Locker) {
 	one, three := w.Pools(0), w.Pools(0, 1, 2)
 	return redlatch.New(one...), redlatch.NewJoint(one, three), redlatch.New(three...)
@@ -131,8 +132,8 @@ func (w *World) Take(nodes ...int) {
 	}
 }
 
-// Free undoes [World.Take] on all nodes. It does not notify waiting clients, because it behaves like a client without
-// wait queues.
+// Free undoes [World.Take] on all nodes. Like a client that does not support wait queues, it releases the lock without
+// notifying waiting clients.
 func (w *World) Free() {
 	w.Helper()
 	for i, node := range w.Nodes {
@@ -151,7 +152,7 @@ func (w *World) LoseData(nodes []*memory.Node) {
 	}
 }
 
-// Sent returns the operations that the Locker has sent to node i since the last call.
+// Sent returns the operations that the Locker has sent to node i since Sent was last called for that node.
 func (w *World) Sent(i int) []pool.Op {
 	synctest.Wait()
 	var ops []pool.Op
@@ -168,7 +169,8 @@ type PoolFunc func(context.Context, pool.Request) (pool.Answer, error)
 // Ask calls f.
 func (f PoolFunc) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) { return f(ctx, req) }
 
-// A BoundedFunc is a pool that calls a function. The function must always return in time.
+// A BoundedFunc is a pool that calls a function. The function must return when the context is done or the request's
+// timeout has passed.
 type BoundedFunc func(context.Context, pool.Request) (pool.Answer, error)
 
 // Ask calls f.

@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// Redsync returns an option for settings that redsync has, and redlatch does not. The given function sets them.
+// Redsync returns an option that calls the given function to change the mutex's redsync compatibility settings.
 func Redsync(change func(*dropin.Settings)) redlatch.Option {
 	return func(m *redlatch.Mutex) { change(dropin.Of(m).Settings) }
 }
@@ -19,8 +19,8 @@ func WithTries(tries int) redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Tries = tries })
 }
 
-// WithRetryDelay sets how long Lock waits between two tries. If a node hands the lock to the client earlier, Lock
-// returns earlier.
+// WithRetryDelay sets how long Lock waits between two tries. If a node hands the lock to the client during this delay,
+// Lock stops waiting.
 func WithRetryDelay(delay time.Duration) redlatch.Option {
 	return WithRetryDelayFunc(func(int) time.Duration { return delay })
 }
@@ -41,7 +41,7 @@ func WithGenValueFunc(generate func() (string, error)) redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Generate = generate })
 }
 
-// WithOneValue makes all tries of a call use the same value.
+// WithOneValue makes all tries of one Lock call write the same value to the lock's key.
 func WithOneValue() redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.OneValue = true })
 }
@@ -56,13 +56,13 @@ func WithShufflePools() redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Shuffle = true })
 }
 
-// OnMachine sets the machine of a mutex. The machine provides the clock and random numbers.
+// OnMachine makes a mutex take the time and random numbers from the given Machine.
 func OnMachine(other machine.Machine) redlatch.Option {
 	return func(m *redlatch.Mutex) { *dropin.Of(m).Machine = other }
 }
 
-// NoTimers contains a retry delay and an expiry that are longer than any test. Tests that pass with these options show
-// that waiting clients do not depend on retries.
+// NoTimers contains a retry delay and an expiry that are longer than any test. If a waiting client acquires the lock
+// with these options, it must have been notified, because no retry was due.
 var NoTimers = []redlatch.Option{WithRetryDelay(time.Hour), redlatch.WithExpiry(2 * time.Hour)}
 
 // Valid returns nil if a quorum of the nodes has the lock's key with the value of m.

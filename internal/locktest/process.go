@@ -51,8 +51,8 @@ func (w *World) Shutdown(p *Process) {
 	w.Must(p.Close(context.Background()))
 }
 
-// FindQueues makes p wait for a lock that another client holds. From the answers of the nodes, p learns that they
-// support wait queues.
+// FindQueues lets p discover that the nodes support wait queues. To do so, it makes p wait for a lock that another
+// client holds.
 func (w *World) FindQueues(p *Process) {
 	w.Helper()
 	for _, node := range w.Nodes {
@@ -74,7 +74,7 @@ type Waiter struct {
 	Took    time.Duration // the duration of Lock, once Done is closed
 }
 
-// StartLock calls m.Lock in a new goroutine. It returns as soon as this call waits for the lock, or has returned.
+// StartLock calls m.Lock in a new goroutine. StartLock returns once m.Lock is either blocked or finished.
 func (w *World) StartLock(m *redlatch.Mutex) *Waiter {
 	return w.StartLockContext(context.Background(), m)
 }

@@ -53,8 +53,8 @@ func (r *Recorder) TakeKinds() []redlatch.EventKind {
 	return kinds
 }
 
-// WantEvents checks all fields of the events since the last call of Take. The errors only have to match the wanted
-// errors.
+// WantEvents checks that the events recorded since the last call of Take equal the wanted events. The Err fields are
+// compared with errors.Is.
 func (w *World) WantEvents(r *Recorder, want ...redlatch.Event) {
 	w.Helper()
 	got := r.Take()

@@ -1,7 +1,7 @@
 // Package model is a model checker for the protocol of the distributed lock. It simulates a small world with up to
 // three clients, up to three nodes, and a clock that counts in ticks. The search visits every state that this world can
-// reach. If the lock can break one of its promises, the search finds the shortest sequence of events that breaks a
-// promise.
+// reach. A promise is a guarantee of the lock, such as "only one client holds the lock at a time". If a promise can be
+// broken, the search finds the shortest sequence of events that breaks it.
 //
 // The list of rules in this file describes the protocol. Four simplifications keep the model small:
 //
@@ -9,7 +9,7 @@
 //   - The model does not store any messages. After a client has sent a message, the message may arrive at any time,
 //     several times, or never.
 //   - Pauses are not events. A client can take its next step at any time, so the model includes pauses of any length.
-//   - A lock expires after two ticks. So a delayed message takes at least half of the expiry, which is much longer than
+//   - A lock expires after two ticks. A delayed message therefore takes at least half of the expiry, much longer than
 //     in reality.
 package model
 
@@ -23,7 +23,7 @@ const (
 type rule struct {
 	text string
 	code string           // the file and the function of redlatch that implement the rule
-	do   func(*step) bool // changes the state; if it returns false, the event cannot happen, and the changes are lost
+	do   func(*step) bool // applies the event; if it returns false, the event is impossible and is discarded
 }
 
 var protocol = []rule{
@@ -65,23 +65,24 @@ type state struct {
 // A node contains the data that one server stores for the lock.
 type node struct {
 	owner    int8 // the number of the client that has set the key, from 1; 0 if there is no key
-	retained bool // the key has a new value, because the owner retains the lock after its work
+	retained bool // the owner has finished, and WithMinHold keeps the key under a new value
 	ttl      int8 // ticks until the key expires
 	dataAge  int8 // the age of the node's data in ticks, according to the restart guard
 	token    int8 // the counter of fencing tokens; 0 if there is none
 
 	answers [3]answer // the latest answer to each client
-	// For each client: whether it has deleted its key on the node while it waited for the lock, and has not set it
-	// again since.
+	// releasedWaiting[i] is true if client i+1 deleted its key on this node while waiting for the lock, and has not set
+	// the key again since.
 	releasedWaiting [3]bool
-	// For each client: ticks until its key expires in an old copy of the data, such as a replica or a snapshot.
+	// oldKeys[i] is the number of ticks until the key of client i+1 expires in an old copy of the data, such as a
+	// replica or a snapshot.
 	oldKeys [3]int8
 }
 
 // An answer records how a node replied to a client's latest request.
 type answer struct {
 	yes   bool
-	token int8 // after this answer, the node issues only greater fencing tokens
+	token int8 // every fencing token that the node issues after this answer is greater than this one
 }
 
 type client struct {
@@ -101,8 +102,8 @@ const (
 	asking          // the client asks for the lock, once or repeatedly
 	raising         // a quorum has granted the lock, and the client sends its fencing token to the nodes
 	holding         // Lock has returned, or the function of Do runs
-	retaining       // the function of Do has returned, and the client asks the nodes to retain the lock
-	retained        // Do has returned, and the lock is retained because of WithMinHold
+	retaining       // the function of Do has returned; the client asks the nodes to apply WithMinHold
+	retained        // Do has returned, but the lock stays locked because of WithMinHold
 	ended           // the lock was released or lost, or the client has given up
 )
 
@@ -124,7 +125,7 @@ func (s *step) ask() bool {
 	switch {
 	case s.client.phase > asking:
 		return false
-	case s.clientID > 1 && s.clients[s.clientID-2].phase == idle: // equivalent clients begin in a fixed order
+	case s.clientID > 1 && s.clients[s.clientID-2].phase == idle: // to shorten the search, clients start in order
 		return false
 	case s.client.phase == idle:
 		s.client.previousToken = s.lastToken
@@ -152,8 +153,8 @@ func (s *step) grant() bool {
 }
 
 // latestToken returns the greatest fencing token that the node may have issued. Nodes derive tokens from their clocks.
-// The model assumes that the clock of a node without a counter is ahead of all tokens. Other nodes' clocks can be a
-// tick behind.
+// If a node has no token counter, the model assumes that its clock reading is greater than all tokens issued so far. If
+// the node has a counter, its clock can lag by one tick.
 func (s *step) latestToken() int8 {
 	switch {
 	case s.node.token == 0 && s.ClocksDiffer:
@@ -181,7 +182,7 @@ func (s *step) takeToken() bool {
 }
 
 // holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step can
-// break a promise.
+// violate a guarantee of the lock.
 func (s *step) holdLock() bool {
 	switch {
 	case s.client.phase == asking && s.Tokens == 0 && s.quorum(nil):
@@ -206,7 +207,7 @@ func (s *step) holdLock() bool {
 	return true
 }
 
-// The promises that holdLock can break.
+// These constants describe the violations that holdLock detects.
 const (
 	TwoHolders  = "two clients hold the lock"
 	NotRetained = "a client acquires a lock that another one has retained"
@@ -252,8 +253,8 @@ func (s *step) confirmed() bool {
 }
 
 // extend renews the client's own key on a node. The node also learns the fencing token of the lock. If the client has
-// deleted this key while it waited for the lock, a fault may have restored the old key. In this case, the client can
-// extend the key only if the restart guard allows it.
+// deleted this key while it waited for the lock, the key that is now on the node may be an old copy that a fault has
+// restored. The client can extend such a key only after the waiting time of the restart guard is over.
 func (s *step) extend() bool {
 	old := s.node.releasedWaiting[s.clientID-1] && s.node.dataAge < s.Guards[s.clientID-1] && !s.CountsOldKeys
 	if !s.client.extends || !s.hasKey() || old {
@@ -290,7 +291,8 @@ func (s *step) confirm() bool {
 	return true
 }
 
-// retain gives the key another value, so that late messages of the client cannot change the key.
+// retain keeps the key on the node for the WithMinHold duration. It gives the key a new value, so that a delayed
+// renewal or release from the client no longer matches the key.
 func (s *step) retain() bool {
 	if s.client.phase != retaining && s.client.phase != retained || !s.hasKey() {
 		return false
@@ -328,8 +330,8 @@ func (s *step) release() bool {
 	return true
 }
 
-// handOver reserves the lock for a client that waits. The reservation expires after a tick if the client does not claim
-// the lock.
+// handOver reserves the lock for a client that waits. The reservation expires after a tick if the client has not
+// acquired the lock by then.
 func (s *step) handOver() bool {
 	if s.client.phase != asking || s.node.owner == 0 || s.node.retained || s.clients[s.node.owner-1].phase != ended {
 		return false
@@ -341,8 +343,9 @@ func (s *step) handOver() bool {
 func (s *step) toNextConfig() bool     { return s.move(+1) }
 func (s *step) toPreviousConfig() bool { return s.move(-1) }
 
-// move changes the configuration of a client by one step, before the client asks for the lock. This is not allowed if
-// another client uses a configuration that is two steps away from the new one, or has used it since the latest tick.
+// move switches a client that has not yet asked for the lock to the next or the previous entry of World.Configurations.
+// The switch is not allowed if, since the latest tick, any client has used a configuration that is two entries away
+// from the new one.
 func (s *step) move(by int8) bool {
 	to, behind := s.client.config+by, s.client.config-by
 	if s.client.phase != idle || to < 0 || int(to) >= len(s.Configurations) {
@@ -425,8 +428,8 @@ func (s *step) forgetAnswers() {
 	}
 }
 
-// quorum reports whether the client has the votes of a majority in each group of its configuration. If the filter
-// function is not nil, only the answers that it accepts are counted.
+// quorum reports whether a majority of the nodes in each group of the client's configuration has answered yes. If the
+// filter function is not nil, only the answers that it accepts are counted.
 func (s *step) quorum(counts func(answer) bool) bool {
 	for _, group := range s.Configurations[s.client.config] {
 		votes, needed := 0, len(group)/2+1

@@ -26,7 +26,7 @@ func guards(ticks int8) [3]int8 { return [3]int8{ticks, ticks, ticks} }
 
 var restarts = []rule{restart, restartEmpty, promote}
 
-// Promises is a list of worlds in which redlatch keeps all its promises.
+// Promises lists worlds in which all guarantees of the lock must hold.
 var Promises = []Scenario{
 	{"one node", false, World{Clients: 3, Configurations: one}, ""},
 	{"one node, WithMinHold", false, World{Clients: 3, Configurations: one, Retains: true}, ""},
@@ -50,8 +50,8 @@ var Promises = []Scenario{
 	{"from one node to three and back, fencing tokens", true, World{Clients: 2, Configurations: moves, Tokens: 4}, ""},
 }
 
-// Assumptions lists worlds in which one of redlatch's assumptions does not hold. In each of these worlds, redlatch
-// breaks a promise.
+// Assumptions lists worlds in which one of redlatch's assumptions does not hold. In each of these worlds, the search
+// must find a violation of one of the lock's guarantees.
 var Assumptions = []Scenario{
 	{"The clock of a server is set forward", false, World{Clients: 2, Configurations: one, Faults: []rule{setForward}}, TwoHolders},
 	{"Both clocks of a client are wrong", false, World{Clients: 2, Configurations: one, Faults: []rule{stopClocks}}, TwoHolders},

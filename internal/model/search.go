@@ -40,7 +40,7 @@ func (w *World) Search() Result {
 	}
 	start.usedConfigs = start.inUse()
 
-	// This map contains the predecessor of each visited state. States are represented by their hashes.
+	// This map leads from the hash of each visited state to the hash of the state from which it was reached.
 	before := map[uint64]uint64{w.hash(&start): 0}
 	for level := []state{start}; len(level) > 0; {
 		var next []state
@@ -126,7 +126,7 @@ func (w *World) hash(s *state) uint64 {
 	sum := maphash.Comparable(seed, rest)
 	for i, n := range s.nodes {
 		h := maphash.Comparable(seed, n)
-		if i == 0 && len(w.Configurations) > 1 { // some configurations contain only node "a", so it is special
+		if i == 0 && len(w.Configurations) > 1 { // node "a" is not interchangeable: one configuration uses it alone
 			h *= 3
 		}
 		sum += h

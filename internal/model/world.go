@@ -16,18 +16,18 @@ type World struct {
 	ReleasesWhileWaiting bool    // a client can delete its keys while it waits, and use the same value again
 	Faults               []rule
 
-	// Each of these fields violates an assumption.
+	// Setting one of these fields simulates a situation that redlatch assumes never happens.
 	SameValue    bool // all clients use the same value
 	IgnoresUntil bool // a client still uses the lock after the time that Until returns
-	SkipsJoint   bool // clients use configurations that are two steps apart
+	SkipsJoint   bool // the old and the new configuration can be in use at the same time
 	MovesFast    bool // clients change their configuration too quickly while the clocks of nodes differ
 	ClocksDiffer bool // if a node loses its counter, its clock is behind the latest fencing token
-	Overlap      bool // two clients may hold the lock, and only fencing tokens are checked
+	Overlap      bool // two simultaneous holders are allowed, and only fencing tokens are checked
 
-	// Each of these fields adds an error to the protocol.
+	// Setting one of these fields adds a deliberate bug to the protocol.
 	HalfIsEnough    bool // half of the nodes are a quorum
 	ReleasesAny     bool // a release deletes the key of any client
-	RetainsOldValue bool // the key of a retained lock keeps its value
+	RetainsOldValue bool // a key that WithMinHold keeps does not get a new value
 	UnguardedRepair bool // the restart guard does not apply when a client sets its key again
 	CountsOldKeys   bool // the restart guard does not apply when a client extends an old key: see extend
 	NoWriteBack     bool // nodes that have issued a lower fencing token do not learn the token of the lock

@@ -350,8 +350,8 @@ func TestPendingReleaseIsNotANodeFailure(t *testing.T) {
 	})
 }
 
-// A node that refuses one operation does not recover by serving another. A node that was unresponsive, or temporarily
-// refused every operation, recovers as soon as it serves any operation.
+// A node that refuses one operation still counts as failing when it serves a different one. A node that was
+// unresponsive, or temporarily refused every operation, recovers as soon as it serves any operation.
 func TestNodeThatRefusesOneOperationHasNotRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var recorder locktest.Recorder

@@ -32,8 +32,8 @@ func Refused(err error) bool {
 	return errors.As(err, &refusal)
 }
 
-// refusedWith reports whether err is an error reply that contains the given text. The text must be in lower case, but
-// the reply need not be.
+// refusedWith reports whether err is an error reply that contains the given text. The reply is converted to lower case
+// first, so the text must be in lower case.
 func refusedWith(err error, text string) bool {
 	var refusal *pool.ServerError
 	return errors.As(err, &refusal) && strings.Contains(strings.ToLower(refusal.Message), text)
@@ -47,8 +47,8 @@ func NoEffect(err error) bool {
 	return permanent || errors.Is(err, pool.ErrNotSent)
 }
 
-// ErrNoVote is matched by the error of a node whose vote does not count. Such a node has served a request, but does not
-// support a feature that the request requires, such as a fencing token.
+// ErrNoVote indicates that a node's vote does not count. Such a node has served a request, but does not support a
+// feature that the request requires, such as a fencing token.
 var ErrNoVote = errors.New("the vote of this server does not count")
 
 // A health value records whether a node works, and which state was last reported.

@@ -1,6 +1,6 @@
 // Package node sends requests to one lock server. It records whether the server answers, and retries pending releases.
 //
-// Invariant: every key that a request may have set on the server is released, or has expired.
+// Invariant: every key that a request may have set on the server is eventually released, or expires.
 package node
 
 import (
@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// If no call has needed an unresponsive node for unresponsiveTTL, the node no longer counts as unresponsive. The
-	// next call sends a request to it, as to any other node.
+	// A node stops counting as unresponsive once no call has tried to use it for the duration unresponsiveTTL. The next
+	// call sends a request to it, as to any other node.
 	unresponsiveTTL = time.Second
 
 	// A node is slow if at least minAsked requests are under way, and the oldest of them has taken unusually long. This
@@ -34,12 +34,12 @@ const (
 // A Node sends requests to one lock server. All mutexes of a Locker share its Nodes. A Node is safe for concurrent use.
 //
 // A node is unresponsive if it has not answered a request in time. Calls send no requests to such a node, so they do
-// not wait for it, and no goroutines, connections or keys accumulate. Instead, one goroutine maintains the node. It
-// sends one probe at a time, and retries pending releases. A probe changes nothing on the server. The goroutine ends
-// when there is no more work.
+// not wait for it, and no goroutines, connections or keys accumulate. Instead, a single background goroutine checks
+// whether the node has recovered. It sends one probe at a time, and retries pending releases. A probe changes nothing
+// on the server. The goroutine ends when there is no more work.
 //
-// A node is slow if several requests wait unusually long for its answers. Slowness reveals a problem before the node
-// timeout has passed. Calls send no requests to a slow node if the other nodes are enough for a quorum.
+// A node is slow if several requests wait unusually long for its answers. This detects a hung server before any request
+// has timed out. Calls send no requests to a slow node if the other nodes are enough for a quorum.
 type Node struct {
 	pool    pool.Pool
 	bounded bool         // the pool always returns in time
@@ -60,7 +60,7 @@ type Node struct {
 	unresponsive time.Time          // when the node stopped answering; zero if it answers; guarded by mu
 	probe        pool.Request       // sent to an unresponsive node; guarded by mu
 	wanted       time.Time          // when a call last needed the node while it was unresponsive; guarded by mu
-	releases     []release          // pending; guarded by mu
+	releases     []release          // the releases that the node has yet to confirm; guarded by mu
 	sending      *release           // the pending release that is being sent; guarded by mu
 	maintained   bool               // the goroutine that maintains the node is running; guarded by mu
 	confirmed    []confirmedRelease // the latest confirmed releases; guarded by mu
@@ -118,7 +118,7 @@ func (n *Node) Permanent(err error) bool {
 		!n.scripted.Load() && refusedWith(err, "eval")
 }
 
-// Bounded reports whether Ask always returns in time.
+// Bounded reports whether Ask always returns within the timeout of the request.
 func (n *Node) Bounded() bool { return n.bounded }
 
 // Queue reports whether the node supports wait queues, as far as this is known.
@@ -136,7 +136,7 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	a, err := n.send(ctx, req)
 	won := req.Op == pool.Acquire && err == nil && a.State == pool.Yes
 	if req.Op == pool.Release || req.Op == pool.Acquire && !won {
-		n.resume(req) // pending releases can no longer delete the key of a held lock
+		n.resume(req) // no lock with this value is held now, so its releases are safe to retry
 	}
 	return a, err
 }
@@ -152,7 +152,7 @@ func (n *Node) send(ctx context.Context, req pool.Request) (pool.Answer, error) 
 	case !req.Wait || err != nil:
 	case a.Place != 0:
 		n.queue.Store(int32(QueueKept))
-	default: // if the node has supported queues before, it refuses them only temporarily
+	default: // if wait queues have worked on this node before, assume that they will work again
 		n.queue.CompareAndSwap(int32(QueueUnknown), int32(QueueMissing))
 	}
 	return a, err
@@ -160,7 +160,7 @@ func (n *Node) send(ctx context.Context, req pool.Request) (pool.Answer, error) 
 
 // observe sends req, and records whether the node answers in time.
 func (n *Node) observe(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if n.only && n.bounded { // calls use this node whether it is healthy or not
+	if n.only && n.bounded { // nothing to record: calls use this node whether it is healthy or not
 		return n.pool.Ask(ctx, req)
 	}
 	start := n.begin(req)
@@ -181,8 +181,8 @@ func (n *Node) begin(req pool.Request) time.Time {
 	return now
 }
 
-// watch checks for overdue requests after the given time. It repeats the check as long as requests are under way. One
-// timer serves all requests, and continues to run when an answer arrives. The caller holds mu.
+// watch checks for overdue requests after the given time. It repeats the check as long as requests are under way. All
+// requests share one timer, which is not stopped when an answer arrives. The caller holds mu.
 func (n *Node) watch(after time.Duration) {
 	n.watched = true
 	time.AfterFunc(after, func() {
@@ -223,8 +223,8 @@ func (n *Node) Condition(now time.Time) (unresponsive, slow bool) {
 	return !n.unresponsive.IsZero(), slow
 }
 
-// expire finds requests whose timeout has passed, and records that the node has not answered them. If a pool is not
-// bounded, it may report a timeout late, or never. The caller holds mu.
+// expire finds requests whose timeout has passed, and records that the node has not answered them. This is needed
+// because some pools keep blocking after the timeout, possibly forever. The caller holds mu.
 func (n *Node) expire(now time.Time) {
 	if n.bounded {
 		return
@@ -251,8 +251,8 @@ func (n *Node) noAnswer(now time.Time, req pool.Request) {
 	n.maintain()
 }
 
-// Unavailable returns nil if calls may send requests to the node. Otherwise, it returns the reason, as an error that
-// matches [pool.ErrNotSent].
+// Unavailable returns nil if calls are allowed to send requests to the node. Otherwise, it returns the reason, as an
+// error that matches [pool.ErrNotSent].
 func (n *Node) Unavailable() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -266,7 +266,8 @@ func (n *Node) Unavailable() error {
 	return pool.NotSent(fmt.Errorf("%w for %v: the node is asked again after it has answered a probe", pool.ErrNoAnswer, now.Sub(n.unresponsive).Round(time.Millisecond)))
 }
 
-// maintain starts the goroutine that maintains the node, unless this goroutine is already running. The caller holds mu.
+// maintain starts the goroutine that sends probes and retries pending releases, unless this goroutine is already
+// running. The caller holds mu.
 func (n *Node) maintain() {
 	if n.maintained {
 		return

@@ -14,12 +14,13 @@ const (
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
 
-	// A node may run an unanswered acquire when it recovers. The new key then lasts for the whole expiry. The release
-	// therefore stays pending while the node is unresponsive, but for no longer than the expiry plus maxUnresponsive.
+	// When a hung node recovers, it might still run an acquire request that it received earlier. The new key then lasts
+	// for the whole expiry. The release therefore stays pending while the node is unresponsive, but for no longer than
+	// the expiry plus maxUnresponsive.
 	maxUnresponsive = time.Minute
 
-	// A release can overtake its acquire on the way to the server. Reordered is the longest possible delay of the
-	// acquire in this case.
+	// A release request can reach the server before the acquire request that was sent ahead of it. The acquire request
+	// is then assumed to arrive within the duration Reordered.
 	Reordered = 5 * time.Millisecond
 
 	// maxReleases is the maximum number of pending releases for a node. If there are more, the oldest release is
@@ -31,15 +32,15 @@ const (
 type Confirmations int
 
 const (
-	// Once is enough if the node has answered the acquire.
+	// Once requires one confirmation, which is enough if the node has answered the acquire request.
 	Once Confirmations = 1
-	// Thrice is needed if the node has not answered the acquire. In this case, the node may run the acquire after the
-	// first release. This happens soon if the release has overtaken the acquire, or up to a node timeout later if the
-	// node is slow.
+	// Thrice requires three confirmations. It is used if the node has not answered the acquire request, and so might
+	// still set the key after the first release. The second release follows shortly, in case the requests arrived out
+	// of order. The third follows a node timeout later, in case the node is slow.
 	Thrice Confirmations = 3
 )
 
-// A release is a pending release: the node has not confirmed it yet.
+// A release is a request to delete a key that is retried until the node confirms it.
 type release struct {
 	req     pool.Request
 	due     time.Time     // when to send it
@@ -57,8 +58,8 @@ type release struct {
 func (r *release) expired(now time.Time, unresponsive bool) bool {
 	// The node may still run the acquire when it recovers.
 	hangs := unresponsive && r.times > Once
-	// The release must also remove the client from the wait queue, which lasts longer than the key. Other pending
-	// releases may have delayed this release.
+	// A client's entry in the wait queue outlives the key. If the release removes such an entry, keep it until it has
+	// failed several times. Otherwise, a release that was stuck behind others could be dropped without being sent.
 	late := r.req.Again && r.backoff < maxBackoff
 	return !now.Before(r.last) || !now.Before(r.until) && !hangs && !late
 }
@@ -81,7 +82,7 @@ func (r *release) merge(earlier release) {
 	r.req.Reused, r.times = true, max(r.times, earlier.times)
 }
 
-// ErrReleasing is the error of an acquire that is not sent, because a release of the same value is being sent.
+// ErrReleasing means that an acquire request was not sent because a release of the same lock value was under way.
 var ErrReleasing = pool.NotSent(errors.New("not asked: an earlier lock with the same value is still being released on this server"))
 
 // Release sends req in the background once the given delay has passed and the node can be reached. It repeats req until
@@ -109,7 +110,7 @@ func (n *Node) Release(req pool.Request, times Confirmations, after time.Duratio
 	n.wakeMaintainer()
 }
 
-// wakeMaintainer makes the goroutine that maintains the node check the pending releases. The caller holds mu.
+// wakeMaintainer signals the node's background goroutine to check the pending releases. The caller holds mu.
 func (n *Node) wakeMaintainer() {
 	n.maintain()
 	select {
@@ -143,7 +144,7 @@ func (n *Node) dropExpired(now time.Time) {
 	n.pending.Store(len(n.releases) > 0)
 }
 
-// postpone keeps releases pending for longer if their acquires may still take effect. The caller holds mu.
+// postpone extends the deadline of each pending release whose key the node might still set. The caller holds mu.
 func (n *Node) postpone(now time.Time) {
 	for i := range n.releases {
 		if r := &n.releases[i]; r.times > Once {
@@ -152,8 +153,8 @@ func (n *Node) postpone(now time.Time) {
 	}
 }
 
-// suspend suspends the pending releases of the value that req acquires. It returns false if one of them is
-// being sent.
+// suspend stops retrying the pending releases that have the same lock name and value as req. It returns false if one of
+// them is being sent.
 func (n *Node) suspend(req pool.Request) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -47,7 +47,8 @@ func TestLockIsReleasedWhenItsNodeRecovers(t *testing.T) {
 	}
 }
 
-// If an unresponsive node has received many acquires, each of them is released when the node recovers.
+// If an unresponsive node has received many acquire requests, all the keys that they set are released when the node
+// recovers.
 func TestManyLocksAreReleasedWhenTheirNodeRecovers(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {
@@ -172,7 +173,7 @@ func TestLockWithLostReplyIsReleased(t *testing.T) {
 	})
 }
 
-// An acquire with the longest possible expiry is also released if its reply is lost.
+// If the reply to an acquire request is lost, the lock is released, even if it has the longest possible expiry.
 func TestLongestLockWithLostReplyIsReleased(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		for _, faulty := range w.Faulty {

@@ -94,8 +94,8 @@ func TestNodeRecoversFromAStuckCommand(t *testing.T) {
 	})
 }
 
-// An unresponsive node receives probes only as long as calls need it. After that, the next call sends a normal request
-// to the node.
+// An unresponsive node receives probes only as long as calls keep trying to use it. Once the probes have stopped, the
+// next call sends a normal request to the node.
 func TestUnusedNodeIsNotProbed(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Faulty[2].Hang()

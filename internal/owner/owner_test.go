@@ -57,7 +57,8 @@ func TestRetained(t *testing.T) {
 	}
 }
 
-// Clients of redsync only poll, so redlatch must recognize whether one of its own clients has generated a value.
+// IsOurs distinguishes the values of redlatch from those of redsync. Clients of redsync do not join the wait queue, so
+// redlatch must detect them to give them a chance at the lock.
 func TestIsOurs(t *testing.T) {
 	const random, redsyncs = "Pf/iQm3kUuOe1mYxZ5xGwA4=", "Pf/iQm3kUuOe1mYxZ5xGwA=="
 	for value, want := range map[string]bool{

@@ -1,5 +1,5 @@
-// Package readings creates values of time.Time for simulated machines. Their monotonic reading and their wall clock
-// reading can be chosen independently.
+// Package readings creates values of time.Time for simulated machines. The caller can set the monotonic reading and the
+// wall clock reading of such a value independently.
 package readings
 
 import (

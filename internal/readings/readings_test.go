@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// With sets both readings independently of each other.
+// The With function sets the monotonic reading and the wall clock reading independently.
 func TestWith(t *testing.T) {
 	origin := time.Now()
 	got := With(origin.Add(time.Minute), origin.Add(-time.Hour))

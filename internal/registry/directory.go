@@ -9,13 +9,14 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Compatibility tells whether our client and a client with another configuration exclude each other.
+// A Compatibility tells whether locks remain mutually exclusive between our client and a client with another
+// configuration.
 type Compatibility uint8
 
 const (
 	Unreadable  Compatibility = iota // the text is not a configuration that this version can read
-	Unknown                          // the text may contain earlier names of our nodes
-	Compatible                       // clients with the two configurations exclude each other
+	Unknown                          // the configuration has unknown node names, which might be former names of our nodes
+	Compatible                       // clients with the two configurations cannot hold the same lock at the same time
 	Conflicting                      // clients with the two configurations can hold the same lock at the same time
 )
 
@@ -24,7 +25,7 @@ const (
 func (r *Registry) Names() [][]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.names) // the inner slices are replaced, but never changed
+	return slices.Clone(r.names) // a shallow copy is enough, because the inner slices are never modified
 }
 
 // recordNames records the nodes' current names.
@@ -46,7 +47,8 @@ func withName(names []string, name string) []string {
 	return append([]string{name}, names[:min(len(names), maxNames-1)]...)
 }
 
-// A Directory finds our nodes by their names, to compare other configurations with our own.
+// A Directory maps node names to the indices of our nodes. It is used to compare the configurations of other clients
+// with our own.
 type Directory struct {
 	rule   quorum.Rule
 	nodes  int
@@ -54,8 +56,8 @@ type Directory struct {
 	unsure quorum.Set     // nodes that may have had a name that we do not know
 }
 
-// NewDirectory returns the Directory of a client with the given rule. The two slices hold the known names and the
-// latest answer of each node.
+// NewDirectory returns the Directory of a client with the given quorum rule. For node i, names[i] lists the known
+// names, and registered[i] is the node's latest answer.
 func NewDirectory(rule quorum.Rule, names [][]string, registered []pool.Registrations) *Directory {
 	d := &Directory{rule: rule, nodes: len(names), byName: make(map[string]int)}
 	for i, known := range names {
@@ -63,11 +65,12 @@ func NewDirectory(rule quorum.Rule, names [][]string, registered []pool.Registra
 		for _, name := range withName(known, now.Name) {
 			d.byName[name] = i
 		}
-		// If we have known a name for a while, other clients know it too. That applies to a node's earlier names, and
-		// to the name of a node that did not answer this time.
+		// Assume that we know every name that other clients use for this node in two cases: we have seen its name
+		// change, or it did not answer this time but we remember its name.
 		wellKnown := len(known) > 1 || len(known) == 1 && now.Name == ""
-		// Other clients learn a new name within one interval. After that, their registrations with the earlier name
-		// expire within ttl.
+		// If the node's name is new, registrations might still contain a previous name that we never saw. They can do
+		// so for interval+ttl: other clients need up to one interval to learn the new name, and their old registrations
+		// then expire within ttl.
 		if !wellKnown && (now.Name == "" || now.Age < ttl+interval) {
 			d.unsure = d.unsure.With(i)
 		}
@@ -106,8 +109,9 @@ func (d *Directory) Text(text string) string {
 	return rule.Text(labels)
 }
 
-// parse returns the rule of a configuration, and a label for each of its nodes. The first labels belong to our nodes.
-// The label of a node is empty if the configuration does not contain the node.
+// parse returns the quorum rule of a configuration, and labels for printing its nodes. The first d.nodes labels stand
+// for our own nodes, and the rest are the names of unknown nodes. If the configuration does not contain one of our
+// nodes, the label of that node is empty.
 func (d *Directory) parse(text string) (rule quorum.Rule, labels []string, ok bool) {
 	labels = make([]string, d.nodes)
 	rule, ok = quorum.Parse(text, func(name string) (int, bool) {

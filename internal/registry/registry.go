@@ -1,8 +1,8 @@
 // Package registry finds clients that use the same lock servers with a conflicting configuration. Such clients could
 // hold the same lock at the same time.
 //
-// Invariant: a client with a single server writes nothing to this server, unless a client with another configuration is
-// registered there.
+// Invariant: if a client uses a single server, this package only reads from that server. It writes there only when it
+// finds that a client with a different configuration has registered.
 package registry
 
 import (
@@ -23,8 +23,9 @@ const (
 	interval = time.Minute
 
 	// ttl is the time after which a server forgets a registration. A client that is in use registers again every
-	// minute, so it stays registered even if two registrations in a row fail. During an upgrade to other servers, each
-	// step takes longer than ttl, so the registrations of the first step have expired before the third step begins.
+	// minute, so it stays registered even if two registrations in a row fail. An upgrade to other servers has three
+	// steps, and the configurations of the first and third conflict. Each step takes longer than ttl, so the
+	// registrations of the first step have expired before the third step begins.
 	ttl = 3 * time.Minute
 
 	// reportInterval is the time after which the same conflict is reported again.
@@ -38,7 +39,7 @@ const (
 // there. It is safe for concurrent use.
 type Registry struct {
 	rule         quorum.Rule
-	nodes        []pool.Registrar // empty if a node cannot keep registrations
+	nodes        []pool.Registrar // empty unless all nodes support registrations
 	unresponsive func(node int) bool
 	start        func(task func())
 
@@ -58,11 +59,11 @@ type Conflict struct {
 	Configuration string // nodes of the Registry appear by index: "majority(#0)"
 }
 
-// New returns the Registry of a client that uses the given pools. The rule decides which votes are a quorum. The first
-// callback reports whether a node is currently unresponsive, and the second runs a task in a new goroutine.
+// New returns the Registry of a client that uses the given pools. The rule defines which sets of nodes form a quorum.
+// The first callback reports whether a node is currently unresponsive, and the second runs a task in a new goroutine.
 //
-// If any pool is not a [pool.Registrar], the Registry registers nothing, because a configuration contains the names of
-// all its nodes.
+// If any pool is not a [pool.Registrar], the Registry registers nothing. A registration must list the names of all
+// nodes, and only a Registrar can report its name.
 func New(rule quorum.Rule, pools []pool.Pool, unresponsive func(node int) bool, start func(task func())) *Registry {
 	r := &Registry{
 		rule: rule, unresponsive: unresponsive, start: start,
@@ -80,8 +81,8 @@ func New(rule quorum.Rule, pools []pool.Pool, unresponsive func(node int) bool, 
 }
 
 // Due reports whether the caller should call [Registry.Exchange]. Call Due whenever a lock was acquired or extended. It
-// returns true at most once a minute. With a single node, the first call returns false, so that a short program sends
-// no additional commands.
+// returns true at most once a minute. With a single node, the first call returns false, which spares short-lived
+// programs the extra commands.
 func (r *Registry) Due(now time.Time) bool {
 	last, at := r.last.Load(), now.UnixNano()
 	if len(r.nodes) == 0 || !due(last, at) || !r.last.CompareAndSwap(last, at) {
@@ -123,7 +124,7 @@ func (r *Registry) ask(ctx context.Context, text string) []pool.Registrations {
 		pool.Registrations
 	}
 	registered := make([]pool.Registrations, len(r.nodes))
-	answers := make(chan answer, len(r.nodes)) // has room for every answer, so that a late one does not block
+	answers := make(chan answer, len(r.nodes)) // buffered, so that senders do not block after this method has returned
 	waiting := 0
 	for i, node := range r.nodes {
 		if r.unresponsive(i) || !r.asking[i].CompareAndSwap(false, true) {
@@ -147,8 +148,8 @@ func (r *Registry) ask(ctx context.Context, text string) []pool.Registrations {
 	return registered
 }
 
-// registration returns the request that registers text on node i. If the node has no name, the request also sets a new
-// name. If text is empty, and there is only one node, the request only reads the registrations.
+// registration returns the request that registers text on node i. The request includes a name, which the node adopts if
+// it has none yet. If text is empty, and there is only one node, the request only reads the registrations.
 func (r *Registry) registration(i int, text string) pool.Registration {
 	if text == "" && len(r.nodes) == 1 {
 		return pool.Registration{}
@@ -158,12 +159,12 @@ func (r *Registry) registration(i int, text string) pool.Registration {
 	if len(r.names[i]) == 0 {
 		return pool.Registration{Configuration: text, TTL: ttl, Name: strings.ToLower(rand.Text()[:12])}
 	}
-	// If the node has lost its data, the request sets the known name again.
+	// Send the name that we remember, so that a node that has lost its data gets the same name back.
 	return pool.Registration{Configuration: text, TTL: ttl, Name: r.names[i][0], Known: true}
 }
 
-// text returns the configuration with the names of the nodes. The result is empty if a node has no name, or if two
-// nodes have the same name.
+// text formats this client's configuration, and refers to each node by its name. The result is empty if a node has no
+// name, or if two nodes have the same name.
 func (r *Registry) text() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

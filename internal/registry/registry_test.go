@@ -40,7 +40,7 @@ func (n *node) Register(ctx context.Context, r pool.Registration) (pool.Registra
 	return n.Node.Register(ctx, r)
 }
 
-// A world contains nodes, and the conflicts that hooks have received.
+// A world holds the nodes of a test, and records the conflicts that are reported to hooks.
 type world struct {
 	*testing.T
 	nodes []*node
@@ -197,8 +197,8 @@ func TestOldConfigurationIsReported(t *testing.T) {
 	})
 }
 
-// The configurations of two consecutive steps of an upgrade do not conflict. Those of steps further apart do. Such a
-// conflict is reported once, and again after ten minutes if it persists.
+// The configurations of two consecutive steps of an upgrade do not conflict. The configurations of the first and third
+// steps do conflict. Such a conflict is reported once, and again after ten minutes if it persists.
 func TestConflictIsReportedOnce(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		old, joint, next := redlatch.New(w.pools(0)...), redlatch.NewJoint(w.pools(0), w.pools(0, 1, 2)), redlatch.New(w.pools(1, 2, 0)...)
@@ -263,9 +263,9 @@ func TestRegistrationIsRareAndEndsWithClose(t *testing.T) {
 	})
 }
 
-// If a node has lost its data, it has also lost its name. A client that knows this name sets it again. If a new client
-// sets another name first, registrations with the earlier name remain on the other nodes. They are not reported as
-// conflicts.
+// A node that loses its data also loses its name. A client that remembers the name restores it. However, a new client
+// might give the node a different name first. The other nodes then still have registrations with the old name, and
+// these must not be reported as conflicts.
 func TestNodeThatLostItsName(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		l := redlatch.New(w.pools(0, 1, 2)...)
@@ -366,7 +366,8 @@ func TestNothingIsRegisteredIfOneNodeKeepsNoRegistrations(t *testing.T) {
 	})
 }
 
-// If a server was created from a copy of another server's data, both servers have the same name.
+// Two servers have the same name if one was created from a copy of the other's data. A client that uses both must not
+// register its configuration.
 func TestNothingIsRegisteredIfTwoNodesHaveOneName(t *testing.T) {
 	inWorld(t, 2, func(w *world) {
 		for i := range w.nodes {
@@ -388,7 +389,7 @@ func TestDue(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		nodes int
-		at    []time.Duration // of the calls
+		at    []time.Duration // the times at which Due is called
 		want  []bool
 	}{
 		{"several nodes", 3, []time.Duration{0, 0, time.Minute - 1, time.Minute, 2*time.Minute - 1, time.Hour}, []bool{true, false, false, true, false, true}},

@@ -6,8 +6,9 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// leap is the smallest gain of the wall clock over the monotonic clock that counts as a jump. A jump between two checks
-// means that the wall clock was set forward or the machine was suspended. Smaller gains are drift.
+// leap is the threshold for detecting a jump of the wall clock. If the wall clock advances at least this much more than
+// the monotonic clock, the Renewer assumes that the clock was set forward or the machine was suspended. Smaller
+// differences are treated as drift.
 const leap = time.Millisecond
 
 // A clock compares the wall clock of a machine with its monotonic clock.
@@ -15,7 +16,7 @@ type clock struct {
 	machine machine.Machine
 	locks   int
 	start   time.Time     // the time of the first reading
-	ahead   time.Duration // how much the wall clock has gained on the monotonic clock since start
+	ahead   time.Duration // elapsed wall clock time minus elapsed monotonic time, both since start
 }
 
 // clock returns the clock of the given machine, creating it if necessary. The caller holds mu.
@@ -30,7 +31,8 @@ func (r *Renewer) clock(of machine.Machine) *clock {
 	return c
 }
 
-// clocksLeapt reports whether a wall clock has leapt ahead since the last call. The caller holds mu.
+// clocksLeapt reports whether the wall clock of any machine has jumped forward since the last call. The caller holds
+// mu.
 func (r *Renewer) clocksLeapt() bool {
 	leapt := false
 	for _, c := range r.clocks {
@@ -43,7 +45,7 @@ func (c *clock) leapt() bool {
 	now := c.machine.Now()
 	before := c.ahead
 	c.ahead = now.Round(0).Sub(c.start.Round(0)) - now.Sub(c.start)
-	if c.ahead > before && c.ahead < before+leap { // so that small differences add up
+	if c.ahead > before && c.ahead < before+leap { // keep the old value, so that small drifts add up to a jump
 		c.ahead = before
 	}
 	return c.ahead >= before+leap

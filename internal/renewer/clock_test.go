@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch/internal/readings"
 )
 
-// A suspendable is a machine whose wall clock can be set. Tests set the wall clock forward to simulate a suspension,
-// because the monotonic clock does not run while a machine is suspended.
+// A suspendable is a machine whose wall clock can be set. Tests set it forward to simulate a suspended machine: during
+// a real suspension, the wall clock advances while the monotonic clock stands still.
 type suspendable struct {
 	start time.Time // in synctest's virtual time
 	ahead atomic.Int64
@@ -42,7 +42,7 @@ func (s *suspendable) set(by time.Duration) { s.ahead.Add(int64(by)) }
 
 var origin = time.Now() // has a monotonic reading, unlike the times in a synctest bubble
 
-// A shifted is a machine whose clocks are ahead of the real clocks.
+// The shifted type is a machine whose clocks are ahead of the real clocks by a fixed duration.
 type shifted time.Duration
 
 var _ machine.Machine = shifted(0)
@@ -61,8 +61,8 @@ func within(w *locktest.World, most time.Duration, f func()) {
 	}
 }
 
-// A lock has expired as soon as the monotonic clock or the wall clock shows that its time is over. Both clocks are
-// needed, because the monotonic clock does not run while the machine is suspended, and the wall clock can be set back.
+// A lock expires as soon as either the monotonic clock or the wall clock reaches its deadline. Both clocks are needed,
+// because the monotonic clock does not run while the machine is suspended, and the wall clock can be set back.
 func TestLockExpiresByEitherClock(t *testing.T) {
 	const valid = locktest.Validity
 	for _, test := range []struct {
@@ -144,8 +144,8 @@ func TestDoReturnsAfterSuspension(t *testing.T) {
 	})
 }
 
-// The lock is not lost if the wall clock is set back, or runs slightly fast. The lock is not lost either if the wall
-// clock is set forward by less than the remaining validity.
+// A client keeps its lock if the wall clock is set back or runs slightly fast. It also keeps the lock if the wall clock
+// is set forward to a time before the lock expires.
 func TestClockIsSet(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -182,8 +182,8 @@ func TestClockIsFast(t *testing.T) {
 	})
 }
 
-// If the wall clock runs slightly fast, the small differences add up. Do still notices in time that the lock has
-// expired, even if no renewal is due.
+// A wall clock that runs slightly fast gradually gets far ahead of the monotonic clock. Do still notices in time that
+// the lock has expired, even if no renewal is due.
 func TestClockIsSlightlyFast(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -206,7 +206,7 @@ func TestClockIsSlightlyFast(t *testing.T) {
 	})
 }
 
-// If the clock of one machine is set, the locks of other machines are not affected.
+// Changing the clock of one machine does not affect the locks of other machines.
 func TestLocksOfTwoMachines(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		s := &suspendable{start: time.Now()}
@@ -249,7 +249,8 @@ func TestOtherLocksEnd(t *testing.T) {
 	})
 }
 
-// With WithMinHold, a lock is retained for the whole duration, even if the wall clock is set while the function runs.
+// A lock stays taken for the whole duration given to WithMinHold, even if the wall clock is changed while the function
+// passed to Do runs.
 func TestMinHoldWhenTheWallClockIsSet(t *testing.T) {
 	for _, by := range []time.Duration{locktest.Validity / 2, -time.Hour} {
 		locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {

@@ -65,7 +65,7 @@ func TestEventsOfRenewals(t *testing.T) {
 }
 
 // The hooks receive Acquired, Extended and Released with the same HoldID. If the lock is lost, the Lost event reports
-// how long the lock was held. The following ReleaseFailed does not contain this duration.
+// how long the lock was held. The ReleaseFailed event that follows does not report that duration again.
 func TestEventsOfDo(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var recorder locktest.Recorder

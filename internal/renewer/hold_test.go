@@ -60,7 +60,8 @@ func TestHoldFails(t *testing.T) {
 	})
 }
 
-// If the lock is lost, the context of the Held is cancelled, and each call of Release returns ErrLost.
+// If the lock is lost after Hold has returned, the lock's context is cancelled, and each call of Release returns
+// ErrLost.
 func TestHoldLosesTheLock(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)
@@ -90,7 +91,7 @@ func TestHoldIsRetained(t *testing.T) {
 	})
 }
 
-// If a Held is garbage collected, its lock is no longer renewed, and expires.
+// If the value that Hold returned is garbage collected, renewals stop and the lock expires.
 func TestHoldIsGarbageCollected(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)
@@ -110,8 +111,8 @@ func TestHoldIsGarbageCollected(t *testing.T) {
 	})
 }
 
-// lead runs Lead in a new goroutine until the stop function is called. The first channel receives a context whenever
-// Lead calls its function, and the second receives Lead's error.
+// lead runs Lead in a new goroutine until the returned stop function is called. Each time Lead acquires the lock, the
+// context of its callback is sent on the "terms" channel. The error that Lead returns is sent on the "result" channel.
 func lead(w *locktest.World, l *redlatch.Locker, options ...redlatch.Option) (terms chan context.Context, stop func(), result chan error) {
 	terms, result = make(chan context.Context, 100), make(chan error, 1)
 	ctx, stop := context.WithCancel(context.Background())
@@ -126,8 +127,8 @@ func lead(w *locktest.World, l *redlatch.Locker, options ...redlatch.Option) (te
 	return terms, stop, result
 }
 
-// When the leader stops, another process becomes the leader at once. When the leader crashes, another process becomes
-// the leader after the expiry at the latest.
+// When the leader stops, another process becomes the leader at once. When the leader crashes, another process takes
+// over no later than when the lock expires.
 func TestLeadersFollowEachOther(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		first, second, third := w.NewProcess(), w.NewProcess(), w.NewProcess()
@@ -157,7 +158,7 @@ func TestLeadersFollowEachOther(t *testing.T) {
 	})
 }
 
-// A leader that has lost the lock can become the leader again, but only after its function has returned.
+// A leader that has lost the lock can become the leader again, but only after the function passed to Lead has returned.
 func TestLeaderLosesTheLock(t *testing.T) {
 	for name, end := range map[string]struct {
 		lose  func(w *locktest.World)
@@ -195,8 +196,8 @@ func TestLeaderLosesTheLock(t *testing.T) {
 	}
 }
 
-// If servers fail, Lead tries again. It returns an error when the context ends, the Locker is closed, or the wait for
-// the lock has reached its limit.
+// If servers fail, Lead tries again. It returns an error if the context is done, if the Locker is closed, or if another
+// client holds the lock for longer than Lead is allowed to wait.
 func TestLeadFails(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		nothing := func(context.Context) error { return nil }
@@ -222,8 +223,8 @@ func TestLeadFails(t *testing.T) {
 	})
 }
 
-// Each term of a leader has its own Mutex with its own fencing token. The Mutex of an earlier term does not release the
-// lock of the current term.
+// Each time Lead acquires the lock, it uses a new Mutex with a new fencing token. Unlocking an earlier Mutex does not
+// release the current lock.
 func TestEachTermHasItsOwnToken(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var first *redlatch.Mutex
@@ -245,7 +246,7 @@ func TestEachTermHasItsOwnToken(t *testing.T) {
 	})
 }
 
-// If Lead is pausing between two terms, Close waits until Lead has returned.
+// If Close is called while Lead is pausing before it acquires the lock again, Close waits until Lead has returned.
 func TestCloseWaitsForLead(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		returned := false
@@ -262,8 +263,8 @@ func TestCloseWaitsForLead(t *testing.T) {
 	})
 }
 
-// If Release is called twice at the same time, the second call waits for the first call. While it waits, the test's
-// virtual time keeps advancing.
+// If Release is called twice at the same time, the second call waits for the first call. This wait must not stop the
+// virtual clock of synctest.
 func TestTwoReleasesAtOnce(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)
@@ -277,7 +278,7 @@ func TestTwoReleasesAtOnce(t *testing.T) {
 	})
 }
 
-// If the function of a leader returns as soon as the limit of WithMaxHold is reached, Lead calls the function again.
+// If the function passed to Lead returns because the WithMaxHold limit was reached, Lead calls the function again.
 func TestLeadAgainAfterMaxHold(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		terms, done := 0, errors.New("that is enough")

@@ -16,8 +16,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Do renews the lock after each third of its expiry. After a renewal, Mutex.Until is measured from the start of that
-// renewal.
+// Do renews the lock each time a third of the expiry has passed. The new value of Mutex.Until is computed from the time
+// at which the renewal started.
 func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		const delay = 100 * time.Millisecond
@@ -51,7 +51,7 @@ func TestRenewalAtEachThirdOfTheExpiry(t *testing.T) {
 	})
 }
 
-// A lock with a short expiry is also renewed in time.
+// A lock is renewed in time even if its expiry is short.
 func TestRenewalOfAShortLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Must(w.Locker.Do(context.Background(), locktest.Name, func(context.Context) error {
@@ -161,8 +161,8 @@ func TestFailedRenewalIsRetried(t *testing.T) {
 	})
 }
 
-// If a majority of the nodes does not respond, the context is cancelled exactly when the lock expires. Do returns soon
-// after the function has returned. This works with any driver.
+// If a majority of the nodes does not respond, Do cancels its function's context exactly when the lock expires. Do
+// returns soon after the function has returned. Both are true even if the driver ignores timeouts.
 func TestContextEndsWithTheLock(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		for _, n := range []int{1, 3, 5} {
@@ -281,7 +281,7 @@ func TestContextEndsBeforeTheNextHolder(t *testing.T) {
 	})
 }
 
-// A process can hold a thousand locks on distant servers, because it sends the renewals in parallel.
+// A process can hold a thousand locks even if the latency is high, because it sends the renewals in parallel.
 func TestRenewalsOnDistantServers(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		const locks, expiry, delay = 1000, 4 * time.Second, 100 * time.Millisecond
@@ -311,8 +311,8 @@ func TestRenewalsOnDistantServers(t *testing.T) {
 	})
 }
 
-// Each renewal needs one command, and at most two goroutines at a time. This also applies while the node does not
-// respond, and when it recovers.
+// Each renewal needs one command, and at most two goroutines at a time. These limits apply even while the node is
+// unresponsive and while it recovers.
 func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 	const locks = 500
 	for driver, run := range locktest.Drivers {

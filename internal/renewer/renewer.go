@@ -1,6 +1,6 @@
 // Package renewer calls a function when a lock must be renewed, and when a lock has expired.
 //
-// Invariant: nothing in this package blocks, so no server and no connection can delay these calls.
+// Invariant: nothing in this package blocks, so a slow server or connection cannot delay a callback.
 package renewer
 
 import (
@@ -12,11 +12,12 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// A Renewer serves all locks of a Locker with one timer. The zero value is ready to use. A Renewer is safe for
-// concurrent use.
+// A Renewer schedules the callbacks for all locks of a Locker with a single timer. The zero value is ready to use. A
+// Renewer is safe for concurrent use.
 //
-// The timer does not run while the machine is suspended, so a Renewer also checks the clocks ten times a second. If a
-// wall clock has jumped forward, the Renewer calls the callbacks of all locks.
+// The timer does not run while the machine is suspended. To detect a suspension, a Renewer compares the wall clock with
+// the monotonic clock ten times a second. If the wall clock has jumped forward, any lock might have expired, so the
+// Renewer runs all callbacks.
 type Renewer struct {
 	mu     sync.Mutex
 	locks  byDue       // guarded by mu
@@ -38,8 +39,8 @@ type Lock struct {
 // clockInterval is the time between two checks of the clocks.
 const clockInterval = 100 * time.Millisecond
 
-// NewLock returns a Lock that is held on the given machine. When the lock is due, the Renewer runs the callback, which
-// must not block, and must call Due to set the time of its next call.
+// NewLock returns a Lock that uses the clocks of m. The Renewer runs the callback at the time set with [Renewer.Due].
+// The callback must not block, and must call Due to schedule its next run.
 func NewLock(m machine.Machine, callback func()) *Lock {
 	return &Lock{machine: m, callback: callback, index: -1}
 }
@@ -79,7 +80,7 @@ func (r *Renewer) Due(l *Lock, left time.Duration) {
 		return
 	}
 	now := time.Now()
-	l.due = now.Add(max(left, 1)) // otherwise the loop in step might not end
+	l.due = now.Add(max(left, 1)) // at least 1 ns from now, or Renewer.step could loop forever
 	heap.Fix(&r.locks, l.index)
 	r.set(now)
 }
@@ -126,7 +127,7 @@ func (r *Renewer) call(l *Lock) {
 	if l.index < 0 { // l was removed meanwhile
 		return
 	}
-	l.due = time.Now().Add(clockInterval) // until Due is called
+	l.due = time.Now().Add(clockInterval) // a default, which the next call of Due overwrites
 	heap.Fix(&r.locks, l.index)
 	r.mu.Unlock()
 	l.callback()

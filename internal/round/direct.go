@@ -63,8 +63,8 @@ func (c *Claim) correctRelease(a pool.Answer) pool.Answer {
 	return a
 }
 
-// confirmations returns how many times the only node must confirm the release of a failed acquire. It is passed the
-// tally of that acquire, and returns 0 if there is nothing to release.
+// confirmations returns how many times the Locker's only node must confirm that the key is gone after a failed attempt
+// to acquire the lock. The Tally holds the result of that attempt. The method returns 0 if there is nothing to release.
 func (c *Claim) confirmations(n *node.Node, acquired *Tally) node.Confirmations {
 	switch {
 	case c.Unanswered:

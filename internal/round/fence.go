@@ -18,11 +18,12 @@ var (
 )
 
 // noVote returns an error if the node has served req, but does not support a feature that req requires. The feature can
-// be a fencing token, the restart guard, or the retention of a released lock. Such an answer does not count as a vote.
+// be a fencing token, the restart guard, or keeping a lock taken after its release (WithMinHold). Such an answer does
+// not count as a vote.
 //
-// While the lock is held, the key stays on the node, and later extensions count as votes. This is safe, because the key
-// excludes other clients. If another client requires a fencing token or the restart guard, the node's vote does not
-// count for that client either.
+// The key still stays on the node while the lock is held, and the node's vote does count when the lock is extended.
+// This is safe, because the key excludes other clients. If another client requires a fencing token or the restart
+// guard, the node's vote does not count for that client either.
 func noVote(req *pool.Request, a pool.Answer) error {
 	switch {
 	case a.State != pool.Yes:
@@ -39,29 +40,29 @@ func noVote(req *pool.Request, a pool.Answer) error {
 	return nil
 }
 
-// RaiseFence makes sure that later holders receive greater fencing tokens than this claim. The client does not hold the
-// lock until RaiseFence has succeeded.
+// RaiseFence makes sure that later holders of the lock receive greater fencing tokens than this client. The client does
+// not hold the lock until RaiseFence has succeeded.
 //
-// The request q is an extend that contains the token of the claim. RaiseFence sends it to the nodes that have issued
-// lower tokens. It succeeds if a quorum of the nodes has granted the lock, and will issue only greater tokens. The next
-// holder needs the vote of at least one of these nodes. Such a node grants the lock only after the key of this claim is
-// gone, and it knows the token by then.
+// The argument q is an extend request that contains this client's token. RaiseFence sends it to the nodes that have
+// issued lower tokens. It succeeds if a quorum of the nodes has granted the lock, and will issue only greater tokens.
+// The next holder needs the vote of at least one of these nodes. Such a node grants the lock only after this client's
+// key is gone. By then, the node has stored this client's token, so it issues a greater one.
 //
-// Nodes that grant the lock while RaiseFence runs count as well. Otherwise, Lock would fail if a single node stopped
-// responding between the acquire and the extend.
+// Nodes that grant the lock only while RaiseFence is running also count toward the quorum. Otherwise, Lock would fail
+// if a single node stopped responding after granting the lock but before confirming the token.
 //
-// The extend may arrive late, but it never sets a missing key. If the returned verdict is not quorum.Won, the client
-// must not use the lock.
+// The request q never creates a lock key, so it does no harm if it reaches a node after the lock was released. If
+// raised.Verdict is not quorum.Won, the client must not use the lock.
 //
-// The arguments t and r are the Tally and the Round of the acquire. Late answers to the acquire are added to t. The
-// returned set contains the nodes that had issued lower tokens.
+// The arguments t and r are the Tally and the Round of the acquire request. If more answers to that request arrive,
+// RaiseFence adds them to t. The returned set contains the nodes that had issued lower tokens.
 func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
 	upToDate := t.upToDate(q.Fence)
 	if ns.Rule.Judge(quorum.Votes{Yes: upToDate}) == quorum.Won {
 		return Tally{Verdict: quorum.Won}, 0
 	}
-	// Send no extend to nodes that have not answered the acquire. Such a node might grant the lock without the restart
-	// guard. It would then confirm the extend, although its vote must not count.
+	// Do not send q to nodes that have not answered the acquire request yet. Such a node might grant the lock without
+	// the restart guard. Its vote must not count in that case, but its answer to q would look like a valid vote.
 	behind = t.Votes.Yes &^ upToDate
 	second := ns.newRound(ctx, c, q)
 	second.answers = r.answers // one loop waits for the answers to both requests

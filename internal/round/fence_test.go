@@ -41,7 +41,7 @@ func TestFencingTokensRiseAmongLocksWithoutThem(t *testing.T) {
 }
 
 // Fence returns the fencing token of the latest lock that the mutex has acquired. If the mutex has not acquired a lock,
-// Fence returns 0, even if the mutex has adopted a lock through WithValue.
+// Fence returns 0, even if the mutex refers to an existing lock through WithValue.
 func TestFenceIsZeroWithoutToken(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		m := w.NewMutex(redlatch.WithFence())

@@ -24,8 +24,8 @@ func quarantine(f func(i int) bool) alter {
 	}
 }
 
-// Every acquire contains the restart guard, even if the client has waited for the lock. Other requests do not contain
-// it.
+// The Guard field is set in every acquire request, even if the client has waited for the lock. It is not set in other
+// requests.
 func TestAcquiresCarryTheGuard(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
 		const d = time.Minute

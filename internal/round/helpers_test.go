@@ -43,8 +43,8 @@ func withoutSupport(f func(i int) bool) alter {
 
 var errRefused = &pool.ServerError{Message: "NOPERM this user has no permissions to run this command"}
 
-// restartTime is how long a node is down after it has lost its data. This is long enough for the clock of the node to
-// pass all fencing tokens that the node has issued.
+// restartTime is how long a node is down after it has lost its data. A node without data derives its next fencing token
+// from its clock. After this time, that token is greater than all tokens that the node issued before.
 const restartTime = time.Second
 
 // risingTokens checks that each fencing token is greater than the previous token.
@@ -84,6 +84,6 @@ func setCounter(w *locktest.World, i int, last uint64) {
 	w.Nodes[i].Ask(context.Background(), req)
 }
 
-// tokenAhead returns a fencing token that no clock reaches during a test. If the counters of the nodes begin at this
-// token, their clocks do not affect the next tokens.
+// tokenAhead returns a fencing token that is greater than any token a node derives from its clock during a test. If the
+// counters of the nodes begin at this token, their clocks do not affect the next tokens.
 func tokenAhead(n uint64) uint64 { return uint64(time.Now().Add(time.Hour).UnixMicro()) + n }

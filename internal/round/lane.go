@@ -11,8 +11,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// Lanes contains one lane for each node. After a release, the next claim of the same mutex uses the same lanes. Claims
-// with the same value also share their lanes.
+// Lanes contains one command queue (a lane) for each node. After a mutex releases a lock, it reuses the lanes for its
+// next attempt to acquire the lock. Attempts that use the same lock value also share their lanes.
 type Lanes []lane
 
 // A lane is a queue of commands for one node. A goroutine sends the commands one at a time, in the order in which they
@@ -22,16 +22,16 @@ type lane struct {
 	busy  bool   // the goroutine is running; guarded by mu
 	queue []task // the next tasks of the goroutine; guarded by mu
 
-	// The latest claim that has tried to acquire the lock on this node, and the state of this acquire. Together, these
-	// fields show whether there may be a key to release. They are guarded by mu.
+	// These fields record the latest attempt to acquire the lock on this node, and its result. Together, they show
+	// whether there may be a key to release. They are guarded by mu.
 	claim *Claim
 	state state
 
 	queued  bool // the claim's value may be in the node's wait queue; guarded by mu
 	granted bool // according to the node's latest answer, the claim has the key; guarded by mu
 
-	// The value in the latest release that the node has confirmed. The field becomes empty when the node grants the
-	// lock again, because clients can reuse values. It is guarded by mu.
+	// releasedValue is the lock value in the latest release that the node has confirmed. It is cleared when the node
+	// grants the lock again, because the new lock might have the same value. It is guarded by mu.
 	releasedValue string
 }
 
@@ -42,7 +42,7 @@ type task struct {
 	repair bool
 }
 
-// A state is the state of an acquire on one node.
+// A state describes how one node has responded to a request to acquire the lock.
 type state uint8
 
 const (
@@ -62,9 +62,9 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// If the lane is busy, a release joins the queue even if the node does not respond. The acquire of the same lock
-	// may still be in the queue, or under way. When the release reaches the front of the queue, the state of this
-	// acquire shows whether there is anything to release.
+	// If the lane is busy, a release joins the queue even if the node does not respond. The request that acquires the
+	// lock may still be queued or under way, so it is too early to tell whether there is a key to delete. That is
+	// checked when the release reaches the front of the queue.
 	if !l.busy || r.q.Op != pool.Release {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
@@ -75,8 +75,8 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 }
 
 // repair sets the key again on node i, which had no key when the other nodes extended the lock. The request is sent
-// after all earlier commands in the node's lane. The node's answer is not a vote for this extension, but the node can
-// vote for later ones.
+// after all earlier commands in the node's lane. The node does not count toward the quorum for this extension, but it
+// can count the next time the lock is extended.
 func (r *Round) repair(i int) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
@@ -185,8 +185,8 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	if r.q.Op == pool.Extend && r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
 		// The node has already confirmed a release of this value. If it still has the key, there are two possible
 		// reasons. Either the node has handed the lock to this client, or it was replaced by a replica that missed the
-		// release. Such a replica may also have forgotten a vote for another client, so the node's vote counts only if
-		// the restart guard allows it.
+		// release. Such a replica may also be unaware that the old server has since granted the lock to another client.
+		// Therefore, first send an acquire request, which fails if the restart guard forbids the node to vote.
 		if a, err := r.restore(i); err != nil {
 			return a, err
 		}
@@ -224,8 +224,8 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	return a, err
 }
 
-// confirm repeats a release in the background if the node may still have the key, or may set it later. It is passed the
-// state of the lock's acquire and the node's answer to the release.
+// confirm repeats a release in the background if the node may still have the key, or may set it later. The arguments
+// tell how the node responded to the acquire request and to the release request.
 func (r *Round) confirm(n *node.Node, acquire state, a pool.Answer, err error) {
 	switch {
 	case err != nil || a.Queued:
@@ -253,8 +253,8 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 		return pool.Answer{State: pool.Absent}, nil
 	}
 	a, err := r.nodes.All[i].Ask(r.ctx, req)
-	// If the node refuses the request because it has a key, the state of the earlier acquire remains. If the node has
-	// never answered the earlier acquire, this key may belong to the claim.
+	// If the node refuses the request because the key exists, keep the lane's previous state. The key may have been set
+	// by an earlier, unanswered request of this client, and must then still be released.
 	l.recordAcquire(r.claim, before, a, err)
 	if err == nil {
 		err = noVote(&req, a)
@@ -263,22 +263,23 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 }
 
 // restoreRequest returns the request that sets a missing key again. The request contains the fencing token of the lock,
-// as an extend does, and does not ask for a new token.
+// as an extend request does, and does not ask for a new token.
 //
-// The restart guard applies to this request, as it does to every acquire. A node that has lost its data may have voted
-// for another client before. That client could still acquire the lock with this vote.
+// The restart guard applies to this request, as it does to every acquire. Before it lost its data, the node may have
+// voted for another client. Without the guard, both clients could count this node toward their quorums.
 func (q *Request) restoreRequest() pool.Request {
 	req := q.Request
 	req.Op, req.Guard = pool.Acquire, q.RestoreGuard
 	return req
 }
 
-// nothingToRelease reports whether the claim of r has nothing to release on the node. The caller holds mu.
+// nothingToRelease reports whether the release r can be skipped, because the client has no key to delete and no wait
+// queue to leave on this node. The caller holds mu.
 func (l *lane) nothingToRelease(r *Round) bool {
 	return l.stateOf(r.claim) == stateNothing && !(r.q.Again && l.queued)
 }
 
-// Granted returns the nodes on which the claim has the key, according to their latest answers.
+// Granted returns the nodes that have set the key for c, according to their latest answers.
 func (c *Claim) Granted() quorum.Set {
 	var granted quorum.Set
 	for i := range c.Lanes {
@@ -292,8 +293,8 @@ func (c *Claim) Granted() quorum.Set {
 	return granted
 }
 
-// stateOf returns the state of the claim's acquire on this node. If another lane has sent the acquire, the result is
-// stateGranted. The caller holds mu.
+// stateOf returns how the node has responded to the acquire request of c. If this lane has no record of that request,
+// stateOf assumes that the key exists and returns stateGranted. The caller holds mu.
 func (l *lane) stateOf(c *Claim) state {
 	if l.claim == c {
 		return l.state
@@ -301,8 +302,8 @@ func (l *lane) stateOf(c *Claim) state {
 	return stateGranted
 }
 
-// recordAcquire records the answer to an acquire of the claim. If the acquire had no effect, the lane returns to the
-// given previous state.
+// recordAcquire records the node's answer to an acquire request of c. If the request had no effect, the lane returns to
+// the given previous state.
 func (l *lane) recordAcquire(c *Claim, before state, a pool.Answer, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -346,7 +347,7 @@ func (l *lane) hasReleased(value string) bool {
 	return l.releasedValue == value
 }
 
-// confirmations returns how many times a node must confirm the release of an acquire in this state.
+// confirmations returns how many times a node must confirm a release if the acquire request ended in state s.
 func (s state) confirmations() node.Confirmations {
 	if s == stateUnknown {
 		return node.Thrice

@@ -43,7 +43,7 @@ func TestReleaseDoesNotOvertakeRepair(t *testing.T) {
 	})
 }
 
-// A node receives the acquire of the next Lock after the release of the previous Unlock.
+// If Lock is called right after Unlock, each node receives their requests in that order.
 func TestAcquireDoesNotOvertakeRelease(t *testing.T) {
 	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
 		m := w.Lock()

@@ -16,8 +16,8 @@ type Nodes struct {
 	Rule       quorum.Rule
 	Background *tasks.Group // runs work that continues after a call has returned
 
-	// Direct is true if there is only one node, and that its pool always returns in time. The caller's goroutine then
-	// sends the requests itself, without a lane.
+	// Direct is true if there is only one node, and calls to its pool never block past their timeout. The caller's
+	// goroutine then sends the requests itself, instead of queuing them for a background goroutine.
 	Direct bool
 }
 
@@ -39,7 +39,7 @@ func (ns *Nodes) slow(now time.Time) quorum.Set {
 	return slow
 }
 
-// NewLanes returns the lanes for a claim, or nil if Direct is true.
+// NewLanes returns an empty command queue for each node, or nil if Direct is true.
 func (ns *Nodes) NewLanes() Lanes {
 	if ns.Direct {
 		return nil
@@ -48,8 +48,8 @@ func (ns *Nodes) NewLanes() Lanes {
 }
 
 // A Claim represents an attempt to acquire a lock. If the attempt succeeds, the Claim represents the lock until its
-// release. All requests of a Claim contain the same value. The fields of a Claim do not change while another goroutine
-// uses it.
+// release. All requests of a Claim contain the same value. The fields of a Claim must not be modified while another
+// goroutine is using it.
 type Claim struct {
 	Owner Owner
 	Value string
@@ -60,12 +60,13 @@ type Claim struct {
 	Queued bool   // the value may be in the nodes' wait queues
 	Reused bool   // several acquires of the value may be under way
 
-	// Unanswered is true if the Locker's only node failed to answer an acquire with this value. With several nodes, the
-	// lanes record such acquires.
+	// Unanswered is true if the Locker's only node failed to answer an acquire with this value. If there are several
+	// nodes, the Lanes field tracks unanswered requests instead.
 	Unanswered bool
 }
 
-// An Owner is the client to which a claim belongs. Its methods are safe for concurrent use.
+// An Owner is the client that is acquiring or holding the lock that a [Claim] represents. Its methods are safe for
+// concurrent use.
 type Owner interface {
 	// Holds reports whether the client holds the lock. It returns false if the lock was released, or is known to have
 	// expired.
@@ -78,15 +79,15 @@ type Owner interface {
 	Observe(ctx context.Context, i int, op pool.Op, err error)
 }
 
-// A Request is a request to every node.
+// A Request is a [pool.Request] together with options for sending it to all nodes.
 type Request struct {
 	pool.Request
 
-	// Restore makes an extend set the key again on a node that has lost it. The node then counts as having extended the
-	// lock.
+	// If Restore is true, an extend request sets the key again on a node that has lost it. The node then counts as
+	// having extended the lock.
 	Restore bool
 
-	// RestoreGuard is the restart guard for the request that sets a lost key again.
+	// RestoreGuard is used as [pool.Request.Guard] when a lost key is set again.
 	RestoreGuard time.Duration
 
 	First int // the node that receives the request first

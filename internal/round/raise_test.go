@@ -126,7 +126,7 @@ func setDifferentCounters(w *locktest.World) {
 	}
 }
 
-// raiseFaults lists the ways in which the extend that raises a node's fencing token can fail.
+// raiseFaults lists the ways in which the request that raises a node's fencing token can fail.
 var raiseFaults = map[string]struct {
 	f     alter
 	match error
@@ -307,8 +307,8 @@ func TestRaisingATokenTakesTooLong(t *testing.T) {
 	})
 }
 
-// Lock sends the fencing token to some nodes in an extend. This extend never sets a missing key, even if the mutex uses
-// WithSetNXOnExtend and WithValue.
+// Lock sends the fencing token to some nodes in an extend request. This request never sets a missing key, even if the
+// mutex uses WithSetNXOnExtend and WithValue.
 func TestRaisingATokenSetsNoKey(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		setDifferentCounters(w)

@@ -44,7 +44,7 @@ func TestCancelledLockLeavesNothing(t *testing.T) {
 }
 
 // If a node stops responding while a client waits, the client sends no more requests to this node. After the client has
-// given up, its earlier acquire is still released as soon as the node recovers.
+// given up, the key that its earlier request sets is still released as soon as the node recovers.
 func TestCancelledWaitLeavesNothing(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.FindQueues(&locktest.Process{Locker: w.Locker})

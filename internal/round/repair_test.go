@@ -204,7 +204,7 @@ func TestSetNXOnExtendIsReleased(t *testing.T) {
 	}
 }
 
-// With a single node, the extend and the request that sets the key again share the node timeout.
+// With a single node, trying to extend the key and then setting it again together take at most one node timeout.
 func TestSetNXOnExtendIsBounded(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		m := w.Lock(locktest.WithSetNXOnExtend())

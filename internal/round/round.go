@@ -1,6 +1,7 @@
 // Package round sends a request to every node, and decides as early as possible whether the request has succeeded.
 //
-// Invariants: a verdict never changes, and no release overtakes its acquire on any node.
+// Invariants: once the result of a request is decided, it never changes. A request to release a lock is never sent to a
+// node ahead of the request that acquires this lock.
 package round
 
 import (
@@ -24,7 +25,7 @@ type Round struct {
 	timer   *time.Timer // ends the wait for answers
 	slow    quorum.Set  // nodes that are not asked, because they are slow
 
-	// Only an extend uses these fields.
+	// These fields are used only when the request extends a lock.
 	mu   sync.Mutex
 	over bool       // the nodes have decided, or the caller has given up; guarded by mu
 	won  bool       // the nodes have extended the lock; guarded by mu
@@ -61,13 +62,13 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 			r.repair(i)
 		}
 	}
-	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, the release waits for these nodes
+	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting
 		r.WaitForRemaining(ctx, &t, RemainingDeadline(q.Timeout, time.Since(r.start)))
 	}
 	return t, r
 }
 
-// decide waits until there is a verdict, the node timeout has passed, or ctx has ended.
+// decide waits until the votes decide the result, the node timeout has passed, or ctx has ended.
 func (r *Round) decide(ctx context.Context, t *Tally) {
 	for t.Verdict == quorum.Pending && !t.Ended {
 		a, why := r.next(ctx)
@@ -83,7 +84,8 @@ func (r *Round) decide(ctx context.Context, t *Tally) {
 }
 
 // WaitForRemaining waits for the nodes that had not answered when the round was decided. It stops waiting at the given
-// time, or when ctx ends. The additional answers complete the error of a failed call, or confirm a release.
+// time, or when ctx ends. Callers use the additional answers to list every node in an error, or to check that a release
+// has succeeded.
 func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time) {
 	r.timer.Reset(time.Until(until))
 	defer r.timer.Stop()
@@ -154,7 +156,7 @@ func (r *Round) giveUp(ctx context.Context, t *Tally) {
 	}
 }
 
-// askSome sends q only to the given nodes. The other nodes count as if the claim had no key there.
+// askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease.
 func (ns *Nodes) askSome(ctx context.Context, c *Claim, q Request, some quorum.Set) (Tally, *Round) {
 	r := ns.newRound(ctx, c, q)
 	return r.send(ctx, some), r
@@ -194,14 +196,14 @@ func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 			skipped = skipped.With(i)
 		}
 	}
-	for _, i := range skipped.Nodes() { // after all requests were sent
+	for _, i := range skipped.Nodes() { // report last, so that slow hooks do not delay the requests
 		r.observe(ctx, i, t.Errs[i])
 	}
 	return t
 }
 
-// observe reports the result of the request on node i to the owner of the claim. It ignores errors that do not show
-// whether the node works, such as errNothingToRelease.
+// observe reports the result of the request on node i to [Owner.Observe]. It ignores errors that do not show whether
+// the node works, such as errNothingToRelease.
 func (r *Round) observe(ctx context.Context, i int, err error) { r.claim.observe(ctx, i, r.q.Op, err) }
 
 func (c *Claim) observe(ctx context.Context, i int, op pool.Op, err error) {
@@ -210,12 +212,13 @@ func (c *Claim) observe(ctx context.Context, i int, op pool.Op, err error) {
 	}
 }
 
-// Abort sends the release q to every node that may have set a key for a failed acquire, even if the caller's context
-// has ended. It also removes the claim from the nodes' wait queues. Abort waits for the answers until the given time,
-// or until ctx ends. The remaining releases continue in the background.
+// Abort cleans up after a failed attempt to acquire the lock. It sends the release request q to every node that may
+// have set the key, even if the caller's context has ended. It also removes the client from the nodes' wait queues.
+// Abort waits for the answers until the given time, or until ctx ends. The remaining releases continue in the
+// background.
 //
 // If handOver is true, or if there is only one node, each node hands the lock to the first client in its wait queue.
-// Otherwise, the nodes only delete the key, because they might choose different clients.
+// Otherwise, the nodes only delete the key. This avoids the risk that each node hands the lock to a different client.
 func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally, until time.Time, handOver bool) {
 	q.Reused, q.HandOver, q.Again, q.Inbox = c.Reused, handOver || ns.Direct, c.Queued, c.Inbox
 	if ns.Direct {
@@ -233,8 +236,8 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally
 	r.WaitForRemaining(ctx, &t, until)
 }
 
-// RecordRelease records that the nodes have confirmed the release q. If a replica that has missed this release later
-// replaces a server, the release is sent again. The value in q must never be reused.
+// RecordRelease records that the nodes have confirmed the release q. After a failover, the release is sent again, in
+// case the promoted replica has missed it. The value in q must never be reused.
 func (ns *Nodes) RecordRelease(q Request) {
 	for _, n := range ns.All {
 		n.RecordRelease(q.Request)

@@ -19,7 +19,7 @@ type Tally struct {
 	NoVote  quorum.Set    // nodes that have set the key, but whose votes do not count: see node.ErrNoVote
 	Errs    []error       // nil if no node has failed
 	Answers []pool.Answer // nil if the request had neither Wait nor Explain
-	Ended   bool          // the caller's context ended before the verdict
+	Ended   bool          // the caller's context ended before the result was decided
 
 	fences []uint64 // the fencing tokens that the nodes have issued; nil if no tokens were requested
 	rule   quorum.Rule
@@ -37,7 +37,7 @@ func (ns *Nodes) newTally(req *pool.Request) Tally {
 	return t
 }
 
-// count records the answer of node i, and updates the verdict.
+// count records the answer of node i, and updates t.Verdict.
 func (t *Tally) count(i int, a pool.Answer, err error) {
 	if err == nil && a.State == 0 {
 		err = fmt.Errorf("the pool returned neither an answer nor an error")
@@ -86,8 +86,8 @@ func (t *Tally) complete() bool { return (t.Votes.Yes | t.Votes.No).Len() == t.n
 // Taken reports whether other clients have the key on so many nodes that the remaining nodes are not a quorum.
 func (t *Tally) Taken() bool { return t.noQuorumWithout(t.Other) }
 
-// Gone reports whether the lock is certainly lost. That is the case if no quorum is possible without the nodes on which
-// the key is missing or belongs to another client.
+// Gone reports whether the lock is certainly lost. That is the case if the key is missing or belongs to another client
+// on so many nodes that the rest cannot form a quorum.
 func (t *Tally) Gone() bool { return t.noQuorumWithout(t.Other | t.Absent) }
 
 // NoOtherQuorum reports whether the answers rule out a quorum for any other client. Nodes that have failed count as if
@@ -105,13 +105,13 @@ func (ns *Nodes) Permanent(t *Tally) bool {
 	return permanent != 0 && t.noQuorumWithout(permanent)
 }
 
-// noQuorumWithout reports whether no quorum is possible without the given nodes.
+// noQuorumWithout reports whether the nodes outside the given set are too few to form a quorum.
 func (t *Tally) noQuorumWithout(nodes quorum.Set) bool {
 	return t.rule.Judge(quorum.Votes{No: nodes}) == quorum.Lost
 }
 
-// Next returns the client to which the nodes should hand the lock next. This is the client that is first in the most
-// wait queues.
+// Next returns the client to which the nodes should hand the lock next. Each node reports the first client in its wait
+// queue, and Next picks the client reported most often.
 func (t *Tally) Next() string {
 	most, next := 0, ""
 	for i := range t.Answers {

@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The nodes hand the lock to the client that is first in the most wait queues.
+// If the nodes disagree on which client is next, the lock goes to the client that they name most often.
 func TestNextClientIsFirstOnMostNodes(t *testing.T) {
 	for _, test := range []struct {
 		next []string // by node

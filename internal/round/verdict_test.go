@@ -90,8 +90,8 @@ func (emptyAnswers) Ask(context.Context, pool.Request) (pool.Answer, error) {
 	return pool.Answer{}, nil
 }
 
-// Clients with the joint configuration exclude clients with the old or the new configuration, whichever client acquires
-// the lock first.
+// A client that uses both the old and the new set of nodes never holds the lock at the same time as a client that uses
+// only one set, whichever client acquires the lock first.
 func TestJointExcludesBothConfigurations(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		old, joint, next := w.Upgrade()

@@ -22,7 +22,7 @@ type refusal interface {
 }
 
 // explain converts an error of the client into an error of package pool. It returns nil for a null reply, which the
-// client libraries treat as an error. The second context is ctx with the timeout applied.
+// client libraries treat as an error. The parameter "bounded" is ctx with the timeout applied.
 func explain(ctx, bounded context.Context, timeout time.Duration, resent bool, err error) error {
 	var refused refusal
 	var network *net.OpError
@@ -42,22 +42,22 @@ func explain(ctx, bounded context.Context, timeout time.Duration, resent bool, e
 		}
 		return pool.NotSent(err)
 	case contextErr:
-		// This call failed because it used or dialled the same connection as another call, whose context is done. A
-		// retry can succeed.
+		// The context error comes from another call that was using or dialling the same connection. Our own context is
+		// not done, so a retry can succeed.
 		return fmt.Errorf("%w: %v", pool.ErrClosed, err)
 	case driver.Broken(err):
 		return driver.Closed(err)
 	}
-	// The error ErrClosing does not mean that the command was not sent. When the client is closed,
-	// commands in progress return the same error.
+	// The command may have been sent even if err is ErrClosing, because closing the client also fails the commands in
+	// progress with that error.
 	return driver.ClientClosed(err)
 }
 
 // code is a regular expression for error replies that begin with an error code.
 var code = regexp.MustCompile(`^([A-Z]{5,}|ASK|BUSY|ERR|OOM)( |$)`)
 
-// replyText returns the error reply as the server has sent it. The client libraries remove the code
-// ERR, but no other code.
+// replyText returns the error reply as the server has sent it. The client libraries strip the prefix "ERR" from
+// replies, so replyText adds it back if the text has no error code.
 func replyText(r refusal) string {
 	if s := r.Error(); code.MatchString(s) {
 		return s

@@ -1,9 +1,9 @@
 // Package rueidis contains the code that the drivers for rueidis and for its fork valkey-go share.
 // It imports neither library.
 //
-// Both libraries send all commands through a few connections, and match replies to commands by their order. A
-// connection can therefore stay open even if a call is abandoned. Both libraries open a connection only when a command
-// needs it.
+// Both libraries send all commands through a few connections, and match replies to commands by their order. When a
+// caller stops waiting, the library can therefore discard the reply and keep the connection open. Both libraries open a
+// connection only when a command needs it.
 package rueidis
 
 import (
@@ -36,7 +36,7 @@ type Client struct {
 // NewNode returns a node that uses the client c.
 func NewNode(c Client) *driver.Node {
 	cm := &commander{client: c}
-	if c.Cluster { // the commands of a batch may belong to several servers
+	if c.Cluster { // no batching, because the commands might have to go to different servers
 		return driver.NewNode(c.ID, cm)
 	}
 	return driver.NewNode(c.ID, driver.Batching(cm))
@@ -49,10 +49,10 @@ type commander struct {
 
 var _ driver.Batcher = (*commander)(nil)
 
-// Idle implements [pool.Commander]. It returns 16 for every client, because clients do not report
-// their number of connections. By default, a client has 4 connections to a server, or 1 connection
-// to each server of a Redis Cluster. The option PipelineMultiplex can increase these numbers. Even
-// then 16 is enough, because the client itself detects most closed connections.
+// Idle implements [pool.Commander]. It returns 16 for every client, because clients do not report their number of
+// connections. By default, a client has 4 connections to a server, or 1 connection to each server of a Redis Cluster.
+// The option PipelineMultiplex can increase these numbers. The value 16 is still enough in that case, because the
+// client detects most closed connections by itself.
 func (c *commander) Idle() int { return 16 }
 
 // Do implements [pool.Commander]. The client ignores ctx while it waits for a connection that another call is dialling.
@@ -101,8 +101,8 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 
 // maxReadOnlyTries is the maximum number of attempts for a command that servers refuse with READONLY. When a server
 // becomes a replica, the client keeps its old connections to this server, and chooses one of them at random for each
-// command. Do therefore repeats the command until a connection leads to the new master. Each repetition makes the
-// server close the connection that was used. Usually, the client has 4 connections to a server.
+// command. Do therefore repeats the command until a connection leads to the new master. Each retry also asks the server
+// to close the connection, so that the client has to dial a new one. Usually, the client has 4 connections to a server.
 const maxReadOnlyTries = 6
 
 // A sending value is the context that Do and DoAll pass to the client.
@@ -112,18 +112,18 @@ type sending struct {
 	begin func() error // called before each attempt to send a batch
 }
 
-// Deadline hides the deadline from the client. If the context has a deadline, the client might reserve the connection
-// for this command. The client then ignores a cancellation of the context. It also closes the connection at the
-// deadline, even if other calls need the connection.
+// Deadline reports no deadline, even if the wrapped context has one. If the client saw a deadline, it might reserve the
+// connection for this command. It would then ignore cancellation, and would close the connection at the deadline even
+// if other calls needed it.
 func (s *sending) Deadline() (time.Time, bool) { return time.Time{}, false }
 
-// Err also counts how often the command is sent, because the client calls Err before each attempt. The client calls Err
-// in a few other cases as well, for example after a failure. As a result, a command can be reported as resent even if
-// it was sent only once.
+// Err implements context.Context, and counts how often it is called. The client calls Err before each attempt to send a
+// command, so the count shows whether the command was resent. The client calls Err in a few other cases as well, for
+// example after a failure. As a result, a command can be reported as resent even if it was sent only once.
 //
-// The client repeats a command that the server has refused, for example with MOVED. It also repeats
-// a command if the connection breaks after ConnLifetime, even if the server has executed the
-// command. The client does not report which commands it has repeated.
+// The count is needed because the client resends commands without reporting it. It resends a command that the server
+// has refused, for example with MOVED. It also resends a command if the connection breaks after its ConnLifetime has
+// passed, even if the server has executed the command.
 func (s *sending) Err() error {
 	s.times.Add(1)
 	if err := s.Context.Err(); err != nil || s.begin == nil {

@@ -171,7 +171,8 @@ func TestBatch(t *testing.T) {
 	}
 }
 
-// The client libraries remove the code ERR from an error reply, but no other code.
+// The client libraries strip the prefix "ERR" from an error reply, and replyText must restore it. Other error codes are
+// left unchanged.
 func TestReplyText(t *testing.T) {
 	for text, want := range map[string]string{
 		"unknown command 'WAIT'":      "ERR unknown command 'WAIT'",

@@ -10,9 +10,9 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Dedicate reserves a connection of the client for subscriptions. The client calls event() for each message and for
-// each change of a subscription. These calls are made in order, by the goroutine that reads the connection. Dedicate
-// returns false if the client is connected to a Redis Cluster.
+// Dedicate reserves a connection of the client for subscriptions. The client calls the given function for each message
+// and for each change of a subscription. These calls are made in order, by the goroutine that reads the connection.
+// Dedicate returns false if the client is connected to a Redis Cluster.
 type Dedicate func(event func(kind, payload string)) (Dedicated, bool)
 
 // Dedicated is a connection that [Dedicate] has returned.

@@ -26,7 +26,7 @@ type campaign struct {
 	failures []failure // guarded by mu
 }
 
-// A running value holds the seed and the start time of a goroutine's current scenario. The start time is 0 between two
+// The running type holds the seed and the start time of a goroutine's current scenario. The start time is 0 between two
 // scenarios.
 type running struct{ seed, since atomic.Int64 }
 
@@ -36,16 +36,17 @@ type failure struct {
 	rule string // the message of the first violation
 }
 
-// The totals add up the results of all scenarios.
+// The totals type sums the results of all scenarios.
 type totals struct {
 	scenarios, messages       int
 	granted, extended, failed int
 	functions, lostLocks      int // functions that Do has run, and how many of them lost the lock
-	retained                  int // locks that were retained after the function had returned
+	retained                  int // locks that WithMinHold kept locked after the function had returned
 	fenced, quarantined       int // locks with a fencing token, and requests that the restart guard refused
-	// Violations explained by faults: simultaneous holders, and fencing tokens that did not rise.
+	// These fields count the violations that an injected fault explains: two clients held a lock at the same time, or a
+	// fencing token did not increase.
 	excused, clocksBehind int
-	mostPending           int // the most unanswered requests from a client to a node: see maxPendingRequests
+	mostPending           int // the peak of unanswered requests from a client to a node: see maxPendingRequests
 	real, virtual         time.Duration
 	faults                [faultKinds]int
 }
@@ -56,7 +57,8 @@ const stuckAfter = time.Minute
 
 // run plays scenarios until one of them has failed, or no seeds are left.
 func (c *campaign) run(t *testing.T) {
-	// Frequent garbage collections would free little memory, because a world uses most of its memory until it ends.
+	// Collect garbage less often. Each collection frees little, because a scenario needs most of its memory until it
+	// ends.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	start := time.Now()
 	c.running = make([]running, runtime.GOMAXPROCS(0))

@@ -91,7 +91,8 @@ func (c *client) pools(epoch int) []pool.Pool {
 }
 
 // waitIfPaused blocks while the client is paused. The goroutines of the client call it between their steps. After a
-// pause, they continue one after the other, in an order that the key argument determines.
+// pause, each goroutine sleeps for a short time that is derived from key, so the goroutines resume in a reproducible
+// order.
 func (c *client) waitIfPaused(key uint64) {
 	w := c.world
 	for turn := uint64(1); ; turn++ {
@@ -107,7 +108,7 @@ func (c *client) waitIfPaused(key uint64) {
 }
 
 // maybePause pauses the client if a fault of kind pauseAtRandom requires a pause now. Then it calls waitIfPaused. The
-// last argument is 1 before a request, and 2 after it.
+// point argument is 1 if the client is about to send a request, and 2 if the request has just returned.
 func (c *client) maybePause(key, point uint64) {
 	w := c.world
 	// Goroutines can send requests at the same moment, in an order that differs between replays. This delay separates
@@ -189,7 +190,7 @@ func (c *client) tryReconfigure() (wait time.Duration) {
 		}
 	}
 	if slices.ContainsFunc(w.judge.retained, func(h history.Hold) bool { return now < h.To }) {
-		return 0 // a lock is still retained, maybe for a client that was killed
+		return 0 // WithMinHold still keeps a lock locked, possibly for a client that was killed
 	}
 	if wait = w.leftOldAt + w.minJointTime(now) - now; w.s.extras && c.epoch == 1 && wait > 0 {
 		return wait
@@ -203,18 +204,18 @@ func (c *client) tryReconfigure() (wait time.Duration) {
 }
 
 // minJointTime returns how long clients must use the joint configuration before they change to the new one. If they
-// change too early, their next fencing tokens may be lower than earlier tokens. The time is a second longer than the
-// greatest difference between the servers' clocks.
+// change too early, their next fencing tokens may be lower than earlier tokens. The result is about a second longer
+// than the greatest difference between the servers' clocks.
 func (w *world) minJointTime(now time.Duration) time.Duration {
 	first, last := w.servers[0].microseconds(now), w.servers[0].microseconds(now)
 	for _, s := range w.servers {
 		first, last = min(first, s.microseconds(now)), max(last, s.microseconds(now))
 	}
-	// The added time is 1.1 s, so that at least a second passes on a slow clock.
+	// Add 1.1 s instead of 1 s, so that a full second passes even on a slow clock.
 	return time.Duration(last-first)*time.Microsecond + 1100*time.Millisecond
 }
 
-// work runs all cycles of a worker.
+// work is the main loop of a worker goroutine. It runs the worker's cycles, each of which is one use of the lock.
 func (c *client) work(worker int) {
 	spec := &c.spec.workers[worker]
 	for i := range spec.cycles {
@@ -329,8 +330,8 @@ func (c *client) runCycle(m *mutex, cy *cycle) {
 	}
 }
 
-// owns reports whether calls of m still apply to the lock with the given value. If two workers share m, the other
-// worker may have released this lock, and may have acquired the lock again.
+// owns reports whether m still holds the lock that was acquired with the given value. This matters only if two workers
+// share m, because the other worker might have unlocked m or locked it again with a new value.
 func (c *client) owns(m *mutex, value string) bool {
 	return !c.spec.shared || m.Value() == value && c.world.judge.considersHeld(value)
 }
@@ -360,8 +361,8 @@ func (c *client) lock(ctx context.Context, m *mutex, cy *cycle) (string, bool) {
 }
 
 // reacquire acquires an expired lock again. The drop-in replacement for redsync does this if the option
-// WithSetNXOnExtend is set. The error argument comes from the failed Extend. The method returns the value of the lock
-// with which the worker continues, and false if the worker has no lock.
+// WithSetNXOnExtend is set. The last argument is the error that the failed Extend returned. The method returns the lock
+// value that the worker must use from now on, or false if acquiring the lock failed.
 func (c *client) reacquire(ctx context.Context, m *mutex, value string, lost error) (string, bool) {
 	start := c.beginCall("Extend acquires the lock again", mixString(uint64(history.Lock), value))
 	err := dropin.Of(m.Mutex).Reacquire(ctx, lost)
@@ -411,14 +412,15 @@ func (c *client) finish(ctx context.Context, m *mutex, call history.Call, err er
 		w.judge.resultLost(call)
 		return false
 	}
-	if err != nil && w.log != nil { // only the log needs the text, which takes time to compute
+	if err != nil && w.log != nil { // formatting the error is slow, and only the log needs the text
 		call.Err = err.Error()
 	}
 	if call.OK && (call.Op == history.Lock || call.Op == history.Extend) {
 		until := m.Until()
 		call.Until = c.clock.timeOf(call.End, until)
 		passed := !now.Before(until) || !now.Round(0).Before(until.Round(0))
-		// If another worker has called Unlock, Do calls its function with a context that is already cancelled.
+		// Skip the check if another worker has already called Unlock. In that case, Do still calls its function, but
+		// with a cancelled context.
 		if passed && !w.judge.tries[call.Value].unlockedByOther {
 			w.judge.report(ruleValidity, "%s's %s of %s succeeded after Until", call.Client, call.Op, call.Value)
 		}
@@ -432,8 +434,8 @@ func (c *client) finish(ctx context.Context, m *mutex, call history.Call, err er
 	return call.OK
 }
 
-// finishUnlock records that Do, Lead or the Release method of a Held has released a lock. The last argument is true if
-// err does not show whether the nodes confirmed the release, as is always the case for Do and Lead.
+// finishUnlock records that Do, Lead or Held.Release has released a lock. The last argument is true if the caller
+// cannot tell from err whether the nodes confirmed the release. It is always true for Do and Lead.
 func (c *client) finishUnlock(m *mutex, call history.Call, err error, unconfirmed bool) {
 	w := c.world
 	w.mu.Lock()
@@ -461,7 +463,7 @@ func (c *client) checkRecovery() {
 	}
 	m := c.mutex(0)
 	err := m.TryLock(context.Background())
-	if err != nil && c.spec.guard > 0 { // the waiting time of the restart guard begins at the first request
+	if err != nil && c.spec.guard > 0 { // this request may only just have started the restart guard's waiting time
 		time.Sleep(2*c.spec.guard + 3*time.Second) // long enough even if the node's clock is wrong
 		err = m.TryLock(context.Background())
 	}
@@ -472,5 +474,5 @@ func (c *client) checkRecovery() {
 	if err := m.Unlock(context.Background()); err != nil {
 		c.world.judge.lockAndReport(ruleRecovery, "%s cannot release the lock: %v", c.name, err)
 	}
-	time.Sleep(c.maxResponseTime()) // until the slowest nodes have received the release
+	time.Sleep(c.maxResponseTime()) // wait until the slowest nodes have received the release
 }

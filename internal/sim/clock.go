@@ -8,7 +8,7 @@ import (
 
 // A clock simulates the monotonic clock and the wall clock of a client's machine. All changes of the two clocks are
 // known when the world begins, so the simulator can compute when a clock will show a given time.
-type clock []segment // ordered by their beginning; the first one begins at 0
+type clock []segment // sorted by start time; the first segment starts at 0
 
 // origin is the time that every clock shows when a world begins. This variable is set outside of synctest bubbles,
 // because time.Now returns no monotonic reading inside them.
@@ -64,8 +64,8 @@ func (c clock) read(t time.Duration) time.Time {
 	return readings.With(origin.Add(s.mono), origin.Add(s.wall))
 }
 
-// timeOf returns the true time at which the first of the two clocks reaches the given time. If that has already
-// happened, the result is the current time.
+// timeOf returns the true time at which either the monotonic clock or the wall clock first reaches the given deadline.
+// If the deadline has already passed, timeOf returns the current time.
 func (c clock) timeOf(now time.Duration, until time.Time) time.Duration {
 	mono, wall := until.Sub(origin), until.Round(0).Sub(origin.Round(0))
 	for i, s := range c {
@@ -96,8 +96,9 @@ func (s segment) timeOf(from time.Duration, rate float64, target time.Duration) 
 	return s.from + time.Duration(float64(target-from)/rate)
 }
 
-// timerFiresAt returns the true time at which a timer fires if it is started now. The timer runs for the time that is
-// left until one of the two clocks shows t. The timer itself uses the monotonic clock.
+// timerFiresAt returns the true time at which a timer for the deadline t fires if it is started now. The timer's
+// duration is the time left until t on the monotonic clock or the wall clock, whichever is shorter. Once started, the
+// timer follows only the monotonic clock.
 func (c clock) timerFiresAt(now time.Duration, t time.Time) time.Duration {
 	reading := c.read(now)
 	left := min(t.Sub(reading), t.Round(0).Sub(reading.Round(0)))

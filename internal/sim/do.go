@@ -13,7 +13,7 @@ import (
 // errFunction is the error of a function that fails.
 var errFunction = errors.New("the function failed")
 
-// A function value represents the work that a client does while it holds a lock through Do, Hold or Lead. The world's
+// The function type represents the work that a client does while it holds a lock through Do, Hold or Lead. The world's
 // mu guards all fields that change.
 type function struct {
 	client  *client
@@ -26,8 +26,8 @@ type function struct {
 	cancelled  time.Duration // when its context was cancelled, or never
 	lastValid  time.Duration // when the Err method of its context last returned nil
 	returned   time.Duration // when the function returned, or never
-	until      time.Duration // when the lock expires, as read when the context or the function ended
-	cancelBy   time.Duration // when the context must be cancelled, if no quorum has the lock; otherwise never
+	until      time.Duration // the lock's expiry time, recorded when ctx was cancelled or the function returned
+	cancelBy   time.Duration // the deadline for cancelling ctx once too few nodes have the key; until then, never
 	hadTimeout bool          // an action had a timeout, so the client may not have waited for all answers
 	unlocked   bool          // the function or another worker has unlocked the Mutex
 	err        error
@@ -55,7 +55,7 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 		stop := context.AfterFunc(fnCtx, f.recordCancelled)
 		defer stop()
 		c.runActions(f, cy, cancel)
-		// Wait for a moment, so that the commands of the latest call are sent before the release.
+		// Sleep briefly, so that the client sends the commands of its latest call before it releases the lock.
 		time.Sleep(jitter(cy.key() + 5))
 		return f.finish(cy.result)
 	}
@@ -74,7 +74,7 @@ func (c *client) runFunctionCycle(worker int, cy *cycle) {
 		}
 		return locker.Do(ctx, name, fn, option)
 	})
-	// Lead has tried to acquire the lock again, without success.
+	// Handle the case that Lead lost the lock and then failed to acquire it again.
 	if f != nil && cy.method == byLead && notAcquired(err) && !c.isKilled() && c.world.judge.lockLost(f) {
 		start, f = c.checkLeadsAgain(f, latest()), nil
 	}
@@ -97,7 +97,7 @@ func (c *client) checkLeadsAgain(f *function, next *mutex) time.Duration {
 	}
 	f.try.unlocked, f.try.ended = true, min(f.try.ended, f.returned)
 	w.judge.resultLost(history.Call{Client: c.name, Name: lockNames[f.mutex.lock], Value: f.try.value, Op: history.Unlock, Start: f.returned, End: w.now()})
-	if next.firstTry == 0 { // no try has begun
+	if next.firstTry == 0 { // the new Mutex has not tried to acquire the lock yet
 		return w.now()
 	}
 	return next.firstTry
@@ -182,8 +182,8 @@ func (c *client) runActions(f *function, cy *cycle, cancel context.CancelFunc) {
 	}
 }
 
-// sleep waits for the duration d, or until the function's context is cancelled. It reports whether the function may
-// continue.
+// sleep waits for the duration d, or until the function's context is cancelled. It reports whether the function should
+// keep working.
 func (f *function) sleep(d time.Duration, key uint64) bool {
 	if d > 0 {
 		timer := time.NewTimer(d)
@@ -224,7 +224,7 @@ func (f *function) finish(result functionResult) error {
 	w := f.client.world
 	ended, cause := f.ctx.Err() != nil, context.Cause(f.ctx)
 	if ended {
-		f.recordCancelled() // the context calls recordCancelled in another goroutine, which may run later
+		f.recordCancelled() // context.AfterFunc also calls this method, but its goroutine may not have run yet
 	}
 	w.mu.Lock()
 	if ended {
@@ -281,14 +281,14 @@ func (c *client) finishFunctionCycle(ctx context.Context, m *mutex, cy *cycle, f
 	}
 	w.judge.checkResult(f, cy.result, err, panicked)
 	call := history.Call{Client: c.name, Name: lockNames[m.lock], Value: f.try.value, Op: history.Unlock, Start: f.returned}
-	if f.unlocked { // Unlock was called in addition to the release by Do
+	if f.unlocked { // the function or another worker has called Unlock, so err says nothing about the release
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.judge.resultLost(call)
 		return
 	}
 	call.OK = panicked == nil && !errors.Is(err, redlatch.ErrNotReleased) && !errors.Is(err, redlatch.ErrNotRetained) && !errors.Is(err, redlatch.ErrLost)
-	expired := f.validUntil() <= w.now() // the release of an expired lock needs no confirmation
+	expired := f.validUntil() <= w.now() // if the lock has expired, the nodes need not confirm its release
 	c.finishUnlock(m, call, err, cy.method != byHold || panicked != nil || expired)
 	if cy.minHold > 0 && err == nil && panicked == nil {
 		w.judge.lockRetained(f, cy.minHold)

@@ -8,11 +8,11 @@ import (
 )
 
 // Half of the scenarios test additional features: Do, fencing tokens, the restart guard, Close, and the replacement of
-// nodes. The generator adds these features at the end, with random numbers from a separate source. This keeps the
-// features from affecting the other half of the scenarios.
+// nodes. The generator first builds a basic scenario, and then adds these features with a separate source of random
+// numbers. As a result, changing the features does not change the basic scenarios.
 
-// extrasSalt determines which seeds have the additional features. With this value, the seeds of TestSeedsThatFoundBugs
-// do not have them.
+// extrasSalt is hashed with a seed to decide whether the seed's scenario gets the additional features. The value is
+// chosen so that no scenario in TestSeedsThatFoundBugs gets them.
 const extrasSalt = 3404
 
 // hasExtras reports whether the scenario of a seed has the additional features.
@@ -80,9 +80,9 @@ func (g *generator) addExtras(s *scenario) {
 	s.parts = g.parts
 }
 
-// lostVote creates a case that random scenarios hardly ever contain. The first client holds the lock on nodes 0 and 1.
-// Shortly before the lock expires, node 2 grants the lock to the second client, and then loses its data. Meanwhile,
-// messages to node 0 have become slow. Then the first client extends its lock.
+// lostVote rewrites s to produce a sequence of events that random scenarios hardly ever contain. The first client holds
+// the lock on nodes 0 and 1. Shortly before the lock expires, node 2 grants the lock to the second client, and then
+// loses its data. Meanwhile, messages to node 0 have become slow. Then the first client extends its lock.
 func (g *generator) lostVote(s *scenario) {
 	s.clients = s.clients[:2]
 	expiry := s.unit
@@ -151,7 +151,7 @@ func (g *generator) addFunctions(s *scenario, c *clientSpec, chance float64) {
 }
 
 // addHoldAndLead adds Hold, Lead, WithMinHold and WithNoWait to a scenario. Half of the scenarios with additional
-// features use them.
+// features are changed in this way.
 func (g *generator) addHoldAndLead(s *scenario) {
 	withLead, allAtOnce, longest := g.chance(0.4), g.chance(0.1), time.Duration(0)
 	if allAtOnce { // all clients try to acquire the lock at the same moment, and do not wait for it
@@ -188,7 +188,7 @@ func (g *generator) addHoldAndLead(s *scenario) {
 					cy.timeout = g.between(s.unit, 20*s.unit)
 				}
 				if cy.method == byHold {
-					cy.result = succeeds // callers of Release cannot report that their work has failed
+					cy.result = succeeds // Release has no argument for reporting that the work failed
 				}
 				if (cy.method == byDo || cy.method == byHold) && g.chance(0.5) {
 					cy.minHold = g.between(s.unit/10, 4*s.unit)
@@ -208,9 +208,9 @@ func (g *generator) addHoldAndLead(s *scenario) {
 	s.parts = g.parts
 }
 
-// lateRenewal creates a case that random scenarios hardly ever contain. The first client sends a renewal, which takes a
-// long time to arrive. In the meantime, this client finishes its work, and the node retains the lock. The second client
-// waits for the lock.
+// lateRenewal rewrites s to produce a sequence of events that random scenarios hardly ever contain. The first client
+// sends a renewal, which takes a long time to arrive. In the meantime, this client finishes its work, and the node
+// keeps the lock's key because of WithMinHold. The second client waits for the lock.
 func (g *generator) lateRenewal(s *scenario) {
 	s.clients, s.guarded = s.clients[:2], false
 	expiry := s.unit
@@ -245,7 +245,8 @@ func (g *generator) extraFault(s *scenario) fault {
 	case restartOld, promote:
 		f.extent = g.between(s.unit/100, s.unit)
 	case failOverAndBack:
-		// The node returns soon, maybe before any client has sent a request to the replica. Many writes are lost.
+		// The original master takes over again soon, possibly before any client has sent a request to the replica. A
+		// large extent means that many writes are lost.
 		f.extent = g.share(s.unit, 0.2, 1.5)
 	}
 	return f

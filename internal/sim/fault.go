@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A faultKind says what goes wrong.
+// A faultKind is a type of failure that the simulator can inject.
 type faultKind uint8
 
 const (
@@ -32,9 +32,10 @@ const (
 	wallClock                            // a client's wall clock is set forward, or back
 	kill                                 // a client is killed
 
-	// Only the method extraFault chooses the following kinds, so that the scenarios of old seeds do not change.
+	// Only the method extraFault chooses the following kinds. If generator.fault chose them too, existing seeds would
+	// produce different scenarios.
 	promote           // a node is down, and is replaced by a replica that lacks the last writes
-	failOverAndBack   // a replica replaces a node for a while; the latest writes are lost both times
+	failOverAndBack   // a replica replaces a node for a while; each switch loses the latest writes
 	newReplID         // only the replication id of a node changes
 	loseFences        // a node loses its counters of fencing tokens, as if they had expired
 	loseSubscriptions // a node loses its subscriptions, but their connections remain open
@@ -156,9 +157,10 @@ func (g *generator) fault(s *scenario) fault {
 	return f
 }
 
-// clockChange returns the first fault that changes a clock of the client, or nil if there is none. Later changes of the
-// client's clocks have no effect, for two reasons. A clock that is set twice could make a lost lock valid again. Also,
-// the wall clock must be correct while a machine is suspended.
+// clockChange returns the first fault that changes a clock of the client, or nil if there is none. The simulator
+// ignores any further clock faults of this client, for two reasons. First, setting a clock twice could make an expired
+// lock look valid again. Second, a client needs a correct wall clock to notice that its lock expired while the machine
+// was suspended.
 func (s *scenario) clockChange(client int) *fault {
 	var first *fault
 	for i := range s.faults {
@@ -217,8 +219,8 @@ func (s *scenario) excuses(client, node int, from, to, healed time.Duration) boo
 // wasSlow reports whether a fault has delayed the messages of a node so far.
 func (s *scenario) wasSlow(node int, now time.Duration) bool { return s.hadFault(slow, node, now) }
 
-// mayRestoreKeys reports whether any fault so far might have restored a released key on the node. A fault that changes
-// when the keys of the node expire counts as well.
+// mayRestoreKeys reports whether any fault so far might have restored a released key on the node. It also returns true
+// if a fault has set the node's clock, because that makes keys expire at a different time.
 func (s *scenario) mayRestoreKeys(node int, now time.Duration) bool {
 	return s.hadFault(restartOld, node, now) || s.hadFault(serverClock, node, now) || s.hadFault(promote, node, now) || s.hadFault(failOverAndBack, node, now)
 }

@@ -29,19 +29,20 @@ func (j *judge) recordFence(m *mutex, call history.Call, asked time.Duration) {
 	}
 }
 
-// confirmed returns the nodes that have confirmed the fencing token of a try. It also returns the time at which they
-// reached a quorum, or "never". A node can confirm the token in two ways. Either the node itself has issued this token
-// or a greater one, or it has answered a later request that contains the token.
+// confirmed returns the nodes that have confirmed the fencing token of t. It also returns the time at which a quorum
+// had confirmed the token, or the constant "never". A node has confirmed the token once the node's counter is at
+// least as high as the token. Either the counter was high enough when the node granted the lock, or a second request
+// has raised the counter.
 //
-// The arguments "round" and "start" identify the round in which the client acquired the lock. A quorum had granted the
-// lock at the time "decided". Grants after the time "last" do not count.
+// The arguments "round" and "start" identify the round in which the client acquired the lock. The argument "decided" is
+// the time at which a quorum had granted the lock. A grant is ignored if it arrived later than the argument "last".
 func (t *try) confirmed(rule naive, round, start, decided, last time.Duration) (quorum.Set, time.Duration) {
 	answers := slices.DeleteFunc(slices.Clone(t.answers), func(a answer) bool {
 		return !a.yes || a.asked < start || a.op == pool.Acquire && a.round != round
 	})
 	var fence uint64
 	var counted quorum.Set
-	for _, a := range answers { // if two answers arrive at the same time, the client may need only the first
+	for _, a := range answers { // stop counting at a quorum, even if more answers arrived at the same moment
 		if a.op == pool.Acquire && a.at <= decided && !rule.won(counted) {
 			fence, counted = max(fence, a.fence), counted.With(a.node)
 		}
@@ -67,9 +68,9 @@ type clockToken struct {
 }
 
 // clockWasBehind reports whether the clock of a node explains why the second fencing token is not greater than the
-// first one. This is the case if a node derived a token from its clock while the clock was behind the first token. The
-// node must have issued this token after the first client had asked for the lock, and before the second client had
-// acquired it.
+// first one. This is the case if a node derived a token from its clock while the clock's reading was less than the
+// first token. Such a token counts only if the node issued it after the first client had asked for the lock, and before
+// the second client had acquired it.
 func (j *judge) clockWasBehind(lock int, first, second fencedLock) bool {
 	for _, a := range j.clockTokens[lock] {
 		if first.asked <= a.at && a.at <= second.acquired && uint64(a.clock) < first.fence {
@@ -82,8 +83,9 @@ func (j *judge) clockWasBehind(lock int, first, second fencedLock) bool {
 
 // checkFences checks that each holder of a lock has a greater fencing token than all earlier holders. If a client asks
 // for a lock after another client has acquired it, the second token must be greater even if nodes have lost data. If
-// both clients ask at the same time, data loss excuses a violation: see keysUnreliable. A clock that is behind always
-// excuses a violation, because fencing tokens are only guaranteed to rise if the clocks are correct.
+// both clients ask at the same time, the tokens are allowed to be out of order if a node has lost data: see
+// keysUnreliable. A token that is too low because a node's clock was behind is never reported, because fencing tokens
+// are only guaranteed to rise if the clocks are correct.
 func (j *judge) checkFences() {
 	for lock := range j.fences {
 		byTime := slices.Clone(j.fences[lock])

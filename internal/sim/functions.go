@@ -22,8 +22,8 @@ func (j *judge) functionStarted(f *function) {
 	j.functions = append(j.functions, f)
 }
 
-// hasActiveFunction reports whether t has a function that still runs, and whose context is not cancelled. Such a
-// function holds the lock.
+// hasActiveFunction reports whether a function is still running under the lock that t acquired, with a context that is
+// not cancelled. The judge counts such a function as the holder of the lock.
 func (t *try) hasActiveFunction() bool {
 	return t.function != nil && t.function.returned == never && t.function.cancelled == never
 }
@@ -62,8 +62,8 @@ func (f *function) maxHoldEnd() time.Duration {
 	return c.clock.timeOf(f.started, c.clock.read(f.started).Add(c.spec.maxHold))
 }
 
-// quorumLost reports whether too few nodes still have the lock of a function. It relies on the answers of the nodes to
-// requests that extend or release the lock.
+// quorumLost reports whether fewer than a quorum of nodes still have the key of f's lock. A node counts as having lost
+// the key if it has answered no to a request to extend or release the lock.
 func (j *judge) quorumLost(f *function) bool {
 	remaining := quorum.First(len(j.world.servers))
 	for _, a := range f.try.answers {
@@ -74,41 +74,42 @@ func (j *judge) quorumLost(f *function) bool {
 	return !f.mutex.rule().won(remaining)
 }
 
-// keyMissing handles the answer of a node that no longer has the lock of a function. If the other nodes cannot form a
-// quorum, the client must soon cancel the function's context. keyMissing records the latest time for this in
+// keyMissing is called when a node answers that it no longer has the key of f's lock. If the other nodes cannot form a
+// quorum, the client must soon cancel the context of f. keyMissing stores the deadline for the cancellation in
 // f.cancelBy.
 func (j *judge) keyMissing(f *function, asked, now time.Duration) {
 	c, answers := f.client, f.try.answers
 	if c.spec.setNX || now-asked > min(grace, j.world.s.nodeTimeout(c.id))-slack {
-		// The client may have set the key again, or may have stopped waiting because other nodes have failed.
+		// Set no deadline. The client may have set the key again, or may have stopped waiting before this answer
+		// arrived.
 		return
 	}
 	node := answers[len(answers)-1].node // the node that has just answered
 	remaining := quorum.First(len(j.world.servers))
 	for _, a := range answers {
 		if a.node == node && a.asked < asked && a.at <= asked && asked < a.at+slack {
-			return // the request had to wait for this earlier answer, and the client may have given up meanwhile
+			return // the request was queued behind an earlier one, so the client may have given up on it
 		}
 		if a.op == pool.Extend && a.no && a.asked == asked {
 			remaining &^= 1 << a.node
 		}
 	}
 	if !f.mutex.rule().won(remaining) {
-		// The client first waits for a moment for the answers of the other nodes.
+		// Before the client cancels the context, it is allowed to wait briefly for the other nodes' answers.
 		f.cancelBy = min(f.cancelBy, now+min(j.world.s.nodeTimeout(c.id), max(grace, 2*(now-asked))))
 	}
 }
 
-// checkCancelledInTime checks that a function stopped soon after the nodes had answered that no quorum has its lock.
-// The last argument is the time at which the function returned or its context was cancelled.
+// checkCancelledInTime checks that f returned or was cancelled soon after the nodes' answers showed that its lock was
+// lost. The last argument is the time at which f returned or its context was cancelled.
 func (j *judge) checkCancelledInTime(f *function, by time.Duration) {
 	if f.cancelBy+slack < by && !f.hadTimeout && !f.unlocked && f.client.pausedFor(f.started, by) == 0 {
 		j.report(ruleCancelsContext, "%s held %s until %v, but its context had to be cancelled by %v: no quorum has the key", f.client.name, f.try.value, by, f.cancelBy)
 	}
 }
 
-// functionReturned is called when a function returns. It checks that the lock was renewed in time. If the function had
-// to stop, it also checks that the context was cancelled in time.
+// functionReturned is called when a function returns. It checks that the lock was renewed in time. If the lock was lost
+// or the WithMaxHold limit has passed, it also checks that the context was cancelled in time.
 func (j *judge) functionReturned(f *function) {
 	j.checkValidityStart(f)
 	if f.cancelled == never {
@@ -118,7 +119,7 @@ func (j *judge) functionReturned(f *function) {
 	}
 	f.try.until = min(f.until, f.cancelled)
 	tolerance := slack
-	if f.client.clockChanges() { // timers do not notice changes of the clocks
+	if f.client.clockChanges() { // the Locker notices a clock change only at its next periodic check
 		tolerance += 2 * clockCheckInterval
 	}
 	if end := f.maxHoldEnd(); f.cancelled == never && end < f.returned-tolerance && f.noticedBy(end)+tolerance < f.returned && !f.client.killed && !f.unlocked {
@@ -147,7 +148,8 @@ func (j *judge) checkRenewed(f *function, by time.Duration) {
 	j.report(ruleRenewal, "%s held %s until %v, but did not extend it at %v", c.name, f.try.value, by, due)
 }
 
-// validity returns how long a lock of the client is valid. The period begins just before the client sends its requests.
+// validity returns how long a lock of the client is valid. The validity period begins just before the client sends its
+// requests.
 func (c *client) validity() time.Duration {
 	valid := c.spec.expiry.Truncate(time.Millisecond)
 	valid -= time.Duration(float64(valid) * c.spec.drift)
@@ -222,7 +224,7 @@ func (j *judge) checkResult(f *function, result functionResult, err error, panic
 		target  error
 		allowed bool // err may match target, even if the context was cancelled for another reason
 	}{
-		// The lock may have expired before the release was confirmed.
+		// ErrLost is also correct if the lock expired before the nodes confirmed the release.
 		{redlatch.ErrLost, f.until <= w.now()+slack || j.quorumLost(f)},
 		{redlatch.ErrMaxHold, f.maxHoldEnd() <= f.returned+slack},
 	} {
@@ -248,7 +250,7 @@ func (j *judge) lockLost(f *function) bool {
 }
 
 // checkCancelledBeforeNextHolder checks that the context of each function was cancelled before another client held the
-// lock. Some node faults excuse a violation: see judge.excused.
+// lock. A violation is not reported if node faults explain it: see judge.excused.
 func (j *judge) checkCancelledBeforeNextHolder(holds []history.Hold) {
 	for _, f := range j.functions {
 		first := history.Hold{Client: f.client.name, Name: lockNames[f.mutex.lock], Value: f.try.value, From: f.started, To: min(f.cancelled, f.returned)}

@@ -37,9 +37,9 @@ func (j *judge) checkIdle(m *mutex, call history.Call) {
 }
 
 // maxIdle returns how long a lock may stay free while a client waits for it. Usually, this is the longest delay between
-// two tries, plus the time that several clients need to resolve a split vote. The limit is longer if some notifications
-// are lost, or if waiting clients hang or are killed. In these cases, the next clients in the queue must first notice
-// the problem.
+// two tries, plus the time that competing clients need to pick a winner if none of them got a quorum. The limit is
+// longer if some notifications are lost, or if waiting clients hang or are killed. In these cases, the next clients in
+// the queue must first notice the problem.
 func (j *judge) maxIdle(c *client) time.Duration {
 	s := j.world.s
 	delay, waiters := time.Duration(0), 0
@@ -50,7 +50,7 @@ func (j *judge) maxIdle(c *client) time.Duration {
 	bound := delay + s.splitVoteTime() + 50*time.Millisecond + slack
 	hang := time.Duration(waiters) * (2*time.Second + pool.Reservation)
 	for i := range s.clients {
-		if s.clients[i].expiry < c.spec.expiry { // the client may wait for its own expiry before it asks again
+		if s.clients[i].expiry < c.spec.expiry { // the client may sleep as long as its own expiry before it retries
 			bound += c.spec.expiry
 			break
 		}
@@ -60,7 +60,7 @@ func (j *judge) maxIdle(c *client) time.Duration {
 		if f.kind == refuseSubscriptions || f.kind == loseNotifications && f.chance == 1 && f.at == 0 {
 			continue
 		}
-		return bound + hang + s.nodeTimeout(c.id) // the decision may depend on a node that does not answer
+		return bound + hang + s.nodeTimeout(c.id) // the client may have to wait for a node that does not answer
 	}
 	if s.hasHookPause() {
 		return bound + hang
@@ -68,7 +68,8 @@ func (j *judge) maxIdle(c *client) time.Duration {
 	return bound
 }
 
-// splitVoteTime returns the longest time that several clients need to resolve a split vote in a world without faults.
+// splitVoteTime returns the longest time that several clients need to resolve a split vote in a world without faults. A
+// vote is split if several clients get the lock on some nodes, but none of them gets a quorum.
 func (s *scenario) splitVoteTime() time.Duration {
 	longest := time.Duration(0)
 	for i := range s.clients {

@@ -40,8 +40,8 @@ type guardRecord struct {
 	masterChanges, since int64
 }
 
-// firstStart begins the first incarnation of a server. It also creates a record of the restart guard, and counters of
-// fencing tokens, if the server's spec contains an age for them.
+// firstStart initializes a server at the beginning of a scenario. If spec.guardAge is set, the server starts with a
+// restart guard record of that age. If spec.fenceAge is set, it starts with fencing token counters of that age.
 func (s *server) firstStart() {
 	s.incarnation = incarnation{runID: "run 0", replID: "id 0", secondOffset: -1, guardedSince: never}
 	if age := s.spec.guardAge; age > 0 {
@@ -56,8 +56,9 @@ func (s *server) firstStart() {
 	s.saveSnapshot(0)
 }
 
-// restart begins another incarnation, with nothing in memory. If the argument is true, the server also reports an
-// earlier replication id. A promoted replica always does this. A master that restarts with its data sometimes does.
+// restart gives the server new ids and clears its script cache. If the argument is true, the server reports that it
+// continues an earlier replication history. In Redis, a promoted replica always reports such a history, and a master
+// that restarts with its data sometimes does.
 func (s *server) restart(continues bool) {
 	s.incarnation.number++
 	n := s.incarnation.number
@@ -74,8 +75,8 @@ func (s *server) promoteReplica(t time.Duration, data snapshot) {
 	s.loseData(t, data, true)
 }
 
-// failBack replaces the promoted replica with the former server. This server then has the data of the given snapshot.
-// If newBacklog is true, the server has also created a new replication backlog, so its ids no longer show that it was
+// failBack replaces the promoted replica with the original master, which gets the data of the given snapshot. If
+// newBacklog is true, the server has also created a new replication backlog, so its ids no longer show that it was
 // promoted.
 func (s *server) failBack(t time.Duration, data snapshot, newBacklog bool) {
 	n := s.incarnation.number + 1
@@ -94,8 +95,8 @@ func (s *server) changeReplID() {
 	s.incarnation.replID, s.incarnation.secondOffset = fmt.Sprint("id ", s.incarnation.number), -1
 }
 
-// grantsFrom returns the time from which the server must grant locks to clients with the given restart guard. The
-// result includes a tolerance for slow clocks.
+// grantsFrom returns the time by which a restart guard of the given duration must have stopped refusing locks on the
+// server. The result includes a tolerance for slow clocks.
 func (s *server) grantsFrom(guard time.Duration) time.Duration {
 	switch {
 	case guard == 0:

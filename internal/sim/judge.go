@@ -24,14 +24,14 @@ type judge struct {
 	contextFailures []time.Duration // the end times of failed Lock calls with a deadline or a cancelled context
 
 	functions   []*function
-	retained    []history.Hold         // the periods in which the nodes must retain locks
+	retained    []history.Hold         // the periods in which WithMinHold must keep a lock locked
 	fences      [numLocks][]fencedLock // in the order in which they were granted
 	clockTokens [numLocks][]clockToken
 
 	granted, extended, failed int
 	mostPending               int
 	lostLocks, quarantined    int
-	excusedOverlaps           int // how often faults excused two simultaneous holders
+	excusedOverlaps           int // how often two clients held a lock at once because of an injected fault
 	clocksBehind              int // how often a fencing token did not rise because a clock was behind
 }
 
@@ -55,16 +55,16 @@ type try struct {
 	function        *function // the function that runs while the lock is held; nil if there is none
 }
 
-// A round is a set of requests in which a client asks each node for the lock once.
+// A round is a batch of requests for the lock that a client sends, one to each node.
 type round struct {
-	key   time.Duration // how long the client had waited before the round; noQueueKey without wait queues
+	key   time.Duration // identifies the round by how long the client had waited before it, or is noQueueKey
 	start time.Duration
 }
 
 // noQueueKey is the key of a round that does not use wait queues.
 const noQueueKey = time.Duration(-1)
 
-// roundOf returns the key of the round that a request belongs to.
+// roundOf returns the identifier (round.key) of the round that a request belongs to.
 func roundOf(req pool.Request) time.Duration {
 	if req.Op == pool.Acquire && req.Wait {
 		return req.Waited
@@ -119,8 +119,8 @@ func (j *judge) resultLost(call history.Call) {
 	}
 }
 
-// tryStarted records that a client has begun a new try. Each try begins when the client generates a new value for the
-// key.
+// tryStarted records that a client has begun a new attempt to acquire a lock. Each attempt begins when the client
+// generates a new value for the key.
 func (j *judge) tryStarted(m *mutex, value string, now time.Duration) {
 	if t := m.try; t != nil && !m.client.spec.shared { // the latest try of a shared Mutex may belong to another worker
 		if j.tryFailed(t, now) && len(t.rounds) > 0 && !m.isClosed() {
@@ -153,7 +153,8 @@ func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
 	if t != nil && req.Op == pool.Extend {
 		j.checkExtendRequest(t, now)
 	}
-	// Extend can send an Acquire request to restore a lost key. Such a request does not begin a round.
+	// Extend can send an Acquire request to restore a lost key. Such a request is not an attempt to acquire the lock,
+	// so it is not recorded in t.rounds.
 	if t == nil || req.Op != pool.Acquire || t.until != 0 || t.ended != never {
 		return
 	}
@@ -189,7 +190,8 @@ func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Du
 		j.checkExtended(l, req, asked, now)
 	}
 	if t := j.tries[req.Value]; t != nil {
-		// If a release was sent twice, the first one may have deleted the key.
+		// A release that was sent twice counts as successful even if it finds no key, because the first copy may have
+		// deleted the key.
 		yes := a.State == pool.Yes || req.Op == pool.Release && a.State != pool.Yes && a.Resent
 		t.answers = append(t.answers, answer{l.node, req.Op, round, asked, now, err == nil && yes, err == nil && !yes, a.Fence})
 		if t.function != nil && req.Op == pool.Extend && err == nil && !yes {
@@ -240,7 +242,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 		j.failed++
 	}
 	if t == nil {
-		return // Lock failed before its first try, or the judge cannot determine the last try
+		return // Lock failed before its first attempt, or the judge cannot tell which attempt was its last
 	}
 	j.checkCallSucceeded(ctx, t, call)
 	switch call.Op {
@@ -253,7 +255,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 			j.tryFailed(t, call.End)
 			last := t.lastRound()
 			if ended, ok := j.contextEnd(ctx); m.isClosed() {
-				break // Close may have ended the try
+				break // the attempt may have failed only because the Locker was closed
 			} else if !ok || ended > last.start+m.client.maxResponseTime() {
 				j.checkFailedRound(t, last.start, call.End)
 			}
@@ -261,7 +263,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	case history.Extend:
 		if call.OK {
 			j.extended++
-			if t.until <= call.End && t.function == nil { // Do extends the lock of its function in the background
+			if t.until <= call.End && t.function == nil { // under Do, background renewals can make t.until out of date
 				j.report(ruleValidity, "%s's Extend of %s succeeded, although the lock had expired at %v", call.Client, call.Value, t.until)
 			}
 			t.until = call.Until
@@ -273,8 +275,8 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	j.checkVotes(ctx, t, call)
 }
 
-// lastRound returns the latest round of a try. If the try has no rounds yet, lastRound returns a round that began with
-// the try.
+// lastRound returns the latest round of requests that t has sent. If there is none yet, it returns a placeholder whose
+// start time is t.started.
 func (t *try) lastRound() round {
 	last := round{noQueueKey, t.started}
 	for i, r := range t.rounds {
@@ -288,7 +290,7 @@ func (t *try) lastRound() round {
 // triedLongEnough reports whether a failed call of Lock made enough tries that one of the competing clients should have
 // acquired the lock. The argument is how long the call took.
 func (c *client) triedLongEnough(elapsed time.Duration) bool {
-	if c.spec.noWait { // even with WithNoWait, Lock tries again after a split vote
+	if c.spec.noWait { // even with WithNoWait, Lock retries if competing clients each got only some of the nodes
 		return !c.world.s.hasShortTimeout(c.id)
 	}
 	return c.spec.delay == 0 && c.spec.tries >= manyTries && elapsed >= (manyTries-1)*50*time.Millisecond && !c.world.s.hasShortTimeout(c.id)
@@ -306,8 +308,8 @@ func (m *mutex) rule() naive {
 	return naive{s.old, s.new}
 }
 
-// naive is a second, very simple implementation of the quorum rules. In each set of nodes, more than half of the nodes
-// must vote for the client.
+// The naive type is a very simple implementation of the quorum rules, so that the judge need not trust package quorum.
+// In each set of nodes, more than half of the nodes must vote for the client.
 type naive []quorum.Set
 
 func (n naive) won(yes quorum.Set) bool {
@@ -325,7 +327,7 @@ func (n naive) won(yes quorum.Set) bool {
 	return true
 }
 
-// checkCalls checks the rules that depend on all calls of the scenario. It must be called at the end.
+// checkCalls checks the rules that depend on all calls of the scenario. It must be called after the scenario has ended.
 func (j *judge) checkCalls() {
 	w := j.world
 	w.mu.Lock()

@@ -27,7 +27,7 @@ func TestNaiveQuorum(t *testing.T) {
 }
 
 // In this scenario, a node grants the lock right after the node timeout. The client does not count this vote, and the
-// judge must accept that.
+// judge must not report that as a violation.
 func TestAnswerRightAfterTheNodeTimeout(t *testing.T) {
 	if o := play(t, generate(110430), nil); len(o.violations) > 0 {
 		t.Error(o.violations)

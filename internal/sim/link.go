@@ -21,8 +21,8 @@ type link struct {
 	subscriptions uint64 // the number of subscriptions and test notifications so far
 }
 
-// A requestKind identifies requests with the same content. A link numbers these requests, so that each of them has its
-// own key.
+// A requestKind identifies requests with the same content. A link numbers these requests, so that each of them gets its
+// own random delays and faults.
 type requestKind struct {
 	op           pool.Op
 	value        string
@@ -68,7 +68,8 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	return a, err
 }
 
-// replaceRetainedValue replaces the random value of a retained lock with a value that is the same in each replay.
+// replaceRetainedValue makes req reproducible. When WithMinHold keeps a lock after the work is done, the lock's key
+// gets a new random value. The method replaces that value with one that is the same in each replay.
 func (w *world) replaceRetainedValue(req pool.Request) pool.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -87,9 +88,9 @@ func (l *link) Listen(ctx context.Context, channel string, up func(), handed fun
 	return l.redis.Listen(ctx, channel, up, handed)
 }
 
-// requestKey returns the key of a request. This key determines the delays and faults of the request's messages. A
-// client may send a plain release at the same time as a release that hands over the lock, so the two count as different
-// kinds of requests.
+// requestKey returns the number from which the random delays and faults of a request are derived. Plain releases are
+// numbered separately from releases that hand the lock to a waiting client. A client can send both at the same moment,
+// so a shared numbering would differ between replays.
 func (l *link) requestKey(req pool.Request) uint64 {
 	w := l.world
 	w.mu.Lock()

@@ -17,7 +17,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// If an assumption does not hold, the real code breaks the same promise as the model.
+// In each of these scenarios, one assumption of the protocol is false, and the model finds events that violate a
+// guarantee of the lock. The same events must make the real code violate the same guarantee.
 func TestAssumptionsOfTheModel(t *testing.T) {
 	for _, sc := range model.Selected(model.Assumptions) {
 		t.Run(sc.Name, func(t *testing.T) {
@@ -28,12 +29,12 @@ func TestAssumptionsOfTheModel(t *testing.T) {
 	}
 }
 
-// The model finds a broken promise for each deliberate error in model.Errors. The real code does not have these errors,
-// so it keeps all promises when the same events happen.
+// For each deliberate error in model.Errors, the model finds events that violate a guarantee of the lock. The real code
+// does not have these errors, so the same events must cause no violation.
 func TestErrorsOfTheModel(t *testing.T) {
 	for _, sc := range model.Selected(model.Errors) {
 		if sc.ReleasesWhileWaiting {
-			continue // a client releases votes only while several clients wait: see TestRevivedKeyIsNotAVote
+			continue // the real code does this only if several clients wait: see TestRevivedKeyIsNotAVote
 		}
 		t.Run(sc.Name, func(t *testing.T) {
 			if broken := playEvents(t, &sc); broken != "" {
@@ -49,8 +50,8 @@ const (
 	modelMinHold = 3 * modelTick
 )
 
-// playEvents searches the model for events that break a promise. It plays these events with the real code, in virtual
-// time. It returns the promise that the real code breaks, or an empty string.
+// playEvents searches the model for events that violate a guarantee of the lock. It replays these events with the real
+// code, in virtual time. It returns the guarantee that the real code violates, or an empty string.
 func playEvents(t *testing.T, sc *model.Scenario) (broken string) {
 	events := sc.Search().Events
 	synctest.Test(t, func(t *testing.T) {
@@ -61,7 +62,7 @@ func playEvents(t *testing.T, sc *model.Scenario) (broken string) {
 				t.Fatalf("eventFunctions has no function for this event: %s", e)
 			}
 			play(s, e)
-			time.Sleep(10 * time.Microsecond) // so that a later fencing token is greater
+			time.Sleep(10 * time.Microsecond) // fencing tokens follow the clock, so it must advance between events
 			synctest.Wait()
 			t.Logf("%2d  %s %v", i+1, e, s.replies)
 			s.replies = nil
@@ -72,14 +73,14 @@ func playEvents(t *testing.T, sc *model.Scenario) (broken string) {
 	return broken
 }
 
-// A modelReplay plays the events of a model with clients that run the real code. It delivers most commands only when
-// the model has an event for them.
+// A modelReplay plays the events of a model with clients that run the real code. It holds back most commands until an
+// event of the model says that the node receives them.
 type modelReplay struct {
 	model.World
 	start   time.Time
 	clients []*modelClient
 	fence   uint64   // the greatest fencing token of all holders so far
-	broken  string   // the promise that is broken, or empty
+	broken  string   // the guarantee of the lock that was violated, or empty
 	replies []string // the replies to the commands of the latest event
 
 	mu        sync.Mutex // guards the fields below
@@ -97,7 +98,7 @@ type modelClient struct {
 	held         *redlatch.Held // nil until the client has acquired the lock
 	acquired     time.Time
 	released     bool
-	retained     time.Time // when the retained lock expires
+	retained     time.Time // until when WithMinHold keeps the lock after Release
 }
 
 // A command is a Redis command in transit from a client to a node.
@@ -205,8 +206,9 @@ func (c *command) reply(r result) {
 }
 
 // receive returns a function that plays an event in which a node receives commands of a client. The function delivers
-// the commands that run one of the given scripts. If there are none, it closes the connection, because the client might
-// send such a command only after its earlier commands fail. The earlier commands can still arrive later.
+// the commands that run one of the given scripts. If there are none, the client might still be waiting for replies to
+// earlier commands. The function then fails the earlier commands with pool.ErrClosed and looks again. The failed
+// commands can still reach the node later.
 func receive(scripts []string) func(*modelReplay, model.Event) {
 	return func(s *modelReplay, e model.Event) {
 		for losses := 0; losses < 4 && !s.deliverAll(e, scripts); losses++ {
@@ -258,7 +260,7 @@ var eventFunctions = map[string]func(*modelReplay, model.Event){
 	"{client} gives up":                                                 func(s *modelReplay, e model.Event) { s.client(e).cancel() },
 
 	"{node} grants the lock to {client}":                                          receive(acquires),
-	"{client} takes the fencing token of {node}, and sends it to the other nodes": doNothing, // the client does this
+	"{client} takes the fencing token of {node}, and sends it to the other nodes": doNothing, // needs no trigger
 	"{node} extends the lock of {client}":                                         receive(extends),
 	"{node} lacks the key of {client}, which sets it again":                       receive(slices.Concat(extends, acquires)),
 	"{node} retains the lock for {client}":                                        receive(retains),
@@ -326,7 +328,7 @@ func (s *modelReplay) ask(e model.Event) {
 	go func() { c.held, _ = c.locker.Hold(ctx, lockNames[0], options...) }()
 }
 
-// checkHolder checks whether the client has acquired the lock, and whether this breaks a promise.
+// checkHolder sets s.broken if the client of e has acquired the lock in violation of one of the lock's guarantees.
 func (s *modelReplay) checkHolder(e model.Event) {
 	c := s.client(e)
 	if c.held == nil {
@@ -375,7 +377,7 @@ func (s *modelReplay) restartWithoutData(e model.Event) {
 	if s.ClocksDiffer {
 		n.offset -= time.Minute
 	}
-	n.guardTimeLeft(s.now(), 1) // a request of another client, which starts the waiting time of the restart guard
+	n.guardTimeLeft(s.now(), 1) // start the restart guard's waiting time, as a request from another client would
 }
 
 // end delivers all commands, releases all locks and closes all Lockers.

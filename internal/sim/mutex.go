@@ -65,8 +65,8 @@ func (c *client) mutex(worker int) *mutex {
 }
 
 // newMutexes returns an option for Do, Hold and Lead, which create their own redlatch.Mutex. The option records each
-// new Mutex, so that the client's other worker can use it, too. Calling latest() returns the most recently recorded
-// Mutex.
+// new Mutex, so that the client's other worker can use it, too. The first result is a function that returns the most
+// recently recorded Mutex.
 func (c *client) newMutexes(worker int, cy *cycle) (latest func() *mutex, option redlatch.Option) {
 	w := c.world
 	w.mu.Lock()
@@ -111,8 +111,8 @@ func (m *mutex) options() []redlatch.Option {
 	return options
 }
 
-// settings is an option that sets the simulated machine. It also sets those settings that only the drop-in for redsync
-// can change.
+// settings is a redlatch.Option that makes a Mutex use the simulated clock and random numbers. It also sets the
+// internal options that are normally available only through the drop-in replacement for redsync.
 func (m *mutex) settings(of *redlatch.Mutex) {
 	spec, internals := m.client.spec, dropin.Of(of)
 	*internals.Machine = m.workerState
@@ -169,14 +169,14 @@ func (s *workerState) N(n time.Duration) time.Duration {
 	return time.Duration(s.random.Int64N(int64(n)))
 }
 
-// generate returns the value for a new try.
+// generate returns a unique value for the lock's key, and records that a new attempt to acquire the lock begins.
 func (m *mutex) generate() (string, error) {
 	w := m.client.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m.values++
 	value := fmt.Sprintf("%d.%d.%d#%d", m.client.id, m.worker, m.epoch, m.values)
-	// A client without queues simulates redsync, whose values do not have the format of redlatch's values.
+	// Give the value redlatch's format, unless the client simulates redsync, which uses no wait queues.
 	if !m.client.spec.withoutQueues {
 		value += fmt.Sprintf("/%023d=", mixString(m.client.world.s.seed, value))
 	}

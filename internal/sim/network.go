@@ -51,8 +51,8 @@ const (
 	faultEnds                                 // a fault ends
 )
 
-// latency returns how long a message is under way. Leg 1 is the way to the node, and leg 2 is the way back to the
-// client.
+// latency returns how long a message is in transit. The leg argument is 1 for the trip to the node, and 2 for the trip
+// back to the client.
 func (w *world) latency(m *message, now time.Duration, leg uint64) time.Duration {
 	base := w.s.latencies[m.client.id][m.node]
 	d := base + time.Duration(uniform(m.key, leg)*float64(base)*0.3)

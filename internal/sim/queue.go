@@ -31,8 +31,8 @@ func (q queue) index(member string) int {
 	return slices.IndexFunc(q, func(e queueEntry) bool { return e.member() == member })
 }
 
-// with returns the queue with the entry e. It adds e only if the queue does not contain this entry yet. Entries with
-// the same time are ordered by their values. A real server also compares the names of the channels, but these names
+// with returns a copy of q that includes e, or q itself if it already includes e. Entries with the same time are
+// ordered by their values. A real server also compares the channel names, but the simulator ignores them because they
 // differ in each replay.
 func (q queue) with(e queueEntry) queue {
 	if q.index(e.member()) >= 0 {
@@ -82,7 +82,8 @@ func (s *server) wait(t time.Duration, args []any) []any {
 		canNotify, subscribed = false, 0
 	}
 	entry := queueEntry{s.microseconds(t) - own[3].(int64), "", value}
-	// If the client's subscription has begun or ended since the last request, the queue still contains this entry.
+	// An entry contains the channel only if the client is subscribed. If the subscription has begun or ended since the
+	// last request, the client is still queued as oldEntry.
 	oldEntry := queueEntry{channel: channel, value: value}
 	if canNotify {
 		entry.channel, oldEntry.channel = channel, ""

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Each message has its own key, from which its delays and faults are computed. If all messages used the same sequence
-// of random numbers, replays would differ, because goroutines run in a random order.
+// Each message has its own random seed, called its key, from which its delays and faults are computed. If all messages
+// used the same sequence of random numbers, replays would differ, because goroutines run in a random order.
 
 // mix returns a pseudo-random number that depends only on a and b.
 func mix(a, b uint64) uint64 { // SplitMix64's finalizer
@@ -54,7 +54,7 @@ func (c *requestContext) Value(key any) any {
 // messageKey returns the key for the next message of a request. The context ctx belongs to this request.
 func (l *link) messageKey(ctx context.Context) uint64 {
 	r, ok := ctx.Value(requestContextKey{}).(*requestContext)
-	if !ok { // the test notifications of package pool do not belong to a request
+	if !ok { // package pool is publishing a notification to test a subscription, which is not part of a request
 		l.subscriptions++
 		return mix(mix(l.world.s.seed, uint64(l.client.id)<<8|uint64(l.node)), 1<<41+l.subscriptions)
 	}

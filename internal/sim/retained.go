@@ -10,8 +10,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// checkRetainRequest is called when a client asks a node to retain a lock. It checks that the holder had finished its
-// work before the lock was lost.
+// checkRetainRequest is called when a client asks a node to keep a lock for the rest of the WithMinHold duration. It
+// checks that the holder had finished its work before the lock was lost.
 func (j *judge) checkRetainRequest(t *try) {
 	f := t.function
 	switch {
@@ -25,8 +25,9 @@ func (j *judge) checkRetainRequest(t *try) {
 	}
 }
 
-// checkExtendRequest is called when a client asks a node to extend a lock. It checks that the lock was not released
-// long ago. The request may have waited for earlier requests, but not for longer than a node timeout.
+// checkExtendRequest is called when a client asks a node to extend a lock. It reports a violation if the lock was
+// released more than a node timeout ago. A shorter delay is allowed, because the request may have been queued behind
+// earlier requests.
 func (j *judge) checkExtendRequest(t *try, now time.Duration) {
 	c := t.mutex.client
 	if last := t.ended; last < never && now > last+j.world.s.nodeTimeout(c.id)+c.pausedFor(last, now)+slack {
@@ -34,8 +35,8 @@ func (j *judge) checkExtendRequest(t *try, now time.Duration) {
 	}
 }
 
-// lockRetained records that the lock of f is retained. No other client may hold the lock until the duration d has
-// passed since f acquired the lock. This is true even if the client of f is killed. The caller must not hold the
+// lockRetained records that WithMinHold keeps the lock after f has returned. Other clients must not get the lock until
+// the duration d has passed since f acquired it, even if the client of f is killed. The caller must not hold the
 // world's mu.
 func (j *judge) lockRetained(f *function, d time.Duration) {
 	w := j.world
@@ -45,7 +46,8 @@ func (j *judge) lockRetained(f *function, d time.Duration) {
 	if c.killed {
 		return
 	}
-	// The client's clock measures the time until the release, and the servers' clocks measure the time after it.
+	// Allow for clock drift. The client's clock measures the part of d before the release, and the servers' clocks
+	// measure the rest.
 	drift := time.Duration(2*c.spec.drift*float64(d)) + slack
 	h := history.Hold{Client: c.name, Name: lockNames[f.mutex.lock], Value: f.try.value + "/retained", From: w.now(), To: f.acquired() + d - drift}
 	if h.From < h.To {
@@ -63,7 +65,7 @@ func (j *judge) lockRetained(f *function, d time.Duration) {
 	}
 }
 
-// acquired returns the time at which the client had received the votes of a quorum.
+// acquired returns the time at which the client learned that a quorum of nodes had granted the lock.
 func (f *function) acquired() time.Duration {
 	var yes quorum.Set
 	for _, a := range f.try.answers {

@@ -10,66 +10,68 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// The rules that the judge checks. The message of a violation begins with the text of the rule.
+// These constants name the rules that the judge checks. Each value describes a violation of the rule, and is the prefix
+// of the message that reports the violation.
 const (
-	// Two clients never hold the same lock at the same time.
+	// Two clients must never hold the same lock at the same time.
 	ruleExclusion = "two holders"
 
-	// If Lock or Extend succeeds, the lock is still valid when the call returns.
+	// If Lock or Extend succeeds, the lock must still be valid when the call returns.
 	ruleValidity = "wrong validity"
 
-	// After Unlock or a failed Lock, the key is deleted on every reachable node.
+	// After Unlock or a failed Lock, the key must be deleted on every reachable node.
 	ruleKeyReleased = "key not released"
 
-	// A call returns as soon as enough nodes have answered, and never after its time limit.
+	// A call must return as soon as enough nodes have answered, and must never exceed its time limit.
 	ruleDuration = "returns too late"
 
-	// Lock succeeds if the lock is free on a quorum of healthy nodes.
+	// Lock must succeed if the lock is free on a quorum of healthy nodes.
 	ruleLockSucceeds = "Lock failed needlessly"
 
-	// Extend, Unlock and Valid succeed if a quorum of healthy nodes has the key.
+	// Extend, Unlock and Valid must succeed if a quorum of healthy nodes has the key.
 	ruleCallSucceeds = "call failed needlessly"
 
-	// A call succeeds only if a quorum of nodes has confirmed it.
+	// A call must not succeed unless a quorum of nodes has confirmed it.
 	ruleVotes = "votes miscounted"
 
-	// A client sends only a few requests at a time to a node that does not answer.
+	// A client must not send more than a few requests at a time to a node that does not answer.
 	rulePendingRequests = "too many requests"
 
-	// When all calls are over, no key, request, goroutine or queue entry is left.
+	// After all calls have returned, keys, requests, goroutines and queue entries must not be left behind.
 	ruleCleanup = "not cleaned up"
 
-	// When all faults are over, every client can acquire and release the lock.
+	// When all faults are over, every client must be able to acquire and release the lock.
 	ruleRecovery = "does not recover"
 
-	// If several clients compete for a free lock, one of them acquires it.
+	// If several clients compete for a free lock, one of them must acquire it.
 	ruleProgress = "no progress"
 
-	// A lock does not stay free for long while a client waits for it.
+	// A lock must not stay free for long while a client waits for it.
 	ruleIdle = "waits for a free lock"
 
-	// A notification wakes only one waiting goroutine.
+	// A notification must wake only one waiting goroutine.
 	ruleWakeups = "wakes several goroutines"
 
-	// If the lock is lost, Do cancels the context of its function before another client acquires the lock.
+	// If the lock is lost, Do must cancel the context of its function before another client acquires the lock.
 	ruleCancelsContext = "not cancelled"
 
-	// Do cancels the context of a running function only if the lock is lost, or if the function takes too long.
+	// Do must not cancel the context of a running function unless the lock is lost or the WithMaxHold limit has passed.
 	ruleKeepsContext = "cancelled needlessly"
 
-	// Do renews the lock whenever a third of the expiry has passed. It stops when the lock is released.
+	// Do must renew the lock whenever a third of the expiry has passed, and must stop renewing it after the release.
 	ruleRenewal = "wrong renewal"
 
-	// The results of Do, Lead, Hold and Close are correct.
+	// Do, Lead, Hold and Close must return results that match what actually happened.
 	ruleResult = "wrong result"
 
-	// Fencing tokens increase from one holder of a lock to the next.
+	// Fencing tokens must increase from one holder of a lock to the next.
 	ruleFence = "wrong fencing token"
 
-	// With WithMinHold, a lock is retained after successful work. It is not retained after an error, or for too long.
+	// If the holder's work succeeds early, the lock must stay locked until the WithMinHold duration has passed, but no
+	// longer. If the work fails, the lock must be released right away.
 	ruleRetention = "wrong retention"
 
-	// After a restart, a node grants locks again as soon as the waiting time of the restart guard is over.
+	// After a restart, a node must grant locks again as soon as the waiting time of the restart guard is over.
 	ruleGuard = "restart guard never ends"
 )
 
@@ -77,8 +79,9 @@ const (
 // are several nodes, it checks this only while a quorum of the other nodes is healthy.
 func (j *judge) checkPendingRequests(l *link) {
 	w, c := j.world, l.client
-	// A client that resumes after a pause sends many requests at once, because timers do not stop during a simulated
-	// pause. A node that is slow or closes connections still answers, so clients send requests to it as usual.
+	// Skip the check in two cases where many requests are normal. A client that resumes after a pause sends many
+	// requests at once, because timers do not stop during a simulated pause. A node that is slow or closes connections
+	// still answers, so clients send requests to it as usual.
 	resumed := c.pausedUntil == 0 || w.now() > c.pausedUntil+2*w.s.nodeTimeout(c.id)
 	if !resumed || w.s.wasSlow(l.node, w.now()) || w.s.hadFault(closeConnections, l.node, w.now()) {
 		return
@@ -97,12 +100,12 @@ func (j *judge) checkPendingRequests(l *link) {
 	}
 }
 
-// maxPendingRequests returns how many requests a client may send to one node before the node answers. The limit does
-// not include two further requests for each goroutine of the client.
+// maxPendingRequests returns how many requests a client may send to one node before the node answers. On top of this
+// limit, the caller allows two requests for each goroutine of the client.
 //
-// If there is only one node, the limit is 16 requests, a probe and a retried release. If there are several nodes, the
-// limit is eight requests, a probe and a retried release, plus the requests that the client sends before it considers
-// the node slow. A client considers a node slow when its oldest request has taken eight times as long as usual.
+// With one node, the limit is 16 ordinary requests. With several nodes, it is 8, plus the requests that the client
+// sends before it considers the node slow. Both limits are raised by 2, for one health probe and one retried release. A
+// client considers a node slow when the oldest unanswered request has taken eight times as long as usual.
 func (c *client) maxPendingRequests() int {
 	if len(c.world.s.nodes) == 1 {
 		return 16 + 2
@@ -115,7 +118,7 @@ func (c *client) maxPendingRequests() int {
 	if untilSlow > 8 {
 		return 1 << 30 // with such short delays between tries, the number of requests has no limit
 	}
-	// While the restart guard refuses the lock, a client retries as often as a polling client.
+	// Allow more requests, because a client polls a node while the node's restart guard refuses to grant the lock.
 	if c.spec.guard > 0 {
 		untilSlow += 4
 	}
@@ -150,9 +153,10 @@ func (j *judge) checkDuration(ctx context.Context, m *mutex, call history.Call) 
 	case call.Op == history.Lock && c.spec.tries == forever:
 		bound = never - call.Start - time.Hour
 	case call.Op == history.Lock && c.spec.noWait:
-		bound <<= 9 // after split votes, Lock tries again up to eight times, with growing delays
+		bound <<= 9 // if no competing client gets a quorum, Lock retries up to eight times, with growing delays
 	case call.Op == history.Lock && c.spec.tries > 1:
-		// At each try, a node may still be busy with the release of the previous try.
+		// Allow an extra timeout for each attempt, because a node may still be releasing the key of the previous
+		// attempt.
 		bound = time.Duration(c.spec.tries) * (bound + timeout + c.spec.longestDelay())
 	}
 	end := call.Start + bound
@@ -221,9 +225,9 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	if call.OK && decided > call.End {
 		j.report(ruleVotes, "%s's %s of %s succeeded, although only the nodes %v had confirmed it", call.Client, call.Op, call.Value, yes)
 	}
-	// A lock with a fencing token needs a second round of requests. If the client is paused during this round, the
-	// answers may arrive too late to count. If a hook pauses the client, Lock returns a moment after the end of the
-	// pause.
+	// Two kinds of pauses allow Lock to return later than usual. A lock with a fencing token needs a second round of
+	// requests. If the client is paused during this round, the answers may arrive too late to count. If a hook pauses
+	// the client, Lock returns a moment after the end of the pause.
 	paused := (c.spec.fenced || c.spec.hookPause > 0) && c.pausedFor(start, call.End) > 0
 	// If an answer arrives right after the node timeout, the judge might count it even if the client does not.
 	inTime := decided <= start+j.world.s.nodeTimeout(c.id)
@@ -239,8 +243,8 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	if call.Op != history.Lock {
 		return // the answers may belong to an earlier call, a probe or a retried release
 	}
-	// The validity of the lock begins when the requests are ready to be sent, even if they then wait for earlier
-	// requests.
+	// The client measures the lock's validity from the moment it creates the requests, even if they are then queued
+	// behind earlier requests.
 	from := t.started
 	if round != noQueueKey {
 		from = min(start, call.Start+round)
@@ -263,18 +267,18 @@ func (j *judge) checkExtended(l *link, req pool.Request, asked, now time.Duratio
 
 func (c *client) clockChanges() bool { return len(c.clock) > 1 }
 
-// maxResponseTime returns the longest time that healthy nodes take to answer a request of the client. This is five
-// round trips, for two reasons. The request may have to wait for earlier requests. Also, the client sends the request
-// again if the node has not loaded the script yet.
+// maxResponseTime returns the longest time that healthy nodes take to answer a request of the client. The result allows
+// five round trips instead of one, for two reasons. The request may have to wait for earlier requests. Also, the client
+// sends the request again if the node has not loaded the script yet.
 func (c *client) maxResponseTime() time.Duration { return 5 * c.world.s.maxRoundTrip(c.id) }
 
-// healthy returns the nodes that a client could use without problems in the given period. The client, the node and the
-// connection between them had no fault in this period, or shortly before it. A node does not count as healthy while the
-// restart guard prevents it from granting locks.
+// healthy returns the nodes that a client could use without problems in the given period. A node qualifies if no fault
+// affected it, the client or their connection during or shortly before this period. A node does not count as healthy
+// while the restart guard prevents it from granting locks.
 func (j *judge) healthy(c *client, from, to time.Duration) quorum.Set {
 	var healthy quorum.Set
 	for i := range j.world.servers {
-		// If the clock of a node was set, the judge can no longer compute earlier times on this clock.
+		// Exclude a node whose clock was set, because the judge cannot compute what that clock showed earlier.
 		s := j.world.servers[i]
 		if s.offset == 0 && s.grantsFrom(c.spec.guard) <= from && !j.world.s.excuses(c.id, i, from, to, j.world.healedAt) {
 			healthy = healthy.With(i)
@@ -283,13 +287,13 @@ func (j *judge) healthy(c *client, from, to time.Duration) quorum.Set {
 	return healthy
 }
 
-// checkFailedRound reports a violation if a round has failed although the lock was free on a quorum of healthy nodes.
-// The two time arguments are the start of the round and a time after its end. Callers must not pass a round that failed
-// because its context ended.
+// checkFailedRound reports a violation if a round of requests failed to acquire the lock even though the lock was free
+// on a quorum of healthy nodes. The two time arguments are the start of the round and a time after its end. Callers
+// must not pass a round that failed because its context ended.
 func (j *judge) checkFailedRound(t *try, from, now time.Duration) {
 	c := t.mutex.client
 	to := from + c.maxResponseTime()
-	// Without wait queues, a later round may fail because it finds the client's own key.
+	// Without wait queues, a retry can fail because a node still has the key from the client's first round.
 	if now < to || c.spec.withoutQueues && len(t.rounds) > 0 && from != t.rounds[0].start {
 		return
 	}
@@ -348,8 +352,8 @@ func (j *judge) checkCallSucceeded(ctx context.Context, t *try, call history.Cal
 		return
 	}
 	if call.Op == history.Unlock {
-		// After the answers of a quorum, Unlock waits for the remaining nodes. It waits for twice the time that the
-		// quorum took. The nodes may also have had to answer two earlier calls first.
+		// Allow Unlock more time. After a quorum has answered, Unlock waits for the remaining nodes for twice as long
+		// as the quorum took. Its requests may also have been queued behind those of two earlier calls.
 		to += 8 * c.maxResponseTime()
 	}
 	to += c.pausedFor(call.Start, call.End)
@@ -361,7 +365,8 @@ func (j *judge) checkCallSucceeded(ctx context.Context, t *try, call history.Cal
 	}
 }
 
-// overtakeTolerance is how long a key may remain on a node if its release arrived before the acquire.
+// overtakeTolerance is how much longer a key is allowed to stay on a node if the request to release the key arrived
+// before the request that set it.
 const overtakeTolerance = 10 * time.Millisecond
 
 // keyGone checks that a key was released in time. The server calls it when a key is released or expires.
@@ -375,16 +380,16 @@ func (j *judge) keyGone(node int, k key, at time.Duration) {
 	if at > soon && !j.world.s.excuses(c.id, node, t.started, soon, j.world.healedAt) {
 		j.report(ruleKeyReleased, "%s was on node %d until %v, although the lock ended at %v and there were no faults", k.value, node, at, t.ended)
 	}
-	// After a fault, the client repeats the release within a second.
+	// If a fault made the release fail, the client must retry it within a second after the fault ends.
 	later := time.Second + 4*j.world.s.nodeTimeout(c.id) + 2*c.maxResponseTime()
 	if at > t.ended+later && !j.acquireArrivedLate(t, node) && !j.world.s.excuses(c.id, node, at-later, at, j.world.healedAt) {
 		j.report(ruleKeyReleased, "%s was on node %d until %v, although the lock ended at %v and there had been no faults for %v", k.value, node, at, t.ended, later)
 	}
 }
 
-// acquireArrivedLate reports whether the acquire reached the node after the client had stopped sending releases. A
-// client stops when the node has reported twice that there is no key. The two reports are at least a node timeout
-// apart.
+// acquireArrivedLate reports whether the request to acquire the lock reached the node after the client had stopped
+// trying to release the key. A client stops after the node has answered twice, at least a node timeout apart, that
+// there is no key.
 func (j *judge) acquireArrivedLate(t *try, node int) bool {
 	if !j.world.s.wasSlow(node, never) {
 		return false
@@ -439,8 +444,8 @@ func (j *judge) checkQueuesEmpty() {
 	}
 }
 
-// checkExclusion checks that two clients never held the same lock at the same time. Some node faults excuse a
-// violation: see judge.excused.
+// checkExclusion checks that two clients never held the same lock at the same time. A violation is not reported if node
+// faults explain it: see judge.excused.
 func (j *judge) checkExclusion(holds []history.Hold) {
 	for _, o := range history.Overlaps(holds) {
 		if !j.excused(o) {
@@ -451,9 +456,10 @@ func (j *judge) checkExclusion(holds []history.Hold) {
 	}
 }
 
-// excused reports whether faults of the nodes explain why two clients held the lock at the same time. This requires a
-// fault of every node that granted the lock to both clients. The fault is a wrong clock, or the loss of one of the two
-// keys. A restart with old data is also such a fault, unless all clients use the restart guard.
+// excused reports whether faults of the nodes explain why two clients held the lock at the same time. It returns true
+// only if every node that granted the lock to both clients was faulty. A node counts as faulty if its clock was wrong,
+// or if it lost the key of either client. A node that restarted with old data also counts, unless all clients use the
+// restart guard.
 func (j *judge) excused(o history.Overlap) bool {
 	both := false
 	for i, s := range j.world.servers {
@@ -470,9 +476,9 @@ func (j *judge) excused(o history.Overlap) bool {
 	return both
 }
 
-// grantedAt returns the time at which the server granted the lock for the hold h. It returns the constant "never" if
-// the key was released or had expired before the given time. If includeExpired is true, grantedAt ignores the expiry of
-// the key.
+// grantedAt returns the time at which the server granted the lock to the holder that h describes. It returns the
+// constant "never" if the key was released or had expired before the given time. If includeExpired is true, grantedAt
+// ignores the expiry of the key.
 func (s *server) grantedAt(h history.Hold, at time.Duration, includeExpired bool) time.Duration {
 	first, until, lost := never, time.Duration(-1), false
 	for _, change := range s.changes {
@@ -511,19 +517,20 @@ func (s *server) lostKeyOf(o history.Overlap, from time.Duration, guarded bool) 
 func (j *judge) checkProgress(holds []history.Hold) {
 	s := j.world.s
 	if len(s.faults) > 0 || s.highLatency || s.hasHookPause() || s.anyShortTimeout() {
-		return // the votes can remain split between several clients for a long time
+		return // in such scenarios, competing clients can keep each other from reaching a quorum for a long time
 	}
 	for _, c := range j.gaveUp {
 		held, end := false, c.End
 		if c.noWait {
 			end += s.splitVoteTime() // another client may acquire the lock a little later
-			// A call whose context has ended releases its votes in the background.
+			// The failure is also acceptable if a recent Lock call was cancelled or timed out. Such a call deletes its
+			// keys in the background, so they may still have been on the nodes.
 			held = slices.ContainsFunc(j.contextFailures, func(at time.Duration) bool { return c.Start-s.unit <= at && at <= end })
 		}
 		for _, h := range holds {
 			held = held || h.Name == c.Name && h.From <= end && c.Start <= h.To+s.unit
 		}
-		for _, f := range j.functions { // Do may have extended the lock of a function in the background
+		for _, f := range j.functions { // Do renews its lock in the background, which the recorded calls do not show
 			held = held || lockNames[f.mutex.lock] == c.Name && f.started <= end && c.Start <= f.returned+s.unit
 		}
 		if !held {

@@ -14,7 +14,7 @@ import (
 // produces the same scenario.
 type scenario struct {
 	seed        uint64
-	parts       part          // the number of parts in the scenario
+	parts       part          // the total number of clients, cycles, actions and faults
 	unit        time.Duration // the usual expiry of a lock; other durations are chosen in proportion to it
 	nodes       []nodeSpec
 	clients     []clientSpec
@@ -81,7 +81,8 @@ func (c *clientSpec) longestDelay() time.Duration {
 	if delay == 0 {
 		delay = 250 * time.Millisecond
 	}
-	// The drop-in for redsync regularly waits a little longer, so that clients of redsync can acquire the lock.
+	// The drop-in replacement for redsync sometimes waits a little longer, to give clients that use the original
+	// redsync a chance to acquire the lock.
 	if c.setNX {
 		delay += 150 * time.Millisecond
 	}
@@ -147,10 +148,11 @@ const (
 	endings
 )
 
-// A part is the number of a client, cycle, action or fault. A replay can leave out the parts with given numbers.
+// A part is a number that identifies one client, cycle, action or fault of a scenario. A replay can omit selected parts
+// to make the scenario smaller.
 type part int
 
-// key returns a key that is unique to the part.
+// key returns a number that is unique to p, for use as a seed for random delays.
 func (p part) key() uint64 { return uint64(p) << 32 }
 
 // generate returns the scenario of a seed.
@@ -323,7 +325,7 @@ func (g *generator) client(s *scenario, drift float64) clientSpec {
 	return c
 }
 
-// forever is the number of tries of a client that waits until its context ends.
+// forever is the value of clientSpec.tries for a client that keeps retrying until its context ends.
 const forever = math.MaxInt
 
 // numLocks is the number of locks in a world.

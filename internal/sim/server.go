@@ -38,7 +38,7 @@ type key struct {
 	value   string // empty if there is no key
 	expires int64  // when the key expires, in milliseconds on the server's clock
 
-	reserved bool // the lock is reserved for the client with this value, which has not claimed it yet
+	reserved bool // the server set the key for a waiting client, which has not yet acquired the lock
 }
 
 type snapshot struct {
@@ -47,8 +47,8 @@ type snapshot struct {
 	helpers helperKeys
 }
 
-// A keyChange records a change of a key on a server. The server has set the key or its time to live, a client has
-// released the key, or a fault has deleted or restored it.
+// A keyChange records a change of a key on a server. There are three kinds of changes: the server sets the key or its
+// time to live, a client releases the key, or a fault deletes or restores the key.
 type keyChange struct {
 	at        time.Duration
 	lock      int
@@ -164,7 +164,7 @@ func (s *server) snapshotAt(t time.Duration) snapshot {
 // do runs a command, and returns the reply in the same form as a [pool.Commander].
 func (s *server) do(t time.Duration, args []any) (any, error) {
 	switch args[0] {
-	case "DEL": // no client should send DEL, because DEL does not compare the value
+	case "DEL": // only a buggy client sends DEL, which deletes the key even if another client owns it
 		k := s.find(lockIndex(args[1]), t)
 		return s.release(k, k.value, t), nil
 	case "SET":

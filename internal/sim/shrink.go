@@ -39,8 +39,8 @@ func withoutDropped[T any](all []T, drop map[part]bool, partOf func(*T) part) []
 	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return drop[partOf(&t)] })
 }
 
-// shrink returns the parts of a scenario that are not necessary to break the same rule. It tries to remove smaller and
-// smaller groups of parts, until every remaining part is necessary.
+// shrink takes a scenario that breaks a rule, and returns parts that can be removed such that it still breaks this
+// rule. It tries to remove smaller and smaller groups of parts, until every remaining part is necessary.
 func shrink(t *testing.T, s *scenario) map[part]bool {
 	rule, _ := firstViolation(t, s)
 	drop := make(map[part]bool)

@@ -23,8 +23,8 @@ func TestParts(t *testing.T) {
 	}
 }
 
-// brokenScenario returns a scenario that breaks a rule. The clocks of its servers run three times too fast, and the
-// judge does not accept this as an excuse.
+// brokenScenario returns a scenario that breaks a rule. The clocks of its servers run three times too fast, but are not
+// marked as faulty, so the judge reports the resulting violation.
 func brokenScenario(t *testing.T) *scenario {
 	for seed := uint64(1); seed < 100; seed++ {
 		s := generate(seed)
@@ -39,8 +39,8 @@ func brokenScenario(t *testing.T) *scenario {
 	return nil
 }
 
-// Without the parts that shrink() returns, the scenario still breaks the same rule. All other parts are necessary to
-// break it.
+// After shrinking, the scenario must still break the same rule. Removing any one of the remaining parts must make the
+// violation disappear.
 func TestShrink(t *testing.T) {
 	s := brokenScenario(t)
 	drop := shrink(t, s)
@@ -59,7 +59,7 @@ func TestShrink(t *testing.T) {
 	}
 }
 
-// The report on a failure contains the broken rule, and the events that lead to the failure.
+// The report on a failure must contain the broken rule, and the events that lead to the failure.
 func TestExplain(t *testing.T) {
 	s := brokenScenario(t)
 	var b strings.Builder

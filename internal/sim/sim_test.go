@@ -18,8 +18,8 @@ var (
 	simBrief = flag.Bool("sim.brief", false, "print only the seed of a failure")
 )
 
-// The scenarios of the fixed seeds break no rule. With the flag -sim.for, the test also plays scenarios with random
-// seeds.
+// The scenarios of the fixed seeds must not break any rule. With the flag -sim.for, the test also plays scenarios with
+// random seeds.
 func TestSim(t *testing.T) {
 	if *simSeed != 0 {
 		drop, err := parseParts(*simDrop)
@@ -48,8 +48,8 @@ func TestSim(t *testing.T) {
 	playSeeds(t, fmt.Sprintf("random seeds from %d on", first), func() (uint64, bool) { return next.Add(1), time.Now().Before(end) })
 }
 
-// Each of these seeds once found a bug, which is fixed now. If the generator of scenarios changes, the seeds lose their
-// purpose, because they produce other scenarios.
+// Each of these seeds once found a bug, which is fixed now. If the generator of scenarios changes, the seeds produce
+// different scenarios and no longer test for these bugs.
 func TestSeedsThatFoundBugs(t *testing.T) {
 	for seed, bug := range map[uint64]string{
 		966:          "an acquire on a node that hung for a long time was not released",

@@ -80,7 +80,7 @@ func (l *link) startSubscription(channel string) *subscription {
 		key: mix(mix(w.s.seed, uint64(c.id)<<8|uint64(l.node)), 1<<40+l.subscriptions),
 	}
 	now := w.now()
-	m := &message{key: sub.key, client: c, node: l.node} // this message determines the delays and faults of the command
+	m := &message{key: sub.key, client: c, node: l.node} // never sent; used only to compute delays and faults
 	latency := w.latency(m, now, 1)
 	switch {
 	case c.killed:

@@ -31,7 +31,7 @@ func (s *server) vote(t time.Duration, args []any, acquire func(time.Duration, [
 			s.storeFence(lock, last+fences, t)
 		}
 	}
-	inner := int64(1) // the number of keys that acquire() uses
+	inner := int64(1) // the number of keys that the wrapped script uses
 	if flags, ok := args[n-1].(string); ok && strings.Contains(flags, "queue") {
 		inner = 2
 	}
@@ -76,7 +76,7 @@ func (s *server) storeFence(lock int, token int64, t time.Duration) {
 }
 
 // guardTimeLeft simulates the script guard.lua. It returns the remaining milliseconds until the restart guard allows
-// the server to grant locks. The result is 0 or less if the guard already allows that.
+// the server to grant locks. The result is 0 or less if the waiting time is over.
 func (s *server) guardTimeLeft(t time.Duration, ms int64) int64 {
 	current, now := &s.incarnation, s.milliseconds(t)
 	current.guardedSince = min(current.guardedSince, t)

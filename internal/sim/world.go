@@ -40,8 +40,8 @@ type world struct {
 	healed            bool              // all faults are over
 	done              bool              // processEvents must return
 	healedAt          time.Duration     // when all faults ended, or never
-	leftOldAt         time.Duration     // when the latest client stopped using the old configuration
-	retainedValues    map[string]string // maps the random values of retained locks to reproducible values
+	leftOldAt         time.Duration     // the last time that a client stopped using the old configuration
+	retainedValues    map[string]string // maps each random Request.RetainAs value to a reproducible one
 	delivered         int
 	faults            [faultKinds]int  // how often each kind of fault took effect
 	log               *[]history.Event // nil if no history is needed
@@ -326,8 +326,8 @@ func (w *world) processEvents() {
 	}
 }
 
-// cleanupTime returns how long the clients might work in the background after all faults have ended. This is a little
-// longer than the longest time to live of a key.
+// cleanupTime returns how long the clients might work in the background after all faults have ended. The result is a
+// generous bound, more than four times the longest time to live of a key.
 func (w *world) cleanupTime() time.Duration {
 	var longest, retries time.Duration
 	for i := range w.s.clients {

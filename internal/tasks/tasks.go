@@ -24,7 +24,8 @@ func (g *Group) Go(f func()) {
 	}()
 }
 
-// Begin counts a task that the caller runs. When the task has ended, the caller must call End.
+// Begin records the start of a task that the caller runs itself, without [Group.Go]. When the task has ended, the
+// caller must call End.
 func (g *Group) Begin() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

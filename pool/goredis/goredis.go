@@ -17,15 +17,15 @@ import (
 //
 // The pool uses the client's connections, hooks and retries. If client is a *redis.Client, the pool
 // sends the commands of concurrent calls in one pipeline. Hooks then see the whole pipeline, but
-// the context values of only one of these calls. A hook that modifies commands must also modify the
-// commands of pipelines. If a call is cancelled before its command is sent, the command is never
-// sent.
+// their context carries the values of only one of these calls. A hook that modifies commands must
+// also modify the commands of pipelines. If a call is cancelled before its command is sent, the
+// command is never sent.
 //
 // Each call returns by its deadline, even without ContextTimeoutEnabled, because a separate
-// goroutine sends the command. With ContextTimeoutEnabled, this goroutine also ends at the
-// deadline. Otherwise, it ends after the client's ReadTimeout. If ReadTimeout is disabled as well,
-// the goroutine waits until the server replies or the connection breaks. If 16 of these goroutines
-// are past their deadline, further calls fail until one of the goroutines ends.
+// goroutine sends the command. With ContextTimeoutEnabled, this goroutine ends at the call's
+// deadline. Without that option, it ends after the client's ReadTimeout. If ReadTimeout is disabled
+// as well, the goroutine waits until the server replies or the connection breaks. If 16 of these
+// goroutines are past their deadline, further calls fail until one of the goroutines ends.
 //
 // If client is a *redis.Client, the server notifies waiting Lockers when a lock becomes free. The
 // notifications use one connection, which does not count towards PoolSize. With other types of
@@ -82,7 +82,8 @@ func pipeline(client redis.UniversalClient) func(context.Context) (func([]any) g
 	}
 }
 
-// command returns the function for the field Command of a [goredis.Client].
+// command returns a function that prepares one command to be sent through client. The function is
+// used as the Command field of a [goredis.Client].
 func command(client redis.UniversalClient) func(context.Context, []any) (goredis.Command, func() (any, error)) {
 	switch client.(type) {
 	case *redis.Client, *redis.ClusterClient, *redis.Ring:
@@ -94,9 +95,9 @@ func command(client redis.UniversalClient) func(context.Context, []any) (goredis
 			}
 		}
 	}
-	// With an autopipeline, Process sends commands in batches, so abandoning one command would fail
-	// the whole batch. The Do method sends each command alone. The driver also uses Do for clients
-	// of unknown types.
+	// For all other client types, use the Do method, which sends each command on its own. If a
+	// client pipelines automatically, its Process method sends commands in batches, and cancelling
+	// one command would make the whole batch fail.
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 		return nil, func() (any, error) { return client.Do(ctx, args...).Result() }
 	}

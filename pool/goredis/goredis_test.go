@@ -32,7 +32,7 @@ func greeted(t testing.TB, c redis.UniversalClient) pool.Pool {
 	return opened(t, c)
 }
 
-// plain returns the Kind of clients that have the given options.
+// plain returns a function that creates clients with the given options.
 func plain(options redis.UniversalOptions) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
 		options := options // a copy, because tests run in parallel

@@ -19,7 +19,7 @@ func subscribe(client redis.UniversalClient) goredis.Subscribe {
 		return nil
 	}
 	return func(ctx context.Context, channel string) (driver.PubSubConn, error) {
-		pubsub := c.Subscribe(ctx) // connects only when it has a channel
+		pubsub := c.Subscribe(ctx) // does not connect yet, because no channel is given
 		if err := pubsub.Subscribe(ctx, channel); err != nil {
 			pubsub.Close()
 			return nil, err
@@ -29,11 +29,12 @@ func subscribe(client redis.UniversalClient) goredis.Subscribe {
 }
 
 // A pubSubConn is a subscription that ends when its connection breaks. By default, go-redis would
-// open a new connection. A cancelled context prevents that, because go-redis checks the context
-// only when it connects.
+// open a new connection. To prevent that, the methods pass a cancelled context to go-redis. The
+// existing connection keeps working, because go-redis checks the context only when it connects.
 type pubSubConn struct{ pubsub *redis.PubSub }
 
-// connected is a cancelled context for subscriptions that already have a connection.
+// connected is a cancelled context. With it, go-redis can use a subscription's existing connection
+// but cannot open a new one.
 var connected = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

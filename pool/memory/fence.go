@@ -15,10 +15,10 @@ type counter struct {
 // counterTTL is how long an unused counter is kept.
 const counterTTL = 24 * time.Hour
 
-// count updates the counter of the lock. It returns a new fencing token if the request needs one,
-// or else 0. This token is greater than req.Fence and than all earlier tokens of the lock. The
-// script fence.lua in package pool explains why the token also depends on the clock. The caller
-// holds mu.
+// count updates the lock's fencing token counter. It returns a new fencing token if the request
+// needs one, or else 0. This token is greater than req.Fence and than all earlier tokens of the
+// lock. The script fence.lua in package pool explains why the token also depends on the clock. The
+// caller holds mu.
 func (n *Node) count(req pool.Request, now time.Time) (first uint64) {
 	c, found := n.fences[req.Name]
 	clock := now.Truncate(time.Second)

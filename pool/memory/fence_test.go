@@ -22,9 +22,9 @@ func fenceOf(t *testing.T, n *memory.Node) uint64 {
 	return a.Fence
 }
 
-// Each token is greater than the previous token, and greater than the time at which the current
-// second began. If the counter was lost, the token is greater than the exact time. Tokens and times
-// are in microseconds since 1970.
+// Each token is greater than the previous token, and greater than the current time rounded down to
+// a whole second. If the node has lost its counter, the token is greater than the current time
+// without rounding. Tokens and times are in microseconds since 1970.
 func TestFencesRise(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memory.New()

@@ -101,7 +101,7 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		return pool.Answer{}, pool.Quarantined(left)
 	}
 	switch {
-	case !found || mine && req.Wait: // the lock was handed to this client
+	case !found || mine && req.Wait: // the lock is free, or was handed to this client
 		a := pool.Answer{State: pool.Yes, Guarded: req.Guard > 0}
 		if req.Fenced || req.Fence > 0 {
 			a.Fence = n.count(req, now)
@@ -128,8 +128,8 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 // Bounded implements [pool.Bounded].
 func (n *Node) Bounded() bool { return true }
 
-// Clear simulates a restart without data. It deletes all keys, wait queues, fencing tokens and
-// registrations. After that, the restart guard refuses new locks for a while: see
+// Clear simulates a restart that loses all data. It deletes all keys, wait queues, fencing tokens
+// and registrations. After that, the restart guard refuses new locks for a while: see
 // [pool.Request].Guard. Clear does not end subscriptions.
 func (n *Node) Clear() {
 	n.mu.Lock()

@@ -60,8 +60,8 @@ func TestClear(t *testing.T) {
 	}
 }
 
-// When a release retains a key, the node can notify the first subscribed client in the queue. It
-// does so if the key now expires earlier than before, or if the first client has left the queue.
+// A Release with RetainAs must notify the first subscribed client in the queue in two cases: the
+// key now expires earlier than before, or the client at the head of the queue has left.
 func TestRetainNotifies(t *testing.T) {
 	for _, test := range []struct {
 		name  string

@@ -17,8 +17,8 @@ type place struct {
 	value string
 }
 
-// Queues returns all wait queues by the names of their locks. A wait queue is a list of the values
-// of the waiting clients, in order.
+// Queues returns all wait queues, keyed by lock name. A wait queue is a list of the values of the
+// waiting clients, in order.
 func (n *Node) Queues() map[string][]string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -31,7 +31,7 @@ func (n *Node) Queues() map[string][]string {
 	return queues
 }
 
-// next returns the client in the format of Answer.Next.
+// next returns the string that identifies this client in Answer.Next.
 func (p place) next() string { return p.inbox + " " + p.value }
 
 // join adds a client to the wait queue, or updates the client's entry. It returns the value for
@@ -59,8 +59,8 @@ func (n *Node) join(req pool.Request, now time.Time) int {
 }
 
 // placeOf returns a client's place in the wait queue. First, it removes clients whose subscription
-// has ended. A subscribed client counts as first if only polling clients are ahead of it. The
-// caller holds mu.
+// has ended. For a subscribed client, the result is 1 if no other subscribed client is ahead of it.
+// The caller holds mu.
 func (n *Node) placeOf(req pool.Request) int {
 	queue := slices.DeleteFunc(n.queues[req.Name], func(p place) bool {
 		return p.inbox != "" && n.inboxes[p.inbox] == nil && p.value != req.Value
@@ -119,7 +119,8 @@ func (n *Node) handOver(req pool.Request, now time.Time) bool {
 	}
 }
 
-// retain serves a Release with RetainAs. The caller holds mu.
+// retain handles a Release that has RetainAs set, which keeps the key instead of deleting it. The
+// caller holds mu.
 func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {
 	notify := false
 	if queue := n.queues[req.Name]; req.Again {
@@ -131,7 +132,7 @@ func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {
 	case req.Value:
 		n.set(req.Name, req.RetainAs, ends(req, now))
 		notify = notify || ends(req, now).Before(k.ends)
-	case req.RetainAs: // an earlier attempt has retained the key
+	case req.RetainAs: // an earlier attempt has already changed the key's value
 	case "":
 		a = pool.Answer{State: pool.Absent}
 	default:
@@ -182,7 +183,7 @@ func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(
 	}
 }
 
-// A mailbox buffers an inbox's messages until its client reads them.
+// A mailbox buffers the messages of one subscription until Listen delivers them.
 type mailbox struct {
 	full chan struct{} // signals that there are values
 

@@ -14,7 +14,7 @@ var _ pool.Registrar = (*Node)(nil)
 // registrations contains the node's name and the configurations of its clients.
 type registrations struct {
 	name           string
-	since          time.Time            // zero if the name was Known
+	since          time.Time            // when the node was named; zero if Registration.Known was set
 	ends           time.Time            // when the node loses its name
 	configurations map[string]time.Time // the time at which each configuration expires
 }

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// UnusedAddr returns an address on 127.0.0.1 that refuses connections. The port is reserved until the
-// test ends: a server can listen on it, but no other program receives it as a free port.
+// UnusedAddr returns an address on 127.0.0.1 that refuses connections. The port is reserved until
+// the test ends: a server can listen on it, but the operating system does not assign it to a
+// program that asks for a free port.
 func UnusedAddr(t testing.TB) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

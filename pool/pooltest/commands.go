@@ -10,8 +10,8 @@ import (
 )
 
 // RunCommands tests that a driver sends no unnecessary commands. If the server has loaded the
-// scripts, each acquire and each release requires one command. RunCommands also tests that no
-// answer has Resent set, and that the driver recognizes the error of the restart guard. The
+// scripts, each Acquire or Release request must send only one command. RunCommands also tests that
+// no answer has Resent set, and that the driver recognizes the error of the restart guard. The
 // parameter dial has the same meaning as in [RunNetwork].
 func RunCommands(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 	s := NewServer(t)

@@ -124,7 +124,8 @@ func (c conformance) release(t *testing.T) {
 	c.want(t, pool.Absent, pool.Request{Op: pool.Release, Name: name, Value: "mine"})
 }
 
-// retain tests that the previous owner's requests do not change a retained key.
+// retain tests a Release with RetainAs, which keeps the key instead of deleting it. Later requests
+// from the previous owner must not change the key.
 func (c conformance) retain(t *testing.T) {
 	name := c.name(t, "mine", "kept")
 	retain := func(state pool.State, value string, d time.Duration) {

@@ -67,7 +67,7 @@ func (c conformance) fences(t *testing.T) {
 	release(b)
 	next(a, last+1)
 
-	const hour = 3600_000_000 // in microseconds; during the test, the node's clock does not reach the raised token
+	const hour = 3600_000_000 // in microseconds; keeps the token ahead of the node's clock for the whole test
 	raise := a
 	raise.Op, raise.Fence = pool.Extend, last+hour
 	c.want(t, pool.Yes, raise)
@@ -133,7 +133,8 @@ func (c conformance) guard(t *testing.T) {
 	}
 	c.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: "a"})
 
-	// A Redis server refuses a Guard of 100 years. A new memory.Node accepts it.
+	// With a Guard of 100 years, a Redis server refuses the lock, because it has not run that long.
+	// A new memory.Node grants the lock, because it has never lost data.
 	req.Guard, req.Timeout, req.Expiry = 100*365*24*time.Hour, testTimeout, expiry
 	for _, req.Wait = range []bool{false, true} {
 		switch a, err := c.pool.Ask(context.Background(), req); {

@@ -56,7 +56,7 @@ func RunRegistrar(t *testing.T, p pool.Registrar) {
 }
 
 // RunRegistrarKnown tests that a node without a name accepts a name from a client that has set
-// Known.
+// Registration.Known.
 func RunRegistrarKnown(t *testing.T, p pool.Registrar) {
 	a, err := p.Register(context.Background(), pool.Registration{Name: "before", Known: true, Timeout: testTimeout})
 	if err != nil || a.Name != "before" || a.Age < 24*time.Hour {

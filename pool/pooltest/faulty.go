@@ -14,7 +14,7 @@ import (
 // A Faulty is a node that fails on demand. Use it to test how a program reacts to failures of a
 // lock server. A Faulty is safe for concurrent use, and can be used in a testing/synctest bubble.
 //
-// To simulate a restart without data, wrap a memory.Node and call its Clear method.
+// To simulate a restart that loses all data, wrap a memory.Node and call its Clear method.
 type Faulty struct {
 	inner     pool.Pool
 	unbounded bool
@@ -55,9 +55,10 @@ func (f *Faulty) Hang() {
 	f.hung = true
 }
 
-// Resume ends the effect of Hang. The stored requests take effect in reverse order, since requests
-// on different connections have no guaranteed order. Calls that are still waiting receive their
-// answers. Calls whose replies were lost by LoseReplies fail with [pool.ErrClosed].
+// Resume ends the effect of Hang. The stored requests take effect in reverse order, to simulate
+// that a real server can execute requests from different connections in any order. Calls that are
+// still waiting receive their answers. Calls whose replies were dropped because of LoseReplies fail
+// with [pool.ErrClosed].
 func (f *Faulty) Resume() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

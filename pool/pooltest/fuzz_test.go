@@ -72,7 +72,7 @@ func FuzzServer(f *testing.F) {
 				t.Fatalf("reply %d to %d commands is malformed: %v", replies, commands, err)
 			}
 		}
-		// Commands for subscriptions have one reply for each channel.
+		// SUBSCRIBE and UNSUBSCRIBE get one reply per channel, so replies can outnumber commands.
 		if replies < commands || replies > commands && s.counts["SUBSCRIBE"]+s.counts["UNSUBSCRIBE"] == 0 {
 			t.Errorf("got %d replies to %d commands", replies, commands)
 		}
@@ -97,7 +97,7 @@ func encode(commands []string) string {
 	return b.String()
 }
 
-// wire is a connection whose input has already arrived.
+// wire is a connection that reads from a fixed buffer.
 type wire struct {
 	net.Conn
 	in     io.Reader

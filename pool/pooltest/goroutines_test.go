@@ -4,7 +4,7 @@ import "testing"
 
 func TestGoroutines(t *testing.T) {
 	end := make(chan struct{})
-	go func() { <-end }() // started before the goroutine has a label
+	go func() { <-end }() // not counted, because it starts before the label is set
 	label(t)
 	waitUntil(t, func() bool { return goroutines(t) == 1 }) // until the goroutines of an earlier run have ended
 	for range 3 {

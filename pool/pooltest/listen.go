@@ -19,8 +19,8 @@ func listen(t *testing.T, p pool.Pool, inbox string) *subscription {
 	})
 }
 
-// listen tests that Listen calls up() when it has received its own test message. After that, Listen
-// must call handed(value) for each message.
+// listen tests that Listen calls the up callback when it has received its own test message. After
+// that, Listen must pass each message to the handed callback.
 func (l listening) listen(t *testing.T) {
 	l.wantNothingLeft(t, 8, func(inbox string) {
 		s := listen(t, l.through.pool, inbox)

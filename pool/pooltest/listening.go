@@ -38,7 +38,7 @@ func RunListening(t *testing.T, server string, dial func(t testing.TB, addr stri
 	runParallel(t, tests)
 }
 
-// listening is a network whose node supports notifications.
+// listening is the test fixture for a node that supports notifications.
 type listening struct{ network }
 
 func (l listening) subscriber(t *testing.T) pool.Subscriber {
@@ -162,7 +162,7 @@ func (l listening) end(t *testing.T) {
 }
 
 // cut tests that Subscribe returns when its connection is closed. Subscribe must not open another
-// connection by itself, because the caller must notice that messages may be lost.
+// connection by itself, because the caller would then not know that it might have missed messages.
 func (l listening) cut(t *testing.T) {
 	l.wantNothingLeft(t, 8, func(channel string) {
 		s := l.subscribe(t, channel)

@@ -150,7 +150,8 @@ func (n network) hangUntilContext(t *testing.T) {
 	n.warmUp(t)
 }
 
-// answerTooLate tests that a late reply is not used as the reply to a later command.
+// answerTooLate tests that a reply that arrives after its call has timed out is not mistaken for
+// the reply to the next command.
 func (n network) answerTooLate(t *testing.T) {
 	n.warmUp(t)
 	held, free := n.direct.name(t, "v"), n.direct.name(t, "v")
@@ -267,7 +268,7 @@ func (n network) awaitDroppedReply() {
 	}
 }
 
-// If the reply to an acquire is lost, Ask must return Yes, or an error that does not match
+// If the reply to an Acquire request is lost, Ask must return Yes, or an error that does not match
 // ErrNotSent.
 func (n network) loseAcquire(t *testing.T) { n.loseAny(t, pool.Request{Op: pool.Acquire}) }
 func (n network) loseRetry(t *testing.T)   { n.loseAny(t, pool.Request{Op: pool.Acquire, Explain: true}) }

@@ -15,8 +15,9 @@ const (
 	maxBytes = 512 << 20
 )
 
-// readCommand reads a command and returns its words. Like Redis, it accepts a command without
-// words. It allocates memory only for words that have arrived.
+// readCommand reads a command and returns its name and arguments. Like Redis, it accepts an empty
+// command. It allocates memory as the arguments arrive, rather than trusting the announced number
+// of arguments.
 func readCommand(r *bufio.Reader) ([]string, error) {
 	n, err := readLength(r, '*')
 	if err != nil || n > maxWords {

@@ -99,7 +99,7 @@ func (p *Proxy) Cut() {
 }
 
 // Demote simulates a server that becomes a replica. On existing connections, the proxy refuses
-// commands in the same way as a replica. It forwards new connections to the server.
+// commands with a READONLY error, as a replica would. It forwards new connections to the server.
 func (p *Proxy) Demote() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,7 +10,8 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A proxy delivers the server's replies to earlier commands before it answers like a replica.
+// After Demote, the proxy must deliver the server's outstanding replies before it sends any
+// READONLY error.
 func TestDemoteKeepsTheOrderOfReplies(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -18,7 +19,7 @@ func TestDemoteKeepsTheOrderOfReplies(t *testing.T) {
 	}
 	defer listener.Close()
 	received, reply := make(chan struct{}), make(chan struct{})
-	go func() { // a server that answers one PING when reply is closed
+	go func() { // a server that answers one PING once the reply channel is closed
 		conn, err := listener.Accept()
 		if err != nil {
 			return

@@ -40,8 +40,8 @@ func (c *session) message(words ...any) string {
 
 func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
-// pubsub serves the commands for subscriptions, and all commands on a connection with a
-// subscription. It returns false for all other commands. The caller holds s.mu.
+// pubsub handles Pub/Sub commands such as SUBSCRIBE, and any command that arrives on a subscribed
+// connection. It returns false for all other commands. The caller holds s.mu.
 func (s *Server) pubsub(c *session, args []string) (reply string, done bool) {
 	subscribed := len(c.channels) > 0 && c.push == "*"
 	switch {

@@ -18,7 +18,7 @@ type waiter struct {
 	since  time.Time
 }
 
-// wait does the same as wait.lua with the given number of keys. The caller holds s.mu.
+// wait emulates wait.lua. The script's keys are args[:keys]. The caller holds s.mu.
 func (s *Server) wait(keys int, args []string) string {
 	own := args[keys:]
 	if len(own) != 6 || (keys == 2) != strings.Contains(own[5], "queue") {
@@ -29,7 +29,8 @@ func (s *Server) wait(keys int, args []string) string {
 	if err := req.Validate(); err != nil {
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
-	// Extend without checking first, because the key could expire between the two requests.
+	// An Extend request succeeds if the lock was already handed to this client. Do not send a Check
+	// first, because the key could expire between the Check and the Extend.
 	extend := req
 	extend.Op, req.Explain = pool.Extend, true
 	a := s.ask(extend)
@@ -156,7 +157,7 @@ func (s *Server) handOver(args []string) string {
 	return ":" + strconv.Itoa(number(a.State)) + "\r\n"
 }
 
-// retain does the same as retain.lua with the given number of keys. The caller holds s.mu.
+// retain emulates retain.lua. The script's keys are args[:keys]. The caller holds s.mu.
 func (s *Server) retain(keys int, args []string) string {
 	own := args[keys:]
 	if keys > 2 || len(own) < 3 || own[1] == "" {

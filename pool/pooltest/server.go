@@ -17,8 +17,8 @@ import (
 )
 
 // A Server is a simple Redis server for testing drivers. It supports the requests of package pool,
-// the greetings of common client libraries, and subscriptions to channels. It stores keys in a
-// [memory.Node].
+// the connection handshakes of common client libraries, and subscriptions to channels. It stores
+// keys in a [memory.Node].
 type Server struct {
 	addr string
 	node *memory.Node
@@ -131,8 +131,8 @@ func (s *Server) RefuseHelperKeys(refusal string) {
 	s.refusal = refusal
 }
 
-// minWords is the minimum number of words in a command. A script has at least one key and one
-// argument.
+// minWords gives the minimum length of each command, counting its name and its arguments. A script
+// has at least one key and one argument.
 var minWords = map[string]int{"SET": 3, "EVAL": 5, "EVALSHA": 5, "SUBSCRIBE": 2, "PUBLISH": 3, "PUBSUB": 3}
 
 // answer executes a command and writes the reply. It holds s.mu until the reply is written, so that
@@ -165,7 +165,7 @@ func (s *Server) reply(c *session, args []string) string {
 	case "CLUSTER":
 		return "-ERR This instance has cluster support disabled\r\n"
 	case "COMMAND":
-		return "*0\r\n" // a Ring of go-redis asks its servers for their commands
+		return "*0\r\n" // a go-redis Ring asks each server which commands it supports
 	case "SET":
 		return s.set(args)
 	case "EVAL":
@@ -188,7 +188,7 @@ func (s *Server) reply(c *session, args []string) string {
 	return "-ERR unknown command\r\n"
 }
 
-// hello replies to the greeting HELLO, and switches to the requested version of the protocol.
+// hello replies to the HELLO command, and switches to the requested version of the protocol.
 func (c *session) hello(args []string) string {
 	begin := "*6\r\n"
 	proto := "2"

@@ -10,7 +10,7 @@ import (
 // A subscription is a call of Subscribe or Listen in progress.
 type subscription struct {
 	cancel   context.CancelFunc
-	up       chan struct{} // buffered, so that a second call can be detected
+	up       chan struct{} // buffered, so that a duplicate confirmation can be detected
 	received chan string   // unbuffered, so that the driver waits for the test
 	done     chan error
 }
@@ -73,7 +73,7 @@ func (s *subscription) wantMessage(t *testing.T, want string) {
 	}
 }
 
-// wantEnd waits until the call returns.
+// wantEnd waits until Subscribe or Listen returns.
 func (s *subscription) wantEnd(t *testing.T, want error) {
 	t.Helper()
 	select {

@@ -10,8 +10,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// withFenceOrGuard does the same as vote.lua or raise.lua with the given inner script. The caller holds
-// s.mu.
+// withFenceOrGuard emulates vote.lua or raise.lua. Both wrap another script, which the inner
+// argument names. The caller holds s.mu.
 func (s *Server) withFenceOrGuard(around, inner string, keys int, args []string) string {
 	tail := map[string]int{"vote": 3, "raise": 1}[around]
 	if len(args) < keys+2+tail {
@@ -59,8 +59,9 @@ func (s *Server) withFenceOrGuard(around, inner string, keys int, args []string)
 	return reply
 }
 
-// count issues a fencing token and applies the restart guard, as req requires, by briefly acquiring
-// a lock named after the counter. It returns the token, or the error reply if the node refuses.
+// count issues a fencing token and checks the restart guard, if req asks for them. To let the
+// in-memory node do this work, it briefly acquires a lock that has the name of the token counter's
+// key. It returns the token, or the error reply if the node refuses.
 func (s *Server) count(req pool.Request) (first uint64, problem string) {
 	a, err := s.node.Ask(context.Background(), req)
 	switch {

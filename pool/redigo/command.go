@@ -78,8 +78,9 @@ func receive(conn redis.Conn, end time.Time) (any, error) {
 	return reply, err
 }
 
-// inlineBytes is the maximum size of a command that is written without a deadline. The socket's
-// buffer always has room for this size, since no other command is being sent on the connection.
+// inlineBytes is the maximum size of a command that is written without a deadline. Such a write
+// cannot block: no other command is being sent on the connection, so the socket's buffer has enough
+// room.
 const inlineBytes = 4 << 10
 
 // exchange sends one command and waits for its reply. When ctx is cancelled, exchange closes the
@@ -127,8 +128,8 @@ func lacksTimeouts(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "redis: connection does not support ConnWith")
 }
 
-// exchangeAside does the same as exchange, for a connection that does not support timeouts. It also
-// releases the connection.
+// exchangeAside is like [commander.exchange], but sends the command in a separate goroutine,
+// because the connection does not support timeouts. It also releases the connection.
 func (c *commander) exchangeAside(ctx context.Context, conn redis.Conn, timeout time.Duration, args []any) (any, error) {
 	ctx, cancel := driver.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -91,8 +91,8 @@ func TestCancelledCommand(t *testing.T) {
 	}
 }
 
-// If a call is abandoned before its batch is sent, the batch is not sent. The connection can then
-// be used again.
+// If a caller stops waiting before its batch of commands is sent, the batch must not be sent, and
+// the connection must remain usable.
 func TestBatchIsGivenUp(t *testing.T) {
 	c := connected(t, func(chan struct{}) { t.Error("the batch was sent") })
 	givenUp := errors.New("given up")

@@ -43,7 +43,7 @@ func FuzzNames(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, name, value, otherName, otherValue string, cancelable, explain bool) {
 		ctx := context.Background()
-		if cancelable { // the driver then waits for the reply in another way
+		if cancelable { // a cancellable context takes a different code path in the driver
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithCancel(ctx)
 			defer cancel()
@@ -113,8 +113,8 @@ func FuzzNames(f *testing.F) {
 	})
 }
 
-// Ask returns without a panic, whatever bytes the server sends. It returns Yes only if a reply
-// justifies that.
+// Ask returns without a panic, whatever bytes the server sends. It returns Yes only if one of the
+// replies reports success.
 func FuzzReplies(f *testing.F) {
 	for _, seed := range [][2]string{
 		{"+OK\r\n", ""}, {"$-1\r\n", ""}, {"", "+OK\r\n"}, {"$2\r\nOK\r\n", ""}, {"-WRONGTYPE no\r\n", ""}, {"-\r\n", ""},
@@ -163,7 +163,7 @@ func FuzzReplies(f *testing.F) {
 	})
 }
 
-// recordedConn is a connection whose input has already arrived. It drops all output.
+// recordedConn is a connection that reads from a fixed buffer and discards all writes.
 type recordedConn struct {
 	net.Conn
 	in io.Reader

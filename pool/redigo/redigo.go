@@ -34,9 +34,9 @@ type Pool interface {
 //
 // Each call returns by its deadline, regardless of the timeouts of the connection. If the server
 // has not replied by then, the connection is closed. Redigo cannot interrupt p.Dial, p.TestOnBorrow
-// or a TLS handshake, so a separate goroutine gets the connection, unless an idle connection is
-// available immediately. If 16 of these goroutines are past their deadline, further calls fail
-// until one of the goroutines ends.
+// or a TLS handshake. A call therefore gets its connection in a separate goroutine, unless an idle
+// connection is available immediately. If 16 of these goroutines are past their deadline, further
+// calls fail until one of the goroutines ends.
 //
 // If p is a *redis.Pool, the server notifies waiting Lockers when a lock becomes free. For these
 // notifications, the pool opens one additional connection with the dial function of p. This
@@ -84,7 +84,8 @@ func (c *commander) get(ctx context.Context, timeout time.Duration) (redis.Conn,
 	defer c.taking.Add(-1)
 	if c.idleAtHand() {
 		// If another user of the redis.Pool takes the idle connection first, the pool dials. In
-		// that case, only the dial function limits the duration of the call.
+		// that case, the timeout argument does not apply, and the call blocks until the dial
+		// function returns.
 		return c.pool.GetContext(ctx)
 	}
 	return c.getAside(ctx, timeout)
@@ -125,8 +126,8 @@ func closeConn(conn redis.Conn) { conn.Close() }
 
 var errOverdue = fmt.Errorf("redigo: %d calls to this server are overdue: set a timeout in the functions that dial and test connections", aside.Max)
 
-// release returns the connection to the pool, or closes it if it has failed, so that a late reply
-// is never read as the reply to another command.
+// release returns the connection to the pool, or closes it if it has failed. If a failed connection
+// were reused, a delayed reply could be mistaken for the reply to the next command.
 func (c *commander) release(conn redis.Conn) {
 	if c.redisPool != nil && c.redisPool.IdleTimeout > 0 {
 		c.put.Store(time.Now().UnixNano())
@@ -135,7 +136,7 @@ func (c *commander) release(conn redis.Conn) {
 }
 
 // discard closes the connection. A redis.Pool would reuse a healthy connection, so discard first
-// makes the connection fail, with a read whose deadline has passed.
+// breaks the connection by reading from it with an expired deadline.
 func (c *commander) discard(conn redis.Conn) {
 	redis.ReceiveWithTimeout(conn, -1)
 	c.release(conn)

@@ -18,11 +18,12 @@ import (
 //
 // The pool pipelines its commands, even if client was created with DisableAutoPipelining. Except
 // with a Redis Cluster, the pool sends the commands of concurrent calls with a single DoMulti.
-// Hooks then see all these commands, but the context values of only one of the calls. If a call is
-// cancelled before its command is sent, the command is never sent.
+// Hooks then see all these commands, but their context carries the values of only one of the calls.
+// If a call is cancelled before its command is sent, the command is never sent.
 //
-// Each call returns by its deadline. The connection stays open, and a late reply is discarded. If
-// the server does not reply on a connection within ConnWriteTimeout, the connection is closed.
+// Each call returns by its deadline. After a call times out, the connection stays open, and the
+// reply is discarded if it arrives later. If the server does not reply on a connection within
+// ConnWriteTimeout, the connection is closed.
 //
 // The server notifies waiting Lockers when a lock becomes free. The notifications use one
 // connection, which counts towards BlockingPoolSize. With a Redis Cluster, waiting Lockers poll the
@@ -39,7 +40,7 @@ func NewPool(client rueidis.Client) pool.Pool {
 		ID:      client,
 		Cluster: client.Mode() == rueidis.ClientModeCluster,
 		Do: func(ctx context.Context, args []any, last bool) (any, error) {
-			if last { // the PING gets no reply, so the client notices immediately that the connection is closed
+			if last { // QUIT closes the connection; the PING then fails, so the client notices immediately
 				return client.DoMulti(ctx, command(args), client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
 			}
 			return client.Do(ctx, command(args)).ToAny()

@@ -28,8 +28,9 @@ func newClient(t testing.TB, addr string, option rueidis.ClientOption) rueidis.C
 	return client
 }
 
-// kinds lists common options that change how a client uses its connections. TestSeveralConnections
-// tests a client with several connections, because several of them can be broken at the same time.
+// kinds lists common options that change how a client uses its connections. A client with several
+// connections has its own test, TestSeveralConnections, because more than one connection can be
+// broken at the same time.
 var kinds = map[string]rueidis.ClientOption{
 	"default":               {},
 	"RESP2":                 {PipelineMultiplex: -1, AlwaysRESP2: true, DisableCache: true},
@@ -125,7 +126,7 @@ func (s *spy) Do(ctx context.Context, cmd rueidis.Completed) rueidis.RedisResult
 	return s.Client.Do(ctx, cmd)
 }
 
-// In a Redis Cluster, each command is sent to the server of its key.
+// In a Redis Cluster, each command is sent to the server that stores its key.
 func TestSlots(t *testing.T) {
 	s := &spy{Client: newClient(t, pooltest.NewServer(t).Addr(), rueidis.ClientOption{})}
 	commander := driver.NewPool(s).(interface{ Commander() pool.Commander }).Commander()

@@ -1,12 +1,14 @@
 // Package redis defines the interface between package redsync and a Redis client library. Its types are aliases for
-// types of github.com/go-redsync/redsync/v4/redis. The same pools therefore work with redsync and with its replacement.
+// types of github.com/go-redsync/redsync/v4/redis. A pool can therefore be passed to both the original redsync and
+// package redlatch/redsync.
 package redis
 
 import "github.com/go-redsync/redsync/v4/redis"
 
 type (
 	// A Pool provides connections to a server. Pools from redlatch's packages, such as redsync/redis/redigo, also
-	// implement redlatch's pool.Pool, which package redsync uses instead of requesting connections.
+	// implement redlatch's pool.Pool. Package redsync sends requests to such pools through that interface, and does not
+	// ask them for connections.
 	Pool = redis.Pool
 
 	// A Conn is a connection to a server.

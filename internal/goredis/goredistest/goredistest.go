@@ -21,7 +21,7 @@ import (
 // The client is closed when the test ends.
 type Kind = func(t testing.TB, addr string) pool.Pool
 
-// RunKinds runs the conformance tests of package pooltest for each kind.
+// RunKinds runs the conformance tests of package pooltest for each kind of client in the map.
 func RunKinds(t *testing.T, kinds map[string]Kind) {
 	for name, open := range kinds {
 		t.Run(name, func(t *testing.T) {
@@ -43,8 +43,8 @@ func RunNoNotifications(t *testing.T, kinds map[string]Kind) {
 }
 
 // RunGivenUp tests that go-redis does not repeat a command after the caller has given up. In the test, the caller's
-// context is cancelled, and then the reply is lost. The client that open() creates must connect with dial() and retry
-// commands.
+// context is cancelled, and then the reply is lost. The "open" function must create a client that has retries enabled
+// and connects with the given dial function.
 func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, error)) pool.Pool) {
 	s := pooltest.NewServer(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -83,8 +83,9 @@ func underWay() bool {
 
 const testTimeout = 30 * time.Second
 
-// A lossyDialer dials connections. When the key "given up" is first written to a connection, the lossyDialer calls
-// sent(). After that, the connection delivers no reply, and it breaks when the "release" channel is closed.
+// A lossyDialer dials connections, one of which loses its replies. The first time that a command with the key "given
+// up" is written, the dialer calls its "sent" callback. Reads on that connection then block until the "release" channel
+// is closed, and fail afterwards.
 type lossyDialer struct {
 	addr    string
 	sent    func()

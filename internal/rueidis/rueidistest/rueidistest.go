@@ -66,8 +66,8 @@ func (c *conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// The client repeats a command whose connection breaks at the end of its lifetime, even if the
-// server has executed the command. Do reports that the command was sent again.
+// If a connection breaks at the end of its lifetime, the client resends the pending command, even if the server has
+// executed it. Do reports that the command was sent again.
 func sentTwice(t *testing.T, newClient New) {
 	var lose atomic.Bool
 	client := newClient(t, pooltest.NewServer(t).Addr(), Options{
@@ -89,8 +89,7 @@ func sentTwice(t *testing.T, newClient New) {
 			}
 			return
 		}
-		// The test tries again, because the lost reply may belong to the greeting of the
-		// connection.
+		// The lost reply may have been for the connection handshake and not for our command, so try again.
 		if time.Now().After(deadline) {
 			t.Fatalf("no command was sent twice: got %v, %v, %v", reply, resent, err)
 		}
@@ -106,8 +105,8 @@ func ask(node pool.Pool, timeout time.Duration) error {
 	return err
 }
 
-// A call returns in time even if it waits for a connection that another call is dialling. All later
-// calls return in time as well.
+// A call respects its timeout even if it has to wait for a connection that another call is dialling. So do all later
+// calls.
 func dialHangs(t *testing.T, newClient New) {
 	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
 	var hang atomic.Bool
@@ -163,12 +162,12 @@ func until(t *testing.T, try func() (bool, error)) {
 	}
 }
 
-// A call returns in time even if the connection has no room for its command.
+// A call respects its timeout even if the connection's command queue is full.
 func connectionFull(t *testing.T, newClient New) {
 	proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
 	client := newClient(t, proxy.Addr(), Options{Ring: 1})
 	proxy.Stop()
-	defer proxy.Resume() // closing the client also requires room on the connection
+	defer proxy.Resume() // closing the client blocks while the command queue is full
 	start := time.Now()
 	for range 10 {
 		if err := ask(client.Node, time.Millisecond); !errors.Is(err, pool.ErrNoAnswer) {

@@ -1,6 +1,6 @@
-// Mutants checks that the simulator can find bugs. It has a list of deliberate bugs, called mutants. For each mutant,
-// it builds the lock with this bug, and runs the simulator with the seeds 1, 2, 3 and so on. Each mutant has a limit
-// for the number of seeds. The program fails if the simulator does not find a bug within this limit.
+// The mutants command checks that the simulator can find bugs. It has a list of deliberate bugs, called mutants. For
+// each mutant, it builds the lock with this bug, and runs the simulator with the seeds 1, 2, 3 and so on. Each mutant
+// has a limit for the number of seeds. The program fails if the simulator does not find a bug within this limit.
 //
 // Each bug is an edit of source files. The edited files are stored in a temporary directory, and the flag -overlay
 // makes the compiler read them, so the source tree does not change.

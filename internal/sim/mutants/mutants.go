@@ -1,6 +1,7 @@
 package main
 
-// A mutant is a deliberate bug, which is created by edits of the source code. Some of the bugs once existed.
+// A mutant is a deliberate bug that is introduced by editing the source code. Some mutants reproduce real bugs that
+// have since been fixed.
 type mutant struct {
 	name  string
 	what  string // describes the bug

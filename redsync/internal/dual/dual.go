@@ -1,4 +1,4 @@
-// Package dual converts the nodes of redlatch's drivers to pools that redsync can use as well.
+// Package dual wraps a node from a redlatch driver in a pool that both redlatch and the original redsync can use.
 package dual
 
 import (
@@ -14,9 +14,10 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// New returns a pool that works with redsync and with its replacement in redlatch. The replacement uses the node
-// directly, and redsync uses the connections of the pool. The node must come from a redlatch driver. Each command on a
-// connection has the deadline of the context passed to Get. If node is nil, New returns nil.
+// New returns a pool that can be passed to both the original redsync and package redlatch/redsync. The original redsync
+// requests connections from the pool, whereas redlatch/redsync calls the node directly. The node must come from a
+// redlatch driver. Each command on a connection has the deadline of the context passed to Get. If node is nil, New
+// returns nil.
 //
 // On these connections, PTTL returns -2 for a key that does not exist, and -1 for a key that does not expire. Both
 // numbers are multiplied by the given unit, which depends on the client library.
@@ -86,7 +87,7 @@ func (c *conn) PTTL(name string) (time.Duration, error) {
 func (c *conn) Eval(script *redis.Script, keysAndArgs ...any) (any, error) {
 	args := make([]any, 0, 3+len(keysAndArgs))
 	args = append(args, "EVALSHA", script.Hash)
-	if script.KeyCount >= 0 { // otherwise the first argument is the number of keys
+	if script.KeyCount >= 0 { // if KeyCount is negative, the caller passes the number of keys as the first argument
 		args = append(args, int64(script.KeyCount))
 	}
 	for _, arg := range keysAndArgs {

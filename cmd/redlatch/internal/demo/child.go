@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
-// stopTimeout is how long a replica has to exit after an order to stop.
+// stopTimeout is how long a replica has to exit after it is told to stop.
 const stopTimeout = 3 * time.Second
 
 // A child is the parent process's handle on a replica process.
@@ -46,9 +46,9 @@ func startChild(cmd *exec.Cmd, onStderr func(line string)) (*child, error) {
 	return &child{cmd: cmd, out: out, stderr: stderr, in: in}, nil
 }
 
-// receive passes each message from the replica to the callback, and confirms the message if the callback returns true.
-// The method returns when the replica's process has ended. The error is nil if the replica's last message was sayDone,
-// and its process exited successfully.
+// receive passes each message from the replica to the callback, and sends the replica a confirmation if the callback
+// returns true. The method returns when the replica's process has ended. The error is nil if the replica's last message
+// was sayDone, and its process exited successfully.
 func (c *child) receive(handle func(message) (confirm bool)) error {
 	finished := false
 	messages := json.NewDecoder(c.out)
@@ -67,7 +67,7 @@ func (c *child) receive(handle func(message) (confirm bool)) error {
 			c.send(doGo)
 		}
 	}
-	err := c.cmd.Wait() // StdoutPipe requires that Wait follows the last read
+	err := c.cmd.Wait() // with StdoutPipe, Wait must not be called until all reads are done
 	c.stderr.flush()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,7 +106,7 @@ func (c *child) kill() {
 func (c *child) send(w word) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// If Encode fails, the replica has ended, and c.receive returns.
+	// The error can be ignored: Encode fails only if the replica has exited, and c.receive detects that.
 	_ = json.NewEncoder(c.in).Encode(order{Do: w})
 }
 

@@ -1,6 +1,7 @@
 // Package demo implements the "redlatch demo" command. The demo starts several processes, called replicas, which hold
-// one lock in turn. An independent referee checks whether two replicas hold the lock at the same time. The demo draws
-// the turns if the output is a terminal, and otherwise prints them.
+// one lock in turn. An independent referee checks whether two replicas hold the lock at the same time. Each period in
+// which a replica holds the lock is called a turn. On a terminal, the demo draws the turns as a timeline. If the output
+// is not a terminal, the demo prints them as lines of text.
 package demo
 
 import (
@@ -24,15 +25,15 @@ type Config struct {
 	// Nodes is how many servers the demo starts. With three or more servers, the demo stops one of them for a while.
 	Nodes int
 
-	// Servers contains running servers that the demo uses. If Servers is nil, the demo starts its own servers.
+	// Servers lists existing servers for the demo to use. If Servers is nil, the demo starts its own servers.
 	Servers *servers.Configuration
 
-	// Replica returns a command that calls the function [Replica] in a separate process. The slice contains the
-	// addresses of the servers that the demo has started. If the slice is nil, the replica uses Config.Servers.
+	// Replica returns a command that calls the function [Replica] in a separate process. The slice argument contains
+	// the addresses of the servers that the demo has started. If the slice is nil, the replica uses Config.Servers.
 	Replica func(number int, embedded []string, lock string) (*exec.Cmd, error)
 
-	Out io.Writer // for the turns and the summary
-	Err io.Writer // for text that the replicas write to stderr
+	Out io.Writer // receives the timeline and the summary
+	Err io.Writer // receives the text that the replicas write to stderr
 
 	schedule *schedule // if nil, Config.For determines the schedule
 }
@@ -65,7 +66,7 @@ const frame = 40 * time.Millisecond
 // Otherwise, Run returns context.Cause(ctx).
 func Run(ctx context.Context, c Config) error {
 	if t := terminal.Of(c.Out); t != nil {
-		c.Out = t // paint.text escapes control characters, so the writer need not do it
+		c.Out = t // bypass the escaping writer; paint.text already escapes control characters
 	}
 	r := &runner{Config: c, lock: lockName, done: make(chan struct{})}
 	if err := r.open(ctx); err != nil {
@@ -100,7 +101,8 @@ type runner struct {
 	done     chan struct{} // closed when the last replica has ended
 }
 
-// open starts the embedded servers. If Config.Servers is set, it only checks that the servers listed there answer.
+// open starts the embedded servers. If Config.Servers is set, it starts none, and instead checks that the configured
+// servers respond.
 func (r *runner) open(ctx context.Context) error {
 	if r.Servers != nil {
 		r.names = r.Servers.Names()
@@ -190,7 +192,7 @@ func (r *runner) watch(ctx context.Context, v view) {
 }
 
 // newSchedule returns the schedule of the demo. With three or more embedded servers, the demo stops the first server
-// after half of the time, and starts it again after three quarters.
+// halfway through the run, and restarts it three quarters of the way through.
 func (r *runner) newSchedule() *schedule {
 	if r.schedule != nil {
 		return r.schedule

@@ -328,8 +328,8 @@ func TestDemoWithUnreachableServer(t *testing.T) {
 	}
 }
 
-// If the parent process is killed, the replicas release the lock and end. The replicas hold the write end of a pipe, so
-// the test reads from the pipe until the last replica has ended.
+// If the parent process is killed, the replicas release the lock and end. To wait for them, the test reads from a pipe
+// whose write end stays open until the last replica has exited.
 func TestReplicasEndWithParent(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("processes cannot inherit a pipe on Windows")
@@ -364,7 +364,7 @@ func TestReplicasEndWithParent(t *testing.T) {
 }
 
 // wantNoKeys checks that none of the keys belongs to a lock. It ignores the keys that record the configurations of
-// clients, because those keys expire.
+// clients, because those keys expire on their own.
 func wantNoKeys(t *testing.T, keys []string) {
 	t.Helper()
 	keys = slices.DeleteFunc(keys, func(key string) bool {

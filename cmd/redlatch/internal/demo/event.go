@@ -8,7 +8,7 @@ import (
 // An event is a step of the demo that a view can show.
 type event struct {
 	kind     kind
-	at       time.Duration // since the start
+	at       time.Duration // the time since the start of the demo
 	replica  int           // the number of the replica, from 1; 0 if the event is not about a replica
 	node     int           // the number of the server, from 1; 0 if the event is not about a server
 	duration time.Duration // the wait time of an "acquired" event, or the hold time of a "released" event

@@ -7,11 +7,11 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 )
 
-// releaseTimeout is how long a replica waits for pending releases before it exits.
+// releaseTimeout is how long an exiting replica waits for the servers to confirm that they have released the lock.
 const releaseTimeout = 150 * time.Millisecond
 
 // AcquireOn returns a function that acquires the lock with the given name on the servers. After the last release, call
-// done(), which waits briefly for servers that have not confirmed a release yet.
+// the returned done function, which waits briefly for servers that have not confirmed a release yet.
 func AcquireOn(c *servers.Configuration, name string) (acquire Acquire, done func()) {
 	locker := c.Locker()
 	mutex := locker.NewMutex(name)

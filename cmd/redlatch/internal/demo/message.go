@@ -28,7 +28,7 @@ const (
 	sayWait   word = "wait"
 	sayEnter  word = "enter"
 	sayLeave  word = "leave"
-	sayLost   word = "lost"   // replaces "leave" if the lock has expired during the turn
+	sayLost   word = "lost"   // sent instead of "leave" if the lock has expired during the turn
 	sayUnsure word = "unsure" // the servers have not confirmed the release; "error" holds the reason
 	sayDone   word = "done"   // the replica exits; if its last attempt to lock failed, "error" holds the reason
 

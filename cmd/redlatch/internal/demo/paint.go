@@ -35,7 +35,7 @@ type piece struct {
 	text  string
 }
 
-// A paint converts lines to text. If it is true, the text is styled.
+// A paint converts lines to text. The value true enables colors and other styles, and false produces plain text.
 type paint bool
 
 // paintFor returns true if out is a terminal and the environment variable NO_COLOR is not set (see no-color.org).

@@ -57,7 +57,7 @@ func (r *recorder) addExit(replica int, err error) {
 	r.end(replica, time.Since(r.start), failure)
 }
 
-// end records the end of a replica. The caller holds mu.
+// end records that a replica has finished. The caller holds mu.
 func (r *recorder) end(replica int, now time.Duration, failure string) {
 	r.add(r.referee.end(replica, now, failure)...)
 	if r.endedAt == 0 && r.referee.allEnded() {
@@ -72,7 +72,7 @@ func (r *recorder) addStderr(replica int, text string) {
 	r.add(event{kind: stderrLine, at: time.Since(r.start), replica: replica, text: text})
 }
 
-// addNodeEvent records an event of a node.
+// addNodeEvent records an event that concerns a server, such as a stop or a restart.
 func (r *recorder) addNodeEvent(k kind, node int, text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

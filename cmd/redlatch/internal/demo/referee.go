@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// A referee finds out whether two replicas hold the lock at the same time. It relies on messages of the replicas, and
-// not on the lock. A replica reports the beginning of its turn after it has acquired the lock, and the end of its turn
-// before it releases the lock. After each report, the replica waits for a confirmation. Two turns therefore overlap
-// only if two replicas hold the lock at the same time.
+// A referee finds out whether two replicas hold the lock at the same time. It uses only the messages that the replicas
+// send, and never inspects the lock itself. A replica reports the beginning of its turn after it has acquired the lock,
+// and the end of its turn before it releases the lock. After each report, the replica waits for a confirmation. Two
+// turns therefore overlap only if two replicas hold the lock at the same time.
 //
 // A referee is not safe for concurrent use. All times are measured from the start of the demo. Each method returns the
 // events that result from the call.
@@ -27,7 +27,7 @@ type replicaState struct {
 	since     time.Duration   // when the current wait or turn began
 	until     time.Duration   // when the lock of the current turn expires
 	waits     []time.Duration // how long the replica waited before each of its turns, including the current turn
-	lastWait  time.Duration   // the duration of the last wait if the replica ended while it waited; otherwise 0
+	lastWait  time.Duration   // if the replica exited while waiting for the lock, how long it had waited; otherwise 0
 	lost      int             // how often the lock expired during a turn
 	lockError string          // why the last attempt to acquire the lock failed
 	failure   string          // the first failure of the replica, or ""
@@ -107,8 +107,8 @@ func (r *referee) fail(replica int, now time.Duration, failure string) event {
 	return event{kind: failed, at: now, replica: replica, text: failure}
 }
 
-// expire ends the turns of replicas whose lock has expired. After that, another replica can acquire the lock without an
-// overlap.
+// expire ends the turns of replicas whose lock has expired. If another replica acquires the lock afterwards, that does
+// not count as an overlap.
 func (r *referee) expire(now time.Duration) []event {
 	var events []event
 	for i, s := range r.replicas {

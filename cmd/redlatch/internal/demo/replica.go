@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// A turn lasts from minWork to maxWork. The pause after a turn lasts from minPause to maxPause.
+// A replica holds the lock for a time between minWork and maxWork. It then pauses for a time between minPause and
+// maxPause.
 const (
 	minWork, maxWork   = 10 * time.Millisecond, 60 * time.Millisecond
 	minPause, maxPause = 10 * time.Millisecond, 30 * time.Millisecond
@@ -23,14 +24,14 @@ type Acquire func(ctx context.Context) (until time.Time, release func() error, e
 // ends. At the beginning and at the end of each turn, it writes a message to out and waits for a confirmation. When
 // Replica returns, it has released the lock, even if reading or writing has failed.
 //
-// Replica returns an error if it cannot write to out, or if it fails to acquire the lock before the order to stop. A
-// goroutine keeps reading until the input ends.
+// Replica returns an error if it cannot write to out, or if an attempt to acquire the lock fails before Replica is told
+// to stop. Even after Replica returns, a goroutine keeps reading until the input ends.
 func Replica(in io.Reader, out io.Writer, acquire Acquire) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	r := &replica{
 		out:     json.NewEncoder(out),
-		acks:    make(chan struct{}, 1), // room for one is enough, because the replica waits for each confirmation
+		acks:    make(chan struct{}, 1), // a buffer of one is enough, because the replica waits for each confirmation
 		acquire: acquire,
 	}
 	go r.readOrders(in, stop)
@@ -45,7 +46,7 @@ func Replica(in io.Reader, out io.Writer, acquire Acquire) error {
 	if r.err != nil {
 		done.Error = reason(r.err)
 	}
-	r.err = nil // the order to stop is not a failure
+	r.err = nil // being told to stop is not a failure
 	r.send(done)
 	return r.err
 }
@@ -77,7 +78,7 @@ func (r *replica) turn(ctx context.Context) {
 	}
 }
 
-// readOrders reads and executes orders. When the input ends, it calls stop().
+// readOrders reads and executes the orders of the parent process. When the input ends, it calls the stop function.
 func (r *replica) readOrders(in io.Reader, stop func()) {
 	defer close(r.acks)
 	defer stop()

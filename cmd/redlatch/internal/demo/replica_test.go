@@ -13,10 +13,10 @@ import (
 // A fakeLock counts how often it was acquired and released.
 type fakeLock struct {
 	valid       time.Duration
-	err         error // the error of each release
+	err         error // the error that every release returns
 	acquired    int
 	released    int
-	acquireOnce bool // every acquire after the first one waits until ctx is done
+	acquireOnce bool // if set, the lock is granted once, and later attempts block until ctx is done
 }
 
 func (l *fakeLock) acquire(ctx context.Context) (time.Time, func() error, error) {
@@ -147,7 +147,7 @@ func TestReplicaReportsLostLock(t *testing.T) {
 		p.expect(sayLost)
 		p.send(doStop)
 		p.send(doGo)
-		p.expect(sayDone) // the release has failed, but sayUnsure does not follow sayLost
+		p.expect(sayDone) // after sayLost, the replica must not send sayUnsure, even though the release failed
 		p.wait()
 	})
 }

@@ -31,7 +31,7 @@ type screen struct {
 	intro         []line
 	timeline      *timeline
 	width, height int
-	current       int // the number of the band that is not full yet
+	current       int // the index of the band that is being filled
 	drawn         int // how many lines the next update replaces
 }
 
@@ -63,7 +63,7 @@ func (s *screen) update(events []event, now time.Duration) {
 	fmt.Fprint(s.out, s.frame(now))
 }
 
-// close implements view. It removes the line of numbers below the last band.
+// close implements view. It removes the line of statistics below the last band.
 func (s *screen) close() {
 	below := ""
 	if s.drawn > 0 {
@@ -113,11 +113,11 @@ func (s *screen) cursorUp() string {
 	}
 	n := s.drawn
 	s.drawn = 0
-	return fmt.Sprintf("\r\x1b[%dA", n) // \r, because typed characters such as ^C move the cursor
+	return fmt.Sprintf("\r\x1b[%dA", n) // \r returns to the first column, in case input such as ^C moved the cursor
 }
 
-// lines returns the text that replaces lines of the screen with the given lines. No line uses the last column, because
-// terminals differ in how they handle that column.
+// lines returns the terminal output that draws the given lines over the existing ones. No line uses the last column,
+// because terminals differ in how they handle that column.
 func (s *screen) lines(lines []line) string {
 	var b strings.Builder
 	for _, l := range lines {
@@ -129,7 +129,7 @@ func (s *screen) lines(lines []line) string {
 // band returns the last band. If the band is too tall for the screen, some of its rows are omitted.
 func (s *screen) band(now time.Duration) []line {
 	band := s.timeline.band(time.Duration(s.current)*s.perBand(), s.cells(), now)
-	room := max(2, s.height-2) // two lines remain free, for the numbers and for the cursor
+	room := max(2, s.height-2) // leave one line for the statistics and one for the cursor
 	if len(band) <= room {
 		return band
 	}

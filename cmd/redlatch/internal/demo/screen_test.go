@@ -15,7 +15,7 @@ type terminalModel struct {
 	t             *testing.T
 	width, height int
 	lines         [][]rune // all lines; the terminal shows the last ones
-	row, column   int      // the position of the cursor; row is an index of lines
+	row, column   int      // the position of the cursor; row is an index into lines
 	cursor        bool
 }
 

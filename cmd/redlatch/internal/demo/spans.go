@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// spans are periods of time, in order. A span does not include the time at which it ends. The last span may still be
-// open.
+// spans is a list of time intervals in chronological order. A span does not include the time at which it ends. The last
+// span may still be open.
 type spans []span
 
 type span struct{ from, to time.Duration }

@@ -94,8 +94,8 @@ func (s summary) waits() []time.Duration {
 // columns is the format of the table's rows.
 const columns = "%-10s %5s %6s %12s %13s"
 
-// numbers returns a row of the table. The parameter lastWait is the wait of a replica that ended before it acquired the
-// lock. This wait affects only the longest wait, and not the median.
+// numbers returns a row of the table. If a replica exited while it was waiting for the lock, lastWait is how long it
+// had waited. That time counts toward the longest wait, but not toward the median.
 func numbers(name string, waits []time.Duration, lastWait time.Duration, total int) line {
 	share, median, longest := "-", "-", "-"
 	if total > 0 {

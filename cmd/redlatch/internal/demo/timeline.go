@@ -68,7 +68,7 @@ func (t *timeline) add(e event) {
 	}
 }
 
-// height returns how many lines a band has.
+// height returns the number of lines in a band, which is one screen-wide section of the timeline.
 func (t *timeline) height() int {
 	if t.nodes > 1 {
 		return len(t.holds) + 2
@@ -76,8 +76,8 @@ func (t *timeline) height() int {
 	return len(t.holds) + 1
 }
 
-// band draws a band with the given number of cells. The first cell begins at the time "from". Cells after the current
-// time are empty. The last line of the band is the time axis.
+// band draws a section of the timeline that is the given number of cells wide. The first cell begins at the time
+// "from". Cells after the current time are empty. The last line of the band is the time axis.
 func (t *timeline) band(from time.Duration, cells int, now time.Duration) []line {
 	var band []line
 	for i := range t.holds {
@@ -180,7 +180,7 @@ func write(row []rune, c int, text string) {
 	}
 }
 
-// with appends a rune to the line.
+// with returns the line with the rune r appended in the style s.
 func (l line) with(s style, r rune) line {
 	if last := len(l) - 1; l[last].style == s {
 		l[last].text += string(r)

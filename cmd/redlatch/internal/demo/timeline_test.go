@@ -112,7 +112,7 @@ servers    ╌╌╌╌╌╌╌╌╌╌
 	}
 }
 
-// The drawing shows every turn. If no turns overlap, no block is above another.
+// The drawing shows every turn. If no turns overlap, no two rows may have a block at the same position.
 func TestTimelineShowsEveryTurn(t *testing.T) {
 	tl := newTimeline(2, 1)
 	const turns = 40

@@ -18,8 +18,8 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 )
 
-// KillMargin is the minimum time between killing the command and the expiry of the lock. Killed processes need a moment
-// to end.
+// KillMargin is how long before the lock expires the command is killed, at the latest. The margin is needed because
+// killed processes take a moment to exit.
 const KillMargin = 500 * time.Millisecond
 
 // A Config describes the command, the lock, and the servers.
@@ -28,7 +28,7 @@ type Config struct {
 	Name    string // the name of the lock
 
 	Command     []string
-	Environment []string // the environment of the command; Run adds variables about the lock
+	Environment []string // the environment of the command; Run adds variables that describe the lock
 
 	Wait    time.Duration // how long to wait for the lock; 0: do not wait; negative: no limit
 	Expiry  time.Duration
@@ -36,10 +36,10 @@ type Config struct {
 	Options []redlatch.Option // further options of the lock
 
 	Signals  <-chan os.Signal // the signals that Run forwards to the command
-	Watchdog *exec.Cmd        // the command of the watchdog, which calls [job.Watch]
+	Watchdog *exec.Cmd        // starts the watchdog process, which must call [job.Watch]
 
 	Err      io.Writer // for warnings and other messages
-	Terminal *os.File  // the terminal that Err writes to, or nil; shows the lock's holder while Run waits
+	Terminal *os.File  // the terminal behind Err, or nil; Run shows the lock's holder there while it waits
 }
 
 var (
@@ -52,9 +52,9 @@ var (
 // Run waits for the lock, and runs the command with the standard input and output of this process. It releases the lock
 // when all processes of the command's process group have ended.
 //
-// If the lock is about to expire, Run ends the process group before another client can acquire the lock. The error then
-// matches redlatch.ErrLost. If the limit of redlatch.WithMaxHold is reached, Run also ends the group, and the error
-// matches redlatch.ErrMaxHold.
+// If the lock is about to expire, Run terminates the process group before another client can acquire the lock. The
+// error then matches redlatch.ErrLost. If the lock has been held for as long as redlatch.WithMaxHold allows, Run
+// terminates the group and returns an error that matches redlatch.ErrMaxHold.
 //
 // If the command was not started, Run returns one of these errors:
 //
@@ -97,7 +97,7 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	switch {
 	case err != nil:
 		err = w.errorOf(err)
-	case ctx.Err() != nil: // ctx was cancelled while Hold acquired the lock
+	case ctx.Err() != nil: // ctx was cancelled while Hold was acquiring the lock
 		held.Release()
 		err = context.Cause(ctx)
 	default:
@@ -107,7 +107,7 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	}
 	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	locker.Close(closeCtx) // if a server does not confirm the release in time, the key on this server expires
+	locker.Close(closeCtx) // if a server does not confirm the release in time, its key is left to expire
 	return ended, err
 }
 
@@ -173,9 +173,9 @@ func (r *run) run(cmd *exec.Cmd) error {
 	}
 }
 
-// A command can change its user at any time, as sudo does at its start. Redlatch therefore checks repeatedly that it
-// still has permission to kill all processes of the command. The first pause between two checks is firstPause. Each
-// further pause is twice as long as the last one, up to longestPause.
+// A command can switch to another user at any time, as sudo does when it starts. Redlatch therefore checks repeatedly
+// that it still has permission to kill all processes of the command. The first pause between two checks is firstPause.
+// Each further pause is twice as long as the last one, up to longestPause.
 const (
 	firstPause   = 10 * time.Millisecond
 	longestPause = 10 * time.Second
@@ -199,7 +199,7 @@ func (r *run) release(err error) error {
 	held := r.lock.Context()
 	lost := held.Err() != nil
 	var released error
-	if !lost && (err != nil || r.ended.ExitStatus() != 0) { // the command has failed, so do not retain the lock
+	if !lost && (err != nil || r.ended.ExitStatus() != 0) { // the command failed: release now, ignoring --min-hold
 		released = redlatch.FromContext(held).Unlock(held)
 	} else {
 		released = r.lock.Release()

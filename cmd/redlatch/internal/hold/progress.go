@@ -66,7 +66,7 @@ func (w *waiter) showProgress() *progress {
 // clearLine clears the current line.
 const clearLine = "\r\x1b[K"
 
-// describe returns the text of the line. The holder has held the lock for at least the duration heldFor.
+// describe returns the text of the status line. The current holder is known to have held the lock for at least heldFor.
 func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
 	text := "waiting for " + w.Name
 	switch {

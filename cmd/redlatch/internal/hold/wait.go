@@ -18,17 +18,17 @@ import (
 )
 
 // A waiter monitors the servers while Run waits for the lock. If too many servers fail, and do not recover within
-// Config.Expiry, the waiter ends the wait.
+// Config.Expiry, the waiter makes Run give up.
 type waiter struct {
 	Config
 	ctx      context.Context // the context of the call that acquires the lock
 	cancel   context.CancelCauseFunc
-	progress *progress // nil if it is not shown
+	progress *progress // the status line, or nil if none is shown
 
 	mu          sync.Mutex
 	ended       bool        // the wait has ended; guarded by mu
 	errs        []error     // an error for each failing server, and nil for each other server; guarded by mu
-	quorumTimer *time.Timer // ends the wait; nil while enough servers work; guarded by mu
+	quorumTimer *time.Timer // cancels ctx when it fires; nil while enough servers work; guarded by mu
 	warned      bool        // the user was warned about a conflicting configuration; guarded by mu
 }
 
@@ -53,13 +53,14 @@ func (w *waiter) end() {
 	w.progress.end()
 }
 
-// onEvent is a hook. It handles servers that fail or recover, and conflicting configurations.
+// onEvent is the hook that receives the lock's events. It tracks which servers are failing, and warns the user if
+// another client has a conflicting configuration.
 func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch e.Kind {
 	case redlatch.NodeFailed:
-		if errors.Is(e.Err, pool.ErrQuarantined) { // the server works, but its restart guard still refuses locks
+		if errors.Is(e.Err, pool.ErrQuarantined) { // the server works, but restarted too recently to grant locks
 			return
 		}
 		w.errs[e.Node] = e.Err
@@ -85,8 +86,9 @@ func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
 	}
 }
 
-// reportDelay is how long redlatch waits before it prints that too few servers can grant the lock. If retries cannot
-// help, the wait for the lock ends earlier, and Run returns the reason as its error.
+// reportDelay is how long redlatch waits before it prints that too few servers can grant the lock. The delay avoids
+// reporting a failure twice: if retrying cannot help, Run gives up during the delay and returns the failure as its
+// error.
 const reportDelay = 100 * time.Millisecond
 
 // reportNoQuorum prints that too few servers can grant the lock, unless the wait has ended or enough servers work
@@ -111,7 +113,7 @@ func (w *waiter) printf(format string, args ...any) {
 	fmt.Fprintln(w.Err, "redlatch: "+strings.TrimPrefix(fmt.Sprintf(format, args...), "redlatch: "))
 }
 
-// noQuorum reports whether too many servers fail. The caller holds mu.
+// noQuorum reports whether so many servers are failing that the rest cannot grant the lock. The caller holds mu.
 func (w *waiter) noQuorum() bool {
 	var failing quorum.Set
 	for i, err := range w.errs {

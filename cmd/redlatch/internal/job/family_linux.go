@@ -12,8 +12,8 @@ import (
 )
 
 // endWithParent makes Linux kill the program when this process ends. The watchdog kills the other processes of the
-// group. endWithParent also makes this process the new parent of orphaned processes of the group, so that allEnded can
-// find out whether they have ended.
+// group. In addition, endWithParent makes this process adopt any orphaned processes of the group, so that allEnded can
+// detect when they exit.
 func endWithParent(attributes *syscall.SysProcAttr) {
 	attributes.Pdeathsig = syscall.SIGKILL
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)

@@ -10,7 +10,7 @@ import (
 // endWithParent does nothing on this system, because the watchdog kills all processes of the group.
 func endWithParent(*syscall.SysProcAttr) {}
 
-// protected returns "the command" if this process is permitted to signal none of the group's processes. Otherwise, it
+// protected returns "the command" if this process is not permitted to signal any process of the group. Otherwise, it
 // returns "".
 func protected(group int) string {
 	if errors.Is(syscall.Kill(-group, 0), syscall.EPERM) {

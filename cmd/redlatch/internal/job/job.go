@@ -1,8 +1,8 @@
 //go:build unix
 
 // Package job runs a program in its own process group, as a shell does. If the calling process is in the foreground of
-// a terminal, the program takes its place there. When the calling process ends, even by SIGKILL, all processes of the
-// group end, too.
+// a terminal, the program is moved to the foreground instead. When the calling process ends, even by SIGKILL, all
+// processes of the group end, too.
 package job
 
 import (
@@ -25,15 +25,15 @@ type Job struct {
 }
 
 // Start starts a program. The input and the output of the program must be files. Until the program has ended, this
-// process must not have other child processes, except for a watchdog. The reason is that the Job collects the exit
-// statuses of all child processes. If the user stops the program with Ctrl-Z, this process stops, too. When this
-// process resumes, so does the program, unless ctx is done.
+// process must not have other child processes, except for a watchdog. The Job waits for any child process, so it would
+// consume the exit statuses of the other children. If the user stops the program with Ctrl-Z, this process stops, too.
+// When this process resumes, so does the program, unless ctx is done.
 func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 	j := &Job{ended: make(chan struct{})}
 	started := make(chan error)
 	go func() {
-		// The system kills the program when the thread that started it ends. This goroutine therefore keeps its thread
-		// until the program has ended.
+		// The system kills the program when the thread that started it ends. This goroutine therefore stays locked to
+		// its thread until the program has ended.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -43,7 +43,7 @@ func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 			return
 		}
 		j.group, j.terminal = cmd.Process.Pid, openTerminal()
-		cmd.Process.Release() // j.wait waits for the program instead
+		cmd.Process.Release() // cmd.Wait is never called, because j.wait collects the exit status
 		j.foreground()
 		started <- nil
 		j.wait(ctx)
@@ -64,7 +64,7 @@ func (j *Job) Ended() <-chan struct{} { return j.ended }
 // that Ended returns is closed.
 func (j *Job) Status() syscall.WaitStatus { return j.status }
 
-// wait waits until the program has ended, and handles signals that stop it.
+// wait blocks until the program has exited. Whenever a signal suspends the program, it calls j.stopped.
 func (j *Job) wait(ctx context.Context) {
 	defer close(j.ended)
 	for {
@@ -116,8 +116,8 @@ func (j *Job) foreground() {
 	}
 }
 
-// stopOwnGroup stops the group of this process until another process resumes it. If no shell could resume the group,
-// the system ignores the stop signal. stopOwnGroup then returns after stopTimeout.
+// stopOwnGroup suspends the process group of this process until another process resumes it. The system ignores the stop
+// signal if there is no shell that could resume the group. In that case, stopOwnGroup returns after stopTimeout.
 func stopOwnGroup() {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
@@ -137,9 +137,9 @@ func ownGroup() int { return syscall.Getpgrp() }
 // Signal sends a signal to all processes of the group.
 func (j *Job) Signal(s syscall.Signal) { syscall.Kill(-j.group, s) }
 
-// Protected looks for a process of the job that runs as another user. This process has no permission to end such a
-// process. Protected returns the name of the process that it has found, or "" if there is none. On systems other than
-// Linux, it returns "" if this process has the permission to end at least one process of the group.
+// Protected returns the name of a process of the job that the caller is not permitted to kill, because that process
+// runs as another user. It returns "" if there is none. On systems other than Linux, it returns "" as long as the
+// caller is permitted to kill at least one process of the group.
 func (j *Job) Protected() string { return protected(j.group) }
 
 // End ends all processes of the group and returns when none is left. End first sends SIGTERM. At the given time, it
@@ -151,7 +151,7 @@ func (j *Job) End(kill time.Time) int {
 	}
 	if time.Now().Before(kill) {
 		j.Signal(syscall.SIGTERM)
-		j.Signal(syscall.SIGCONT) // stopped processes receive SIGTERM only when they continue
+		j.Signal(syscall.SIGCONT) // a suspended process does not receive SIGTERM until it is resumed
 		for time.Now().Before(kill) {
 			if j.allEnded() {
 				return 1

@@ -13,8 +13,8 @@ import (
 // A terminal is the controlling terminal of this process. The methods of a nil terminal do nothing.
 type terminal struct{ file *os.File }
 
-// openTerminal returns the terminal, or nil if there is none. It ignores SIGTTOU, so that this process can change the
-// foreground group even from the background.
+// openTerminal returns the terminal, or nil if there is none. It makes this process ignore SIGTTOU, so that the process
+// can change the foreground group even from the background.
 func openTerminal() *terminal {
 	file, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
 	if err != nil {

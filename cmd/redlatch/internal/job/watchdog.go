@@ -50,7 +50,7 @@ func (w *Watchdog) update(change func()) {
 	change()
 	until := int64(0)
 	if !w.deadline.IsZero() {
-		until = w.deadline.UnixNano() // the wall clock, because both processes share it
+		until = w.deadline.UnixNano() // send wall-clock time, which is the same in both processes
 	}
 	fmt.Fprintln(w.in, w.group, until)
 }

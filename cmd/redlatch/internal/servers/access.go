@@ -31,7 +31,8 @@ const dialTimeout = 2 * time.Second
 //	redis://...?cluster=true                              a Redis Cluster; host is one of its servers
 //
 // To list more Sentinels, or more servers of a Cluster, append &addr=host:port. The user and the password before the @
-// are for the Redis servers. For Sentinel, append the parameters sentinel_username and sentinel_password.
+// are for the Redis servers. To authenticate with the Sentinels, append the parameters sentinel_username and
+// sentinel_password.
 type Access struct {
 	Password string // the password for servers whose address contains none
 
@@ -130,8 +131,8 @@ func checkHostPort(address string) error {
 	return nil
 }
 
-// configureTLS adds the certificates to config. It does nothing if config is nil, because the server then does not use
-// TLS.
+// configureTLS adds the certificates to config. It does nothing if config is nil, which means that the server does not
+// use TLS.
 func (a Access) configureTLS(config *tls.Config) error {
 	if config == nil {
 		return nil

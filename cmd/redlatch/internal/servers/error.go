@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// remedies lists error codes of Redis. For each code, it tells how to correct the error with a flag of the command.
+// remedies maps Redis error codes to advice on which command-line flag fixes the error.
 var remedies = []struct{ code, remedy string }{
 	{"NOAUTH", "set the password with --password-file or REDLATCH_PASSWORD"},
 	{"WRONGPASS", "correct the user name in --redis, or the password: see --password-file"},

@@ -1,4 +1,4 @@
-// Package servers connects the command to the servers of the lock.
+// Package servers connects the redlatch command to the servers that store the locks.
 package servers
 
 import (
@@ -25,7 +25,7 @@ type Server struct {
 	client redis.UniversalClient
 }
 
-// A Configuration contains the servers of a lock, and the rule by which they grant it.
+// A Configuration contains the servers of a lock, and the rule for how many of them must grant the lock.
 type Configuration struct {
 	Servers []*Server // the index is the node number
 
@@ -51,7 +51,7 @@ func NewJoint(from, to string, access Access) (*Configuration, error) {
 	return c, err
 }
 
-// add adds the listed servers to c, and returns their set.
+// add adds the listed servers to c, and returns the set of their indices.
 func (c *Configuration) add(list string, access Access) (quorum.Set, error) {
 	var set quorum.Set
 	addresses := splitList(list)
@@ -93,7 +93,7 @@ func (c *Configuration) Locker() *redlatch.Locker {
 	return redlatch.NewJoint(c.pools(c.from), c.pools(c.to))
 }
 
-// Rule returns the rule by which the servers grant a lock.
+// Rule returns the rule for how many of the servers must grant a lock.
 func (c *Configuration) Rule() quorum.Rule {
 	if c.to == 0 {
 		return quorum.Majority(c.from)
@@ -143,7 +143,7 @@ func (c *Configuration) Close() {
 	}
 }
 
-// Records is the interface for reading and changing the locks of all clients on a server.
+// Records is the interface for reading and changing any lock on a server, no matter which client holds it.
 type Records interface {
 	Record(ctx context.Context, timeout time.Duration, name string) (pool.Record, error)
 	ForceRelease(ctx context.Context, timeout time.Duration, name, owner, value string, extraTTL time.Duration) (pool.Answer, error)

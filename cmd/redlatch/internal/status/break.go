@@ -14,13 +14,13 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// extraTTL is the time that Break adds to the expiry of the lock. Otherwise, the lock could expire before Break
-// releases it, and the servers would not notify the next waiting client.
+// extraTTL is the time that Break adds to the expiry of the lock. Without the extra time, the lock could expire before
+// Break releases it, and the servers would not notify the next waiting client.
 const extraTTL = 5 * time.Second
 
-// Break releases the lock l, which Query has returned. If the "now" argument is false, Break first waits until the
-// holder can no longer rely on the lock. If ctx is cancelled during this wait, Break does not release the lock, and the
-// lock expires a little later.
+// Break releases the lock l, which Query has returned. If the "now" argument is false, Break first waits until the time
+// at which the holder expects the lock to expire. If ctx is cancelled during this wait, Break does not release the
+// lock, and the lock expires a little later.
 func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool) error {
 	value := l.Owner
 	if !now {
@@ -46,8 +46,8 @@ func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool) erro
 // errChanged means that the holder has changed since the call of Query.
 var errChanged = errors.New("another client has acquired the lock meanwhile, so it was not released: try again")
 
-// forceRelease replaces the value of the lock on all servers, and returns how long the previous holder might still rely
-// on the lock.
+// forceRelease overwrites the value of the lock's key on all servers, so that the holder can no longer renew the lock.
+// It returns how much longer that client might believe that it holds the lock.
 func forceRelease(ctx context.Context, c *servers.Configuration, l Lock, value string) (time.Duration, error) {
 	answers, errs := make([]pool.Answer, len(c.Servers)), make([]error, len(c.Servers))
 	var all sync.WaitGroup

@@ -22,8 +22,8 @@ type Verdict string
 const (
 	Held      Verdict = "held"      // the same client holds the lock on a quorum of the servers
 	Free      Verdict = "free"      // the lock is free on a quorum of the servers
-	Undecided Verdict = "undecided" // no quorum of the servers agrees, for example because several clients try to lock
-	Unknown   Verdict = "unknown"   // no quorum of the servers has answered
+	Undecided Verdict = "undecided" // the servers disagree, for example because clients are competing for the lock
+	Unknown   Verdict = "unknown"   // too few servers have answered to form a quorum
 )
 
 // A Lock is the state of a lock.
@@ -31,10 +31,10 @@ type Lock struct {
 	Name     string   `json:"name"`
 	Verdict  Verdict  `json:"verdict"`
 	Owner    string   `json:"owner,omitempty"` // the value of the key, which identifies the holder
-	Retained bool     `json:"retained"`        // the holder has finished its work, and WithMinHold retains the lock
+	Retained bool     `json:"retained"`        // the holder is done, but WithMinHold keeps the lock taken
 	TTL      TTL      `json:"left_ms,omitempty"`
 	Nodes    []Node   `json:"nodes"`
-	Queue    []Waiter `json:"queue"` // the first waiting clients, from the server with the longest wait queue
+	Queue    []Waiter `json:"queue"` // the front of the wait queue, from the server whose queue is longest
 	Waiting  int      `json:"waiting"`
 }
 
@@ -81,7 +81,7 @@ func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
 	return l
 }
 
-// evaluate sets the verdict, and the holder if there is one.
+// evaluate derives l.Verdict from the servers' answers. If the lock is held, it also records the holder.
 func (l *Lock) evaluate(records []pool.Record, rule quorum.Rule) {
 	type answer struct {
 		held  bool
@@ -113,7 +113,7 @@ func (l *Lock) evaluate(records []pool.Record, rule quorum.Rule) {
 	}
 }
 
-// ttlOn returns how much longer the lock's key will exist on a quorum.
+// ttlOn returns how much longer the lock's key will exist on a quorum of the servers.
 func (l *Lock) ttlOn(nodes quorum.Set, rule quorum.Rule) TTL {
 	longest := TTL(0)
 	for _, i := range nodes.Nodes() {

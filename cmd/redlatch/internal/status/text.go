@@ -56,8 +56,8 @@ func (n Node) answer() string {
 }
 
 // Holder describes the holder of a lock, such as "held by web-1, process 42 (Pf2iQm3k...)". The argument is the value
-// of the lock's key. For a retained lock, the text names the last holder, as in "retained after the work of web-1,
-// process 42 (Pf2iQm3k...)".
+// of the lock's key. If the work is done but WithMinHold keeps the lock taken, the text names the last holder, as in
+// "retained after the work of web-1, process 42 (Pf2iQm3k...)".
 func Holder(value string) string {
 	if owner.IsRetained(value) {
 		return "retained after the work of " + owner.Describe(value)

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/term"
 )
 
-// NewWriter returns a writer that escapes text with [Escape] and writes the result to out. The text of each Write must
-// end with a complete character.
+// NewWriter returns a writer that escapes text with [Escape] and writes the result to out. A multi-byte character must
+// not be split across two calls of Write.
 //
 // The text can be JSON. Escaping does not change the meaning of JSON, which contains control characters only within
 // strings.

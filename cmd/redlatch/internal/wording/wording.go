@@ -1,5 +1,5 @@
-// Package wording formats durations for the user. In the library's messages, it replaces options with the flags of the
-// command.
+// Package wording formats durations for the user. It also rewrites the library's messages so that they name
+// command-line flags instead of Go options.
 package wording
 
 import (
@@ -34,7 +34,7 @@ func Duration(d time.Duration) string {
 // terms maps options of the library to the corresponding flags of redlatch run.
 var terms = map[string]string{
 	"Expiry":       "--expiry",
-	"Fence":        "fencing tokens", // without a flag, because redlatch run always uses fencing tokens
+	"Fence":        "fencing tokens", // there is no flag, because redlatch run always uses fencing tokens
 	"Grace":        "--grace",
 	"MaxHold":      "--max-hold",
 	"MaxWait":      "--wait",
@@ -45,7 +45,7 @@ var terms = map[string]string{
 
 var (
 	// translated is the pattern for the text that Translate replaces. It also matches quoted text, such as the name of
-	// a lock, which Translate does not change.
+	// a lock, so that Translate can skip over that text.
 	translated = regexp.MustCompile(`"[^"\n]*"` +
 		`|\bWith([A-Z]\w*)(?:\(([^()]*)\))?` + // an option of the library, and its argument
 		`|(?:\b(?:node|server) )?#(\d+)\b` + // the index of a server
@@ -55,10 +55,10 @@ var (
 	capital = regexp.MustCompile(`[A-Z]`)
 )
 
-// Translate adapts a library message, such as an error, for users of the command. It replaces options of the library
-// with flags of the command, and the index of a server with the name of the server. It formats durations with
-// [Duration]. For example, "node #0: use WithRestartGuard(30s)" becomes "10.0.0.1:6379: use --restart-guard 30s". If no
-// names are given, the indices remain.
+// Translate adapts a library message, such as an error, for users of the command. It replaces each library option with
+// the corresponding flag, and replaces each server index with the server's name. It formats durations with [Duration].
+// For example, "node #0: use WithRestartGuard(30s)" becomes "10.0.0.1:6379: use --restart-guard 30s". If no names are
+// given, the indices remain.
 func Translate(text string, names ...string) string {
 	return translated.ReplaceAllStringFunc(text, func(match string) string {
 		groups := translated.FindStringSubmatch(match)

@@ -8,8 +8,8 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// connections is how many connections a pool keeps. The measurement with many lock names uses the same number of
-// goroutines, so it needs no additional connections.
+// connections is the size of each connection pool. The measurement that uses many locks at once runs this many
+// goroutines, so the pool has a connection for each goroutine.
 const connections = 64
 
 func redigoClient(server string) *redis.Pool {
@@ -22,12 +22,12 @@ func goredisClient(server string) *goredis.Client {
 	return goredis.NewClient(&goredis.Options{Addr: server, PoolSize: connections})
 }
 
-// rueidisOption returns the default options of rueidis for a single server.
+// rueidisOption returns the default rueidis options for connecting to a single server.
 func rueidisOption(server string) rueidis.ClientOption {
 	return rueidis.ClientOption{InitAddress: []string{server}, ForceSingleClient: true}
 }
 
-// rueidisClient returns a client without client-side caching, which only rueidislock needs.
+// rueidisClient returns a rueidis client with client-side caching disabled. Only rueidislock needs that feature.
 func rueidisClient(server string) (rueidis.Client, error) {
 	option := rueidisOption(server)
 	option.DisableCache = true

@@ -24,7 +24,7 @@ import (
 	"github.com/redlatch/redlatch/pool/rueidis"
 )
 
-// Redlatch returns the Locker of a peer whose library is redlatch.
+// Redlatch returns a Locker for the servers in c. The peer that c names must be one of the redlatch peers.
 func Redlatch(c Config) (*redlatch.Locker, error) {
 	_, client, _ := strings.Cut(c.Peer, "/")
 	pools, err := each(c.Servers, func(server string) (pool.Pool, error) { return redlatchPool(client, server) })

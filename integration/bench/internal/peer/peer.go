@@ -13,9 +13,9 @@ import (
 // lock. The context must not be cancelled before the lock is released. A Lock is safe for concurrent use.
 type Lock func(ctx context.Context, name string) (unlock func(context.Context) error, err error)
 
-// The name of a peer consists of a lock library and the client library that it uses. A raw client sends only the two
-// commands that acquire and release a lock, and does not wait if the lock is taken. A raw client shows how long these
-// two commands take without a lock library.
+// These constants name the peers. A peer is a lock library combined with a Redis client library. The raw peers use no
+// lock library and serve as a baseline. They send only the two commands that acquire and release a lock, and do not
+// wait if the lock is taken.
 const (
 	RedlatchRedigo  = "redlatch/redigo"
 	RedlatchGoRedis = "redlatch/go-redis"
@@ -29,11 +29,11 @@ const (
 	Rueidislock     = "rueidislock/rueidis"
 )
 
-// A Config names a peer and its servers.
+// A Config specifies which libraries to use and which servers to connect to.
 type Config struct {
 	Peer    string
 	Servers []string      // host:port; the raw rueidis client, redislock and rueidislock use only the first server
-	Expiry  time.Duration // of each lock
+	Expiry  time.Duration // the expiry of each lock
 }
 
 // Open connects a peer to its servers. The connections stay open until the process ends.
@@ -58,7 +58,7 @@ func Open(c Config) (Lock, error) {
 	return nil, fmt.Errorf("unknown peer %q", c.Peer)
 }
 
-// each opens a client for every server.
+// The function each opens one client per server.
 func each[T any](servers []string, open func(server string) (T, error)) ([]T, error) {
 	var all []T
 	for _, server := range servers {

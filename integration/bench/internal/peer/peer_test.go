@@ -9,7 +9,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 )
 
-// TestLock omits rueidislock, which needs CLIENT TRACKING. The server of the tests does not support this command.
+// TestLock omits rueidislock, because the test server does not support the CLIENT TRACKING command.
 func TestLock(t *testing.T) {
 	for _, name := range []string{
 		RedlatchRedigo, RedlatchGoRedis, RedlatchRueidis, RedsyncRedigo, RedsyncGoRedis, RedsyncRueidis, RawRedigo, RawRueidis, Redislock,

@@ -7,8 +7,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// rawValue is the value of all locks of the raw clients. The value does not identify the holder, so these locks are
-// only for measurements.
+// rawValue is the value that the raw clients store in every lock key. Because the value does not identify the holder,
+// these locks are unsafe for anything but measurements.
 const rawValue = "AAAAAAAAAAAAAAAAAAAAAA=="
 
 const rawReleaseText = `if redis.call("GET", KEYS[1]) == ARGV[1] then return redis.call("DEL", KEYS[1]) else return 0 end`
@@ -36,7 +36,7 @@ func openRawRedigo(c Config) (Lock, error) {
 	}, nil
 }
 
-// askAll sends a command to all servers. It returns nil if the reply of each server is want.
+// askAll sends a command to all servers. It returns nil if every reply equals the argument want.
 func askAll(ctx context.Context, pools []*redis.Pool, want any, command string, args ...any) error {
 	conns := make([]redis.Conn, len(pools))
 	for i, pool := range pools {
@@ -61,7 +61,7 @@ func askAll(ctx context.Context, pools []*redis.Pool, want any, command string, 
 	return nil
 }
 
-// openRawRueidis returns a Lock that uses only rueidis, on the first server.
+// openRawRueidis returns a Lock that calls rueidis directly, without a lock library. It uses only the first server.
 func openRawRueidis(c Config) (Lock, error) {
 	client, err := rueidisClient(c.Servers[0])
 	if err != nil {

@@ -9,11 +9,11 @@ import (
 // Bars is a bar chart with groups of horizontal bars.
 type Bars struct {
 	Title  string // what is compared
-	Better string // which direction is better
+	Better string // tells the reader whether longer or shorter bars are better
 	Groups []Group
 }
 
-// A Group contains the bars below a heading.
+// A Group is a set of bars that share a heading.
 type Group struct {
 	Heading string
 	Bars    []Bar
@@ -24,7 +24,7 @@ type Bar struct {
 	Name  string
 	Value float64
 	Text  string // the value with its unit
-	Ours  bool   // the bar is highlighted
+	Ours  bool   // whether to highlight the bar
 }
 
 // The layout, in pixels.
@@ -37,7 +37,7 @@ const (
 	groupSpace = 34
 )
 
-// SVG returns the picture.
+// SVG returns the chart as an SVG image.
 func (b Bars) SVG() string {
 	longest := 0.0
 	for _, g := range b.Groups {

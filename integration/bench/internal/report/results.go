@@ -1,4 +1,4 @@
-// Package report computes the figures of the benchmark, and formats them as Markdown and as pictures.
+// Package report summarizes the benchmark's measurements, and formats them as Markdown tables and SVG charts.
 package report
 
 import (
@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Results contains all measured figures. The keys are the names of the figures, and each figure has one value per run.
+// Results maps the name of each measurement to its values, one value per run.
 type Results map[string][]float64
 
-// Add adds the value of a run.
+// Add records the value that one run produced for the named measurement.
 func (r Results) Add(name string, value float64) { r[name] = append(r[name], value) }
 
-// Median returns the median of all runs.
+// Median returns the median of the named measurement over all runs.
 func (r Results) Median(name string) float64 { return Quantile(r[name], 0.5) }
 
 // Quantile returns the q-quantile of the values, for example the median if q is 0.5. If the number of values is even,
@@ -32,17 +32,17 @@ func Quantile[T ~int64 | ~float64](values []T, q float64) T {
 	return sorted[i]
 }
 
-// A Target is a figure and its goal.
+// A Target is a performance goal for one measurement.
 type Target struct {
 	Number  int
 	What    string
-	Figure  string // its name in the Results
+	Figure  string // the key of the measurement in Results
 	Goal    float64
-	AtLeast bool // whether the goal is a minimum; otherwise, it is a maximum
+	AtLeast bool // true if Goal is a minimum, false if it is a maximum
 	Unit    string
 }
 
-// Met reports whether a figure reaches the goal.
+// Met reports whether the measured value meets the goal.
 func (t Target) Met(figure float64) bool {
 	if t.AtLeast {
 		return figure >= t.Goal
@@ -50,8 +50,8 @@ func (t Target) Met(figure float64) bool {
 	return figure <= t.Goal
 }
 
-// Targets returns a line with the number of targets that are met, followed by a table of all targets that were
-// measured. Targets with the same number count as one target.
+// Targets returns a line that says how many targets are met, followed by a table of all targets that were measured.
+// Targets that have the same Number field count as one.
 func Targets(targets []Target, r Results) string {
 	rows := [][]string{{"#", "what", "goal", "median", "lowest to highest", "met"}}
 	numbers := make(map[int]bool) // whether all targets with this number are met

@@ -9,9 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// All processes handle the same orders. For each order, each process proposes an invoice number. If the order has no
-// invoice number yet, the proposed number is stored, and the process counts the invoice. Each invoice must be counted
-// only once.
+// In the invoice task, all processes handle the same orders, and each process proposes an invoice number for each
+// order. If the order has no number yet, the process stores its proposal and increments a counter. The counter must be
+// incremented only once per order.
 var invoice = Task{
 	Name: "do it once",
 	By:   "SET NX GET",

@@ -19,8 +19,8 @@ type Task struct {
 	// The function Before prepares an empty server. It is nil if the task needs no preparation.
 	Before func(ctx context.Context, client *redis.Client) error
 
-	// OneStep does the task in one step, and Steps does it in several steps. The calls of each process are numbered
-	// from 0.
+	// OneStep does the task in one step, and Steps does it in several steps. The last argument is a sequence number
+	// that starts at 0 in each process.
 	OneStep, Steps func(ctx context.Context, client *redis.Client, call int) error
 
 	// The function Wrong returns the number of calls that had no effect, or repeated the work of another call. Its last
@@ -32,7 +32,7 @@ type Task struct {
 // All returns all tasks.
 func All() []Task { return []Task{visits, budget, cart, transfer, invoice} }
 
-// Locked runs the steps of the task while it holds a lock.
+// Locked runs the multi-step version of the task while holding a lock.
 func (t Task) Locked(ctx context.Context, client *redis.Client, locker *redlatch.Locker, call int) error {
 	return locker.Do(ctx, "lock", func(ctx context.Context) error {
 		return t.Steps(ctx, client, call)

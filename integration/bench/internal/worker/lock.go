@@ -23,13 +23,13 @@ type Worker struct {
 	lock   peer.Lock   // set by Open
 
 	mu   sync.Mutex
-	held map[string]func() error // releases each lock that Lock has acquired; guarded by mu
+	held map[string]func() error // the unlock function of each held lock, by name; guarded by mu
 }
 
 // maxWait is the maximum time that a call waits for a lock.
 const maxWait = time.Minute
 
-// Open opens the peer that the other methods use.
+// Open connects to the servers with the libraries that c names. The other methods then use these libraries.
 func (w *Worker) Open(c peer.Config, _ *None) (err error) {
 	w.config, w.held = c, make(map[string]func() error)
 	w.lock, err = peer.Open(c)
@@ -84,8 +84,8 @@ func (w *Worker) pair(name string) error {
 	return unlock(ctx)
 }
 
-// A Turn contains the time at which a call of Lock began, and the time at which it had acquired the lock. All processes
-// are on one machine and read the same clock.
+// A Turn records when Lock was called and when it acquired the lock. Times from different processes are comparable,
+// because all processes run on one machine.
 type Turn struct{ Called, Acquired time.Time }
 
 // Lock acquires a lock and holds it until Unlock is called.
@@ -116,7 +116,7 @@ func (w *Worker) Unlock(name string, began *time.Time) error {
 	return unlock()
 }
 
-// WaitArgs describes goroutines that wait for a lock.
+// WaitArgs contains the arguments of [Worker.Wait].
 type WaitArgs struct {
 	Lock       string
 	Goroutines int
@@ -126,7 +126,7 @@ type WaitArgs struct {
 // needs.
 func (w *Worker) Wait(c WaitArgs, bytes *int64) error {
 	before := memory()
-	failed := make(chan error, c.Goroutines) // one for each goroutine
+	failed := make(chan error, c.Goroutines) // buffered, so that no goroutine blocks
 	for range c.Goroutines {
 		time.Sleep(100 * time.Microsecond) // the goroutines start one after the other, like requests
 		go func() {
@@ -145,7 +145,7 @@ func (w *Worker) Wait(c WaitArgs, bytes *int64) error {
 	return nil
 }
 
-// warmUp is how long Wait waits before it measures the memory. During this time, all goroutines connect and try to
+// warmUp is the delay before [Worker.Wait] measures memory use. It gives all goroutines time to connect and to try to
 // acquire the lock.
 const warmUp = time.Second
 

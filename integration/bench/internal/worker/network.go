@@ -10,8 +10,8 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// Distance describes a network with a long delay. It contains the addresses of the servers, and the duration of a round
-// trip to them.
+// Distance describes the slow network that [Worker.Delay] simulates. It contains the addresses of the servers and the
+// round-trip time.
 type Distance struct {
 	Servers   []string
 	RoundTrip time.Duration
@@ -20,8 +20,8 @@ type Distance struct {
 // Delay starts a proxy for each server. The proxy delays all data by half of the round trip in each direction. Delay
 // returns the addresses of the proxies.
 func (w *Worker) Delay(d Distance, proxies *[]string) error {
-	// Each relay sleeps in a system call. At first, the sleeping relay still occupies one of the processors that
-	// GOMAXPROCS allows, so the other goroutines need additional processors.
+	// Each relay goroutine sleeps in a system call, and counts against GOMAXPROCS until the runtime notices that it is
+	// blocked. Raise the limit so that other goroutines can run in the meantime.
 	runtime.GOMAXPROCS(64)
 	for _, server := range d.Servers {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -60,8 +60,8 @@ func relay(to io.WriteCloser, from io.Reader, delay time.Duration) {
 		defer to.Close()
 		for c := range chunks {
 			sleep(time.Until(c.due))
-			// If this write fails, the relay for the other direction also ends. That closes this relay's source
-			// connection.
+			// The error can be ignored. If the connection is broken, the relay for the opposite direction ends too. It
+			// then closes the connection that this relay reads from.
 			to.Write(c.bytes)
 		}
 	}()
@@ -92,7 +92,7 @@ type Pings struct {
 	Pause  time.Duration
 }
 
-// Ping returns the times of round trips to a server.
+// Ping sends PING commands to a server and returns the duration of each round trip.
 func (w *Worker) Ping(p Pings, times *[]time.Duration) error {
 	conn, err := redis.Dial("tcp", p.Server)
 	if err != nil {
@@ -110,7 +110,7 @@ func (w *Worker) Ping(p Pings, times *[]time.Duration) error {
 	return nil
 }
 
-// These constants determine the load of a busy server.
+// These constants determine how much traffic [Worker.Load] generates.
 const (
 	busyConnections = 20
 	busyPipeline    = 8
@@ -119,7 +119,7 @@ const (
 // Load keeps a server busy: 20 connections send pipelines of 8 commands without a pause. Load returns when a connection
 // fails.
 func (w *Worker) Load(server string, _ *None) error {
-	errs := make(chan error, busyConnections) // one for each connection
+	errs := make(chan error, busyConnections) // buffered, so that no goroutine blocks
 	for range busyConnections {
 		go func() { errs <- load(server) }()
 	}

@@ -12,11 +12,11 @@ import (
 	"runtime"
 )
 
-// variable is the name of an environment variable that is set only in worker processes.
+// The environment variable with this name is set only in worker processes.
 const variable = "REDLATCH_BENCH_WORKER"
 
-// ServeIfWorker serves the calls of the benchmark if this process is a worker. It then never returns. Otherwise it does
-// nothing.
+// ServeIfWorker returns immediately unless this process is a worker. In a worker, it serves RPC calls from the
+// benchmark and never returns.
 func ServeIfWorker() {
 	if os.Getenv(variable) == "" {
 		return

@@ -11,12 +11,13 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 )
 
-// FreeArgs contains the arguments of [Worker.Free]. The field All is the number of locks, and Contended is how many of
-// them two clients contend for before the measurement.
+// FreeArgs contains the arguments of [Worker.Free]. The field All is the total number of locks. The field Contended is
+// the number of locks that two clients compete for before the measurement.
 type FreeArgs struct{ All, Contended int }
 
-// Free acquires and releases free locks, one after the other. Before that, two clients contend once for some of these
-// locks. Free returns the number of free locks for which the hooks reported a wait.
+// Free counts how often the hooks wrongly report that a client waited for a free lock. First, it makes two clients
+// compete once for some of the locks. It then acquires and releases every lock with a single client, and counts the
+// reported waits.
 func (w *Worker) Free(n FreeArgs, waited *int) error {
 	locker, err := peer.Redlatch(w.config)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/pool/goredis"
 )
 
-// A process can do a [task.Task] in these ways.
+// These constants name the ways to run a [task.Task].
 const (
 	OneStep   = "in one step"
 	UnderLock = "in steps, under a lock"

@@ -1,4 +1,4 @@
-// Package dualtest tests the pools that the packages below redsync/redis create.
+// Package dualtest tests the pools from the subpackages of redsync/redis.
 package dualtest
 
 import (

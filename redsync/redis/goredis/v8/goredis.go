@@ -42,7 +42,7 @@ func NewPool(delegate client.UniversalClient) redis.Pool {
 	return dual.New(node, time.Nanosecond)
 }
 
-// pipeline returns a function that creates pipelines, or nil if the client can use several servers.
+// pipeline returns a function that creates pipelines. It returns nil unless delegate is a plain single-server client.
 func pipeline(delegate client.UniversalClient) func(context.Context) (func([]any) goredis.Result, func() error) {
 	c, ok := delegate.(*client.Client)
 	if !ok {

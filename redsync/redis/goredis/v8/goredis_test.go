@@ -23,7 +23,8 @@ func opened(t testing.TB, c client.UniversalClient) pool.Pool {
 }
 
 // greeted is like the opened helper, but first sends a PING. Some clients request the list of commands from the server
-// before their first command. If the server does not answer this request, the client library has a data race.
+// before their first command. If that request goes unanswered, it triggers a data race in the client library. The PING
+// makes the client fetch the list while the server still answers.
 func greeted(t testing.TB, c client.UniversalClient) pool.Pool {
 	if err := c.Ping(context.Background()).Err(); err != nil {
 		t.Fatal(err)
@@ -31,7 +32,7 @@ func greeted(t testing.TB, c client.UniversalClient) pool.Pool {
 	return opened(t, c)
 }
 
-// plain returns a Kind that creates a client with the given options.
+// plain returns a goredistest.Kind, a function that creates a client with the given options.
 func plain(options client.Options) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
 		options := options // the client keeps a pointer to its options
@@ -49,7 +50,8 @@ var kinds = map[string]goredistest.Kind{
 	"ring": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, client.NewRing(&client.RingOptions{
 			Addrs: map[string]string{"shard": addr},
-			// A ring stops using a server after three failed pings in a row. The tests make pings fail on purpose.
+			// A ring stops using a server after three failed pings in a row. The tests cause failures on purpose, so
+			// make the pings too rare to notice them.
 			HeartbeatFrequency: time.Hour,
 		}))
 	},
