@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -95,8 +96,17 @@ func TestNames(t *testing.T) {
 			t.Errorf("%q: %v", name, err)
 		}
 	}
-	for _, name := range []string{"", "a{", "{}", strings.Repeat("n", 1025)} {
+	for _, name := range []string{"", "a}", "{}"} {
 		wantConfigError(t, l.NewMutex(name, redlatch.WithFence()), "WithFence does not support this name")
+	}
+	for _, name := range []string{"a{", strings.Repeat("n", 1025)} {
+		m := l.NewMutex(name, redlatch.WithFence())
+		if err := m.Lock(t.Context()); err != nil || m.Fence() == 0 {
+			t.Errorf("%.9q: got the token %d and %v, want a token", name, m.Fence(), err)
+		}
+		if n := l.Check(t.Context(), name).Nodes[0]; n.Fences.State != check.AbilityYes {
+			t.Errorf("%.9q: Check reports %+v for fencing tokens, want yes", name, n.Fences)
+		}
 	}
 }
 

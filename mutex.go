@@ -240,8 +240,8 @@ func (m *Mutex) unusable() error {
 		return badConfig("%v", m.redsync.Err)
 	case !m.redsync.AnyName && pool.IsHelperKey(m.name):
 		return badConfig("this name is reserved for a helper key of another lock: use another name")
-	case m.fenced && !pool.HasHelperKeys(m.name):
-		return badConfig("WithFence does not support this name: it is empty, longer than 1024 bytes, or has a brace but no hash tag such as {user}")
+	case m.fenced && !pool.CanFence(m.name):
+		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
 	return nil
 }

@@ -236,8 +236,8 @@ func TestLocks(t *testing.T) {
 		}, nil, "3 of 3"},
 		{"a name of a helper key", []string{"a:redlatch:{a}:queue"}, func([]*server) {},
 			[]string{`error #0 #1 #2: clients cannot use the lock "a:redlatch:{a}:queue": this name is reserved`}, `Clients cannot acquire the lock "a:redlatch`},
-		{"a name without helper keys", []string{"a{b"}, func([]*server) {},
-			[]string{`note #0 #1 #2: the server keeps no wait queue for the lock "a{b": the name is empty`, `note #0 #1 #2: the server issues no fencing tokens for the lock "a{b"`}, "3 of 3"},
+		{"a name without helper keys", []string{"a}b"}, func([]*server) {},
+			[]string{`note #0 #1 #2: the server keeps no wait queue for the lock "a}b": the name is empty`, `note #0 #1 #2: the server issues no fencing tokens for the lock "a}b"`}, "3 of 3"},
 		{"a wrong password", nil, func(s []*server) {
 			s[0].refuse = refuses(pool.NotSent(refusal("WRONGPASS no password")), func(pool.Request) bool { return true })
 		}, []string{"error #0: the server refuses this client: WRONGPASS no password; correct"}, "2 of 3"},

@@ -172,13 +172,16 @@ func (p *probe) tryTarget(t target) targetReport {
 	if lock.State != AbilityYes {
 		return targetReport{lock, Ability{State: lock.State}, Ability{State: lock.State}}
 	}
-	if !pool.HasHelperKeys(t.name) {
-		no := Ability{AbilityNo, noHelperKeys}
-		return targetReport{lock, no, no}
-	}
+	no := Ability{AbilityNo, noHelperKeys}
 	wait, fenced := p.acquire(t.name), p.acquire(t.name)
 	wait.Wait, fenced.Fenced = true, true
-	return targetReport{lock, p.dryRun(wait), p.dryRun(fenced)}
+	switch {
+	case pool.HasHelperKeys(t.name):
+		return targetReport{lock, p.dryRun(wait), p.dryRun(fenced)}
+	case pool.CanFence(t.name):
+		return targetReport{lock, no, p.dryRun(fenced)}
+	}
+	return targetReport{lock, no, no}
 }
 
 // tryLock tests whether this client can acquire, extend and release the locks of a target.

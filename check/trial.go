@@ -12,7 +12,7 @@ import (
 // feature only by granting a lock, so the test is limited to the features that the locks use.
 func (p *probe) tryWithoutInspector() {
 	req := p.acquire(p.targets[0].otherSlots[0]) // no client uses this name
-	if p.setup.Fence && pool.HasHelperKeys(req.Name) {
+	if p.setup.Fence && pool.CanFence(req.Name) {
 		fenced := req
 		fenced.Fenced = true
 		fences := p.trial(fenced)

@@ -49,7 +49,7 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 		c = append(c, k.queue)
 	}
 	if h&withCounter != 0 {
-		c = append(c, helperKey(k.name, fenceKind))
+		c = append(c, counterKey(k.name))
 	}
 	if h&withGuard != 0 {
 		c = append(c, guardKey)

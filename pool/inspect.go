@@ -107,7 +107,7 @@ const clockReadings = 3
 //go:embed scripts/inspect.lua
 var inspectText string
 
-var inspectScript = script("bd841b47b77f9cb196a5cc53bd701fffaedf8c7d", guardText+inspectText)
+var inspectScript = script("a7d934d7bb1def5b84db600a1513e4a2f3dcb68e", guardText+inspectText)
 
 // Inspect implements [Inspector].
 func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection, error) {
@@ -278,17 +278,12 @@ func (r *Redis) DryRun(ctx context.Context, req Request) error {
 	}
 	feature, keys := "lock", []any{req.Name}
 	switch {
-	case req.Wait:
-		feature = queueKind
+	case req.Wait && HasHelperKeys(req.Name):
+		feature, keys = queueKind, append(keys, helperKey(req.Name, queueKind))
+	case req.Wait, req.Fenced && !CanFence(req.Name):
+		return NotSent(errNoHelperKeys)
 	case req.Fenced:
-		feature = fenceKind
-	}
-	if feature != "lock" {
-		key := helperKey(req.Name, feature)
-		if key == "" {
-			return NotSent(errNoHelperKeys)
-		}
-		keys = append(keys, key)
+		feature, keys = fenceKind, append(keys, counterKey(req.Name))
 	}
 	return r.inspect(ctx, req.Timeout, feature, keys, 0)
 }

@@ -38,8 +38,26 @@ func helperKey(name, kind string) string {
 // HasHelperKeys reports whether a lock with this name can have a wait queue and fencing tokens. The
 // name must not be empty or longer than 1024 bytes. If it contains a brace, it must contain a hash
 // tag such as {user}. Otherwise, a Redis Cluster might store the lock and its helper keys on
-// different servers.
+// different servers. Some other names can have fencing tokens only: see [CanFence].
 func HasHelperKeys(name string) bool { return helperKey(name, queueKind) != "" }
+
+// CanFence reports whether a lock with this name can have fencing tokens. The name must not be
+// empty. If it contains a closing brace, it must contain a hash tag such as {user}.
+func CanFence(name string) bool {
+	return hasHashTag(name) || name != "" && !strings.Contains(name, "}")
+}
+
+// counterKey returns the key that counts the fencing tokens of a name that [CanFence] accepts. A
+// name without helper keys keeps the key that release 0.1.0 uses, which is also in the lock's slot.
+func counterKey(name string) string {
+	if key := helperKey(name, fenceKind); key != "" {
+		return key
+	}
+	if !hasHashTag(name) {
+		name = "{" + name + "}"
+	}
+	return name + ":redlatch-fence"
+}
 
 // hasHashTag reports whether name contains a hash tag such as {user}. A Redis Cluster then computes
 // the slot of the key from the hash tag alone.

@@ -102,7 +102,11 @@ func FuzzHelperKey(f *testing.F) {
 	for _, seed := range [][2]string{{"a", "{a}"}, {"a", "a:redlatch:{a}:queue"}, {"a:redlatch:{a}", "a"}, {"{a}", "a"}, {"{}", "}"}} {
 		f.Add(seed[0], seed[1])
 	}
+	f.Add("a{b", "")
 	f.Fuzz(func(t *testing.T, a, b string) {
+		if key := counterKey(a); CanFence(a) && slotOf(key) != slotOf(a) {
+			t.Errorf("%q and its counter %q are in different slots", a, key)
+		}
 		for _, kind := range []string{queueKind, fenceKind} {
 			key := helperKey(a, kind)
 			switch {

@@ -437,7 +437,7 @@ func (req Request) Validate() error {
 		problem = "RetainAs requires RetainUntil"
 	case req.RetainAs != "" && req.RetainAs == req.Value:
 		problem = "RetainAs must differ from Value"
-	case req.helpers()&withCounter != 0 && !HasHelperKeys(req.Name):
+	case req.helpers()&withCounter != 0 && !CanFence(req.Name):
 		problem = fmt.Sprintf("a lock named %.100q cannot have a fencing token", req.Name)
 	case req.helpers()&withCounter != 0 && req.Fence > maxFence:
 		problem = fmt.Sprintf("%d is greater than any fencing token", req.Fence)

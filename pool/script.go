@@ -37,6 +37,9 @@ var handoverText string
 //go:embed scripts/retain.lua
 var retainText string
 
+//go:embed scripts/oldfence.lua
+var oldFenceText string
+
 //go:embed scripts/fence.lua
 var fenceText string
 
@@ -49,6 +52,9 @@ var voteText string
 //go:embed scripts/raise.lua
 var raiseText string
 
+// tokensText contains the functions that each script with fencing tokens needs.
+var tokensText = replicaText + oldFenceText + fenceText
+
 var (
 	acquireScript  = script("014d6a160b2675791814f7025bac51caef87bf9d", acquireText)
 	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
@@ -59,9 +65,9 @@ var (
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script("03367cbc729b7424e7288e47db61e11815cd96d8", around(acquireText, replicaText+fenceText+guardText, voteText))
-	voteWaitScript    = script("89775f40acd00100637d13186dcfeba9b7d158df", around(waitText, replicaText+fenceText+guardText, voteText))
-	raiseExtendScript = script("450f6d4e85d2bf129f107d1a14ea0df06eb83a70", around(extendText, replicaText+fenceText, raiseText))
+	voteAcquireScript = script("56af85d4c3a7d0ed0138ac5120c8a8d4b8d872d1", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script("d99e3b6d32c06a8f0381c3185f3cc858104af303", around(waitText, tokensText+guardText, voteText))
+	raiseExtendScript = script("4aaa31c26c0899ec4fa16bedc717bc90ff8eeba6", around(extendText, tokensText, raiseText))
 )
 
 // around wraps script in a Lua function named "ask", and places that function between the other two

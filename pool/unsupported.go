@@ -47,7 +47,7 @@ func (c *call) whyRefused(err error) error {
 		}
 	case spansSlots(err):
 		return &unsupported{
-			fmt.Errorf("pool: a fencing token requires the key %q in the slot of the lock: %w", helperKey(c.Name, fenceKind), err),
+			fmt.Errorf("pool: a fencing token requires the key %q in the slot of the lock: %w", counterKey(c.Name), err),
 			"if the client adds a prefix to keys, give the lock a name with a hash tag such as {job}",
 		}
 	case !denied(err):
@@ -55,10 +55,10 @@ func (c *call) whyRefused(err error) error {
 	case needs == withGuard:
 		why, option = fmt.Sprintf("the restart guard requires the commands INFO and TIME and the key %q", guardKey), "WithRestartGuard"
 	case needs == withCounter:
-		why, option = fmt.Sprintf("a fencing token requires the command TIME and the key %q", helperKey(c.Name, fenceKind)), "WithFence"
+		why, option = fmt.Sprintf("a fencing token requires the command TIME and the key %q", counterKey(c.Name)), "WithFence"
 	default:
 		why = fmt.Sprintf("the restart guard and a fencing token require the commands INFO and TIME and the keys %q and %q",
-			guardKey, helperKey(c.Name, fenceKind))
+			guardKey, counterKey(c.Name))
 		option = "WithRestartGuard or WithFence"
 	}
 	return &unsupported{fmt.Errorf("pool: %s: %w", why, err), givePermissions + "; if the server does not let scripts do this, leave out " + option}

@@ -179,7 +179,7 @@ func TestCheckFences(t *testing.T) {
 			t.Errorf("%+v: got %v", test.req, err)
 		}
 	}
-	for name, none := range map[string]bool{"": true, "}": true, "a}b": true, "{}": true, "{a}}": false, "a{": true} {
+	for name, none := range map[string]bool{"": true, "}": true, "a}b": true, "{}": true, "{a}}": false, "a{": false} {
 		for _, req := range []Request{{Op: Acquire, Fenced: true}, {Op: Acquire, Fence: 1}, {Op: Extend, Fence: 1}, {Op: Acquire, Guard: time.Second}} {
 			req.Name, req.Value, req.Expiry = name, "v", time.Second
 			if err := req.Validate(); (err != nil) != (none && req.Guard == 0) {

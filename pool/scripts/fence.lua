@@ -1,4 +1,5 @@
--- Issues the fencing tokens of a lock: two functions for vote.lua and raise.lua.
+-- Issues the fencing tokens of a lock: two functions for vote.lua and raise.lua. oldfence.lua comes
+-- before it.
 --
 -- The counter is a string: the greatest token that this server has issued, a space, and the
 -- server's replication id at that time. The replication id changes whenever the server may have
@@ -32,7 +33,10 @@ local function latest(counter)
 	return math.max(token, clock), id, token
 end
 
--- store writes the greatest token that was issued to the counter, which expires after a day.
-local function store(counter, token, id)
+-- store issues a number of new tokens above the given token, and returns the greatest token. It writes
+-- that token to the counter, which expires after a day.
+local function store(counter, token, new, id)
+	token = raiseOld(counter, token, new)
 	redis.call('SET', counter, string.format('%.0f ', token) .. id, 'PX', 86400000)
+	return token
 end

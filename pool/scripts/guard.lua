@@ -4,6 +4,9 @@
 -- id, the number of commands that have changed its master, and the time since which the server is
 -- known to have kept its data, in milliseconds on its clock. This record is part of the data. So if
 -- the server has lost its data, the record is missing, or is that of another server.
+--
+-- The record of release 0.1.0 lacks the number of commands. The script rewrites such a record, and keeps
+-- its time unless the server may have lost data since.
 
 -- moves returns how often the server was told to follow another master, or none.
 local function moves()
@@ -40,6 +43,9 @@ local function young(key, milliseconds)
 	local stored, was, of, moved, since = redis.call('GET', key), nil, nil, nil, nil
 	if stored then
 		was, of, moved, since = string.match(stored, '^(%x+) (%x+) (%d+) (%d+)$')
+		if not since then
+			was, of, since = string.match(stored, '^(%x+) (%x+) (%d+)$')
+		end
 		since = tonumber(since)
 		if not since then
 			return nil, redis.error_reply('BADGUARD the key ' .. key .. ' does not hold the record of the restart guard')
@@ -54,14 +60,14 @@ local function young(key, milliseconds)
 		-- the server was promoted, or that its replication backlog was created or freed. After a promotion,
 		-- the server also has a second replication id, but only until its backlog is created or freed. So
 		-- the script also compares the number of commands that have changed the master.
-		local before = tonumber(moved)
+		local before = tonumber(moved or 0)
 		moved = moves()
 		if was ~= run or second ~= '-1' or moved ~= before then
 			since = now
 		end
 	end
 	since = math.min(since, now) -- the clock may have been set back
-	local new = string.format('%s %s %s %.0f', run, id, moved, since)
+	local new = string.format('%s %s %s %.0f', run, id, moved or moves(), since)
 	if new ~= stored then
 		redis.call('SET', key, new)
 	end

@@ -20,6 +20,6 @@ if not token then
 end
 local reply = ask()
 if reply == 1 and counted < tonumber(ARGV[3]) then
-	store(KEYS[2], math.max(token, tonumber(ARGV[3])), id)
+	store(KEYS[2], math.max(token, tonumber(ARGV[3])), 0, id)
 end
 return reply

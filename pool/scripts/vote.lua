@@ -31,9 +31,8 @@ if not owner or owner == ARGV[1] then
 		if not token then
 			return id
 		end
-		token = math.max(token, lowest)
-		first = tokens > 0 and token + 1 or 0
-		store(counter, token + tokens, id) -- before the lock, so that each lock has a new token
+		token = store(counter, math.max(token, lowest), tokens, id) -- before the lock, so that each lock has a new token
+		first = tokens > 0 and token or 0
 	end
 elseif tokens > 0 then
 	redis.call('TIME') -- if TIME is denied, the client must not wait for a lock that it cannot acquire

@@ -85,6 +85,9 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	if err != nil {
 		return "", "", "", err
 	}
+	if m.limit == byScriptTests {
+		return findInScripts(root, overlay)
+	}
 	program := filepath.Join(dir, "sim.test")
 	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./internal/sim")
 	build.Dir = root

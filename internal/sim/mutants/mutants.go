@@ -8,12 +8,12 @@ type mutant struct {
 	name  string
 	what  string // describes the bug
 	edits []edit
-	limit int // the simulator must find the bug with one of the seeds from 1 to limit
+	limit int // the simulator must find the bug with one of the seeds from 1 to limit; or byScriptTests
 }
 
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, scriptMutants)
 
 var lockMutants = []mutant{
 	{

@@ -1,0 +1,55 @@
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// oldToken is in a counter of release 0.1.0, and is far ahead of the clock.
+const oldToken uint64 = 8_000_000_000_000_000
+
+// acquireWithToken acquires a free lock, and returns its token. The request must be able to use the wait queue.
+func acquireWithToken(t *testing.T, p pool.Pool, name string) uint64 {
+	t.Helper()
+	req := fencedAndGuarded
+	req.Name, req.Guard, req.Wait = name, 0, true
+	a, err := p.Ask(testContext(t), req)
+	if err != nil || a.State != pool.Yes || a.Fence == 0 || a.Place != pool.Joined {
+		t.Fatalf("%s: got %+v, %v, want yes, with a token and a wait queue", name, a, err)
+	}
+	return a.Fence
+}
+
+// The documented permissions cover the old counter of a name only if the name has a hash tag. Other names must still
+// receive tokens, and must not change how the covered names are served.
+func TestOldCounterWithDocumentedPermissions(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		for _, nodes := range [][]*servers.Server{g.Nodes(t, 1), g.Cluster(t, 3)} {
+			s := nodes[0] // has slot 0, which is that of the tag {06S}
+			setUserInGuide(t, nodes...)
+			p := poolsOfUser(t, []string{s.Addr()}, "")["rueidis"]
+			const name, key = "nightly-{06S}", "nightly-{06S}:redlatch-fence"
+			do(t, s, "SET", key, fmt.Sprint(oldToken, " b1"), "EX", 3600)
+			do(t, s, "ACL", "LOG", "RESET")
+
+			acquireWithToken(t, p, "nightly-denied")
+			if token := acquireWithToken(t, p, name); token != oldToken+1 {
+				t.Errorf("got the token %d, want %d", token, oldToken+1)
+			}
+			stored, err := redis.String(s.Do("GET", key))
+			if ttl := timeToLive(t, s, key); stored != fmt.Sprint(oldToken+1, " b1") || err != nil || ttl <= 0 {
+				t.Errorf("the old counter is %q, %v, and lasts %v; want the new token and an expiry", stored, err, ttl)
+			}
+			log, err := s.Do("ACL", "LOG")
+			if err != nil || !s.Redis60() && strings.Contains(fmt.Sprintf("%s", log), "redlatch-fence") {
+				t.Errorf("ACL LOG: got %s, %v, want no entry for an old counter", log, err)
+			}
+		}
+	})
+}
