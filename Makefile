@@ -168,6 +168,14 @@ tidy: ## update go.mod and go.sum of every module
 			-dropreplace github.com/redlatch/redlatch/pool/goredis tidy.mod && \
 		mv tidy.mod go.mod && mv tidy.sum go.sum
 
+.PHONY: pins
+pins: ## make the modules require each other at the last commit, and commit that; VERSION=v0.3.0 prepares a release
+	@.ci/pins $(if $(filter command line,$(origin VERSION)),$(VERSION))
+
+.PHONY: install-check
+install-check: ## install the last commit as a user does, from a git URL and from a module proxy
+	@.ci/install-check
+
 .PHONY: release-check
 release-check: lint ## check whether VERSION=v0.2.0 can be released, and print the tags to create
 	@.ci/release-check $(VERSION)
