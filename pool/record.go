@@ -15,6 +15,11 @@ type Record struct {
 
 	Waiting int      // the length of the wait queue
 	Queue   []Waiter // the first hundred clients in the queue, in order
+
+	// Line is the same slice as Queue.
+	//
+	// Deprecated: Use Queue.
+	Line []Waiter
 }
 
 // A Waiter is a client in the wait queue of a lock.
@@ -22,6 +27,11 @@ type Waiter struct {
 	Value    string
 	Waited   time.Duration
 	Notified bool // true if the client waits for a notification, false if it polls
+
+	// Told is a copy of Notified.
+	//
+	// Deprecated: Use Notified.
+	Told bool
 }
 
 // maxWaiters is the maximum length of Record.Queue.
@@ -78,8 +88,12 @@ func recordOf(reply any) (Record, bool) {
 		if !ok1 || !ok2 || !ok3 {
 			return Record{}, false
 		}
-		record.Queue = append(record.Queue, Waiter{value, time.Duration(max(waited, 0)) * time.Microsecond, notified == 1})
+		record.Queue = append(record.Queue, Waiter{
+			Value: value, Waited: time.Duration(max(waited, 0)) * time.Microsecond,
+			Notified: notified == 1, Told: notified == 1,
+		})
 	}
+	record.Line = record.Queue
 	return record, true
 }
 
