@@ -52,7 +52,7 @@ func (h *hold) awaitTurn(ctx context.Context, turn *renewer.Turn, left time.Dura
 			return
 		case <-late.C:
 		}
-		err := m.failed(ErrNoQuorum, backlogError(m.locker.gate.Len()))
+		err := setOp(pool.Extend, m.failed(ErrNoQuorum, backlogError(m.locker.gate.Len())))
 		m.mu.Lock()
 		if h.err == nil { // the error of an earlier attempt says more about the servers
 			h.err = err

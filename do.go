@@ -11,6 +11,7 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/internal/renewer"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls
@@ -507,7 +508,7 @@ func (h *hold) renew() {
 	}
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until, err := m.extend(ctx, h.lease, start, h.renewalTimeout())
-	err = m.noteBacklog(start, err)
+	err = m.noteBacklog(start, setOp(pool.Extend, err))
 	m.locker.gate.Leave(turn, err == nil)
 	m.mu.Lock()
 	h.renewing, h.stop = false, nil
@@ -536,6 +537,7 @@ func (h *hold) joinErrors(reasons []error, err error) error {
 	}
 	if first, ok := reasons[0].(*failure); ok { // merge the lists of reasons, so that the text is easier to read
 		reasons = slices.Concat(first.reasons, reasons[1:])
+		return &failure{lock: first.lock, reasons: reasons, origin: first.origin}
 	}
 	return h.lease.mutex.failed(reasons...)
 }

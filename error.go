@@ -116,6 +116,7 @@ type failure struct {
 	lock    string // the name of the lock
 	reasons []error
 	taken   bool // see dropin.Failure
+	origin  origin
 }
 
 var _ dropin.Failure = (*failure)(nil)
@@ -172,7 +173,7 @@ func (h *holders) Unwrap() []error { return h.nodes }
 // ended before enough nodes had answered, the error begins with the error of ctx. In that case, ErrNoQuorum is left
 // out, because a quorum might still have agreed.
 func (m *Mutex) tallyError(ctx context.Context, t *round.Tally, reason error) error {
-	f := &failure{lock: m.name, taken: t.Taken() && !t.NoOtherQuorum()}
+	f := &failure{lock: m.name, taken: t.Taken() && !t.NoOtherQuorum(), origin: origin{outvoted: t.Taken()}}
 	if t.Ended {
 		f.reasons = ended(ctx)
 	}

@@ -60,6 +60,11 @@ type Event struct {
 
 	Node int   // for NodeFailed and NodeRecovered: the index of the server
 	Err  error // the reason for a failure
+
+	// Hold is a copy of HoldID in the events that hooks receive.
+	//
+	// Deprecated: Use HoldID.
+	Hold uint64
 }
 
 // An EventKind identifies what an [Event] reports.
@@ -116,6 +121,9 @@ func (k EventKind) String() string {
 	if int(k) < len(eventKinds) {
 		return eventKinds[k]
 	}
+	if k == HandedOver {
+		return "handed over"
+	}
 	return fmt.Sprintf("EventKind(%d)", uint8(k))
 }
 
@@ -127,7 +135,7 @@ func WithHooks(hooks ...Hook) Option {
 
 // notify calls the hooks. The caller must not hold any sync.Mutex, because a hook may call back into this package.
 func (m *Mutex) notify(ctx context.Context, e Event) {
-	e.Name, e.Configuration = m.name, m.locker.configuration
+	e.Name, e.Configuration, e.Hold = m.name, m.locker.configuration, e.HoldID
 	for _, hook := range m.hooks {
 		if hook != nil { // a nil hook makes the call fail with ErrConfig; the other hooks still receive that event
 			hook(ctx, e)

@@ -85,7 +85,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, err
 	}
 	switch {
-	case tries == 1 && m.redsync.Tries == 0:
+	case tries == 1 && (m.redsync.Tries == 0 || m.deprecated.tries):
 		w := &waitingCall{mutex: m}
 		return w.result(m.locker.line.Try(ctx, w, m.machine.N))
 	case tries > 1 && (m.redsync.OneValue || m.locker.line.Busy(m.name)):
@@ -144,6 +144,7 @@ func (m *Mutex) ask(ctx context.Context, l *lease, q round.Request) line.Outcome
 	if m.guard > 0 && !o.Permanent && t.Replied() { // only then have all hooks of the client read the context
 		m.watchGuard(ctx, m.name)
 	}
+	o.Err = setOp(pool.Acquire, o.Err)
 	return o
 }
 
@@ -201,7 +202,7 @@ func (m *Mutex) abort(ctx context.Context, l *lease, o *line.Outcome) error {
 	m.locker.nodes.Abort(ctx, &l.Claim, m.request(pool.Release, l), &o.Tally, until, l.Queued)
 	if o.Round != nil && o.Verdict != quorum.Won {
 		o.Round.WaitForRemaining(ctx, &o.Tally, until)
-		return m.acquireError(ctx, &o.Tally)
+		return setOp(pool.Acquire, m.acquireError(ctx, &o.Tally))
 	}
 	return o.Err
 }
@@ -306,6 +307,7 @@ func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, timeout t
 	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	if t.Verdict != quorum.Won {
 		err := m.extendError(ctx, &t)
+		err = setOp(pool.Extend, err) // before l.lose passes err to other goroutines
 		if t.Gone() {
 			l.lose(err)
 		}

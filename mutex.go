@@ -130,6 +130,7 @@ func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 	defer m.locker.background.End()
 	start := m.clock()
 	l, waited, err := m.acquire(ctx, tries)
+	err = setOp(pool.Acquire, err)
 	m.notifyLock(ctx, start, l, waited, err)
 	return l, err
 }
@@ -152,6 +153,7 @@ func (m *Mutex) Extend(ctx context.Context) error {
 	if err == nil {
 		until, err = m.extend(ctx, l, start, m.timeout())
 	}
+	err = setOp(pool.Extend, err)
 	m.notifyExtend(ctx, start, l, until, err)
 	return err
 }
@@ -173,7 +175,7 @@ func (m *Mutex) Unlock(ctx context.Context) error {
 // unlock releases the lock, and calls the hooks.
 func (m *Mutex) unlock(ctx context.Context, l *lease, retain time.Duration) error {
 	start := m.clock()
-	err := m.release(ctx, l, retain)
+	err := setOp(pool.Release, m.release(ctx, l, retain))
 	m.notifyUnlock(ctx, start, l, retain > 0, err)
 	return err
 }

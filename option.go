@@ -45,6 +45,7 @@ type settings struct {
 	grace       time.Duration // how long before the expiry the function's context is cancelled
 	guard       time.Duration // 0: no restart guard
 	fenced      bool
+	deprecated  deprecatedOptions
 	hooks       []Hook
 	values      *owner.Source
 	redsync     dropin.Settings
@@ -198,7 +199,7 @@ func (s *settings) check() error {
 	case !(s.driftFactor >= 0 && s.driftFactor < 1): // written so that NaN is out of range, too
 		return badConfig("the drift factor is %v: it must be at least 0 and less than 1", s.driftFactor)
 	}
-	return nil
+	return s.deprecated.check(&s.redsync)
 }
 
 // validUntil returns the time until which a lock is valid if its request was sent at the given time.
