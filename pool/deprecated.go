@@ -83,14 +83,17 @@ func (r *Redis) Seize(
 	return r.ForceRelease(ctx, timeout, name, owner, value, longer)
 }
 
-// Forget deletes the key, the wait queue and the token counter of a lock, even if a client holds the lock. The helper
+// Forget deletes the key, the wait queue and the token counter of a lock, even if a client holds the lock. Other
 // keys of version 0.1.0 remain until they expire. The timeout has the same meaning as in a [Request].
 //
 // Deprecated: Use [Redis.DryRun] to test a lock without leaving keys, or [Redis.ForceRelease] to end a lock safely.
 func (r *Redis) Forget(ctx context.Context, timeout time.Duration, name string) error {
 	keys := []any{name}
 	if HasHelperKeys(name) {
-		keys = append(keys, helperKey(name, queueKind), helperKey(name, fenceKind))
+		keys = append(keys, helperKey(name, queueKind))
+	}
+	if CanFence(name) {
+		keys = append(keys, counterKey(name))
 	}
 	// A wrapper of the client might change keys only in SET and in scripts. A plain DEL would then delete other keys.
 	command := append([]any{"EVAL", "return redis.call('DEL', unpack(KEYS))", int64(len(keys))}, keys...)
