@@ -54,6 +54,7 @@ func Run(ctx context.Context, s Setup) Report {
 	r := Report{Configuration: s.Rule.String()}
 	registered := make([]pool.Registrations, len(probes))
 	for i, p := range probes {
+		p.report.setDeprecated()
 		r.Nodes = append(r.Nodes, p.report)
 		registered[i] = p.registered
 	}
