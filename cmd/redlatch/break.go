@@ -14,7 +14,6 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
-	"github.com/redlatch/redlatch/internal/owner"
 )
 
 // breakFlags contains the values of the flags of redlatch break.
@@ -72,10 +71,13 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	}
 	defer configuration.Close()
 	ctx := cmd.Context()
-	if err := checkLock(configuration.Locker(), name); err != nil {
+	if err := checkLock(configuration.Locker(), name, allowReservedName); err != nil {
 		return err
 	}
 	lock := status.Query(ctx, configuration, name)
+	if err := protectHelperKey(lock); err != nil {
+		return err
+	}
 	printf := func(format string, args ...any) {
 		if !f.json {
 			fmt.Fprintf(cmd.OutOrStdout(), format, args...)
@@ -101,13 +103,13 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 		if !now {
 			printf("Waiting for %s, until the lock would have expired. To release it at once, use --now.\n", wording.Duration(lock.TTL.Duration()))
 		}
-		err = status.Break(ctx, configuration, lock, now)
+		err = status.Break(ctx, configuration, lock, now, allowReservedName)
 		broken = err == nil
 		switch {
 		case broken && lock.Retained:
 			printf("%s is no longer retained.\n", name)
 		case broken:
-			printf("%s was released. Its holder was %s.\n", name, owner.Describe(lock.Owner))
+			printf("%s was released. Its holder was %s.\n", name, status.Describe(lock.Owner))
 		}
 	}
 	if f.json {

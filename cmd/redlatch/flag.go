@@ -79,11 +79,14 @@ type integer struct {
 
 // Set implements [pflag.Value].
 func (i *integer) Set(text string) error {
-	n, err := strconv.Atoi(text)
-	if err != nil || n < i.min || n > i.max {
+	n, err := strconv.ParseInt(text, 10, 0)
+	if err != nil {
+		n, err = strconv.ParseInt(text, 0, 0) // such as 0x10; tried second, so that 010 is not an octal number
+	}
+	if err != nil || int(n) < i.min || int(n) > i.max {
 		return fmt.Errorf("use a number from %d to %d", i.min, i.max)
 	}
-	*i.value = n
+	*i.value = int(n)
 	return nil
 }
 

@@ -67,7 +67,7 @@ Go programs can use the same locks: see https://github.com/redlatch/redlatch.`,
 		SilenceErrors: true,
 	}
 	root.AddCommand(newRun(), newStatus(), newCheck(), newBreak(), newDemo(), newVersion(), newManual())
-	root.AddCommand(newWatchdogCommand(), newDemoReplica())
+	root.AddCommand(newWatchdogCommand(), newDemoReplica(), newCopy())
 	root.SetHelpTemplate(helpTemplate)
 	root.SetUsageTemplate(usageTemplate)
 	return root

@@ -88,9 +88,10 @@ func TestUsage(t *testing.T) {
 }
 
 // The commands that change locks reject the same lock names as the library. These commands check the name before they
-// connect to a server.
+// connect to a server. TestReservedNames covers the exceptions.
 func TestInvalidNames(t *testing.T) {
-	for _, name := range []string{"night", "night{", "}", "{user}:night", "night:redlatch:{night}:fence", "{redlatch}:guard", strings.Repeat("n", 1025)} {
+	names := []string{"night", "night{", "}", "{user}:night", "{redlatch}:guard", strings.Repeat("n", 1025)}
+	for _, name := range names {
 		for _, test := range []struct {
 			args    []string
 			options []redlatch.Option

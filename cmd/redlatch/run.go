@@ -140,6 +140,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	config.Err = cmd.ErrOrStderr()
+	warnOfReservedName(config.Err, config.Name)
 	if f.verbose {
 		config.Options = append(config.Options, redlatch.WithHooks(redlatch.LogTo(newLogger(config.Err, config.Servers))))
 	} else {
@@ -214,6 +215,7 @@ func (f *runFlags) config(name string, command []string) (hold.Config, error) {
 		Name: name, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
 		Options: []redlatch.Option{
 			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithMaxHold(time.Duration(f.maxHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
+			allowReservedName,
 		},
 		Watchdog: watchdog,
 	}, nil

@@ -20,8 +20,8 @@ const extraTTL = 5 * time.Second
 
 // Break releases the lock l, which Query has returned. If the "now" argument is false, Break first waits until the time
 // at which the holder expects the lock to expire. If ctx is cancelled during this wait, Break does not release the
-// lock, and the lock expires a little later.
-func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool) error {
+// lock, and the lock expires a little later. The options apply to the release.
+func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool, options ...redlatch.Option) error {
 	value := l.Owner
 	if !now {
 		value = owner.NewSource(owner.Process()).Next()
@@ -37,7 +37,7 @@ func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool) erro
 	}
 	locker := c.Locker()
 	defer locker.Close(ctx)
-	if err := locker.NewMutex(l.Name, redlatch.WithValue(value)).Unlock(ctx); err != nil {
+	if err := locker.NewMutex(l.Name, append(options, redlatch.WithValue(value))...).Unlock(ctx); err != nil {
 		return fmt.Errorf("cannot release the lock: %w", c.Explain(err))
 	}
 	return nil

@@ -36,6 +36,7 @@ type Lock struct {
 	Nodes    []Node   `json:"nodes"`
 	Queue    []Waiter `json:"queue"` // the front of the wait queue, from the server whose queue is longest
 	Waiting  int      `json:"waiting"`
+	Line     []Waiter `json:"line"` // the same as Queue, for scripts that were written for release 0.1.0
 }
 
 // A Node is the answer of one server.
@@ -78,6 +79,7 @@ func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
 			l.Queue = append(l.Queue, Waiter{w.Value, w.Waited.Milliseconds()})
 		}
 	}
+	l.Line = l.Queue
 	return l
 }
 

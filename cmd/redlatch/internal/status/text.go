@@ -62,5 +62,5 @@ func Holder(value string) string {
 	if owner.IsRetained(value) {
 		return "retained after the work of " + owner.Describe(value)
 	}
-	return "held by " + owner.Describe(value)
+	return "held by " + Describe(value)
 }
