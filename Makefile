@@ -2,11 +2,11 @@
 
 # The modules that connect redlatch to other libraries. Each module requires the oldest supported version of its
 # library. In the workspace (go.work), Go uses the newest versions, because the module integration requires them.
-ADAPTERS := otel pool/goredis pool/rueidis pool/valkeygo \
+ADAPTERS := otel pool/goredis pool/rueidis pool/valkeygo redsync/redis/goredis redsync/redis/goredis/v7 \
 	redsync/redis/goredis/v8 redsync/redis/goredis/v9 redsync/redis/rueidis redsync/redis/valkeygo
 
-# The adapter that already requires the newest version of its client library.
-FROZEN := redsync/redis/goredis/v8
+# The adapters that already require the newest version of their client library.
+FROZEN := redsync/redis/goredis redsync/redis/goredis/v7 redsync/redis/goredis/v8
 
 # The modules that other projects can require.
 PUBLISHED := . cmd/redlatch redsync $(ADAPTERS)
@@ -70,15 +70,20 @@ test: lint ## run lint and most tests, in minutes; CI=true runs all tests
 	go test $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
 	$(if $(CI),@$(MAKE) --no-print-directory model)
+	$(if $(CI),@$(MAKE) --no-print-directory compat)
 	cd integration && go test $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 15m
 	@$(if $(race),,echo "Left out: the race detector, which needs a C compiler. Install gcc or clang to use it.")
 	@$(if $(CI),,echo "Left to CI: $(LONG). Run them with: make test CI=true")
 
-LONG := the comparison of the drop-in with redsync call by call, all but one server for each container test, the oldest client libraries, the large worlds of the model, and the race detector for all modules
+LONG := the comparison with earlier releases, the comparison of the drop-in with redsync call by call, all but one server for each container test, the oldest client libraries, the large worlds of the model, and the race detector for all modules
 
 .PHONY: oldest
 oldest: ## test the drivers with the oldest version of each client library that they work with
 	@printf '%s\n' $(filter-out $(FROZEN),$(ADAPTERS)) | xargs -P 6 -I MODULE sh -c 'cd MODULE && GOWORK=off go test ./...'
+
+.PHONY: compat
+compat: ## compare the API, the command and the stored data with each release; needs the git history and Docker
+	cd integration/compat && go test -timeout 20m
 
 .PHONY: floor
 floor: export GOTOOLCHAIN = go$(shell sed -n 's/^go //p' go.mod)

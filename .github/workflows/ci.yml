@@ -12,11 +12,13 @@ jobs:
   test:
     name: today's Go
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 40
     env:
       REDLATCH_DOCKER: require # fail if the container tests cannot run
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests build earlier releases
       - uses: actions/setup-go@v5
         with:
           go-version: stable
