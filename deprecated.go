@@ -87,10 +87,13 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	return err
 }
 
+// oldTries is the default number of tries in release 0.1.0.
+const oldTries = 32
+
 // limitedTries returns how many times LockContext and Mutex.Do may try to acquire the lock.
 func (s *settings) limitedTries() int {
 	if s.redsync.Tries == 0 && s.maxWait == math.MaxInt64 {
-		return 32
+		return oldTries
 	}
 	return s.tries()
 }
@@ -124,7 +127,8 @@ func WithTries(tries int) Option {
 type DelayFunc func(tries int) time.Duration
 
 // WithRetryDelay sets how long a call waits between two tries, unless the servers hand over the lock earlier. The
-// default is a random time from 50 to 250 ms.
+// default is a random time from 50 to 250 ms. With this option, a call fails after 32 tries, unless [WithTries] or
+// [WithMaxWait] sets another limit.
 //
 // Deprecated: The servers notify waiting clients. Use [WithMaxWait] to limit the wait.
 func WithRetryDelay(delay time.Duration) Option {

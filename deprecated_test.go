@@ -152,7 +152,7 @@ func TestDeprecatedLimitsOfWaiting(t *testing.T) {
 		options             options
 		deprecated, current time.Duration
 	}{
-		{nil, 31 * s, deadline},
+		{nil, 31 * s, 31 * s},
 		{options{redlatch.WithTries(1)}, 0, 0},
 		{options{redlatch.WithTries(4), growing}, 6 * s, 6 * s},
 		{options{redlatch.WithTries(redlatch.Forever)}, deadline, deadline},
@@ -183,6 +183,29 @@ func TestDeprecatedTriesDoNotChangeTryLock(t *testing.T) {
 		got, want := w.NewMutex(redlatch.WithTries(5)).TryLock(w.Context()), w.NewMutex().TryLock(w.Context())
 		if got.Error() != want.Error() {
 			w.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestDeprecatedLockContextGivesUpByDefault(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Lock(redlatch.WithExpiry(time.Minute))
+		if err := w.NewMutex().LockContext(w.Context()); !errors.Is(err, redlatch.ErrTaken) {
+			w.Errorf("LockContext: got %v, want ErrTaken", err)
+		}
+		w.Must(w.NewMutex().Lock(w.Context())) // waits until the lock expires
+	})
+}
+
+// A delay function for 0.1.0 can rely on the default number of tries.
+func TestDeprecatedDelayLimitsTheTriesOfDo(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Lock()
+		last := 0
+		delay := redlatch.WithRetryDelayFunc(func(tries int) time.Duration { last = tries; return time.Millisecond })
+		err := w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error { return nil }, delay)
+		if !errors.Is(err, redlatch.ErrTaken) || last != 31 {
+			w.Errorf("got %v after %d delays, want ErrTaken after 31", err, last)
 		}
 	})
 }

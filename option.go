@@ -260,6 +260,8 @@ func (s *settings) tries() int {
 		return 1
 	case s.redsync.Tries > 0:
 		return s.redsync.Tries
+	case s.deprecated.delay && s.maxWait == math.MaxInt64:
+		return oldTries
 	}
 	return math.MaxInt
 }
