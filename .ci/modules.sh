@@ -39,15 +39,26 @@ tagof() {
 # requirements: reads go.mod files, and prints the path and the version of each required module of this repository.
 requirements() { sed -nE "s#^(require)?[[:space:]]*(${root}[^ ]*) (v[^ ]*).*#\2 \3#p"; }
 
+# resolve PATH@COMMIT...: prints the path and the version of each module. Go derives versions from the tags, if any.
+resolve() (
+    scratch=$(mktemp -d) || exit
+    trap 'rm -rf "$scratch"' EXIT
+    serve_head "$scratch" && go -C "$scratch" list -m "$@"
+)
+
 # pinned COMMIT: prints the commits that the published modules of COMMIT require. It fails unless all of them are in
-# the history of COMMIT.
+# the history of COMMIT, and the required versions agree with the tags.
 pinned() {
-    local required at
+    local all required at queries=()
+    all=$(git grep -h -F $root "$1" -- '*/go.mod' ":!$private" | requirements | sort -u)
     while read -r required at; do
         [[ $at =~ -([0-9a-f]{12})$ ]] && at=${BASH_REMATCH[1]} || at=$(tagof "$required" "$at")
         git merge-base --is-ancestor "$at" "$1" 2>/dev/null || return
+        at=$(git rev-parse "$at^{commit}")
+        queries+=("$required@$at")
         echo "$at"
-    done < <(git grep -h -F $root "$1" -- '*/go.mod' ":!$private" | requirements | sort -u)
+    done <<<"$all"
+    [ "$(resolve "${queries[@]}" | sort -u)" = "$all" ]
 }
 
 # pins_are_current: succeeds if Go can resolve the pins of HEAD, and they provide the same code as HEAD.
