@@ -107,7 +107,7 @@ const clockReadings = 3
 //go:embed scripts/inspect.lua
 var inspectText string
 
-var inspectScript = script("a7d934d7bb1def5b84db600a1513e4a2f3dcb68e", guardText+inspectText)
+var inspectScript = script("795d5f53d0714ff97f7a32630b0b3e5ee00eda02", guardText+inspectText)
 
 // Inspect implements [Inspector].
 func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection, error) {

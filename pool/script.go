@@ -65,9 +65,9 @@ var (
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script("56af85d4c3a7d0ed0138ac5120c8a8d4b8d872d1", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("d99e3b6d32c06a8f0381c3185f3cc858104af303", around(waitText, tokensText+guardText, voteText))
-	raiseExtendScript = script("4aaa31c26c0899ec4fa16bedc717bc90ff8eeba6", around(extendText, tokensText, raiseText))
+	voteAcquireScript = script("5e28baf543582b768d53eee09214254301b58041", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script("752199005ea4b776898a4667e7722185cfb92f3b", around(waitText, tokensText+guardText, voteText))
+	raiseExtendScript = script("e2f97339e835ee8e66191a5260264fd99335dc2f", around(extendText, tokensText, raiseText))
 )
 
 // around wraps script in a Lua function named "ask", and places that function between the other two

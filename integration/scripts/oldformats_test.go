@@ -130,3 +130,15 @@ func TestOldGuardRecordIsMigrated(t *testing.T) {
 		})
 	}
 }
+
+// After a server was emptied, release 0.1.0 writes a record whose time is too early.
+func TestOldGuardRecordOfAnEmptiedServer(t *testing.T) {
+	for _, command := range []string{"flushall", "flushdb", "swapdb"} {
+		inVirtualTime(t, func(w *world) {
+			w.SetStats(called(command, 1))
+			w.Set(guardKey, "a1 b1 946684000000")
+			w.wantsGuard(5 * time.Second)
+			w.wantsGuard(0)
+		})
+	}
+}

@@ -8,13 +8,18 @@
 -- The record of release 0.1.0 lacks the number of commands. The script rewrites such a record, and keeps
 -- its time unless the server may have lost data since.
 
+-- calls returns how often the server has run the given commands.
+local function calls(commands)
+	local stats, sum = redis.call('INFO', 'commandstats'), 0
+	for _, command in ipairs(commands) do
+		sum = sum + (string.match(stats, 'cmdstat_' .. command .. ':calls=(%d+)') or 0)
+	end
+	return sum
+end
+
 -- moves returns how often the server was told to follow another master, or none.
 local function moves()
-	local stats, calls = redis.call('INFO', 'commandstats'), 0
-	for _, command in ipairs({ 'replicaof', 'slaveof', 'failover' }) do
-		calls = calls + (string.match(stats, 'cmdstat_' .. command .. ':calls=(%d+)') or 0)
-	end
-	return calls
+	return calls({ 'replicaof', 'slaveof', 'failover' })
 end
 
 -- ids returns the server's run id, its replication id and the offset of its second replication id. It
@@ -45,6 +50,9 @@ local function young(key, milliseconds)
 		was, of, moved, since = string.match(stored, '^(%x+) (%x+) (%d+) (%d+)$')
 		if not since then
 			was, of, since = string.match(stored, '^(%x+) (%x+) (%d+)$')
+			if calls({ 'flushall', 'flushdb', 'swapdb' }) > 0 then
+				was = nil -- 0.1.0 counts from the start of the server, even if the server was emptied later
+			end
 		end
 		since = tonumber(since)
 		if not since then

@@ -7,27 +7,28 @@
 
 -- oldKey returns the key of the old counter, or nil if there is no other key than the given one.
 local function oldKey(counter)
-	local before, after = string.match(counter, '^(.*):redlatch:fence([^{}]*)$')
-	if before then
-		return before .. ':redlatch-fence' .. after
+	if string.find(counter, ':redlatch:fence', 1, true) then -- much faster than a pattern that fails
+		local before, after = string.match(counter, '^(.*):redlatch:fence([^{}]*)$')
+		if before then
+			return before .. ':redlatch-fence' .. after
+		end
 	end
-	local name
-	before, name, after = string.match(counter, '^(.*):redlatch:{([^{}]+)}:fence(.*)$')
+	local before, name, after = string.match(counter, '^(.*):redlatch:{([^{}]+)}:fence(.*)$')
 	return before and string.sub(before, 1, -#name - 1) .. '{' .. name .. '}:redlatch-fence' .. after
 end
 
--- readable reports false if the server knows that the user may not read a key. Unlike a denied GET, this
--- question leaves no entry in ACL LOG. Servers before Redis 7.0 cannot answer it.
-local function readable(key)
-	local answered, allowed = pcall(redis.acl_check_cmd, 'GET', key)
-	return allowed or not answered
+-- ifAllowed runs a command, and returns its reply or its error. It returns false if the user may not run
+-- the command, and then leaves no entry in ACL LOG. Servers before Redis 7.0 cannot tell that in advance.
+local function ifAllowed(...)
+	local answered, allowed = pcall(redis.acl_check_cmd, ...)
+	return (allowed or not answered) and redis.pcall(...)
 end
 
 -- raiseOld returns the greater of the given token and the old counter, plus the number of new tokens. It
 -- stores the result in the old counter, unless that key is missing, denied or holds other data.
 local function raiseOld(counter, token, new)
 	local key = oldKey(counter)
-	local stored = key and readable(key) and redis.pcall('GET', key)
+	local stored = key and ifAllowed('GET', key)
 	local old, id = string.match(type(stored) == 'string' and stored or '', '^(%d+) (%x*)$')
 	old = tonumber(old)
 	if not old or old >= 9007199254740992 then
@@ -36,7 +37,7 @@ local function raiseOld(counter, token, new)
 	token = math.max(token, old) + new
 	-- The replication id stays, so that 0.1.0 still notices a restart. The time to live stays, so that the
 	-- key expires a day after 0.1.0 last used it.
-	redis.pcall('SET', key, string.format('%.0f ', token) .. id, 'XX', 'KEEPTTL')
+	ifAllowed('SET', key, string.format('%.0f ', token) .. id, 'XX', 'KEEPTTL')
 	return token
 end
 

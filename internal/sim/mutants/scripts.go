@@ -37,6 +37,10 @@ var scriptMutants = []mutant{
 		[]edit{{guardScript, "'^(%x+) (%x+) (%d+)$')", "'^(%x+) (%x+) (%d+)$'); was = run"}}, byScriptTests,
 	},
 	{
+		"old record after flush", "a guard record of release 0.1.0 counts on an emptied server",
+		[]edit{{guardScript, "was = nil", ""}}, byScriptTests,
+	},
+	{
 		"old record after promotion", "a guard record of release 0.1.0 counts after a change of master",
 		[]edit{{guardScript, "moved or 0", "moved or moves()"}}, byScriptTests,
 	},
