@@ -149,17 +149,17 @@ func TestDeprecatedLimitsOfWaiting(t *testing.T) {
 	const s, deadline = time.Second, 90 * time.Second
 	growing := redlatch.WithRetryDelayFunc(func(tries int) time.Duration { return time.Duration(tries) * s })
 	for _, c := range []struct {
-		options             options
-		deprecated, current time.Duration
+		options options
+		after   time.Duration
 	}{
-		{nil, 31 * s, 31 * s},
-		{options{redlatch.WithTries(1)}, 0, 0},
-		{options{redlatch.WithTries(4), growing}, 6 * s, 6 * s},
-		{options{redlatch.WithTries(redlatch.Forever)}, deadline, deadline},
-		{options{redlatch.WithNoWait()}, 0, 0},
-		{options{redlatch.WithMaxWait(time.Minute)}, time.Minute, time.Minute},
-		{options{redlatch.WithMaxWait(time.Minute), redlatch.WithTries(3)}, 2 * s, 2 * s},
-		{options{redlatch.WithMaxWait(2 * s), redlatch.WithTries(9)}, 2 * s, 2 * s},
+		{nil, 31 * s},
+		{options{redlatch.WithTries(1)}, 0},
+		{options{redlatch.WithTries(4), growing}, 6 * s},
+		{options{redlatch.WithTries(redlatch.Forever)}, deadline},
+		{options{redlatch.WithNoWait()}, 0},
+		{options{redlatch.WithMaxWait(time.Minute)}, time.Minute},
+		{options{redlatch.WithMaxWait(time.Minute), redlatch.WithTries(3)}, 2 * s},
+		{options{redlatch.WithMaxWait(2 * s), redlatch.WithTries(9)}, 2 * s},
 	} {
 		locktest.Run(t, 1, func(w *locktest.World) {
 			w.Take(0)
@@ -170,9 +170,9 @@ func TestDeprecatedLimitsOfWaiting(t *testing.T) {
 				defer cancel()
 				w.WantDuration(after, func() { wantDeprecated(w, call(ctx), redlatch.ErrFailed) })
 			}
-			fails(c.current, m.Lock)
-			fails(c.deprecated, m.LockContext)
-			fails(c.deprecated, func(ctx context.Context) error { return m.Do(ctx, context.Cause) })
+			fails(c.after, m.Lock)
+			fails(c.after, m.LockContext)
+			fails(c.after, func(ctx context.Context) error { return m.Do(ctx, context.Cause) })
 		})
 	}
 }
