@@ -1,0 +1,89 @@
+package compat
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/servers"
+)
+
+const (
+	image = "redis:8.0"
+
+	// guardVariable is set for the copy of the test binary that removes the containers after a crash.
+	guardVariable = "REDLATCH_COMPAT_GUARD"
+)
+
+var (
+	today    version         // the working tree
+	releases []version       // the lines of .ci/releases
+	programs string          // a temporary directory for the programs that the tests build
+	engine   *servers.Engine // nil without Docker
+)
+
+func TestMain(m *testing.M) {
+	if err := run(m); err != nil {
+		fmt.Fprintln(os.Stderr, "compat:", err)
+		os.Exit(1)
+	}
+}
+
+// run runs the tests that this machine supports. A failed test is not an error of run: m records the failure.
+func run(m *testing.M) (err error) {
+	if os.Getenv(guardVariable) != "" {
+		return servers.KeepGuard(os.Args[1])
+	}
+	if today, releases, err = findVersions(); errors.Is(err, errNoHistory) {
+		return leaveOut("all comparisons with earlier releases", err)
+	} else if err != nil {
+		return err
+	}
+	if programs, err = os.MkdirTemp("", "redlatch-compat-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(programs)
+
+	engine, err = servers.Find(time.Hour)
+	if errors.Is(err, servers.ErrNoEngine) && os.Getenv("REDLATCH_DOCKER") != "require" {
+		m.Run()
+		return leaveOut("the comparisons that need servers", fmt.Errorf("%w: start Docker", err))
+	} else if err != nil {
+		return err
+	}
+	if err := engine.Need(image); err != nil {
+		return err
+	}
+	stop, err := engine.Guard(guardVariable + "=1")
+	if err != nil {
+		return err
+	}
+	m.Run()
+	_, _, err = engine.Close()
+	return errors.Join(err, stop())
+}
+
+// leaveOut prints that checks were left out. In CI, it returns an error instead.
+func leaveOut(checks string, reason error) error {
+	if os.Getenv("CI") != "" {
+		return fmt.Errorf("CI requires %s: %w", checks, reason)
+	}
+	fmt.Printf("Left out: %s (%v).\n", checks, reason)
+	return nil
+}
+
+// forEach runs a subtest for each version.
+func forEach(t *testing.T, versions []version, test func(*testing.T, version)) {
+	for _, v := range versions {
+		t.Run(v.name, func(t *testing.T) { test(t, v) })
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,74 @@
+package compat
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+// shapes describes the records of the first server whose keys match a pattern. A shape contains the key, its type,
+// whether it expires, and its value or one member. Placeholders name the meaning of the parts that vary between runs:
+//
+//	{redlatch}:guard string expires=false "<run_id> <master_replid> 1 <time in 1ms>"
+func (s *site) shapes(pattern string) (shapes []string) {
+	node := s.nodes[0]
+	for _, key := range s.list(node, "KEYS", pattern) {
+		ttl, err := redis.Int64(node.Do("PTTL", key))
+		must(s.T, err)
+		kind := s.text(node, "TYPE", key)
+		add := func(value string) {
+			shapes = append(shapes, fmt.Sprintf("%s %s expires=%t %q", key, kind, ttl >= 0, s.generalize(value)))
+		}
+		switch kind {
+		case "string":
+			add(s.text(node, "GET", key))
+		case "zset":
+			for pair := range slices.Chunk(s.list(node, "ZRANGE", key, 0, -1, "WITHSCORES"), 2) {
+				add(pair[0] + ", score " + pair[1])
+			}
+		default:
+			s.Fatalf("%s has the type %s: add this type to the method shapes", key, kind)
+		}
+	}
+	if len(shapes) == 0 {
+		s.Fatalf("got no key, want %s", pattern)
+	}
+	return shapes
+}
+
+// generalize replaces the varying parts of a value by placeholders.
+func (s *site) generalize(value string) string {
+	info, err := s.nodes[0].Info("default")
+	must(s.T, err)
+	host, err := os.Hostname()
+	must(s.T, err)
+	for _, part := range []struct{ pattern, placeholder string }{
+		{info["run_id"], "<run_id>"},
+		{info["master_replid"], "<master_replid>"},
+		{`[A-Za-z0-9+/]{23}=`, "<random>"},
+		{regexp.QuoteMeta(host) + `/\d+`, "<host>/<pid>"},
+		{`\b[A-Z2-7]{26}\b`, "<inbox>"},
+		{`\b[a-z2-7]{12}\b`, "<node>"},
+	} {
+		value = regexp.MustCompile(part.pattern).ReplaceAllString(value, part.placeholder)
+	}
+	return withoutTimes(value)
+}
+
+// withoutTimes replaces each number that is a Unix time near the present by a placeholder with the unit of that time.
+func withoutTimes(text string) string {
+	return regexp.MustCompile(`\d+`).ReplaceAllStringFunc(text, func(digits string) string {
+		n, _ := strconv.ParseInt(digits, 10, 64)
+		for _, unit := range []time.Duration{time.Second, time.Millisecond, time.Microsecond} {
+			if now, day := time.Now().UnixNano()/int64(unit), int64(24*time.Hour/unit); now-day < n && n < now+day {
+				return fmt.Sprintf("<time in %v>", unit)
+			}
+		}
+		return digits
+	})
+}

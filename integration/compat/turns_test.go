@@ -1,0 +1,135 @@
+package compat
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/servers"
+)
+
+// guarded is the flag for a restart guard that outlasts every test. So a test fails if a version restarts the time in
+// the record of another version.
+const guarded = "-guard=1h"
+
+// Both processes always want the lock. The holder releases it only after the other process has joined the wait queue.
+func TestTurns(t *testing.T) {
+	const enough, limit = 25, 250 // turns of each process, and of both together
+	onSites(t, laterReleases(), func(s *site, release version) {
+		workers := [2]*process{s.worker(release, guarded), s.worker(today, guarded)}
+		s.outlastGuard(workers[0])
+		last := s.advanceCounter(workers[0])
+		workers[0].send("lock")
+		workers[1].send("lock")
+		for turns := [2]int{}; min(turns[0], turns[1]) < enough; {
+			holder, token := 0, ""
+			select {
+			case token = <-workers[0].lines:
+			case token = <-workers[1].lines:
+				holder = 1
+			case <-time.After(patience):
+				s.Fatal("got a timeout, want a holder")
+			}
+			last = s.wantAbove(token, last)
+			s.until("a waiting client", func() bool {
+				select {
+				case token := <-workers[1-holder].lines:
+					s.Fatalf("got the token %q while another process holds the lock", token)
+				default:
+				}
+				return slices.ContainsFunc(s.nodes, func(node *servers.Server) bool { return len(s.queue(node)) > 0 })
+			})
+			if turns[holder]++; turns[0]+turns[1] > limit {
+				s.Fatalf("got %d turns for the release and %d for today, want %d each", turns[0], turns[1], enough)
+			}
+			workers[holder].send("unlock\nlock")
+		}
+	})
+}
+
+// The test chooses each holder and uses no guard, because 0.1.0 shares neither the wait queue nor the guard's record.
+func TestAlternation(t *testing.T) {
+	onSites(t, releases, func(s *site, release version) {
+		holder, other := s.worker(today), s.worker(release)
+		last := s.advanceCounter(other)
+		for range 8 {
+			holder.send("lock")
+			last = s.wantAbove(holder.receive(), last)
+			other.expect("try", "refused")
+			s.unlock(holder)
+			holder, other = other, holder
+		}
+	})
+}
+
+func TestGuardAfterUpgrade(t *testing.T) {
+	onSites(t, releases, func(s *site, release version) {
+		old := s.worker(release, guarded)
+		s.outlastGuard(old)
+		last := s.advanceCounter(old)
+		s.worker(today, "-guard=3h").expect("try", "refused")
+		upgraded := s.worker(today, guarded)
+		upgraded.send("lock")
+		s.wantAbove(upgraded.receive(), last)
+	})
+}
+
+// onSites runs a test for each version, on one server and on three servers.
+func onSites(t *testing.T, versions []version, test func(*site, version)) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, n := range []int{1, 3} {
+			t.Run(fmt.Sprint("N=", n), func(t *testing.T) { test(newSite(t, n), v) })
+		}
+	})
+}
+
+// outlastGuard makes a worker start the guard, and then moves the time in each record two hours back.
+func (s *site) outlastGuard(worker *process) {
+	for _, node := range s.nodes {
+		s.until("the record of the guard", func() bool {
+			worker.expect("try", "refused")
+			return len(s.list(node, "KEYS", guardKey)) > 0
+		})
+	}
+	for _, node := range s.nodes {
+		fields := strings.Fields(s.text(node, "GET", guardKey))
+		fields[len(fields)-1] = fmt.Sprint(time.Now().Add(-2 * time.Hour).UnixMilli())
+		s.text(node, "SET", guardKey, strings.Join(fields, " "))
+	}
+}
+
+// advanceCounter makes a worker create its token counters, sets them far ahead of the clock, and returns their token.
+// Otherwise, the clock alone would make the tokens rise, even if each version ignored the counter of the other.
+func (s *site) advanceCounter(worker *process) uint64 {
+	worker.send("lock")
+	token := s.wantAbove(worker.receive(), 0) + uint64(time.Hour.Microseconds())
+	s.unlock(worker)
+	for _, node := range s.nodes {
+		for _, key := range s.list(node, "KEYS", "*fence") {
+			_, rest, _ := strings.Cut(s.text(node, "GET", key), " ")
+			s.text(node, "SET", key, fmt.Sprint(token, " ", rest), "KEEPTTL")
+		}
+	}
+	return token
+}
+
+// unlock makes a worker release the lock, and waits until the lock is free on all servers.
+func (s *site) unlock(worker *process) {
+	worker.send("unlock")
+	for _, node := range s.nodes {
+		s.until("a free lock", func() bool { return len(s.list(node, "KEYS", "job")) == 0 })
+	}
+}
+
+// wantAbove parses a token, which must be greater than the last one.
+func (s *site) wantAbove(text string, last uint64) uint64 {
+	s.Helper()
+	token, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || token <= last {
+		s.Fatalf("got %q, want a token above %d", text, last)
+	}
+	return token
+}
