@@ -326,7 +326,10 @@ func TestUserInGuide(t *testing.T) {
 		}
 		unlock(t, second)
 		for _, entry := range do(t, s, "ACL", "LOG").([]any) {
-			refused, err := redis.StringMap(entry.([]any)[2:10], nil)                    // the other fields are not all strings
+			refused, err := redis.StringMap(entry.([]any)[2:10], nil) // the other fields are not all strings
+			if s.Redis60() && refused["object"] == "{nightly-report}:redlatch-fence" {
+				continue // this version cannot tell a script in advance that the optional counter of 0.1.0 is denied
+			}
 			if err != nil || strings.TrimSuffix(refused["object"], "|get") != "config" { // Check tries this command, but does not need it
 				t.Errorf("the server has rejected a command of the user: %v, %v", refused, err)
 			}
