@@ -182,7 +182,7 @@ install-check: ## install the last commit as a user does, from a git URL and fro
 	@.ci/install-check
 
 .PHONY: release-check
-release-check: lint ## check whether VERSION=v0.2.0 can be released, and print the tags to create
+release-check: lint compat ## check whether VERSION=v0.2.0 can be released, and print the tags to create
 	@.ci/release-check $(VERSION)
 
 .PHONY: clean

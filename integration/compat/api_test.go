@@ -26,10 +26,7 @@ var exceptions string
 var aliases string
 
 func TestAPI(t *testing.T) {
-	tool := regexp.MustCompile(`golang.org/x/exp/cmd/apidiff@\S+`).FindString(today.read(t, ".ci/release-check"))
-	if tool == "" {
-		t.Fatal(".ci/release-check names no version of apidiff")
-	}
+	const tool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 	_, err := output(programs, []string{"GOBIN=" + programs}, "go", "install", tool)
 	must(t, err)
 	forEach(t, releases, func(t *testing.T, release version) {
