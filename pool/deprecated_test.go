@@ -8,7 +8,7 @@ import (
 )
 
 func TestDeprecatedCommands(t *testing.T) {
-	s := &scripted{t: t, replies: []any{[]any{int64(0), "n"}, integers(1, 1000), int64(3), wrong}}
+	s := &scripted{t: t, replies: []any{[]any{int64(0), "n"}, integers(1, 1000), int64(3), int64(2), wrong}}
 	node := NewRedis(s)
 	mark := Mark{Name: "n", Known: true, Configuration: "c", Lasts: time.Minute, Timeout: time.Second}
 	if got, err := node.Mark(t.Context(), mark); err != nil || got.Name != "n" {
@@ -17,8 +17,10 @@ func TestDeprecatedCommands(t *testing.T) {
 	if got, err := node.Seize(t.Context(), time.Second, "a", "o", "v", time.Minute); err != nil || got.State != Yes {
 		t.Errorf("Seize: got %+v, %v", got, err)
 	}
-	if err := node.Forget(t.Context(), time.Second, "a"); err != nil {
-		t.Errorf("Forget: %v", err)
+	for _, name := range []string{"a", "a{"} {
+		if err := node.Forget(t.Context(), time.Second, name); err != nil {
+			t.Errorf("Forget: %v", err)
+		}
 	}
 	if err := node.Forget(t.Context(), time.Second, "a}"); !errors.Is(err, wrong) {
 		t.Errorf("Forget: got %v, want %v", err, wrong)
@@ -30,6 +32,7 @@ func TestDeprecatedCommands(t *testing.T) {
 		"EVALSHA register 2 {redlatch}:node {redlatch}:configurations n 1 c 60000 86400000",
 		"EVALSHA forcerelease 1 a o v 60000",
 		"EVAL 3 a a:redlatch:{a}:queue a:redlatch:{a}:fence",
+		"EVAL 2 a{ {a{}:redlatch-fence",
 		"EVAL 1 a}",
 	}
 	if !slices.Equal(s.got, want) {
