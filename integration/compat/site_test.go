@@ -138,7 +138,7 @@ func (s *site) list(node *servers.Server, command string, args ...any) []string 
 	return reply
 }
 
-// until polls until the condition is true.
+// until polls until the condition is true. Other processes change the servers, so virtual time cannot be used.
 func (s *site) until(want string, condition func() bool) {
 	s.Helper()
 	for deadline := time.Now().Add(patience); !condition(); time.Sleep(5 * time.Millisecond) {
