@@ -66,9 +66,10 @@ func (w *world) all() []int {
 	return all
 }
 
-// take acquires the lock for another client on the given nodes.
+// take acquires the lock for another client on the given nodes, after pending requests have arrived there.
 func (w *world) take(nodes ...int) {
 	w.Helper()
+	synctest.Wait()
 	for _, i := range nodes {
 		a, err := w.nodes[i].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: name, Value: "another", Expiry: time.Minute})
 		if err != nil || a.State != pool.Yes {

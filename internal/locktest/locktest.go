@@ -121,9 +121,11 @@ func (w *World) Lock(options ...redlatch.Option) *redlatch.Mutex {
 	return m
 }
 
-// Take makes another client acquire the lock on the given nodes, for an hour.
+// Take makes another client acquire the lock on the given nodes, for an hour. It first lets pending requests arrive,
+// because a call can return before the nodes outside its quorum have received its release.
 func (w *World) Take(nodes ...int) {
 	w.Helper()
+	synctest.Wait()
 	for _, i := range nodes {
 		a, err := w.Nodes[i].Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: Name, Value: "another", Expiry: time.Hour})
 		if err != nil || a.State != pool.Yes {
