@@ -16,7 +16,24 @@ type Limited interface {
 	Connections() int
 }
 
+// An Idler is a [Pool] whose client keeps idle connections. A gateway can drop all of them without
+// notice. While a request is unanswered, a Locker therefore tries each idle connection, and then a
+// new one.
+type Idler interface {
+	// Idle returns the number of idle connections that a request with Detour might use.
+	Idle() int
+}
+
+// A Detourer is a [Commander] whose client would otherwise stick to a dead connection, for example
+// because all commands share that connection.
+type Detourer interface {
+	// Detour returns the Commander for requests with Detour. Its commands pass through the same hooks
+	// as all others. Each command has a connection to itself, which is closed after a timeout.
+	Detour() Commander
+}
+
 var (
+	_ Idler    = (*Redis)(nil)
 	_ Rehasher = (*Redis)(nil)
 	_ Limited  = (*Redis)(nil)
 )
@@ -33,4 +50,15 @@ func (r *Redis) Connections() int {
 		return c.Connections()
 	}
 	return 0
+}
+
+// Idle implements [Idler].
+func (r *Redis) Idle() int { return r.route(true).Idle() }
+
+// route returns the Commander for a request with or without Detour.
+func (r *Redis) route(detour bool) Commander {
+	if d, ok := r.commander.(Detourer); ok && detour {
+		return d.Detour()
+	}
+	return r.commander
 }

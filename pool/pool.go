@@ -109,6 +109,14 @@ type Request struct {
 	// node was too slow or the call was cancelled.
 	Timeout time.Duration
 
+	// Detour means that an earlier request is unanswered, so its connection may be dead: see
+	// [Detourer].
+	Detour bool
+
+	// FirstSent, if not zero, is when an unanswered copy of this request was sent. That copy may have
+	// set the key, so an Acquire that finds Value in the key uses [Request.AnswerSentTwice].
+	FirstSent time.Time
+
 	// Reused means that other requests might use the same Value. An Acquire that finds Value in the
 	// key then cannot tell which request wrote it. When a Release with Reused is sent, several
 	// Acquires with the same Value might still be in progress.

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +94,7 @@ func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
 	if req.required()&withGuard != 0 && r.Rehashes() {
 		return Answer{}, errGuardOnRing
 	}
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req}
+	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req, resent: !req.FirstSent.IsZero()}
 	a, err := c.ask()
 	a.Resent = c.resent
 	if c.sent && errors.Is(err, ErrNotSent) || c.resentByClient && refusedWith(err, "") {
@@ -246,7 +247,7 @@ func (c *call) explained(reply any) (Answer, error) {
 	case err != nil, !ok, a.State == Absent: // the script never replies Absent
 		return Answer{}, unexpected(c.Op, reply)
 	case a.State == Other && owner == c.Value && c.resent:
-		return c.AnswerSentTwice(a.TTL, time.Since(c.start))
+		return c.sentTwice(a.TTL)
 	}
 	a.Owner = owner
 	return a, nil
@@ -263,11 +264,16 @@ func (c *call) checkResentAcquire() (Answer, error) {
 	case err != nil:
 		return Answer{}, err
 	case a.State == Yes:
-		return c.AnswerSentTwice(a.TTL, time.Since(c.start))
+		return c.sentTwice(a.TTL)
 	case a.State == Absent:
 		a = Answer{State: Other} // another client's key has expired in the meantime
 	}
 	return a, nil
+}
+
+// sentTwice answers an Acquire that was sent twice, and has found its own value in the key.
+func (c *call) sentTwice(ttl time.Duration) (Answer, error) {
+	return c.AnswerSentTwice(ttl, time.Since(cmp.Or(c.FirstSent, c.start)))
 }
 
 // errNotRetained is returned by [call.do] if RetainUntil has passed before the command could be
@@ -302,7 +308,7 @@ func (c *call) eval(s *Script, command []any) (any, error) {
 // In addition, if a repeated Acquire finds an existing key, Ask checks whether an earlier attempt
 // set this key.
 func (c *call) do(args ...any) (any, error) {
-	stale := -1
+	commander, stale := c.redis.route(c.Detour), -1
 	var broken error // the error of an earlier attempt, which may have had an effect
 	for {
 		left, ok := c.left()
@@ -314,7 +320,7 @@ func (c *call) do(args ...any) (any, error) {
 				return nil, errNotRetained
 			}
 		}
-		reply, resent, err := c.redis.commander.Do(c.ctx, left, args...)
+		reply, resent, err := commander.Do(c.ctx, left, args...)
 		c.resent, c.resentByClient = c.resent || resent, c.resentByClient || resent
 		c.sent = c.sent || resent || err == nil
 		switch {
@@ -332,7 +338,7 @@ func (c *call) do(args ...any) (any, error) {
 		// This connection was closed or led to a replica, and the same might be true of every idle
 		// connection. Retry once for each idle connection, and once more on a new connection.
 		if stale < 0 {
-			stale = c.redis.commander.Idle() + 1
+			stale = commander.Idle() + 1
 		}
 		if stale == 0 {
 			return nil, err
