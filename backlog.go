@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/renewer"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -52,53 +53,60 @@ func (h *hold) awaitTurn(ctx context.Context, turn *renewer.Turn, left time.Dura
 			return
 		case <-late.C:
 		}
-		err := setOp(pool.Extend, m.failed(ErrNoQuorum, backlogError(m.locker.gate.Len())))
-		m.mu.Lock()
-		if h.err == nil { // the error of an earlier attempt says more about the servers
-			h.err = err
-		}
-		m.mu.Unlock()
-		m.notifyExtend(ctx, start, h.lease, machine.Deadline{}, err)
+		h.warn(ctx, start, m.failed(ErrNoQuorum, backlogError(m.locker.gate.Len())))
 	}
+}
+
+// warnIfUnanswered warns the hooks if the renewal that begins at the given time takes half of the time that the lock has
+// left, or longer than a call would wait. The caller must call the returned function when the renewal has ended.
+func (h *hold) warnIfUnanswered(ctx context.Context, start time.Time) (ended func()) {
+	m := h.lease.mutex
+	patience := h.lease.patience(m.expiry)
+	if patience == 0 {
+		return func() {}
+	}
+	after, warned := min((patience-m.grace)/2, node.MaxPatience).Truncate(time.Millisecond), make(chan struct{})
+	timer := time.AfterFunc(after, func() {
+		defer close(warned)
+		reasons := []error{ErrNoQuorum}
+		for _, i := range h.lease.Awaited().Nodes() {
+			err := pool.NoAnswer(after)
+			h.lease.Observe(ctx, i, pool.Extend, err)
+			reasons = append(reasons, &NodeError{Node: i, Err: err})
+		}
+		h.warn(ctx, start, m.explainBacklog(m.failed(reasons...)))
+	})
+	return func() {
+		if !timer.Stop() {
+			<-warned // hooks receive the events of a lock in order
+		}
+	}
+}
+
+// warn sends an ExtendFailed event for a renewal that began at the given time, and is late but goes on. If the lock
+// expires, err becomes the reason.
+func (h *hold) warn(ctx context.Context, start time.Time, err error) {
+	m := h.lease.mutex
+	err = setOp(pool.Extend, err)
+	m.mu.Lock()
+	if h.err == nil { // the error of an earlier attempt says more about the servers
+		h.err = err
+	}
+	m.mu.Unlock()
+	m.notifyExtend(ctx, start, h.lease, machine.Deadline{}, err)
 }
 
 // manyRenewals is the number of concurrent renewals from which a timeout is probably caused by a lack of connections.
 // It is the default size of a go-redis pool on one processor.
 const manyRenewals = 10
 
-// noteBacklog records whether a renewal that began at the given time was slow among many other renewals. Such a renewal
+// explainBacklog adds the remedy to the error of a renewal that has no answer among many other renewals. Such a renewal
 // has probably waited inside the client, whose number of connections is unknown, or whose connections serve other calls.
-// If the renewal has timed out, noteBacklog adds the remedy to its error.
-func (m *Mutex) noteBacklog(start time.Time, err error) error {
-	slow := errors.Is(err, pool.ErrNoAnswer) || err == nil && m.machine.Now().Sub(start) > m.timeout()
-	renewals := m.locker.gate.Len()
-	if !slow || renewals < manyRenewals {
-		return err
+func (m *Mutex) explainBacklog(err error) error {
+	if renewals := m.locker.gate.Len(); renewals >= manyRenewals && errors.Is(err, pool.ErrNoAnswer) {
+		return m.failed(err, backlogError(renewals))
 	}
-	if now := time.Now(); err == nil || m.locker.gate.RenewedWithin(m.timeout()) { // otherwise the network may be down
-		m.locker.backlog.Store(&now)
-	}
-	if err == nil {
-		return nil
-	}
-	return m.failed(err, backlogError(renewals))
-}
-
-// maxBacklogTimeout limits how long a dead connection can delay a renewal during a backlog.
-const maxBacklogTimeout = 3 * time.Second
-
-// renewalTimeout returns the node timeout for the next renewal. During a backlog, short attempts would reach a
-// connection just before their timeout, and no answer would count. So a renewal may then use most of the time that the
-// lock has left, unless the user has set the timeout.
-func (h *hold) renewalTimeout() time.Duration {
-	m := h.lease.mutex
-	backlog := m.locker.backlog.Load()
-	if backlog == nil || time.Since(*backlog) > m.expiry || m.nodeTimeout > 0 || m.redsync.TimeoutFactor > 0 {
-		return m.timeout()
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return max(m.timeout(), min(m.machine.Left(h.lease.until.Before(m.grace).Time())/4*3, maxBacklogTimeout))
+	return err
 }
 
 func backlogError(renewals int) error {

@@ -16,7 +16,7 @@ import (
 
 // Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls
 // runtime.Goexit. While fn runs, Do renews the lock whenever a third of its expiry has passed. After fn has returned,
-// Do waits for the servers to confirm the release, but not for longer than the node timeout. The name of the lock is
+// Do waits for the servers to confirm the release, within the limits of [WithNodeTimeout]. The name of the lock is
 // also the name of its key on the servers. A nil ctx means context.Background.
 //
 // The context of fn is derived from ctx. Pass it to [FromContext] to get the lock's Mutex. Do cancels the context of fn
@@ -37,9 +37,9 @@ import (
 // Contexts that are derived from fn's context do not check the clock. Goroutines that fn starts must end before fn
 // returns.
 //
-// If a renewal fails, Do retries it after about half a node timeout, as long as the lock is valid. If a renewal finds
-// the lock's key on too few servers, the lock is lost, and Do cancels the context at once. It is safe for fn to call
-// [Mutex.Extend].
+// As long as the lock is valid, Do waits for the answer to a renewal, and retries a renewal that has failed. If a renewal
+// finds the lock's key on too few servers, the lock is lost, and Do cancels the context at once. It is safe for fn to
+// call [Mutex.Extend].
 //
 // If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. If Do has acquired the lock,
 // its error can match one or more of these errors:
@@ -158,8 +158,8 @@ func (h *Held) Fence() uint64 { return h.hold.lease.fence }
 func (h *Held) Until() time.Time { return h.hold.lease.mutex.Until() }
 
 // Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers keep the lock until
-// the minimum duration has passed. Release waits for the servers to confirm the request, but not for longer than the
-// node timeout. Later calls do nothing, and return the error of the first call.
+// the minimum duration has passed. Release waits for the servers to confirm the request, within the limits of
+// [WithNodeTimeout]. Later calls do nothing, and return the error of the first call.
 //
 // The error is nil, or matches [ErrLost], [ErrMaxHold], [ErrNotReleased] or [ErrNotRetained]. A [Hook] must not call
 // Release: the call would never return, because Release waits for the hooks.
@@ -507,9 +507,11 @@ func (h *hold) renew() {
 		return
 	}
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	until, err := m.extend(ctx, h.lease, start, h.renewalTimeout())
-	err = m.noteBacklog(start, setOp(pool.Extend, err))
+	answered := h.warnIfUnanswered(ctx, start)
+	until, err := m.extend(ctx, h.lease, start, m.expiry)
+	err = m.explainBacklog(setOp(pool.Extend, err))
 	m.locker.gate.Leave(turn, err == nil)
+	answered()
 	m.mu.Lock()
 	h.renewing, h.stop = false, nil
 	superfluous := h.cause != nil && ctx.Err() != nil

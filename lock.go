@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/line"
 	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -212,6 +214,11 @@ type waitingCall struct {
 	mutex  *Mutex
 	lease  *lease // the lease of the latest attempt
 	waited bool
+
+	// A call has one Patience for consecutive tries that reach no quorum. If only time limits the tries, a try may also
+	// use the time until lastTry, so that a long wait can still succeed on a slow server.
+	spent   time.Duration // the duration of these tries
+	lastTry time.Time     // when the maximum wait ends; zero if the number of tries is limited
 }
 
 var _ line.Lock = (*waitingCall)(nil)
@@ -223,6 +230,10 @@ func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outco
 	var claim *round.Claim
 	if l != nil {
 		claim = &l.Claim
+		w.record(first)
+	}
+	if tries == math.MaxInt {
+		w.lastTry = time.Now().Add(m.maxWait - w.spent)
 	}
 	s := line.Settings{
 		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.redsync.Delay != nil,
@@ -258,7 +269,17 @@ func (w *waitingCall) Claim() (*round.Claim, error) {
 func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request(op, w.lease) }
 
 func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
-	return w.mutex.ask(ctx, w.lease, q)
+	q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))
+	o := w.mutex.ask(ctx, w.lease, q)
+	w.record(&o)
+	return o
+}
+
+// record updates w.spent after a try.
+func (w *waitingCall) record(o *line.Outcome) {
+	if w.spent = min(w.spent+o.Elapsed, node.MaxPatience); !o.Unreachable() {
+		w.spent = 0
+	}
 }
 
 func (w *waitingCall) Abort(ctx context.Context, o *line.Outcome) error {
@@ -287,8 +308,8 @@ func (w *waitingCall) ReportWait(ctx context.Context, last error) {
 func (w *waitingCall) RetryDelay(try int) time.Duration { return w.mutex.retryDelay(try) }
 
 // extend extends the lock l, and returns the time until which the lock is then valid. The new expiry is measured from
-// the "start" argument, a time that the caller must read before this call.
-func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, timeout time.Duration) (machine.Deadline, error) {
+// the "start" argument, a time that the caller must read before this call. The last argument limits the Patience.
+func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, limit time.Duration) (machine.Deadline, error) {
 	m.mu.Lock()
 	old, held := machine.Deadline{}, l != nil && l.held
 	if held {
@@ -303,7 +324,7 @@ func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, timeout t
 	}
 	until := m.validUntil(start)
 	q := m.request(pool.Extend, l)
-	q.Timeout = timeout
+	q.Patience = l.patience(limit)
 	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	if t.Verdict != quorum.Won {
 		err := m.extendError(ctx, &t)
@@ -395,7 +416,8 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
 	}
-	timeout := m.timeout()
+	patience := l.patience(node.MaxPatience)
+	timeout := max(m.timeout(), patience)
 	if ctx.Err() != nil { // wait briefly for the nodes, because the program may exit when this call returns
 		timeout = minUnlockWait
 	}
@@ -415,6 +437,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	// remove it from them. A single node needs no such cleanup: it removed the client when it granted the lock.
 	q.Again, q.Inbox = l.Queued && !m.locker.nodes.Direct, l.Inbox
 	q.Final = m.guard == 0
+	q.Patience, q.Shared = patience, q.Shared || l.id == 0 // the origin of a value from WithValue is unknown
 	if retain > 0 {
 		q.RetainAs, q.RetainUntil = m.values.Retained(), time.Now().Add(retain)
 	}
@@ -486,12 +509,14 @@ func (m *Mutex) request(op pool.Op, l *lease) round.Request {
 	q := round.Request{
 		Request: pool.Request{Op: op, Name: m.name, Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
 		Restore: m.redsync.SetNXOnExtend, RestoreGuard: m.guard,
+		Patience: m.patience(node.MaxPatience), Shared: m.redsync.OneValue,
 	}
 	if m.redsync.Shuffle {
 		q.First = int(m.machine.N(time.Duration(len(m.locker.nodes.All))))
 	}
 	switch op {
 	case pool.Acquire:
+		q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))
 		q.Reused, q.Guard, q.Fenced = m.redsync.OneValue, m.guard, m.fenced
 	case pool.Extend:
 		q.Fence = l.fence

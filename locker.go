@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/check"
@@ -41,7 +40,6 @@ type servers struct {
 	line       *line.Line
 	renewer    renewer.Renewer
 	gate       renewer.Gate
-	backlog    atomic.Pointer[time.Time] // when a renewal last waited inside the client: see Mutex.noteBacklog
 	guards     *guard.Watcher
 	background *tasks.Group // allocated separately, so that a running task does not keep an abandoned Locker alive
 
@@ -264,8 +262,9 @@ func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 // of [WithRestartGuard]. A server grants no locks for a while after the first use of that option, so an early Check
 // lets this time pass before clients need locks. From then on, the Locker also watches for restarts and failovers.
 //
-// Check returns when all servers have answered, or when ctx has ended. If a server does not answer within the node
-// timeout, the report contains a [check.Finding] about this server. A nil ctx means context.Background.
+// Check returns when all servers have answered, or when ctx has ended. If a server does not answer within 3 s, or
+// within the limit of [WithNodeTimeout], the report contains a [check.Finding] about this server. A nil ctx means
+// context.Background.
 func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	if ctx == nil {
 		ctx = context.Background()
@@ -281,7 +280,8 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	report := check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
 		Locks: names,
 		Pools: pools, Rule: l.nodes.Rule, Names: l.registry.Names(),
-		Expiry: m.expiry, NodeTimeout: m.timeout(), Guard: m.guard, MinHold: m.minHold, Fence: m.fenced,
+		Expiry: m.expiry, NodeTimeout: max(m.timeout(), m.patience(node.MaxPatience)),
+		Guard: m.guard, MinHold: m.minHold, Fence: m.fenced,
 		Go: l.background.Go,
 	})
 	if slices.ContainsFunc(report.Nodes, func(n check.NodeReport) bool { return n.Guard.State == check.AbilityYes }) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -151,7 +152,7 @@ func (m *Mutex) Extend(ctx context.Context) error {
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until, err := machine.Deadline{}, m.ready(ctx)
 	if err == nil {
-		until, err = m.extend(ctx, l, start, m.timeout())
+		until, err = m.extend(ctx, l, start, node.MaxPatience)
 	}
 	err = setOp(pool.Extend, err)
 	m.notifyExtend(ctx, start, l, until, err)

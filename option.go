@@ -69,7 +69,8 @@ func defaultSettings() settings {
 // For the holder, the lock expires a little earlier than on the servers: see [Mutex.Until].
 func WithExpiry(expiry time.Duration) Option { return func(m *Mutex) { m.expiry = expiry } }
 
-// WithNoWait makes the call fail at once with [ErrTaken] if another client holds the lock.
+// WithNoWait makes the call fail at once with [ErrTaken] if another client holds the lock. The call still waits for a
+// slow server: see [WithNodeTimeout].
 func WithNoWait() Option { return WithMaxWait(0) }
 
 // WithMaxWait limits how long a call waits for the lock. After the duration d, the call asks the servers one last time.
@@ -147,10 +148,12 @@ func WithOwner(text string) Option {
 	return func(m *Mutex) { m.values = values }
 }
 
-// WithNodeTimeout sets how long a call waits for one server. By default, or if d is 0, the timeout is a twentieth of
-// the expiry, but at least 50 ms and at most 1 s. If the expiry is shorter than 100 ms, the default is half the expiry
-// instead. With the default expiry of 8 s, the timeout is 400 ms. If many renewals wait for the client's connections,
-// they can exceed the default timeout, but not a timeout that this option sets.
+// WithNodeTimeout sets a hard limit on how long a call or a renewal waits for one server.
+//
+// By default, or if d is 0, a call waits up to 3 s for a server that its quorum needs, within its context and the
+// validity of the lock. A renewal waits as long as the lock is valid. The default node timeout applies only to servers
+// that the quorum can do without. It is a twentieth of the expiry, but at least 50 ms and at most 1 s, and never more
+// than half the expiry. With the default expiry of 8 s, it is 400 ms.
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.nodeTimeout = d } }
 
 // WithDriftFactor sets how much drift between the clocks of clients and servers a lock tolerates, as a fraction of the
@@ -223,20 +226,6 @@ func (s *settings) keyExpiry() time.Duration {
 		return defaultExpiry
 	}
 	return s.expiry
-}
-
-// timeout returns the node timeout: how long a call waits for one node.
-func (s *settings) timeout() time.Duration {
-	expiry := s.keyExpiry()
-	switch share := float64(expiry) * s.redsync.TimeoutFactor; {
-	case s.nodeTimeout > 0:
-		return s.nodeTimeout
-	case share >= math.MaxInt64: // the timeout would exceed the greatest Duration
-		return expiry
-	case share > 0:
-		return max(time.Duration(share), 1) // a timeout of 0 would mean no timeout
-	}
-	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
 }
 
 // longestGrace returns the longest grace period that leaves enough time to renew the lock. A renewal begins when a

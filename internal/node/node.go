@@ -29,13 +29,14 @@ const (
 	slowFactor = 8
 
 	// If a Locker has only one node, the node counts as unresponsive after maxOverdue requests in a row have timed out.
+	// See also Node.clogged.
 	maxOverdue = 16
 )
 
 // A Node sends requests to one lock server. All mutexes of a Locker share its Nodes. A Node is safe for concurrent use.
 //
-// A node is unresponsive if it has not answered a request in time. Calls send no requests to such a node, so they do
-// not wait for it, and no goroutines, connections or keys accumulate. Instead, a single background goroutine checks
+// A node is unresponsive if it has not answered a request in time. Calls that can do without such a node send no
+// requests to it, so no goroutines, connections or keys accumulate. Instead, a single background goroutine checks
 // whether the node has recovered. It sends one probe at a time, and retries pending releases. A probe changes nothing
 // on the server. The goroutine ends when there is no more work.
 //
@@ -46,6 +47,11 @@ type Node struct {
 	bounded bool         // the pool always returns in time
 	only    bool         // the Locker has no other node: see maxOverdue
 	queue   atomic.Int32 // a QueueState
+
+	connections int          // see pool.Limited
+	awaited     atomic.Int32 // the number of exchanges in progress
+	took        atomic.Int64 // the duration of the latest answer in an exchange
+	probes      probes
 
 	served   atomic.Bool // the node has answered a request
 	scripted atomic.Bool // the node has run a script
@@ -67,10 +73,11 @@ type Node struct {
 	probe        pool.Request    // sent to an unresponsive node; guarded by mu
 	probeCtx     context.Context // has the values of the call whose lock the probe names; guarded by mu
 	wanted       time.Time       // when a call last needed the node while it was unresponsive; guarded by mu
-	releases     []release       // the releases that the node has yet to confirm; guarded by mu
-	sending      *release        // the pending release that is being sent; guarded by mu
+	releases     []*release      // the releases that the node has yet to confirm; guarded by mu
+	sending      []*release      // the pending releases that are being sent; guarded by mu
+	confirming   bool            // the node has answered the latest pending release; guarded by mu
 	maintained   bool            // the goroutine that maintains the node is running; guarded by mu
-	pending      atomic.Bool     // releases is not empty, or sending is not nil; written under mu
+	pending      atomic.Bool     // releases or sending is not empty; written under mu
 
 	health health
 
@@ -102,6 +109,9 @@ func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 	n := &Node{pool: p, only: only, Scopes: new(scope.Keys), background: background, wake: make(chan struct{}, 1)}
 	if b, ok := p.(pool.Bounded); ok {
 		n.bounded = b.Bounded()
+	}
+	if limited, ok := p.(pool.Limited); ok {
+		n.connections = limited.Connections()
 	}
 	return n
 }
@@ -136,23 +146,26 @@ func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
 // Ask sends req and returns the answer, like [pool.Pool.Ask]. If req is an acquire, Ask suspends pending releases of
 // the same value, so that they do not delete the new key.
-func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
 	if !n.pending.Load() {
 		return n.send(ctx, req)
 	}
-	if req.Op == pool.Acquire && !n.suspend(req) {
+	if err := n.admit(ctx, &req); err != nil {
+		return pool.Answer{}, err
+	}
+	if req.Op == pool.Acquire && !n.suspend(req.Request) {
 		return pool.Answer{}, ErrReleasing
 	}
 	a, err := n.send(ctx, req)
 	won := req.Op == pool.Acquire && err == nil && a.State == pool.Yes
 	if req.Op == pool.Release || req.Op == pool.Acquire && !won {
-		n.resume(ctx, req) // no lock with this value is held now, so its releases are safe to retry
+		n.resume(ctx, req.Request) // no lock with this value is held now, so its releases are safe to retry
 	}
 	return a, err
 }
 
 // send sends req, and records whether the node supports wait queues.
-func (n *Node) send(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (n *Node) send(ctx context.Context, req Request) (pool.Answer, error) {
 	if req.Op == pool.Acquire {
 		ctx = n.Scopes.Watch(ctx)
 	}
@@ -178,13 +191,16 @@ func (n *Node) send(ctx context.Context, req pool.Request) (pool.Answer, error) 
 }
 
 // observe sends req, and records whether the node answers in time.
-func (n *Node) observe(ctx context.Context, req pool.Request) (pool.Answer, error) {
+func (n *Node) observe(ctx context.Context, req Request) (pool.Answer, error) {
 	if n.only && n.bounded { // nothing to record: calls use this node whether it is healthy or not
-		return n.pool.Ask(ctx, req)
+		return n.await(ctx, req)
 	}
-	start := n.begin(ctx, req)
-	a, err := n.pool.Ask(ctx, req)
-	n.end(ctx, start, req, err)
+	start := n.begin(ctx, req.Request)
+	a, err := n.await(ctx, req)
+	n.end(ctx, start, req.Request, err)
+	if err == nil && req.Patience > 0 && req.Caller.Needs() {
+		n.responds()
+	}
 	return a, err
 }
 
@@ -316,7 +332,7 @@ func (n *Node) pause(wait time.Duration) {
 	}
 }
 
-// step sends the probe or the pending release that is due, if any. It returns how long to wait before the next step,
+// step sends the probe or the pending releases that are due, if any. It returns how long to wait before the next step,
 // and whether there is a next step.
 func (n *Node) step() (wait time.Duration, more bool) {
 	n.mu.Lock()
@@ -327,27 +343,21 @@ func (n *Node) step() (wait time.Duration, more bool) {
 	}
 	if !n.unresponsive.IsZero() {
 		probe := n.probe
+		probe.Timeout = n.usualTimeout(probe.Timeout)
 		ctx := n.probeCtx
 		n.mu.Unlock()
 		return n.sendProbe(ctx, probe), true
 	}
-	next := n.nextRelease()
-	if next < 0 {
-		n.maintained = false
-		n.mu.Unlock()
-		return 0, false
-	}
-	r := n.releases[next]
-	if wait := r.due.Sub(now); wait > 0 {
-		n.mu.Unlock()
-		return wait, true
-	}
-	n.releases = slices.Delete(n.releases, next, next+1)
-	sending := r // a copy, because retry reads r without mu
-	n.sending = &sending
+	due, wait := n.takeDue(now)
+	n.maintained = len(due) > 0 || wait > 0
+	more = n.maintained
 	n.mu.Unlock()
-	n.retry(r)
-	return 0, true
+	var senders sync.WaitGroup
+	for _, r := range due {
+		senders.Go(func() { n.retry(r) })
+	}
+	senders.Wait()
+	return wait, more
 }
 
 // sendProbe sends the probe, and returns how long to wait before the next one.
@@ -357,9 +367,17 @@ func (n *Node) sendProbe(ctx context.Context, probe pool.Request) time.Duration 
 	if Unanswered(err) {
 		return minBackoff - time.Since(start) // Ask may have returned early
 	}
+	n.responds()
+	return 0
+}
+
+// responds records that the node has answered, so it is not unresponsive.
+func (n *Node) responds() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.unresponsive = time.Time{}
-	n.postpone(time.Now())
-	return 0
+	n.overdue = 0
+	if !n.unresponsive.IsZero() {
+		n.unresponsive = time.Time{}
+		n.postpone(time.Now())
+	}
 }

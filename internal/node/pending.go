@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/scope"
@@ -26,7 +27,12 @@ const (
 
 	// maxReleases is the maximum number of pending releases for a node. If there are more, the oldest release is
 	// dropped, and its key remains until it expires.
-	maxReleases = 1024
+	maxReleases = 1 << 15
+
+	// While a node answers, it receives one further release at a time for each perSender pending releases, up to
+	// maxSenders. Otherwise, the keys of many calls would outlast an outage by a round trip each.
+	perSender  = 64
+	maxSenders = 32
 )
 
 // Confirmations is how many times a node must confirm that a key is gone before the key counts as released.
@@ -80,17 +86,17 @@ func (r *release) matches(req pool.Request) bool {
 	return r.req.Name == req.Name && r.req.Value == req.Value
 }
 
-// before reports whether r must be sent before the other release. If both are due at the same time, the release with
-// the lower value is sent first, so the order does not depend on the order of the calls.
-func (r *release) before(other *release) bool {
+// compare orders releases by the time at which they are due. If both are due at the same time, the release with the
+// lower value is sent first, so the order does not depend on the order of the calls.
+func (r *release) compare(other *release) int {
 	if c := r.due.Compare(other.due); c != 0 {
-		return c < 0
+		return c
 	}
-	return r.req.Value < other.req.Value
+	return strings.Compare(r.req.Value, other.req.Value)
 }
 
 // merge combines the release with an earlier release that has the same request.
-func (r *release) merge(earlier release) {
+func (r *release) merge(earlier *release) {
 	r.req.Reused, r.times = true, max(r.times, earlier.times)
 }
 
@@ -104,7 +110,7 @@ func (n *Node) Release(ctx context.Context, req Pending, times Confirmations, af
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	r := release{
+	r := &release{
 		ctx:   context.WithoutCancel(ctx),
 		req:   req.Request,
 		scope: n.Scopes.Of(ctx),
@@ -118,7 +124,7 @@ func (n *Node) Release(ctx context.Context, req Pending, times Confirmations, af
 		r.merge(n.releases[i])
 		n.releases = slices.Delete(n.releases, i, i+1)
 	}
-	if len(n.releases) == maxReleases {
+	if len(n.releases) >= maxReleases {
 		n.releases = slices.Delete(n.releases, 0, 1)
 	}
 	n.releases = append(n.releases, r)
@@ -135,10 +141,10 @@ func (n *Node) Supersede(ctx context.Context, req pool.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	own := n.Scopes.Of(ctx)
-	earlier := func(r release) bool { return !r.final && r.matches(req) && (r.suspended || r.scope == own) }
+	earlier := func(r *release) bool { return !r.final && r.matches(req) && (r.suspended || r.scope == own) }
 	n.releases = slices.DeleteFunc(n.releases, earlier)
-	if n.sending != nil && earlier(*n.sending) {
-		n.sending.superseded = true
+	for _, r := range n.sending {
+		r.superseded = r.superseded || earlier(r)
 	}
 	n.wakeMaintainer()
 }
@@ -153,34 +159,52 @@ func (n *Node) wakeMaintainer() {
 }
 
 // sameRelease returns the index of a pending release with the same request and scope, or -1. The caller holds mu.
-func (n *Node) sameRelease(r release) int {
-	return slices.IndexFunc(n.releases, func(other release) bool {
-		other.req.Reused = r.req.Reused
-		return other.req == r.req && other.scope == r.scope
+func (n *Node) sameRelease(r *release) int {
+	req := r.req
+	return slices.IndexFunc(n.releases, func(other *release) bool {
+		req.Reused = other.req.Reused
+		return other.req.Value == req.Value && other.req == req && other.scope == r.scope
 	})
 }
 
-// nextRelease returns the index of the release that is due next, or -1. The caller holds mu.
-func (n *Node) nextRelease() int {
-	next := -1
-	for i, r := range n.releases {
-		if !r.suspended && (next < 0 || r.before(&n.releases[next])) {
-			next = i
+// takeDue moves the releases that must be sent now to n.sending, and returns them. If none is due, it returns the time
+// until the next one, or 0 if there is no next one. The caller holds mu.
+func (n *Node) takeDue(now time.Time) (due []*release, wait time.Duration) {
+	room := 1
+	if n.confirming {
+		room = min(1+len(n.releases)/perSender, maxSenders)
+	}
+	if n.connections > 0 { // leave half of the connections to the program
+		room = min(room, max(1, n.connections/2))
+	}
+	for _, r := range n.releases {
+		if !r.suspended && (len(due) < room || r.compare(due[room-1]) < 0) {
+			due = append(due[:min(len(due), room-1)], r)
+			slices.SortStableFunc(due, (*release).compare)
 		}
 	}
-	return next
+	if len(due) > 0 && due[0].due.After(now) {
+		return nil, due[0].due.Sub(now)
+	}
+	due = slices.DeleteFunc(due, func(r *release) bool { return r.due.After(now) })
+	for _, r := range due {
+		i := slices.Index(n.releases, r)
+		n.releases = slices.Delete(n.releases, i, i+1)
+	}
+	n.sending = slices.Clone(due)
+	return due, 0
 }
 
 // dropExpired removes the releases that are no longer needed, or have failed for too long. The caller holds mu.
 func (n *Node) dropExpired(now time.Time) {
-	n.releases = slices.DeleteFunc(n.releases, func(r release) bool { return r.expired(now, !n.unresponsive.IsZero()) })
+	n.releases = slices.DeleteFunc(n.releases, func(r *release) bool { return r.expired(now, !n.unresponsive.IsZero()) })
 	n.pending.Store(len(n.releases) > 0)
 }
 
 // postpone extends the deadline of each pending release whose key the node might still set. The caller holds mu.
 func (n *Node) postpone(now time.Time) {
-	for i := range n.releases {
-		if r := &n.releases[i]; r.times > Once {
+	for _, r := range n.releases {
+		if r.times > Once {
 			r.until = now.Add(r.req.Expiry).Add(unresponsiveTTL)
 		}
 	}
@@ -191,7 +215,7 @@ func (n *Node) postpone(now time.Time) {
 func (n *Node) suspend(req pool.Request) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.sending != nil && n.sending.matches(req) {
+	if slices.ContainsFunc(n.sending, func(r *release) bool { return r.matches(req) }) {
 		return false
 	}
 	for i := range n.releases {
@@ -205,8 +229,8 @@ func (n *Node) suspend(req pool.Request) bool {
 func (n *Node) resume(ctx context.Context, req pool.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for i := range n.releases {
-		if r := &n.releases[i]; r.suspended && r.matches(req) {
+	for _, r := range n.releases {
+		if r.suspended && r.matches(req) {
 			r.suspended, r.ctx, r.scope = false, context.WithoutCancel(ctx), n.Scopes.Of(ctx)
 		}
 	}
@@ -214,23 +238,32 @@ func (n *Node) resume(ctx context.Context, req pool.Request) {
 }
 
 // retry sends a pending release. If the release is not complete after that, it stays pending.
-func (n *Node) retry(r release) {
-	a, err := n.send(r.ctx, r.req)
+func (n *Node) retry(r *release) {
+	req := Request{Request: r.req}
+	req.Timeout = n.usualTimeout(req.Timeout)
+	a, err := n.send(r.ctx, req)
 	now := time.Now()
 	complete := r.recordAnswer(a, err, now) || n.Permanent(&r.req, err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	complete = complete || n.sending.superseded
-	n.sending = nil
-	if i := n.sameRelease(r); !complete && i >= 0 { // another call has added the same release meanwhile
-		n.releases[i].merge(r)
-	} else if !complete {
-		n.releases = append(n.releases, r)
+	complete = complete || r.superseded
+	n.sending, n.confirming = slices.DeleteFunc(n.sending, func(other *release) bool { return other == r }), err == nil
+	if !complete {
+		n.keep(r)
 	}
 	if Unanswered(err) { // every request that the node has not answered may still take effect
 		n.postpone(now)
 	}
-	n.pending.Store(len(n.releases) > 0)
+	n.pending.Store(len(n.releases)+len(n.sending) > 0)
+}
+
+// keep makes a release pending again. The caller holds mu.
+func (n *Node) keep(r *release) {
+	if i := n.sameRelease(r); i >= 0 { // another call has added the same release meanwhile
+		n.releases[i].merge(r)
+	} else {
+		n.releases = append(n.releases, r)
+	}
 }
 
 // recordAnswer records how the node has answered the release, and reports whether the release is complete. If the

@@ -17,7 +17,6 @@ type Gate struct {
 	waiting  byExpiry      // guarded by mu
 	unlikely byExpiry      // turns whose answers would probably be too late; guarded by mu
 	usual    time.Duration // how long the latest successful renewal took; guarded by mu
-	renewed  time.Time     // when that renewal ended; guarded by mu
 }
 
 // A Turn is the place of one renewal at a [Gate].
@@ -56,7 +55,7 @@ func (g *Gate) Leave(t *Turn, renewed bool) {
 	}
 	now := time.Now()
 	if renewed {
-		g.usual, g.renewed = now.Sub(t.began), now
+		g.usual = now.Sub(t.began)
 	}
 	// With more locks than the connections can renew, the first lock is always about to expire. Serving such locks
 	// first would make every answer too late, and all locks would be lost.
@@ -72,13 +71,6 @@ func (g *Gate) Leave(t *Turn, renewed bool) {
 		}
 	}
 	g.running--
-}
-
-// RenewedWithin reports whether a renewal has succeeded no longer ago than the duration d.
-func (g *Gate) RenewedWithin(d time.Duration) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return time.Since(g.renewed) <= d
 }
 
 // Len returns the number of renewals that are waiting or under way.

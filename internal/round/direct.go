@@ -8,7 +8,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// askDirectly implements Ask for a single node. The caller's goroutine sends the command itself.
+// askDirectly implements Ask for a single node. It needs no lane and no Round.
 func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	n := ns.All[0]
 	q.Listens = q.Wait && n.Notifies.Load()
@@ -19,7 +19,7 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	var a pool.Answer
 	err := ctx.Err()
 	if err == nil {
-		a, err = n.Ask(ctx, q.Request)
+		a, err = n.Ask(ctx, q.forNode(q.Request, c))
 	} else {
 		err = pool.NotSent(err)
 	}
@@ -36,8 +36,10 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
 	case q.Op == pool.Extend && q.Restore && err == nil && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid():
 		again := q.restoreRequest()
-		again.Timeout = max(1, q.Timeout-time.Since(start))
-		a, err = n.Ask(ctx, again)
+		if q.Spend(time.Since(start)); q.Patience == 0 {
+			again.Timeout = max(1, q.Timeout-time.Since(start))
+		}
+		a, err = n.Ask(ctx, q.forNode(again, c))
 		if !c.Owner.Holds() { // Unlock was called meanwhile, and its release may have arrived before the key was set
 			again.Op, again.Timeout = pool.Release, q.Timeout
 			n.Release(ctx, node.Pending{Request: again}, node.Thrice, 0)

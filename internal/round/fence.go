@@ -64,7 +64,13 @@ func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, 
 	// Do not send q to nodes that have not answered the acquire request yet. Such a node might grant the lock without
 	// the restart guard. Its vote must not count in that case, but its answer to q would look like a valid vote.
 	behind = t.Votes.Yes &^ upToDate
+	q.Patience = r.q.Patience
+	q.Spend(time.Since(r.start))
 	second := ns.newRound(ctx, c, q)
+	second.needs.Store(q.Patience > 0)
+	second.insists.Store(q.Patience > 0)
+	second.timer.Reset(second.limit())
+	defer second.dismiss()
 	second.answers = r.answers // one loop waits for the answers to both requests
 	defer second.timer.Stop()
 	raised = second.send(ctx, behind)
@@ -107,22 +113,23 @@ func (t *Tally) upToDate(fence uint64) quorum.Set {
 	return upToDate
 }
 
-// countLate counts an answer that has arrived after its round was decided. If the node timeout has passed, countLate
+// countLate counts an answer that has arrived after its round was decided. If the time of the round is over, countLate
 // records an error instead of the answer.
 func (t *Tally) countLate(a answer) {
 	if t.Counted(a.node) {
 		return
 	}
-	if timeout := a.round.q.Timeout; time.Since(a.round.start) >= timeout {
+	if timeout := max(a.round.q.Timeout, a.round.q.Patience); time.Since(a.round.start) >= timeout {
 		a.Answer, a.err = pool.Answer{}, pool.NoAnswer(timeout)
 	}
 	t.count(a.node, a.Answer, a.err)
 }
 
-// sendToSkipped sends the request to node i, which [Round.send] skipped.
+// sendToSkipped sends the request to node i, which was skipped or has failed.
 func (r *Round) sendToSkipped(i int, t *Tally) {
 	t.Votes.No &^= 1 << i
-	t.Errs[i] = nil
+	t.Unknown &^= 1 << i
+	t.Errs[i], t.Verdict = nil, t.rule.Judge(t.Votes)
 	if err, done := r.sendTo(i); done {
 		t.count(i, pool.Answer{}, err)
 	}

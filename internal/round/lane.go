@@ -100,9 +100,11 @@ func (r *Round) enqueue(i int, t task) {
 	go l.work(i, t)
 }
 
-// repeatedBy reports whether a later task replaces this one, because both are tries of the same waiting client.
+// repeatedBy reports whether a later task replaces this one, because both are tries of the same waiting client. An
+// extension also replaces an earlier one whose answer is no longer needed.
 func (t task) repeatedBy(later task) bool {
-	return t.q.Wait && later.q.Wait && t.claim == later.claim
+	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && !t.repair && !later.repair
+	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && t.q.Patience > 0 && !t.Needs())
 }
 
 // work runs t, and then the other tasks in the lane of node i.
@@ -147,23 +149,19 @@ func (r *Round) reasonNotToSend(i int) error {
 	if r.q.Final {
 		n.Supersede(r.ctx, r.q.Request)
 	}
-	err := n.Unavailable()
-	if err == nil && r.slow.Has(i) {
-		err = errSlow
-	}
-	if err == nil && r.q.Op != pool.Release && time.Since(r.start) >= r.q.Timeout {
-		err = pool.NotSent(pool.NoAnswer(r.q.Timeout)) // the request has waited in the lane until now
-	}
-	if err == nil {
-		return nil
-	}
-	switch r.q.Op {
-	case pool.Acquire:
-		if l.claim != r.claim { // otherwise the state of the previous acquire remains
-			l.claim, l.state = r.claim, stateNothing
+	var err error
+	if !r.insists.Load() {
+		if err = n.Unavailable(); err == nil && r.slow.Has(i) {
+			err = errSlow
 		}
-	case pool.Release:
-		n.Release(r.ctx, r.q.pending(), state.confirmations(), 0)
+	}
+	if err != nil {
+		r.skip(i, state)
+	} else if limit := r.limit(); r.q.Op != pool.Release && time.Since(r.start) >= limit {
+		err = pool.NotSent(pool.NoAnswer(limit)) // the request has waited in the lane until now
+	}
+	if err != nil && r.q.Op == pool.Acquire && l.claim != r.claim { // otherwise the state of the previous acquire remains
+		l.claim, l.state = r.claim, stateNothing
 	}
 	return err
 }
@@ -199,7 +197,7 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 
 	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.
-	a, err := n.Ask(r.ctx, req)
+	a, err := n.Ask(r.ctx, r.q.forNode(req, r))
 	switch r.q.Op {
 	case pool.Acquire:
 		l.recordAcquire(r.claim, before, a, err)
@@ -256,7 +254,7 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 	if !r.claim.Owner.Holds() {
 		return pool.Answer{State: pool.Absent}, nil
 	}
-	a, err := r.nodes.All[i].Ask(r.ctx, req)
+	a, err := r.nodes.All[i].Ask(r.ctx, r.q.forNode(req, r))
 	// If the node refuses the request because the key exists, keep the lane's previous state. The key may have been set
 	// by an earlier, unanswered request of this client, and must then still be released.
 	l.recordAcquire(r.claim, before, a, err)

@@ -18,27 +18,27 @@ type Nodes struct {
 	Background *tasks.Group // runs work that continues after a call has returned
 	Scopes     scope.Keys   // the context values that the clients of the nodes read
 
-	// Direct is true if there is only one node, and calls to its pool never block past their timeout. The caller's
-	// goroutine then sends the requests itself, instead of queuing them for a background goroutine.
+	// Direct is true if there is only one node, and calls to its pool never block past their timeout. Requests then
+	// go directly to the node, instead of through a lane.
 	Direct bool
 }
 
-// slow returns the slow nodes. If the other nodes are not enough for a quorum, it returns an empty set.
-func (ns *Nodes) slow(now time.Time) quorum.Set {
-	var slow, unavailable quorum.Set
+// slow returns the slow nodes. If the other nodes are not enough for a quorum, it returns an empty set. The second
+// result contains the unresponsive nodes.
+func (ns *Nodes) slow(now time.Time) (slow, unresponsive quorum.Set) {
 	for i, n := range ns.All {
 		isUnresponsive, isSlow := n.Condition(now)
 		if isSlow {
 			slow = slow.With(i)
 		}
-		if isSlow || isUnresponsive {
-			unavailable = unavailable.With(i)
+		if isUnresponsive {
+			unresponsive = unresponsive.With(i)
 		}
 	}
-	if ns.Rule.Judge(quorum.Votes{No: unavailable}) == quorum.Lost {
-		return 0
+	if ns.Rule.Judge(quorum.Votes{No: slow | unresponsive}) == quorum.Lost {
+		return 0, unresponsive
 	}
-	return slow
+	return slow, unresponsive
 }
 
 // NewLanes returns an empty command queue for each node, or nil if Direct is true.
@@ -65,6 +65,8 @@ type Claim struct {
 	// Unanswered is true if the Locker's only node failed to answer an acquire with this value. If there are several
 	// nodes, the Lanes field tracks unanswered requests instead.
 	Unanswered bool
+
+	strays strays
 }
 
 // An Owner is the client that is acquiring or holding the lock that a [Claim] represents. Its methods are safe for
@@ -85,6 +87,12 @@ type Owner interface {
 type Request struct {
 	pool.Request
 
+	// Patience is how long to wait for a node that the quorum needs. If it is 0, Timeout is a hard limit.
+	Patience time.Duration
+
+	// Shared means that a later lock might have the same value, so that a delayed release could delete its key.
+	Shared bool
+
 	// If Restore is true, an extend request sets the key again on a node that has lost it. The node then counts as
 	// having extended the lock.
 	Restore bool
@@ -98,6 +106,20 @@ type Request struct {
 	Final bool
 
 	First int // the node that receives the request first
+}
+
+// forNode returns req, which serves q, in the form in which a node sends it.
+func (q *Request) forNode(req pool.Request, caller node.Caller) node.Request {
+	restores := req.Op != q.Op
+	single := restores || q.Shared && (req.Op == pool.Acquire || req.Op == pool.Release)
+	return node.Request{Request: req, Patience: q.Patience, Caller: caller, Single: single}
+}
+
+// Spend deducts time from the Patience of q, but leaves the node timeout.
+func (q *Request) Spend(d time.Duration) {
+	if q.Patience > 0 {
+		q.Patience = max(q.Patience-d, q.Timeout)
+	}
 }
 
 // pending returns the release q in the form in which a node retries it.

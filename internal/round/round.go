@@ -7,6 +7,7 @@ package round
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
@@ -25,8 +26,14 @@ type Round struct {
 	timer   *time.Timer // ends the wait for answers
 	slow    quorum.Set  // nodes that are not asked, because they are slow
 
+	needs   atomic.Bool // the request has Patience, and the quorum depends on further answers
+	insists atomic.Bool // slow and unresponsive nodes are asked too
+
+	mu      sync.Mutex
+	skipped quorum.Set // nodes that were not asked, because they are slow or unresponsive; guarded by mu
+	unknown quorum.Set // those of them that have not answered the acquire; guarded by mu
+
 	// These fields are used only when the request extends a lock.
-	mu   sync.Mutex
 	over bool       // the nodes have decided, or the caller has given up; guarded by mu
 	won  bool       // the nodes have extended the lock; guarded by mu
 	lost quorum.Set // nodes that had no key; guarded by mu
@@ -48,14 +55,20 @@ type answer struct {
 const minRemainingWait = 20 * time.Millisecond
 
 // Ask sends q to the nodes. It returns their answers as soon as these answers decide whether the request has succeeded,
-// or when ctx ends. Requests that are still under way continue in the background, until the node timeout at the latest.
+// or when ctx ends. Requests that are still under way continue in the background, for about a node timeout.
 // WaitForRemaining waits for their answers. The Round is nil if Direct is true.
 func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
+	if q.Op == pool.Release {
+		ns.coverStrays(c)
+		defer c.releaseStrays(ctx, q.pending())
+	}
 	if ns.Direct {
 		return ns.askDirectly(ctx, c, q), nil
 	}
-	t, r := ns.askSome(ctx, c, q, quorum.First(len(ns.All)))
+	r := ns.newRound(ctx, c, q)
 	defer r.timer.Stop()
+	r.needs.Store(q.Patience > 0)
+	t := r.send(ctx, quorum.First(len(ns.All)))
 	r.decide(ctx, &t)
 	if q.Op == pool.Extend {
 		for _, i := range r.end(t.Verdict == quorum.Won).Nodes() {
@@ -68,15 +81,20 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 	return t, r
 }
 
-// decide waits until the votes decide the result, the node timeout has passed, or ctx has ended.
+// decide waits until the votes decide the result, the time of the round is over, or ctx has ended.
 func (r *Round) decide(ctx context.Context, t *Tally) {
+	defer r.dismiss()
+	r.reconsider(t)
 	for t.Verdict == quorum.Pending && !t.Ended {
 		a, why := r.next(ctx)
 		switch why {
 		case answered:
 			t.count(a.node, a.Answer, a.err)
+			r.reconsider(t)
 		case timedOut:
-			r.giveUp(ctx, t)
+			if !r.waitLonger(t) {
+				r.giveUp(ctx, t)
+			}
 		case ended:
 			t.Ended = true
 		}
@@ -104,12 +122,17 @@ func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time)
 // for nodes that are known to be slow.
 func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 	now := time.Now()
-	for _, i := range r.nodes.slow(now).Nodes() {
+	slow, _ := r.nodes.slow(now)
+	for _, i := range slow.Nodes() {
 		if !t.Counted(i) {
 			t.count(i, pool.Answer{}, errSlow)
 		}
 	}
-	r.WaitForRemaining(ctx, t, now.Add(2*now.Sub(r.start)))
+	wait := 2 * now.Sub(r.start)
+	if r.q.Patience > 0 {
+		wait = min(wait, r.q.Timeout, r.q.Patience-now.Sub(r.start))
+	}
+	r.WaitForRemaining(ctx, t, now.Add(wait))
 }
 
 // RemainingDeadline returns the time at which a call should stop waiting for the remaining nodes once a round is
@@ -145,18 +168,19 @@ func (r *Round) next(ctx context.Context) (answer, reason) {
 	}
 }
 
-// giveUp records an error for each node that has not answered within the node timeout.
+// giveUp records an error for each node that has not answered in time.
 func (r *Round) giveUp(ctx context.Context, t *Tally) {
 	for i := range r.nodes.All {
 		if !t.Counted(i) {
-			err := pool.NoAnswer(r.q.Timeout)
+			err := pool.NoAnswer(r.limit())
 			t.count(i, pool.Answer{}, err)
 			r.observe(ctx, i, err)
 		}
 	}
 }
 
-// askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease.
+// askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease. No quorum
+// depends on the answers, so no node receives a second copy of q.
 func (ns *Nodes) askSome(ctx context.Context, c *Claim, q Request, some quorum.Set) (Tally, *Round) {
 	r := ns.newRound(ctx, c, q)
 	return r.send(ctx, some), r
@@ -182,8 +206,12 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
 // send sends the request to the given nodes.
 func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
-	r.slow = ns.slow(r.start)
+	slow, unresponsive := ns.slow(r.start)
+	r.slow = slow
 	t := ns.newTally(&r.q.Request)
+	if r.Needs() && t.noQuorumWithout(unresponsive) {
+		r.insists.Store(true)
+	}
 	var skipped quorum.Set
 	for k := range ns.All {
 		i := (r.q.First + k) % len(ns.All)
@@ -221,6 +249,7 @@ func (c *Claim) observe(ctx context.Context, i int, op pool.Op, err error) {
 // Otherwise, the nodes only delete the key. This avoids the risk that each node hands the lock to a different client.
 func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally, until time.Time, handOver bool) {
 	q.Reused, q.HandOver, q.Again, q.Inbox = c.Reused, handOver || ns.Direct, c.Queued, c.Inbox
+	c.releaseStrays(ctx, q.pending())
 	if ns.Direct {
 		if times := c.confirmations(ns.All[0], acquired); times > 0 {
 			ns.All[0].Release(ctx, q.pending(), times, 0)

@@ -87,6 +87,12 @@ func (t *Tally) Replied() bool {
 	return t.Votes.Yes|t.Other != 0 || errors.Is(errors.Join(t.Errs...), pool.ErrQuarantined)
 }
 
+// failed returns the nodes for which the Tally contains an error.
+func (t *Tally) failed() quorum.Set { return t.Votes.No &^ (t.Other | t.Absent) }
+
+// Unreachable reports whether so many nodes have failed that the other nodes are not a quorum.
+func (t *Tally) Unreachable() bool { return t.noQuorumWithout(t.failed()) }
+
 // complete reports whether the Tally contains the answers or errors of all nodes.
 func (t *Tally) complete() bool { return (t.Votes.Yes | t.Votes.No).Len() == t.nodes }
 

@@ -115,6 +115,12 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 			}
 		}
 		return a, nil
+	case mine && !req.FirstSent.IsZero():
+		a, err := req.AnswerSentTwice(k.left(now), now.Sub(req.FirstSent))
+		if a.Guarded = a.State == pool.Yes && req.Guard > 0; a.State == pool.Yes && req.Fenced {
+			a.Fence = n.count(req, now)
+		}
+		return a, err
 	case req.Wait:
 		notSubscribed := req.Listens && n.inboxes[req.Inbox] == nil
 		req.Listens = req.Listens && !notSubscribed

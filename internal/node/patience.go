@@ -1,0 +1,264 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// MaxPatience is how long a call waits for a node that its quorum needs.
+const MaxPatience = 3 * time.Second
+
+// maxCopies limits the copies of one request that are under way.
+const maxCopies = 8
+
+// A Request is a [pool.Request] whose Timeout is the node timeout, together with the rules for waiting longer.
+type Request struct {
+	pool.Request
+
+	// Patience is how long to wait while the Caller needs the answer. If it is 0, Timeout is a hard limit.
+	Patience time.Duration
+	Caller   Caller
+
+	Single bool // a delayed copy of the request could do harm, so no second copy is sent
+}
+
+// A Caller waits for the answer to a [Request] with Patience. Its methods are safe for concurrent use.
+type Caller interface {
+	// Needs reports whether the quorum still depends on the answer. Once it has returned false, it always does.
+	Needs() bool
+
+	// Stray is called if an acquire was sent more than once, and a copy other than the one that Ask has returned may
+	// have had an effect on n. The flag tells whether n has answered that copy. Stray can be called after Ask returns.
+	Stray(n *Node, answered bool)
+}
+
+// An exchange waits for the answer to a request with Patience.
+//
+// Silence can mean a slow server or a dead connection. The exchange keeps waiting in both cases, and sends probes to
+// tell them apart. If the answer to a probe overtakes the answer to the request, the exchange sends another copy of the
+// request. A slow server therefore usually receives each request once.
+type exchange struct {
+	Request
+	node  *Node
+	start time.Time
+
+	ctx     context.Context // of all copies; has the values of the caller's context
+	cancel  context.CancelFunc
+	results chan result
+
+	copies    int       // how many copies were sent
+	running   int       // how many of them are under way
+	sent      time.Time // when the latest copy was sent
+	hurried   bool      // the first copy has a short timeout, because it occupies the client's last connection
+	overtaken bool      // a probe that was sent after the latest copy has an answer
+	spareEnd  time.Time // when to give up if the Caller does not need the answer
+	failure   result    // what to return if no copy has a conclusive answer
+}
+
+// A result is the outcome of one copy of a request.
+type result struct {
+	pool.Answer
+	err   error
+	first bool
+}
+
+// await sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
+// pool is not bounded, so that later commands do not overtake a request that has failed.
+func (n *Node) await(ctx context.Context, req Request) (pool.Answer, error) {
+	if req.Patience == 0 {
+		return n.pool.Ask(ctx, req.Request)
+	}
+	e := &exchange{Request: req, node: n, start: time.Now(), results: make(chan result)}
+	e.spareEnd = e.start.Add(n.usualTimeout(req.Timeout))
+	e.hurried = int(n.awaited.Add(1)) == n.connections && !req.Single && req.Caller.Needs()
+	defer n.awaited.Add(-1)
+	e.ctx, e.cancel = detach(ctx, e.start.Add(req.Patience))
+	if !n.clogged() {
+		e.send()
+	}
+	r := e.wait(ctx)
+	if end, ok := ctx.Deadline(); r.err != nil && ok && !time.Now().Before(end) {
+		<-ctx.Done() // the copies have their own timer for this deadline
+	}
+	r.Resent = r.Resent || e.copies > 1
+	return r.Answer, r.err
+}
+
+// detach returns a context with the values of ctx, and with its deadline if that is before the given time.
+func detach(ctx context.Context, before time.Time) (context.Context, context.CancelFunc) {
+	if end, ok := ctx.Deadline(); ok && end.Before(before) {
+		return context.WithDeadline(context.WithoutCancel(ctx), end)
+	}
+	return context.WithCancel(context.WithoutCancel(ctx))
+}
+
+// send sends a copy of the request.
+func (e *exchange) send() {
+	req, first, now := e.Request.Request, e.copies == 0, time.Now()
+	req.Timeout = max(e.Patience-now.Sub(e.start), 1)
+	switch {
+	case !first:
+		req.Detour, req.FirstSent, req.Timeout = true, e.start, min(req.Timeout, MaxPatience)
+		req.Explain = req.Op == pool.Acquire
+	case e.hurried: // if all connections are dead, one of them must make room for a new one
+		req.Timeout = min(req.Timeout, e.probeTimeout())
+	}
+	e.copies, e.running, e.sent, e.overtaken = e.copies+1, e.running+1, now, false
+	go func() {
+		a, err := e.node.pool.Ask(e.ctx, req)
+		if err == nil {
+			e.node.took.Store(int64(time.Since(now)))
+		}
+		e.results <- result{a, err, first}
+	}()
+}
+
+// wait returns the first conclusive answer, or else the reason why there is none.
+func (e *exchange) wait(ctx context.Context) result {
+	timer := time.NewTimer(min(e.interval(), e.Patience))
+	defer timer.Stop()
+	for {
+		select {
+		case r := <-e.results:
+			if e.receive(r) {
+				return r
+			}
+			if r.first && e.hurried && Unanswered(r.err) && e.ctx.Err() == nil && e.left() > 0 && e.Caller.Needs() {
+				e.send()
+			}
+			if e.running == 0 {
+				return e.giveUp(pool.NoAnswer(e.Patience))
+			}
+		case <-ctx.Done():
+			return e.giveUp(ctx.Err())
+		case <-timer.C:
+			next, err := e.step()
+			if err != nil {
+				return e.giveUp(err)
+			}
+			timer.Reset(min(next, e.left()))
+		}
+	}
+}
+
+// left returns how much of the Patience is left.
+func (e *exchange) left() time.Duration { return e.Patience - time.Since(e.start) }
+
+// step acts on the node's silence. It returns the delay until the next step, or the reason to give up.
+func (e *exchange) step() (time.Duration, error) {
+	now, pace := time.Now(), e.pace()
+	switch needed := e.Caller.Needs(); {
+	case e.left() <= 0:
+		return 0, pool.NoAnswer(e.Patience)
+	case !needed && now.Before(e.spareEnd):
+		return e.spareEnd.Sub(now), nil
+	case !needed:
+		return 0, pool.NoAnswer(e.Timeout)
+	case now.Add(e.Timeout).After(e.spareEnd): // the node may be only a little slower than the quorum
+		e.spareEnd = now.Add(e.Timeout)
+	}
+	switch suspect := e.sent.Add(e.silence()); {
+	case e.copies == 0 && !e.node.clogged(), e.overtaken:
+		e.send()
+	case now.Before(suspect):
+	case e.copies == 0 || !e.node.probes.answeredSince(suspect):
+		e.probe(now)
+	case !e.Single && e.running < maxCopies:
+		e.overtaken = true
+		return pace / 2, nil // after a stall, a server answers its connections in any order
+	}
+	return pace, nil
+}
+
+// receive reports whether r is the answer to the request. If so, the exchange is over.
+func (e *exchange) receive(r result) bool {
+	e.running--
+	if !e.conclusive(r) {
+		if r.err == nil {
+			r = result{err: errOwnKey}
+		}
+		if e.failure.err == nil || NoEffect(e.failure.err) || Unanswered(r.err) && !NoEffect(r.err) {
+			e.failure = r
+		}
+		return false
+	}
+	if e.failure.err != nil {
+		e.stray(e.failure)
+	}
+	e.finish()
+	return true
+}
+
+var errOwnKey = errors.New("the key exists, but an unanswered copy of the request may have set it")
+
+// conclusive reports whether r is the answer to the request, whatever the other copies have done.
+func (e *exchange) conclusive(r result) bool {
+	switch {
+	case r.err != nil:
+		return false
+	case e.Op != pool.Acquire || r.State == pool.Yes || e.copies == 1:
+		return true
+	}
+	return r.Owner != e.Value && (r.Owner != "" || !r.first) // the answer to a plain SET does not name the owner
+}
+
+// finish disposes of the copies that are still under way. Copies of an acquire go on, because only their answers show
+// whether they have set the key again after its release.
+func (e *exchange) finish() {
+	if e.Op != pool.Acquire || e.running == 0 {
+		e.cancel()
+	}
+	if e.running == 0 {
+		return
+	}
+	collect := func() {
+		defer e.cancel()
+		for range e.running {
+			e.stray(<-e.results)
+		}
+	}
+	if e.node.bounded {
+		e.node.background.Go(collect)
+	} else {
+		go collect() // might never return, so Close must not wait for it
+	}
+}
+
+// stray tells the Caller about a copy that may have set the key or joined the wait queue.
+func (e *exchange) stray(r result) {
+	if e.Op == pool.Acquire && (r.State == pool.Yes || r.Place != 0 || r.err != nil && !NoEffect(r.err)) {
+		e.Caller.Stray(e.node, r.err == nil)
+	}
+}
+
+// giveUp cancels all copies for the given reason, and waits for them, to learn whether any of them was sent.
+func (e *exchange) giveUp(reason error) result {
+	e.cancel()
+	for e.running > 0 {
+		r := <-e.results
+		if errors.Is(r.err, context.Canceled) {
+			r.err = because(r.err, reason)
+		}
+		if e.receive(r) {
+			return r
+		}
+	}
+	switch err := e.failure.err; {
+	case err == nil:
+		return result{err: pool.NotSent(reason)}
+	case errors.Is(err, pool.ErrNoAnswer) && (e.copies > 1 || e.left() < e.Timeout): // name the time of all copies
+		return result{err: because(err, reason)}
+	}
+	return e.failure
+}
+
+// because replaces err by reason, but keeps the information that nothing was sent.
+func because(err, reason error) error {
+	if errors.Is(err, pool.ErrNotSent) {
+		return pool.NotSent(reason)
+	}
+	return reason
+}

@@ -1,0 +1,122 @@
+package round
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// This file decides which nodes the quorum needs. A Round with Patience waits for these nodes beyond the node timeout,
+// and asks them even if they are slow or unresponsive.
+
+var _ node.Caller = (*Round)(nil)
+
+// Needs implements [node.Caller].
+func (r *Round) Needs() bool { return r.needs.Load() }
+
+// Stray implements [node.Caller].
+func (r *Round) Stray(n *node.Node, answered bool) { r.claim.Stray(n, answered) }
+
+// limit returns how long the round waits for a node, counted from its start.
+func (r *Round) limit() time.Duration {
+	if r.Needs() {
+		return r.q.Patience
+	}
+	return r.q.Timeout
+}
+
+// reconsider is called after each answer. It asks the skipped nodes if the other nodes cannot be a quorum any more.
+//
+// An acquire needs no further node once a quorum has answered, even if the vote is split. Otherwise, a hung minority
+// would delay each hand-over of a busy lock.
+func (r *Round) reconsider(t *Tally) {
+	switch acquire := r.q.Op == pool.Acquire; {
+	case !r.Needs():
+	case acquire && t.rule.Judge(quorum.Votes{Yes: t.Votes.Yes | t.Other}) == quorum.Won:
+		r.needs.Store(false)
+	case acquire && t.Unreachable(), !acquire && t.Verdict == quorum.Lost:
+		r.insist(t, 0)
+	}
+}
+
+// waitLonger is called after each node timeout. It returns false if the round must give up.
+func (r *Round) waitLonger(t *Tally) bool {
+	left := r.limit() - time.Since(r.start)
+	if left <= 0 || !r.Needs() {
+		return false
+	}
+	var again quorum.Set
+	if r.q.Op == pool.Extend { // a failed node may recover before a silent one, and the lock has no time for another round
+		again = t.failed()
+	}
+	r.insist(t, again)
+	r.timer.Reset(min(left, r.q.Timeout))
+	return true
+}
+
+// insist sends the request to the skipped nodes and to the given ones, unless their votes cannot change the result.
+func (r *Round) insist(t *Tally, also quorum.Set) {
+	r.mu.Lock()
+	some := r.skipped&t.Votes.No | also
+	if t.noQuorumWithout(t.Votes.No &^ some) {
+		r.mu.Unlock()
+		return
+	}
+	r.skipped &^= some
+	r.mu.Unlock()
+	r.insists.Store(true)
+	for _, i := range some.Nodes() {
+		r.sendToSkipped(i, t)
+	}
+}
+
+// skip records that the request is not sent to node i, which has responded to the acquire with the given state. A
+// release becomes a pending release of the node, but only when the round no longer needs the node's answer.
+func (r *Round) skip(i int, acquire state) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch release := r.q.Op == pool.Release; {
+	case release && (!r.Needs() || r.q.Shared): // a later acquire of a shared value must find the release pending
+		r.nodes.All[i].Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)
+		return
+	case acquire == stateUnknown:
+		r.unknown = r.unknown.With(i)
+	}
+	r.skipped = r.skipped.With(i)
+}
+
+// dismiss records that the round needs no further answer.
+func (r *Round) dismiss() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.needs.Store(false)
+	if r.q.Op != pool.Release {
+		return
+	}
+	for _, i := range r.skipped.Nodes() {
+		times := node.Once
+		if r.unknown.Has(i) {
+			times = node.Thrice
+		}
+		r.nodes.All[i].Release(r.ctx, r.q.pending(), times, 0)
+	}
+}
+
+// Awaited returns the nodes that have yet to answer. The caller knows that a request of c is under way.
+func (c *Claim) Awaited() quorum.Set {
+	if c.Lanes == nil {
+		return quorum.First(1)
+	}
+	var busy quorum.Set
+	for i := range c.Lanes {
+		l := &c.Lanes[i]
+		l.mu.Lock()
+		if l.busy {
+			busy = busy.With(i)
+		}
+		l.mu.Unlock()
+	}
+	return busy
+}

@@ -1,0 +1,40 @@
+package redlatch
+
+import (
+	"math"
+	"time"
+)
+
+// timeout returns the node timeout: how long a call waits for a node that the quorum can do without.
+func (s *settings) timeout() time.Duration {
+	expiry := s.keyExpiry()
+	switch share := float64(expiry) * s.redsync.TimeoutFactor; {
+	case s.nodeTimeout > 0:
+		return s.nodeTimeout
+	case share >= math.MaxInt64: // the timeout would exceed the greatest Duration
+		return expiry
+	case share > 0:
+		return max(time.Duration(share), 1) // a timeout of 0 would mean no timeout
+	}
+	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
+}
+
+// patience returns how long to wait for a node that the quorum needs, if an answer is useful for the given time. It
+// returns 0 if the user has set the node timeout, which is then a hard limit.
+func (s *settings) patience(useful time.Duration) time.Duration {
+	if s.nodeTimeout > 0 || s.redsync.TimeoutFactor > 0 {
+		return 0
+	}
+	return max(useful.Truncate(time.Millisecond), s.timeout())
+}
+
+// patience is like [settings.patience], but also ends with the validity of l.
+func (l *lease) patience(limit time.Duration) time.Duration {
+	m := l.mutex
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !l.until.IsZero() {
+		limit = min(limit, m.machine.Left(l.until.Time()))
+	}
+	return m.patience(limit)
+}
