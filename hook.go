@@ -82,8 +82,8 @@ const (
 	// Extended means that the lock was extended, by Extend or in the background.
 	Extended
 	// ExtendFailed means that the lock was not extended. Do, Lead and Hold retry as long as the lock is valid. If the
-	// lock is lost, a Lost event follows. A renewal also causes this event if it has waited for one of the client's
-	// connections for half of the time that the lock had left.
+	// lock is lost, a Lost event follows. A renewal also causes this event as a warning, while it goes on: if it has
+	// waited for a connection or an answer for half of the time that the lock had left, or for an answer for 3 s.
 	ExtendFailed
 	// Lost means that the lock was lost while Do, Lead or Hold was holding it.
 	Lost

@@ -96,11 +96,12 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	if l, err = m.tryLease(); err != nil {
 		return nil, false, err
 	}
-	o := m.ask(ctx, l, m.request(pool.Acquire, l)) // a plain SET NX, which usually succeeds
+	q := m.request(pool.Acquire, l) // a plain SET NX, which usually succeeds
+	o := m.ask(ctx, l, q)
 	switch {
 	case o.Won:
 		return l, false, nil
-	case tries == 1 || o.Ended || o.Permanent:
+	case tries == 1 || o.Ended || o.Permanent, q.Patience > 0 && o.Elapsed >= max(m.maxWait, q.Patience):
 		return nil, false, m.abort(ctx, l, &o)
 	}
 	return m.wait(ctx, tries, l, &o)

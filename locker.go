@@ -262,9 +262,8 @@ func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 // of [WithRestartGuard]. A server grants no locks for a while after the first use of that option, so an early Check
 // lets this time pass before clients need locks. From then on, the Locker also watches for restarts and failovers.
 //
-// Check returns when all servers have answered, or when ctx has ended. If a server does not answer within 3 s, or
-// within the limit of [WithNodeTimeout], the report contains a [check.Finding] about this server. A nil ctx means
-// context.Background.
+// Check returns when all servers have answered, or when ctx has ended. If a server does not answer in time (see
+// [WithNodeTimeout]), the report contains a [check.Finding] about this server. A nil ctx means context.Background.
 func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	if ctx == nil {
 		ctx = context.Background()
@@ -280,7 +279,7 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	report := check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
 		Locks: names,
 		Pools: pools, Rule: l.nodes.Rule, Names: l.registry.Names(),
-		Expiry: m.expiry, NodeTimeout: max(m.timeout(), m.patience(node.MaxPatience)),
+		Expiry: m.expiry, NodeTimeout: m.timeout(), Patience: m.patience(node.MaxPatience),
 		Guard: m.guard, MinHold: m.minHold, Fence: m.fenced,
 		Go: l.background.Go,
 	})

@@ -285,11 +285,10 @@ func TestNodeTimeout(t *testing.T) {
 		{5 * time.Second, []redlatch.Option{redlatch.WithNodeTimeout(5 * time.Second)}},
 		{3 * time.Second, []redlatch.Option{redlatch.WithExpiry(time.Minute), locktest.WithTimeoutFactor(0.05)}},
 	} {
-		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-			for _, faulty := range w.Faulty {
-				faulty.Hang()
-			}
-			m := w.NewMutex(test.options...)
+		locktest.Run(t, 3, func(w *locktest.World) {
+			w.Take(0) // two nodes answer, and split the vote
+			w.Faulty[2].Hang()
+			m := w.NewMutex(append(test.options, locktest.WithTries(1))...)
 			start := time.Now()
 			w.WantErr(m.TryLock(w.Context()), pool.ErrNoAnswer)
 			if got := time.Since(start); got < test.want || got > test.want+5*time.Millisecond {

@@ -359,20 +359,23 @@ func contend(t *testing.T, enter func(ctx context.Context, work func())) {
 	}
 }
 
-// On one node, an uncontended lock costs two allocations: one for the Mutex, and one for its value.
+// On one node and with a hard timeout, an uncontended lock allocates the Mutex, its lease and its value. Otherwise, each
+// request also needs a context, a timer and a channel, in case the node is silent.
 func TestAllocationsOnOneNode(t *testing.T) {
-	locker := redlatch.New(memory.New())
-	allocations := testing.AllocsPerRun(100, func() {
-		m := locker.NewMutex(locktest.Name)
-		if err := m.Lock(t.Context()); err != nil {
-			t.Fatal(err)
+	for timeout, want := range map[time.Duration]float64{time.Second: 3, 0: 25} {
+		locker := redlatch.New(memory.New()).With(redlatch.WithNodeTimeout(timeout))
+		allocations := testing.AllocsPerRun(100, func() {
+			m := locker.NewMutex(locktest.Name)
+			if err := m.Lock(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if err := m.Unlock(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		})
+		if allocations > want {
+			t.Errorf("with the timeout %v: got %v allocations, want at most %v", timeout, allocations, want)
 		}
-		if err := m.Unlock(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	})
-	if allocations > 3 { // the race detector can add a third allocation
-		t.Errorf("got %v allocations, want 2", allocations)
 	}
 }
 

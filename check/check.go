@@ -12,6 +12,7 @@ package check
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/registry"
@@ -30,26 +31,36 @@ type Setup struct {
 	Expiry      time.Duration
 	MinHold     time.Duration // the duration of WithMinHold, or 0
 	NodeTimeout time.Duration // how long to wait for each answer of a node
+	Patience    time.Duration // replaces a shorter NodeTimeout until a quorum of the nodes has answered all tests
 	Guard       time.Duration // the duration of the restart guard; 0 if the locks do not use the guard
 	Fence       bool          // whether the locks use fencing tokens
 
 	Go func(task func()) // runs a task in a goroutine; the task can still be running when Run returns
 }
 
+// timeout returns the longest time to wait for an answer.
+func (s *Setup) timeout() time.Duration { return max(s.NodeTimeout, s.Patience) }
+
 // Run checks all nodes at the same time. It returns when each node has answered or timed out, or when ctx has ended.
 func Run(ctx context.Context, s Setup) Report {
 	targets := targets(s.Locks)
 	probes := make([]*probe, len(s.Pools))
-	done := make(chan struct{}, len(s.Pools))
+	done, quorate := make(chan int, len(s.Pools)), make(chan struct{})
 	for i, p := range s.Pools {
-		probes[i] = &probe{setup: &s, targets: targets, pool: p, ctx: ctx, report: NodeReport{Node: i}}
+		probes[i] = &probe{setup: &s, targets: targets, pool: p, ctx: ctx, quorate: quorate, report: NodeReport{Node: i}}
 		s.Go(func() {
 			probes[i].run()
-			done <- struct{}{}
+			done <- i
 		})
 	}
+	var votes quorum.Votes
+	reached := sync.OnceFunc(func() { close(quorate) })
 	for range probes {
-		<-done // does not hang, even if a driver ignores timeouts: see inTime
+		i := <-done // does not hang, even if a driver ignores timeouts: see inTime
+		votes.Cast(i, probes[i].report.Error == "" && !probes[i].unresponsive)
+		if s.Rule.Judge(votes) == quorum.Won {
+			reached()
+		}
 	}
 	r := Report{Configuration: s.Rule.String()}
 	registered := make([]pool.Registrations, len(probes))

@@ -19,7 +19,8 @@ type probe struct {
 	targets      []target
 	pool         pool.Pool
 	ctx          context.Context
-	unresponsive bool // the node has not answered a test, so the other tests are skipped
+	quorate      <-chan struct{} // closed when a quorum of the nodes has answered all tests
+	unresponsive bool            // the node has not answered a test, so the other tests are skipped
 	report       NodeReport
 	registered   pool.Registrations
 }
@@ -40,7 +41,7 @@ func (p *probe) run() {
 		r.rehashes, r.Guard = true, Ability{AbilityNo, onRing}
 	}
 
-	first := pool.Request{Op: pool.Check, Name: p.targets[0].name, Value: "check", Timeout: p.setup.NodeTimeout}
+	first := pool.Request{Op: pool.Check, Name: p.targets[0].name, Value: "check", Timeout: p.setup.timeout()}
 	start := time.Now()
 	_, err := inTime(p, 1, func(ctx context.Context) (pool.Answer, error) { return p.pool.Ask(ctx, first) })
 	r.RoundTrip = max(time.Since(start), 1)
@@ -67,7 +68,7 @@ func inTime[T any](p *probe, timeouts int, f func(ctx context.Context) (T, error
 		value T
 		err   error
 	}
-	limit := time.Duration(timeouts) * p.setup.NodeTimeout
+	limit := time.Duration(timeouts) * p.setup.timeout()
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
 	timer := time.NewTimer(limit)
@@ -78,19 +79,25 @@ func inTime[T any](p *probe, timeouts int, f func(ctx context.Context) (T, error
 		results <- result{value, err}
 	})
 	var none T
-	select {
-	case r := <-results:
-		return r.value, r.err
-	case <-timer.C:
-		return none, pool.NoAnswer(limit)
-	case <-p.ctx.Done():
-		return none, p.ctx.Err()
+	for start, quorate := time.Now(), p.quorate; ; {
+		select {
+		case r := <-results:
+			return r.value, r.err
+		case <-quorate: // a node that is as slow as the quorum still gets its time
+			more := time.Duration(timeouts) * max(p.setup.NodeTimeout, 2*p.report.RoundTrip)
+			quorate, limit = nil, min(limit, time.Since(start).Truncate(p.setup.NodeTimeout/4)+more)
+			timer.Reset(limit - time.Since(start))
+		case <-timer.C:
+			return none, pool.NoAnswer(limit)
+		case <-p.ctx.Done():
+			return none, p.ctx.Err()
+		}
 	}
 }
 
 // acquire returns a request to acquire a lock, for a dry run.
 func (p *probe) acquire(name string) pool.Request {
-	return pool.Request{Op: pool.Acquire, Name: name, Value: "check", Expiry: p.setup.Expiry, Timeout: p.setup.NodeTimeout}
+	return pool.Request{Op: pool.Acquire, Name: name, Value: "check", Expiry: p.setup.Expiry, Timeout: p.setup.timeout()}
 }
 
 // inspections limits how long Inspect may take: at most this many times the node timeout. Inspect sends several
@@ -104,7 +111,7 @@ func (p *probe) inspect() {
 		return
 	}
 	i, _ := inTime(p, inspections, func(ctx context.Context) (*pool.Inspection, error) {
-		i, err := inspector.Inspect(ctx, p.setup.NodeTimeout)
+		i, err := inspector.Inspect(ctx, p.setup.timeout())
 		return &i, err
 	})
 	if i == nil {
@@ -125,7 +132,7 @@ func (p *probe) readRegistrations() {
 		return
 	}
 	registered, err := inTime(p, 1, func(ctx context.Context) (pool.Registrations, error) {
-		return r.Register(ctx, pool.Registration{Timeout: p.setup.NodeTimeout})
+		return r.Register(ctx, pool.Registration{Timeout: p.setup.timeout()})
 	})
 	p.registered, p.report.Name, p.report.Registrations = registered, registered.Name, ability(err)
 }
@@ -234,7 +241,7 @@ func (p *probe) tryGuard() {
 		return
 	}
 	p.report.Guard = p.test(func(ctx context.Context, i pool.Inspector) error {
-		return i.Guard(ctx, p.setup.NodeTimeout, name, p.setup.Guard)
+		return i.Guard(ctx, p.setup.timeout(), name, p.setup.Guard)
 	})
 }
 

@@ -668,15 +668,15 @@ func TestOptionGivenTwice(t *testing.T) {
 	})
 }
 
-// The default node timeout is a twentieth of the expiry, as in redsync, but at most a second.
+// By default, a call waits 3 s for the only node, but no longer than the lock would be valid.
 func TestDefaultTimeout(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.faulty[0].Hang()
 		for expiry, want := range map[time.Duration]time.Duration{
-			10 * time.Millisecond:  5 * time.Millisecond, // capped at half the expiry
-			200 * time.Millisecond: 50 * time.Millisecond,
-			8 * time.Second:        400 * time.Millisecond,
-			time.Minute:            time.Second,
+			10 * time.Millisecond:  9 * time.Millisecond,
+			200 * time.Millisecond: 198 * time.Millisecond,
+			8 * time.Second:        3 * time.Second,
+			time.Minute:            3 * time.Second,
 		} {
 			start := time.Now()
 			if err := w.rs.NewMutex(name, redsync.WithExpiry(expiry)).TryLock(); err == nil || time.Since(start) != want {

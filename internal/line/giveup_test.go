@@ -297,7 +297,8 @@ func TestMaxWaitOfAServerThatHangs(t *testing.T) {
 			faulty.Hang()
 		}
 		start := time.Now()
-		w.WantErr(w.NewMutex(redlatch.WithMaxWait(time.Second)).Lock(w.Context()), redlatch.ErrNoQuorum)
+		m := w.NewMutex(redlatch.WithMaxWait(time.Second), redlatch.WithNodeTimeout(locktest.NodeTimeout))
+		w.WantErr(m.Lock(w.Context()), redlatch.ErrNoQuorum)
 		if took := time.Since(start); took > time.Second+locktest.NodeTimeout {
 			w.Errorf("Lock took %v, want at most 1s and the node timeout", took)
 		}

@@ -157,7 +157,7 @@ func TestLockWonTooLateIsReleased(t *testing.T) {
 func TestUnansweredValueIsNotReused(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].LoseReplies(1)
-		m := w.Lock()
+		m := w.Lock(redlatch.WithNodeTimeout(locktest.NodeTimeout))
 		var values []string
 		for _, req := range w.Faulty[0].Requests() {
 			if req.Op == pool.Acquire {
@@ -187,7 +187,8 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 			// The context lasts long enough for two acquires.
 			ctx, cancel := context.WithTimeout(context.Background(), 5*locktest.NodeTimeout)
 			defer cancel()
-			w.WantErr(p.NewMutex(locktest.Name).Lock(ctx), context.DeadlineExceeded)
+			m := p.NewMutex(locktest.Name, redlatch.WithNodeTimeout(locktest.NodeTimeout))
+			w.WantErr(m.Lock(ctx), context.DeadlineExceeded)
 			p.Links[0].LoseReplies(0)
 			if answersLater {
 				w.Free()

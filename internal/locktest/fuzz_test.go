@@ -327,17 +327,25 @@ func (s *settings) nodeTimeout() time.Duration {
 	return min(max(s.expiry/20, 50*time.Millisecond), s.expiry/2, time.Second)
 }
 
-// wantTimeout checks the node timeout of all requests.
+// wantTimeout checks the timeout of all requests.
 func (s *settings) wantTimeout() {
 	s.Helper()
-	want := s.nodeTimeout()
+	want, slack := s.nodeTimeout(), time.Duration(0)
+	if !s.hard() { // the validity limits the patience
+		slack = max(0, min(s.expiry, locktest.Patience)-want)
+	}
 	for _, faulty := range s.faulty {
 		for _, req := range faulty.Requests() {
-			if got := req.Timeout; (got - want).Abs() > 1+want>>40 {
+			if got := req.Timeout; want-got > 1+want>>40 || got-want > slack+1+want>>40 {
 				s.Fatalf("the timeout is %v, want %v", got, want)
 			}
 		}
 	}
+}
+
+// hard reports whether the settings make the node timeout a hard limit.
+func (s *settings) hard() bool {
+	return s.timeout > 0 || s.is(givenFactor) && s.factor > 0 && s.factor <= 1
 }
 
 // wantKeys checks that every node has the key with the given value. If the value is "", no node may have the key.
@@ -358,11 +366,18 @@ func (s *settings) losesReplies(m *redlatch.Mutex) {
 	if timeout > 365*24*time.Hour {
 		return // the clock of a synctest bubble ends in 2262
 	}
+	lost := 1
+	if !s.hard() { // the request would be repeated
+		lost, timeout = math.MaxInt, locktest.Patience
+	}
 	for _, faulty := range s.faulty {
-		faulty.LoseReplies(1)
+		faulty.LoseReplies(lost)
 	}
 	if err := m.TryLock(s.Context()); !errors.Is(err, redlatch.ErrNoQuorum) || !errors.Is(err, pool.ErrNoAnswer) {
 		s.Fatalf("with every reply lost: got %v, want ErrNoQuorum and ErrNoAnswer", err)
+	}
+	for _, faulty := range s.faulty {
+		faulty.LoseReplies(0)
 	}
 	time.Sleep(timeout + time.Second)
 	s.wantKeys("")

@@ -23,6 +23,7 @@ const (
 
 	Expiry      = 8 * time.Second        // the default expiry
 	NodeTimeout = 400 * time.Millisecond // the default node timeout for this expiry
+	Patience    = 3 * time.Second        // how long a call waits for a node that it needs
 	Validity    = Expiry - Expiry/100 - 2*time.Millisecond
 )
 

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
@@ -75,16 +76,50 @@ func (n *Node) await(ctx context.Context, req Request) (pool.Answer, error) {
 	e.spareEnd = e.start.Add(n.usualTimeout(req.Timeout))
 	e.hurried = int(n.awaited.Add(1)) == n.connections && !req.Single && req.Caller.Needs()
 	defer n.awaited.Add(-1)
-	e.ctx, e.cancel = detach(ctx, e.start.Add(req.Patience))
-	if !n.clogged() {
-		e.send()
+	var r result
+	if n.bounded && req.Op != pool.Acquire && !e.hurried {
+		r = e.runInline(ctx)
+	} else {
+		r = e.run(ctx)
 	}
-	r := e.wait(ctx)
 	if end, ok := ctx.Deadline(); r.err != nil && ok && !time.Now().Before(end) {
 		<-ctx.Done() // the copies have their own timer for this deadline
 	}
 	r.Resent = r.Resent || e.copies > 1
 	return r.Answer, r.err
+}
+
+// run sends each copy from a goroutine, so that the first copy can outlive the call.
+func (e *exchange) run(ctx context.Context) result {
+	e.ctx, e.cancel = detach(ctx, e.start.Add(e.Patience))
+	if !e.node.clogged() {
+		e.send()
+	}
+	return e.wait(ctx, e.interval())
+}
+
+// runInline is like run, but faster: it needs a goroutine only if the node is silent. The first copy must return when
+// it is cancelled.
+func (e *exchange) runInline(ctx context.Context) result {
+	e.ctx, e.cancel = context.WithCancel(ctx)
+	defer e.cancel()
+	req := e.nextCopy()
+	var outcome struct {
+		sync.WaitGroup
+		result
+	}
+	outcome.Add(1)
+	silent := time.AfterFunc(e.interval(), func() {
+		defer outcome.Done()
+		outcome.result = e.wait(ctx, 0)
+	})
+	r := e.ask(&req)
+	if silent.Stop() {
+		return r
+	}
+	e.results <- r
+	outcome.Wait()
+	return outcome.result
 }
 
 // detach returns a context with the values of ctx, and with its deadline if that is before the given time.
@@ -97,6 +132,12 @@ func detach(ctx context.Context, before time.Time) (context.Context, context.Can
 
 // send sends a copy of the request.
 func (e *exchange) send() {
+	req := e.nextCopy()
+	go func() { e.results <- e.ask(&req) }()
+}
+
+// nextCopy returns a copy of the request, and records that the copy is under way.
+func (e *exchange) nextCopy() pool.Request {
 	req, first, now := e.Request.Request, e.copies == 0, time.Now()
 	req.Timeout = max(e.Patience-now.Sub(e.start), 1)
 	switch {
@@ -107,18 +148,23 @@ func (e *exchange) send() {
 		req.Timeout = min(req.Timeout, e.probeTimeout())
 	}
 	e.copies, e.running, e.sent, e.overtaken = e.copies+1, e.running+1, now, false
-	go func() {
-		a, err := e.node.pool.Ask(e.ctx, req)
-		if err == nil {
-			e.node.took.Store(int64(time.Since(now)))
-		}
-		e.results <- result{a, err, first}
-	}()
+	return req
 }
 
-// wait returns the first conclusive answer, or else the reason why there is none.
-func (e *exchange) wait(ctx context.Context) result {
-	timer := time.NewTimer(min(e.interval(), e.Patience))
+// ask passes a copy to the pool. Any goroutine may call it.
+func (e *exchange) ask(req *pool.Request) result {
+	start := time.Now()
+	a, err := e.node.pool.Ask(e.ctx, *req)
+	if err == nil {
+		e.node.took.Store(int64(time.Since(start)))
+	}
+	return result{a, err, !req.Detour}
+}
+
+// wait returns the first conclusive answer, or else the reason why there is none. The first step is due after the
+// given delay.
+func (e *exchange) wait(ctx context.Context, delay time.Duration) result {
+	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	for {
 		select {

@@ -100,7 +100,7 @@ func TestLockIsReleasedAfterTheNodeTimeout(t *testing.T) {
 		for _, faulty := range w.Faulty {
 			faulty.Hang()
 		}
-		w.WantDuration(locktest.NodeTimeout, func() {
+		w.WantDuration(locktest.Patience, func() {
 			err := w.NewMutex().TryLock(w.Context())
 			w.WantErr(err, redlatch.ErrNoQuorum, pool.ErrNoAnswer)
 			if errors.Is(err, context.DeadlineExceeded) {
@@ -149,7 +149,7 @@ func TestLateAcquireIsReleased(t *testing.T) {
 					w.Take(i + 1)
 				}
 				inject(w.Faulty[0])
-				w.WantErr(w.NewMutex().TryLock(w.Context()))
+				w.WantErr(w.NewMutex(redlatch.WithNodeTimeout(locktest.NodeTimeout)).TryLock(w.Context()))
 				synctest.Wait()
 				w.Faulty[0].Delay(0, 0)
 				time.Sleep(2 * time.Second)
@@ -167,7 +167,8 @@ func TestLockWithLostReplyIsReleased(t *testing.T) {
 		for _, faulty := range w.Faulty {
 			faulty.LoseReplies(1)
 		}
-		w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrNoQuorum, pool.ErrNoAnswer)
+		m := w.NewMutex(redlatch.WithNodeTimeout(locktest.NodeTimeout))
+		w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum, pool.ErrNoAnswer)
 		time.Sleep(time.Second)
 		w.WantNoKeys()
 	})
@@ -179,7 +180,8 @@ func TestLongestLockWithLostReplyIsReleased(t *testing.T) {
 		for _, faulty := range w.Faulty {
 			faulty.LoseReplies(1)
 		}
-		w.WantErr(w.NewMutex(redlatch.WithExpiry(math.MaxInt64)).TryLock(w.Context()), redlatch.ErrNoQuorum, pool.ErrNoAnswer)
+		m := w.NewMutex(redlatch.WithExpiry(math.MaxInt64), redlatch.WithNodeTimeout(time.Second))
+		w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum, pool.ErrNoAnswer)
 		time.Sleep(time.Second)
 		w.WantNoKeys()
 	})

@@ -12,8 +12,10 @@ const (
 	// maxInterval limits the time before the first probe, so that a long node timeout does not use up the Patience.
 	maxInterval = 400 * time.Millisecond
 
-	// assumedIdle is the number of idle connections of a pool that does not report this number.
-	assumedIdle = 16
+	// If a pool does not report its idle connections, their number is assumed to be minIdle plus the number of
+	// requests in progress, up to maxIdle.
+	minIdle = 16
+	maxIdle = 64
 
 	// maxNew limits the probes under way that have found no idle connection.
 	maxNew = 4
@@ -48,7 +50,7 @@ func (e *exchange) probe(now time.Time) {
 	if now.Before(p.next) {
 		return
 	}
-	idle := assumedIdle
+	idle := min(minIdle+int(n.awaited.Load()), maxIdle)
 	if idler, ok := n.pool.(pool.Idler); ok {
 		idle = idler.Idle()
 	}
@@ -89,7 +91,7 @@ func (n *Node) tryConnection(ctx context.Context, req pool.Request, sent time.Ti
 }
 
 // interval returns the time between two probes on new connections.
-func (e *exchange) interval() time.Duration { return min(e.Timeout, maxInterval) }
+func (e *exchange) interval() time.Duration { return min(e.Timeout, e.Patience, maxInterval) }
 
 // pace returns the time between two steps while the node is silent.
 func (e *exchange) pace() time.Duration { return max(e.interval()/4, time.Millisecond) }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -85,33 +86,37 @@ func TestReleaseOrder(t *testing.T) {
 		{of("b", 0), of("a", 1)},
 		{of("a", 0), of("b", 0)},
 	} {
-		if !test.first.before(test.second) || test.second.before(test.first) {
+		if test.first.compare(test.second) >= 0 || test.second.compare(test.first) <= 0 {
 			t.Errorf("the order of %+v and %+v is wrong", test.first, test.second)
 		}
 	}
-	if r := of("a", 0); r.before(r) {
+	if r := of("a", 0); r.compare(r) != 0 {
 		t.Error("a release sorts before itself")
 	}
 }
 
 func TestNextRelease(t *testing.T) {
 	now := time.Now()
-	at := func(due time.Duration, suspended bool) release {
-		return release{due: now.Add(due), suspended: suspended}
+	at := func(due time.Duration, suspended bool) *release {
+		return &release{due: now.Add(due), suspended: suspended}
 	}
 	for _, test := range []struct {
 		rule     string
-		releases []release
+		releases []*release
 		want     int
 	}{
 		{"there may be no release", nil, -1},
-		{"the first may be due first", []release{at(1, false), at(2, false), at(3, false)}, 0},
-		{"a later one may be due first", []release{at(3, false), at(1, false), at(2, false)}, 1},
-		{"a suspended release is not due", []release{at(1, true), at(3, false), at(2, false)}, 2},
-		{"all releases may be suspended", []release{at(1, true)}, -1},
+		{"the first may be due first", []*release{at(1, false), at(2, false), at(3, false)}, 0},
+		{"a later one may be due first", []*release{at(3, false), at(1, false), at(2, false)}, 1},
+		{"a suspended release is not due", []*release{at(1, true), at(3, false), at(2, false)}, 2},
+		{"all releases may be suspended", []*release{at(1, true)}, -1},
 	} {
-		n := &Node{releases: test.releases}
-		if got := n.nextRelease(); got != test.want {
+		n := &Node{releases: slices.Clone(test.releases)}
+		got := -1
+		if due, _ := n.takeDue(now.Add(3)); len(due) == 1 {
+			got = slices.Index(test.releases, due[0])
+		}
+		if got != test.want {
 			t.Errorf("%s: got #%d, want #%d", test.rule, got, test.want)
 		}
 	}

@@ -131,7 +131,7 @@ func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 				var background tasks.Group
 				n := node.New(hung, test.only, &background)
 				for range test.requests {
-					go n.Ask(t.Context(), pool.Request{Op: pool.Check, Timeout: timeout})
+					go n.Ask(t.Context(), node.Request{Request: pool.Request{Op: pool.Check, Timeout: timeout}})
 				}
 				time.Sleep(test.after)
 				unresponsive, slow := n.Condition(time.Now())

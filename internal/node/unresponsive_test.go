@@ -134,7 +134,8 @@ func TestMajorityUnresponsive(t *testing.T) {
 						start := time.Now()
 						w.WantErr(m.Extend(w.Context()), pool.ErrNoAnswer)
 						w.WantErr(locktest.Valid(m), pool.ErrNoAnswer)
-						w.WantErr(w.Locker.NewMutex("other").TryLock(w.Context()), pool.ErrNoAnswer)
+						other := w.Locker.NewMutex("other", redlatch.WithNodeTimeout(locktest.NodeTimeout))
+						w.WantErr(other.TryLock(w.Context()), pool.ErrNoAnswer)
 						if got, most := time.Since(start), 2*timeout+400*time.Millisecond; got > most {
 							w.Errorf("three calls took %v, want at most %v", got, most)
 						}
@@ -157,7 +158,7 @@ func TestMajorityUnresponsive(t *testing.T) {
 	}
 }
 
-// If the only node does not respond, a call returns after the node timeout, or earlier if its context ends.
+// If the only node does not respond, a call returns after 3 s, or earlier if its context ends.
 func TestOnlyNodeUnresponsive(t *testing.T) {
 	for driver, run := range locktest.Drivers {
 		t.Run(driver, func(t *testing.T) {
@@ -168,8 +169,8 @@ func TestOnlyNodeUnresponsive(t *testing.T) {
 				for _, call := range calls {
 					start := time.Now()
 					w.WantErr(call(context.Background()))
-					if got := time.Since(start); got > locktest.NodeTimeout {
-						w.Errorf("the call took %v, want at most the node timeout of %v", got, locktest.NodeTimeout)
+					if got := time.Since(start); got > locktest.Patience {
+						w.Errorf("the call took %v, want at most %v", got, locktest.Patience)
 					}
 				}
 				for _, call := range calls {
@@ -192,7 +193,7 @@ func TestOnlyNodeIsAlwaysAsked(t *testing.T) {
 		t.Run(driver, func(t *testing.T) {
 			run(t, 1, func(w *locktest.World) {
 				w.Faulty[0].Hang()
-				w.WantDuration(2*locktest.NodeTimeout, func() {
+				w.WantDuration(2*locktest.Patience, func() {
 					for range 2 {
 						w.WantErr(w.Locker.NewMutex("other").TryLock(w.Context()), pool.ErrNoAnswer)
 					}
@@ -211,7 +212,7 @@ func TestStuckDriverLeavesFewGoroutines(t *testing.T) {
 		w.Faulty[0].Hang()
 		for range 100 {
 			w.WantErr(w.NewMutex().TryLock(w.Context()), pool.ErrNoAnswer)
-			w.WantGoroutines(before + 40)
+			w.WantGoroutines(before + 60)
 		}
 		w.Faulty[0].Resume()
 		time.Sleep(3 * time.Second)

@@ -345,7 +345,7 @@ func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 				w.Faulty[0].Delay(time.Millisecond, 0)
 				for range 3 {
 					time.Sleep(locktest.Expiry / 3)
-					w.WantGoroutines(before + 3*locks + 5)
+					w.WantGoroutines(before + 4*locks + 5)
 				}
 				time.Sleep(time.Second)
 				if got := len(w.Sent(0)); got != 3*locks {
@@ -354,11 +354,11 @@ func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 				w.Faulty[0].Hang()
 				for range 20 {
 					time.Sleep(200 * time.Millisecond)
-					w.WantGoroutines(before + 3*locks + 5)
+					w.WantGoroutines(before + 4*locks + 75) // the probes do not grow with the locks
 				}
 				w.Faulty[0].Resume()
 				time.Sleep(locktest.Expiry)
-				w.WantGoroutines(before + 3*locks + 5)
+				w.WantGoroutines(before + 4*locks + 5)
 				close(release)
 				group.Wait()
 				if got := kept.Load(); got != locks {

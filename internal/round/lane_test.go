@@ -96,7 +96,7 @@ func TestCommandsToOneNodeWaitForEachOther(t *testing.T) {
 		want  int // commands that are sent within the node timeout of 400 ms
 	}{{150 * time.Millisecond, 3}, {200 * time.Millisecond, 2}} {
 		locktest.Run(t, 3, func(w *locktest.World) {
-			m := w.Lock()
+			m := w.Lock(redlatch.WithNodeTimeout(locktest.NodeTimeout))
 			synctest.Wait()
 			for i, faulty := range w.Faulty {
 				faulty.Delay(0, test.delay)
@@ -145,24 +145,22 @@ func TestSlowNodeReceivesTheLatestRequest(t *testing.T) {
 // The context of a command has the values of the caller's context, but is not cancelled with it.
 func TestCommandsOutliveTheContext(t *testing.T) {
 	type key struct{}
-	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), key{}, "trace"))
-	defer cancel()
-	var pools []pool.Pool
-	for range 3 {
-		pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-			if ctx.Value(key{}) != "trace" || ctx.Done() != nil {
-				t.Errorf("%v: got a context with the value %v, want trace; it can be cancelled: %v", req.Op, ctx.Value(key{}), ctx.Done() != nil)
-			}
-			return pool.Answer{State: pool.Yes}, nil
-		}))
-	}
-	m := redlatch.New(pools...).NewMutex(locktest.Name)
-	if err := m.Lock(ctx); err != nil {
-		t.Error(err)
-	}
-	if err := m.Unlock(ctx); err != nil {
-		t.Error(err)
-	}
+	locktest.Run(t, 3, func(w *locktest.World) {
+		ctx, cancel := context.WithCancel(context.WithValue(context.Background(), key{}, "trace"))
+		var pools []pool.Pool
+		for _, node := range w.Nodes {
+			pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				cancel()
+				time.Sleep(locktest.NodeTimeout / 2)
+				if ctx.Value(key{}) != "trace" || ctx.Err() != nil {
+					w.Errorf("%v: got a context with the value %v, want trace; error: %v", req.Op, ctx.Value(key{}), ctx.Err())
+				}
+				return node.Ask(ctx, req)
+			}))
+		}
+		w.WantErr(redlatch.New(pools...).NewMutex(locktest.Name).Lock(ctx), context.Canceled)
+		cancel()
+	})
 }
 
 // Concurrent calls of Extend do not wait for each other, even if nodes have lost the key.

@@ -256,7 +256,7 @@ func TestTokenIsRaisedOnALateNode(t *testing.T) {
 			}
 			first := m.Fence()
 			w.Must(m.Unlock(w.Context()))
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * locktest.Patience)
 			if err := m.TryLock(w.Context()); err != nil {
 				w.Fatal(err)
 			}

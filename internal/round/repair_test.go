@@ -204,15 +204,17 @@ func TestSetNXOnExtendIsReleased(t *testing.T) {
 	}
 }
 
-// With a single node, trying to extend the key and then setting it again together take at most one node timeout.
+// With a single node, trying to extend the key and then setting it again share the time of the call.
 func TestSetNXOnExtendIsBounded(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
-		m := w.Lock(locktest.WithSetNXOnExtend())
-		w.Nodes[0].Clear()
-		w.Faulty[0].Delay(0, 300*time.Millisecond)
-		time.AfterFunc(time.Millisecond, w.Faulty[0].Hang)
-		w.WantDuration(locktest.NodeTimeout, func() { w.WantErr(m.Extend(w.Context()), pool.ErrNoAnswer) })
-	})
+	for limit, want := range map[time.Duration]time.Duration{0: locktest.Patience, time.Second: time.Second} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			m := w.Lock(locktest.WithSetNXOnExtend(), redlatch.WithNodeTimeout(limit))
+			w.Nodes[0].Clear()
+			w.Faulty[0].Delay(0, 300*time.Millisecond)
+			time.AfterFunc(time.Millisecond, w.Faulty[0].Hang)
+			w.WantDuration(want, func() { w.WantErr(m.Extend(w.Context()), pool.ErrNoAnswer) })
+		})
+	}
 }
 
 // With WithSetNXOnExtend, Extend sets lost keys again only while the mutex holds the lock. It does not replace the key

@@ -1,0 +1,141 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/locktest"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A client has a limited number of connections, and uses the dead ones first. It closes a connection after an error.
+type client struct {
+	pool.Pool
+	size int
+
+	mu                     sync.Mutex
+	dead, idle, busy, peak int
+}
+
+func (c *client) Bounded() bool    { return true }
+func (c *client) Connections() int { return c.size }
+
+func (c *client) Idle() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.dead + c.idle
+}
+
+// drop leaves the client with n idle connections, which are all dead.
+func (c *client) drop(n int) {
+	synctest.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dead, c.idle = min(n, c.size-c.busy), 0
+}
+
+func (c *client) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ask := c.Pool.Ask
+	switch {
+	case c.dead > 0:
+		c.dead, ask = c.dead-1, vanish
+	case c.idle > 0:
+		c.idle--
+	case c.busy == c.size:
+		return pool.Answer{}, pool.NotSent(errors.New("the pool is exhausted"))
+	}
+	c.busy++
+	c.peak = max(c.peak, c.busy)
+	c.mu.Unlock()
+	a, err := ask(ctx, req)
+	c.mu.Lock()
+	if c.busy--; err == nil {
+		c.idle++
+	}
+	return a, err
+}
+
+func vanish(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	select {
+	case <-ctx.Done():
+		return pool.Answer{}, ctx.Err()
+	case <-time.After(req.Timeout):
+		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+	}
+}
+
+// The connections die before the acquire, before a renewal, and before the request that retains the lock.
+func TestDeadIdleConnections(t *testing.T) {
+	for _, test := range []struct{ size, dead int }{{1, 1}, {2, 2}, {5, 5}, {20, 20}, {40, 20}, {80, 80}, {1000, 300}} {
+		t.Run(fmt.Sprint(test), func(t *testing.T) {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				var pools []pool.Pool
+				for _, faulty := range w.Faulty {
+					pools = append(pools, &client{Pool: faulty, size: test.size})
+				}
+				drop := func() {
+					for _, p := range pools {
+						p.(*client).drop(test.dead)
+					}
+				}
+				drop()
+				w.Must(redlatch.New(pools...).Do(w.Context(), locktest.Name, func(ctx context.Context) error {
+					time.Sleep(time.Minute)
+					drop()
+					defer drop()
+					return sleep(time.Minute + time.Second)(ctx)
+				}, redlatch.WithNoWait(), redlatch.WithMinHold(time.Hour)))
+				time.Sleep(time.Minute)
+				w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrTaken)
+			})
+		})
+	}
+}
+
+func TestRenewalsOccupyAllDeadConnections(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		c := &client{Pool: w.Faulty[0], size: 10}
+		l := redlatch.New(c)
+		var holders sync.WaitGroup
+		for i := range 100 {
+			holders.Go(func() { w.Must(l.Do(w.Context(), fmt.Sprint(i), sleep(10*time.Second))) })
+			time.Sleep(time.Millisecond)
+		}
+		c.drop(10)
+		holders.Wait()
+	})
+}
+
+func TestProbesLeaveConnectionsToTheProgram(t *testing.T) {
+	for _, test := range []struct {
+		idle, calls, most int
+		stall             time.Duration
+	}{
+		{0, 1, 2, 710 * time.Millisecond},
+		{0, 20, 24, 2900 * time.Millisecond},
+		{40, 1, 21, 2900 * time.Millisecond},
+	} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			c := &client{Pool: w.Faulty[0], size: 40, idle: test.idle}
+			l := redlatch.New(c)
+			stall(w, test.stall)
+			var calls sync.WaitGroup
+			for i := range test.calls {
+				calls.Go(func() { w.Must(l.NewMutex(fmt.Sprint(i)).TryLock(w.Context())) })
+			}
+			calls.Wait()
+			synctest.Wait()
+			if c.peak > test.most {
+				w.Errorf("%+v: %d connections were busy", test, c.peak)
+			}
+		})
+	}
+}

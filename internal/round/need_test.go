@@ -1,0 +1,91 @@
+package round_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/locktest"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Node 2 is so slow that it counts as unresponsive. Then node 1 fails, at once or silently.
+func TestSkippedNodeIsAskedIfNeeded(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		for call := range 3 {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				w.Faulty[2].Delay(0, 1010*time.Millisecond)
+				m := w.Lock()
+				time.Sleep(locktest.NodeTimeout + 1)
+				if w.Faulty[1].Hang(); !silent {
+					w.Faulty[1].Refuse(errRefused)
+				}
+				w.Must([]func(context.Context) error{w.Locker.NewMutex("other").TryLock, m.Extend, m.Unlock}[call](w.Context()))
+			})
+		}
+	}
+}
+
+func TestSplitVoteDoesNotWaitForAHungMinority(t *testing.T) {
+	locktest.RunEach(t, []int{3, 5}, func(w *locktest.World) {
+		last := len(w.Nodes) - 1
+		for _, faulty := range w.Faulty[last/2+1:] {
+			faulty.Hang()
+		}
+		w.Take(0)
+		m := w.NewMutex(locktest.WithTries(1))
+		w.WantDuration(locktest.NodeTimeout, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum) })
+		w.Sent(last)
+		w.WantDuration(0, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum) })
+		if got := w.Sent(last); slices.Contains(got, pool.Acquire) {
+			w.Errorf("the hung node received %v, want no acquire", got)
+		}
+	})
+}
+
+func TestRenewalAsksAFailedNodeAgain(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		held, err := w.Locker.Hold(w.Context(), locktest.Name)
+		w.Must(err)
+		synctest.Wait()
+		w.Faulty[2].Hang()
+		w.Faulty[1].Refuse(errRefused)
+		time.Sleep(7 * time.Second)
+		w.Faulty[1].Refuse(nil)
+		time.Sleep(locktest.Expiry)
+		w.Must(held.Release())
+	})
+}
+
+func TestBothRoundsOfATokenShareThePatience(t *testing.T) {
+	for delay, want := range map[time.Duration]time.Duration{time.Second: 2 * time.Second, 2 * time.Second: locktest.Patience} {
+		locktest.Run(t, 2, func(w *locktest.World) {
+			setDifferentCounters(w)
+			for _, faulty := range w.Faulty {
+				faulty.Delay(0, delay)
+			}
+			start := time.Now()
+			err := w.NewMutex(redlatch.WithFence()).TryLock(w.Context())
+			// A failed call also waits briefly for its release.
+			if took := time.Since(start); took < want || took > want+locktest.NodeTimeout || (err == nil) != (delay == time.Second) {
+				w.Errorf("with answers after %v: got %v after %v, want %v", delay, err, took, want)
+			}
+		})
+	}
+}
+
+func TestCheckWaitsForSlowNodes(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		for i, faulty := range w.Faulty {
+			faulty.Delay(0, time.Second+time.Duration(i)*100*time.Millisecond)
+		}
+		for _, n := range w.Locker.Check(w.Context()).Nodes {
+			if n.Error != "" {
+				w.Errorf("node %d: %s", n.Node, n.Error)
+			}
+		}
+	})
+}
