@@ -59,9 +59,8 @@ func (h *hold) awaitTurn(ctx context.Context, turn *renewer.Turn, left time.Dura
 
 // warnIfUnanswered warns the hooks if the renewal that begins at the given time takes half of the time that the lock has
 // left, or longer than a call would wait. The caller must call the returned function when the renewal has ended.
-func (h *hold) warnIfUnanswered(ctx context.Context, start time.Time) (ended func()) {
+func (h *hold) warnIfUnanswered(ctx context.Context, start time.Time, patience time.Duration) (ended func()) {
 	m := h.lease.mutex
-	patience := h.lease.patience(m.expiry)
 	if patience == 0 {
 		return func() {}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/internal/renewer"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls
@@ -213,8 +212,11 @@ type hold struct {
 	lostAt   time.Time          // when the loss was noticed
 	reported bool               // the hooks have received the Lost event, or are receiving it
 	over     bool               // the function has returned, or the lock was released
-	renewing bool               // a renewal is running, or is about to start
-	stop     context.CancelFunc // cancels the current renewal; nil if there is none
+	renewing bool               // a renewal is about to start, or is running and must not be overlapped
+	running  int                // the number of renewals that wait for answers
+	began    time.Time          // when the latest of them began, if the next renewal may overlap it
+	renewals context.Context    // the context of the renewals; nil before the first one
+	stop     context.CancelFunc // cancels that context
 	retry    time.Time          // when to retry a failed renewal; zero if the latest renewal has succeeded
 	err      error              // the error of the latest renewal; nil if the renewal has succeeded
 }
@@ -399,7 +401,7 @@ func (h *hold) checkDeadlines(now time.Time) {
 	}
 }
 
-// cancelIfOver cancels the context and the current renewal if h.cause is set. h may be nil.
+// cancelIfOver cancels the context and the renewals if h.cause is set. h may be nil.
 func (h *hold) cancelIfOver() {
 	if h == nil {
 		return
@@ -434,95 +436,6 @@ func (h *hold) reportLoss() {
 	m.mu.Unlock()
 	if lost != nil && !reported {
 		m.notifyLost(context.WithoutCancel(h.caller), h)
-	}
-}
-
-// renewOrCancel starts a renewal if one is due, and cancels the context if the lock has expired or the limit of
-// WithMaxHold is reached. It then sets the timer again. The Renewer calls renewOrCancel for all locks in turn, so
-// renewOrCancel must not block.
-func (h *hold) renewOrCancel() {
-	m := h.lease.mutex
-	m.mu.Lock()
-	h.checkDeadlines(m.machine.Now())
-	if h.renews() && m.machine.Left(h.renewal()) <= 0 {
-		h.renewing = true
-		m.locker.background.Go(h.renew)
-	}
-	h.setTimer()
-	m.mu.Unlock()
-	h.cancelIfOver()
-}
-
-// renews reports whether a new renewal may start. The caller must hold h.lease.mutex.mu.
-func (h *hold) renews() bool { return h.cause == nil && !h.renewing && !h.abandoned.Load() }
-
-// renewal returns the time of the next renewal. The caller must hold h.lease.mutex.mu.
-func (h *hold) renewal() time.Time {
-	if !h.retry.IsZero() {
-		return h.retry
-	}
-	return h.lease.since.Add(h.lease.mutex.expiry / 3)
-}
-
-// setTimer makes the Renewer call renewOrCancel when the next renewal is due, or when the context must be cancelled,
-// whichever is earlier. The caller must hold h.lease.mutex.mu.
-func (h *hold) setTimer() {
-	m := h.lease.mutex
-	left := m.machine.Left(h.lease.until.Before(m.grace).Time())
-	if h.cause == nil && !h.maxHoldEnd.IsZero() {
-		left = min(left, m.machine.Left(h.maxHoldEnd.Time()))
-	}
-	if h.renews() {
-		left = min(left, m.machine.Left(h.renewal()))
-	}
-	m.locker.renewer.Due(h.timer, left)
-}
-
-// renewed records that the lock was extended, in the background or by Extend. The caller must hold h.lease.mutex.mu.
-func (h *hold) renewed() {
-	h.err, h.retry = nil, time.Time{}
-	h.setTimer()
-}
-
-// renew extends the lock once. It does nothing if renewals have stopped, or if the application has just called Extend.
-func (h *hold) renew() {
-	m := h.lease.mutex
-	m.mu.Lock()
-	if h.cause != nil || m.machine.Left(h.renewal()) > 0 { // the renewal is no longer needed
-		h.renewing = false
-		h.setTimer()
-		m.mu.Unlock()
-		return
-	}
-	// Ignore a cancellation of the caller's context: Do must keep renewing the lock until its function returns.
-	ctx, cancel := context.WithCancel(context.WithoutCancel(h.caller))
-	defer cancel()
-	h.stop = cancel
-	remaining := m.machine.Left(h.lease.until.Before(m.grace).Time())
-	m.mu.Unlock()
-	turn := m.locker.gate.Enter(remaining)
-	h.awaitTurn(ctx, turn, remaining)
-	if ctx.Err() != nil { // the renewals have stopped for good
-		m.locker.gate.Leave(turn, false)
-		return
-	}
-	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	answered := h.warnIfUnanswered(ctx, start)
-	until, err := m.extend(ctx, h.lease, start, m.expiry)
-	err = m.explainBacklog(setOp(pool.Extend, err))
-	m.locker.gate.Leave(turn, err == nil)
-	answered()
-	m.mu.Lock()
-	h.renewing, h.stop = false, nil
-	superfluous := h.cause != nil && ctx.Err() != nil
-	if err != nil && !superfluous {
-		pace := max(m.timeout()/2, time.Millisecond)
-		h.err, h.retry = err, m.machine.Now().Add(pace/2+m.machine.N(pace))
-	}
-	h.setTimer()
-	m.mu.Unlock()
-	if !superfluous {
-		m.notifyExtend(ctx, start, h.lease, until, err)
 	}
 }
 

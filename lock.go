@@ -309,8 +309,8 @@ func (w *waitingCall) ReportWait(ctx context.Context, last error) {
 func (w *waitingCall) RetryDelay(try int) time.Duration { return w.mutex.retryDelay(try) }
 
 // extend extends the lock l, and returns the time until which the lock is then valid. The new expiry is measured from
-// the "start" argument, a time that the caller must read before this call. The last argument limits the Patience.
-func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, limit time.Duration) (machine.Deadline, error) {
+// the "start" argument, a time that the caller must read before this call.
+func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, patience time.Duration) (machine.Deadline, error) {
 	m.mu.Lock()
 	old, held := machine.Deadline{}, l != nil && l.held
 	if held {
@@ -325,7 +325,7 @@ func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, limit tim
 	}
 	until := m.validUntil(start)
 	q := m.request(pool.Extend, l)
-	q.Patience = l.patience(limit)
+	q.Patience = patience
 	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	if t.Verdict != quorum.Won {
 		err := m.extendError(ctx, &t)

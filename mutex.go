@@ -152,7 +152,7 @@ func (m *Mutex) Extend(ctx context.Context) error {
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until, err := machine.Deadline{}, m.ready(ctx)
 	if err == nil {
-		until, err = m.extend(ctx, l, start, node.MaxPatience)
+		until, err = m.extend(ctx, l, start, l.patience(node.MaxPatience))
 	}
 	err = setOp(pool.Extend, err)
 	m.notifyExtend(ctx, start, l, until, err)
@@ -192,7 +192,9 @@ func (m *Mutex) valid(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return m.failed(ended(ctx)...)
 	}
-	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, m.request(pool.Check, l))
+	q := m.request(pool.Check, l)
+	q.Patience = l.patience(node.MaxPatience)
+	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	if t.Verdict == quorum.Won {
 		return nil
 	}

@@ -28,8 +28,11 @@ func (s *settings) patience(useful time.Duration) time.Duration {
 	return max(useful.Truncate(time.Millisecond), s.timeout())
 }
 
-// patience is like [settings.patience], but also ends with the validity of l.
+// patience is like [settings.patience], but also ends with the validity of l. It returns 0 if l is nil.
 func (l *lease) patience(limit time.Duration) time.Duration {
+	if l == nil {
+		return 0
+	}
 	m := l.mutex
 	m.mu.Lock()
 	defer m.mu.Unlock()

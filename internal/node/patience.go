@@ -32,8 +32,9 @@ type Caller interface {
 	Needs() bool
 
 	// Stray is called if an acquire was sent more than once, and a copy other than the one that Ask has returned may
-	// have had an effect on n. The flag tells whether n has answered that copy. Stray can be called after Ask returns.
-	Stray(n *Node, answered bool)
+	// have had an effect on n. The flag is true if both copies have created the key, which proves that the key was
+	// gone in between. Stray can be called after Ask has returned.
+	Stray(n *Node, anew bool)
 }
 
 // An exchange waits for the answer to a request with Patience.
@@ -56,6 +57,7 @@ type exchange struct {
 	hurried   bool      // the first copy has a short timeout, because it occupies the client's last connection
 	overtaken bool      // a probe that was sent after the latest copy has an answer
 	spareEnd  time.Time // when to give up if the Caller does not need the answer
+	created   bool      // the copy with the conclusive answer has created the key
 	failure   result    // what to return if no copy has a conclusive answer
 }
 
@@ -234,6 +236,7 @@ func (e *exchange) receive(r result) bool {
 	if e.failure.err != nil {
 		e.stray(e.failure)
 	}
+	e.created = e.creates(r)
 	e.finish()
 	return true
 }
@@ -276,8 +279,13 @@ func (e *exchange) finish() {
 // stray tells the Caller about a copy that may have set the key or joined the wait queue.
 func (e *exchange) stray(r result) {
 	if e.Op == pool.Acquire && (r.State == pool.Yes || r.Place != 0 || r.err != nil && !NoEffect(r.err)) {
-		e.Caller.Stray(e.node, r.err == nil)
+		e.Caller.Stray(e.node, e.created && e.creates(r))
 	}
+}
+
+// creates reports whether a copy of an acquire has certainly created the key. With Wait, it may have found its own key.
+func (e *exchange) creates(r result) bool {
+	return r.State == pool.Yes && r.Owner == "" && !e.Wait && !(r.first && r.Resent)
 }
 
 // giveUp cancels all copies for the given reason, and waits for them, to learn whether any of them was sent.

@@ -129,6 +129,20 @@ func TestLateRenewalsCount(t *testing.T) {
 	}
 }
 
+// Each answer arrives just before the lock would expire.
+func TestRenewalsOverlapOnOneNode(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
+			w.Faulty[0].Delay(0, locktest.Validity-locktest.Expiry/3-10*time.Millisecond)
+			defer w.Faulty[0].Delay(0, 0)
+			return sleep(10*locktest.Expiry + time.Second)(ctx)
+		}))
+		if got := len(changes(w)) - 2; got != 30 {
+			w.Errorf("the node received %d renewals, want 30", got)
+		}
+	})
+}
+
 // The hooks learn of a silent server while the lock can still be saved.
 func TestLateRenewalWarns(t *testing.T) {
 	everywhere(t, func(w *locktest.World) {
@@ -218,6 +232,19 @@ func TestOvertakenAcquireIsReleased(t *testing.T) {
 			w.Must(w.NewMutex().TryLock(w.Context()))
 		})
 	}
+}
+
+// Only the answer to the first copy is late. A second release could delete the outdated key of a promoted replica.
+func TestLateAnswerDoesNotRepeatTheRelease(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Faulty[0].Delay(0, 2*time.Second)
+		time.AfterFunc(1, func() { w.Faulty[0].Delay(0, 0) })
+		w.Must(w.Lock().Unlock(w.Context()))
+		time.Sleep(time.Minute)
+		if got, want := changes(w), []pool.Op{pool.Acquire, pool.Acquire, pool.Release}; !slices.Equal(got, want) {
+			w.Errorf("the node received %v, want %v", got, want)
+		}
+	})
 }
 
 func TestCallsOnAHungNodeLeaveNothing(t *testing.T) {

@@ -16,9 +16,6 @@ const (
 	// requests in progress, up to maxIdle.
 	minIdle = 16
 	maxIdle = 64
-
-	// maxNew limits the probes under way that have found no idle connection.
-	maxNew = 4
 )
 
 // probes limits the requests that look for a working connection while a node is silent. All exchanges of the node share
@@ -54,12 +51,13 @@ func (e *exchange) probe(now time.Time) {
 	if idler, ok := n.pool.(pool.Idler); ok {
 		idle = idler.Idle()
 	}
+	maxNew := int(e.probeTimeout()/e.interval()) + 1 // so many probes on new connections can overlap
 	if p.running == 0 {
 		p.limit = idle + maxNew
 	}
 	limit := p.limit
-	if n.connections > 0 { // leave half of the free connections to the program
-		limit = min(limit, max(1, (n.connections-int(n.awaited.Load())+1)/2))
+	if n.connections > 0 { // leave about half of the free connections to the program
+		limit = min(limit, max(1, (n.connections-int(n.awaited.Load()))/2+1))
 	}
 	count, delay := min(p.running+1, idle, p.limit-maxNew-p.running), e.pace()
 	if count <= 0 {

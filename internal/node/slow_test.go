@@ -28,7 +28,7 @@ func TestSlowNodeIsSkipped(t *testing.T) {
 					m := w.Lock()
 					w.Must(m.Extend(w.Context()))
 					w.Must(m.Unlock(w.Context()))
-					w.WantGoroutines(before + 16)
+					w.WantGoroutines(before + 24)
 				}
 				acquires := 0
 				for _, op := range w.Sent(2) {

@@ -17,7 +17,7 @@ var _ node.Caller = (*Round)(nil)
 func (r *Round) Needs() bool { return r.needs.Load() }
 
 // Stray implements [node.Caller].
-func (r *Round) Stray(n *node.Node, answered bool) { r.claim.Stray(n, answered) }
+func (r *Round) Stray(n *node.Node, anew bool) { r.claim.Stray(n, anew) }
 
 // limit returns how long the round waits for a node, counted from its start.
 func (r *Round) limit() time.Duration {

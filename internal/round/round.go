@@ -58,8 +58,10 @@ const minRemainingWait = 20 * time.Millisecond
 // or when ctx ends. Requests that are still under way continue in the background, for about a node timeout.
 // WaitForRemaining waits for their answers. The Round is nil if Direct is true.
 func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
+	if q.Final {
+		c.forgetStrays()
+	}
 	if q.Op == pool.Release && q.Patience > 0 {
-		ns.coverStrays(c)
 		defer c.releaseStrays(ctx, q.pending())
 	}
 	if ns.Direct {

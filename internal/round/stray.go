@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/quorum"
 )
 
 // strays cleans up after acquires that were sent more than once. A copy that another copy has overtaken is a stray: it
@@ -18,8 +17,8 @@ type strays struct {
 }
 
 type stray struct {
-	node     *node.Node
-	answered bool
+	node *node.Node
+	anew bool
 }
 
 var _ node.Caller = (*Claim)(nil)
@@ -28,40 +27,32 @@ var _ node.Caller = (*Claim)(nil)
 func (c *Claim) Needs() bool { return true }
 
 // Stray implements [node.Caller].
-func (c *Claim) Stray(n *node.Node, answered bool) {
+func (c *Claim) Stray(n *node.Node, anew bool) {
 	s := &c.strays
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if st := (stray{n, answered}); s.release != nil {
+	if st := (stray{n, anew}); s.release != nil {
 		s.release(st)
 	} else if !slices.Contains(s.ended, st) {
 		s.ended = append(s.ended, st)
 	}
 }
 
-// coverStrays forgets the answered strays on the nodes that have granted the lock. The caller is about to release the
-// lock there.
-func (ns *Nodes) coverStrays(c *Claim) {
-	granted := c.Granted()
-	if ns.Direct {
-		granted = quorum.First(1)
-	}
-	s := &c.strays
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.ended = slices.DeleteFunc(s.ended, func(st stray) bool {
-		return st.answered && granted.Has(slices.Index(ns.All, st.node))
-	})
+// forgetStrays is called before a final release, which covers the strays that have ended.
+func (c *Claim) forgetStrays() {
+	c.strays.mu.Lock()
+	defer c.strays.mu.Unlock()
+	c.strays.ended = nil
 }
 
 // releaseStrays repeats the claim's last release for each stray, now or when the stray ends. A final release is repeated
-// only if the node has reported an effect of the stray.
+// only if the stray has provably created a new key: see [Request.Final].
 func (c *Claim) releaseStrays(ctx context.Context, req node.Pending) {
 	s := &c.strays
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.release = func(st stray) {
-		if st.answered {
+		if st.anew {
 			st.node.Release(ctx, req, node.Once, 0)
 		} else if !req.Final {
 			st.node.Release(ctx, req, node.Thrice, 0)
