@@ -37,7 +37,7 @@
 //
 // # Failures
 //
-// A call returns when its context ends. Each server must answer within the node timeout ([WithNodeTimeout]). With
+// A call returns when its context ends. It waits up to 3 s for a server that it needs ([WithNodeTimeout]). With
 // several servers, a call returns as soon as a majority has granted or rejected the request, so a single server that
 // hangs does not delay it. If a call fails to acquire the lock, it deletes any keys that it has set. On slow servers,
 // this cleanup continues in the background.

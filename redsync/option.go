@@ -75,10 +75,9 @@ func WithSetNXOnExtend() Option {
 // and less than 1.
 func WithDriftFactor(factor float64) Option { return WithRedlatch(redlatch.WithDriftFactor(factor)) }
 
-// WithTimeoutFactor sets how long a call waits for one node, as a fraction of the expiry. A factor greater than 1
-// counts as 1. If the factor is 0 or less, the default timeout is used. The default is a twentieth of the expiry,
-// clamped between 50 ms and 1 s. If that is more than half the expiry, half the expiry is used instead. With the
-// default expiry of 8 s, the default timeout is 400 ms.
+// WithTimeoutFactor sets a hard limit on how long a call waits for one node, as a fraction of the expiry. A factor
+// greater than 1 counts as 1. By default, or if the factor is 0 or less, a call waits up to 3 s for a node that it
+// needs: see [redlatch.WithNodeTimeout].
 func WithTimeoutFactor(factor float64) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().TimeoutFactor = min(factor, 1) })
 }
