@@ -58,9 +58,23 @@ func (t *try) unlockBegins(now time.Duration) { t.unlockCalls, t.unlockCalled = 
 // checkReleaseRequest checks that a client does not repeat a confirmed release of its own accord. The rule applies even
 // without a failover, because a client cannot know which server will receive the request.
 func (j *judge) checkReleaseRequest(l *link, t *try) {
-	if t.releasedOn.Has(l.node) && t.unlockCalls == 1 && l.client.spec.guard == 0 && !t.restoreRacedRelease() {
+	if t.releasedOn.Has(l.node) && t.unlockCalls == 1 && l.client.spec.guard == 0 && !t.restoreRacedRelease() && t.createdTwice(l.node) == never {
 		j.report(ruleRepeatedRelease, "%s sends the release of %s to node %d, which has already confirmed it", l.client.name, t.value, l.node)
 	}
+}
+
+// createdTwice returns when the client learned that two copies of its acquire had each created the key on the node, or
+// the constant "never". The second key belongs to no lock, so its release is not a repetition.
+func (t *try) createdTwice(node int) time.Duration {
+	times, repeated := 0, false
+	for _, a := range t.answers {
+		if a.node == node && a.created {
+			if times, repeated = times+1, repeated || a.repeated; times > 1 && repeated {
+				return a.at
+			}
+		}
+	}
+	return never
 }
 
 // restoreRacedRelease reports whether WithSetNXOnExtend was setting the key again on the only node when the lock was

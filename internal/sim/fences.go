@@ -37,9 +37,17 @@ func (j *judge) recordFence(m *mutex, call history.Call, asked time.Duration) {
 // The arguments "round" and "start" identify the round in which the client acquired the lock. The argument "decided" is
 // the time at which a quorum had granted the lock. A grant is ignored if it arrived later than the argument "last".
 func (t *try) confirmed(rule naive, round, start, decided, last time.Duration) (quorum.Set, time.Duration) {
-	answers := slices.DeleteFunc(slices.Clone(t.answers), func(a answer) bool {
-		return !a.yes || a.asked < start || a.op == pool.Acquire && a.round != round
-	})
+	var answers []answer
+	var granted quorum.Set
+	for _, a := range t.answers {
+		switch {
+		case !a.yes || a.asked < start:
+		case a.op != pool.Acquire:
+			answers = append(answers, a)
+		case a.round == round && !granted.Has(a.node): // a later copy of the acquire receives another token
+			answers, granted = append(answers, a), granted.With(a.node)
+		}
+	}
 	var fence uint64
 	var counted quorum.Set
 	for _, a := range answers { // stop counting at a quorum, even if more answers arrived at the same moment

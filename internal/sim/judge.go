@@ -90,6 +90,8 @@ type answer struct {
 	asked, at time.Duration
 	yes, no   bool
 	fence     uint64
+	repeated  bool // the request was a copy of an unanswered one
+	created   bool // the answer shows that this request has created the key
 }
 
 func newJudge(w *world) *judge {
@@ -197,11 +199,15 @@ func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Du
 	if req.Op == pool.Extend && a.State == pool.Yes && err == nil {
 		j.checkExtended(l, req, asked, now)
 	}
-	if t := j.tries[req.Value]; t != nil {
+	if t := j.tries[req.Value]; t != nil && !isProbe(req) {
 		// A release that was sent twice counts as successful even if it finds no key, because the first copy may have
 		// deleted the key.
 		yes := a.State == pool.Yes || req.Op == pool.Release && a.State != pool.Yes && a.Resent
-		t.answers = append(t.answers, answer{l.node, req.Op, round, asked, now, err == nil && yes, err == nil && !yes, a.Fence})
+		t.answers = append(t.answers, answer{
+			node: l.node, op: req.Op, round: round, asked: asked, at: now, yes: err == nil && yes, no: err == nil && !yes, fence: a.Fence,
+			repeated: req.Detour,
+			created:  req.Op == pool.Acquire && err == nil && yes && !req.Wait && a.Owner == "" && (req.Detour || !a.Resent),
+		})
 		if req.Op == pool.Release && err == nil && a.State == pool.Yes {
 			t.recordRelease(l.node, asked)
 		}

@@ -18,6 +18,7 @@ type link struct {
 	// The following fields are guarded by the world's mu.
 	sentRequests  map[requestKind]uint64
 	pending       int    // how many requests are under way
+	detours       int    // how many of them are probes or copies of an unanswered request
 	subscriptions uint64 // the number of subscriptions and test notifications so far
 }
 
@@ -27,6 +28,7 @@ type requestKind struct {
 	op           pool.Op
 	value        string
 	plainRelease bool // see requestKey
+	probe, copy  bool
 }
 
 var (
@@ -49,11 +51,11 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	key := l.requestKey(req)
 	c.maybePause(key, 1)
 	w.mu.Lock()
-	l.pending++
+	l.countRequest(req, 1)
 	asked := w.now()
 	w.judge.requestSent(l, req, round, asked)
 	if w.log != nil {
-		w.logEvent(asked, c.name, "%v %s → %d", req.Op, req.Value, l.node)
+		w.logEvent(asked, c.name, "%s %s → %d", requestText(req), req.Value, l.node)
 	}
 	w.mu.Unlock()
 	request := &requestContext{Context: ctx, key: key}
@@ -61,16 +63,23 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	c.maybePause(key, 2)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l.pending--
+	l.countRequest(req, -1)
 	now := w.now()
 	if request.last != nil && request.last.byReplica {
 		w.judge.checkReplicaAnswer(l, req, a, err)
 	}
 	w.judge.requestDone(l, req, round, asked, now, a, err)
 	if w.log != nil {
-		w.logEvent(now, c.name, "%v %s ← %d: %s", req.Op, req.Value, l.node, answerText(a, err))
+		w.logEvent(now, c.name, "%s %s ← %d: %s", requestText(req), req.Value, l.node, answerText(a, err))
 	}
 	return a, err
+}
+
+// countRequest records that a request begins (1) or ends (-1). The caller holds the world's mu.
+func (l *link) countRequest(req pool.Request, change int) {
+	if l.pending += change; req.Detour {
+		l.detours += change
+	}
 }
 
 // replaceRetainedValue makes req reproducible. When WithMinHold keeps a lock after the work is done, the lock's key
@@ -96,22 +105,41 @@ func (l *link) Listen(ctx context.Context, channel string, up func(), handed fun
 
 // requestKey returns the number from which the random delays and faults of a request are derived. Plain releases are
 // numbered separately from releases that hand the lock to a waiting client. A client can send both at the same moment,
-// so a shared numbering would differ between replays.
+// so a shared numbering would differ between replays. The same applies to probes and to copies of a request.
 func (l *link) requestKey(req pool.Request) uint64 {
 	w := l.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	kind := requestKind{req.Op, req.Value, req.Op == pool.Release && !req.HandOver && !req.Again && !l.client.spec.withoutQueues}
+	kind := requestKind{req.Op, req.Value, req.Op == pool.Release && !req.HandOver && !req.Again && !l.client.spec.withoutQueues, isProbe(req), !req.FirstSent.IsZero()}
 	l.sentRequests[kind]++
 	op := uint64(req.Op)
 	if kind.plainRelease {
 		op |= 1 << 8
 	}
+	if kind.probe {
+		op |= 1 << 9
+	}
+	if kind.copy {
+		op |= 1 << 10
+	}
 	from := mix(w.s.seed, uint64(l.client.id)<<8|uint64(l.node))
 	return mix(mixString(from, req.Value), op<<32|l.sentRequests[kind])
 }
 
+func requestText(req pool.Request) string {
+	switch {
+	case isProbe(req):
+		return "probe"
+	case req.Detour:
+		return "repeated " + req.Op.String()
+	}
+	return req.Op.String()
+}
+
 func answerText(a pool.Answer, err error) string {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return "context ended" // a deadline and a cancellation can coincide, and their order differs between replays
+	}
 	if err != nil {
 		return err.Error()
 	}
@@ -148,6 +176,7 @@ func (l *link) exchange(ctx context.Context, timeout time.Duration, args []any, 
 		l.world.mu.Lock()
 		m.done = true
 		l.world.mu.Unlock()
+		time.Sleep(1 + jitter(m.key)) // so that the request does not end at the same moment as the call
 		return result{err: ctx.Err()}
 	}
 }

@@ -99,7 +99,7 @@ func (j *judge) checkPendingRequests(l *link) {
 	if c.spec.driver == ignoresTimeouts && (w.s.hadFault(loseRequests, l.node, w.now()) || w.s.hadFault(loseReplies, l.node, w.now())) {
 		return // this driver waits forever for each lost reply, even if the node answers other requests
 	}
-	background := l.pending - 2*len(c.spec.workers)
+	background := l.pending - l.detours - 2*len(c.spec.workers)
 	if background <= c.maxPendingRequests() {
 		j.mostPending = max(j.mostPending, background)
 		return
@@ -170,6 +170,9 @@ func (j *judge) checkDuration(ctx context.Context, m *mutex, call history.Call) 
 		bound = time.Duration(c.spec.tries) * (bound + timeout + c.spec.longestDelay())
 	}
 	end := call.Start + bound
+	if call.End > end { // computing the extra time is slow
+		end += j.extraTime(m, call)
+	}
 	if ended, ok := j.contextEnd(ctx); ok {
 		last := max(ended, call.Start) + slack
 		if ended <= call.Start && call.Op == history.Unlock {
@@ -219,7 +222,7 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	}
 	var yes quorum.Set
 	decided := never // the time at which a quorum had confirmed the call
-	last := start + j.world.s.nodeTimeout(c.id) + slack + c.pausedFor(start, call.End)
+	last := start + t.mutex.patienceOf(call) + slack + c.pausedFor(start, call.End)
 	for _, a := range t.answers {
 		if a.yes && a.asked >= start && a.at <= last && (a.op != pool.Acquire || call.Op != history.Lock || a.round == round) &&
 			(a.op == ops[call.Op] || a.op == pool.Acquire && call.Op == history.Extend && c.spec.setNX) {
@@ -235,12 +238,15 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	if call.OK && decided > call.End {
 		j.report(ruleVotes, "%s's %s of %s succeeded, although only the nodes %v had confirmed it", call.Client, call.Op, call.Value, yes)
 	}
+	if yes, no := t.votes(round); yes&no != 0 {
+		return // two copies of a request have different answers, and the client may count either of them
+	}
 	// Two kinds of pauses allow Lock to return later than usual. A lock with a fencing token needs a second round of
 	// requests. If the client is paused during this round, the answers may arrive too late to count. If a hook pauses
 	// the client, Lock returns a moment after the end of the pause.
 	paused := (c.spec.fenced || c.spec.hookPause > 0) && c.pausedFor(start, call.End) > 0
-	// If an answer arrives right after the node timeout, the judge might count it even if the client does not.
-	inTime := decided <= start+j.world.s.nodeTimeout(c.id)
+	// If an answer arrives right after the time limit, the judge might count it even if the client does not.
+	inTime := decided <= start+t.mutex.patienceOf(call)-slack
 	if call.OK && call.Op == history.Lock && !paused && inTime && decided+c.pausedFor(decided, call.End) < call.End {
 		j.report(ruleDuration, "%s's %s of %s was decided at %v, but returned later", call.Client, call.Op, call.Value, decided)
 	}

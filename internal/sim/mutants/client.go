@@ -4,7 +4,7 @@ package main
 var clientMutants = []mutant{
 	{
 		"release without values", "a pending release lacks the context values of its caller",
-		[]edit{{"internal/node/pending.go", "n.send(r.ctx, r.req)", "n.send(context.Background(), r.req)"}}, 1000,
+		[]edit{{"internal/node/pending.go", "n.send(r.ctx, req)", "n.send(context.Background(), req)"}}, 1000,
 	},
 	{
 		"probe without values", "a probe lacks the context values of the call whose lock it names",
@@ -16,7 +16,7 @@ var clientMutants = []mutant{
 	},
 	{
 		"renewal without values", "a renewal lacks the context values of the holder",
-		[]edit{{"do.go", "m.extend(ctx, h.lease, start", "m.extend(context.Background(), h.lease, start"}}, 1000,
+		[]edit{{"renewal.go", "m.extend(ctx, h.lease, start", "m.extend(context.Background(), h.lease, start"}}, 1000,
 	},
 	{
 		"Listen without values", "the subscription lacks the context values of a caller",
@@ -32,6 +32,6 @@ var clientMutants = []mutant{
 	},
 	{
 		"renewal keeps its turn", "a renewal does not pass its connection to the next renewal",
-		[]edit{{"do.go", "\tm.locker.gate.Leave(turn, err == nil)\n", ""}}, 5000,
+		[]edit{{"renewal.go", "\tm.locker.gate.Leave(turn, err == nil)\n", ""}}, 5000,
 	},
 }

@@ -186,11 +186,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
-		[]edit{{"do.go", "until, err := m.extend(ctx, h.lease, start, h.renewalTimeout())\n", "until, err := m.extend(ctx, h.lease, start, h.renewalTimeout())\n\tif now := m.machine.Now(); err == nil {\n\t\th.lease.prolong(now, m.validUntil(now))\n\t}\n"}}, 20000,
+		[]edit{{"renewal.go", "until, err := m.extend(ctx, h.lease, start, patience)\n", "until, err := m.extend(ctx, h.lease, start, patience)\n\tif now := m.machine.Now(); err == nil {\n\t\th.lease.prolong(now, m.validUntil(now))\n\t}\n"}}, 20000,
 	},
 	{
 		"late timer", "the timer that cancels the function's context starts when the reply arrives, and runs for the whole expiry",
-		[]edit{{"do.go", "left := m.machine.Left(h.lease.until.Before(m.grace).Time())\n", "left := m.expiry\n"}}, 20000,
+		[]edit{{"renewal.go", "left := m.machine.Left(h.lease.until.Before(m.grace).Time())\n", "left := m.expiry\n"}}, 20000,
 	},
 	{
 		"wall clock ignored", "the function's context is not cancelled if the wall clock has jumped ahead of the monotonic clock",
@@ -210,7 +210,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"renewal too late", "Do extends the lock only after nine tenths of the expiry",
-		[]edit{{"do.go", "h.lease.since.Add(h.lease.mutex.expiry / 3)", "h.lease.since.Add(h.lease.mutex.expiry * 9 / 10)"}}, 10000,
+		[]edit{{"renewal.go", "h.lease.since.Add(h.lease.mutex.expiry / 3)", "h.lease.since.Add(h.lease.mutex.expiry * 9 / 10)"}}, 10000,
 	},
 	{
 		"no WithMaxHold", "Do ignores WithMaxHold",
@@ -291,7 +291,7 @@ var lockMutants = []mutant{
 	{
 		"release after retention", "a release that is retried in the background deletes a retained lock",
 		[]edit{
-			{"internal/node/pending.go", "now := time.Now()\n\tr := release{", "req.RetainAs = \"\"\n\tnow := time.Now()\n\tr := release{"},
+			{"internal/node/pending.go", "r := &release{", "req.RetainAs = \"\"\n\tr := &release{"},
 			{"internal/sim/server.go", "case value:\n\t\ts.recordRelease(k, t)", "case value, value + \"/retained\":\n\t\ts.recordRelease(k, t)"},
 		}, 10000,
 	},

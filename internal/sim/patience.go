@@ -1,0 +1,89 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/history"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// This file tells the judge how long a call may wait for a node that its quorum needs.
+
+// maxPatience is how long a call waits for such a node. The judge does not trust the constant of package node.
+const maxPatience = 3 * time.Second
+
+// patient reports whether the client waits longer than the node timeout. A timeout that the user has set is a hard limit.
+func (c *client) patient() bool { return c.spec.timeout == 0 }
+
+// patience returns how long the client waits for a node that its quorum needs, if the lock is valid for the given time.
+func (c *client) patience(valid time.Duration) time.Duration {
+	timeout := c.world.s.nodeTimeout(c.id)
+	if !c.patient() {
+		return timeout
+	}
+	return max(timeout, min(maxPatience, valid))
+}
+
+// patienceOf returns how long one round of a call may wait for a node that its quorum needs.
+func (m *mutex) patienceOf(call history.Call) time.Duration {
+	c := m.client
+	if call.Op == history.Lock {
+		return c.patience(c.validity())
+	}
+	if c.clockChanges() {
+		return c.patience(maxPatience)
+	}
+	return c.patience(c.clock.timeOf(call.Start, m.Until()) - call.Start)
+}
+
+// extraTime returns how much longer a call may take than with a hard limit.
+//
+// A call has its patience once. A Lock has it again after each try that has found the lock taken, or has won the vote,
+// because such a try shows that the nodes answer. A Lock has no patience with a minority.
+func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
+	c := m.client
+	if !c.patient() {
+		return 0
+	}
+	if call.Op != history.Lock {
+		return m.patienceOf(call)
+	}
+	taken, won := 0, 0
+	for _, t := range j.tries {
+		if t.mutex.workerState != m.workerState || t.started < call.Start {
+			continue
+		}
+		for _, r := range t.rounds {
+			if yes, no := t.votes(r.key); m.rule().won(yes) {
+				won++
+			} else if no != 0 {
+				taken++
+			}
+		}
+	}
+	times := 1 + taken + won
+	if m.rule().won(j.healthy(c, call.Start, call.End)) {
+		if times = 0; c.spec.fenced { // the nodes that have granted the lock must also confirm the fencing token
+			times = won
+		}
+	}
+	return time.Duration(times) * m.patienceOf(call)
+}
+
+// votes returns the nodes that have granted the lock in the round with the given key, and those that have found it taken.
+func (t *try) votes(round time.Duration) (yes, no quorum.Set) {
+	for _, a := range t.answers {
+		switch {
+		case a.op != pool.Acquire || a.round != round:
+		case a.yes:
+			yes = yes.With(a.node)
+		case a.no:
+			no = no.With(a.node)
+		}
+	}
+	return yes, no
+}
+
+// isProbe reports whether a request only looks for a working connection. Its answer is not a vote.
+func isProbe(req pool.Request) bool { return req.Detour && req.FirstSent.IsZero() }
