@@ -39,7 +39,7 @@ func TestScenarios(t *testing.T) {
 
 // Each rule contains the name of the function or script that implements it. This function or script must exist.
 func TestRulesNameTheirCode(t *testing.T) {
-	for _, r := range protocol[1:] { // the first rule lets time pass, so no code implements it
+	for _, r := range protocol[2:] { // the first rules let time pass, so no code implements them
 		file, function, _ := strings.Cut(r.code, " ")
 		declaration := regexp.MustCompile(`(?m)^func (\(.*\) )?` + function + `\(`)
 		if code := read(t, file); strings.HasSuffix(file, ".go") && !declaration.MatchString(code) {

@@ -7,12 +7,13 @@
 //
 //   - A client acquires the lock only once. If a program acquires the lock twice, the model treats it as two clients.
 //   - The model does not store any messages. After a client has sent a message, the message may arrive at any time,
-//     several times, or never.
+//     several times, or never. The answer can be late as well.
 //   - Pauses are not events. A client can take its next step at any time, so the model includes pauses of any length.
-//   - A lock expires after two ticks. A delayed message therefore takes at least half of the expiry, much longer than
-//     in reality.
+//   - A lock expires after two ticks, or after three in worlds with World.Thirds. A delayed message therefore takes
+//     at least a third of the expiry, much longer than usual.
 package model
 
+// With World.Thirds, both durations are one tick longer.
 const (
 	expiry  = 2 // the time to live of a key and the validity of a lock, in ticks
 	minHold = 3 // the WithMinHold duration, in ticks
@@ -27,7 +28,8 @@ type rule struct {
 }
 
 var protocol = []rule{
-	{"half of the expiry passes", "", (*step).tick},
+	{"half of the expiry passes", "", func(s *step) bool { return !s.Thirds && s.tick() }},
+	{"a third of the expiry passes", "", func(s *step) bool { return s.Thirds && s.tick() }},
 
 	// A client takes a step.
 	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toNextConfig},
@@ -80,15 +82,19 @@ type node struct {
 	// releasedWaiting[i] is true if client i+1 deleted its key on this node while waiting for the lock, and has not set
 	// the key again since.
 	releasedWaiting [3]bool
+	// releasedForGood[i] is true if the node has run the last release of client i+1: see recordRelease.
+	releasedForGood [3]bool
 	// oldKeys[i] is the number of ticks until the key of client i+1 expires in an old copy of the data, such as a
 	// replica or a snapshot.
 	oldKeys [3]int8
 }
 
-// An answer records how a node replied to a client's latest request.
+// An answer records how a node replied to a client's latest request. Renewals overlap, so the answer to a renewal stays
+// when the client sends the next one.
 type answer struct {
 	yes   bool
 	token int8 // every fencing token that the node issues after this answer is greater than this one
+	until int8 // the value of client.until that the confirmed renewal allows
 }
 
 type client struct {
@@ -136,24 +142,30 @@ func (s *step) ask() bool {
 	case s.client.phase == idle:
 		s.client.previousToken = s.lastToken
 	}
-	s.client.phase, s.client.until = asking, expiry
-	s.forgetAnswers()
+	s.client.phase, s.client.until = asking, s.expiry()
+	if !s.CountsFromLastCopy {
+		s.forgetAnswers()
+	}
 	return true
 }
 
-// grant sets the key if there is none, or if the node has reserved the lock for the client.
+// grant sets the key if there is none, or if it has the client's value. The node may have reserved the lock for the
+// client, or may have received another copy of the request. A copy can arrive even after the client's release.
 func (s *step) grant() bool {
-	reserved := s.client.phase == asking && s.hasKey()
-	if s.client.phase == idle || !s.usesNode() || s.node.owner != 0 && !reserved || s.node.dataAge < s.Guards[s.clientID-1] {
+	switch {
+	case s.client.phase == idle, !s.usesNode(), s.node.dataAge < s.Guards[s.clientID-1], s.acquireIsOver():
 		return false
+	case s.node.owner != 0 && !s.hasKey():
+		s.answer().yes = true
+		return s.CountsAnyKey && s.client.phase == asking
 	}
-	s.setKey(expiry)
+	s.setKey(s.expiry())
 	s.node.releasedWaiting[s.clientID-1] = false
 	if s.Tokens > 0 {
 		s.issueToken(s.latestToken() + 1)
 	}
 	if s.client.phase == asking || s.client.phase == raising {
-		*s.answer() = answer{true, s.node.token}
+		*s.answer() = answer{yes: true, token: s.node.token}
 	}
 	return true
 }
@@ -187,8 +199,8 @@ func (s *step) takeToken() bool {
 	return true
 }
 
-// holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step and
-// refuseExtension can violate a guarantee of the lock.
+// holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step,
+// refuseExtension and checkKeys detect violations of the lock's guarantees.
 func (s *step) holdLock() bool {
 	switch {
 	case s.client.phase == asking && s.Tokens == 0 && s.quorum(nil):
@@ -220,42 +232,55 @@ const (
 	TokenFalls  = "the fencing token is not greater than that of an earlier holder"
 )
 
+// askToExtend sends a renewal, even if earlier renewals are unanswered.
 func (s *step) askToExtend() bool {
-	s.client.extends = true
-	return s.client.phase == holding && s.askToSetTTL(expiry)
+	s.client.extends, s.client.nextUntil = true, s.expiry()
+	return s.client.phase == holding
+}
+
+// extended accepts the answers to a renewal, which need not be the latest one. The lock must still be valid. The new
+// validity counts from the time at which the client has sent this renewal.
+func (s *step) extended() bool {
+	c, until := s.client, s.client.nextUntil
+	for until > c.until && !s.quorum(func(a answer) bool { return a.until >= until }) {
+		until--
+	}
+	switch {
+	case until <= c.until, c.phase != holding && !(s.ExtendsAfterUnlock && c.phase == ended):
+		return false
+	case s.CountsFromAnswer:
+		until = s.expiry()
+	case s.CountsFromLastRenewal:
+		until = c.nextUntil
+	}
+	c.phase, c.until = holding, until
+	if c.nextUntil <= until {
+		c.nextUntil = 0
+	}
+	for i := range s.nodes {
+		if a := &s.nodes[i].answers[s.clientID-1]; a.until <= until {
+			*a = answer{}
+		}
+	}
+	return true
 }
 
 func (s *step) askToRetain() bool {
 	if !s.Retains || s.client.phase != holding {
 		return false
 	}
-	s.client.phase = retaining
-	return s.askToSetTTL(minHold)
-}
-
-// askToSetTTL asks the nodes to keep the key for the given number of ticks.
-func (s *step) askToSetTTL(ticks int8) bool {
-	s.client.nextUntil = ticks
+	s.client.phase, s.client.nextUntil = retaining, s.expiry()+minHold-expiry
 	s.forgetAnswers()
 	return true
 }
 
-func (s *step) extended() bool { return s.client.phase == holding && s.confirmed() }
-
 func (s *step) retained() bool {
-	if s.client.phase != retaining {
+	if s.client.phase != retaining || !s.quorum(nil) {
 		return false
 	}
-	s.client.phase = retained
-	return s.confirmed()
-}
-
-// confirmed reports whether a quorum has confirmed the client's latest request to keep the key.
-func (s *step) confirmed() bool {
-	confirmed := s.client.nextUntil > 0 && s.quorum(nil)
-	s.client.until, s.client.nextUntil = s.client.nextUntil, 0
+	s.client.phase, s.client.until, s.client.nextUntil = retained, s.client.nextUntil, 0
 	s.forgetAnswers()
-	return confirmed
+	return true
 }
 
 // extend renews the client's own key on a node. The node also learns the fencing token of the lock. If the client has
@@ -263,18 +288,22 @@ func (s *step) confirmed() bool {
 // restored. The client can extend such a key only after the waiting time of the restart guard is over.
 func (s *step) extend() bool {
 	old := s.node.releasedWaiting[s.clientID-1] && s.node.dataAge < s.Guards[s.clientID-1] && !s.CountsOldKeys
-	if !s.client.extends || !s.hasKey() || old {
+	switch {
+	case !s.client.extends || old:
 		return false
+	case s.hasKey(), s.ExtendsMissingKey && s.node.owner == 0:
+		s.setOwnKey()
+		return s.confirm()
 	}
-	s.setOwnKey()
-	return s.confirm()
+	s.node.ttl = s.expiry()
+	return s.ExtendsAnyKey && s.node.owner != 0
 }
 
 // restore sets the client's key again on a node that has lost it. This counts as an extension of the lock only if the
-// client uses WithSetNXOnExtend, an option of the drop-in for redsync.
+// client uses WithSetNXOnExtend, an option of the drop-in for redsync. The request is an acquire.
 func (s *step) restore() bool {
 	guarded := s.node.dataAge < s.Guards[s.clientID-1] && !s.UnguardedRepair
-	if !s.client.extends || !s.usesNode() || s.node.owner != 0 || guarded {
+	if !s.client.extends || !s.usesNode() || s.node.owner != 0 || guarded || s.acquireIsOver() {
 		return false
 	}
 	s.setOwnKey()
@@ -283,16 +312,20 @@ func (s *step) restore() bool {
 
 // setOwnKey sets the client's key on the node. The node also learns the fencing token of the lock.
 func (s *step) setOwnKey() {
-	s.setKey(expiry)
+	s.setKey(s.expiry())
 	if s.Tokens > 0 {
 		s.issueToken(max(s.latestToken(), s.client.token))
 	}
 }
 
-// confirm records that the node has confirmed the client's latest request.
+// confirm records that the node has confirmed the client's latest request. The same answer also stands for the earlier
+// renewals, because they promise less. An answer that cannot prolong the lock is left out.
 func (s *step) confirm() bool {
-	if s.client.phase == raising || s.client.phase == holding && s.client.nextUntil > 0 {
-		*s.answer() = answer{true, s.client.token}
+	switch c := s.client; {
+	case c.phase == raising:
+		*s.answer() = answer{yes: true, token: c.token}
+	case c.phase == holding && c.nextUntil > c.until:
+		*s.answer() = answer{yes: true, until: c.nextUntil}
 	}
 	return true
 }
@@ -303,13 +336,20 @@ func (s *step) retain() bool {
 	if s.client.phase != retaining && s.client.phase != retained || !s.hasKey() {
 		return false
 	}
+	s.recordRelease()
 	s.setKey(max(s.client.nextUntil, s.client.until))
 	s.node.retained = !s.RetainsOldValue
 	s.answer().yes = s.client.phase == retaining
 	return true
 }
 
-func (s *step) unlock() bool { return s.client.phase == holding && s.endLock() }
+func (s *step) unlock() bool {
+	if s.client.phase == holding && s.ExtendsAfterUnlock { // the answers to its renewals still count
+		s.client.phase = ended
+		return true
+	}
+	return s.client.phase == holding && s.endLock()
+}
 
 func (s *step) giveUp() bool {
 	return (s.client.phase == asking || s.client.phase == raising || s.client.phase == retaining) && s.endLock()
@@ -330,8 +370,12 @@ func (s *step) release() bool {
 	if s.client.phase != ended && !waits || s.node.owner == 0 || s.node.owner != s.clientID && !s.ReleasesAny || !s.confirmRelease() {
 		return false
 	}
+	if waits {
+		*s.answer() = answer{}
+	} else {
+		s.recordRelease()
+	}
 	s.node.deleteKey()
-	*s.answer() = answer{}
 	s.node.releasedWaiting[s.clientID-1] = waits
 	return true
 }
@@ -342,6 +386,7 @@ func (s *step) handOver() bool {
 	if s.client.phase != asking || s.node.owner == 0 || s.node.retained || s.clients[s.node.owner-1].phase != ended || !s.confirmRelease() {
 		return false
 	}
+	s.recordRelease()
 	s.setKey(1)
 	return true
 }
@@ -379,7 +424,7 @@ func (s *state) inUse() (used uint8) {
 	return used
 }
 
-// tick lets half of the expiry pass on all clocks.
+// tick lets a tick pass on all clocks.
 func (s *step) tick() bool {
 	for i := range s.nodes {
 		n := &s.nodes[i]
@@ -388,6 +433,7 @@ func (s *step) tick() bool {
 		s.tickOldMaster(n)
 		for c := range n.oldKeys {
 			n.oldKeys[c] = max(0, n.oldKeys[c]-1)
+			n.answers[c].until = max(0, n.answers[c].until-1)
 		}
 	}
 	for i := range s.clients {
@@ -400,6 +446,14 @@ func (s *step) tick() bool {
 	}
 	s.issuedBefore, s.usedConfigs = s.lastIssued, s.inUse()
 	return true
+}
+
+// expiry returns the time to live of a key and the validity of a lock, in ticks.
+func (w *World) expiry() int8 {
+	if w.Thirds {
+		return expiry + 1
+	}
+	return expiry
 }
 
 // tick reduces the time to live of the key by a tick.

@@ -53,6 +53,12 @@ var Promises = []Scenario{
 	{"one node, restart guard covers the old master, releases are repeated", false, World{Clients: 3, Configurations: one, OldMasterServes: 1, Guards: guards(expiry + 1), RepeatsRelease: true, Faults: failover}, ""},
 	{"one node, restart guard covers the old master, fencing tokens", false, World{Clients: 2, Configurations: one, OldMasterServes: 1, Guards: guards(expiry + 1), Tokens: 4, Faults: failover}, ""},
 	{"three nodes, restart guard covers the old masters", true, World{Clients: 2, Configurations: three, OldMasterServes: 1, Guards: guards(expiry + 1), RepeatsRelease: true, Faults: failover}, ""},
+	{"one node, late renewals", false, World{Clients: 3, Configurations: one, Thirds: true, Retains: true, AcquiresInOrder: true, ChecksRelease: true, ChecksRetention: true}, ""},
+	{"one node, late renewals and acquires", false, World{Clients: 3, Configurations: one, Thirds: true, Retains: true, ChecksRetention: true}, ""},
+	{"one node, late renewals and acquires, fencing tokens", false, World{Clients: 2, Configurations: one, Thirds: true, Tokens: 4}, ""},
+	{"one node, late renewals and acquires, restart guard", false, World{Clients: 2, Configurations: one, Thirds: true, Guards: guards(expiry + 1), OldKeys: true, Faults: restarts}, ""},
+	{"three nodes, late renewals", false, World{Clients: 2, Configurations: three, Thirds: true, Retains: true, AcquiresInOrder: true, ChecksRelease: true, ChecksRetention: true}, ""},
+	{"three nodes, late renewals and acquires", false, World{Clients: 2, Configurations: three, Thirds: true, Retains: true, ChecksRetention: true}, ""},
 }
 
 // Assumptions lists worlds in which one of redlatch's assumptions does not hold. In each of these worlds, the search
@@ -75,17 +81,26 @@ var Assumptions = []Scenario{
 	{"The restart guard covers the expiry, but not the time for which an old master serves", false, World{Clients: 2, Configurations: one, OldMasterServes: 1, Guards: guards(expiry), Faults: failover}, TwoHolders},
 	{"A key is extended on the new master and expires on the old one, despite the restart guard", false, World{Clients: 2, Configurations: one, OldMasterServes: 1, ServesPastKey: true, Guards: guards(expiry + 1), Faults: failover}, TwoHolders},
 	{"An old master that still serves lacks a key of the new master", false, World{Clients: 1, Configurations: one, Faults: failoverWithRefusals}, LostNeedlessly},
+	{"The first copy of an acquire arrives after the release", false, World{Clients: 1, Configurations: one, Thirds: true, ChecksRelease: true}, Revived},
 }
 
 // Errors lists worlds in which the protocol has a deliberate error. Redlatch itself has none of these errors.
 var Errors = []Scenario{
 	{"half of the nodes are a quorum", false, World{Clients: 2, Configurations: two, HalfIsEnough: true}, TwoHolders},
 	{"a release deletes the key of any client", false, World{Clients: 3, Configurations: one, ReleasesAny: true}, TwoHolders},
-	{"an old renewal shortens a retained lock", false, World{Clients: 2, Configurations: one, Retains: true, RetainsOldValue: true}, NotRetained},
+	{"an old renewal shortens a retained lock", false, World{Clients: 2, Configurations: one, Retains: true, AcquiresInOrder: true, RetainsOldValue: true}, NotRetained},
 	{"a lost key is set again without the restart guard", false, World{Clients: 2, Configurations: three, UnguardedRepair: true, SetNXOnExtend: true, Faults: []rule{restartEmpty}, Guards: guards(expiry)}, TwoHolders},
 	{"an extension counts an old key", true, World{Clients: 2, Configurations: three, ReleasesWhileWaiting: true, CountsOldKeys: true, Guards: guards(expiry), Faults: []rule{undoRelease}}, TwoHolders},
 	{"fencing tokens are not written back", false, World{Clients: 2, Configurations: three, Tokens: 3, NoWriteBack: true}, TokenFalls},
 	{"fencing tokens do not follow the clock", true, World{Clients: 2, Configurations: movesBack, Tokens: 3, IgnoresClock: true}, TokenFalls},
 	{"a confirmed release is repeated on the other master", false, World{Clients: 3, Configurations: one, RepeatsRelease: true, Faults: failoverWhileHeld}, TwoHolders},
 	{"the answer of a replica ends a lock", false, World{Clients: 2, Configurations: one, OldMasterServes: 1, Guards: guards(expiry + 1), CountsReplica: true, Faults: failoverWithRefusals}, LostNeedlessly},
+	{"a late renewal sets the key of a released lock", false, World{Clients: 1, Configurations: one, Thirds: true, AcquiresInOrder: true, ChecksRelease: true, ExtendsMissingKey: true}, Revived},
+	{"a late renewal changes a key that has another value", false, World{Clients: 1, Configurations: one, Thirds: true, Retains: true, ChecksRetention: true, ExtendsAnyKey: true}, Shortened},
+	{"a late copy of an acquire shortens a retained lock", false, World{Clients: 1, Configurations: one, Thirds: true, Retains: true, ChecksRetention: true, RetainsOldValue: true}, Shortened},
+	{"the answer to a renewal counts after the release", false, World{Clients: 2, Configurations: one, Thirds: true, ExtendsAfterUnlock: true}, TwoHolders},
+	{"the validity counts from the answer to a renewal", false, World{Clients: 2, Configurations: one, Thirds: true, CountsFromAnswer: true}, TwoHolders},
+	{"the answer to a renewal counts for a later renewal", false, World{Clients: 2, Configurations: one, Thirds: true, CountsFromLastRenewal: true}, TwoHolders},
+	{"the validity counts from the second copy of an acquire", false, World{Clients: 2, Configurations: one, Thirds: true, CountsFromLastCopy: true}, TwoHolders},
+	{"a copy of an acquire takes the key of another client for its own", false, World{Clients: 2, Configurations: one, Thirds: true, CountsAnyKey: true}, TwoHolders},
 }

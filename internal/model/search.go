@@ -74,7 +74,10 @@ func (w *World) steps(from *state) iter.Seq[*step] {
 					s.rule, s.broken = r, ""
 					s.client, s.clientID = &s.clients[client], int8(client+1)
 					s.node, s.nodeIndex = &s.nodes[node], node
-					if r.do(s) && s.lastIssued <= w.Tokens && !yield(s) {
+					if !r.do(s) || s.lastIssued > w.Tokens {
+						continue
+					}
+					if s.checkKeys(); !yield(s) {
 						return
 					}
 				}

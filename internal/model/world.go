@@ -17,6 +17,14 @@ type World struct {
 	OldMasterServes      int8    // for how many ticks an old master serves after a failover; 0: only for a moment
 	Faults               []rule
 
+	// Thirds makes a tick a third of the expiry. Only then can the answer to a renewal prolong the lock although a later
+	// renewal is under way.
+	Thirds bool
+
+	ChecksRelease   bool // the key of a released lock must not return: see checkKeys
+	ChecksRetention bool // the key of a retained lock must not expire early: see checkKeys
+	AcquiresInOrder bool // no acquire arrives after the release, as is certain if the node has answered each copy
+
 	// Setting one of these fields simulates a situation that redlatch assumes never happens.
 	SameValue    bool // all clients use the same value
 	IgnoresUntil bool // a client still uses the lock after the time that Until returns
@@ -38,6 +46,14 @@ type World struct {
 	IgnoresClock    bool // a node derives fencing tokens only from its counter, and not from its clock
 	RepeatsRelease  bool // a release that one master has confirmed is repeated on the other
 	CountsReplica   bool // a client believes a replica that lacks its key
+
+	ExtendsMissingKey     bool // a renewal sets the key if there is none
+	ExtendsAnyKey         bool // a renewal sets the time to live of a key that has another value
+	ExtendsAfterUnlock    bool // the answer to a renewal counts although the client has unlocked meanwhile
+	CountsFromAnswer      bool // the validity counts from the answer to a renewal
+	CountsFromLastRenewal bool // the validity counts from the latest renewal, although an earlier one was answered
+	CountsFromLastCopy    bool // the validity counts from the latest copy of an acquire, although an earlier one was answered
+	CountsAnyKey          bool // if a copy of an acquire finds a key, the client assumes that another copy has set it
 }
 
 // A Configuration lists groups of nodes. A client needs a majority of every group. For example, {"abc"} stands for

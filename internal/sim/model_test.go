@@ -68,6 +68,7 @@ func replayEvents(t *testing.T, w model.World, events []model.Event) (broken str
 			play(s, e)
 			time.Sleep(10 * time.Microsecond) // fencing tokens follow the clock, so it must advance between events
 			synctest.Wait()
+			s.checkKeys()
 			t.Logf("%2d  %s %v", i+1, e, s.replies)
 			s.replies = nil
 		}
@@ -92,7 +93,8 @@ type modelReplay struct {
 	oldMasters [3]*server
 	promotedAt [3]time.Duration
 	commands   []*command
-	immediate  bool // every command is delivered at once
+	late       []lateReply // see withhold
+	immediate  bool        // every command is delivered at once
 }
 
 // A modelClient is a client that runs the real code in a modelReplay.
@@ -104,6 +106,7 @@ type modelClient struct {
 	held         *redlatch.Held // nil until the client has acquired the lock
 	acquired     time.Time
 	released     bool
+	revived      bool      // Extend has succeeded after the release
 	retained     time.Time // until when WithMinHold keeps the lock after Release
 }
 
@@ -199,8 +202,15 @@ func (c *command) script() string {
 func (s *modelReplay) deliver(c *command) result {
 	s.commands = slices.DeleteFunc(s.commands, func(other *command) bool { return other == c })
 	reply, err := s.servers[c.node].do(s.now(), c.args)
-	c.reply(result{reply, err})
+	if !s.withhold(c, result{reply, err}) {
+		c.reply(result{reply, err})
+	}
 	return result{reply, err}
+}
+
+// deliverAndLog is like deliver, and adds the reply to the log of the current event. The caller holds mu.
+func (s *modelReplay) deliverAndLog(c *command) {
+	s.replies = append(s.replies, fmt.Sprintf("%s: %v", c.script(), s.deliver(c)))
 }
 
 // reply sends a result to the client, unless the client already has one.
@@ -239,8 +249,7 @@ func (s *modelReplay) deliverAll(e model.Event, scripts []string) (delivered boo
 			return c.client == e.Client && c.node == e.Node && slices.Contains(scripts, c.script())
 		})
 		if i >= 0 {
-			c := s.commands[i]
-			s.replies = append(s.replies, fmt.Sprintf("%s: %v", c.script(), s.deliver(c)))
+			s.deliverAndLog(s.commands[i])
 		}
 		s.mu.Unlock()
 		if i < 0 {
@@ -253,19 +262,20 @@ func (s *modelReplay) deliverAll(e model.Event, scripts []string) (delivered boo
 
 // eventFunctions contains a function for each event of the model. The function plays the event with the real code.
 var eventFunctions = map[string]func(*modelReplay, model.Event){
-	"half of the expiry passes": func(*modelReplay, model.Event) { time.Sleep(modelTick) },
+	"half of the expiry passes":    func(*modelReplay, model.Event) { time.Sleep(modelTick) },
+	"a third of the expiry passes": func(*modelReplay, model.Event) { time.Sleep(patientTick) },
 
 	"{client} uses {configuration}":                                     doNothing, // see ask
 	"{client} asks the nodes for the lock":                              (*modelReplay).ask,
 	"{client} HOLDS the lock":                                           (*modelReplay).checkHolder,
 	"{client} asks the nodes to extend the lock":                        (*modelReplay).extend,
-	"{client} has extended the lock":                                    doNothing,
+	"{client} has extended the lock":                                    func(s *modelReplay, e model.Event) { s.answer(e, extends) },
 	"{client} finishes its work, and asks the nodes to retain the lock": (*modelReplay).release,
 	"{client} has RETAINED the lock":                                    doNothing,
 	"{client} unlocks":                                                  (*modelReplay).release,
 	"{client} gives up":                                                 func(s *modelReplay, e model.Event) { s.client(e).cancel() },
 
-	"{node} grants the lock to {client}":                                          receive(acquires),
+	"{node} grants the lock to {client}":                                          (*modelReplay).grant,
 	"{client} takes the fencing token of {node}, and sends it to the other nodes": doNothing, // needs no trigger
 	"{node} extends the lock of {client}":                                         receive(extends),
 	"{node} lacks the key of {client}, which sets it again":                       receive(slices.Concat(extends, acquires)),
@@ -300,7 +310,7 @@ func (s *modelReplay) ask(e model.Event) {
 	for i, group := range e.Configuration {
 		for _, name := range group {
 			if nodes[name] == nil {
-				nodes[name] = pool.NewRedis(&connection{s, e.Client, int(name - 'a')})
+				nodes[name] = modelPool{pool.NewRedis(&connection{s, e.Client, int(name - 'a')}), s.Thirds}
 			}
 			groups[i] = append(groups[i], nodes[name])
 		}
@@ -314,8 +324,13 @@ func (s *modelReplay) ask(e model.Event) {
 	if guard > 0 {
 		expiry, retains = min(expiry, guard), retains && guard >= modelMinHold
 	}
+	limit := redlatch.WithNodeTimeout(expiry)
+	if s.Thirds {
+		expiry, limit = patientExpiry, func(*redlatch.Mutex) {}
+		defer s.awaitSecondCopy(e)
+	}
 	options := []redlatch.Option{
-		redlatch.WithExpiry(expiry), redlatch.WithNodeTimeout(expiry), redlatch.WithRestartGuard(guard),
+		redlatch.WithExpiry(expiry), limit, redlatch.WithRestartGuard(guard),
 		func(m *redlatch.Mutex) {
 			internals := dropin.Of(m)
 			*internals.Machine = c
@@ -326,7 +341,7 @@ func (s *modelReplay) ask(e model.Event) {
 		},
 	}
 	if retains {
-		options = append(options, redlatch.WithMinHold(modelMinHold))
+		options = append(options, redlatch.WithMinHold(s.minHold()))
 	}
 	if s.Tokens > 0 {
 		options = append(options, redlatch.WithFence())
@@ -338,6 +353,7 @@ func (s *modelReplay) ask(e model.Event) {
 
 // checkHolder sets s.broken if the client of e has acquired the lock in violation of one of the lock's guarantees.
 func (s *modelReplay) checkHolder(e model.Event) {
+	s.answer(e, acquires)
 	c := s.client(e)
 	if c.held == nil {
 		return
@@ -345,7 +361,7 @@ func (s *modelReplay) checkHolder(e model.Event) {
 	for _, other := range s.clients {
 		switch {
 		case other == c || other.held == nil:
-		case !other.released && (s.IgnoresUntil || other.held.Context().Err() == nil):
+		case other.revived, !other.released && (s.IgnoresUntil || other.held.Context().Err() == nil):
 			s.broken = model.TwoHolders
 		case time.Now().Before(other.retained):
 			s.broken = model.NotRetained
@@ -360,9 +376,16 @@ func (s *modelReplay) checkHolder(e model.Event) {
 }
 
 func (s *modelReplay) extend(e model.Event) {
-	if held := s.client(e).held; held != nil {
-		go redlatch.FromContext(held.Context()).Extend(held.Context())
+	c := s.client(e)
+	if c.held == nil {
+		return
 	}
+	ctx := context.WithoutCancel(c.held.Context()) // so that the call still waits for its answer after the release
+	go func() {
+		if err := redlatch.FromContext(ctx).Extend(ctx); err == nil && c.released {
+			c.revived = true
+		}
+	}()
 }
 
 func (s *modelReplay) release(e model.Event) {
@@ -373,7 +396,7 @@ func (s *modelReplay) release(e model.Event) {
 	c.released = true
 	go func() {
 		if err := c.held.Release(); err == nil && s.Retains {
-			c.retained = c.acquired.Add(modelMinHold)
+			c.retained = c.acquired.Add(s.minHold())
 		}
 	}()
 }
@@ -394,6 +417,9 @@ func (s *modelReplay) restartWithoutData(e model.Event) {
 func (s *modelReplay) end() {
 	s.mu.Lock()
 	s.immediate = true
+	for _, l := range s.late {
+		l.reply(l.outcome)
+	}
 	for len(s.commands) > 0 {
 		s.deliver(s.commands[0])
 	}
