@@ -28,7 +28,7 @@ type Idler interface {
 // because all commands share that connection.
 type Detourer interface {
 	// Detour returns the Commander for requests with Detour. Its commands pass through the same hooks
-	// as all others. Each command has a connection to itself, which is closed after a timeout.
+	// as all others. If they time out repeatedly, one of them must soon use a new connection.
 	Detour() Commander
 }
 

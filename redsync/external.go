@@ -1,6 +1,7 @@
 package redsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type externalNode struct {
 	known   bool // the pool comes from the original redsync, so it talks to a real Redis server
 
 	refusals pool.Refusals
+	recovery driver.Recovery
 }
 
 var _ pool.Identified = (*externalNode)(nil)
@@ -54,7 +56,7 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		default:
 			n.id = wrapper.Interface()
 		}
-		n.known = true
+		n.known, n.recovery.Reload = true, driver.Reloader(n.id)
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
 	}
 	return n
@@ -85,10 +87,15 @@ func wrapperOf(p redis.Pool) (reflect.Value, bool) {
 // attempts.
 const maxStale = 64
 
-// Ask implements [pool.Pool]. If the connection turns out to be closed, Ask repeats the request on another connection.
-// Repeating is safe, because no request changes a key that holds another client's value. If a repeated Acquire request
-// finds that the key exists, Ask checks whether the first attempt created the key.
+// Ask implements [pool.Pool].
 func (n *externalNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	return n.recovery.Ask(ctx, req, n.send)
+}
+
+// send sends req. If the connection turns out to be closed, send repeats the request on another connection. Repeating
+// is safe, because no request changes a key that holds another client's value. If a repeated Acquire request finds that
+// the key exists, send checks whether the first attempt created the key.
+func (n *externalNode) send(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if err := req.Validate(); err != nil {
 		return pool.Answer{}, err
 	}
@@ -97,12 +104,13 @@ func (n *externalNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, 
 	}
 	bounded, cancel := driver.WithTimeout(ctx, req.Timeout)
 	defer cancel()
-	start := time.Now()
+	start := cmp.Or(req.FirstSent, time.Now())
 	var broken error // the error of the previous attempt, which the server may or may not have executed
 	for range 1 + maxStale {
-		a, err := n.ask(bounded, req, start, broken != nil)
+		again := broken != nil || !req.FirstSent.IsZero()
+		a, err := n.ask(bounded, req, start, again)
 		if err == nil {
-			a.Resent = broken != nil
+			a.Resent = again
 			return a, nil
 		}
 		err = explain(ctx, bounded, req.Timeout, err)

@@ -6,25 +6,71 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
-// Max limits the calls that are still running after their context is done. Once a Group has counted Max such calls, Run
-// refuses new ones. When any call returns, the count is reset to zero. Max is greater than one because a client library
-// can hang on several dead connections before it dials a new one.
+// Max limits the calls that are still running after their context is done. Once a Group has counted Max such calls, new
+// calls wait. When any call returns, the count is reset to zero. Max is greater than one because a client library can
+// hang on several dead connections before it dials a new one.
 const Max = 16
+
+// MaxUrgent is the limit of [RunUrgent].
+const MaxUrgent = 16 * Max
 
 // grace is how long a cancelled call can keep running before it is overdue. A program can cancel many calls at once
 // while a healthy server is about to answer them, and that must not make other calls fail.
 const grace = time.Second
 
-// ErrFull is returned by Run if Max calls are overdue.
+// ErrFull is returned by Run if the context has ended while Max calls were overdue.
 var ErrFull = errors.New("too many earlier calls have not returned yet")
 
-// A Group counts the overdue calls to one node. A call is overdue if it is still running after its context is done.
+// A Group counts the overdue calls to one node. A call is overdue if it is still running after its context is done, and
+// no other call has returned since it began.
 type Group struct {
-	overdue atomic.Int32 // the number of calls that have become overdue since a call last returned
+	mu      sync.Mutex
+	returns uint64        // how many calls have returned; guarded by mu
+	overdue int           // guarded by mu
+	room    chan struct{} // closed when a call returns; nil if no call waits for that; guarded by mu
+}
+
+// enter waits until fewer calls are overdue than the limit allows, and returns the value of g.returns.
+func (g *Group) enter(ctx context.Context, limit int) (returns uint64, err error) {
+	g.mu.Lock()
+	if g.overdue < limit {
+		defer g.mu.Unlock()
+		return g.returns, nil
+	}
+	if g.room == nil {
+		g.room = make(chan struct{})
+	}
+	room := g.room
+	g.mu.Unlock()
+	select {
+	case <-room:
+		return g.enter(ctx, limit)
+	case <-ctx.Done():
+		return 0, ErrFull
+	}
+}
+
+// leave records that a call has returned.
+func (g *Group) leave() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.returns, g.overdue = g.returns+1, 0
+	if g.room != nil {
+		close(g.room)
+		g.room = nil
+	}
+}
+
+// count counts an abandoned call as overdue, unless a call has returned since enter returned the given value.
+func (g *Group) count(returns uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.returns == returns {
+		g.overdue++
+	}
 }
 
 // Run calls the "call" function in a separate goroutine and returns its result. If ctx is done first, Run returns
@@ -34,16 +80,28 @@ type Group struct {
 // If extraWait is not nil, Run keeps waiting after the deadline of ctx, for the duration that
 // extraWait returns.
 //
-// If too many calls are overdue, Run returns [ErrFull] without running the function.
+// If too many calls are overdue, Run first waits until one of them returns. If ctx is done before that, Run returns
+// [ErrFull] without running the function.
 func Run[T any](ctx context.Context, g *Group, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
+	return run(ctx, g, Max, extraWait, call, late)
+}
+
+// RunUrgent is like [Run], for a call that looks for a working connection while the overdue calls hang on dead ones.
+func RunUrgent[T any](ctx context.Context, g *Group, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
+	return run(ctx, g, MaxUrgent, extraWait, call, late)
+}
+
+func run[T any](ctx context.Context, g *Group, limit int, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
 	var none T
-	if g.overdue.Load() >= Max {
-		return none, ErrFull
+	returns, err := g.enter(ctx, limit)
+	if err != nil {
+		return none, err
 	}
 	r := &result[T]{done: make(chan struct{})}
 	go func() {
 		value, err := call()
-		if !r.set(g, value, err) {
+		g.leave()
+		if !r.set(value, err) {
 			late(value)
 		}
 	}()
@@ -58,10 +116,15 @@ func Run[T any](ctx context.Context, g *Group, extraWait func() time.Duration, c
 		case <-time.After(extraWait()):
 		}
 	}
-	if r.abandon(g, ctx.Err()) {
-		return none, ctx.Err()
+	switch {
+	case !r.abandon():
+		return r.value, r.err // the result has arrived just in time
+	case ctx.Err() == context.Canceled:
+		time.AfterFunc(grace, func() { g.count(returns) })
+	default:
+		g.count(returns)
 	}
-	return r.value, r.err // the result has arrived just in time
+	return none, ctx.Err()
 }
 
 type result[T any] struct {
@@ -73,14 +136,11 @@ type result[T any] struct {
 	err       error
 }
 
-// set stores the result, and resets the count of g. It returns false if Run has already returned.
-func (r *result[T]) set(g *Group, value T, err error) bool {
+// set stores the result. It returns false if Run has already returned.
+func (r *result[T]) set(value T, err error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.returned = true
-	if g.overdue.Load() != 0 {
-		g.overdue.Store(0)
-	}
 	if r.abandoned {
 		return false
 	}
@@ -90,23 +150,9 @@ func (r *result[T]) set(g *Group, value T, err error) bool {
 }
 
 // abandon records that Run has stopped waiting for the result. It returns false if the result has already arrived.
-func (r *result[T]) abandon(g *Group, reason error) bool {
+func (r *result[T]) abandon() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.returned {
-		return false
-	}
-	r.abandoned = true
-	if reason != context.Canceled {
-		g.overdue.Add(1)
-		return true
-	}
-	time.AfterFunc(grace, func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if !r.returned {
-			g.overdue.Add(1)
-		}
-	})
-	return true
+	r.abandoned = !r.returned
+	return r.abandoned
 }

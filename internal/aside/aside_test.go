@@ -58,13 +58,40 @@ func TestOverdueCallsAreBounded(t *testing.T) {
 		}
 		time.Sleep(grace)
 		synctest.Wait()
-		if err := run(t.Context()); err != ErrFull {
+		short, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := run(short); err != ErrFull {
 			t.Errorf("got %v, want ErrFull", err)
 		}
-		time.Sleep(time.Minute + time.Second)
 		if err := run(t.Context()); err != nil {
-			t.Errorf("after the calls have returned: got %v", err)
+			t.Errorf("a call that can wait for the overdue calls: got %v", err)
 		}
+	})
+}
+
+// Calls that hang on dead connections do not hold up new calls once another connection has worked.
+func TestOvertakenCallsAreNotOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g Group
+		run := func(takes time.Duration) error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, err := Run(ctx, &g, nil, func() (int, error) {
+				time.Sleep(takes)
+				return 0, nil
+			}, func(int) {})
+			return err
+		}
+		for range 2 * Max {
+			go run(time.Hour)
+		}
+		for range 4 {
+			if err := run(time.Second / 3); err != nil {
+				t.Error(err)
+			}
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Hour)
 	})
 }
 

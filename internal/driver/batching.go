@@ -80,6 +80,14 @@ func (t *batching) Rehashes() bool {
 	return ok && r.Rehashes()
 }
 
+// Detour implements [pool.Detourer]. A detour never joins a batch, which would take a single connection.
+func (t *batching) Detour() pool.Commander {
+	if d, ok := t.Batcher.(pool.Detourer); ok {
+		return d.Detour()
+	}
+	return t.Batcher
+}
+
 // Do implements [pool.Commander].
 func (t *batching) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
 	defer t.calls.Add(-1)

@@ -11,7 +11,7 @@ package goredis
 import (
 	"context"
 	"errors"
-	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/aside"
@@ -48,6 +48,11 @@ type Client struct {
 
 	// Dial tests whether the server is reachable by opening a connection and closing it again. Dial may be nil.
 	Dial func(ctx context.Context) error
+
+	Connected func() bool // reports whether the client has a connection; may be nil
+
+	// Own contains the clients that [driver.Unwrap] has found, if ID is a wrapper.
+	Own []any
 }
 
 // Subscribe opens a connection and requests a subscription to the channel. If this version of go-redis supports
@@ -65,26 +70,39 @@ type Command interface {
 type Result interface{ Result() (any, error) }
 
 // NewNode returns a node that sends each command on its own through the client c.
-func NewNode(c Client) *driver.Node { return driver.NewNode(c.ID, &commander{client: c}) }
+func NewNode(c Client) *driver.Node { return c.node(&commander{client: c}) }
 
 // NewBatchingNode is like [NewNode], but sends the commands of concurrent calls in pipelines if c supports them.
 func NewBatchingNode(c Client) *driver.Node {
-	cm := &commander{client: c}
 	if c.Pipeline == nil {
-		return driver.NewNode(c.ID, cm)
+		return NewNode(c)
 	}
-	return driver.NewNode(c.ID, driver.Batching(cm))
+	return c.node(driver.Batching(&commander{client: c}))
+}
+
+// node returns a node that sends its commands through cm.
+func (c Client) node(cm pool.Commander) *driver.Node {
+	n := driver.NewNode(c.ID, cm)
+	n.Recovery.Reload = driver.Reloader(append([]any{c.ID}, c.Own...)...)
+	if c.Dial != nil && c.Connected != nil {
+		n.Refused = (&refusals{client: c}).check
+	}
+	return n
 }
 
 type commander struct {
 	client Client
 	aside  aside.Group
+
+	replies atomic.Uint64 // how many commands were answered
+	stuck   atomic.Bool   // a detour has timed out since the latest reply
 }
 
 var (
 	_ driver.Batcher = (*commander)(nil)
 	_ pool.Rehasher  = (*commander)(nil)
 	_ pool.Limited   = (*commander)(nil)
+	_ pool.Detourer  = (*commander)(nil)
 )
 
 // Rehashes implements [pool.Rehasher].
@@ -93,14 +111,31 @@ func (c *commander) Rehashes() bool { return c.client.Rehashes }
 // Connections implements [pool.Limited].
 func (c *commander) Connections() int { return c.client.Connections }
 
-// Idle implements [pool.Commander].
-func (c *commander) Idle() int { return c.client.Idle() }
+// Idle implements [pool.Commander]. To count its connections, a cluster client that has no slots yet waits for a server.
+// Unless the client is known to have a single server, Idle therefore guesses until the first reply.
+func (c *commander) Idle() int {
+	if c.client.Connections == 0 && c.replies.Load() == 0 {
+		return assumedIdle
+	}
+	return c.client.Idle()
+}
+
+const assumedIdle = 16
 
 // Do implements [pool.Commander]. Where possible, it puts a [mark] in the command, which stops go-redis from resending
 // the command after Do has returned.
 func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
+	return c.do(ctx, timeout, args, false)
+}
+
+// do implements Do for the commander and for its [detour].
+func (c *commander) do(ctx context.Context, timeout time.Duration, args []any, detour bool) (reply any, resent bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, pool.NotSent(err)
+	}
+	run := aside.Run[any]
+	if detour {
+		run = aside.RunUrgent[any]
 	}
 	reserved := c.reservedTime(ctx, timeout)
 	bounded, cancel := driver.WithTimeout(ctx, timeout-reserved)
@@ -108,20 +143,25 @@ func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) 
 	own, m := marked(args)
 	cmd, send := c.client.Command(bounded, own)
 	m.watch(cmd, c.client.refusal)
-	reply, err = aside.Run(bounded, &c.aside, func() time.Duration { return m.extraWait(reserved) }, func() (any, error) {
+	reply, err = run(bounded, &c.aside, func() time.Duration { return m.extraWait(reserved) }, func() (any, error) {
+		if detour && c.stuck.Swap(false) {
+			c.discardIdle(bounded, args)
+		}
 		reply, err := send()
 		c.client.leaveReplica(bounded, args, err)
 		return reply, err
 	}, func(any) {})
 	sent := m.close()
 	if err == aside.ErrFull {
-		return nil, false, pool.NotSent(errOverdue)
+		return nil, false, pool.NotSent(driver.EndError(ctx, timeout))
 	}
 	null := errors.Is(err, c.client.Nil)
 	switch {
 	case reply == nil && err == nil, null && sent == 0 && cmd != nil:
 		err = errNoAttempt // go-redis v8 sends nothing if MaxRetries is less than -1
 	case err == nil, null:
+		c.replies.Add(1)
+		c.stuck.Store(false)
 		return reply, repeated(sent, nil), nil
 	case unwritten(sent):
 		err = c.whyNotSent(ctx, reserved, err)
@@ -135,8 +175,11 @@ func (c *commander) reservedTime(ctx context.Context, timeout time.Duration) tim
 	if end, ok := ctx.Deadline(); c.client.Dial == nil || ok && time.Until(end) <= timeout {
 		return 0
 	}
-	return timeout / 10
+	return min(timeout/10, maxReserved)
 }
+
+// maxReserved is short, because a client with ContextTimeoutEnabled does not read a reply in the reserved time.
+const maxReserved = 50 * time.Millisecond
 
 // whyNotSent dials the server to find out why the client cannot connect. If it finds no reason within the given
 // duration, it returns err. The extra dial is needed because go-redis hides the reason: it keeps dialling until the
@@ -165,5 +208,3 @@ func (c *commander) Subscribe(ctx context.Context, channel string, subscribed fu
 }
 
 var errNoAttempt = errors.New("go-redis returned neither a reply nor an error: check that MaxRetries is at least -1")
-
-var errOverdue = fmt.Errorf("go-redis: %d calls to this server are overdue: set a timeout for the client's dialer, hooks and reads", aside.Max)

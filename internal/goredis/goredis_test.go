@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -275,14 +276,25 @@ func TestGivenUp(t *testing.T) {
 
 func TestOverdueCallsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := client(func(context.Context, *command) { time.Sleep(time.Hour) })
+		var calls atomic.Int32
+		d := client(func(context.Context, *command) {
+			calls.Add(1)
+			time.Sleep(time.Hour)
+		})
+		d.client.Idle = func() int { return 0 }
 		for range aside.Max {
 			if _, _, err := d.Do(t.Context(), time.Second, set...); !errors.Is(err, pool.ErrNoAnswer) {
 				t.Fatalf("got %v, want an error that matches ErrNoAnswer", err)
 			}
 		}
-		if _, _, err := d.Do(t.Context(), time.Second, set...); !errors.Is(err, errOverdue) || !errors.Is(err, pool.ErrNotSent) {
-			t.Errorf("got %v, want %v and ErrNotSent", err, errOverdue)
+		if _, _, err := d.Do(t.Context(), time.Second, set...); !errors.Is(err, pool.ErrNoAnswer) || !errors.Is(err, pool.ErrNotSent) {
+			t.Errorf("got %v, want ErrNoAnswer and ErrNotSent", err)
+		}
+		for range aside.MaxUrgent {
+			d.Detour().Do(t.Context(), time.Second, set...)
+		}
+		if got := calls.Load(); got != aside.MaxUrgent {
+			t.Errorf("%d commands hang, want %d", got, aside.MaxUrgent)
 		}
 		time.Sleep(time.Hour)
 	})

@@ -34,7 +34,7 @@ func explain(ctx, bounded context.Context, timeout time.Duration, once bool, err
 	case refused != nil:
 		return driver.Refusal(replyText(refused), err)
 	case err == aside.ErrFull:
-		return pool.NotSent(errOverdue)
+		return pool.NotSent(driver.EndError(ctx, timeout))
 	case bounded.Err() != nil:
 		return driver.EndError(ctx, timeout)
 	case errors.As(err, &network) && network.Op == "dial" && once && !errors.Is(err, context.Canceled):
@@ -79,5 +79,3 @@ func replyText(r refusal) string {
 	}
 	return "ERR " + r.Error()
 }
-
-var errOverdue = fmt.Errorf("%d calls to this server are overdue: set a timeout in the client's dial function", aside.Max)

@@ -25,6 +25,10 @@ type Client struct {
 	// is set, Do makes the server close the connection after the reply.
 	Do func(ctx context.Context, args []any, last bool) (any, error)
 
+	// DoBlocking is like Do, but marks the command as blocking. The client then sends the command on a connection of its
+	// own, and closes that connection if ctx ends first. DoBlocking may be nil.
+	DoBlocking func(ctx context.Context, args []any, last bool) (any, error)
+
 	// DoAll sends the commands in one write, and returns one result for each command.
 	DoAll func(ctx context.Context, commands [][]any) []driver.Result
 
@@ -32,11 +36,11 @@ type Client struct {
 }
 
 // NewNode returns a node that sends each command on its own through the client c.
-func NewNode(c Client) *driver.Node { return driver.NewNode(c.ID, &commander{client: c}) }
+func NewNode(c Client) *driver.Node { return driver.NewNode(c.ID, newCommander(c)) }
 
 // NewBatchingNode is like [NewNode], but sends the commands of concurrent calls in batches.
 func NewBatchingNode(c Client) *driver.Node {
-	cm := &commander{client: c}
+	cm := newCommander(c)
 	if c.Cluster { // no batching, because the commands might have to go to different servers
 		return driver.NewNode(c.ID, cm)
 	}
@@ -46,9 +50,18 @@ func NewBatchingNode(c Client) *driver.Node {
 type commander struct {
 	client Client
 	aside  aside.Group
+	detour *detour
 }
 
-var _ driver.Batcher = (*commander)(nil)
+var (
+	_ driver.Batcher = (*commander)(nil)
+	_ pool.Detourer  = (*commander)(nil)
+)
+
+func newCommander(c Client) *commander { return &commander{client: c, detour: newDetour(c)} }
+
+// Detour implements [pool.Detourer].
+func (c *commander) Detour() pool.Commander { return c.detour }
 
 // Idle implements [pool.Commander]. It returns 16 for every client, because clients do not report their number of
 // connections. By default, a client has 4 connections to a server, or 1 connection to each server of a Redis Cluster.

@@ -29,7 +29,7 @@ import (
 // goroutine sends the command. With ContextTimeoutEnabled, this goroutine ends at the call's
 // deadline. Without that option, it ends after the client's ReadTimeout. If ReadTimeout is disabled
 // as well, the goroutine waits until the server replies or the connection breaks. If 16 of these
-// goroutines are past their deadline, further calls fail until one of the goroutines ends.
+// goroutines are past their deadline, further calls wait until one of the goroutines ends.
 //
 // If client is a *redis.Client, the server notifies waiting Lockers when a lock becomes free. The
 // notifications use one connection, which does not count towards PoolSize. With other types of
@@ -66,8 +66,10 @@ func NewBatchingPool(client redis.UniversalClient) pool.Pool {
 // describe adapts client to the code that all versions of go-redis share.
 func describe(client redis.UniversalClient) goredis.Client {
 	own := driver.Unwrap[redis.Client, redis.Cmdable](client)
+	single := driver.Only[redis.Client](own)
 	return goredis.Client{
 		ID:       client,
+		Own:      own,
 		Nil:      redis.Nil,
 		Idle:     func() int { return int(client.PoolStats().IdleConns) },
 		Command:  command(client),
@@ -76,8 +78,9 @@ func describe(client redis.UniversalClient) goredis.Client {
 		Subscribe:   subscribe(client),
 		Cluster:     driver.Has[redis.ClusterClient](own),
 		Rehashes:    driver.Has[redis.Ring](own),
-		Connections: connections(driver.Only[redis.Client](own)),
-		Dial:        dial(client),
+		Connections: connections(single),
+		Dial:        dial(single),
+		Connected:   func() bool { return single.PoolStats().TotalConns > 0 },
 	}
 }
 
@@ -94,11 +97,9 @@ func connections(c *redis.Client) int {
 	return n
 }
 
-// dial returns a function that tests the connection to the server, or nil if client can have
-// several servers.
-func dial(client redis.UniversalClient) func(ctx context.Context) error {
-	c, ok := client.(*redis.Client)
-	if !ok || c.Options().Dialer == nil {
+// dial returns a function that tests the connection to the server, or nil if c is nil.
+func dial(c *redis.Client) func(ctx context.Context) error {
+	if c == nil || c.Options().Dialer == nil {
 		return nil
 	}
 	return func(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // A Proxy forwards connections from a driver to a server, and simulates failures of the network. It
@@ -23,6 +24,7 @@ type Proxy struct {
 	dropReplies bool               // replies are dropped; guarded by mu
 	redis6      bool               // a replica words its errors like Redis 6; guarded by mu
 	dropped     int                // the number of dropped replies; guarded by mu
+	handshake   time.Duration      // the delay before a new connection carries data; guarded by mu
 }
 
 // A link consists of a client's connection to the proxy and the proxy's connection to the server.
@@ -30,6 +32,7 @@ type link struct {
 	client, server net.Conn
 	replied        chan struct{} // closed when the server has sent its last reply
 	replica        bool          // the proxy answers commands like a replica; guarded by Proxy.mu
+	dead           bool          // the proxy discards all data; guarded by Proxy.mu
 }
 
 // NewProxy starts a proxy for the server at the given host:port.
@@ -109,6 +112,23 @@ func (p *Proxy) Cut() {
 	}
 }
 
+// DropSilently makes the proxy discard all further data on the current connections, without closing
+// them. A NAT gateway does that with idle connections. New connections work.
+func (p *Proxy) DropSilently() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.links {
+		l.dead = true
+	}
+}
+
+// DelayHandshakes makes each new connection wait for the duration d before it forwards any data.
+func (p *Proxy) DelayHandshakes(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.handshake = d
+}
+
 // Demote simulates a server that becomes a replica. On existing connections, the proxy refuses
 // commands with a READONLY error, as a replica would. It forwards new connections to the server.
 func (p *Proxy) Demote() {
@@ -183,13 +203,13 @@ func (p *Proxy) accept(listener net.Listener) {
 		l := &link{client: client, server: server, replied: make(chan struct{})}
 		p.mu.Lock()
 		p.links[l] = struct{}{}
-		refuse := p.listener != listener
+		refuse, handshake := p.listener != listener, p.handshake
 		p.mu.Unlock()
 		if refuse { // Refuse was called after the listener had accepted this connection
 			client.Close()
 			server.Close()
 		}
-		go p.pass(l, client, server, false)
+		time.AfterFunc(handshake, func() { p.pass(l, client, server, false) })
 		go p.pass(l, server, client, true)
 	}
 }
@@ -226,8 +246,11 @@ func (p *Proxy) pass(l *link, from, to net.Conn, reply bool) {
 		if drop {
 			p.dropped++
 		}
-		replica, redis6 := l.replica && !reply, p.redis6
+		replica, redis6, dead := l.replica && !reply, p.redis6, l.dead
 		p.mu.Unlock()
+		if dead {
+			continue
+		}
 		if drop {
 			return
 		}

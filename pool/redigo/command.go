@@ -6,6 +6,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -30,6 +31,9 @@ func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) 
 		c.finish(conn, err)
 	} else {
 		reply, err = c.exchangeWrapped(ctx, conn, left, args)
+	}
+	if err == aside.ErrFull {
+		return nil, false, pool.NotSent(driver.EndError(ctx, timeout))
 	}
 	if err != nil {
 		return nil, false, explain(ctx, timeout, err)

@@ -4,7 +4,6 @@ package redigo
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"sync/atomic"
@@ -40,7 +39,7 @@ type Pool interface {
 // has not replied by then, the connection is closed. Redigo cannot interrupt p.Dial, p.TestOnBorrow
 // or a TLS handshake. A call therefore gets its connection in a separate goroutine, unless an idle
 // connection is available immediately. If 16 of these goroutines are past their deadline, further
-// calls fail until one of the goroutines ends.
+// calls wait until one of the goroutines ends.
 //
 // If p is a *redis.Pool, the server notifies waiting Lockers when a lock becomes free. For these
 // notifications, the pool opens one additional connection with the dial function of p. This
@@ -150,10 +149,7 @@ func (c *commander) getAside(ctx, bounded context.Context, timeout time.Duration
 	conn, err := aside.Run(bounded, &c.aside, nil, func() (redis.Conn, error) {
 		return c.pool.GetContext(bounded)
 	}, closeConn)
-	switch {
-	case err == aside.ErrFull:
-		return nil, errOverdue
-	case err != nil && driver.Ended(bounded): // the dial function can time out a moment before the context is done
+	if err != nil && driver.Ended(bounded) { // the dial function can time out a moment before the context is done
 		return nil, driver.EndError(ctx, timeout) // the deadline has caused err
 	}
 	return conn, err
@@ -164,8 +160,6 @@ func closeConn(conn redis.Conn) {
 		conn.Close()
 	}
 }
-
-var errOverdue = fmt.Errorf("redigo: %d calls to this server are overdue: set a timeout in the functions that dial and test connections", aside.Max)
 
 // release returns the connection to the pool, or closes it if it has failed. If a failed connection
 // were reused, a delayed reply could be mistaken for the reply to the next command.

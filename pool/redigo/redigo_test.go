@@ -175,8 +175,8 @@ func TestDialHangs(t *testing.T) {
 			t.Fatalf("got %v, want an error that matches ErrNotSent", err)
 		}
 	}
-	if got := len(dials); got > 16 {
-		t.Errorf("%d goroutines hang in the dial function, want at most 16", got)
+	if got := len(dials); got > 16+1 { // one more goroutine connects in the background
+		t.Errorf("%d goroutines hang in the dial function, want at most 17", got)
 	}
 	close(release)
 	for deadline := time.Now().Add(30 * time.Second); ; {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // networkConn is the type of the connections that redis.Dial returns.
@@ -50,7 +49,6 @@ func (c *commander) exchangeWrapped(ctx context.Context, conn redis.Conn, timeou
 	}, func(any) {})
 	if err == aside.ErrFull {
 		c.release(conn)
-		return nil, pool.NotSent(errOverdue)
 	}
 	return reply, err
 }

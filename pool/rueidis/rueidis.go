@@ -22,7 +22,8 @@ import (
 //
 // Each call returns by its deadline. After a call times out, the connection stays open, and the
 // reply is discarded if it arrives later. If the server does not reply on a connection within
-// ConnWriteTimeout, the connection is closed.
+// ConnWriteTimeout, the connection is closed. Until then, a call that finds the server silent uses
+// up to four connections that count towards BlockingPoolSize. The pool closes them afterwards.
 //
 // The server notifies waiting Lockers when a lock becomes free. The notifications use one
 // connection, which counts towards BlockingPoolSize. With a Redis Cluster, waiting Lockers poll the
@@ -57,15 +58,15 @@ func describe(client rueidis.Client) common.Client {
 		before, keys, after := common.Words(args)
 		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Build().ToPipe()
 	}
+	blocking := func(args []any) rueidis.Completed {
+		before, keys, after := common.Words(args)
+		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Blocking().ToPipe()
+	}
 	return common.Client{
-		ID:      client,
-		Cluster: client.Mode() == rueidis.ClientModeCluster,
-		Do: func(ctx context.Context, args []any, last bool) (any, error) {
-			if last { // QUIT closes the connection; the PING then fails, so the client notices immediately
-				return client.DoMulti(ctx, command(args), client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
-			}
-			return client.Do(ctx, command(args)).ToAny()
-		},
+		ID:         client,
+		Cluster:    client.Mode() == rueidis.ClientModeCluster,
+		Do:         do(client, command),
+		DoBlocking: do(client, blocking),
 		DoAll: func(ctx context.Context, commands [][]any) []driver.Result {
 			all := make([]rueidis.Completed, len(commands))
 			for i, args := range commands {
@@ -78,6 +79,16 @@ func describe(client rueidis.Client) common.Client {
 			return results
 		},
 		Dedicate: dedicate(client),
+	}
+}
+
+// do returns the Do function of a [common.Client] that builds its commands with the given function.
+func do(client rueidis.Client, command func([]any) rueidis.Completed) func(context.Context, []any, bool) (any, error) {
+	return func(ctx context.Context, args []any, last bool) (any, error) {
+		if last { // QUIT closes the connection; the PING then fails, so the client notices immediately
+			return client.DoMulti(ctx, command(args), client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
+		}
+		return client.Do(ctx, command(args)).ToAny()
 	}
 }
 

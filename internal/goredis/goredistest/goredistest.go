@@ -78,7 +78,7 @@ func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, err
 // underWay reports whether a goroutine is still sending a command.
 func underWay() bool {
 	buffer := make([]byte, 1<<20)
-	return bytes.Contains(buffer[:runtime.Stack(buffer, true)], []byte("internal/aside.Run"))
+	return bytes.Contains(buffer[:runtime.Stack(buffer, true)], []byte("internal/aside.run"))
 }
 
 const testTimeout = 30 * time.Second

@@ -37,6 +37,7 @@ func NewPool(delegate client.UniversalClient) redis.Pool {
 	methods := driver.MethodsOf(adapter{delegate})
 	return dual.New(goredis.NewNode(goredis.Client{
 		ID:          delegate,
+		Own:         own,
 		Nil:         client.Nil,
 		Idle:        func() int { return idle(own) },
 		Cluster:     driver.Has[client.ClusterClient](own),

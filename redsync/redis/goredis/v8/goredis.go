@@ -59,6 +59,7 @@ func describe(delegate client.UniversalClient) goredis.Client {
 	}
 	return goredis.Client{
 		ID:   delegate,
+		Own:  own,
 		Nil:  client.Nil,
 		Idle: func() int { return int(delegate.PoolStats().IdleConns) },
 

@@ -1,0 +1,88 @@
+package goredis
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Idle connections are closed only after a detour has timed out.
+func TestDetourDiscardsDeadConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dead atomic.Int32
+		dead.Store(10)
+		c := client(func(_ context.Context, c *command) {
+			idle := dead.Load() > 0
+			if idle {
+				dead.Add(-1)
+			}
+			if c.err = c.send(); c.err == nil && idle {
+				time.Sleep(time.Hour)
+			}
+			c.value = "OK"
+		})
+		c.client.Idle = func() int { return int(dead.Load()) }
+		c.Do(t.Context(), time.Second, set...)
+		if _, _, err := c.Detour().Do(t.Context(), time.Second, set...); err == nil || dead.Load() != 8 {
+			t.Errorf("first detour: got %v and %d idle connections, want an error and 8", err, dead.Load())
+		}
+		if _, _, err := c.Detour().Do(t.Context(), time.Second, set...); err != nil || dead.Load() != 0 {
+			t.Errorf("second detour: got %v and %d idle connections, want a reply and none", err, dead.Load())
+		}
+		time.Sleep(time.Hour)
+	})
+}
+
+func TestIdleDoesNotAskAClusterClientWithoutSlots(t *testing.T) {
+	c := attempts("OK", false, nil)
+	c.client.Idle = func() int { return 1 }
+	if got := c.Idle(); got != assumedIdle {
+		t.Errorf("before the first reply: got %d, want %d", got, assumedIdle)
+	}
+	c.Do(t.Context(), 0, set...)
+	if got := c.Idle(); got != 1 {
+		t.Errorf("after the first reply: got %d, want 1", got)
+	}
+}
+
+func TestCallsShareTheDialThatFindsARefusal(t *testing.T) {
+	for name, test := range map[string]struct {
+		connected  bool
+		dial, want error
+		dials      int32
+	}{
+		"refused":       {false, syscall.ECONNREFUSED, syscall.ECONNREFUSED, 2},
+		"another error": {false, errors.New("no such host"), nil, 2}, // a hook of the client might dial another address
+		"connected":     {true, syscall.ECONNREFUSED, nil, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var dials atomic.Int32
+			r := refusals{client: Client{
+				Connected: func() bool { return test.connected },
+				Dial: func(context.Context) error {
+					dials.Add(1)
+					time.Sleep(time.Millisecond)
+					return test.dial
+				},
+			}}
+			var calls sync.WaitGroup
+			for i := range 400 {
+				calls.Go(func() {
+					time.Sleep(time.Duration(i) * time.Millisecond)
+					if err := r.check(t.Context()); err != test.want {
+						t.Errorf("%s: got %v, want %v", name, err, test.want)
+					}
+				})
+			}
+			calls.Wait()
+			if got := dials.Load(); got != test.dials {
+				t.Errorf("%s: got %d dials, want %d", name, got, test.dials)
+			}
+		})
+	}
+}

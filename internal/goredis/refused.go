@@ -1,0 +1,70 @@
+package goredis
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// dialPause is how long the result of a dial is reused.
+const dialPause = 250 * time.Millisecond
+
+// refusals finds out whether the server refuses connections. Recent versions of go-redis dial twenty times before they
+// return that error.
+type refusals struct {
+	client Client
+
+	mu     sync.Mutex
+	latest *trial // guarded by mu
+}
+
+// A trial is a dial whose result all waiting calls share.
+type trial struct {
+	done  chan struct{}
+	err   error     // written before done is closed
+	ended time.Time // written before done is closed
+}
+
+// check implements [driver.Node.Refused]. It dials only if the client has no connection.
+func (r *refusals) check(ctx context.Context) error {
+	if r.client.Connected() {
+		return nil
+	}
+	t := r.trial(ctx)
+	select {
+	case <-ctx.Done():
+	case <-t.done:
+		if errors.Is(t.err, syscall.ECONNREFUSED) && !r.client.Connected() {
+			return t.err
+		}
+	}
+	return nil
+}
+
+// trial returns the trial that is running or has just ended, or else begins one.
+func (r *refusals) trial(ctx context.Context) *trial {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.latest != nil && !r.latest.outdated() {
+		return r.latest
+	}
+	t := &trial{done: make(chan struct{})}
+	r.latest = t
+	go func() {
+		defer close(t.done)
+		t.err = r.client.Dial(ctx)
+		t.ended = time.Now()
+	}()
+	return t
+}
+
+func (t *trial) outdated() bool {
+	select {
+	case <-t.done:
+		return time.Since(t.ended) >= dialPause
+	default:
+		return false
+	}
+}

@@ -1,0 +1,45 @@
+package rueidis
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestDetoursUseFewConnectionsAndCloseThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		idle, dialled := 0, 0
+		d := newDetour(Client{DoBlocking: func(_ context.Context, _ []any, last bool) (any, error) {
+			mu.Lock()
+			if idle--; idle < 0 {
+				idle, dialled = 0, dialled+1
+			}
+			mu.Unlock()
+			time.Sleep(time.Millisecond)
+			mu.Lock()
+			defer mu.Unlock()
+			if !last {
+				idle++
+			}
+			return "OK", nil
+		}})
+		var calls sync.WaitGroup
+		for range 1000 {
+			calls.Go(func() {
+				if reply, _, err := d.Do(t.Context(), time.Second, "GET", "name"); reply != "OK" {
+					t.Errorf("got %v, %v", reply, err)
+				}
+			})
+		}
+		calls.Wait()
+		time.Sleep(2 * linger)
+		mu.Lock()
+		defer mu.Unlock()
+		if dialled != maxDetours || idle != 0 {
+			t.Errorf("%d of %d connections are open, want 0 of %d", idle, dialled, maxDetours)
+		}
+	})
+}

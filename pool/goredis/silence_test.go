@@ -1,0 +1,86 @@
+package goredis_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/goredis"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+// cluster returns a cluster client whose only master has the address that the function returns.
+func cluster(t testing.TB, master func() string) *redis.ClusterClient {
+	c := redis.NewClusterClient(&redis.ClusterOptions{
+		PoolSize: 10, ReadTimeout: time.Hour,
+		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
+			return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: master()}}}}, nil
+		},
+	})
+	greeted(t, c)
+	return c
+}
+
+func TestSilence(t *testing.T) {
+	t.Parallel()
+	client := func(t testing.TB, addr string, contexts bool) *redis.Client {
+		c := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 20, ReadTimeout: time.Hour, ContextTimeoutEnabled: contexts})
+		t.Cleanup(func() { c.Close() })
+		return c
+	}
+	drivertest.RunSilence(t, map[string]drivertest.Dial{
+		"plain":                 func(t testing.TB, addr string) pool.Pool { return goredis.NewPool(client(t, addr, false)) },
+		"ContextTimeoutEnabled": func(t testing.TB, addr string) pool.Pool { return goredis.NewPool(client(t, addr, true)) },
+		"wrapped":               func(t testing.TB, addr string) pool.Pool { return goredis.NewPool(wrapped{client(t, addr, false)}) },
+		"batching":              func(t testing.TB, addr string) pool.Pool { return goredis.NewBatchingPool(client(t, addr, false)) },
+		"cluster": func(t testing.TB, addr string) pool.Pool {
+			return goredis.NewPool(cluster(t, func() string { return addr }))
+		},
+	})
+}
+
+// The client would keep dialling for much longer than the test waits.
+func TestRefusalEndsAnAcquire(t *testing.T) {
+	t.Parallel()
+	client := redis.NewClient(&redis.Options{Addr: pooltest.UnusedAddr(t), MaxRetries: 1 << 20})
+	defer client.Close()
+	for _, node := range []pool.Pool{goredis.NewPool(client), goredis.NewPool(wrapped{client})} {
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		_, err := node.Ask(ctx, pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Hour, Timeout: time.Hour})
+		if !errors.Is(err, syscall.ECONNREFUSED) || !errors.Is(err, pool.ErrNotSent) || ctx.Err() != nil {
+			t.Errorf("got %v, want a refused connection and ErrNotSent before the context ends", err)
+		}
+		cancel()
+	}
+}
+
+func TestNewMasterIsFound(t *testing.T) {
+	t.Parallel()
+	for name, kill := range map[string]func(*pooltest.Proxy){"refuses": (*pooltest.Proxy).Refuse, "is silent": (*pooltest.Proxy).Stop} {
+		t.Run("the old master "+name, func(t *testing.T) {
+			t.Parallel()
+			server := pooltest.NewServer(t).Addr()
+			old := pooltest.NewProxy(t, server)
+			var promoted atomic.Bool
+			client := cluster(t, func() string {
+				if promoted.Load() {
+					return server
+				}
+				return old.Addr()
+			})
+			m := redlatch.New(goredis.NewPool(wrapped{client})).NewMutex("job", redlatch.WithExpiry(time.Hour))
+			drivertest.Eventually(t, m.TryLock)
+			kill(old)
+			promoted.Store(true)
+			drivertest.Eventually(t, m.Extend)
+		})
+	}
+}

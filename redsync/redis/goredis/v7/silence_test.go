@@ -1,0 +1,15 @@
+package goredis
+
+import (
+	"testing"
+	"time"
+
+	client "github.com/go-redis/redis/v7"
+
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
+)
+
+func TestSilence(t *testing.T) {
+	t.Parallel()
+	drivertest.RunSilence(t, map[string]drivertest.Dial{"plain": plain(client.Options{PoolSize: 20, ReadTimeout: time.Hour})})
+}
