@@ -1,6 +1,9 @@
 package valkeygo_test
 
 import (
+	"context"
+	"crypto/tls"
+	"net"
 	"testing"
 	"time"
 
@@ -16,6 +19,9 @@ func TestSilence(t *testing.T) {
 	dial := func(newPool func(valkey.Client) pool.Pool, kind string) drivertest.Dial {
 		option := kinds[kind]
 		option.ConnWriteTimeout = time.Hour
+		option.DialCtxFn = func(ctx context.Context, addr string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
+			return drivertest.DialSlowly(ctx, addr)
+		}
 		return func(t testing.TB, addr string) pool.Pool { return newPool(newClient(t, addr, option)) }
 	}
 	drivertest.RunSilence(t, map[string]drivertest.Dial{

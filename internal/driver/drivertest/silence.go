@@ -3,6 +3,7 @@ package drivertest
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"testing"
 	"time"
@@ -37,9 +38,20 @@ func RunSilence(t *testing.T, kinds map[string]Dial) {
 	}
 }
 
+const handshake = 300 * time.Millisecond
+
+// DialSlowly takes longer than the calls of [RunSilence], as a TLS handshake might. It gives up when ctx ends.
+func DialSlowly(ctx context.Context, addr string) (net.Conn, error) {
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(handshake / 2):
+		return net.Dial("tcp", addr)
+	}
+}
+
 // slowHandshakes tests that calls succeed in the end, although each is shorter than a handshake.
 func slowHandshakes(t *testing.T, proxy *pooltest.Proxy, node pool.Pool) {
-	const handshake = 300 * time.Millisecond
 	proxy.DelayHandshakes(handshake)
 	proxy.Cut()
 	Eventually(t, func(ctx context.Context) error {
