@@ -200,14 +200,17 @@ func (l *servers) shares(other *servers) bool {
 }
 
 // registerConfiguration stores the Locker's configuration on the nodes, in the background, unless that was done
-// recently. If other clients have stored conflicting configurations, it notifies the hooks of m.
-func (m *Mutex) registerConfiguration(caller context.Context, now time.Time) {
+// recently. If other clients have stored conflicting configurations, it notifies the hooks of m. The last argument is the
+// start of the request that has just succeeded.
+func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 	l := m.locker
-	if !l.registry.Due(now) || l.isClosed() {
+	if !l.registry.Due(start) || l.isClosed() {
 		return
 	}
+	// A registration needs up to four round trips. Close waits for it, so a hung minority must not get the full patience.
+	timeout := max(m.timeout(), m.patience(min(5*m.machine.Now().Sub(start), node.MaxPatience)))
 	l.background.Go(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), m.timeout())
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), timeout)
 		defer cancel()
 		for _, c := range l.registry.Exchange(ctx) {
 			m.notify(context.Background(), Event{Kind: ConfigurationConflict, Err: fmt.Errorf(
@@ -221,7 +224,8 @@ func (m *Mutex) registerConfiguration(caller context.Context, now time.Time) {
 // lock that the client may use, or "".
 func (m *Mutex) watchGuard(ctx context.Context, name string) {
 	if m.guard > 0 {
-		m.locker.guards.Note(guard.Use{Scope: m.locker.nodes.Scopes.Of(ctx), Name: name, Guard: m.guard, Timeout: m.timeout()})
+		timeout := max(m.timeout(), m.patience(node.MaxPatience))
+		m.locker.guards.Note(guard.Use{Scope: m.locker.nodes.Scopes.Of(ctx), Name: name, Guard: m.guard, Timeout: timeout})
 	}
 }
 

@@ -33,7 +33,7 @@ type Use struct {
 	Scope   scope.Scope // each tenant of a client can have its own record of the guard
 	Name    string      // the name of the lock, or ""
 	Guard   time.Duration
-	Timeout time.Duration // the node timeout
+	Timeout time.Duration // how long a visit waits for the node
 }
 
 // A Watcher sends a guarded request to each node at regular intervals, from the first call of Note until the Watcher is

@@ -23,10 +23,11 @@ type tenantKey struct{}
 // A server begins each tenant's waiting period at that tenant's first guarded request, as Redis does.
 type server struct {
 	*memory.Node
-	since  sync.Map // maps a tenant to a time.Time; cleared by a failover
-	visits atomic.Int32
-	hung   atomic.Bool
-	broken bool // a circuit breaker refuses requests before the tenant is read
+	since      sync.Map // maps a tenant to a time.Time; cleared by a failover
+	visits     atomic.Int32
+	hung       atomic.Bool
+	connecting time.Duration // how long a visit needs to reach the server
+	broken     bool          // a circuit breaker refuses requests before the tenant is read
 }
 
 func (s *server) quarantine(ctx context.Context, d time.Duration) error {
@@ -50,7 +51,10 @@ func (s *server) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	return s.Node.Ask(ctx, req)
 }
 
-func (s *server) Guard(ctx context.Context, _ time.Duration, _ string, d time.Duration) error {
+func (s *server) Guard(ctx context.Context, timeout time.Duration, _ string, d time.Duration) error {
+	if timeout < s.connecting {
+		return pool.NoAnswer(timeout)
+	}
 	if s.visits.Add(1); s.hung.Load() {
 		<-ctx.Done()
 	}
@@ -78,7 +82,7 @@ func TestJobRunsLongAfterAFailover(t *testing.T) {
 		"check": func(ctx context.Context, l *redlatch.Locker) { l.With(guarded).Check(ctx) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &server{Node: memory.New()}
+			s := &server{Node: memory.New(), connecting: 2 * time.Second}
 			l := redlatch.New(s)
 			defer l.Close(t.Context())
 			for tenant := range 5 {

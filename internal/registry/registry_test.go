@@ -146,6 +146,34 @@ func TestClientsOfSeveralNodesRegister(t *testing.T) {
 	})
 }
 
+// A distant node needs longer for two requests than the node timeout allows.
+type distant struct{ *node }
+
+func (d distant) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	time.Sleep(450 * time.Millisecond)
+	return d.node.Ask(ctx, req)
+}
+
+func (d distant) Register(ctx context.Context, r pool.Registration) (pool.Registrations, error) {
+	time.Sleep(450 * time.Millisecond)
+	if err := ctx.Err(); err != nil {
+		return pool.Registrations{}, err
+	}
+	return d.node.Register(ctx, r)
+}
+
+func TestDistantClientsRegister(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.lock(redlatch.New(distant{w.nodes[0]}, distant{w.nodes[1]}, distant{w.nodes[2]}))
+		time.Sleep(time.Second)
+		for i := range w.nodes {
+			if seen := w.registered(i).Configurations; len(seen) != 1 {
+				t.Errorf("node %d: got registrations %q, want one", i, seen)
+			}
+		}
+	})
+}
+
 // A client with a single node stores no registration there, however long the client runs.
 func TestSingleNodeStoresNoRegistration(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
