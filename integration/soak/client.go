@@ -62,6 +62,7 @@ func Client(args []string) error {
 			name:   number + string(rune('a'+i)),
 			seed:   begin + (id*workers+i)<<32,
 			locker: locker,
+			single: len(addresses) == 1,
 			pace:   &pace,
 			send:   send,
 		}
@@ -126,6 +127,8 @@ type node interface {
 	pool.Listener
 	pool.Bounded
 	pool.Identified
+	pool.Idler
+	pool.Limited
 }
 
 func (n reportingNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {

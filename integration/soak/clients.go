@@ -159,6 +159,8 @@ func (c *clients) record(p *process, m message) {
 		c.mu.Lock()
 		c.mayRemain[m.MayRemain] = true
 		c.mu.Unlock()
+	case m.Violation != "":
+		c.log.addViolation("%s", m.Violation)
 	case m.Goroutines != nil:
 		p.goroutines = m.Goroutines
 	}

@@ -92,7 +92,7 @@ func (fi *faultInjector) nodeFault(r *rand.Rand, node int) fault {
 	s := fi.nodes[node]
 	durable := node == len(fi.nodes)-1
 	f := fault{duration: fi.between(r, 50*time.Millisecond, 1200*time.Millisecond)}
-	switch r.IntN(10) {
+	switch r.IntN(12) {
 	case 0, 1:
 		f.kind, f.begin, f.end = "pause", s.Pause, s.Unpause
 	case 2:
@@ -108,6 +108,10 @@ func (fi *faultInjector) nodeFault(r *rand.Rand, node int) fault {
 	case 5:
 		links := fi.linksTo(r, node)
 		f.kind, f.begin, f.end = "refusal", each(links, (*link).refuse), each(links, (*link).accept)
+	case 6, 7: // the fault outlasts several renewals
+		links, slow := fi.linksTo(r, node), slowServer(r, fi.pace)
+		f.kind, f.duration = "slow server", fi.between(r, longestExpiry/2, 2*longestExpiry)
+		f.begin, f.end = each(links, func(l *link) error { return l.add(slow) }), each(links, (*link).clear)
 	default:
 		links := fi.linksTo(r, node)
 		kind, toxics := randomToxics(r, fi.pace)

@@ -90,6 +90,17 @@ func replies(kind string, attributes map[string]any) toxic {
 	return toxic{"replies", kind, "downstream", attributes}
 }
 
+// slowServer returns a toxic that delays either all requests or all replies for longer than any node timeout. Depending
+// on the expiry of a lock, the answers arrive while the lock is valid, or after that.
+func slowServer(r *rand.Rand, pace Pace) toxic {
+	delay := pace.of(between(r, longestExpiry/timeoutShare, longestExpiry/2))
+	attributes := map[string]any{"latency": delay.Milliseconds()}
+	if r.IntN(2) == 0 {
+		return requests("latency", attributes)
+	}
+	return replies("latency", attributes)
+}
+
 // randomToxics returns a random fault of the network, and its name.
 func randomToxics(r *rand.Rand, pace Pace) (kind string, toxics []toxic) {
 	ms := func(from, to time.Duration) int64 { return pace.of(between(r, from, to)).Milliseconds() }

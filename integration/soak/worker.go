@@ -2,6 +2,8 @@ package soak
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/history"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // names contains the names of the locks for which all workers contend. There are fewer locks than workers.
@@ -21,13 +24,33 @@ const (
 	shortestExpiry = 500 * time.Millisecond
 	longestExpiry  = 1500 * time.Millisecond
 
-	// The node timeout of a lock is its expiry divided by timeoutShare. At a pace of 1, the node timeouts are 50 to 150
-	// ms.
+	// The hard limit of a lock is its expiry divided by timeoutShare. At a pace of 1, these limits are 50 to 150 ms. The
+	// default node timeout is not longer.
 	timeoutShare = 10
+
+	// patience is how long a call without a hard limit waits for a node that it needs, while the lock would be valid.
+	patience = 3 * time.Second
 )
 
+// timeLimits contains the settings of a lock that determine how long its calls wait for a node.
+type timeLimits struct {
+	expiry time.Duration
+	hard   bool // the lock uses WithNodeTimeout
+}
+
+// bound returns the longest time that a call should take if nodes do not answer. After its patience or its hard limit,
+// the call knows whether it has succeeded. It can spend a further node timeout waiting for slow nodes, or releasing the
+// lock after a failed attempt.
+func (l timeLimits) bound() time.Duration {
+	timeout := l.expiry / timeoutShare
+	if l.hard {
+		return 2 * timeout
+	}
+	return max(timeout, min(patience, l.expiry)) + timeout
+}
+
 // A message is sent by a client process to its parent. It reports that a call has begun or ended, that the process is
-// exiting, or that an entry might be left in a wait queue.
+// exiting, that an entry might be left in a wait queue, or that a call has misbehaved.
 type message struct {
 	Begin      *history.Call  `json:",omitempty"`
 	Call       *history.Call  `json:",omitempty"`
@@ -38,6 +61,8 @@ type message struct {
 	// to join the queue can arrive after the client has left the queue. Or the client never calls Unlock, so it stays
 	// queued on the nodes that did not grant it the lock.
 	MayRemain string `json:",omitempty"`
+
+	Violation string `json:",omitempty"`
 }
 
 // A worker acquires, holds and releases locks, one after the other, and reports every call.
@@ -45,9 +70,10 @@ type worker struct {
 	name    string
 	seed    uint64
 	locker  *redlatch.Locker
+	single  bool          // the locker has only one node
 	pace    *atomic.Int64 // a Pace
 	send    func(message)
-	mutexes map[string]*redlatch.Mutex // the latest Mutex for each name and expiry
+	mutexes map[string]*redlatch.Mutex // the latest Mutex for each name and timeLimits
 }
 
 // work calls w.turn repeatedly until the stop flag is set.
@@ -65,18 +91,18 @@ func (w *worker) turn(r *rand.Rand) {
 	time.Sleep(between(r, 0, 20*time.Millisecond)) // so that other clients can acquire the lock
 	name, expiry := names[r.IntN(len(names))], w.atPace(expiries[r.IntN(len(expiries))])
 	maxWait, waits := w.atPace(between(r, 10*time.Millisecond, time.Second)), r.IntN(3) != 0
-	bound := maxWait
+	limits, bound := timeLimits{expiry, r.IntN(2) == 0}, maxWait
 	if !waits {
-		bound = w.bound(expiry)
+		bound = limits.bound()
 	}
 	if r.IntN(8) == 0 {
-		w.renewedTurn(r, name, expiry, maxWait, bound, waits)
+		w.renewedTurn(r, name, limits, maxWait, bound, waits)
 		return
 	}
-	m := w.mutex(r, name, expiry)
+	m := w.mutex(r, name, limits)
 	lock := m.Lock
 	if !waits {
-		lock = m.TryLock
+		lock = func(ctx context.Context) error { return w.tryLock(ctx, m, limits) }
 	}
 	if !w.call(history.Lock, m, maxWait, bound, lock) {
 		return
@@ -85,9 +111,9 @@ func (w *worker) turn(r *rand.Rand) {
 		w.hold(r, expiry)
 		switch r.IntN(3) {
 		case 0:
-			w.call(history.Extend, m, w.limit(r), w.bound(expiry), m.Extend)
+			w.call(history.Extend, m, w.limit(r), limits.bound(), m.Extend)
 		case 1:
-			w.call(history.Valid, m, w.limit(r), w.bound(expiry), dropin.Of(m).Valid)
+			w.call(history.Valid, m, w.limit(r), limits.bound(), dropin.Of(m).Valid)
 		}
 	}
 	switch r.IntN(32) {
@@ -96,21 +122,33 @@ func (w *worker) turn(r *rand.Rand) {
 		return
 	case 1: // the worker sleeps for longer than the expiry, and then still tries to use the lock
 		time.Sleep(between(r, expiry, expiry*5/4))
-		w.call(history.Valid, m, w.limit(r), w.bound(expiry), dropin.Of(m).Valid)
-		w.call(history.Extend, m, w.limit(r), w.bound(expiry), m.Extend)
+		w.call(history.Valid, m, w.limit(r), limits.bound(), dropin.Of(m).Valid)
+		w.call(history.Extend, m, w.limit(r), limits.bound(), m.Extend)
 	}
 	again := r.IntN(2) == 0
-	unlock := func() bool { return w.call(history.Unlock, m, w.limit(r), w.bound(expiry), m.Unlock) }
+	unlock := func() bool { return w.call(history.Unlock, m, w.limit(r), limits.bound(), m.Unlock) }
 	if !unlock() && again {
 		unlock()
 	}
 }
 
+// tryLock calls m.TryLock, and reports a violation if the call gives up early on the only node. A busy machine cannot
+// cause that, because it only lengthens the call.
+func (w *worker) tryLock(ctx context.Context, m *redlatch.Mutex, limits timeLimits) error {
+	start := Clock()
+	err := m.TryLock(ctx)
+	took, least := Clock()-start, min(patience, limits.expiry)/2
+	if w.single && !limits.hard && errors.Is(err, pool.ErrNoAnswer) && ctx.Err() == nil && took < least {
+		w.send(message{Violation: fmt.Sprintf("TryLock by %s gave up after %v, but must wait for at least %v: %v", w.name, took, least, err)})
+	}
+	return err
+}
+
 // renewedTurn is like w.turn, but redlatch renews the lock in the background (see Locker.Hold). The worker repeatedly
 // checks the lock's context. A context that is not cancelled makes the same promise as a successful Extend: the lock is
 // held until m.Until. The worker therefore reports each check as a call to Extend.
-func (w *worker) renewedTurn(r *rand.Rand, name string, expiry, maxWait, bound time.Duration, waits bool) {
-	options := w.options(r, expiry)
+func (w *worker) renewedTurn(r *rand.Rand, name string, limits timeLimits, maxWait, bound time.Duration, waits bool) {
+	options := w.options(r, limits)
 	if !waits {
 		options = append(options, redlatch.WithNoWait())
 	}
@@ -127,28 +165,28 @@ func (w *worker) renewedTurn(r *rand.Rand, name string, expiry, maxWait, bound t
 		return
 	}
 	for range r.IntN(6) {
-		pause(held.Context(), between(r, 0, expiry/2))
+		pause(held.Context(), between(r, 0, limits.expiry/2))
 		w.call(history.Extend, m, 0, 0, func(context.Context) error { return held.Context().Err() })
 	}
-	w.call(history.Unlock, m, 0, w.bound(expiry), func(context.Context) error { return held.Release() })
+	w.call(history.Unlock, m, 0, limits.bound(), func(context.Context) error { return held.Release() })
 }
 
-// mutex returns a Mutex with the given name and expiry. It randomly either reuses the previous one or creates a new
+// mutex returns a Mutex with the given name and limits. It randomly either reuses the previous one or creates a new
 // one.
-func (w *worker) mutex(r *rand.Rand, name string, expiry time.Duration) *redlatch.Mutex {
-	key := name + expiry.String()
+func (w *worker) mutex(r *rand.Rand, name string, limits timeLimits) *redlatch.Mutex {
+	key := fmt.Sprint(name, limits)
 	if w.mutexes[key] == nil || r.IntN(2) == 0 {
-		w.mutexes[key] = w.locker.NewMutex(name, w.options(r, expiry)...)
+		w.mutexes[key] = w.locker.NewMutex(name, w.options(r, limits)...)
 	}
 	return w.mutexes[key]
 }
 
 // options returns random options for a lock. Some locks poll, and some locks send their requests to the nodes in random
 // order. The value of each lock begins with the worker's name.
-func (w *worker) options(r *rand.Rand, expiry time.Duration) []redlatch.Option {
+func (w *worker) options(r *rand.Rand, limits timeLimits) []redlatch.Option {
 	polls, shuffles := r.IntN(2) == 0, r.IntN(2) == 0
-	return []redlatch.Option{
-		redlatch.WithExpiry(expiry), redlatch.WithNodeTimeout(expiry / timeoutShare), redlatch.WithOwner(w.name),
+	options := []redlatch.Option{
+		redlatch.WithExpiry(limits.expiry), redlatch.WithOwner(w.name),
 		func(m *redlatch.Mutex) {
 			s := dropin.Of(m).Settings
 			s.Shuffle = shuffles
@@ -157,6 +195,10 @@ func (w *worker) options(r *rand.Rand, expiry time.Duration) []redlatch.Option {
 			}
 		},
 	}
+	if limits.hard {
+		options = append(options, redlatch.WithNodeTimeout(limits.expiry/timeoutShare))
+	}
+	return options
 }
 
 // hold sleeps to simulate work under the lock. The sleep is usually short, but sometimes lasts up to half of the
@@ -179,11 +221,6 @@ func (w *worker) limit(r *rand.Rand) time.Duration {
 
 // atPace returns d multiplied by the current pace.
 func (w *worker) atPace(d time.Duration) time.Duration { return Pace(w.pace.Load()).of(d) }
-
-// bound returns the longest time that a call should take if nodes do not answer: two node timeouts. After the first
-// timeout, the call knows whether it has succeeded. It can spend a second timeout waiting for slow nodes, or releasing
-// the lock after a failed attempt.
-func (w *worker) bound(expiry time.Duration) time.Duration { return 2 * expiry / timeoutShare }
 
 // This method runs the callback, which performs the operation op on m, and reports the call to the parent process.
 func (w *worker) call(op history.Op, m *redlatch.Mutex, limit, bound time.Duration, do func(context.Context) error) bool {
