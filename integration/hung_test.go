@@ -1,0 +1,91 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"runtime"
+	"runtime/pprof"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/servers"
+)
+
+// Each client library sends 10,000 calls to a server of its own, which hangs. When the servers answer again, no key and
+// no goroutine of redlatch is left, and the clients keep only the connections of their pools.
+func TestManyCallsOnAHungServer(t *testing.T) {
+	const (
+		calls   = 10_000
+		callers = 200
+		patient = 20 // these callers wait until redlatch gives up, and the other callers have a short context
+	)
+	libraries := subscribingDrivers
+	onNodesSequentially(t, []int{len(libraries)}, func(t *testing.T, nodes []*servers.Server) {
+		var lockers []*redlatch.Locker
+		for i, name := range libraries {
+			// The keys outlast the test, unless they are released.
+			l := redlatch.New(drivers[name](t, nodes[i].Addr())).With(redlatch.WithExpiry(10 * time.Minute))
+			if err := l.Do(testContext(t), "first", func(context.Context) error { return nil }, longTimeout); err != nil {
+				t.Fatal(err)
+			}
+			lockers = append(lockers, l)
+		}
+		goroutines, own := runtime.NumGoroutine(), len(ownGoroutines())
+		all(t, nodes, paused.begin)
+		err := concurrently(len(lockers)*(patient+callers), func(i int) error {
+			l, caller := lockers[i%len(lockers)], i/len(lockers)
+			n, limit := calls/callers, 50*time.Millisecond
+			if caller < patient {
+				n, limit = 1, testTimeout
+			}
+			for call := range n {
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				err := l.NewMutex(fmt.Sprint("lock:", caller, ":", call)).TryLock(ctx)
+				outlasted := caller < patient && ctx.Err() != nil
+				if cancel(); err == nil || outlasted {
+					return fmt.Errorf("%s: got %v, want an error of redlatch", libraries[i%len(lockers)], err)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+		all(t, nodes, paused.end)
+
+		defer func() {
+			if t.Failed() {
+				t.Log(strings.Join(ownGoroutines(), "\n\n"))
+			}
+		}()
+		eventually(t, "no goroutine of redlatch", func() bool { return len(ownGoroutines()) <= own })
+		eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+maxGrowth })
+		nothingLeftForGood(t, nodes)
+		for i, s := range nodes {
+			most := map[string]int{"redigo": 10, "go-redis 9": 10 * runtime.GOMAXPROCS(0), "rueidis": 4, "valkey-go": 4}[libraries[i]]
+			eventually(t, fmt.Sprintf("at most %d connections of %s", most, libraries[i]), func() bool {
+				return clients(t, s)-1 <= most // one connection asks for the number
+			})
+			if err := lockers[i].Do(testContext(t), "last", func(context.Context) error { return nil }, longTimeout); err != nil {
+				t.Errorf("%s: %v", libraries[i], err)
+			}
+		}
+	})
+}
+
+var ownFrame = regexp.MustCompile(`(?m)^github\.com/redlatch/redlatch(\.|/internal/|/pool[./])`)
+
+// ownGoroutines returns the stacks of the goroutines that run code of redlatch.
+func ownGoroutines() (stacks []string) {
+	var profile strings.Builder
+	pprof.Lookup("goroutine").WriteTo(&profile, 2)
+	for stack := range strings.SplitSeq(profile.String(), "\n\n") {
+		if ownFrame.MatchString(stack) {
+			stacks = append(stacks, stack)
+		}
+	}
+	return stacks
+}
