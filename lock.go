@@ -355,7 +355,8 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 		return lost
 	}
 	q := m.request(pool.Release, old) // the nodes keep the key slightly beyond old.until, so it may still exist
-	q.HandOver = true
+	// The key is about to expire, so the call keeps its patience for the acquire.
+	q.HandOver, q.Patience = true, m.patience(0)
 	m.locker.nodes.Ask(ctx, &old.Claim, q)
 	l, err := m.lock(ctx, 1)
 	if err != nil {

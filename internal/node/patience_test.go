@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -102,6 +103,19 @@ func TestExtendWaitsOnlyWhileTheLockIsValid(t *testing.T) {
 		time.Sleep(locktest.Validity - time.Second)
 		stall(w, time.Minute)
 		w.WantDuration(time.Second, func() { w.WantErr(m.Extend(w.Context()), pool.ErrNoAnswer) })
+	})
+}
+
+func TestReacquireHasItsPatienceOnce(t *testing.T) {
+	everywhere(t, func(w *locktest.World) {
+		m := w.Lock()
+		time.Sleep(locktest.Validity)
+		stall(w, time.Minute)
+		start := time.Now()
+		w.WantErr(dropin.Of(m).Reacquire(w.Context(), redlatch.ErrLost), pool.ErrNoAnswer)
+		if took, most := time.Since(start), locktest.Patience+2*locktest.NodeTimeout; took < locktest.Patience || took > most {
+			w.Errorf("the call took %v, want between %v and %v", took, locktest.Patience, most)
+		}
 	})
 }
 
