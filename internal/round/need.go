@@ -13,15 +13,16 @@ import (
 
 var _ node.Caller = (*Round)(nil)
 
-// Needs implements [node.Caller].
-func (r *Round) Needs() bool { return r.needs.Load() }
+// Needs implements [node.Caller]. It reads the clock, so that its result does not depend on whether the timer of the round
+// or that of a request fires first.
+func (r *Round) Needs() bool { return r.needs.Load() && time.Since(r.start) < r.q.Patience }
 
 // Stray implements [node.Caller].
 func (r *Round) Stray(n *node.Node, anew bool) { r.claim.Stray(n, anew) }
 
 // limit returns how long the round waits for a node, counted from its start.
 func (r *Round) limit() time.Duration {
-	if r.Needs() {
+	if r.needs.Load() {
 		return r.q.Patience
 	}
 	return r.q.Timeout
@@ -33,7 +34,7 @@ func (r *Round) limit() time.Duration {
 // would delay each hand-over of a busy lock.
 func (r *Round) reconsider(t *Tally) {
 	switch acquire := r.q.Op == pool.Acquire; {
-	case !r.Needs():
+	case !r.needs.Load():
 	case acquire && t.rule.Judge(quorum.Votes{Yes: t.Votes.Yes | t.Other}) == quorum.Won:
 		r.needs.Store(false)
 	case acquire && t.Unreachable(), !acquire && t.Verdict == quorum.Lost:
@@ -44,7 +45,7 @@ func (r *Round) reconsider(t *Tally) {
 // waitLonger is called after each node timeout. It returns false if the round must give up.
 func (r *Round) waitLonger(t *Tally) bool {
 	left := r.limit() - time.Since(r.start)
-	if left <= 0 || !r.Needs() {
+	if left <= 0 || !r.needs.Load() {
 		return false
 	}
 	var again quorum.Set
@@ -78,7 +79,7 @@ func (r *Round) skip(i int, acquire state) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch release := r.q.Op == pool.Release; {
-	case release && (!r.Needs() || r.q.Shared): // a later acquire of a shared value must find the release pending
+	case release && (!r.needs.Load() || r.q.Shared): // a later acquire of a shared value must find the release pending
 		r.nodes.All[i].Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)
 		return
 	case acquire == stateUnknown:

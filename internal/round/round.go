@@ -211,7 +211,7 @@ func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	slow, unresponsive := ns.slow(r.start)
 	r.slow = slow
 	t := ns.newTally(&r.q.Request)
-	if r.Needs() && t.noQuorumWithout(unresponsive) {
+	if r.needs.Load() && t.noQuorumWithout(unresponsive) {
 		r.insists.Store(true)
 	}
 	var skipped quorum.Set
