@@ -80,9 +80,7 @@ func (t *try) createdTwice(node int) time.Duration {
 // restoreRacedRelease reports whether WithSetNXOnExtend was setting the key again on the only node when the lock was
 // released. No lane orders these two requests, so the client cleans up as it does after a failed attempt.
 func (t *try) restoreRacedRelease() bool {
-	spec, sets := t.mutex.client.spec, t.mutex.rule()
-	direct := spec.driver == bounded && len(sets) == 1 && sets[0].Len() == 1
-	return spec.setNX && direct && slices.ContainsFunc(t.answers, func(a answer) bool {
+	return t.mutex.client.spec.setNX && t.mutex.direct() && slices.ContainsFunc(t.answers, func(a answer) bool {
 		return a.op == pool.Acquire && a.at >= t.unlockCalled
 	})
 }

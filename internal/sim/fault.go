@@ -44,6 +44,10 @@ const (
 	// Only the method addFailovers chooses the following kinds.
 	plannedFailover // a replica is promoted; the old master serves some clients for a while, and is then demoted
 	demotedMaster   // a replica is promoted; the old master keeps its connections, and lacks the new keys
+
+	// Only the method addSlowness chooses the following kinds.
+	slowServer // every command takes longer than the node timeout
+	dropIdle   // a gateway drops the idle connections without notice; new connections work
 	faultKinds
 
 	basicFaultKinds = kill + 1 // the number of kinds that generator.fault chooses from
@@ -55,7 +59,7 @@ var faultNames = [faultKinds]string{
 	"lost notifications", "subscriptions refused", "subscriptions closed", "client paused", "client paused at random",
 	"machine suspended", "wall clock set", "client killed", "replica promoted", "failover and failback",
 	"replication id changed", "fence counters lost", "subscriptions lost", "helper keys refused",
-	"old master serves", "old master demoted",
+	"old master serves", "old master demoted", "slow server", "idle connections dropped",
 }
 
 func (k faultKind) String() string { return faultNames[k] }
@@ -72,6 +76,8 @@ type fault struct {
 	at, d  time.Duration
 	chance float64       // the probability that the fault affects a message or a step; 0: it always does
 	extent time.Duration // the longest delay or pause, the age of old data, a clock change, or how long an old master serves
+
+	connections int // how many idle connections of each client are dropped
 }
 
 func (f *fault) end() time.Duration { return f.at + f.d }
@@ -81,6 +87,22 @@ func (f *fault) activeAt(t time.Duration) bool { return f.at <= t && t < f.end()
 
 // affects reports whether a fault of a node or the network affects the given node.
 func (f *fault) affects(node int) bool { return f.node < 0 || f.node == node }
+
+// concerns reports whether the fault can delay a request of the client to the node, or make it fail.
+func (f *fault) concerns(c *client, node int) bool {
+	switch f.kind {
+	case loseNotifications, refuseSubscriptions, closeSubscriptions, newReplID, loseFences, loseSubscriptions:
+		return false
+	case refuseHelpers:
+		return f.affects(node) && (c.spec.fenced || c.spec.guard > 0)
+	case partition:
+		return f.affects(node) && (f.client < 0 || f.client == c.id)
+	}
+	if f.kind.affectsNodes() {
+		return f.affects(node)
+	}
+	return f.client == c.id
+}
 
 // String describes the fault.
 func (f *fault) String() string {
@@ -102,6 +124,9 @@ func (f *fault) String() string {
 	}
 	if f.extent != 0 {
 		text += fmt.Sprintf(", by %v", f.extent.Round(time.Microsecond))
+	}
+	if f.connections > 0 {
+		text += fmt.Sprintf(", %d connections", f.connections)
 	}
 	return text
 }
@@ -180,38 +205,34 @@ func (s *scenario) clockChange(client int) *fault {
 // excuses reports whether a fault explains why a client's request to a node has failed. The fault must have occurred in
 // the given period, or shortly before it. If the driver of the client ignores timeouts, every earlier fault counts,
 // because the driver may wait forever for a lost reply.
-func (s *scenario) excuses(client, node int, from, to, healed time.Duration) bool {
-	c := &s.clients[client]
-	if s.hasShortTimeout(client) || c.hookPause > 0 {
+func (c *client) excuses(node int, from, to time.Duration) bool {
+	s, l := c.world.s, c.links[node]
+	if s.hasShortTimeout(c.id) || c.spec.hookPause > 0 {
 		return true // the requests of such a client can fail without a fault
 	}
-	recovery := 2*s.nodeTimeout(client) + 200*time.Millisecond
+	recovery := 2*s.nodeTimeout(c.id) + 200*time.Millisecond
 	for i := range s.faults {
 		f := &s.faults[i]
-		switch f.kind {
-		case loseNotifications, refuseSubscriptions, closeSubscriptions, newReplID, loseFences, loseSubscriptions:
-			continue // these faults do not make any call fail
-		case refuseHelpers:
-			if !c.fenced && c.guard == 0 {
-				continue
-			}
-		}
-		if f.kind.affectsNodes() && (!f.affects(node) || f.kind == partition && f.client >= 0 && f.client != client) || !f.kind.affectsNodes() && f.client != client {
+		if !f.concerns(c, node) {
 			continue
 		}
 		end := f.end() + recovery
 		if f.kind != pause && f.kind != suspend && f.kind != pauseAtRandom { // world.heal does not end the pause of a client
-			end = min(f.end(), max(healed, f.at)) + recovery
+			end = min(f.end(), max(c.world.healedAt, f.at)) + recovery
 		}
 		switch f.kind {
-		case slow, pauseAtRandom:
+		case slow, slowServer, pauseAtRandom:
 			end += 2 * f.extent
+		case dropIdle: // the fault lasts until the client has used up its dead connections
+			if end = max(end, l.lastSwallowed+recovery); l.dead > 0 {
+				end = max(end, min(c.world.healedAt, to)+recovery)
+			}
 		case wallClock, suspend:
-			end += 2 * c.expiry
+			end += 2 * c.spec.expiry
 		case kill:
 			end = 1<<63 - 1
 		}
-		if c.driver == ignoresTimeouts {
+		if c.spec.driver == ignoresTimeouts {
 			end = 1<<63 - 1
 		}
 		if f.at <= to && from <= end {
@@ -222,7 +243,9 @@ func (s *scenario) excuses(client, node int, from, to, healed time.Duration) boo
 }
 
 // wasSlow reports whether a fault has delayed the messages of a node so far.
-func (s *scenario) wasSlow(node int, now time.Duration) bool { return s.hadFault(slow, node, now) }
+func (s *scenario) wasSlow(node int, now time.Duration) bool {
+	return s.hadFault(slow, node, now) || s.hadFault(slowServer, node, now)
+}
 
 // mayRestoreKeys reports whether any fault so far might have restored a released key on the node. It also returns true
 // if a fault has set the node's clock, because that makes keys expire at a different time.

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
@@ -68,7 +69,9 @@ func (j *judge) checkGuardsWatched() {
 	watched := false
 	for _, t := range j.tries {
 		c := t.mutex.client
-		watched = watched || len(t.rounds) > 0 && c.spec.guard > 0 && !c.killed && !t.mutex.isClosed() && !w.s.hasShortTimeout(c.id)
+		// A Locker begins to watch when a node has replied to an acquire.
+		replied := slices.ContainsFunc(t.answers, func(a answer) bool { return a.op == pool.Acquire && a.at-a.asked < w.s.nodeTimeout(c.id) })
+		watched = watched || replied && c.spec.guard > 0 && !c.killed && !t.mutex.isClosed() && !w.s.hasShortTimeout(c.id)
 	}
 	for i, s := range w.servers {
 		if w.s.fullLinks && watched && s.incarnation.guardedSince == never {

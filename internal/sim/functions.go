@@ -43,6 +43,9 @@ func (j *judge) contextCancelled(f *function, cause error) {
 		if f.cancelled+slack < f.until && !lockedAgain && !j.quorumLost(f) {
 			j.report(ruleKeepsContext, "%s's context was cancelled at %v because %s was lost, but the lock is valid until %v: %v", f.client.name, f.cancelled, f.try.value, f.until, cause)
 		}
+		if !j.quorumLost(f) {
+			j.checkLossNeeded(f)
+		}
 	case errors.Is(cause, redlatch.ErrMaxHold):
 		if end := f.maxHoldEnd(); f.cancelled < end-slack {
 			j.report(ruleKeepsContext, "%s's context was cancelled at %v because of WithMaxHold, but %s may be held until %v", f.client.name, f.cancelled, f.try.value, end)

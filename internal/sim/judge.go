@@ -262,11 +262,13 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 		return // Lock failed before its first attempt, or the judge cannot tell which attempt was its last
 	}
 	j.checkCallSucceeded(ctx, t, call)
+	j.checkWaitedForNodes(ctx, t, call)
 	switch call.Op {
 	case history.Lock:
 		if call.OK {
 			j.granted++
 			t.until = call.Until
+			j.checkLockValidity(t, call)
 			j.recordFence(m, call, t.lastRound().start)
 		} else {
 			j.tryFailed(t, call.End)

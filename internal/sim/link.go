@@ -20,6 +20,11 @@ type link struct {
 	pending       int    // how many requests are under way
 	detours       int    // how many of them are probes or copies of an unanswered request
 	subscriptions uint64 // the number of subscriptions and test notifications so far
+
+	dead          int           // how many idle connections are dead
+	mostDead      int           // the greatest value of dead
+	lastSwallowed time.Duration // when a request last took a dead connection
+	slowest       time.Duration // the longest time that the node has taken to answer a request
 }
 
 // A requestKind identifies requests with the same content. A link numbers these requests, so that each of them gets its
@@ -33,6 +38,7 @@ type requestKind struct {
 
 var (
 	_ pool.Bounded  = (*link)(nil)
+	_ pool.Idler    = (*link)(nil)
 	_ pool.Listener = (*link)(nil)
 )
 
@@ -65,6 +71,9 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	defer w.mu.Unlock()
 	l.countRequest(req, -1)
 	now := w.now()
+	if err == nil {
+		l.slowest = max(l.slowest, now-asked)
+	}
 	if request.last != nil && request.last.byReplica {
 		w.judge.checkReplicaAnswer(l, req, a, err)
 	}
@@ -181,8 +190,12 @@ func (l *link) exchange(ctx context.Context, timeout time.Duration, args []any, 
 	}
 }
 
-// Idle implements [pool.Commander].
-func (l *link) Idle() int { return 2 }
+// Idle implements [pool.Commander] and [pool.Idler].
+func (l *link) Idle() int {
+	l.world.mu.Lock()
+	defer l.world.mu.Unlock()
+	return max(2, l.dead)
+}
 
 // send sends a command to the node.
 func (l *link) send(ctx context.Context, timeout time.Duration, args []any) *message {
@@ -194,18 +207,15 @@ func (l *link) send(ctx context.Context, timeout time.Duration, args []any) *mes
 	if r, ok := ctx.Value(requestContextKey{}).(*requestContext); ok {
 		r.last = m
 	}
-	latency := w.latency(m, now, 1)
 	switch {
 	case c.killed:
 		m.reply <- result{err: pool.NotSent(errKilled)}
 		m.done = true
 		return m
-	case w.down[l.node]:
-		w.push(event{at: now + 2*latency, key: m.key, kind: replyArrives, msg: m, reply: result{err: pool.NotSent(errRefused)}})
-	case w.affected(partition, m, now), w.affected(loseRequests, m, now):
-		w.loseMessage(m)
+	case l.dead > 0: // requests of the same moment must take the connections in the same order in each replay
+		w.push(event{at: now + 1 + jitter(m.key), key: m.key, kind: requestLeaves, msg: m})
 	default:
-		w.push(event{at: now + latency, key: m.key, kind: requestArrives, msg: m})
+		w.transmit(m, now)
 	}
 	w.inFlight[l.node] = append(w.inFlight[l.node], m)
 	if timeout > 0 && !m.ignoresTimeout {

@@ -100,6 +100,9 @@ func (m *mutex) options() []redlatch.Option {
 		redlatch.WithRestartGuard(spec.guard),
 		redlatch.WithMaxHold(spec.maxHold),
 	}
+	if spec.setsNodeTimeout() {
+		options = append(options, redlatch.WithNodeTimeout(m.client.world.s.nodeTimeout(m.client.id)))
+	}
 	if spec.noWait {
 		options = append(options, redlatch.WithNoWait())
 	}
@@ -118,11 +121,13 @@ func (m *mutex) settings(of *redlatch.Mutex) {
 	spec, internals := m.client.spec, dropin.Of(of)
 	*internals.Machine = m.workerState
 	*internals.Settings = dropin.Settings{
-		TimeoutFactor: spec.timeout,
 		Generate:      m.generate,
 		SetNXOnExtend: spec.setNX,
 		Shares:        spec.setNX,
 		Shuffle:       spec.shuffle,
+	}
+	if !spec.setsNodeTimeout() {
+		internals.Settings.TimeoutFactor = spec.timeout
 	}
 	if spec.tries != forever && !spec.noWait {
 		internals.Settings.Tries = spec.tries

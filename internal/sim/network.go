@@ -44,6 +44,7 @@ type eventKind uint8
 
 const (
 	requestArrives           eventKind = iota // a request reaches its node
+	requestLeaves                             // a request takes one of the client's connections
 	replyArrives                              // a reply reaches its client
 	requestTimesOut                           // the timeout of a request has passed
 	faultBegins                               // a fault begins
@@ -62,6 +63,10 @@ func (w *world) latency(m *message, now time.Duration, leg uint64) time.Duration
 		if f.kind == slow && f.affects(m.node) && w.isActive(f, now) {
 			d += time.Duration(uniform(m.key, 1000*leg+uint64(f.part)) * float64(f.extent))
 			w.countFault(slow)
+		}
+		if f.kind == slowServer && leg == 1+uint64(f.part%2) && f.affects(m.node) && w.isActive(f, now) { // before or after the command runs
+			d += f.extent
+			w.countFault(slowServer)
 		}
 	}
 	return d
@@ -86,6 +91,19 @@ func (w *world) isActive(f *fault, now time.Duration) bool { return f.activeAt(n
 // loseMessage records that m will not get a reply. If the client still waits when all faults are over, world.heal
 // closes the connection.
 func (w *world) loseMessage(m *message) { w.lostMessages = append(w.lostMessages, m) }
+
+// transmit sends a request over a working connection.
+func (w *world) transmit(m *message, now time.Duration) {
+	latency := w.latency(m, now, 1)
+	switch {
+	case w.down[m.node]:
+		w.push(event{at: now + 2*latency, key: m.key, kind: replyArrives, msg: m, reply: result{err: pool.NotSent(errRefused)}})
+	case w.affected(partition, m, now), w.affected(loseRequests, m, now):
+		w.loseMessage(m)
+	default:
+		w.push(event{at: now + latency, key: m.key, kind: requestArrives, msg: m})
+	}
+}
 
 // receive handles a request that reaches its node.
 func (w *world) receive(m *message, now time.Duration) {
@@ -224,6 +242,8 @@ func (w *world) tick() {
 	for len(w.events) > 0 && w.events[0].at <= now {
 		e := w.pop()
 		switch e.kind {
+		case requestLeaves:
+			w.takeConnection(e.msg, now)
 		case requestArrives:
 			w.receive(e.msg, now)
 		case replyArrives:

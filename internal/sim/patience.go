@@ -85,5 +85,14 @@ func (t *try) votes(round time.Duration) (yes, no quorum.Set) {
 	return yes, no
 }
 
+// checkLockValidity checks that the validity of a new lock counts from before the first copy of its request. A later
+// copy may have found the key that the first copy has set.
+func (j *judge) checkLockValidity(t *try, call history.Call) {
+	m, c, asked := t.mutex, t.mutex.client, t.lastRound().start
+	if late := m.Until().Add(-c.validity()).Sub(c.clock.read(asked)); late > slack && !c.spec.shared && c.pausedFor(asked, call.End) == 0 {
+		j.report(ruleValidity, "%s's Until of %s counts from %v after the first request, which was sent at %v", c.name, t.value, late, asked)
+	}
+}
+
 // isProbe reports whether a request only looks for a working connection. Its answer is not a vote.
 func isProbe(req pool.Request) bool { return req.Detour && req.FirstSent.IsZero() }

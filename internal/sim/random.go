@@ -30,9 +30,12 @@ func mixString(a uint64, s string) uint64 {
 	return mix(h, uint64(len(s)))
 }
 
+// maxJitter is the longest result of jitter.
+const maxJitter = 10 * time.Microsecond
+
 // jitter returns a short delay. It prevents two events from happening at the same moment.
 func jitter(key uint64) time.Duration {
-	return time.Duration(uniform(key, 7) * float64(10*time.Microsecond))
+	return time.Duration(uniform(key, 7) * float64(maxJitter))
 }
 
 // A requestContext is the context of one request to a node. A request can consist of several messages.

@@ -31,6 +31,12 @@ const (
 	// Extend, Unlock and Valid must succeed if a quorum of healthy nodes has the key.
 	ruleCallSucceeds = "call failed needlessly"
 
+	// Unless the user has set a timeout, a call must wait for a slow quorum, and must get around dead connections.
+	rulePatience = "gave up too early"
+
+	// Unless the user has set a timeout, a holder must lose its lock only if no renewal could have got through.
+	ruleNeedlessLoss = "lost needlessly"
+
 	// A call must not succeed unless a quorum of nodes has confirmed it.
 	ruleVotes = "votes miscounted"
 
@@ -99,6 +105,9 @@ func (j *judge) checkPendingRequests(l *link) {
 	if c.spec.driver == ignoresTimeouts && (w.s.hadFault(loseRequests, l.node, w.now()) || w.s.hadFault(loseReplies, l.node, w.now())) {
 		return // this driver waits forever for each lost reply, even if the node answers other requests
 	}
+	if l.detours > maxDetours+l.mostDead && c.spec.driver != ignoresTimeouts {
+		j.report(rulePendingRequests, "%s has too many probes and copies under way to node %d: %d", c.name, l.node, l.detours)
+	}
 	background := l.pending - l.detours - 2*len(c.spec.workers)
 	if background <= c.maxPendingRequests() {
 		j.mostPending = max(j.mostPending, background)
@@ -109,6 +118,10 @@ func (j *judge) checkPendingRequests(l *link) {
 		j.report(rulePendingRequests, "%s has too many requests under way to node %d: %d", c.name, l.node, l.pending)
 	}
 }
+
+// maxDetours limits the probes and the copies of requests that are under way to a silent node. In addition, the client
+// may send one probe for each dead connection.
+const maxDetours = 32
 
 // maxPendingRequests returns how many requests a client may send to one node before the node answers. On top of this
 // limit, the caller allows two requests for each goroutine of the client.
@@ -247,7 +260,8 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	paused := (c.spec.fenced || c.spec.hookPause > 0) && c.pausedFor(start, call.End) > 0
 	// If an answer arrives right after the time limit, the judge might count it even if the client does not.
 	inTime := decided <= start+t.mutex.patienceOf(call)-slack
-	if call.OK && call.Op == history.Lock && !paused && inTime && decided+c.pausedFor(decided, call.End) < call.End {
+	// The client may first cancel another copy of the request, which takes a moment.
+	if call.OK && call.Op == history.Lock && !paused && inTime && decided+maxJitter+c.pausedFor(decided, call.End) < call.End {
 		j.report(ruleDuration, "%s's %s of %s was decided at %v, but returned later", call.Client, call.Op, call.Value, decided)
 	}
 	if call.OK || c.clockChanges() {
@@ -275,7 +289,7 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 // checkExtended checks that a node confirms an Extend only if it already has the key.
 func (j *judge) checkExtended(l *link, req pool.Request, asked, now time.Duration) {
 	for _, change := range j.world.servers[l.node].changes {
-		if change.isNew && !change.reserved && change.value == req.Value && asked <= change.at && change.at <= now && !j.world.s.excuses(l.client.id, l.node, asked, now, j.world.healedAt) {
+		if change.isNew && !change.reserved && change.value == req.Value && asked <= change.at && change.at <= now && !l.client.excuses(l.node, asked, now) {
 			j.report(ruleVotes, "node %d confirmed an Extend of %s, although it did not have the key", l.node, req.Value)
 		}
 	}
@@ -296,7 +310,7 @@ func (j *judge) healthy(c *client, from, to time.Duration) quorum.Set {
 	for i := range j.world.servers {
 		// Exclude a node whose clock was set, because the judge cannot compute what that clock showed earlier.
 		s := j.world.servers[i]
-		if s.offset == 0 && s.grantsFrom(c.spec.guard) <= from && !j.world.s.excuses(c.id, i, from, to, j.world.healedAt) {
+		if s.offset == 0 && s.grantsFrom(c.spec.guard) <= from && !c.excuses(i, from, to) {
 			healthy = healthy.With(i)
 		}
 	}
@@ -393,13 +407,17 @@ func (j *judge) keyGone(node int, k key, at time.Duration) {
 	}
 	c := t.mutex.client
 	soon := t.ended + 2*c.maxResponseTime() + overtakeTolerance
-	if at > soon && !j.world.s.excuses(c.id, node, t.started, soon, j.world.healedAt) {
+	if at > soon && !c.excuses(node, t.started, soon) {
 		j.report(ruleKeyReleased, "%s was on node %d until %v, although the lock ended at %v and there were no faults", k.value, node, at, t.ended)
+	}
+	// A client that learns of a key from an overtaken acquire must release that key as well.
+	ended, known := t.ended, t.createdTwice(node) != never
+	if known {
+		ended = max(ended, t.createdTwice(node))
 	}
 	// If a fault made the release fail, the client must retry it within a second after the fault ends.
 	later := time.Second + 4*j.world.s.nodeTimeout(c.id) + 2*c.maxResponseTime()
-	if at > t.ended+later && !j.acquireArrivedLate(t, node) && !j.setAfterFinalRelease(t, node) &&
-		!j.world.s.excuses(c.id, node, at-later, at, j.world.healedAt) {
+	if at > ended+later && (known || !j.acquireArrivedLate(t, node) && !j.setAfterFinalRelease(t, node)) && !c.excuses(node, at-later, at) {
 		j.report(ruleKeyReleased, "%s was on node %d until %v, although the lock ended at %v and there had been no faults for %v", k.value, node, at, t.ended, later)
 	}
 }

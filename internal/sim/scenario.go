@@ -65,7 +65,7 @@ type clientSpec struct {
 	resends       bool // the driver sends a command again if the connection is closed before the reply arrives
 	expiry        time.Duration
 	drift         float64
-	timeout       float64 // the node timeout as a share of the expiry; 0: the default
+	timeout       float64 // the node timeout as a share of the expiry, which is a hard limit; 0: the default
 	tries         int
 	noWait        bool          // the client uses WithNoWait
 	delay         time.Duration // the longest delay between tries; the shortest delay is half as long; 0: the default
@@ -77,6 +77,10 @@ type clientSpec struct {
 	maxHold   time.Duration // the time limit of WithMaxHold; 0: none
 	closes    closePlan
 }
+
+// setsNodeTimeout reports whether the client sets its timeout with WithNodeTimeout. Half of the clients that have a hard
+// limit use the timeout factor of the drop-in instead.
+func (c *clientSpec) setsNodeTimeout() bool { return c.timeout > 0 && c.part%2 == 1 }
 
 // longestDelay returns the longest time between two tries of a Lock.
 func (c *clientSpec) longestDelay() time.Duration {
@@ -175,6 +179,10 @@ func generate(seed uint64) *scenario {
 		}
 		s.acquireReadsCaller = mix(seed, 0xca11)%3 == 0
 		s.fullLinks = mix(seed, 0xf011)%12 == 0 && !s.reconfigures
+	}
+	if hasSlowness(seed) {
+		g.Rand = rand.New(rand.NewPCG(seed, 0x510f))
+		g.addSlowness(s)
 	}
 	return s
 }

@@ -173,7 +173,7 @@ func (s *scenario) describe(out io.Writer) {
 			enabled bool
 			name    string
 		}{
-			{c.setNX, "SetNXOnExtend"}, {c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"}, {c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"}} {
+			{c.timeout > 0, "the timeout is a hard limit"}, {c.setNX, "SetNXOnExtend"}, {c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"}, {c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"}} {
 			if option.enabled {
 				fmt.Fprint(out, ", ", option.name)
 			}

@@ -58,8 +58,18 @@ func TestSeedsThatFoundBugs(t *testing.T) {
 		592313721489: "a value was reused on a node without wait queues, so two clients held the lock",
 		999975151894: "an acquire that was sent several times arrived again after its release was confirmed",
 	} {
-		if _, violation := firstViolation(t, generate(seed)); violation != "" {
+		if hasSlowness(seed) {
+			t.Errorf("addSlowness changes the scenario of seed %d", seed)
+		}
+		s := generate(seed)
+		if _, violation := firstViolation(t, s); violation != "" {
 			t.Errorf("seed %d (it once found this bug: %s): %s", seed, bug, violation)
+		}
+		for i := range s.clients { // the bugs need requests that end after the node timeout
+			s.clients[i].timeout = float64(s.nodeTimeout(i)) / float64(s.clients[i].expiry)
+		}
+		if _, violation := firstViolation(t, s); violation != "" {
+			t.Errorf("seed %d with hard limits (it once found this bug: %s): %s", seed, bug, violation)
 		}
 	}
 }

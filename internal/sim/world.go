@@ -146,6 +146,8 @@ func (w *world) beginFault(f *fault, now time.Duration) {
 				w.countFault(loseSubscriptions)
 			}
 		}
+	case dropIdle:
+		w.dropIdle(f)
 	case serverClock:
 		w.servers[f.node].offset += f.extent
 		w.countFault(serverClock)
@@ -349,7 +351,7 @@ func (w *world) cleanupTime() time.Duration {
 		}
 	}
 	for i := range w.s.faults {
-		if f := &w.s.faults[i]; f.kind == slow || f.kind == pauseAtRandom || f.kind == serverClock {
+		if f := &w.s.faults[i]; f.kind == slow || f.kind == slowServer || f.kind == pauseAtRandom || f.kind == serverClock {
 			longest += 2 * max(f.extent, -f.extent)
 		}
 	}

@@ -1,0 +1,115 @@
+package main
+
+// patienceMutants contains bugs in the way that a client waits for slow servers, and gets around dead connections.
+var patienceMutants = []mutant{
+	{
+		"impatient renewal", "a renewal ends after the node timeout",
+		[]edit{{"renewal.go", "m.extend(ctx, h.lease, start, patience)", "m.extend(ctx, h.lease, start, 0)"}}, 5000,
+	},
+	{
+		"renewal ends like a call", "a renewal ends after 3 s, although the lock is still valid",
+		[]edit{
+			{"renewal.go", "h.lease.patience(m.expiry)", "h.lease.patience(3 * time.Second)"},
+			{"renewal.go", "m.patience(m.validity())", "m.patience(min(3*time.Second, m.validity()))"},
+		}, 10000,
+	},
+	{
+		"impatient Lock", "an acquire ends after the node timeout",
+		[]edit{{"lock.go", "q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))", "q.Patience = 0"}}, 5000,
+	},
+	{
+		"impatient Extend", "Extend ends after the node timeout",
+		[]edit{{"mutex.go", "m.extend(ctx, l, start, l.patience(node.MaxPatience))", "m.extend(ctx, l, start, 0)"}}, 5000,
+	},
+	{
+		"impatient Unlock", "Unlock ends after the node timeout",
+		[]edit{{"lock.go", "q.Patience, q.Shared = patience,", "q.Patience, q.Shared = 0,"}}, 5000,
+	},
+	{
+		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
+		[]edit{{"internal/round/lane.go", "if !r.insists.Load() {", "if true {"}}, 20000,
+	},
+	{
+		"late renewal counts", "the answer to a renewal or an Extend counts although the lock has expired meanwhile",
+		[]edit{
+			{"lock.go", "case !l.until.IsZero() && l.until.Passed(now), until.Passed(now):", "case until.Passed(now):"},
+			{"timeout.go", "if !l.until.IsZero() {", "if false {"},
+		}, 5000,
+	},
+	{
+		"Until from second copy", "after a repeated acquire, Until counts from the second copy",
+		[]edit{
+			{"pool/pool.go", "\tResent bool\n", "\tResent bool\n\tDelay time.Duration\n"},
+			{"internal/node/patience.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
+			{"internal/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
+			{"internal/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
+			{"lock.go", "\to := line.Outcome{Tally: t,", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to := line.Outcome{Tally: t,"},
+		}, 5000,
+	},
+	{
+		"connections not probed", "a client sends no probes while a needed node is silent",
+		[]edit{{"internal/node/probe.go", "if now.Before(p.next) {", "if true {"}}, 5000,
+	},
+	{
+		"probes do not double", "a client tries only one idle connection per node timeout",
+		[]edit{{"internal/node/probe.go", "if count <= 0 {", "if true {"}}, 10000,
+	},
+	{
+		"probes unlimited", "a client keeps doubling its probes although it has no idle connection left",
+		[]edit{
+			{"internal/node/probe.go", "min(p.running+1, idle, p.limit-maxNew-p.running)", "min(p.running+1, 16)"},
+			{"internal/node/probe.go", "range min(count, limit-p.running)", "range count"},
+		}, 5000,
+	},
+	{
+		"no second copy", "a request is not repeated although a probe has overtaken it",
+		[]edit{{"internal/node/patience.go", "case !e.Single && e.running < maxCopies:", "case false:"}}, 5000,
+	},
+	{
+		"copy refused by own key", "a repeated acquire counts as refused if it finds the key of the first copy",
+		[]edit{
+			{"pool/redis.go", "resent: !req.FirstSent.IsZero()}", "resent: false}"},
+			{"internal/node/patience.go", "r.State == pool.Yes || e.copies == 1:", "true:"},
+		}, 10000,
+	},
+	{
+		"stray not released", "an overtaken acquire sets the key again after the release, and the client leaves that key",
+		[]edit{{"internal/round/stray.go", "if st.anew {", "if false {"}}, 10000,
+	},
+	{
+		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
+		[]edit{{"internal/round/stray.go", "} else if !req.Final {", "} else {"}}, 5000,
+	},
+	{
+		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",
+		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.redsync.TimeoutFactor > 0 {", "if s.redsync.TimeoutFactor > 0 {"}}, 2000,
+	},
+	{
+		"timeout factor not hard", "a call waits longer than WithTimeoutFactor allows",
+		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.redsync.TimeoutFactor > 0 {", "if s.nodeTimeout > 0 {"}}, 2000,
+	},
+	{
+		"waits for hung minority", "after a split vote, Lock waits for a minority of hung nodes",
+		[]edit{{"internal/round/need.go", "\t\tr.needs.Store(false)\n\tcase acquire", "\tcase acquire"}}, 10000,
+	},
+	{
+		"patience for each try", "each try of a Lock waits for 3 s",
+		[]edit{{"lock.go", "q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))", ""}}, 10000,
+	},
+	{
+		"patience without end", "a call waits for a minute",
+		[]edit{{"internal/node/patience.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
+	},
+	{
+		"patience after validity", "a call keeps waiting although the lock has expired",
+		[]edit{{"timeout.go", "if !l.until.IsZero() {", "if false {"}}, 5000,
+	},
+	{
+		"reacquire waits twice", "the drop-in's Extend waits for 3 s to release an expired lock, and again to acquire it",
+		[]edit{{"lock.go", "q.HandOver, q.Patience = true, m.patience(0)", "q.HandOver = true"}}, 10000,
+	},
+	{
+		"detour without values", "a probe for a working connection lacks the context values of the call",
+		[]edit{{"internal/node/probe.go", "context.WithoutCancel(e.ctx)", "context.Background()"}}, 1000,
+	},
+}
