@@ -15,10 +15,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // buildCommand installs the redlatch command and its manual under a restrictive umask. It returns the directory that
@@ -185,6 +187,41 @@ func TestCommandOnTwoHosts(t *testing.T) {
 		}
 		if len(all) != 2*turns || changes < turns {
 			t.Errorf("got %d turns, and %d changes between the hosts, want more: %v", len(all), changes, all)
+		}
+	})
+}
+
+// If the server stalls for two seconds just when cron starts a job on several hosts, the job runs exactly once.
+func TestCommandAfterStall(t *testing.T) {
+	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
+		dir, err := buildCommand()
+		if err != nil {
+			t.Fatal(err)
+		}
+		proxy := pooltest.NewProxy(t, g.Nodes(t, 1)[0].Addr())
+		const stall, tries = 2 * time.Second, 5
+		for try := range tries {
+			proxy.Stop()
+			start, printed := time.Now(), make([]string, 3)
+			var hosts sync.WaitGroup
+			for i := range printed {
+				hosts.Go(func() {
+					cmd := exec.Command(dir+"/redlatch", "run", "--redis", proxy.Addr(), "-n", "--min-hold", "60", fmt.Sprint("cron", try), "echo", "ran")
+					output, _ := cmd.CombinedOutput()
+					printed[i] = fmt.Sprint(cmd.ProcessState.ExitCode(), " ", string(output))
+				})
+			}
+			time.Sleep(stall) // the processes measure real time
+			proxy.Resume()
+			hosts.Wait()
+			slices.Sort(printed)
+			if slices.Equal(printed, []string{"0 ran\n", "1 ", "1 "}) {
+				return
+			}
+			// A busy machine can prolong the stall beyond the time for which the command waits.
+			if took := time.Since(start); took < stall+stall/4 || strings.Count(fmt.Sprint(printed), "ran\n") > 1 || try == tries-1 {
+				t.Fatalf("got %q after %v, want one run and two conflicts", printed, took)
+			}
 		}
 	})
 }

@@ -61,6 +61,9 @@ Otherwise it is 0.`,
 				return err
 			}
 			defer configuration.Close()
+			if timeout := seconds(configuration.NodeTimeout()); timeout > expiry {
+				return usageErrorf("--node-timeout %v is longer than --expiry %v: use --node-timeout %v", &timeout, &expiry, &expiry)
+			}
 			report := configuration.Locker().With(redlatch.WithFence(),
 				redlatch.WithExpiry(time.Duration(expiry)), redlatch.WithRestartGuard(time.Duration(guard)),
 			).Check(cmd.Context(), names...)

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -27,6 +28,12 @@ With one server, locks stop working when this server fails. To prevent that, use
 three or five masters that do not replicate each other. A majority of them must
 grant each lock.
 
+By default, redlatch waits up to 3 seconds for a server that it needs, and for a
+renewal as long as the lock is valid. --node-timeout replaces these times by a
+hard limit for each request. In a URL, dial_timeout, read_timeout, write_timeout
+and pool_timeout limit single steps of a request to that server, as in
+redis://host?dial_timeout=500ms. The limit that is reached first applies.
+
 Instead of these flags, you can set environment variables: REDLATCH_REDIS for
 --redis, REDLATCH_PASSWORD_FILE for --password-file, and so on. Flags take
 precedence.
@@ -35,8 +42,8 @@ Write the password to a file and name the file with --password-file, or set the
 variable REDLATCH_PASSWORD. Redlatch rejects passwords on the command line,
 because all users of the machine can read them.`
 
-// A connection contains the flags that name the servers, and the flags for passwords and certificates. If a flag is not
-// set, its environment variable is used.
+// A connection contains the flags for the servers, their passwords and certificates, and the node timeout.
+// If a flag is not set, its environment variable is used.
 type connection struct {
 	flags  *pflag.FlagSet
 	values map[string]*string // the keys are the names of the flags
@@ -52,6 +59,7 @@ func (c *connection) add(flags *pflag.FlagSet) {
 		{"cacert", "the PEM `file` with certificate authorities for TLS (default: the authorities of the system)"},
 		{"cert", "the PEM `file` with the client certificate for TLS"},
 		{"key", "the PEM `file` with the private key for --cert"},
+		{"node-timeout", "wait for a server for at most this many `seconds` (default: 3, and longer for a renewal)"},
 	} {
 		c.values[f.name] = flags.String(f.name, "", f.usage)
 	}
@@ -89,6 +97,30 @@ func (c *connection) serverLists() (list, from, to string) {
 	return list, from, to
 }
 
+// The range of --node-timeout.
+const (
+	minNodeTimeout = seconds(time.Millisecond)
+	maxNodeTimeout = seconds(time.Hour)
+)
+
+// nodeTimeout returns the value of --node-timeout or of its environment variable. The value 0 selects the default.
+func (c *connection) nodeTimeout() (time.Duration, error) {
+	source, text := "--node-timeout", c.value("node-timeout")
+	if !c.flags.Changed("node-timeout") {
+		if source = variable("node-timeout"); text == "" {
+			return 0, nil
+		}
+	}
+	var timeout seconds
+	switch err := timeout.Set(text); {
+	case err != nil:
+		return 0, usageErrorf("%s %q: %v", source, text, err)
+	case timeout != 0 && timeout < minNodeTimeout, timeout > maxNodeTimeout:
+		return 0, usageErrorf("%s %q is out of range: use 0.001 to 3600 seconds, or 0 for the default", source, text)
+	}
+	return time.Duration(timeout), nil
+}
+
 // open returns the configuration of the servers, and does not connect to them. If a flag is invalid, the error is a
 // *usageError.
 func (c *connection) open() (*servers.Configuration, error) {
@@ -99,6 +131,10 @@ func (c *connection) open() (*servers.Configuration, error) {
 			return nil, usageErrorf("--password-file: %v", err)
 		}
 		access.Password = strings.TrimRight(string(text), "\r\n")
+	}
+	var err error
+	if access.NodeTimeout, err = c.nodeTimeout(); err != nil {
+		return nil, err
 	}
 	list, from, to := c.serverLists()
 	switch {
@@ -148,7 +184,7 @@ func withoutPasswords(environment []string) []string {
 func (c *connection) environment() []string {
 	list, from, to := c.serverLists()
 	all := []string{"REDLATCH_REDIS=" + list, "REDLATCH_FROM=" + from, "REDLATCH_TO=" + to}
-	for _, name := range []string{"password-file", "cacert", "cert", "key"} {
+	for _, name := range []string{"password-file", "cacert", "cert", "key", "node-timeout"} {
 		all = append(all, variable(name)+"="+c.value(name))
 	}
 	if c.flags.Changed("password-file") {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,8 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alicebob/miniredis/v2"
 	"github.com/spf13/pflag"
 
+	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -77,6 +81,65 @@ func TestConnection(t *testing.T) {
 	}
 }
 
+func TestNodeTimeout(t *testing.T) {
+	const outOfRange = " is out of range: use 0.001 to 3600 seconds, or 0 for the default"
+	for _, test := range []struct{ variable, flag, want string }{
+		{"", "", "0s"},
+		{"", "--node-timeout=0.4", "400ms"},
+		{"1m30s", "", "1m30s"},
+		{"soon", "--node-timeout=2", "2s"},
+		{"2", "--node-timeout=0", "0s"},
+		{"soon", "", `REDLATCH_NODE_TIMEOUT "soon": invalid duration: use 90 or 1m30s`},
+		{"2", "--node-timeout=", `--node-timeout "": invalid duration: use 90 or 1m30s`},
+		{"", "--node-timeout=-1", `--node-timeout "-1": invalid duration: use 90 or 1m30s`},
+		{"", "--node-timeout=1us", `--node-timeout "1us"` + outOfRange},
+		{"", "--node-timeout=5000", `--node-timeout "5000"` + outOfRange},
+	} {
+		t.Setenv("REDLATCH_NODE_TIMEOUT", test.variable)
+		var c connection
+		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+		c.add(flags)
+		if err := flags.Parse(strings.Fields(test.flag)); err != nil {
+			t.Fatal(err)
+		}
+		opened, err := c.open()
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = opened.NodeTimeout().String()
+			opened.Close()
+		}
+		if got != test.want {
+			t.Errorf("variable %q, flag %q: got %s, want %s", test.variable, test.flag, got, test.want)
+		}
+	}
+}
+
+// Each subcommand rejects an invalid node timeout before it connects, and applies a valid one.
+func TestNodeTimeoutOfSubcommands(t *testing.T) {
+	for _, test := range []struct {
+		args   string
+		status int
+	}{
+		{"run -n night true", statusNoQuorum}, {"run -w 0.01 night true", statusNoQuorum}, {"status night", statusNoQuorum},
+		{"break --yes night", statusNoQuorum}, {"check", statusFailure},
+	} {
+		server := miniredis.RunT(t)
+		run := func(address, timeout string) (int, string) {
+			var out bytes.Buffer
+			args := slices.Insert(strings.Fields(test.args), 1, "--redis", address, "--node-timeout", timeout)
+			return execute(t.Context(), args, &out, &out), out.String()
+		}
+		if status, out := run(server.Addr(), "soon"); status != statusUsage || server.TotalConnectionCount() > 0 {
+			t.Errorf("%s: got status %d, %d connections and %q, want %d and none", test.args, status, server.TotalConnectionCount(), out, statusUsage)
+		}
+		hung := pooltest.NewProxy(t, server.Addr())
+		hung.Stop()
+		if status, out := run(hung.Addr(), "50ms"); status != test.status || !strings.Contains(out, "no answer within 0.05s") {
+			t.Errorf("%s: got status %d and %q, want %d and the node timeout", test.args, status, out, test.status)
+		}
+	}
+}
+
 // If redlatch starts another redlatch process, both use the same servers, even if flags have overridden environment
 // variables.
 func TestConnectionEnvironment(t *testing.T) {
@@ -86,12 +149,12 @@ func TestConnectionEnvironment(t *testing.T) {
 	var c connection
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	c.add(flags)
-	if err := flags.Parse([]string{"--redis", "b:1", "--cacert", "file"}); err != nil {
+	if err := flags.Parse([]string{"--redis", "b:1", "--cacert", "file", "--node-timeout", "2"}); err != nil {
 		t.Fatal(err)
 	}
 	got := c.environment()
 	slices.Sort(got)
-	want := []string{"REDLATCH_CACERT=file", "REDLATCH_CERT=", "REDLATCH_FROM=", "REDLATCH_KEY=", "REDLATCH_PASSWORD_FILE=", "REDLATCH_REDIS=b:1", "REDLATCH_TO="}
+	want := []string{"REDLATCH_CACERT=file", "REDLATCH_CERT=", "REDLATCH_FROM=", "REDLATCH_KEY=", "REDLATCH_NODE_TIMEOUT=2", "REDLATCH_PASSWORD_FILE=", "REDLATCH_REDIS=b:1", "REDLATCH_TO="}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/demo"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 )
 
 const (
@@ -96,10 +97,14 @@ func (f demoFlags) config() (demo.Config, error) {
 	case f.nodes > 1:
 		c.For = defaultDurationNodes
 	}
-	if !f.hasServerFlag() { // without --redis, --from or --to, start embedded servers and ignore the environment
+	timeout, err := f.nodeTimeout()
+	if err != nil {
+		return demo.Config{}, err
+	}
+	c.Patience = servers.Patience(timeout)
+	if !f.hasServerFlag() { // without --redis, --from or --to, start embedded servers and ignore those in the environment
 		return c, nil
 	}
-	var err error
 	c.Servers, err = f.open()
 	return c, err
 }

@@ -74,6 +74,9 @@ func TestUsage(t *testing.T) {
 		{"run --restart-guard 5 a true", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30"},
 		{"run --restart-guard 60 --min-hold 300 a true", "--restart-guard 60 is shorter than --min-hold 300: use --restart-guard 300"},
 		{"check --restart-guard 5", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30"},
+		{"run --node-timeout 10 a true", "--expiry 30 is too short for --grace 5 and --node-timeout 10: use --expiry 51"},
+		{"check --node-timeout 31", "--node-timeout 31 is longer than --expiry 30: use --node-timeout 30"},
+		{"demo --node-timeout soon", `--node-timeout "soon": invalid duration: use 90 or 1m30s`},
 		{"manual", "missing directory: use redlatch manual DIRECTORY"},
 		{replicaSubcommand + " --redis a", `--redis: invalid server "a": use host:port, such as localhost:6379`},
 	}
@@ -198,6 +201,9 @@ func TestManual(t *testing.T) {
 		text, err := os.ReadFile(filepath.Join(dir, "redlatch"+name+".1"))
 		if (err == nil) != want {
 			t.Errorf("redlatch%s: %v", name, err)
+		}
+		if want && name != "" && !strings.Contains(string(text), `\fB--node-timeout\fP`) {
+			t.Errorf("the page of redlatch%s does not list --node-timeout", name)
 		}
 		if name == "-run" && !strings.Contains(string(text), "124    the command was ended after --max-hold") {
 			t.Errorf("the page of redlatch run does not list the exit statuses:\n%s", text)

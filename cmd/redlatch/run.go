@@ -104,7 +104,7 @@ longer than --expiry: see the report of redlatch check.
 	flags.SortFlags = false
 	flags.SetInterspersed(false) // flags after COMMAND are passed to COMMAND
 	flags.BoolVarP(&f.nonblock, "nonblock", "n", false, "fail at once if another client holds the lock")
-	flags.VarP(&f.wait, "wait", "w", "wait for at most this many `seconds` (default: no limit)")
+	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
 	flags.Var(&f.grace, "grace", "end the command by SIGTERM, and by SIGKILL this many `seconds` later")
@@ -136,7 +136,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if config.Servers, err = f.open(); err != nil {
 		return err
 	}
-	if err := f.checkGrace(config.Servers.Locker()); err != nil {
+	if err := f.checkGrace(config.Servers.Locker(), config.Servers.NodeTimeout()); err != nil {
 		return err
 	}
 	config.Err = cmd.ErrOrStderr()
@@ -221,14 +221,19 @@ func (f *runFlags) config(name string, command []string) (hold.Config, error) {
 	}, nil
 }
 
-// checkGrace returns a *usageError if --expiry is too short for --grace.
-func (f *runFlags) checkGrace(l *redlatch.Locker) error {
+// checkGrace returns a *usageError if --expiry is too short for --grace and for the node timeout of l, which is 0 by
+// default.
+func (f *runFlags) checkGrace(l *redlatch.Locker, nodeTimeout time.Duration) error {
 	options := []redlatch.Option{redlatch.WithExpiry(time.Duration(f.expiry)), redlatch.WithGrace(time.Duration(f.grace) + hold.KillMargin)}
 	if checkLock(l, "name", options...) == nil {
 		return nil
 	}
-	enough := 2*time.Duration(f.grace) + time.Second
-	return usageErrorf("--expiry %v is too short for --grace %v: use --expiry %v", &f.expiry, &f.grace, (*seconds)(&enough))
+	needs := fmt.Sprint("--grace ", &f.grace)
+	if nodeTimeout > 0 {
+		needs += fmt.Sprint(" and --node-timeout ", (*seconds)(&nodeTimeout))
+	}
+	enough := 2*time.Duration(f.grace) + 4*nodeTimeout + time.Second
+	return usageErrorf("--expiry %v is too short for %s: use --expiry %v", &f.expiry, needs, (*seconds)(&enough))
 }
 
 // status converts the result of hold.Run to an error that determines the exit status of redlatch.

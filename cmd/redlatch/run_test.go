@@ -11,21 +11,24 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
-// If --expiry is too short for --grace, the error suggests an expiry that is long enough.
+// If --expiry is too short for --grace and --node-timeout, the error suggests an expiry that is long enough.
 func TestGrace(t *testing.T) {
-	l := redlatch.New(memory.New())
-	for _, grace := range []time.Duration{0, time.Millisecond, time.Second, 5 * time.Second, time.Minute, time.Hour} {
-		f := runFlags{expiry: seconds(grace + time.Millisecond), grace: seconds(grace)}
-		err := f.checkGrace(l)
-		if err == nil {
-			t.Fatalf("--grace %v: got nil, want an error", grace)
-		}
-		_, enough, _ := strings.Cut(err.Error(), ": use --expiry ")
-		if err := f.expiry.Set(enough); err != nil {
-			t.Fatal(err)
-		}
-		if err := f.checkGrace(l); err != nil {
-			t.Errorf("--grace %v: got %v, want nil", grace, err)
+	durations := []time.Duration{0, time.Millisecond, time.Second, 5 * time.Second, time.Minute, time.Hour}
+	for _, timeout := range durations {
+		l := redlatch.New(memory.New()).With(redlatch.WithNodeTimeout(timeout))
+		for _, grace := range durations {
+			f := runFlags{expiry: seconds(grace + 2*timeout + time.Millisecond), grace: seconds(grace)}
+			err := f.checkGrace(l, timeout)
+			if err == nil {
+				t.Fatalf("--grace %v --node-timeout %v: got nil, want an error", grace, timeout)
+			}
+			_, enough, _ := strings.Cut(err.Error(), ": use --expiry ")
+			if err := f.expiry.Set(enough); err != nil {
+				t.Fatal(err)
+			}
+			if err := f.checkGrace(l, timeout); err != nil {
+				t.Errorf("--grace %v --node-timeout %v: got %v, want nil", grace, timeout, err)
+			}
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
 
-// stopTimeout is how long a replica has to exit after it is told to stop.
+// stopTimeout is how long a replica has to exit after it is told to stop, apart from its waits for servers.
 const stopTimeout = 3 * time.Second
 
 // A child is the parent process's handle on a replica process.
@@ -25,7 +25,7 @@ type child struct {
 	mu        sync.Mutex
 	in        io.WriteCloser // guarded by mu
 	killTimer *time.Timer    // kills the replica if it does not end in time; nil until stop is called; guarded by mu
-	timedOut  bool           // the replica was killed because it did not end in time; guarded by mu
+	timedOut  time.Duration  // the time after which the replica was killed, or 0; guarded by mu
 }
 
 // startChild starts a replica. It calls onStderr for each line that the replica writes to stderr.
@@ -77,8 +77,8 @@ func (c *child) receive(handle func(message) (confirm bool)) error {
 	switch {
 	case decodeErr != nil:
 		return decodeErr
-	case c.timedOut:
-		return fmt.Errorf("the process was killed, because it did not stop within %s", wording.Duration(stopTimeout))
+	case c.timedOut > 0:
+		return fmt.Errorf("the process was killed, because it did not stop within %s", wording.Duration(c.timedOut))
 	case err != nil:
 		return fmt.Errorf("the process has failed: %w", err)
 	case !finished:
@@ -87,20 +87,22 @@ func (c *child) receive(handle func(message) (confirm bool)) error {
 	return nil
 }
 
-// stop orders the replica to end, and kills it if it has not ended after stopTimeout.
-func (c *child) stop() {
+// stop orders the replica to end, and kills it if it has not ended after the timeout.
+func (c *child) stop(timeout time.Duration) {
 	c.send(doStop)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.killTimer == nil {
-		c.killTimer = time.AfterFunc(stopTimeout, c.kill)
+		c.killTimer = time.AfterFunc(timeout, func() { c.kill(timeout) })
 	}
 }
 
-func (c *child) kill() {
+func (c *child) kill(after time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.timedOut = c.cmd.Process.Kill() == nil
+	if c.cmd.Process.Kill() == nil {
+		c.timedOut = after
+	}
 }
 
 func (c *child) send(w word) {

@@ -28,6 +28,9 @@ type Config struct {
 	// Servers lists existing servers for the demo to use. If Servers is nil, the demo starts its own servers.
 	Servers *servers.Configuration
 
+	// Patience is how long a request of a replica waits for a server.
+	Patience time.Duration
+
 	// Replica returns a command that calls the function [Replica] in a separate process. The slice argument contains
 	// the addresses of the servers that the demo has started. If the slice is nil, the replica uses Config.Servers.
 	Replica func(number int, embedded []string, lock string) (*exec.Cmd, error)
@@ -162,7 +165,7 @@ func (r *runner) startOne(number int) (*child, error) {
 // stop orders all replicas to end.
 func (r *runner) stop() {
 	for _, c := range r.children {
-		c.stop()
+		c.stop(stopTimeout + 2*r.Patience) // a replica can wait for its release, and then for pending releases
 	}
 }
 

@@ -105,13 +105,16 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 		err = r.release(r.run(cmd))
 		ended = r.ended
 	}
-	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
-	defer cancel()
-	locker.Close(closeCtx) // if a server does not confirm the release in time, its key is left to expire
+	if held == nil && ctx.Err() != nil {
+		c.Servers.CloseInterrupted(locker, c.Name, closeTimeout)
+	} else {
+		servers.CloseLocker(context.WithoutCancel(ctx), locker, closeTimeout)
+	}
 	return ended, err
 }
 
-// closeTimeout is how long Run waits for slow servers to confirm the release.
+// closeTimeout is how long Run waits for pending releases. This time follows the wait for the servers that the quorum
+// needs.
 const closeTimeout = time.Second
 
 // A run is a command that runs while the lock is held.

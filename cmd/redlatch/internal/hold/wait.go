@@ -23,6 +23,7 @@ type waiter struct {
 	Config
 	ctx      context.Context // the context of the call that acquires the lock
 	cancel   context.CancelCauseFunc
+	start    time.Time
 	progress *progress // the status line, or nil if none is shown
 
 	mu          sync.Mutex
@@ -34,7 +35,7 @@ type waiter struct {
 
 // newWaiter returns a waiter. Call it when the wait for the lock begins.
 func (c Config) newWaiter(ctx context.Context) *waiter {
-	w := &waiter{Config: c, errs: make([]error, len(c.Servers.Servers))}
+	w := &waiter{Config: c, start: time.Now(), errs: make([]error, len(c.Servers.Servers))}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	if c.Terminal != nil && c.Wait != 0 {
 		w.progress = w.showProgress()
@@ -96,11 +97,11 @@ const reportDelay = 100 * time.Millisecond
 func (w *waiter) reportNoQuorum(timer *time.Timer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.ended && w.quorumTimer == timer {
-		limit := w.Expiry
-		if w.Wait > 0 {
-			limit = min(limit, w.Wait)
-		}
+	limit := w.Expiry
+	if w.Wait > 0 { // a silent server has already used up a part of the time
+		limit = min(limit, w.Wait-time.Since(w.start).Truncate(time.Second))
+	}
+	if !w.ended && w.quorumTimer == timer && limit > 0 {
 		w.printf("%v; retrying for %s", w.reason(), wording.Duration(limit))
 	}
 }

@@ -14,13 +14,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
-// dialTimeout is how long to wait for a server to accept a connection.
-const dialTimeout = 2 * time.Second
-
-// An Access contains the passwords and certificates for servers.
+// An Access contains the passwords, the certificates and the node timeout for servers.
 //
 // The address of a server is host:port, or one of
 //
@@ -32,7 +28,7 @@ const dialTimeout = 2 * time.Second
 //
 // To list more Sentinels, or more servers of a Cluster, append &addr=host:port. The user and the password before the @
 // are for the Redis servers. To authenticate with the Sentinels, append the parameters sentinel_username and
-// sentinel_password.
+// sentinel_password. The timeouts that go-redis accepts in a URL, such as read_timeout, also apply.
 type Access struct {
 	Password string // the password for servers whose address contains none
 
@@ -44,6 +40,8 @@ type Access struct {
 	// empty, the client trusts the authorities of the system. Certificate and Key contain the client certificate and
 	// its key.
 	CA, Certificate, Key string
+
+	NodeTimeout time.Duration // a hard limit for each request to a server, or 0: see redlatch.WithNodeTimeout
 }
 
 // parse returns the options of a client that connects to the given address. Its errors contain no password.
@@ -64,8 +62,6 @@ func (a Access) parse(address string) (*redis.UniversalOptions, error) {
 	o := &redis.UniversalOptions{
 		Addrs: []string{""}, MasterName: take("master_name"), IsClusterMode: take("cluster") == "true",
 		SentinelUsername: take("sentinel_username"), SentinelPassword: take("sentinel_password"),
-		DialTimeout: dialTimeout, DialerRetries: 1, MaxRetries: -1, ContextTimeoutEnabled: true, // redlatch retries
-		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
 	if o.MasterName != "" || o.IsClusterMode {
 		o.Addrs = append(o.Addrs, query["addr"]...)
@@ -77,6 +73,7 @@ func (a Access) parse(address string) (*redis.UniversalOptions, error) {
 		return nil, fmt.Errorf("%s: %s", u.Redacted(), strings.TrimPrefix(err.Error(), "redis: "))
 	}
 	o.Addrs[0], o.DB, o.Username, o.Password, o.TLSConfig = first.Addr, first.DB, first.Username, first.Password, first.TLSConfig
+	limitTimeouts(o, first)
 	if o.Password == "" {
 		o.Password = a.Password
 	}

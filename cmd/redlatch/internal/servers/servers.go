@@ -20,35 +20,51 @@ import (
 
 // A Server is one of the servers that grant the lock.
 type Server struct {
-	Name   string // such as "10.0.0.1:6379"; contains no password
-	Pool   pool.Pool
-	client redis.UniversalClient
+	Name string // such as "10.0.0.1:6379"; contains no password
+	Pool pool.Pool
+
+	options *redis.UniversalOptions
+	client  redis.UniversalClient
 }
 
 // A Configuration contains the servers of a lock, and the rule for how many of them must grant the lock.
 type Configuration struct {
 	Servers []*Server // the index is the node number
 
-	from, to quorum.Set // c.to is empty unless NewJoint has created the configuration
+	from, to    quorum.Set    // c.to is empty unless NewJoint has created the configuration
+	nodeTimeout time.Duration // see Access.NodeTimeout
 }
 
 // New returns the configuration in which a majority of the listed servers must grant each lock. Commas or spaces
 // separate the addresses. [Access] describes the format of an address. New does not connect to the servers.
 func New(list string, access Access) (*Configuration, error) {
-	c := &Configuration{}
+	c := &Configuration{nodeTimeout: access.NodeTimeout}
 	var err error
-	c.from, err = c.add(list, access)
+	if c.from, err = c.add(list, access); err == nil {
+		c.createClients()
+	}
 	return c, err
 }
 
 // NewJoint returns the configuration in which each lock needs a majority of the servers in each of the two lists. A
-// server may be in both lists.
+// server may be in both lists. If its two addresses have different timeouts, the shorter ones apply.
 func NewJoint(from, to string, access Access) (*Configuration, error) {
-	c, err := New(from, access)
-	if err == nil {
-		c.to, err = c.add(to, access)
+	c := &Configuration{nodeTimeout: access.NodeTimeout}
+	var err error
+	if c.from, err = c.add(from, access); err != nil {
+		return c, err
+	}
+	if c.to, err = c.add(to, access); err == nil {
+		c.createClients()
 	}
 	return c, err
+}
+
+func (c *Configuration) createClients() {
+	for _, s := range c.Servers {
+		s.client = newClient(*s.options, c.Patience())
+		s.Pool = goredis.NewPool(s.client)
+	}
 }
 
 // add adds the listed servers to c, and returns the set of their indices.
@@ -72,8 +88,9 @@ func (c *Configuration) add(list string, access Access) (quorum.Set, error) {
 			return 0, fmt.Errorf("too many servers: list at most %d", quorum.MaxNodes)
 		case i < 0:
 			i = len(c.Servers)
-			client := redis.NewUniversalClient(options)
-			c.Servers = append(c.Servers, &Server{Name: name, Pool: goredis.NewPool(client), client: client})
+			c.Servers = append(c.Servers, &Server{Name: name, options: options})
+		default:
+			limitTimeouts(c.Servers[i].options, options.Simple())
 		}
 		set = set.With(i)
 	}
@@ -85,13 +102,21 @@ func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\t' })
 }
 
-// Locker returns a Locker that uses the servers of the configuration.
+// libraryExpiry is the expiry of a lock without redlatch.WithExpiry.
+const libraryExpiry = 8 * time.Second
+
+// Locker returns a Locker that uses the servers and the node timeout of the configuration. Its default expiry is at
+// least the node timeout, as the library requires.
 func (c *Configuration) Locker() *redlatch.Locker {
+	options := []redlatch.Option{redlatch.WithNodeTimeout(c.nodeTimeout), redlatch.WithExpiry(max(libraryExpiry, c.nodeTimeout))}
 	if c.to == 0 {
-		return redlatch.New(c.pools(c.from)...)
+		return redlatch.New(c.pools(c.from)...).With(options...)
 	}
-	return redlatch.NewJoint(c.pools(c.from), c.pools(c.to))
+	return redlatch.NewJoint(c.pools(c.from), c.pools(c.to)).With(options...)
 }
+
+// NodeTimeout returns the node timeout that the user has set, or 0.
+func (c *Configuration) NodeTimeout() time.Duration { return c.nodeTimeout }
 
 // Rule returns the rule for how many of the servers must grant a lock.
 func (c *Configuration) Rule() quorum.Rule {
@@ -119,9 +144,9 @@ func (c *Configuration) Names() []string {
 }
 
 // Ping checks whether all servers answer. The error names each server that does not answer, and the reason. Ping
-// returns when all servers have answered, when ctx is done, or after 4 seconds.
+// returns when all servers have answered, when ctx is done, or after [Configuration.Patience].
 func (c *Configuration) Ping(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.Patience())
 	defer cancel()
 	errs := make([]error, len(c.Servers))
 	var all sync.WaitGroup
@@ -136,10 +161,21 @@ func (c *Configuration) Ping(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Close closes all connections.
+// closeTimeout limits the time that Close takes. Go-redis cannot close a client while it waits for a silent Sentinel.
+const closeTimeout = 100 * time.Millisecond
+
+// Close closes all connections. If that takes longer than closeTimeout, it continues in the background.
 func (c *Configuration) Close() {
-	for _, s := range c.Servers {
-		s.client.Close()
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		for _, s := range c.Servers {
+			s.client.Close()
+		}
+	}()
+	select {
+	case <-closed:
+	case <-time.After(closeTimeout):
 	}
 }
 

@@ -4,19 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/quorum"
 )
 
-// extraTTL is the time that Break adds to the expiry of the lock. Without the extra time, the lock could expire before
-// Break releases it, and the servers would not notify the next waiting client.
-const extraTTL = 5 * time.Second
+// extraTTL returns the time that Break adds to the expiry of the lock. Without the extra time, the lock could expire
+// before Break releases it, and the servers would not notify the next waiting client. The time covers two requests.
+func extraTTL(c *servers.Configuration) time.Duration { return max(5*time.Second, 2*c.Patience()) }
 
 // Break releases the lock l, which Query has returned. If the "now" argument is false, Break first waits until the time
 // at which the holder expects the lock to expire. If ctx is cancelled during this wait, Break does not release the
@@ -36,7 +34,7 @@ func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool, opti
 		}
 	}
 	locker := c.Locker()
-	defer locker.Close(ctx)
+	defer servers.CloseLocker(ctx, locker, servers.SpareTimeout)
 	if err := locker.NewMutex(l.Name, append(options, redlatch.WithValue(value))...).Unlock(ctx); err != nil {
 		return fmt.Errorf("cannot release the lock: %w", c.Explain(err))
 	}
@@ -49,21 +47,22 @@ var errChanged = errors.New("another client has acquired the lock meanwhile, so 
 // forceRelease overwrites the value of the lock's key on all servers, so that the holder can no longer renew the lock.
 // It returns how much longer that client might believe that it holds the lock.
 func forceRelease(ctx context.Context, c *servers.Configuration, l Lock, value string) (time.Duration, error) {
-	answers, errs := make([]pool.Answer, len(c.Servers)), make([]error, len(c.Servers))
-	var all sync.WaitGroup
-	for i, s := range c.Servers {
-		all.Go(func() { answers[i], errs[i] = s.Records().ForceRelease(ctx, timeout, l.Name, l.Owner, value, extraTTL) })
+	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (pool.Answer, error) {
+		return s.Records().ForceRelease(ctx, timeout, l.Name, l.Owner, value, extraTTL(c))
 	}
-	all.Wait()
-	var changed quorum.Set
-	ttl := time.Duration(0)
-	for i, a := range answers {
-		if errs[i] == nil && a.State == pool.Yes && a.TTL > 0 {
-			changed, ttl = changed.With(i), max(ttl, a.TTL)
+	changed := func(a pool.Answer) bool { return a.State == pool.Yes && a.TTL > 0 }
+	won := func(replies []servers.Reply[pool.Answer]) bool { return servers.Agree(c, replies, changed) }
+	replies := servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Answer]) bool {
+		return won(replies) || servers.Agree(c, replies, func(a pool.Answer) bool { return !changed(a) })
+	})
+	ttl, errs := time.Duration(0), make([]error, len(replies))
+	for i, r := range replies {
+		if errs[i] = r.Err; r.Err == nil && changed(r.Value) {
+			ttl = max(ttl, r.Value.TTL)
 		}
 	}
 	switch {
-	case c.Rule().Judge(quorum.Votes{Yes: changed}) == quorum.Won:
+	case won(replies):
 		return ttl, nil
 	case errors.Join(errs...) != nil:
 		return 0, fmt.Errorf("cannot release the lock: %s", c.ErrorTexts(errs))

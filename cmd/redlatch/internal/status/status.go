@@ -3,7 +3,6 @@ package status
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
@@ -12,9 +11,6 @@ import (
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
-
-// timeout is how long Query and Break wait for a server.
-const timeout = 2 * time.Second
 
 // A Verdict is the state of a lock, derived from the answers of all servers.
 type Verdict string
@@ -54,21 +50,28 @@ type Waiter struct {
 	Waited int64  `json:"waited_ms"`
 }
 
-// Query asks all servers for the state of a lock. It waits for at most two seconds.
+// Query asks all servers for the state of a lock. [servers.Ask] describes how long it waits.
 func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
+	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (pool.Record, error) {
+		return s.Records().Record(ctx, timeout, name)
+	}
+	return lockOf(c, name, servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Record]) bool {
+		verdict := lockOf(c, name, replies).Verdict
+		return verdict == Held || verdict == Free
+	}))
+}
+
+// lockOf derives the state of a lock from the replies of the servers.
+func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.Record]) Lock {
 	records := make([]pool.Record, len(c.Servers))
 	l := Lock{Name: name, Nodes: make([]Node, len(c.Servers)), Queue: []Waiter{}}
-	var all sync.WaitGroup
-	for i, s := range c.Servers {
-		all.Go(func() {
-			r, err := s.Records().Record(ctx, timeout, name)
-			records[i], l.Nodes[i] = r, Node{Server: s.Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r)}
-			if err != nil {
-				l.Nodes[i].Error = servers.ErrorText(err)
-			}
-		})
+	for i, reply := range replies {
+		r := reply.Value
+		records[i], l.Nodes[i] = r, Node{Server: c.Servers[i].Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r)}
+		if reply.Err != nil {
+			l.Nodes[i].Error = servers.ErrorText(reply.Err)
+		}
 	}
-	all.Wait()
 	l.evaluate(records, c.Rule())
 	for _, r := range records {
 		if r.Waiting <= l.Waiting {

@@ -39,6 +39,7 @@ var terms = map[string]string{
 	"MaxHold":      "--max-hold",
 	"MaxWait":      "--wait",
 	"MinHold":      "--min-hold",
+	"NodeTimeout":  "--node-timeout",
 	"NoWait":       "--nonblock",
 	"RestartGuard": "--restart-guard",
 }
@@ -78,7 +79,7 @@ func Translate(text string, names ...string) string {
 			return advice[match]
 		case option != "":
 			term, found := terms[option]
-			if !found { // the command has no flag for this option: "NodeTimeout" becomes "node timeout"
+			if !found { // the command has no flag for this option: "DriftFactor" becomes "drift factor"
 				term = strings.TrimSpace(strings.ToLower(capital.ReplaceAllString(option, " $0")))
 			}
 			return strings.TrimSpace(term + " " + Translate(argument))

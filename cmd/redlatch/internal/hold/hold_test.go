@@ -1,0 +1,59 @@
+//go:build unix
+
+package hold
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/pool/memory"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+// onHungServer runs a test in virtual time, with a configuration whose only server hangs. The command must not start.
+func onHungServer(t *testing.T, test func(t *testing.T, c Config, server *pooltest.Faulty)) {
+	s, err := servers.New("a:1", servers.Access{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(time.Hour) // lets the probes and the pending releases end
+		server := pooltest.Wrap(memory.New())
+		server.Hang()
+		s.Servers[0].Pool = server
+		test(t, Config{Servers: s, Name: "night", Command: []string{os.Args[0]}, Expiry: 30 * time.Second, Err: io.Discard}, server)
+	})
+}
+
+// An interrupted acquire can still take effect, so Run waits for the server that must release the lock.
+func TestInterruptWaitsForServer(t *testing.T) {
+	onHungServer(t, func(t *testing.T, c Config, server *pooltest.Faulty) {
+		const stall = 2 * time.Second
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Millisecond, cancel)
+		time.AfterFunc(stall, server.Resume)
+		start := time.Now()
+		if _, err := Run(ctx, c); !errors.Is(err, context.Canceled) || time.Since(start) < stall {
+			t.Errorf("got %v after %v, want the cancellation after at least %v", err, time.Since(start), stall)
+		}
+	})
+}
+
+// The time that the first request has taken counts towards --wait.
+func TestRetryMessageNamesRemainingTime(t *testing.T) {
+	onHungServer(t, func(t *testing.T, c Config, _ *pooltest.Faulty) {
+		var out strings.Builder
+		c.Wait, c.Err = 10*time.Second, &out
+		if _, err := Run(t.Context(), c); !errors.Is(err, ErrNoQuorum) || !strings.HasSuffix(out.String(), "; retrying for 7s\n") {
+			t.Errorf("got %v and %q, want no quorum and a retry for 7s", err, &out)
+		}
+	})
+}

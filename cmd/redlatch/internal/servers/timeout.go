@@ -1,0 +1,140 @@
+package servers
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+const (
+	// defaultPatience is how long to wait for a server that the quorum needs. The library waits equally long.
+	defaultPatience = 3 * time.Second
+
+	// SpareTimeout is how long [Ask] waits for a server that the quorum can do without.
+	SpareTimeout = 2 * time.Second
+)
+
+// Patience returns how long a request waits for a server that the quorum needs. The node timeout is 0 by default.
+func Patience(nodeTimeout time.Duration) time.Duration { return cmp.Or(nodeTimeout, defaultPatience) }
+
+// Patience returns the [Patience] for the node timeout of c.
+func (c *Configuration) Patience() time.Duration { return Patience(c.nodeTimeout) }
+
+// A Reply is the answer of one server, or the reason why the server has not answered.
+type Reply[T any] struct {
+	Value T
+	Err   error
+}
+
+// A Request sends a request to a server, and waits for the answer until ctx is done or the timeout has passed.
+type Request[T any] func(ctx context.Context, s *Server, timeout time.Duration) (T, error)
+
+// Ask sends a request to all servers at the same time, and returns their replies in the order of c.Servers.
+//
+// Ask waits for a silent server for the duration of [Configuration.Patience]. Unless the user has set the node timeout,
+// that time shrinks to SpareTimeout if too many servers have failed, or if the function decided returns true. In the
+// argument of decided, each silent server has an error.
+func Ask[T any](ctx context.Context, c *Configuration, request Request[T], decided func([]Reply[T]) bool) []Reply[T] {
+	return ask(ctx, c, request, decided, func(elapsed time.Duration) time.Duration {
+		if c.nodeTimeout > 0 {
+			return c.nodeTimeout
+		}
+		return max(SpareTimeout, elapsed+elapsed/4) // a server that is about as slow as the quorum still answers
+	})
+}
+
+// ask implements Ask. When no further answer is needed, the function spare converts the elapsed time to a new limit.
+func ask[T any](ctx context.Context, c *Configuration, request Request[T], decided func([]Reply[T]) bool, spare func(time.Duration) time.Duration) []Reply[T] {
+	type result struct {
+		node int
+		Reply[T]
+	}
+	start, limit := time.Now(), c.Patience()
+	bounded, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	replies, results := make([]Reply[T], len(c.Servers)), make(chan result, len(c.Servers))
+	for i, s := range c.Servers {
+		replies[i].Err = pool.ErrNoAnswer
+		go func() {
+			value, err := request(bounded, s, c.Patience())
+			if err == nil || time.Since(start) < c.Patience() && bounded.Err() == nil { // else the server counts as silent
+				results <- result{i, Reply[T]{value, err}}
+			}
+		}()
+	}
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	var votes quorum.Votes
+	for silent, needed := quorum.First(len(c.Servers)), true; silent != 0; {
+		reason := pool.NoAnswer(limit)
+		select {
+		case r := <-results:
+			replies[r.node], silent = r.Reply, silent&^quorum.Set(0).With(r.node)
+			votes.Cast(r.node, r.Err == nil)
+			if needed && (c.Rule().Judge(votes) == quorum.Lost || decided(replies)) {
+				needed, limit = false, min(limit, spare(time.Since(start)))
+				timer.Reset(limit - time.Since(start))
+			}
+			continue
+		case <-timer.C:
+		case <-ctx.Done():
+			reason = ctx.Err()
+		}
+		for _, i := range silent.Nodes() {
+			replies[i].Err = reason
+		}
+		break
+	}
+	return replies
+}
+
+// Agree reports whether a quorum of the servers has sent an answer that the function accepts.
+func Agree[T any](c *Configuration, replies []Reply[T], accepts func(T) bool) bool {
+	var votes quorum.Votes
+	for i, r := range replies {
+		votes.Cast(i, r.Err == nil && accepts(r.Value))
+	}
+	return c.Rule().Judge(votes) == quorum.Won
+}
+
+// CloseLocker closes l, and gives the servers the duration d to confirm pending releases. Unreleased keys expire.
+func CloseLocker(ctx context.Context, l *redlatch.Locker, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	l.Close(ctx)
+}
+
+// CloseInterrupted is like [CloseLocker] for a Locker whose attempt to acquire the named lock was cancelled. A slow
+// quorum can still grant that lock, and no call has waited for its release. The duration d therefore begins only when a
+// quorum responds. If no quorum responds within [Configuration.Patience], CloseInterrupted gives up.
+func (c *Configuration) CloseInterrupted(l *redlatch.Locker, name string, d time.Duration) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		defer cancel()
+		start := time.Now()
+		if c.responds(ctx, name) {
+			d += time.Since(start)
+		}
+		select {
+		case <-time.After(d - time.Since(start)):
+		case <-ctx.Done():
+		}
+	}()
+	l.Close(ctx)
+}
+
+// responds reports whether a quorum of the servers answers a request that changes nothing.
+func (c *Configuration) responds(ctx context.Context, name string) bool {
+	check := func(ctx context.Context, s *Server, timeout time.Duration) (pool.Answer, error) {
+		return s.Pool.Ask(ctx, pool.Request{Op: pool.Check, Name: name, Value: "check", Timeout: timeout})
+	}
+	answered := func(replies []Reply[pool.Answer]) bool {
+		return Agree(c, replies, func(pool.Answer) bool { return true })
+	}
+	return answered(ask(ctx, c, check, answered, func(time.Duration) time.Duration { return 0 }))
+}
