@@ -54,8 +54,8 @@ func (c *Claim) releaseStrays(ctx context.Context, req node.Pending) {
 	s.release = func(st stray) {
 		if st.anew {
 			st.node.Release(ctx, req, node.Once, 0)
-		} else if !req.Final {
-			st.node.Release(ctx, req, node.Thrice, 0)
+		} else if !req.Final { // the claim's own release goes first
+			st.node.Release(ctx, req, node.Thrice, min(node.Reordered, req.Timeout))
 		}
 	}
 	for _, st := range s.ended {
