@@ -385,11 +385,12 @@ func (c *client) call(ctx context.Context, m *mutex, value string, op history.Op
 	if !c.owns(m, value) {
 		return nil
 	}
-	if op == history.Unlock {
-		c.world.mu.Lock()
-		c.world.judge.tries[value].unlockBegins(start)
-		c.world.mu.Unlock()
+	c.world.mu.Lock()
+	t := c.world.judge.tries[value]
+	if t.untilAtCall = c.clock.timeOf(start, m.Until()); op == history.Unlock {
+		t.unlockBegins(start)
 	}
+	c.world.mu.Unlock()
 	err := method(ctx)
 	c.finish(ctx, m, history.Call{Value: value, Op: op, OK: err == nil, Start: start}, err)
 	return err

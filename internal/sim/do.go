@@ -231,7 +231,7 @@ func (f *function) finish(result functionResult) error {
 		f.cause = cause
 	}
 	f.returned = w.now()
-	if !f.unlocked {
+	if f.try.untilAtCall = f.validUntil(); !f.unlocked {
 		f.try.unlockBegins(f.returned)
 	}
 	switch result {

@@ -48,6 +48,7 @@ type try struct {
 	started         time.Duration
 	ended           time.Duration // when the attempt failed or the lock was released, or never
 	until           time.Duration // when the lock expires according to the client; 0 if it was not acquired
+	untilAtCall     time.Duration // when the lock was due to expire at the beginning of the latest call of its holder
 	answers         []answer
 	rounds          []round // in the order in which they began
 	unlocked        bool

@@ -40,7 +40,7 @@ func (j *judge) checkWaitedForNodes(ctx context.Context, t *try, call history.Ca
 		end = min(end, call.Start+c.validity()*9/10) // the client's clock may be fast
 		able = j.freeFor(t, call)
 	} else if t.function == nil || t.function.cancelled == never {
-		end = min(end, c.clock.timeOf(call.Start, m.Until()))
+		end = min(end, t.untilAtCall) // a renewal during the call does not add to its patience
 		able = t.keptBy(j, call.Start, call.End)
 	}
 	if nodes := j.wouldAnswer(m, call.Start, end, false, able); m.rule().won(nodes) {
