@@ -29,7 +29,15 @@ import (
 	dropinrueidis "github.com/redlatch/redlatch/redsync/redis/rueidis"
 )
 
-// The tests in this file use one server and the default timeouts.
+// Calls with the default timeouts get past the faults of a single server. The subtests run in parallel with each other,
+// but not with other tests, whose load would use up the timeouts.
+func TestPatience(t *testing.T) {
+	t.Run("cron job after a stall", func(t *testing.T) { testCron(t, func(g *gateway) { g.stall(2 * time.Second) }) })
+	t.Run("cron job after dropped connections", func(t *testing.T) { testCron(t, (*gateway).forget) })
+	t.Run("holder with slow replies", testHolderWithSlowReplies)
+	t.Run("holder with dropped connections", testHolderWithDroppedConnections)
+	t.Run("drop-in during stalls", testDropinDuringStalls)
+}
 
 // dropinClients contains a function for several pools that the drop-in accepts. Some are pools of redsync itself.
 var dropinClients = map[string]func(t testing.TB, addr string) redsyncredis.Pool{
@@ -109,15 +117,11 @@ func concurrently(n int, f func(i int) error) error {
 const warmConnections = 6
 
 // warmUp leaves each of the lockers with idle connections through g.
-func warmUp(t *testing.T, g *gateway, lock string, lockers ...*redlatch.Locker) {
-	t.Helper()
+func warmUp(t *testing.T, g *gateway, lock string, lockers ...*redlatch.Locker) error {
 	g.stall(200 * time.Millisecond) // so that the calls overlap
-	err := concurrently(warmConnections*len(lockers), func(i int) error {
+	return concurrently(warmConnections*len(lockers), func(i int) error {
 		return lockers[i%len(lockers)].Do(testContext(t), fmt.Sprint(lock, ":warm-up:", i), func(context.Context) error { return nil }, longTimeout)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // A cronJob is recipes.CleanUp, or a function like it.
@@ -131,7 +135,9 @@ func runCron(t *testing.T, s *servers.Server, replicas []newLocker, lock string,
 	for _, open := range replicas {
 		lockers = append(lockers, open(t, g.Addr()))
 	}
-	warmUp(t, g, lock, lockers...)
+	if err := warmUp(t, g, lock, lockers...); err != nil {
+		return err
+	}
 	fault(g)
 	var runs atomic.Int32
 	work := func(context.Context) error { runs.Add(1); return nil }
@@ -158,7 +164,9 @@ func testCron(t *testing.T, fault func(*gateway)) {
 	}
 	atOnce(t, fleets, func(t *testing.T, s *servers.Server, replicas []newLocker, lock string) error {
 		if len(replicas) == len(fleets[mixed]) {
-			do(t, s, "DEL", "clean-up") // an earlier attempt may have retained the lock
+			if _, err := s.Do("DEL", "clean-up"); err != nil { // an earlier attempt may have retained the lock
+				return err
+			}
 			return runCron(t, s, replicas, lock, fault, recipes.CleanUp)
 		}
 		return runCron(t, s, replicas, lock, fault, func(ctx context.Context, l *redlatch.Locker, work func(context.Context) error) error {
@@ -170,10 +178,6 @@ func testCron(t *testing.T, fault func(*gateway)) {
 		})
 	})
 }
-
-func TestCronAfterAStall(t *testing.T) { testCron(t, func(g *gateway) { g.stall(2 * time.Second) }) }
-
-func TestCronAfterDroppedConnections(t *testing.T) { testCron(t, (*gateway).forget) }
 
 // renewedExpiry is the expiry in tests of a holder. The node timeout is then 200 ms.
 const renewedExpiry = 4 * time.Second
@@ -192,30 +196,36 @@ func holdThrough(t *testing.T, s *servers.Server, l *redlatch.Locker, lock strin
 		}
 		return nil
 	}, redlatch.WithExpiry(renewedExpiry))
-	if err == nil && do(t, s, "EXISTS", lock) != int64(0) {
+	if err != nil {
+		return err
+	}
+	exists, err := redis.Bool(s.Do("EXISTS", lock))
+	if exists {
 		t.Error("the key exists after the release")
 	}
 	return err
 }
 
-func TestHolderWithSlowReplies(t *testing.T) {
+func testHolderWithSlowReplies(t *testing.T) {
 	atOnce(t, allLockers(), func(t *testing.T, s *servers.Server, open newLocker, lock string) error {
 		addr, delay := newSlowLink(t, s)
 		return holdThrough(t, s, open(t, addr), lock, func() { delay(500 * time.Millisecond) })
 	})
 }
 
-func TestHolderWithDroppedConnections(t *testing.T) {
+func testHolderWithDroppedConnections(t *testing.T) {
 	atOnce(t, allLockers(), func(t *testing.T, s *servers.Server, open newLocker, lock string) error {
 		g := newGateway(t, s)
 		l := open(t, g.Addr())
-		warmUp(t, g, lock, l)
+		if err := warmUp(t, g, lock, l); err != nil {
+			return err
+		}
 		return holdThrough(t, s, l, lock, g.forget)
 	})
 }
 
 // Each call of the drop-in outlasts a stall that is longer than the node timeout, as it does with redsync.
-func TestDropinCallsDuringStalls(t *testing.T) {
+func testDropinDuringStalls(t *testing.T) {
 	atOnce(t, dropinClients, func(t *testing.T, s *servers.Server, newPool func(testing.TB, string) redsyncredis.Pool, lock string) error {
 		g := newGateway(t, s)
 		m := dropin.New(newPool(t, g.Addr())).NewMutex(lock)
