@@ -255,9 +255,10 @@ func (e *exchange) conclusive(r result) bool {
 }
 
 // finish disposes of the copies that are still under way. Copies of an acquire go on, because only their answers show
-// whether they have set the key again after its release.
+// whether they have set the key again after its release. An answer to Wait does not show that, so such a copy is
+// cancelled. Otherwise, the driver would send the copy again when its dead connection breaks.
 func (e *exchange) finish() {
-	if e.Op != pool.Acquire || e.running == 0 {
+	if e.Op != pool.Acquire || e.Wait || e.running == 0 {
 		e.cancel()
 	}
 	if e.running == 0 {

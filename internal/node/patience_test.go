@@ -248,6 +248,46 @@ func TestOvertakenAcquireIsReleased(t *testing.T) {
 	}
 }
 
+// A node refuses the second copy of an acquire, and grants the first copy later, while the client holds the lock.
+func TestUnlockCoversAnOvertakenAcquire(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Take(0)
+		for i, faulty := range w.Faulty {
+			faulty.Delay(2*time.Second, 0)
+			time.AfterFunc(1, func() { faulty.Delay(0, time.Duration(i)*time.Millisecond) })
+		}
+		m := w.Lock()
+		w.LoseData(w.Nodes[:1])
+		time.Sleep(3 * time.Second)
+		w.Must(m.Unlock(w.Context()))
+		w.WantNoKeys()
+	})
+}
+
+// A waiting client's request takes a dead connection. When that connection breaks, a driver sends the request again.
+func TestOvertakenWaitIsNotResent(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var used atomic.Bool
+		locker := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if req.Wait && !used.Swap(true) {
+				select {
+				case <-time.After(2 * time.Second):
+				case <-ctx.Done():
+					return pool.Answer{}, ctx.Err()
+				}
+			}
+			return w.Faulty[0].Ask(ctx, req)
+		}))
+		w.Take(0)
+		time.AfterFunc(100*time.Millisecond, w.Free)
+		m := locker.NewMutex(locktest.Name)
+		w.Must(m.Lock(w.Context()))
+		w.Must(m.Unlock(w.Context()))
+		time.Sleep(3 * time.Second)
+		w.Must(w.NewMutex().TryLock(w.Context()))
+	})
+}
+
 // Only the answer to the first copy is late. A second release could delete the outdated key of a promoted replica.
 func TestLateAnswerDoesNotRepeatTheRelease(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {

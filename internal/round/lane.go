@@ -318,6 +318,7 @@ func (l *lane) recordAcquire(c *Claim, before state, a pool.Answer, err error) {
 		}
 	}
 	switch {
+	case err == nil && a.State != pool.Yes && a.Resent: // an earlier copy of the request may still set the key
 	case err == nil && a.State != pool.Yes, node.NoEffect(err):
 		l.state = before
 	case before == stateUnknown: // an earlier acquire may still take effect after this one was released

@@ -89,9 +89,28 @@ func (t *try) restoreRacedRelease() bool {
 // unguarded lock. The client must not repeat that release, so the key stays until it expires.
 func (j *judge) setAfterFinalRelease(t *try, node int) bool {
 	changes := j.world.servers[node].changes
+	if t.mutex.client.spec.guard == 0 && t.unlockCalls > 0 && t.overtakenGrant(node) > t.unlockCalled {
+		return true // the client cannot tell whether the node has granted that copy before the release
+	}
 	i := slices.IndexFunc(changes, func(c keyChange) bool { return c.released == t.value && c.at >= t.unlockCalled })
 	return t.mutex.client.spec.guard == 0 && t.releasedOn.Has(node) && i >= 0 &&
 		slices.ContainsFunc(changes[i:], func(c keyChange) bool { return c.value == t.value })
+}
+
+// overtakenGrant returns when the node last granted a copy of an acquire without wait queues that another copy had
+// overtaken. It returns 0 if there is no such copy.
+func (t *try) overtakenGrant(node int) (at time.Duration) {
+	repeated := false
+	for _, a := range t.answers {
+		if a.node != node || a.op != pool.Acquire || a.round != noQueueKey {
+			continue
+		}
+		if repeated && a.yes {
+			at = a.at
+		}
+		repeated = repeated || a.repeated
+	}
+	return at
 }
 
 // grantedAt is like [server.grantedAt], for the master and the old master of a node together.

@@ -26,6 +26,14 @@ func TestNaiveQuorum(t *testing.T) {
 	}
 }
 
+// In this scenario, a waiting client's request is lost, and its connection breaks after the client has released the lock.
+// The client must not send the request again.
+func TestBrokenConnectionAfterTheRelease(t *testing.T) {
+	if o := play(t, generate(328940364675), nil); len(o.violations) > 0 {
+		t.Error(o.violations)
+	}
+}
+
 // In this scenario, a node grants the lock right after the node timeout. The client does not count this vote, and the
 // judge must not report that as a violation.
 func TestAnswerRightAfterTheNodeTimeout(t *testing.T) {
