@@ -429,7 +429,11 @@ func (j *judge) acquireArrivedLate(t *try, node int) bool {
 	if !j.world.s.wasSlow(node, never) {
 		return false
 	}
-	late := t.started + 2*j.world.s.nodeTimeout(t.mutex.client.id)
+	timeout := j.world.s.nodeTimeout(t.mutex.client.id)
+	late := t.started + 2*timeout
+	if slices.ContainsFunc(t.answers, func(a answer) bool { return a.node == node && a.op == pool.Acquire && a.repeated }) {
+		late = min(late, t.ended+timeout) // a second copy can end the wait for the first before the node timeout
+	}
 	for _, change := range j.world.servers[node].changes {
 		if change.value == t.value && change.at > late {
 			return true
