@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,9 +29,12 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 		for i, name := range libraries {
 			// The keys outlast the test, unless they are released.
 			l := redlatch.New(drivers[name](t, nodes[i].Addr())).With(redlatch.WithExpiry(10 * time.Minute))
-			if err := l.Do(testContext(t), "first", func(context.Context) error { return nil }, longTimeout); err != nil {
+			first := l.NewMutex("first", longTimeout)
+			if err := first.TryLock(testContext(t)); err != nil { // loads the script, so that late acquires take effect
 				t.Fatal(err)
 			}
+			unlock(t, first)
+			do(t, nodes[i], "CONFIG", "RESETSTAT")
 			lockers = append(lockers, l)
 		}
 		goroutines, own := runtime.NumGoroutine(), len(ownGoroutines())
@@ -64,6 +68,9 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 		eventually(t, "no goroutine of redlatch", func() bool { return len(ownGoroutines()) <= own })
 		eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= goroutines+maxGrowth })
 		nothingLeftForGood(t, nodes)
+		if !slices.ContainsFunc(nodes, func(s *servers.Server) bool { return commands(t, s)["del"] > 0 }) {
+			t.Error("no late acquire has set a key, so there was nothing to release")
+		}
 		for i, s := range nodes {
 			most := map[string]int{"redigo": 10, "go-redis 9": 10 * runtime.GOMAXPROCS(0), "rueidis": 4, "valkey-go": 4}[libraries[i]]
 			eventually(t, fmt.Sprintf("at most %d connections of %s", most, libraries[i]), func() bool {

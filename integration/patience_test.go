@@ -113,8 +113,9 @@ func concurrently(n int, f func(i int) error) error {
 	return errors.Join(errs...)
 }
 
-// warmConnections is how many connections warmUp opens, if the client has a connection for each command.
-const warmConnections = 6
+// warmConnections is how many connections warmUp opens, if the client has a connection for each command. A
+// holder that tried these connections one at a time, with a node timeout for each, would lose its lock.
+const warmConnections = 10
 
 // warmUp leaves each of the lockers with idle connections through g.
 func warmUp(t *testing.T, g *gateway, lock string, lockers ...*redlatch.Locker) error {
