@@ -59,6 +59,7 @@ type try struct {
 	unlockCalls  int           // how often the program has asked for the release
 	unlockCalled time.Duration // when the program last asked for the release
 	releasedOn   quorum.Set    // the nodes that have confirmed this release
+	sentTwiceTo  quorum.Set    // the nodes to which the client has sent a second copy of a release
 }
 
 // A round is a batch of requests for the lock that a client sends, one to each node.
@@ -160,6 +161,9 @@ func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
 	}
 	if t != nil && req.Op == pool.Release {
 		j.checkReleaseRequest(l, t)
+		if req.Detour {
+			t.sentTwiceTo = t.sentTwiceTo.With(l.node)
+		}
 	}
 	if t != nil && req.Op == pool.Extend {
 		j.checkExtendRequest(t, now)
@@ -201,9 +205,9 @@ func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Du
 		j.checkExtended(l, req, asked, now)
 	}
 	if t := j.tries[req.Value]; t != nil && !isProbe(req) {
-		// A release that was sent twice counts as successful even if it finds no key, because the first copy may have
+		// A release that was sent twice counts as successful even if it finds no key, because the other copy may have
 		// deleted the key.
-		yes := a.State == pool.Yes || req.Op == pool.Release && a.State != pool.Yes && a.Resent
+		yes := a.State == pool.Yes || req.Op == pool.Release && (a.Resent || t.sentTwiceTo.Has(l.node))
 		t.answers = append(t.answers, answer{
 			node: l.node, op: req.Op, round: round, asked: asked, at: now, yes: err == nil && yes, no: err == nil && !yes, fence: a.Fence,
 			repeated: req.Detour,
