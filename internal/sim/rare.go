@@ -51,3 +51,10 @@ func (g *generator) stalledReacquire(s *scenario) {
 	s.clients[0].setNX = true
 	s.faults = []fault{{part: g.part(), kind: slowServer, node: -1, at: s.unit / 2, d: 2 * s.unit, extent: g.upTo(s.unit)}}
 }
+
+// suspendedHolder suspends the machine of the first client until the second client has the lock. The function of the
+// first client sleeps meanwhile, so only the Locker can notice that the wall clock has jumped.
+func (g *generator) suspendedHolder(s *scenario) {
+	g.twoCycles(s, cycle{method: byDo, workTime: 3 * s.unit}, cycle{thinkTime: s.unit * 3 / 2, actions: []action{{part: g.part(), after: s.unit / 2}}})
+	s.faults = []fault{{part: g.part(), kind: suspend, client: 0, at: g.share(s.unit, 0.02, 0.3), d: s.unit * 3 / 2}}
+}

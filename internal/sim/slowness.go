@@ -33,8 +33,12 @@ func (g *generator) addSlowness(s *scenario) {
 	for range pick(g, 1, 1, 2, 3) {
 		g.addSilentFault(s)
 	}
-	if s.unit > 2*maxPatience && !s.reconfigures && g.chance(0.4) {
+	switch {
+	case s.unit <= 2*maxPatience || s.reconfigures:
+	case g.chance(0.4):
 		pick(g, g.overtakenAcquire, g.slowRenewal, g.hungMinority, g.stalledReacquire)(s)
+	case g.chance(0.1):
+		g.suspendedHolder(s)
 	}
 	s.parts = g.parts
 }
