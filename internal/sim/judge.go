@@ -207,9 +207,11 @@ func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Du
 	if t := j.tries[req.Value]; t != nil && !isProbe(req) {
 		// A release that was sent twice counts as successful even if it finds no key, because the other copy may have
 		// deleted the key.
-		yes := a.State == pool.Yes || req.Op == pool.Release && (a.Resent || t.sentTwiceTo.Has(l.node))
+		yes := a.State == pool.Yes || req.Op == pool.Release && a.Resent
+		// The first copy does not know of the second. Its answer may also belong to a later Unlock, so it counts both ways.
+		perhaps := req.Op == pool.Release && t.sentTwiceTo.Has(l.node)
 		t.answers = append(t.answers, answer{
-			node: l.node, op: req.Op, round: round, asked: asked, at: now, yes: err == nil && yes, no: err == nil && !yes, fence: a.Fence,
+			node: l.node, op: req.Op, round: round, asked: asked, at: now, yes: err == nil && (yes || perhaps), no: err == nil && !yes, fence: a.Fence,
 			repeated: req.Detour,
 			created:  req.Op == pool.Acquire && err == nil && yes && !req.Wait && a.Owner == "" && (req.Detour || !a.Resent),
 		})
