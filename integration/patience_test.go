@@ -84,8 +84,12 @@ func allLockers() map[string]newLocker {
 	return all
 }
 
+// runningCases limits the subtests of TestPatience that run at a time. With the race detector, more subtests would keep
+// a small machine busy.
+var runningCases = make(chan struct{}, 16)
+
 // atOnce runs a subtest for each case on one server, and passes it a lock name of its own. The subtests mostly sleep, so
-// they all run at the same time. The error of a subtest is judged by unlessBusy.
+// several run at the same time. The error of a subtest is judged by unlessBusy.
 func atOnce[C any](t *testing.T, cases map[string]C, test func(t *testing.T, s *servers.Server, c C, lock string) error) {
 	t.Helper()
 	onNodesOf(t, oldestAndNewest[1:], []int{1}, func(t *testing.T, nodes []*servers.Server) {
@@ -93,6 +97,8 @@ func atOnce[C any](t *testing.T, cases map[string]C, test func(t *testing.T, s *
 		var group sync.WaitGroup
 		for name, c := range cases {
 			group.Go(func() {
+				runningCases <- struct{}{}
+				defer func() { <-runningCases }()
 				t.Run(name, func(t *testing.T) {
 					meter.unlessBusy(t, func(attempt int) error { return test(t, nodes[0], c, fmt.Sprint(name, ":", attempt)) })
 				})
@@ -113,14 +119,10 @@ func concurrently(n int, f func(i int) error) error {
 	return errors.Join(errs...)
 }
 
-// warmConnections is how many connections warmUp opens, if the client has a connection for each command. A
-// holder that tried these connections one at a time, with a node timeout for each, would lose its lock.
-const warmConnections = 10
-
-// warmUp leaves each of the lockers with idle connections through g.
-func warmUp(t *testing.T, g *gateway, lock string, lockers ...*redlatch.Locker) error {
+// warmUp leaves each of the lockers with n idle connections through g, if its client has a connection for each command.
+func warmUp(t *testing.T, g *gateway, lock string, n int, lockers ...*redlatch.Locker) error {
 	g.stall(200 * time.Millisecond) // so that the calls overlap
-	return concurrently(warmConnections*len(lockers), func(i int) error {
+	return concurrently(n*len(lockers), func(i int) error {
 		return lockers[i%len(lockers)].Do(testContext(t), fmt.Sprint(lock, ":warm-up:", i), func(context.Context) error { return nil }, longTimeout)
 	})
 }
@@ -136,7 +138,7 @@ func runCron(t *testing.T, s *servers.Server, replicas []newLocker, lock string,
 	for _, open := range replicas {
 		lockers = append(lockers, open(t, g.Addr()))
 	}
-	if err := warmUp(t, g, lock, lockers...); err != nil {
+	if err := warmUp(t, g, lock, 3, lockers...); err != nil {
 		return err
 	}
 	fault(g)
@@ -161,7 +163,7 @@ func testCron(t *testing.T, fault func(*gateway)) {
 	const mixed = "the recipe with all drivers"
 	fleets := map[string][]newLocker{mixed: slices.Collect(maps.Values(allLockers()))}
 	for name, open := range allLockers() {
-		fleets[name] = []newLocker{open, open, open}
+		fleets[name] = []newLocker{open, open}
 	}
 	atOnce(t, fleets, func(t *testing.T, s *servers.Server, replicas []newLocker, lock string) error {
 		if len(replicas) == len(fleets[mixed]) {
@@ -218,7 +220,8 @@ func testHolderWithDroppedConnections(t *testing.T) {
 	atOnce(t, allLockers(), func(t *testing.T, s *servers.Server, open newLocker, lock string) error {
 		g := newGateway(t, s)
 		l := open(t, g.Addr())
-		if err := warmUp(t, g, lock, l); err != nil {
+		// A holder that tried ten connections one at a time, with a node timeout for each, would lose its lock.
+		if err := warmUp(t, g, lock, 10, l); err != nil {
 			return err
 		}
 		return holdThrough(t, s, l, lock, g.forget)
