@@ -70,7 +70,9 @@ func (j *judge) checkGuardsWatched() {
 	for _, t := range j.tries {
 		c := t.mutex.client
 		// A Locker begins to watch when a node has replied to an acquire.
-		replied := slices.ContainsFunc(t.answers, func(a answer) bool { return a.op == pool.Acquire && a.at-a.asked < w.s.nodeTimeout(c.id) })
+		replied := slices.ContainsFunc(t.answers, func(a answer) bool {
+			return a.op == pool.Acquire && (a.yes || a.no || a.quarantined) && a.at <= t.ended && a.at-a.asked < w.s.nodeTimeout(c.id)
+		})
 		watched = watched || replied && c.spec.guard > 0 && !c.killed && !t.mutex.isClosed() && !w.s.hasShortTimeout(c.id)
 	}
 	for i, s := range w.servers {

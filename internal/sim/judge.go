@@ -86,14 +86,15 @@ const never = time.Duration(1<<63 - 1)
 
 // An answer records how a node replied to a client's request.
 type answer struct {
-	node      int
-	op        pool.Op
-	round     time.Duration // the key of the round to which the request belongs
-	asked, at time.Duration
-	yes, no   bool
-	fence     uint64
-	repeated  bool // the request was a copy of an unanswered one
-	created   bool // the answer shows that this request has created the key
+	node        int
+	op          pool.Op
+	round       time.Duration // the key of the round to which the request belongs
+	asked, at   time.Duration
+	yes, no     bool
+	fence       uint64
+	quarantined bool // the restart guard has refused the request
+	repeated    bool // the request was a copy of an unanswered one
+	created     bool // the answer shows that this request has created the key
 }
 
 func newJudge(w *world) *judge {
@@ -212,8 +213,8 @@ func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Du
 		perhaps := req.Op == pool.Release && t.sentTwiceTo.Has(l.node)
 		t.answers = append(t.answers, answer{
 			node: l.node, op: req.Op, round: round, asked: asked, at: now, yes: err == nil && (yes || perhaps), no: err == nil && !yes, fence: a.Fence,
-			repeated: req.Detour,
-			created:  req.Op == pool.Acquire && err == nil && yes && !req.Wait && a.Owner == "" && (req.Detour || !a.Resent),
+			repeated: req.Detour, quarantined: errors.Is(err, pool.ErrQuarantined),
+			created: req.Op == pool.Acquire && err == nil && yes && !req.Wait && a.Owner == "" && (req.Detour || !a.Resent),
 		})
 		if req.Op == pool.Release && err == nil && a.State == pool.Yes {
 			t.recordRelease(l.node, asked)
