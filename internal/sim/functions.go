@@ -99,7 +99,11 @@ func (j *judge) keyMissing(f *function, asked, now time.Duration) {
 	}
 	if !f.mutex.rule().won(remaining) {
 		// Before the client cancels the context, it is allowed to wait briefly for the other nodes' answers.
-		f.cancelBy = min(f.cancelBy, now+min(j.world.s.nodeTimeout(c.id), max(grace, 2*(now-asked))))
+		wait := j.world.s.nodeTimeout(c.id)
+		if !answers[len(answers)-1].repeated { // otherwise the round began long before this request
+			wait = min(wait, max(grace, 2*(now-asked)))
+		}
+		f.cancelBy = min(f.cancelBy, now+wait)
 	}
 }
 
