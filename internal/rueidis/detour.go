@@ -95,7 +95,7 @@ func (d *detour) closeIdle() {
 	d.mu.Unlock()
 	for _, c := range idle {
 		ctx, cancel := context.WithTimeout(c.ctx, linger)
-		d.commander.send(&sending{Context: ctx}, c.args, true)
+		d.commander.client.Do(ctx, c.args, true)
 		cancel()
 	}
 }

@@ -95,7 +95,7 @@ func (s *Server) serve(c *session) {
 		if len(args) == 0 {
 			continue
 		}
-		if err := s.answer(c, args); err != nil {
+		if err := s.answer(c, args); err != nil || args[0] == "QUIT" {
 			return
 		}
 	}
@@ -160,7 +160,7 @@ func (s *Server) reply(c *session, args []string) string {
 		return "+PONG\r\n"
 	case "HELLO":
 		return c.hello(args)
-	case "CLIENT", "ASKING":
+	case "CLIENT", "ASKING", "QUIT":
 		return "+OK\r\n"
 	case "CLUSTER":
 		return "-ERR This instance has cluster support disabled\r\n"

@@ -23,7 +23,8 @@ import (
 // Each call returns by its deadline. After a call times out, the connection stays open, and the
 // reply is discarded if it arrives later. If the server does not reply on a connection within
 // ConnWriteTimeout, the connection is closed. Until then, a call that finds the server silent uses
-// up to four connections that count towards BlockingPoolSize. The pool closes them afterwards.
+// up to four connections that count towards BlockingPoolSize. The pool closes them afterwards,
+// unless the client was created with DisableAutoPipelining.
 //
 // The server notifies waiting Lockers when a lock becomes free. The notifications use one
 // connection, which counts towards BlockingPoolSize. With a Redis Cluster, waiting Lockers poll the
@@ -60,13 +61,20 @@ func describe(client rueidis.Client) common.Client {
 	}
 	blocking := func(args []any) rueidis.Completed {
 		before, keys, after := common.Words(args)
-		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Blocking().ToPipe()
+		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Blocking()
 	}
 	return common.Client{
-		ID:         client,
-		Cluster:    client.Mode() == rueidis.ClientModeCluster,
-		Do:         do(client, command),
-		DoBlocking: do(client, blocking),
+		ID:      client,
+		Cluster: client.Mode() == rueidis.ClientModeCluster,
+		Do: func(ctx context.Context, args []any, last bool) (any, error) {
+			return do(ctx, client, command(args), last)
+		},
+		DoBlocking: func(ctx context.Context, args []any, last bool) (any, error) {
+			if last { // with ToPipe, DoMulti would use a shared connection
+				return do(ctx, client, blocking(args), true)
+			}
+			return do(ctx, client, blocking(args).ToPipe(), false) // without ToPipe, DisableAutoPipelining ignores ctx
+		},
 		DoAll: func(ctx context.Context, commands [][]any) []driver.Result {
 			all := make([]rueidis.Completed, len(commands))
 			for i, args := range commands {
@@ -82,14 +90,12 @@ func describe(client rueidis.Client) common.Client {
 	}
 }
 
-// do returns the Do function of a [common.Client] that builds its commands with the given function.
-func do(client rueidis.Client, command func([]any) rueidis.Completed) func(context.Context, []any, bool) (any, error) {
-	return func(ctx context.Context, args []any, last bool) (any, error) {
-		if last { // QUIT closes the connection; the PING then fails, so the client notices immediately
-			return client.DoMulti(ctx, command(args), client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
-		}
-		return client.Do(ctx, command(args)).ToAny()
+// do sends a command. If the last argument is true, do also closes the command's connection.
+func do(ctx context.Context, client rueidis.Client, command rueidis.Completed, last bool) (any, error) {
+	if last { // QUIT closes the connection; the PING then fails, so the client notices immediately
+		return client.DoMulti(ctx, command, client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
 	}
+	return client.Do(ctx, command).ToAny()
 }
 
 func dedicate(client rueidis.Client) common.Dedicate {

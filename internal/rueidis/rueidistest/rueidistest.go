@@ -43,6 +43,7 @@ func Run(t *testing.T, newClient New) {
 		"full connection":         connectionFull,
 		"timeout of another call": timeoutOfAnotherCall,
 		"connection refused":      connectionRefused,
+		"detour":                  detourIsClosed,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newClient) })
 	}
@@ -211,4 +212,36 @@ func connectionRefused(t *testing.T, newClient New) {
 		var dial *net.OpError
 		return errors.Is(err, pool.ErrNotSent) && errors.As(err, &dial), err
 	})
+}
+
+// A watchedConn records that it was closed.
+type watchedConn struct {
+	net.Conn
+	closed *atomic.Bool
+}
+
+func (c watchedConn) Close() error {
+	c.closed.Store(true)
+	return c.Conn.Close()
+}
+
+// A detour opens a second connection, and later closes that connection instead of the shared one.
+func detourIsClosed(t *testing.T, newClient New) {
+	var dials atomic.Int32
+	var closed [2]atomic.Bool
+	client := newClient(t, pooltest.NewServer(t).Addr(), Options{Dial: func(addr string) (net.Conn, error) {
+		c, err := net.Dial("tcp", addr)
+		return watchedConn{c, &closed[min(dials.Add(1), 2)-1]}, err
+	}})
+	req := check
+	req.Detour = true
+	if _, err := client.Node.Ask(t.Context(), req); err != nil {
+		t.Fatal(err)
+	}
+	for deadline := time.Now().Add(testTimeout); !closed[1].Load() && time.Now().Before(deadline); {
+		<-time.After(time.Millisecond)
+	}
+	if shared, detour := closed[0].Load(), closed[1].Load(); shared || !detour {
+		t.Errorf("shared connection closed: %v, connection of the detour closed: %v, want false, true", shared, detour)
+	}
 }
