@@ -97,6 +97,9 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, err
 	}
 	q := m.request(pool.Acquire, l) // a plain SET NX, which usually succeeds
+	if tries > 1 {
+		m.expectRetry(&q, m.maxWait)
+	}
 	o := m.ask(ctx, l, q)
 	switch {
 	case o.Won:
@@ -219,6 +222,7 @@ type waitingCall struct {
 	// A call has one Patience for consecutive tries that reach no quorum. If only time limits the tries, a try may also
 	// use the time until lastTry, so that a long wait can still succeed on a slow server.
 	spent   time.Duration // the duration of these tries
+	end     time.Time     // when the maximum wait ends; zero for a call that does not wait
 	lastTry time.Time     // when the maximum wait ends; zero if the number of tries is limited
 }
 
@@ -233,8 +237,9 @@ func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outco
 		claim = &l.Claim
 		w.record(first)
 	}
+	w.end = time.Now().Add(m.maxWait - w.spent)
 	if tries == math.MaxInt {
-		w.lastTry = time.Now().Add(m.maxWait - w.spent)
+		w.lastTry = w.end
 	}
 	s := line.Settings{
 		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.redsync.Delay != nil,
@@ -271,6 +276,7 @@ func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request
 
 func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
 	q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))
+	w.mutex.expectRetry(&q, time.Until(w.end))
 	o := w.mutex.ask(ctx, w.lease, q)
 	w.record(&o)
 	return o

@@ -3,6 +3,8 @@ package redlatch
 import (
 	"math"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/round"
 )
 
 // timeout returns the node timeout: how long a call waits for a node that the quorum can do without.
@@ -40,4 +42,12 @@ func (l *lease) patience(limit time.Duration) time.Duration {
 		limit = min(limit, m.machine.Left(l.until.Time()))
 	}
 	return m.patience(limit)
+}
+
+// expectRetry adapts the acquire q of a call that keeps trying for the given time. Such a call would rather try again
+// than return a lock that is about to expire, so each try leaves a third of the validity.
+func (s *settings) expectRetry(q *round.Request, wait time.Duration) {
+	if limit := s.patience(min(q.Patience, (s.validity()-s.grace)*2/3)); wait > limit {
+		q.Patience, q.Retries = limit, true
+	}
 }

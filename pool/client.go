@@ -16,6 +16,14 @@ type Limited interface {
 	Connections() int
 }
 
+// Sized is implemented by a [Pool] that knows the size of its client's connection pool. Unlike
+// [Limited], the size does not limit the renewals, because batches can share a connection.
+type Sized interface {
+	// PoolSize returns the most connections that the client opens to one server. It returns 0 if
+	// there is no limit, or if the limit is unknown.
+	PoolSize() int
+}
+
 // An Idler is a [Pool] whose client keeps idle connections. A gateway can drop all of them without
 // notice. While a request is unanswered, a Locker therefore tries each idle connection, and then a
 // new one.

@@ -37,7 +37,11 @@ type externalNode struct {
 	recovery driver.Recovery
 }
 
-var _ pool.Identified = (*externalNode)(nil)
+var (
+	_ pool.Identified = (*externalNode)(nil)
+	_ pool.Idler      = (*externalNode)(nil)
+	_ pool.Sized      = (*externalNode)(nil)
+)
 
 // newExternalNode returns a node that uses p, or nil if the client in p is nil. If p comes from the original redsync,
 // two nodes with the same client have the same ID.
@@ -56,7 +60,8 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		default:
 			n.id = wrapper.Interface()
 		}
-		n.known, n.recovery.Reload = true, driver.Reloader(n.id)
+		n.known = true
+		n.recovery.Use(n.id)
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
 	}
 	return n
@@ -64,6 +69,22 @@ func newExternalNode(p redis.Pool) pool.Pool {
 
 // ID implements [pool.Identified]. Two pools with the same client have the same ID.
 func (n *externalNode) ID() any { return n.id }
+
+// Idle implements [pool.Idler].
+func (n *externalNode) Idle() int {
+	return n.recovery.Idle(func() int {
+		if redigo, ok := n.id.(interface{ IdleCount() int }); ok {
+			return redigo.IdleCount()
+		}
+		return assumedIdle
+	})
+}
+
+// assumedIdle stands for the number of idle connections if the client does not report it.
+const assumedIdle = 16
+
+// PoolSize implements [pool.Sized].
+func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
 
 // Rehashes implements [pool.Rehasher]. It compares the name of the client's type, because this module imports no version
 // of go-redis.

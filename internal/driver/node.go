@@ -23,6 +23,8 @@ type Node struct {
 var (
 	_ pool.Bounded    = (*Node)(nil)
 	_ pool.Identified = (*Node)(nil)
+	_ pool.Idler      = (*Node)(nil)
+	_ pool.Sized      = (*Node)(nil)
 )
 
 // NewNode returns a node that sends its commands through c. The methods of c must return when their
@@ -38,6 +40,12 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	}
 	return n.Recovery.Ask(ctx, req, n.Redis.Ask)
 }
+
+// Idle implements [pool.Idler].
+func (n *Node) Idle() int { return n.Recovery.Idle(n.Redis.Idle) }
+
+// PoolSize implements [pool.Sized].
+func (n *Node) PoolSize() int { return n.Recovery.PoolSize }
 
 // refusalDelay is how long an acquire leaves the client to connect before it calls Node.Refused. Other requests wait for
 // all retries of the client, as they do with redsync.

@@ -17,6 +17,10 @@ const (
 
 	// reloadPause is the minimum time between two reloads of a cluster's slots.
 	reloadPause = time.Second
+
+	// The idle connections are closed if a detour is unanswered for closeDelay, but at most once in closePause.
+	closeDelay = 350 * time.Millisecond
+	closePause = 2 * time.Second
 )
 
 // A Recovery helps a client to reach its server after requests have failed. The zero value is ready for use, and is
@@ -29,7 +33,22 @@ type Recovery struct {
 	// Reload makes the client reload the slots of its Redis Cluster. It is nil for other clients.
 	Reload func(context.Context)
 
-	connecting, reloading atomic.Bool
+	// CloseIdle closes the client's idle connections, so that the next command dials. It may be nil. Probes could occupy
+	// these connections instead, but go-redis keeps such commands until ReadTimeout, and its hooks would see them all fail.
+	CloseIdle func(context.Context)
+
+	PoolSize int // see [pool.Sized]
+
+	connecting        atomic.Bool
+	reloads, closings limiter
+}
+
+// Idle returns the number of idle connections that probes must occupy. The function counts the client's connections.
+func (r *Recovery) Idle(count func() int) int {
+	if r.CloseIdle != nil {
+		return 0
+	}
+	return count()
 }
 
 // Ask passes req to the given function, which is the Ask method of a pool.
@@ -38,17 +57,18 @@ func (r *Recovery) Ask(ctx context.Context, req pool.Request, ask func(context.C
 		return ask(ctx, req)
 	}
 	if req.Detour { // the server is silent
-		r.reload(ctx)
+		r.reloads.run(ctx, r.Reload, reloadPause)
+		silent := time.AfterFunc(min(req.Timeout/4, closeDelay), func() { r.closings.run(ctx, r.CloseIdle, closePause) })
+		defer silent.Stop()
 	}
 	a, err := ask(ctx, req)
 	if err == nil {
 		return a, nil
 	}
 	if masterMayBeGone(err) {
-		r.reload(ctx)
+		r.reloads.run(ctx, r.Reload, reloadPause) // go-redis up to v9.23 keeps dialling a dead master for a minute
 	}
-	gaveUp := errors.Is(err, pool.ErrNoAnswer) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
-	if gaveUp && !req.Detour && r.connecting.CompareAndSwap(false, true) {
+	if !req.Detour && r.shouldConnect(err) && r.connecting.CompareAndSwap(false, true) {
 		check := pool.Request{Op: pool.Check, Name: req.Name, Value: req.Value} // without a Timeout, it joins no batch
 		go func() {
 			defer r.connecting.Store(false)
@@ -60,6 +80,13 @@ func (r *Recovery) Ask(ctx context.Context, req pool.Request, ask func(context.C
 	return a, err
 }
 
+// shouldConnect reports whether a request might have given up while the client was connecting. The client's only
+// connection is not spent on a guess.
+func (r *Recovery) shouldConnect(err error) bool {
+	gaveUp := errors.Is(err, pool.ErrNoAnswer) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	return gaveUp && (r.PoolSize != 1 || errors.Is(err, pool.ErrNotSent))
+}
+
 // masterMayBeGone reports whether a request might have failed because its server has died or is cut off.
 func masterMayBeGone(err error) bool {
 	var refusal *pool.ServerError
@@ -69,27 +96,18 @@ func masterMayBeGone(err error) bool {
 	return !errors.Is(err, context.Canceled)
 }
 
-// reload calls Reload in the background, unless it has just done so. Go-redis up to v9.23 would otherwise keep dialling
-// a dead master for up to a minute.
-func (r *Recovery) reload(ctx context.Context) {
-	if r.Reload == nil || !r.reloading.CompareAndSwap(false, true) {
+// A limiter runs a task in the background, one at a time.
+type limiter struct{ busy atomic.Bool }
+
+// run starts the task, unless the task is nil, is running, or has ended less than the given pause ago.
+func (l *limiter) run(ctx context.Context, task func(context.Context), pause time.Duration) {
+	if task == nil || !l.busy.CompareAndSwap(false, true) {
 		return
 	}
 	go func() {
-		r.Reload(context.WithoutCancel(ctx))
-		time.AfterFunc(reloadPause, func() { r.reloading.Store(false) })
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTime)
+		defer cancel()
+		task(ctx)
+		time.AfterFunc(pause, func() { l.busy.Store(false) })
 	}()
-}
-
-// Reloader returns the value for [Recovery.Reload]. It uses the first of the clients that is a cluster client of go-redis.
-func Reloader(clients ...any) func(context.Context) {
-	for _, c := range clients {
-		switch c := c.(type) {
-		case interface{ ReloadState(context.Context) }:
-			return c.ReloadState
-		case interface{ ReloadState() error }: // before v8
-			return func(context.Context) { c.ReloadState() }
-		}
-	}
-	return nil
 }

@@ -112,3 +112,41 @@ func TestOnlyAnAcquireEndsAtARefusal(t *testing.T) {
 		time.Sleep(time.Minute)
 	})
 }
+
+// The idle connections survive a short silence, and are closed at a limited rate during a long one.
+func TestRecoveryClosesIdleConnections(t *testing.T) {
+	for silence, want := range map[time.Duration]int32{300 * time.Millisecond: 0, time.Second: 5} {
+		synctest.Test(t, func(t *testing.T) {
+			var closings atomic.Int32
+			r := driver.Recovery{CloseIdle: func(context.Context) { closings.Add(1) }}
+			for range 25 {
+				go r.Ask(t.Context(), pool.Request{Detour: true, Timeout: time.Minute}, func(context.Context, pool.Request) (pool.Answer, error) {
+					time.Sleep(silence)
+					return pool.Answer{}, nil
+				})
+				time.Sleep(410 * time.Millisecond)
+			}
+			time.Sleep(time.Minute)
+			if got := closings.Load(); got != want {
+				t.Errorf("silence of %v: got %d closings in 10 s, want %d", silence, got, want)
+			}
+		})
+	}
+}
+
+func TestRecoveryKeepsTheOnlyConnectionFree(t *testing.T) {
+	for err, want := range map[error]int32{pool.ErrNoAnswer: 1, pool.NotSent(pool.ErrNoAnswer): 2} {
+		synctest.Test(t, func(t *testing.T) {
+			var requests atomic.Int32
+			r := driver.Recovery{PoolSize: 1}
+			r.Ask(t.Context(), pool.Request{}, func(context.Context, pool.Request) (pool.Answer, error) {
+				requests.Add(1)
+				return pool.Answer{}, err
+			})
+			synctest.Wait()
+			if got := requests.Load(); got != want {
+				t.Errorf("%#v: got %d requests, want %d", err, got, want)
+			}
+		})
+	}
+}

@@ -11,33 +11,6 @@ import (
 	"time"
 )
 
-// Idle connections are closed only after a detour has timed out.
-func TestDetourDiscardsDeadConnections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var dead atomic.Int32
-		dead.Store(10)
-		c := client(func(_ context.Context, c *command) {
-			idle := dead.Load() > 0
-			if idle {
-				dead.Add(-1)
-			}
-			if c.err = c.send(); c.err == nil && idle {
-				time.Sleep(time.Hour)
-			}
-			c.value = "OK"
-		})
-		c.client.Idle = func() int { return int(dead.Load()) }
-		c.Do(t.Context(), time.Second, set...)
-		if _, _, err := c.Detour().Do(t.Context(), time.Second, set...); err == nil || dead.Load() != 8 {
-			t.Errorf("first detour: got %v and %d idle connections, want an error and 8", err, dead.Load())
-		}
-		if _, _, err := c.Detour().Do(t.Context(), time.Second, set...); err != nil || dead.Load() != 0 {
-			t.Errorf("second detour: got %v and %d idle connections, want a reply and none", err, dead.Load())
-		}
-		time.Sleep(time.Hour)
-	})
-}
-
 func TestIdleDoesNotAskAClusterClientWithoutSlots(t *testing.T) {
 	c := attempts("OK", false, nil)
 	c.client.Idle = func() int { return 1 }

@@ -83,7 +83,7 @@ func NewBatchingNode(c Client) *driver.Node {
 // node returns a node that sends its commands through cm.
 func (c Client) node(cm pool.Commander) *driver.Node {
 	n := driver.NewNode(c.ID, cm)
-	n.Recovery.Reload = driver.Reloader(append([]any{c.ID}, c.Own...)...)
+	n.Recovery.Use(append([]any{c.ID}, c.Own...)...)
 	if c.Dial != nil && c.Connected != nil {
 		n.Refused = (&refusals{client: c}).check
 	}
@@ -94,8 +94,7 @@ type commander struct {
 	client Client
 	aside  aside.Group
 
-	replies atomic.Uint64 // how many commands were answered
-	stuck   atomic.Bool   // a detour has timed out since the latest reply
+	replied atomic.Bool // the server has replied to a command
 }
 
 var (
@@ -114,7 +113,7 @@ func (c *commander) Connections() int { return c.client.Connections }
 // Idle implements [pool.Commander]. To count its connections, a cluster client that has no slots yet waits for a server.
 // Unless the client is known to have a single server, Idle therefore guesses until the first reply.
 func (c *commander) Idle() int {
-	if c.client.Connections == 0 && c.replies.Load() == 0 {
+	if c.client.Connections == 0 && !c.replied.Load() {
 		return assumedIdle
 	}
 	return c.client.Idle()
@@ -144,9 +143,6 @@ func (c *commander) do(ctx context.Context, timeout time.Duration, args []any, d
 	cmd, send := c.client.Command(bounded, own)
 	m.watch(cmd, c.client.refusal)
 	reply, err = run(bounded, &c.aside, func() time.Duration { return m.extraWait(reserved) }, func() (any, error) {
-		if detour && c.stuck.Swap(false) {
-			c.discardIdle(bounded, args)
-		}
 		reply, err := send()
 		c.client.leaveReplica(bounded, args, err)
 		return reply, err
@@ -160,8 +156,7 @@ func (c *commander) do(ctx context.Context, timeout time.Duration, args []any, d
 	case reply == nil && err == nil, null && sent == 0 && cmd != nil:
 		err = errNoAttempt // go-redis v8 sends nothing if MaxRetries is less than -1
 	case err == nil, null:
-		c.replies.Add(1)
-		c.stuck.Store(false)
+		c.replied.Store(true)
 		return reply, repeated(sent, nil), nil
 	case unwritten(sent):
 		err = c.whyNotSent(ctx, reserved, err)

@@ -48,7 +48,7 @@ type Node struct {
 	only    bool         // the Locker has no other node: see maxOverdue
 	queue   atomic.Int32 // a QueueState
 
-	connections int          // see pool.Limited
+	connections int          // see pool.Limited and pool.Sized
 	awaited     atomic.Int32 // the number of exchanges in progress
 	took        atomic.Int64 // the duration of the latest answer in an exchange
 	probes      probes
@@ -112,6 +112,9 @@ func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 	}
 	if limited, ok := p.(pool.Limited); ok {
 		n.connections = limited.Connections()
+	}
+	if sized, ok := p.(pool.Sized); ok && n.connections == 0 {
+		n.connections = sized.PoolSize()
 	}
 	return n
 }

@@ -24,6 +24,9 @@ type Request struct {
 	Caller   Caller
 
 	Single bool // a delayed copy of the request could do harm, so no second copy is sent
+
+	// Retries means that the Caller tries again after a failure. A Single request then ends when a probe overtakes it.
+	Retries bool
 }
 
 // A Caller waits for the answer to a [Request] with Patience. Its methods are safe for concurrent use.
@@ -54,7 +57,7 @@ type exchange struct {
 	copies    int       // how many copies were sent
 	running   int       // how many of them are under way
 	sent      time.Time // when the latest copy was sent
-	hurried   bool      // the first copy has a short timeout, because it occupies the client's last connection
+	hurried   bool      // the first copy has a short timeout, because the client is running out of connections
 	overtaken bool      // a probe that was sent after the latest copy has an answer
 	spareEnd  time.Time // when to give up if the Caller does not need the answer
 	created   bool      // the copy with the conclusive answer has created the key
@@ -76,7 +79,7 @@ func (n *Node) await(ctx context.Context, req Request) (pool.Answer, error) {
 	}
 	e := &exchange{Request: req, node: n, start: time.Now(), results: make(chan result)}
 	e.spareEnd = e.start.Add(n.usualTimeout(req.Timeout))
-	e.hurried = int(n.awaited.Add(1)) == n.connections && !req.Single && req.Caller.Needs()
+	e.hurried = n.crowded(req.Op, int(n.awaited.Add(1))) && !req.Single && req.Caller.Needs()
 	defer n.awaited.Add(-1)
 	var r result
 	if n.bounded && req.Op != pool.Acquire && !e.hurried {
@@ -89,6 +92,12 @@ func (n *Node) await(ctx context.Context, req Request) (pool.Answer, error) {
 	}
 	r.Resent = r.Resent || e.copies > 1
 	return r.Answer, r.err
+}
+
+// crowded reports whether a request must make room for probes, if it is one of so many exchanges. Renewals begin to
+// do so earlier, because they would keep their connections for as long as their locks are valid.
+func (n *Node) crowded(op pool.Op, awaited int) bool {
+	return awaited == n.connections || op == pool.Extend && n.connections > 0 && awaited > max(n.connections/2, 1)
 }
 
 // run sends each copy from a goroutine, so that the first copy can outlive the call.
@@ -144,7 +153,7 @@ func (e *exchange) nextCopy() pool.Request {
 	req.Timeout = max(e.Patience-now.Sub(e.start), 1)
 	switch {
 	case !first:
-		req.Detour, req.FirstSent, req.Timeout = true, e.start, min(req.Timeout, MaxPatience)
+		req.Detour, req.FirstSent, req.Timeout = e.overtaken, e.start, min(req.Timeout, MaxPatience)
 		req.Explain = req.Op == pool.Acquire
 	case e.hurried: // if all connections are dead, one of them must make room for a new one
 		req.Timeout = min(req.Timeout, e.probeTimeout())
@@ -160,7 +169,7 @@ func (e *exchange) ask(req *pool.Request) result {
 	if err == nil {
 		e.node.took.Store(int64(time.Since(start)))
 	}
-	return result{a, err, !req.Detour}
+	return result{a, err, req.FirstSent.IsZero()}
 }
 
 // wait returns the first conclusive answer, or else the reason why there is none. The first step is due after the
@@ -209,12 +218,14 @@ func (e *exchange) step() (time.Duration, error) {
 		e.spareEnd = now.Add(e.Timeout)
 	}
 	switch suspect := e.sent.Add(e.silence()); {
+	case e.overtaken && e.Single:
+		return 0, pool.NoAnswer(now.Sub(e.start).Truncate(time.Millisecond))
 	case e.copies == 0 && !e.node.clogged(), e.overtaken:
 		e.send()
 	case now.Before(suspect):
 	case e.copies == 0 || !e.node.probes.answeredSince(suspect):
 		e.probe(now)
-	case !e.Single && e.running < maxCopies:
+	case (!e.Single || e.Retries) && e.running < maxCopies:
 		e.overtaken = true
 		return pace / 2, nil // after a stall, a server answers its connections in any order
 	}

@@ -114,6 +114,45 @@ func TestRenewalsOccupyAllDeadConnections(t *testing.T) {
 	})
 }
 
+// A batcher is a client whose connections do not limit the renewals. Its requests wait for a connection.
+type batcher struct {
+	*client
+	slots chan struct{}
+}
+
+func (b batcher) Connections() int { return 0 }
+func (b batcher) PoolSize() int    { return b.size }
+
+func (b batcher) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	start := time.Now()
+	select {
+	case b.slots <- struct{}{}:
+		defer func() { <-b.slots }()
+	case <-ctx.Done():
+		return pool.Answer{}, pool.NotSent(ctx.Err())
+	case <-time.After(req.Timeout):
+		return pool.Answer{}, pool.NotSent(pool.NoAnswer(req.Timeout))
+	}
+	req.Timeout = max(req.Timeout-time.Since(start), 1)
+	return b.client.Ask(ctx, req)
+}
+
+// A single free connection would be too slow for so many renewals.
+func TestRenewalsFreeHalfOfTheDeadConnections(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		c := &client{Pool: w.Faulty[0], size: 10}
+		l := redlatch.New(batcher{c, make(chan struct{}, c.size)})
+		var holders sync.WaitGroup
+		for i := range 200 {
+			holders.Go(func() { w.Must(l.Do(w.Context(), fmt.Sprint(i), sleep(10*time.Second))) })
+			time.Sleep(time.Millisecond)
+		}
+		w.Faulty[0].Delay(15*time.Millisecond, 15*time.Millisecond)
+		c.drop(10)
+		holders.Wait()
+	})
+}
+
 func TestProbesLeaveConnectionsToTheProgram(t *testing.T) {
 	for _, test := range []struct {
 		idle, calls, most int

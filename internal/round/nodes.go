@@ -93,6 +93,8 @@ type Request struct {
 	// Shared means that a later lock might have the same value, so that a delayed release could delete its key.
 	Shared bool
 
+	Retries bool // see [node.Request.Retries]
+
 	// If Restore is true, an extend request sets the key again on a node that has lost it. The node then counts as
 	// having extended the lock.
 	Restore bool
@@ -112,7 +114,7 @@ type Request struct {
 func (q *Request) forNode(req pool.Request, caller node.Caller) node.Request {
 	restores := req.Op != q.Op
 	single := restores || q.Shared && (req.Op == pool.Acquire || req.Op == pool.Release)
-	return node.Request{Request: req, Patience: q.Patience, Caller: caller, Single: single}
+	return node.Request{Request: req, Patience: q.Patience, Caller: caller, Single: single, Retries: q.Retries}
 }
 
 // Spend deducts time from the Patience of q, but leaves the node timeout.

@@ -84,3 +84,18 @@ func TestNewMasterIsFound(t *testing.T) {
 		})
 	}
 }
+
+func TestPoolSize(t *testing.T) {
+	addr := pooltest.NewServer(t).Addr()
+	client := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 10})
+	defer client.Close()
+	for name, node := range map[string]pool.Pool{
+		"batching": goredis.NewBatchingPool(client),
+		"wrapped":  goredis.NewPool(wrapped{client}),
+		"cluster":  goredis.NewPool(cluster(t, func() string { return addr })),
+	} {
+		if got := node.(pool.Sized).PoolSize(); got != 10 {
+			t.Errorf("%s: got %d, want 10", name, got)
+		}
+	}
+}

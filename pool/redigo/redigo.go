@@ -49,7 +49,7 @@ func NewPool(p Pool) pool.Pool {
 	if nilable.IsNil(p) {
 		return nil
 	}
-	return driver.NewNode(p, newCommander(p))
+	return newNode(p, newCommander(p))
 }
 
 // NewBatchingPool is like [NewPool], but sends the commands of concurrent calls together on one
@@ -65,7 +65,13 @@ func NewBatchingPool(p Pool) pool.Pool {
 	if nilable.IsNil(p) {
 		return nil
 	}
-	return driver.NewNode(p, driver.Batching(newCommander(p)))
+	return newNode(p, driver.Batching(newCommander(p)))
+}
+
+func newNode(p Pool, c pool.Commander) *driver.Node {
+	n := driver.NewNode(p, c)
+	n.Recovery.Use(driver.Unwrap[redis.Pool](p)...)
+	return n
 }
 
 type commander struct {
