@@ -463,7 +463,8 @@ func matchesQueue(a Answer, sent []exchange) bool {
 	case "acquire", "vote+acquire":
 		return a.Place == 0 && a.Next == "" && reply[2] == a.Owner
 	case "check": // this reply only shows whether the key holds the client's value
-		return a == Answer{State: Other, TTL: a.TTL, Owner: "v", Resent: a.Resent} && reply[0] == int64(1)
+		mine, other := Answer{State: Yes, Owner: "v", Resent: true}, Answer{State: Other, TTL: a.TTL, Owner: "v", Resent: a.Resent}
+		return (a == mine || a == other) && reply[0] == int64(1)
 	case "vote+wait":
 		reply = reply[:6]
 	case "wait":

@@ -333,8 +333,8 @@ type Answer struct {
 	Place int
 
 	// Owner is the value of the key. It identifies the client that holds the lock. An Acquire with
-	// Explain or Wait sets Owner if the key exists. So does an Acquire with FirstSent that has found
-	// the key of the earlier copy.
+	// Explain or Wait sets Owner if the key exists. So does an Acquire that was sent twice, and has
+	// found the key of its first attempt.
 	Owner string
 
 	// Retained means that a Release with RetainAs has kept the key instead of deleting it. A Pool
@@ -421,10 +421,8 @@ func (req Request) AnswerSentTwice(ttl, elapsed time.Duration) (Answer, error) {
 		return Answer{State: Other, TTL: ttl, Owner: req.Value}, nil
 	case req.Reused:
 		return Answer{}, errReused
-	case !req.FirstSent.IsZero():
-		return Answer{State: Yes, Owner: req.Value}, nil
 	}
-	return Answer{State: Yes}, nil
+	return Answer{State: Yes, Owner: req.Value}, nil
 }
 
 var errReused = errors.New("the key holds this value, but the reply was lost, and another client may use the same value")

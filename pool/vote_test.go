@@ -59,7 +59,7 @@ func TestVote(t *testing.T) {
 		{"fences", fenced, []any{found(1, 0, "", 42)}, yes, nil, []string{voteFenced}},
 		{"fences, script not loaded", fenced, []any{noScript, found(1, 0, "", 42)}, yes, nil, []string{voteFenced, "EVAL" + strings.TrimPrefix(voteFenced, "EVALSHA")}},
 		{"fences, refused", fenced, []any{found(0, 250, "w", 0)}, Answer{State: Other, Owner: "w", TTL: 250 * time.Millisecond}, nil, []string{voteFenced}},
-		{"fences, reply lost, mine", fenced, []any{errClosed, found(0, 1499, "v", 42)}, Answer{State: Yes, Fence: 42, Resent: true}, nil, []string{voteFenced, voteFenced}},
+		{"fences, reply lost, mine", fenced, []any{errClosed, found(0, 1499, "v", 42)}, Answer{State: Yes, Owner: "v", Fence: 42, Resent: true}, nil, []string{voteFenced, voteFenced}},
 		{"fences, reply lost, another's with the same value", fenced, []any{errClosed, found(0, 900, "v", 42)}, Answer{State: Other, Owner: "v", TTL: 900 * time.Millisecond, Resent: true}, nil, []string{voteFenced, voteFenced}},
 		{"fences of a reused value, reply lost", reused, []any{errClosed, found(0, 1499, "v", 42)}, Answer{Resent: true}, errReused, []string{shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0", shaVote + "2 k k:redlatch:{k}:fence v 1500 1 0 0"}},
 		{"yes, token 0", fenced, []any{found(1, 0, "", 0)}, Answer{}, errAny, []string{voteFenced}},

@@ -297,7 +297,7 @@ func (e *exchange) stray(r result) {
 
 // creates reports whether a copy of an acquire has certainly created the key. With Wait, it may have found its own key.
 func (e *exchange) creates(r result) bool {
-	return r.State == pool.Yes && r.Owner == "" && !e.Wait && !(r.first && r.Resent)
+	return r.State == pool.Yes && r.Owner == "" && !e.Wait
 }
 
 // giveUp cancels all copies for the given reason, and waits for them, to learn whether any of them was sent.

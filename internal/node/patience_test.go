@@ -288,6 +288,26 @@ func TestOvertakenWaitIsNotResent(t *testing.T) {
 	})
 }
 
+// The first copy takes a dead connection. After the release, the client gives up that connection and resends the copy.
+func TestResentAcquireIsReleased(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var used atomic.Bool
+		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			resent := !used.Swap(true)
+			if resent {
+				time.Sleep(2 * time.Second)
+			}
+			a, err := w.Faulty[0].Ask(ctx, req)
+			a.Resent = resent
+			return a, err
+		})).NewMutex(locktest.Name)
+		w.Must(m.TryLock(w.Context()))
+		w.Must(m.Unlock(w.Context()))
+		time.Sleep(3 * time.Second)
+		w.Must(w.NewMutex().TryLock(w.Context()))
+	})
+}
+
 // Only the answer to the first copy is late. A second release could delete the outdated key of a promoted replica.
 func TestLateAnswerDoesNotRepeatTheRelease(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {

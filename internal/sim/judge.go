@@ -162,7 +162,7 @@ func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
 	}
 	if t != nil && req.Op == pool.Release {
 		j.checkReleaseRequest(l, t)
-		if req.Detour {
+		if !req.FirstSent.IsZero() {
 			t.sentTwiceTo = t.sentTwiceTo.With(l.node)
 		}
 	}
@@ -213,8 +213,8 @@ func (j *judge) requestDone(l *link, req pool.Request, round, asked, now time.Du
 		perhaps := req.Op == pool.Release && t.sentTwiceTo.Has(l.node)
 		t.answers = append(t.answers, answer{
 			node: l.node, op: req.Op, round: round, asked: asked, at: now, yes: err == nil && (yes || perhaps), no: err == nil && !yes, fence: a.Fence,
-			repeated: req.Detour, quarantined: errors.Is(err, pool.ErrQuarantined),
-			created: req.Op == pool.Acquire && err == nil && yes && !req.Wait && a.Owner == "" && (req.Detour || !a.Resent),
+			repeated: !req.FirstSent.IsZero(), quarantined: errors.Is(err, pool.ErrQuarantined),
+			created: req.Op == pool.Acquire && err == nil && yes && !req.Wait && a.Owner == "",
 		})
 		if req.Op == pool.Release && err == nil && a.State == pool.Yes {
 			t.recordRelease(l.node, asked)

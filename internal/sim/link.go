@@ -139,7 +139,7 @@ func requestText(req pool.Request) string {
 	switch {
 	case isProbe(req):
 		return "probe"
-	case req.Detour:
+	case !req.FirstSent.IsZero():
 		return "repeated " + req.Op.String()
 	}
 	return req.Op.String()

@@ -64,9 +64,9 @@ func run(only string, verbose bool) error {
 			fmt.Printf("%-26s %v\n", m.name, err)
 		case seed == "":
 			notFound = append(notFound, m.name)
-			fmt.Printf("%-26s %8s %8d  NOT FOUND: %s\n", m.name, "-", m.limit, m.what)
+			fmt.Printf("%-26s %8s %8d  NOT FOUND: %s\n", m.name, "-", max(m.limit, 0), m.what)
 		default:
-			fmt.Printf("%-26s %8s %8d  %-24s (%.1f s)  %s\n", m.name, seed, m.limit, rule, time.Since(start).Seconds(), m.what)
+			fmt.Printf("%-26s %8s %8d  %-24s (%.1f s)  %s\n", m.name, seed, max(m.limit, 0), rule, time.Since(start).Seconds(), m.what)
 		}
 	}
 	if notFound != nil {
@@ -85,8 +85,11 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	if err != nil {
 		return "", "", "", err
 	}
-	if m.limit == byScriptTests {
-		return findInScripts(root, overlay)
+	switch m.limit {
+	case byScriptTests: // other tests count commands, and the new hash of an edited script costs one more command
+		return findInTests(root, overlay, "^TestOld", "./integration/scripts")
+	case byNodeTests:
+		return findInTests(root, overlay, "^Test", "./internal/node")
 	}
 	program := filepath.Join(dir, "sim.test")
 	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./internal/sim")

@@ -1,5 +1,9 @@
 package main
 
+// byNodeTests replaces the number of seeds for a bug that no rule of the simulator describes. The tests of package
+// internal/node must find the bug instead.
+const byNodeTests = -1
+
 // patienceMutants contains bugs in the way that a client waits for slow servers, and gets around dead connections.
 var patienceMutants = []mutant{
 	{
@@ -63,7 +67,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"no second copy", "a request is not repeated although a probe has overtaken it",
-		[]edit{{"internal/node/patience.go", "case !e.Single && e.running < maxCopies:", "case false:"}}, 5000,
+		[]edit{{"internal/node/patience.go", "case (!e.Single || e.Retries) && e.running < maxCopies:", "case false:"}}, 5000,
 	},
 	{
 		"copy refused by own key", "a repeated acquire counts as refused if it finds the key of the first copy",
@@ -111,5 +115,21 @@ var patienceMutants = []mutant{
 	{
 		"detour without values", "a probe for a working connection lacks the context values of the call",
 		[]edit{{"internal/node/probe.go", "context.WithoutCancel(e.ctx)", "context.Background()"}}, 1000,
+	},
+	{
+		"nearly expired lock", "a waiting call returns a lock that is about to expire",
+		[]edit{{"timeout.go", "q.Patience, q.Retries = limit, true", "q.Retries = true"}}, byNodeTests,
+	},
+	{
+		"shared value stays", "a waiting call with a shared value stays on a dead connection",
+		[]edit{{"timeout.go", "q.Patience, q.Retries = limit, true", "q.Patience = limit"}}, byNodeTests,
+	},
+	{
+		"renewals fill the pool", "renewals keep all connections of the client, although these are dead",
+		[]edit{{"internal/node/patience.go", "op == pool.Extend && n.connections > 0", "false"}}, byNodeTests,
+	},
+	{
+		"resent stray not released", "the client resends an overtaken acquire after the release, and its key remains",
+		[]edit{{"internal/node/patience.go", `r.Owner == "" && !e.Wait`, `r.Owner == "" && !e.Wait && !r.Resent`}}, byNodeTests,
 	},
 }

@@ -1,11 +1,5 @@
 package main
 
-import (
-	"fmt"
-	"os/exec"
-	"regexp"
-)
-
 // byScriptTests is the limit of a mutant that edits a Lua script. The simulator runs no Lua, so the tests of the
 // scripts must find such a mutant.
 const byScriptTests = 0
@@ -44,20 +38,4 @@ var scriptMutants = []mutant{
 		"old record after promotion", "a guard record of release 0.1.0 counts after a change of master",
 		[]edit{{guardScript, "moved or 0", "moved or moves()"}}, byScriptTests,
 	},
-}
-
-var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)
-
-// findInScripts is like [mutant.find], but returns the name of a failed test instead of a rule. It runs only tests that
-// do not count commands, because any edit changes the hash of a script, which costs one more command.
-func findInScripts(root, overlay string) (seed, test, output string, err error) {
-	tests := exec.Command("go", "test", "-vet=off", "-overlay", overlay, "-run", "^TestOld", "./integration/scripts")
-	tests.Dir = root
-	out, err := tests.CombinedOutput()
-	if found := failedTest.FindSubmatch(out); found != nil {
-		return "-", string(found[1]), string(out), nil
-	} else if err != nil {
-		return "", "", "", fmt.Errorf("the tests of the scripts did not run: %w\n%s", err, out)
-	}
-	return "", "", string(out), nil
 }

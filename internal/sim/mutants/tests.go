@@ -1,0 +1,23 @@
+package main
+
+import (
+	"fmt"
+	"os/exec"
+	"regexp"
+)
+
+var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)
+
+// findInTests is like [mutant.find], but runs the tests of a package that match the pattern. It returns the name of a
+// failed test instead of a rule.
+func findInTests(root, overlay, pattern, pkg string) (seed, test, output string, err error) {
+	tests := exec.Command("go", "test", "-vet=off", "-overlay", overlay, "-run", pattern, pkg)
+	tests.Dir = root
+	out, err := tests.CombinedOutput()
+	if found := failedTest.FindSubmatch(out); found != nil {
+		return "-", string(found[1]), string(out), nil
+	} else if err != nil {
+		return "", "", "", fmt.Errorf("the tests of %s did not run: %w\n%s", pkg, err, out)
+	}
+	return "", "", string(out), nil
+}
