@@ -129,6 +129,7 @@ type node interface {
 	pool.Identified
 	pool.Idler
 	pool.Limited
+	pool.Sized
 }
 
 func (n reportingNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {

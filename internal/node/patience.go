@@ -122,7 +122,11 @@ func (e *exchange) runInline(ctx context.Context) result {
 	outcome.Add(1)
 	silent := time.AfterFunc(e.interval(), func() {
 		defer outcome.Done()
-		outcome.result = e.wait(ctx, 0)
+		if next, err := e.step(); err != nil {
+			outcome.result = e.giveUp(err)
+		} else {
+			outcome.result = e.wait(ctx, min(next, e.left()))
+		}
 	})
 	r := e.ask(&req)
 	if silent.Stop() {
