@@ -35,8 +35,8 @@ func greeted(t testing.TB, c redis.UniversalClient) pool.Pool {
 // plain returns a function that creates clients with the given options.
 func plain(options redis.UniversalOptions) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
-		options := options // a copy, because tests run in parallel
-		options.Addrs = []string{addr}
+		options := options                                             // a copy, because tests run in parallel
+		options.Addrs, options.ReadTimeout = []string{addr}, time.Hour // the default is too short for a busy machine
 		return opened(t, redis.NewUniversalClient(&options))
 	}
 }

@@ -2,7 +2,6 @@ package goredis
 
 import (
 	"testing"
-	"time"
 
 	client "github.com/go-redis/redis"
 
@@ -11,5 +10,5 @@ import (
 
 func TestSilence(t *testing.T) {
 	t.Parallel()
-	drivertest.RunSilence(t, map[string]drivertest.Dial{"plain": plain(client.Options{PoolSize: 20, ReadTimeout: time.Hour})})
+	drivertest.RunSilence(t, map[string]drivertest.Dial{"plain": plain(client.Options{PoolSize: 20})})
 }

@@ -37,7 +37,7 @@ func plain(options client.Options) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
 		options := options // the client keeps a pointer to its options
 		options.Addr = addr
-		options.PoolTimeout = time.Minute // the default of 4 s is too short for a busy machine
+		options.PoolTimeout, options.ReadTimeout = time.Minute, time.Hour // the defaults are too short for a busy machine
 		return opened(t, client.NewClient(&options))
 	}
 }

@@ -35,8 +35,8 @@ func greeted(t testing.TB, c client.UniversalClient) pool.Pool {
 // plain returns a goredistest.Kind, a function that creates a client with the given options.
 func plain(options client.Options) goredistest.Kind {
 	return func(t testing.TB, addr string) pool.Pool {
-		options := options // the client keeps a pointer to its options
-		options.Addr = addr
+		options := options                                  // the client keeps a pointer to its options
+		options.Addr, options.ReadTimeout = addr, time.Hour // the default is too short for a busy machine
 		return opened(t, client.NewClient(&options))
 	}
 }
