@@ -31,6 +31,9 @@ import (
 // as well, the goroutine waits until the server replies or the connection breaks. If 16 of these
 // goroutines are past their deadline, further calls wait until one of the goroutines ends.
 //
+// If the server is silent for most of a second, the pool closes the client's idle connections, because
+// a gateway may have dropped them. The pool also makes a cluster client reload its slots.
+//
 // If client is a *redis.Client, the server notifies waiting Lockers when a lock becomes free. The
 // notifications use one connection, which does not count towards PoolSize. With other types of
 // clients, waiting Lockers poll the server.
