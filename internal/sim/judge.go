@@ -161,8 +161,9 @@ func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
 		j.checkRetainRequest(t)
 	}
 	if t != nil && req.Op == pool.Release {
-		j.checkReleaseRequest(l, t)
-		if !req.FirstSent.IsZero() {
+		if req.FirstSent.IsZero() {
+			j.checkReleaseRequest(l, t)
+		} else { // a copy can always cross the answer to the request
 			t.sentTwiceTo = t.sentTwiceTo.With(l.node)
 		}
 	}

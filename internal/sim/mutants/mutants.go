@@ -146,11 +146,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"own key, clocks differ", "a client takes its own key for another client's if its clock and the server's run at different rates",
-		[]edit{{"pool/pool.go", "-2*elapsed-rounding", "-elapsed-rounding"}}, 50000,
+		[]edit{{"pool/pool.go", "-2*elapsed-rounding", "-elapsed-rounding"}}, byPoolTests,
 	},
 	{
 		"own key after resend", "an acquire that was sent twice counts as refused if the second one finds the client's own key",
-		[]edit{{"pool/redis.go", "case c.resent:\n\t\treturn c.checkResentAcquire()", "case false:\n\t\treturn c.checkResentAcquire()"}}, 20000,
+		[]edit{{"pool/redis.go", "case c.resent:\n\t\treturn c.checkResentAcquire()", "case false:\n\t\treturn c.checkResentAcquire()"}}, byPoolTests,
 	},
 	{
 		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",

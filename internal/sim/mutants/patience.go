@@ -1,9 +1,5 @@
 package main
 
-// byNodeTests replaces the number of seeds for a bug that no rule of the simulator describes. The tests of package
-// internal/node must find the bug instead.
-const byNodeTests = -1
-
 // patienceMutants contains bugs in the way that a client waits for slow servers, and gets around dead connections.
 var patienceMutants = []mutant{
 	{

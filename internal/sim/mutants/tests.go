@@ -6,6 +6,13 @@ import (
 	"regexp"
 )
 
+// These limits replace the number of seeds for a bug that no rule of the simulator describes, or that too few scenarios
+// show. The tests of a package must find the bug instead.
+const (
+	byNodeTests = -1 - iota
+	byPoolTests
+)
+
 var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)
 
 // findInTests is like [mutant.find], but runs the tests of a package that match the pattern. It returns the name of a
