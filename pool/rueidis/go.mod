@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20261225120020-7e2378f6ec30
+	github.com/redlatch/redlatch v0.0.0-20261225204521-96c258a66f6d
 )
 
 require golang.org/x/sys v0.31.0 // indirect
