@@ -178,3 +178,16 @@ func TestProbesLeaveConnectionsToTheProgram(t *testing.T) {
 		})
 	}
 }
+
+// While the client has free connections, a slow request keeps its connection until the answer arrives.
+func TestUncrowdedExtendIsSentOnce(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := redlatch.New(&client{Pool: w.Faulty[0], size: 10}).NewMutex(locktest.Name)
+		w.Must(m.Lock(w.Context()))
+		stall(w, 2*time.Second)
+		w.Must(m.Extend(w.Context()))
+		if got := changes(w); len(got) != 2 {
+			w.Errorf("the node received %v, want one acquire and one extension", got)
+		}
+	})
+}
