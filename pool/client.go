@@ -24,6 +24,14 @@ type Sized interface {
 	PoolSize() int
 }
 
+// A Sharer is a [Pool] whose client might also be behind other pools. All Lockers over one client
+// share one subscription. For other pools, the ID of [Identified] serves the same purpose.
+type Sharer interface {
+	// SharedClient returns a pointer that is equal for all pools with the same connections, even if
+	// their clients are different wrappers.
+	SharedClient() any
+}
+
 // An Idler is a [Pool] whose client keeps idle connections. A gateway can drop all of them without
 // notice. While a request is unanswered, a Locker therefore tries each idle connection, and then a
 // new one.
