@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 const capacityConnections = 10
@@ -22,11 +23,11 @@ func capacity(ctx context.Context, b *bench) error {
 	if len(b.results[capacityFigure(capacityLocks[0])]) > 0 {
 		return nil
 	}
-	network, err := worker.Start(ctx)
+	network, err := process.Start(ctx)
 	if err != nil {
 		return err
 	}
-	proxies, err := worker.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(1), RoundTrip: 100 * time.Millisecond})
+	proxies, err := process.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(1), RoundTrip: 100 * time.Millisecond})
 	if err != nil {
 		return err
 	}
@@ -44,15 +45,15 @@ func capacity(ctx context.Context, b *bench) error {
 
 // keep starts a process that acquires the given number of locks, and returns how many of them the process keeps.
 func keep(ctx context.Context, servers []string, locks int) (int, error) {
-	p, err := worker.Start(ctx)
+	p, err := process.Start(ctx)
 	if err != nil {
 		return 0, err
 	}
 	config := peer.Config{Peer: peer.RedlatchGoRedis, Servers: servers, Expiry: expiry, Connections: capacityConnections}
-	if _, err := worker.Call[worker.None](p, "Open", config); err != nil {
+	if _, err := process.Call[worker.None](p, "Open", config); err != nil {
 		return 0, err
 	}
-	return worker.Call[int](p, "Keep", worker.HoldArgs{Prefix: capacityFigure(locks) + "-", Number: locks})
+	return process.Call[int](p, "Keep", worker.HoldArgs{Prefix: capacityFigure(locks) + "-", Number: locks})
 }
 
 func capacityFigure(locks int) string { return fmt.Sprint("capacity ", locks) }

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/task"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // document returns the text of results.md. It omits figures that were not measured.

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // hold is how long a process holds the lock in each turn. This is long enough for the previous holder to request the
@@ -36,14 +37,14 @@ type contention struct {
 func contend(ctx context.Context, name string, n int, servers []string, lasts time.Duration) (*contention, error) {
 	ctx, end := context.WithCancel(ctx) // kills the processes
 	defer end()
-	processes := make([]*worker.Process, n)
+	processes := make([]*process.Process, n)
 	var starts errgroup.Group
 	starts.SetLimit(8) // if more processes started at the same time, some could not connect in time
 	for i := range processes {
 		starts.Go(func() (err error) {
 			if processes[i], err = open(ctx, name, servers, expiry); err == nil {
 				// The first call opens the connections.
-				_, err = worker.Call[worker.Times](processes[i], "Pairs", worker.Pairs{Goroutines: 1, Each: 1})
+				_, err = process.Call[worker.Times](processes[i], "Pairs", worker.Pairs{Goroutines: 1, Each: 1})
 			}
 			return err
 		})
@@ -78,9 +79,9 @@ func contend(ctx context.Context, name string, n int, servers []string, lasts ti
 
 // turn makes process i acquire and release the lock once. It returns when another process has acquired the lock, or ctx
 // is done.
-func (c *contention) turn(ctx context.Context, p *worker.Process, i int, turns chan worker.Turn) error {
+func (c *contention) turn(ctx context.Context, p *process.Process, i int, turns chan worker.Turn) error {
 	called := time.Now()
-	turn, err := worker.Call[worker.Turn](p, "Lock", c.lock)
+	turn, err := process.Call[worker.Turn](p, "Lock", c.lock)
 	if ctx.Err() != nil { // the process was still waiting when the measurement ended
 		c.add(0, time.Since(called))
 		return nil
@@ -97,7 +98,7 @@ func (c *contention) turn(ctx context.Context, p *worker.Process, i int, turns c
 	case <-ctx.Done():
 	}
 	time.Sleep(hold)
-	released, err := worker.Call[time.Time](p, "Unlock", c.lock)
+	released, err := process.Call[time.Time](p, "Unlock", c.lock)
 	select {
 	case next := <-turns:
 		if err == nil && next.Called.Before(released) {
@@ -121,11 +122,11 @@ func (c *contention) add(handoff, wait time.Duration) {
 
 // away measures the speed of locking when each round trip to the servers takes one millisecond.
 func away(ctx context.Context, b *bench) error {
-	network, err := worker.Start(ctx)
+	network, err := process.Start(ctx)
 	if err != nil {
 		return err
 	}
-	proxies, err := worker.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(3), RoundTrip: time.Millisecond})
+	proxies, err := process.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(3), RoundTrip: time.Millisecond})
 	if err != nil {
 		return err
 	}
@@ -137,11 +138,11 @@ func away(ctx context.Context, b *bench) error {
 		}
 		b.results.Add(fmt.Sprint("away ", n), ratio(t[peer.RedlatchRedigo], t[peer.RawRedigo]))
 	}
-	client, err := worker.Start(ctx)
+	client, err := process.Start(ctx)
 	if err != nil {
 		return err
 	}
-	pings, err := worker.Call[[]time.Duration](client, "Ping", worker.Pings{Server: proxies[0], Number: 200, Pause: hold})
+	pings, err := process.Call[[]time.Duration](client, "Ping", worker.Pings{Server: proxies[0], Number: 200, Pause: hold})
 	if err != nil {
 		return err
 	}

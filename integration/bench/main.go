@@ -20,8 +20,9 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -54,7 +55,7 @@ func main() {
 		exitIf(servers.KeepGuard(os.Args[1]))
 		return
 	}
-	worker.ServeIfWorker()
+	process.ServeIfWorker(new(worker.Worker))
 	s, err := parse(os.Args[1:], os.Stderr)
 	if errors.Is(err, flag.ErrHelp) {
 		return

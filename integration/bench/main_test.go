@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/task"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 func TestMain(m *testing.M) {
-	worker.ServeIfWorker()
+	process.ServeIfWorker(new(worker.Worker))
 	os.Exit(m.Run())
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
 )
 
 func free(ctx context.Context, b *bench) error {
@@ -13,17 +14,17 @@ func free(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
-	waited, err := worker.Call[int](p, "Free", worker.FreeArgs{All: 20_000, Contended: 200})
+	waited, err := process.Call[int](p, "Free", worker.FreeArgs{All: 20_000, Contended: 200})
 	b.results.Add("free", float64(waited))
 	return err
 }
 
 func held(ctx context.Context, b *bench) error {
-	network, err := worker.Start(ctx)
+	network, err := process.Start(ctx)
 	if err != nil {
 		return err
 	}
-	proxies, err := worker.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(1), RoundTrip: 100 * time.Millisecond})
+	proxies, err := process.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(1), RoundTrip: 100 * time.Millisecond})
 	if err != nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func (b *bench) holdMany(ctx context.Context, name string, servers []string) err
 	if err != nil {
 		return err
 	}
-	lost, err := worker.Call[int](p, "Hold", worker.HoldArgs{Prefix: name, Number: 10_000})
+	lost, err := process.Call[int](p, "Hold", worker.HoldArgs{Prefix: name, Number: 10_000})
 	b.results.Add("held "+name, float64(lost))
 	return err
 }

@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // expiry is the expiry of all locks, unless a measurement uses another one. It is the default expiry of both redlatch
@@ -19,12 +20,12 @@ const expiry = 8 * time.Second
 
 // open starts a process, which connects to the servers with the libraries of the named peer. Any arguments after expiry
 // form a wrapper command, such as firstCore.
-func open(ctx context.Context, name string, servers []string, expiry time.Duration, by ...string) (*worker.Process, error) {
-	p, err := worker.Start(ctx, by...)
+func open(ctx context.Context, name string, servers []string, expiry time.Duration, by ...string) (*process.Process, error) {
+	p, err := process.Start(ctx, by...)
 	if err != nil {
 		return nil, err
 	}
-	_, err = worker.Call[worker.None](p, "Open", peer.Config{Peer: name, Servers: servers, Expiry: expiry})
+	_, err = process.Call[worker.None](p, "Open", peer.Config{Peer: name, Servers: servers, Expiry: expiry})
 	return p, err
 }
 
@@ -51,7 +52,7 @@ func (b *bench) onFirstCore(measure func() error) error {
 // run measures each peer in a separate process, and returns the timings of every round. In each round, the processes
 // run one after the other in random order, so that background load does not always slow down the same peer.
 func (c comparison) run(ctx context.Context, peers ...string) (map[string][]worker.Times, error) {
-	processes := make(map[string]*worker.Process)
+	processes := make(map[string]*process.Process)
 	for _, name := range peers {
 		p, err := open(ctx, name, c.servers, expiry, c.by...)
 		if err != nil {
@@ -62,7 +63,7 @@ func (c comparison) run(ctx context.Context, peers ...string) (map[string][]work
 	times := make(map[string][]worker.Times)
 	for round := range c.rounds + 1 {
 		for _, name := range shuffled(peers...) {
-			t, err := worker.Call[worker.Times](processes[name], "Pairs", c.pairs)
+			t, err := process.Call[worker.Times](processes[name], "Pairs", c.pairs)
 			if err != nil {
 				return nil, err
 			}
@@ -175,7 +176,7 @@ func hung(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	pairs := func() (float64, error) {
-		t, err := worker.Call[worker.Times](p, "Pairs", worker.Pairs{Goroutines: 1, Each: 1000})
+		t, err := process.Call[worker.Times](p, "Pairs", worker.Pairs{Goroutines: 1, Each: 1000})
 		return float64(report.Quantile(t.Each, 0.5)), err
 	}
 	healthy, err := pairs()
@@ -197,11 +198,11 @@ func hung(ctx context.Context, b *bench) (err error) {
 func busy(ctx context.Context, b *bench) error {
 	return b.onFirstCore(func() error {
 		server := b.addresses(1)
-		load, err := worker.Start(ctx, firstCore...)
+		load, err := process.Start(ctx, firstCore...)
 		if err != nil {
 			return err
 		}
-		go worker.Call[worker.None](load, "Load", server[0]) // loads the server until the run ends
+		go process.Call[worker.None](load, "Load", server[0]) // loads the server until the run ends
 		c := comparison{servers: server, pairs: worker.Pairs{Goroutines: 1, Each: 50}, rounds: 40, by: secondCore}
 		var peers []string
 		for _, client := range clients {

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // targets lists the performance goals of redlatch. Each goal is set against a physical limit, such as the round-trip

@@ -8,18 +8,19 @@ import (
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/task"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // The function tasks measures the throughput of 16 processes for each task. It compares three versions: a single step,
 // several steps under a lock, and several steps without a lock.
 func tasks(ctx context.Context, b *bench) error {
-	processes := make([]*worker.Process, 16)
+	processes := make([]*process.Process, 16)
 	for i := range processes {
 		var err error
-		if processes[i], err = worker.Start(ctx); err != nil {
+		if processes[i], err = process.Start(ctx); err != nil {
 			return err
 		}
 	}
@@ -59,14 +60,14 @@ func tasks(ctx context.Context, b *bench) error {
 const taskLasts = 500 * time.Millisecond
 
 // doAll makes all processes do the job at the same time. It returns the number of calls.
-func doAll(processes []*worker.Process, j worker.Job) (calls int, err error) {
+func doAll(processes []*process.Process, j worker.Job) (calls int, err error) {
 	j.Start = time.Now().Add(100 * time.Millisecond) // by then, all processes have connected
 	j.End = j.Start.Add(taskLasts)
 	counts := make([]int, len(processes))
 	var all errgroup.Group
 	for i, p := range processes {
 		all.Go(func() (err error) {
-			counts[i], err = worker.Call[int](p, "Do", j)
+			counts[i], err = process.Call[int](p, "Do", j)
 			return err
 		})
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
-	"github.com/redlatch/redlatch/integration/bench/internal/report"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // The function waiting makes 2,000 goroutines in one process wait for a lock. It measures how much memory they use and
@@ -24,14 +25,14 @@ func waiting(ctx context.Context, b *bench) error {
 		if err != nil {
 			return err
 		}
-		if _, err := worker.Call[worker.Turn](holder, "Lock", name); err != nil {
+		if _, err := process.Call[worker.Turn](holder, "Lock", name); err != nil {
 			return err
 		}
 		p, err := open(ctx, name, b.addresses(1), expiry)
 		if err != nil {
 			return err
 		}
-		n, err := worker.Call[int64](p, "Wait", worker.WaitArgs{Lock: name, Goroutines: 2000})
+		n, err := process.Call[int64](p, "Wait", worker.WaitArgs{Lock: name, Goroutines: 2000})
 		if err != nil {
 			return err
 		}
@@ -99,7 +100,7 @@ func crash(ctx context.Context, b *bench) error {
 	outcomes := make(chan outcome, locks) // one for each lock
 	for i := range locks {
 		name := fmt.Sprint("crash-", i)
-		if _, err := worker.Call[worker.Turn](holder, "Lock", name); err != nil {
+		if _, err := process.Call[worker.Turn](holder, "Lock", name); err != nil {
 			return err
 		}
 		end, err := redis.Int64(b.servers[0].Do("PEXPIRETIME", name))
@@ -107,7 +108,7 @@ func crash(ctx context.Context, b *bench) error {
 			return err
 		}
 		go func() {
-			turn, err := worker.Call[worker.Turn](next, "Lock", name)
+			turn, err := process.Call[worker.Turn](next, "Lock", name)
 			outcomes <- outcome{turn.Acquired.Sub(time.UnixMilli(end)), err}
 		}()
 		time.Sleep(20 * time.Millisecond) // so that the keys do not expire at the same time

@@ -1,3 +1,4 @@
+// Package worker contains the parts of the benchmark that run in separate processes. See [Worker].
 package worker
 
 import (

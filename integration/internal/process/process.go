@@ -1,6 +1,6 @@
-// Package worker runs parts of the benchmark in separate processes. These worker processes run the same program as the
-// benchmark. The benchmark calls the methods of a [Worker] in each process through net/rpc.
-package worker
+// Package process runs parts of a benchmark in separate processes. These worker processes run the same program as the
+// benchmark. The benchmark calls the methods of a worker in each process through net/rpc.
+package process
 
 import (
 	"context"
@@ -15,15 +15,15 @@ import (
 // The environment variable with this name is set only in worker processes.
 const variable = "REDLATCH_BENCH_WORKER"
 
-// ServeIfWorker returns immediately unless this process is a worker. In a worker, it serves RPC calls from the
-// benchmark and never returns.
-func ServeIfWorker() {
+// ServeIfWorker returns immediately unless this process is a worker. In a worker, it serves the benchmark's calls of
+// the methods of worker, and never returns.
+func ServeIfWorker[Worker any](worker *Worker) {
 	if os.Getenv(variable) == "" {
 		return
 	}
 	server := rpc.NewServer()
-	if err := server.Register(new(Worker)); err != nil {
-		panic(err) // does not happen: Worker has suitable methods
+	if err := server.RegisterName("Worker", worker); err != nil {
+		panic(err) // the worker has no suitable methods
 	}
 	server.ServeConn(parent{os.Stdin, os.Stdout})
 	os.Exit(1) // the connection has broken
@@ -79,7 +79,7 @@ type child struct {
 	io.WriteCloser
 }
 
-// Call calls a method of the process's [Worker] and returns its reply.
+// Call calls a method of the process's worker and returns its reply.
 func Call[Reply any](p *Process, method string, args any) (reply Reply, err error) {
 	if err = p.client.Call("Worker."+method, args, &reply); err != nil {
 		err = fmt.Errorf("%s: %w", method, err)
