@@ -2,6 +2,7 @@ package servers
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/gomodule/redigo/redis"
@@ -16,28 +17,77 @@ const slots = 16384
 func (g *Group) Cluster(t TB, n int) []*Server {
 	t.Helper()
 	nodes := g.spare(t, n, append([]string{"--cluster-enabled", "yes"}, noPersistence...))
-	for i, s := range nodes {
-		addSlots := []any{"CLUSTER", "ADDSLOTS"} // Redis 6 has no ADDSLOTSRANGE
-		for slot := slots * i / n; slot < slots*(i+1)/n; slot++ {
-			addSlots = append(addSlots, slot)
-		}
-		address, err := s.ContainerIP()
-		if err == nil {
-			err = s.send([]any{"CONFIG", "SET", "cluster-announce-ip", address}, addSlots)
-		}
-		if err == nil && i > 0 {
-			err = nodes[0].send([]any{"CLUSTER", "MEET", address, 6379})
-		}
-		if err != nil {
-			t.Fatal(fmt.Errorf("a Redis Cluster of %s: %w", g.image, err))
-		}
-	}
-	for _, s := range nodes {
-		if err := retry(s.servesCluster); err != nil {
-			t.Fatal(err)
-		}
+	if err := FormCluster(nodes); err != nil {
+		t.Fatal(fmt.Errorf("a Redis Cluster of %s: %w", g.image, err))
 	}
 	return nodes
+}
+
+// FormCluster makes empty servers the masters of a Redis Cluster, and returns when the cluster is ready. The slots are
+// divided equally among the masters, and the first master owns the lowest slots. The replicas copy the first master.
+func FormCluster(masters []*Server, replicas ...*Server) error {
+	all := slices.Concat(masters, replicas)
+	for i, s := range all {
+		host, port, err := s.peerAddr()
+		if err != nil {
+			return err
+		}
+		commands := [][]any{{"CONFIG", "SET", "cluster-announce-ip", host}, {"CLUSTER", "SET-CONFIG-EPOCH", i + 1}}
+		if n := len(masters); i < n {
+			addSlots := []any{"CLUSTER", "ADDSLOTS"} // Redis 6 has no ADDSLOTSRANGE
+			for slot := slots * i / n; slot < slots*(i+1)/n; slot++ {
+				addSlots = append(addSlots, slot)
+			}
+			commands = append(commands, addSlots)
+		}
+		if err := s.send(commands...); err != nil {
+			return err
+		}
+		for _, earlier := range all[:i] {
+			if err := earlier.send([]any{"CLUSTER", "MEET", host, port}); err != nil {
+				return err
+			}
+		}
+	}
+	for _, s := range replicas {
+		if err := s.replicate(masters[0], all); err != nil {
+			return err
+		}
+	}
+	for _, s := range all {
+		if err := retry(s.servesCluster); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replicate makes the server a replica of a master, and waits until all servers of the cluster list the replica.
+func (s *Server) replicate(master *Server, cluster []*Server) error {
+	id, err := redis.String(master.Do("CLUSTER", "MYID"))
+	if err != nil {
+		return err
+	}
+	own, err := redis.String(s.Do("CLUSTER", "MYID"))
+	if err != nil {
+		return err
+	}
+	if err := retry(func() error { return s.send([]any{"CLUSTER", "REPLICATE", id}) }); err != nil {
+		return err
+	}
+	for _, other := range cluster {
+		err := retry(func() error {
+			listed, err := redis.Strings(other.Do("CLUSTER", "REPLICAS", id))
+			if err == nil && !strings.Contains(strings.Join(listed, "\n"), own) {
+				err = fmt.Errorf("%s does not list the replica %s yet", other.Addr(), s.Addr())
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return s.awaitCopy(master)
 }
 
 // servesCluster returns an error if the Redis Cluster is not ready yet. The cluster is ready when each slot has an
@@ -61,7 +111,7 @@ func (s *Server) MoveSlot(slot int, to *Server, keys int, between func()) error 
 	if err != nil {
 		return err
 	}
-	address, err := to.ContainerIP()
+	host, port, err := to.peerAddr()
 	if err != nil {
 		return err
 	}
@@ -80,7 +130,7 @@ func (s *Server) MoveSlot(slot int, to *Server, keys int, between func()) error 
 		if len(names) == 0 {
 			break
 		}
-		if err := s.send(append([]any{"MIGRATE", address, 6379, "", 0, adminTimeout.Milliseconds(), "KEYS"}, names...)); err != nil {
+		if err := s.send(append([]any{"MIGRATE", host, port, "", 0, adminTimeout.Milliseconds(), "KEYS"}, names...)); err != nil {
 			return err
 		}
 	}

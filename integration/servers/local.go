@@ -1,8 +1,12 @@
 package servers
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net"
 	"runtime"
+	"strconv"
 
 	"github.com/ory/dockertest/v3"
 	dc "github.com/ory/dockertest/v3/docker"
@@ -11,20 +15,82 @@ import (
 // StartLocal starts a server for benchmarks from the given image, and returns when the server answers. The server uses
 // the host network, so that Docker's proxy adds no delay. This requires a Docker engine that runs directly on this
 // machine, and not in a virtual machine. [Engine.Close] removes the server.
-func (e *Engine) StartLocal(image string) (*Server, error) {
-	port, err := freePort()
+func (e *Engine) StartLocal(image string) (*Server, error) { return e.StartLocalWith(image, Local{}) }
+
+// Local contains the settings of a server on the host network. The settings still apply after a restart.
+type Local struct {
+	Config  string // lines of redis.conf
+	Cluster bool   // the server can join a Redis Cluster: see [FormCluster]
+	TLS     []byte // a certificate and its key in PEM format, for [Server.TLSAddr]
+
+	// Monitor makes the server a Sentinel, which monitors this master under the name "mymaster".
+	Monitor *Server
+}
+
+// clusterBus is the difference between the port of a server and the port of its cluster bus.
+const clusterBus = 10000
+
+// StartLocalWith is like [Engine.StartLocal], but starts the server with the given settings.
+func (e *Engine) StartLocalWith(image string, l Local) (*Server, error) {
+	s := &Server{engine: e, local: true}
+	var err error
+	if s.port, err = e.reservePort(); err != nil {
+		return nil, err
+	}
+	config := "bind 127.0.0.1\nport " + s.port + "\n"
+	command := `echo "$0" >/tmp/server.conf && echo "$1" >/tmp/tls.pem && exec $(command -v valkey-server || command -v redis-server) /tmp/server.conf`
+	if l.Monitor != nil {
+		config += "sentinel monitor mymaster 127.0.0.1 " + l.Monitor.port + " 1\n"
+		command += " --sentinel"
+	} else {
+		config += "save \"\"\nappendonly no\nrepl-diskless-sync-delay 0\n"
+	}
+	if l.Cluster {
+		config += "cluster-enabled yes\n"
+	}
+	if l.TLS != nil {
+		if s.tlsPort, err = e.reservePort(); err != nil {
+			return nil, err
+		}
+		config += "tls-port " + s.tlsPort + "\ntls-auth-clients no\ntls-cert-file /tmp/tls.pem\ntls-key-file /tmp/tls.pem\n"
+	}
+	s.resource, err = e.launch(image, &dockertest.RunOptions{Cmd: []string{"sh", "-c", command, config + l.Config, string(l.TLS)}},
+		func(config *dc.HostConfig) { config.NetworkMode = "host" })
 	if err != nil {
 		return nil, err
 	}
-	resource, err := e.launch(image, &dockertest.RunOptions{
-		Cmd: []string{"--save", "", "--appendonly", "no", "--bind", "127.0.0.1", "--port", port},
-	}, func(config *dc.HostConfig) { config.NetworkMode = "host" })
-	if err != nil {
-		return nil, err
-	}
-	s := &Server{engine: e, resource: resource, port: port}
 	return s, s.await()
 }
+
+// reservePort returns a free port that the engine has not returned before. The port of the cluster bus is free too, and
+// is not an ephemeral port.
+func (e *Engine) reservePort() (string, error) {
+	for range 1000 {
+		port, err := freePort()
+		if err != nil {
+			return "", err
+		}
+		number, _ := strconv.Atoi(port)
+		if number+clusterBus > maxPort {
+			continue
+		}
+		bus, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(number+clusterBus)))
+		if err != nil {
+			continue
+		}
+		bus.Close()
+		if _, taken := e.ports.LoadOrStore(port, true); !taken {
+			return port, nil
+		}
+	}
+	return "", errors.New("no free port")
+}
+
+// TLSAddr returns the address at which a server with a certificate accepts TLS connections.
+func (s *Server) TLSAddr() string { return net.JoinHostPort("127.0.0.1", s.tlsPort) }
+
+// Remove removes the container of the server.
+func (s *Server) Remove() error { return s.engine.remove(context.Background(), s.id()) }
 
 // Confine makes the server run only on the given cores, such as "0" or "0-1". If cores is "", the server can use all
 // cores.

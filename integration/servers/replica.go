@@ -43,13 +43,18 @@ func (g *Group) spare(t TB, n int, options []string) []*Server {
 
 // Follow makes the server a replica of the given primary, and returns when the server has received all data.
 func (s *Server) Follow(primary *Server) error {
-	host, err := primary.ContainerIP()
+	host, port, err := primary.peerAddr()
 	if err != nil {
 		return err
 	}
-	if _, err := s.Do("REPLICAOF", host, "6379"); err != nil {
+	if _, err := s.Do("REPLICAOF", host, port); err != nil {
 		return err
 	}
+	return s.awaitCopy(primary)
+}
+
+// awaitCopy waits until the server has received all data of its primary.
+func (s *Server) awaitCopy(primary *Server) error {
 	return retry(func() error {
 		info, err := s.Info("replication")
 		if err == nil && (info["master_link_status"] != "up" || info["master_sync_in_progress"] != "0") {
@@ -114,4 +119,13 @@ func (s *Server) ContainerIP() (string, error) {
 		return "", err
 	}
 	return container.NetworkSettings.Networks[network].IPAddress, nil
+}
+
+// peerAddr returns the address at which other servers can connect to the server.
+func (s *Server) peerAddr() (host, port string, err error) {
+	if s.local {
+		return "127.0.0.1", s.port, nil
+	}
+	host, err = s.ContainerIP()
+	return host, "6379", err
 }

@@ -32,6 +32,8 @@ type Server struct {
 	engine   *Engine
 	resource *dockertest.Resource
 	port     string
+	tlsPort  string            // empty if the server has no certificate
+	local    bool              // the server uses the host network
 	settings map[string]string // the original settings; the keys are the parameters of CONFIG
 
 	// These fields record whether Pause, Kill or Disconnect is in effect.
