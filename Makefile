@@ -16,7 +16,7 @@ PUBLISHED := . cmd/redlatch redsync $(ADAPTERS)
 CONCURRENT := . pool/goredis pool/rueidis redsync
 
 # All other packages whose tests need only Go.
-OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench metrics recipes scripts servers soak sqltest))
+OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench internal metrics parity recipes scripts servers soak sqltest))
 
 # The flag for the race detector. It is empty if cgo or a C compiler is missing. In CI, it is always set, so that the
 # tests fail without a compiler.
@@ -112,6 +112,11 @@ sim: ## run random scenarios in virtual time; SIM_FOR=1h runs longer, SIM_SEED=1
 bench: ## compare redlatch with other locks, and update docs/bench; QUICK=1, ARGS='-only NAMES'; needs Docker
 	@go build -o bin/bench ./integration/bench
 	@bin/bench -out docs/bench $(if $(QUICK),-quick) $(ARGS)
+
+.PHONY: parity
+parity: ## compare redlatch with redsync on many deployments and faults, and update the docs; ARGS=-help; needs Docker
+	@go build -o bin/parity ./integration/parity
+	@bin/parity -docs docs $(ARGS)
 
 .PHONY: mutants
 mutants: ## check that the simulator finds known bugs, which are added to the code one at a time

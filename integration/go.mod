@@ -31,6 +31,7 @@ require (
 	github.com/redlatch/redlatch/redsync/redis/goredis/v8 v8.0.0-20261225204521-96c258a66f6d
 	github.com/redlatch/redlatch/redsync/redis/goredis/v9 v9.0.0-20261225204521-96c258a66f6d
 	github.com/redlatch/redlatch/redsync/redis/rueidis v0.0.0-20261225204521-96c258a66f6d
+	github.com/redlatch/redlatch/redsync/redis/valkeygo v0.0.0-20261225204521-96c258a66f6d
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/rs/zerolog v1.33.0
 	github.com/valkey-io/valkey-go v1.0.79

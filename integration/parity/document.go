@@ -1,0 +1,169 @@
+package main
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/report"
+)
+
+//go:embed method.md
+var method string
+
+// The summary stands between these lines of from-redsync.md.
+const summaryBegins, summaryEnds = "<!-- parity begins -->", "<!-- parity ends -->"
+
+// columns contains the figures of a row.
+var columns = []struct {
+	title string
+	cell  func(figures) string
+}{
+	{"second holders", func(f figures) string { return fmt.Sprint(f.secondHolders) }},
+	{"failed calls", func(f figures) string { return fmt.Sprint(f.failed) }},
+	{"lost locks", func(f figures) string { return fmt.Sprint(f.lost) }},
+	{"p99 wait in ms", func(f figures) string { return fmt.Sprint(f.p99().Round(time.Millisecond).Milliseconds()) }},
+	{"connections", func(f figures) string { return fmt.Sprint(f.connections) }},
+	{"turns", func(f figures) string { return fmt.Sprint(f.turns) }},
+}
+
+// cells returns one cell for each column. A cell contains the figures of all contenders.
+func (r run) cells() (cells []string) {
+	for _, column := range columns {
+		cells = append(cells, column.cell(r.figures[original])+" / "+column.cell(r.figures[dropIn])+" / "+column.cell(r.figures[do]))
+	}
+	return cells
+}
+
+// rowsTable returns a table with a line for each run.
+func rowsTable(rows []row) string {
+	table := [][]string{{"deployment", "client", "load", "event"}}
+	for _, column := range columns {
+		table[0] = append(table[0], column.title)
+	}
+	table[0] = append(table[0], "verdict")
+	for _, r := range rows {
+		label, result := r.values(), string(r.verdict())
+		if r.verdict() == worse {
+			result = "**" + result + "**"
+		}
+		if len(r.runs) == 0 {
+			table = append(table, slices.Concat(label, make([]string, len(columns)), []string{result}))
+		}
+		for _, one := range r.runs {
+			table = append(table, slices.Concat(label, one.cells(), []string{result}))
+			label, result = []string{"", "", "", "(repeated)"}, ""
+		}
+	}
+	return "Each cell shows redsync / the drop-in / `Do`.\n\n" + report.Table(table)
+}
+
+// summary returns the totals, the targets, and the rows that are worse or were not measured.
+func summary(rows []row) string {
+	var all row
+	count := make(map[verdict]int)
+	for _, r := range rows {
+		all.runs = append(all.runs, r.runs[:min(1, len(r.runs))]...)
+		count[r.verdict()]++
+	}
+	totals := [][]string{{"first run of all situations", "calls", "second holders", "failed calls", "lost locks"}}
+	for c, f := range all.sum().figures {
+		totals = append(totals, []string{[...]string{"redsync", "the drop-in", "`Do`"}[c],
+			fmt.Sprint(f.calls), fmt.Sprint(f.secondHolders), fmt.Sprint(f.failed), fmt.Sprint(f.lost)})
+	}
+	text := fmt.Sprintf("Situations: %d. Worse than redsync: %d. Worse in one run, but not in the sum of the runs: %d.\n\n%s",
+		len(rows), count[worse], count[worseOnce], report.Table(totals))
+	if targets := targetsTable(rows); targets != "" {
+		text += "\n" + targets
+	}
+	return text + reasonsTable(rows, worse, notMeasured)
+}
+
+// reasonsTable returns an empty line and a table of the rows with the given verdicts. It is empty without such rows.
+func reasonsTable(rows []row, verdicts ...verdict) string {
+	table := [][]string{{"situation", "verdict", "runs", "figures against those of redsync"}}
+	for _, r := range rows {
+		if slices.Contains(verdicts, r.verdict()) {
+			table = append(table, []string{strings.Join(r.values(), ", "), string(r.verdict()), fmt.Sprint(len(r.runs)), r.reason()})
+		}
+	}
+	if len(table) == 1 {
+		return ""
+	}
+	return "\n" + report.Table(table)
+}
+
+// document returns the text of parity.md.
+func document(rows []row, took time.Duration) string {
+	var rules strings.Builder
+	for _, rule := range exclusions {
+		fmt.Fprintf(&rules, "- %s\n", rule.reason)
+	}
+	return fmt.Sprintf("# Comparison with redsync\n\n`make parity` writes this page. The run took %.0f minutes. %s\n\n## Summary\n\n%s\n## Situations\n\n%s%s\n%s\nThese rules exclude the impossible pairs:\n\n%s",
+		took.Minutes(), machine(), summary(rows), rowsTable(rows), reasonsTable(rows, worseOnce), method, &rules)
+}
+
+// machine describes the hardware and the software versions.
+func machine() string {
+	processor := ""
+	info, _ := os.ReadFile("/proc/cpuinfo") // only Linux has this file
+	if model := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); model != nil {
+		processor = fmt.Sprintf(" (%s)", model[1])
+	}
+	var versions []string
+	if build, ok := debug.ReadBuildInfo(); ok {
+		for _, m := range build.Deps {
+			if regexp.MustCompile(`/(go-redsync|go-redis|gomodule|redis|valkey-io)/`).MatchString(m.Path) && !strings.Contains(m.Path, "redlatch") {
+				versions = append(versions, strings.TrimPrefix(m.Path, "github.com/")+" "+m.Version)
+			}
+		}
+	}
+	return fmt.Sprintf("Servers and clients ran on one machine: %s/%s with %d cores%s, %s, `%s`.\nThe libraries: %s.",
+		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), processor, runtime.Version(), image, strings.Join(versions, ", "))
+}
+
+// withSummary returns the text of a guide with a new summary between its markers.
+func withSummary(guide, summary string) (string, error) {
+	before, rest, _ := strings.Cut(guide, summaryBegins)
+	_, after, found := strings.Cut(rest, summaryEnds)
+	if !found {
+		return "", fmt.Errorf("the summary has no place: add the lines %s and %s", summaryBegins, summaryEnds)
+	}
+	return before + summaryBegins + "\n" + summary + "\n" + summaryEnds + after, nil
+}
+
+// details describes a run for a terminal. If verbose is true, it adds more times and the most frequent errors.
+func (r run) details(verbose bool) string {
+	var b strings.Builder
+	for i, cell := range r.cells() {
+		fmt.Fprintf(&b, "  %s %s", columns[i].title, strings.ReplaceAll(cell, " ", ""))
+	}
+	b.WriteString("\n")
+	if !verbose {
+		return b.String()
+	}
+	digits := regexp.MustCompile(`\d+`)
+	for c, f := range r.figures {
+		fmt.Fprintf(&b, "  %s: %d calls, median wait %s, longest wait %s, median handoff %s\n", contender(c), f.calls,
+			report.Duration(report.Quantile(f.waits, 0.5)), report.Duration(report.Quantile(f.waits, 1)), report.Duration(report.Quantile(f.handoffs, 0.5)))
+		count, example := make(map[string]int), make(map[string]string)
+		for _, text := range f.errors {
+			kind := digits.ReplaceAllString(text, "")
+			count[kind]++
+			example[kind] = text
+		}
+		kinds := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], strings.Compare(a, b)) })
+		for _, kind := range kinds[:min(3, len(kinds))] {
+			fmt.Fprintf(&b, "    %d × %q\n", count[kind], example[kind])
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+const (
+	processes = 8 // of each contender
+
+	shortHold = 5 * time.Millisecond
+	slowHold  = 300 * time.Millisecond // the first call of a steady load
+
+	// The load many-names. Its long holds outlast a restart or a failover, so that a second holder can appear.
+	names        = 200
+	namesRate    = 150 // calls per second
+	namesHold    = 50 * time.Millisecond
+	namesLong    = 2 * time.Second
+	namesLongOne = 20 // one in this many holds is long
+
+	// The load handoffs. The other process waits at each release, and has time to acquire the lock during the pause.
+	handoffHold  = 20 * time.Millisecond
+	handoffPause = 10 * time.Millisecond
+)
+
+// steadyShares contains the share of the lock's capacity that each steady load uses.
+var steadyShares = map[load]float64{steady20: 0.2, steady50: 0.5, steady80: 0.8}
+
+// An Arrival is a request for a lock. Its time counts from the start of the load.
+type Arrival struct {
+	At, Hold time.Duration
+	Lock     int
+}
+
+// A Plan contains the calls of one process.
+type Plan struct {
+	Arrivals []Arrival // each arrival starts at its time, even if earlier calls still wait
+
+	// If Hold is not 0, the process acquires lock 0 in a loop, and pauses after each release.
+	Hold, Pause time.Duration
+}
+
+// plans returns the plan of each process. The result depends only on the arguments. The capacity of a lock is one call
+// for each turn, which is the time to acquire the lock, hold it for shortHold and release it.
+func (l load) plans(duration, turn time.Duration) []Plan {
+	plans := make([]Plan, processes)
+	random := rand.New(rand.NewPCG(1, 2))
+	poisson := func(rate float64, arrival func(i int, at time.Duration) Arrival) {
+		for i, at := 0, time.Duration(0); at < duration; i++ {
+			p := &plans[random.IntN(processes)]
+			p.Arrivals = append(p.Arrivals, arrival(i, at))
+			at += time.Duration(random.ExpFloat64() / rate * float64(time.Second))
+		}
+	}
+	switch l {
+	case manyNames:
+		poisson(namesRate, func(i int, at time.Duration) Arrival {
+			if i%namesLongOne == 0 && at+namesLong < duration {
+				return Arrival{at, namesLong, random.IntN(names)}
+			}
+			return Arrival{at, namesHold, random.IntN(names)}
+		})
+	case steady20, steady50, steady80:
+		poisson(steadyShares[l]/turn.Seconds(), func(i int, at time.Duration) Arrival {
+			if i == 0 {
+				return Arrival{At: at, Hold: slowHold}
+			}
+			return Arrival{At: at, Hold: shortHold}
+		})
+	case handoffs:
+		return []Plan{{Hold: handoffHold, Pause: handoffPause}, {Hold: handoffHold, Pause: handoffPause}}
+	case saturated, halfRedsync, sixRedsync:
+		for i := range plans {
+			plans[i].Hold = shortHold
+		}
+	}
+	return plans
+}
+
+// onRedsync returns how many processes of each contender use redsync instead.
+func (l load) onRedsync() int { return map[load]int{halfRedsync: processes / 2, sixRedsync: 6}[l] }
+
+// duration returns how long the load of a situation lasts by default.
+func (s situation) duration() time.Duration {
+	switch {
+	case s.Load == sixRedsync:
+		return 10 * time.Second
+	case s.Deployment == distantTLS: // the lock allows only five turns a second
+		return 8 * time.Second
+	case s.Event == crash && (s.Deployment == sentinel || s.Deployment == cluster): // the failover takes over 3 s
+		return 7 * time.Second
+	}
+	return 5 * time.Second
+}

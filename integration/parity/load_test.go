@@ -1,0 +1,29 @@
+package main
+
+import (
+	"math"
+	"reflect"
+	"testing"
+	"time"
+)
+
+func TestSteadyLoadsUseTheirShare(t *testing.T) {
+	const duration, turn = 100 * time.Second, 10 * time.Millisecond
+	for l, share := range steadyShares {
+		plans := l.plans(duration, turn)
+		if !reflect.DeepEqual(plans, l.plans(duration, turn)) {
+			t.Errorf("%s: two calls return different plans", l)
+		}
+		calls, slow := 0, 0
+		for _, p := range plans {
+			for _, a := range p.Arrivals {
+				if calls++; a.Hold == slowHold {
+					slow++
+				}
+			}
+		}
+		if got := float64(calls) * turn.Seconds() / duration.Seconds(); math.Abs(got/share-1) > 0.05 || slow != 1 {
+			t.Errorf("%s: got %.2f of the capacity and %d slow holders, want %.2f and 1", l, got, slow, share)
+		}
+	}
+}

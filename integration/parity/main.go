@@ -1,0 +1,147 @@
+// Command parity runs redsync, the drop-in and Do side by side on real servers, and reports the situations in which
+// redlatch is worse than redsync. See --help, and method.md for the method.
+//
+// The file cover.go selects the situations, and play.go runs one situation. The files figures.go, verdict.go and
+// targets.go evaluate the runs, and document.go writes the results.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/servers"
+)
+
+const (
+	// guardVariable is the name of an environment variable that makes this program run as a cleanup process. That
+	// process removes the containers if the benchmark crashes. See servers.Engine.Guard.
+	guardVariable = "REDLATCH_PARITY_GUARD"
+
+	lifetime  = time.Hour        // if this program crashes, a later run can remove the containers after this time
+	timeLimit = 19 * time.Minute // a full run starts no repetition that would end later
+)
+
+func main() {
+	if os.Getenv(guardVariable) != "" {
+		exitIf(servers.KeepGuard(os.Args[1]))
+		return
+	}
+	process.ServeIfWorker(new(Worker))
+	s, err := parse(os.Args[1:], os.Stderr)
+	if errors.Is(err, flag.ErrHelp) {
+		return
+	}
+	if err != nil {
+		os.Exit(2) // parse has printed the reason
+	}
+	if s.list {
+		for _, one := range s.situations {
+			fmt.Println(one)
+		}
+		return
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	exitIf(compare(ctx, s))
+}
+
+func exitIf(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "parity:", err)
+		os.Exit(1)
+	}
+}
+
+// compare measures the situations, and prints the results. After a full run, it also writes them to the docs.
+func compare(ctx context.Context, s settings) (err error) {
+	began := time.Now()
+	engine, err := servers.Find(lifetime)
+	if err != nil {
+		return err
+	}
+	if err := engine.Need(image, oldImage); err != nil {
+		return err
+	}
+	stopGuard, err := engine.Guard(guardVariable + "=1")
+	if err != nil {
+		return err
+	}
+	defer func() {
+		_, _, closeErr := engine.Close()
+		err = errors.Join(err, closeErr, stopGuard())
+	}()
+	rows := measure(ctx, s, func(one situation) (run, error) { return play(ctx, engine, one, s.durationOf(one)) })
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	fmt.Printf("%s\n%s", rowsTable(rows), summary(rows))
+	if s.full && s.docs != "" {
+		if err := write(s.docs, rows, time.Since(began)); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(rows, func(r row) bool { return r.verdict() == notMeasured }) {
+		return errors.New("some situations were not measured")
+	}
+	return nil
+}
+
+// measure plays each situation. It then plays the situations again that look worse or have failed.
+func measure(ctx context.Context, s settings, play func(situation) (run, error)) []row {
+	began := time.Now()
+	rows := make([]row, len(s.situations))
+	took := make([]time.Duration, len(rows))
+	attempt := func(i int, label string) {
+		r, start := &rows[i], time.Now()
+		one, err := play(r.situation)
+		if ctx.Err() != nil {
+			return
+		}
+		took[i] = time.Since(start)
+		fmt.Fprintf(s.progress, "%s%d of %d, %.0f s: %s: ", label, i+1, len(rows), took[i].Seconds(), r.situation)
+		if r.err = err; err != nil {
+			fmt.Fprintln(s.progress, err)
+			return
+		}
+		r.runs = append(r.runs, one)
+		fmt.Fprintf(s.progress, "%s %s\n%s", r.verdict(), r.reason(), one.details(s.verbose))
+	}
+	for i := 0; i < len(rows) && ctx.Err() == nil; i++ {
+		rows[i].situation = s.situations[i]
+		attempt(i, "")
+	}
+	for _, again := range []verdict{notMeasured, worse} {
+		for i := 0; i < len(rows) && ctx.Err() == nil && !s.once; i++ {
+			if rows[i].verdict() == again && (!s.full || time.Since(began)+took[i] < timeLimit) {
+				attempt(i, "again: ")
+			}
+		}
+	}
+	return rows
+}
+
+// write writes parity.md, and the summary in from-redsync.md.
+func write(docs string, rows []row, took time.Duration) error {
+	if err := os.WriteFile(filepath.Join(docs, "bench", "parity.md"), []byte(document(rows, took)), 0o644); err != nil {
+		return err
+	}
+	path := filepath.Join(docs, "from-redsync.md")
+	guide, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	text, err := withSummary(string(guide), summary(rows))
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return os.WriteFile(path, []byte(text), 0o644)
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/integration/soak"
+)
+
+// A team contains the processes of one contender.
+type team struct {
+	contender   contender
+	members     []*process.Process
+	victims     []*process.Process // only for the event killed-waiters
+	killVictims func()
+}
+
+// play runs a situation once on new servers. All contenders run at the same time.
+func play(ctx context.Context, engine *servers.Engine, s situation, duration time.Duration) (r run, err error) {
+	site := &site{situation: s}
+	defer site.close()
+	ctx, cancel := context.WithTimeout(ctx, duration+2*time.Minute)
+	defer cancel() // kills the processes
+	if err := site.open(engine); err != nil {
+		return r, err
+	}
+	if err := site.prepare(); err != nil {
+		return r, err
+	}
+	plans := s.Load.plans(duration, shortHold+2*s.Deployment.roundTrip())
+	teams, err := startTeams(ctx, site, len(plans))
+	if err != nil {
+		return r, err
+	}
+
+	start := soak.Clock() + 100*time.Millisecond
+	whole := span{start, start + duration}
+	deadline := whole.to + s.Deployment.budget() + 2*time.Second
+	var group errgroup.Group
+	for _, t := range teams {
+		for i, p := range t.members {
+			group.Go(func() error {
+				_, err := process.Call[None](p, "Run", Schedule{plans[i], whole.from, whole.to, deadline})
+				return err
+			})
+		}
+	}
+	counted := whole
+	group.Go(func() error {
+		sleepUntil(start + min(eventAt, duration/3))
+		began := soak.Clock()
+		if err := site.cause(ctx, teams); err != nil {
+			return fmt.Errorf("%s: %w", s.Event, err)
+		}
+		if s.Event == movingSlot {
+			counted = span{began, min(soak.Clock(), whole.to)}
+		}
+		return nil
+	})
+	if err := group.Wait(); err != nil {
+		return r, err
+	}
+
+	for _, t := range teams {
+		logs := make([]Log, len(t.members))
+		for i, p := range t.members {
+			if logs[i], err = process.Call[Log](p, "Log", None{}); err != nil {
+				return r, err
+			}
+		}
+		r.figures[t.contender] = evaluate(logs, counted, deadline)
+	}
+	r.allowance = (len(plans) - s.Load.onRedsync()) * len(site.masters)
+	return r, nil
+}
+
+// startTeams starts n processes for each contender, and the victims. It returns when all processes are connected.
+func startTeams(ctx context.Context, s *site, n int) ([]*team, error) {
+	var group errgroup.Group
+	start := func(ctx context.Context, team, library contender, p **process.Process) {
+		group.Go(func() (err error) {
+			if *p, err = process.Start(ctx); err == nil {
+				_, err = process.Call[None](*p, "Open", Config{s.situation, s.access, library, team, s.tags()})
+			}
+			if err != nil {
+				err = fmt.Errorf("a process of %s: %w", library, err)
+			}
+			return err
+		})
+	}
+	var teams []*team
+	for c := range contenders {
+		t := &team{contender: c, members: make([]*process.Process, n)}
+		teams = append(teams, t)
+		for i := range t.members {
+			library := c
+			if i < s.situation.Load.onRedsync() {
+				library = original
+			}
+			start(ctx, c, library, &t.members[i])
+		}
+		if s.situation.Event == killedWaiters {
+			doomed, kill := context.WithCancel(ctx)
+			t.victims, t.killVictims = make([]*process.Process, victims), kill
+			for i := range t.victims {
+				start(doomed, c, c, &t.victims[i])
+			}
+		}
+	}
+	return teams, group.Wait()
+}

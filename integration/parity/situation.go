@@ -1,0 +1,125 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A deployment is a kind of server installation.
+type deployment string
+
+const (
+	oneServer    deployment = "one-server"
+	threeServers deployment = "three-servers"
+	sentinel     deployment = "sentinel"
+	cluster      deployment = "cluster"
+	noChannels   deployment = "acl"
+	distantTLS   deployment = "tls-100ms"
+)
+
+// A client is a client library, or a way to use go-redis v9.
+type client string
+
+const (
+	goRedis9   client = "go-redis-v9"
+	goRedis8   client = "go-redis-v8"
+	redigoPool client = "redigo"
+	rueidisLib client = "rueidis"
+	valkeyGo   client = "valkey-go"
+	hooked     client = "hooked"
+	wrapped    client = "wrapped"
+	keptPool   client = "kept-pool"
+	perRequest client = "per-request"
+)
+
+// A load is a pattern of calls.
+type load string
+
+const (
+	manyNames   load = "many-names"
+	steady20    load = "steady-20"
+	steady50    load = "steady-50"
+	steady80    load = "steady-80"
+	saturated   load = "saturated"
+	halfRedsync load = "half-redsync"
+
+	// Only the targets use these loads.
+	sixRedsync load = "six-redsync"
+	handoffs   load = "handoffs"
+)
+
+// An event is a fault or an operation that occurs during the load.
+type event string
+
+const (
+	noEvent       event = "none"
+	stall         event = "stall"
+	dropped       event = "dropped-connections"
+	scriptFlush   event = "script-flush"
+	failover      event = "planned-failover"
+	crash         event = "crash"
+	movingSlot    event = "moving-slot"
+	killedWaiters event = "killed-waiters"
+)
+
+// The rows cover every possible pair of these values.
+var (
+	deployments = []deployment{oneServer, threeServers, sentinel, cluster, noChannels, distantTLS}
+	clients     = []client{goRedis9, goRedis8, redigoPool, rueidisLib, valkeyGo, hooked, wrapped, keptPool, perRequest}
+	loads       = []load{manyNames, steady20, steady50, steady80, saturated, halfRedsync}
+	events      = []event{noEvent, stall, dropped, scriptFlush, failover, crash, movingSlot, killedWaiters}
+)
+
+// allLoads also contains the loads of the targets.
+var allLoads = append(slices.Clone(loads), sixRedsync, handoffs)
+
+// A situation has one value of each dimension.
+type situation struct {
+	Deployment deployment
+	Client     client
+	Load       load
+	Event      event
+}
+
+func (s situation) values() []string {
+	return []string{string(s.Deployment), string(s.Client), string(s.Load), string(s.Event)}
+}
+
+func (s situation) String() string { return strings.Join(s.values(), "/") }
+
+// exclusions contains the rules for situations that cannot exist.
+var exclusions = []struct {
+	reason  string
+	applies func(situation) bool
+}{
+	{"redigo has no client for a Cluster", func(s situation) bool { return s.Client == redigoPool && s.Deployment == cluster }},
+	{"only a Cluster has slots", func(s situation) bool { return s.Event == movingSlot && s.Deployment != cluster }},
+}
+
+// validate returns an error if the situation cannot exist.
+func (s situation) validate() error {
+	for _, rule := range exclusions {
+		if rule.applies(s) {
+			return fmt.Errorf("%s is impossible: %s", s, rule.reason)
+		}
+	}
+	return nil
+}
+
+// combine returns all possible situations with the given values.
+func combine(deployments []deployment, clients []client, loads []load, events []event) []situation {
+	var all []situation
+	for _, d := range deployments {
+		for _, c := range clients {
+			for _, l := range loads {
+				for _, e := range events {
+					if s := (situation{d, c, l, e}); s.validate() == nil {
+						all = append(all, s)
+					}
+				}
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// runWith returns a run in which all contenders have the same figures, except for the change to those of Do.
+func runWith(change func(*figures)) run {
+	r := run{allowance: 8}
+	for c := range r.figures {
+		r.figures[c] = figures{secondHolders: 1, calls: 200, failed: 5, lost: 1, turns: 100, connections: 8, waits: []time.Duration{time.Second}}
+	}
+	change(&r.figures[do])
+	return r
+}
+
+func runWithFailures(n int) run { return runWith(func(f *figures) { f.failed = n }) }
+
+func TestFaults(t *testing.T) {
+	slow := func(f *figures) { f.waits = []time.Duration{2 * time.Second} }
+	for _, c := range []struct {
+		load   load
+		event  event
+		change func(*figures)
+		want   string
+	}{
+		{manyNames, crash, func(f *figures) { f.secondHolders, f.failed, f.lost = 2, 6, 2 }, "Do: second holders 2 against 1, failed calls 6 against 5, lost locks 2 against 1"},
+		{manyNames, noEvent, func(f *figures) { f.connections = 16 }, ""},
+		{manyNames, noEvent, func(f *figures) { f.connections = 17 }, "Do: connections 17 against 8"},
+		{steady50, noEvent, func(*figures) {}, ""},
+		{steady50, noEvent, slow, "Do: p99 wait 2 s against 1 s"},
+		{saturated, noEvent, slow, ""},
+		{saturated, noEvent, func(f *figures) { f.turns = 80 }, ""},
+		{halfRedsync, noEvent, func(f *figures) { f.turns = 79 }, "Do: turns 79 against 100"},
+		{saturated, movingSlot, func(f *figures) { f.turns = 50 }, ""},
+		{manyNames, movingSlot, func(f *figures) { f.turns = 49 }, "Do: turns 49 against 100"},
+	} {
+		if got := strings.Join(runWith(c.change).faults(situation{Load: c.load, Event: c.event}), "; "); got != c.want {
+			t.Errorf("%s, %s: got %q, want %q", c.load, c.event, got, c.want)
+		}
+	}
+}
+
+// Only a row that looks worse or has failed runs again, and both runs count.
+func TestRepetitions(t *testing.T) {
+	const broken = -1
+	for _, c := range []struct {
+		failures []int // of Do in each run; redsync has 5
+		want     verdict
+	}{
+		{[]int{5}, notWorse}, {[]int{6, 4}, worseOnce}, {[]int{6, 5}, worse}, {[]int{broken, 5}, notWorse},
+		{[]int{6, broken}, worse}, {[]int{broken, broken}, notMeasured},
+	} {
+		left := c.failures
+		rows := measure(t.Context(), settings{situations: []situation{sixRow}, progress: io.Discard}, func(situation) (run, error) {
+			n := left[0]
+			if left = left[1:]; n == broken {
+				return run{}, errors.New("no server")
+			}
+			return runWithFailures(n), nil
+		})
+		if got := rows[0].verdict(); got != c.want || len(left) > 0 {
+			t.Errorf("%v: got %q with %d runs left, want %q", c.failures, got, len(left), c.want)
+		}
+	}
+}
+
+// lines returns the lines of a text without the padding of tables.
+func lines(text string) (all []string) {
+	for line := range strings.Lines(text) {
+		all = append(all, strings.Join(strings.Fields(line), " "))
+	}
+	return all
+}
+
+func TestSummary(t *testing.T) {
+	handoff := func(ours time.Duration) []run {
+		r := runWithFailures(5)
+		for c, d := range []time.Duration{100, 10, ours} {
+			r.figures[c].handoffs = []time.Duration{d}
+		}
+		return []run{r}
+	}
+	rows := []row{
+		{situation: movingRow, runs: []run{runWith(func(f *figures) { f.turns = 11 })}},
+		{situation: sixRow, runs: []run{runWithFailures(7), runWithFailures(2)}},
+		{situation: handoffOnOne, runs: handoff(10)},
+		{situation: handoffOnCluster, runs: handoff(20)},
+		{situation: pollingRows[0], err: errors.New("no\nserver")},
+	}
+	text := summary(rows)
+	for _, want := range []string{
+		"Situations: 5. Worse than redsync: 1. Worse in one run, but not in the sum of the runs: 1.",
+		"| redsync | 800 | 4 | 20 | 4 |",
+		"| `Do` | 800 | 4 | 22 | 4 |",
+		"| median handoff on a Cluster / on one server | ≤ 1.5 | 1 | 1 | 2 | **no** |",
+		"| saturated lock while a large slot moves: turns / redsync's | ≥ 0.5 | 1 | 1 | 0.110 | **no** |",
+		"| six redsync processes and two of the contender, saturated: failed calls | no more | 10 | 10 | 9 | yes |",
+		"| cluster, go-redis-v9, saturated, moving-slot | worse | 1 | Do: turns 11 against 100 |",
+		"| acl, go-redis-v9, saturated, none | not measured | 0 | error: no server |",
+	} {
+		if !slices.Contains(lines(text), want) {
+			t.Errorf("the summary lacks %q:\n%s", want, text)
+		}
+	}
+	if page := document(rows, time.Minute); !strings.Contains(page, "5 / 5 / 7") || !strings.Contains(page, "5 / 5 / 2") {
+		t.Errorf("the page lacks a run of the repeated row:\n%s", page)
+	}
+}
