@@ -23,6 +23,9 @@ import (
 
 // A Locker acquires locks on a set of servers. A program usually has one Locker. A Locker is safe for concurrent use.
 //
+// A program may also create a Locker for each request, and need not close it. Lockers over the same Redis client share
+// their background work.
+//
 // While a call waits for a lock, and for ten seconds afterwards, the Locker is subscribed to notifications from each
 // server. Each subscription uses one connection and one goroutine, however many calls are waiting. [Locker.Close] ends
 // the subscriptions.
@@ -40,7 +43,7 @@ type servers struct {
 	line       *line.Line
 	renewer    renewer.Renewer
 	gate       renewer.Gate
-	guards     *guard.Watcher
+	guards     guard.Group
 	background *tasks.Group // allocated separately, so that a running task does not keep an abandoned Locker alive
 
 	configuration string // the configuration as text, for errors, reports and hooks; "" if it is invalid
@@ -98,7 +101,6 @@ func NewJoint(old, new []pool.Pool) *Locker {
 func newLocker() *Locker {
 	l := &Locker{servers: &servers{background: new(tasks.Group), closed: make(chan struct{})}, defaults: defaultSettings()}
 	l.nodes.Background = l.background
-	l.guards = guard.New(nil, l.background)
 	l.line = line.New(&l.nodes, l.closed)
 	return l
 }
@@ -113,6 +115,7 @@ type poolList struct {
 // messages begin with the "where" argument.
 func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 	var set quorum.Set
+	l.pools = slices.Grow(l.pools, len(pools))
 	for i, p := range pools {
 		if l.err != nil {
 			return 0
@@ -139,6 +142,9 @@ func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 
 // index returns the index of the pool for the same node as p, or the length of the list if it has no such pool.
 func (l *poolList) index(p pool.Pool) int {
+	if len(l.pools) == 0 {
+		return 0
+	}
 	id := identity(p)
 	for i, other := range l.pools {
 		if id != nil && id == identity(other) {
@@ -152,12 +158,13 @@ func (l *poolList) index(p pool.Pool) int {
 func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.err = list.err
 	only := len(list.pools) == 1
+	l.nodes.All = make([]*node.Node, 0, len(list.pools))
 	for _, p := range list.pools {
 		n := node.New(p, only, l.background)
 		n.Scopes = &l.nodes.Scopes
 		l.nodes.All = append(l.nodes.All, n)
 	}
-	l.gate.Limit, l.guards = connections(list.pools, rule), guard.New(list.pools, l.background)
+	l.gate.Limit, l.guards.Pools, l.guards.Background = connections(list.pools, rule), list.pools, l.background
 	l.nodes.Rule = rule
 	l.nodes.Direct = only && l.nodes.All[0].Bounded()
 	if l.err == nil {
@@ -204,7 +211,7 @@ func (l *servers) shares(other *servers) bool {
 // start of the request that has just succeeded.
 func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 	l := m.locker
-	if !l.registry.Due(start) || l.isClosed() {
+	if l.isClosed() || !l.registry.Due(start, len(m.hooks) > 0) {
 		return
 	}
 	// A registration needs up to four round trips. Close waits for it, so a hung minority must not get the full patience.
@@ -212,7 +219,7 @@ func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 	l.background.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), timeout)
 		defer cancel()
-		for _, c := range l.registry.Exchange(ctx) {
+		for _, c := range l.registry.Exchange(ctx, len(m.hooks) > 0) {
 			m.notify(context.Background(), Event{Kind: ConfigurationConflict, Err: fmt.Errorf(
 				"redlatch: clients on node #%d use the configuration %s, which does not exclude %s: both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md",
 				c.Node, c.Configuration, l.configuration)})

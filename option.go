@@ -3,6 +3,7 @@ package redlatch
 import (
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/dropin"
@@ -57,10 +58,13 @@ func defaultSettings() settings {
 		expiry:      defaultExpiry,
 		driftFactor: defaultDriftFactor,
 		maxWait:     math.MaxInt64,
-		values:      owner.NewSource(owner.Process()),
+		values:      defaultValues(),
 		machine:     machine.Real{},
 	}
 }
+
+// defaultValues returns the source that all Lockers share, because a source generates many values at a time.
+var defaultValues = sync.OnceValue(func() *owner.Source { return owner.NewSource(owner.Process()) })
 
 // WithExpiry sets the time after which a lock expires if it is neither renewed nor released. If this process crashes,
 // other clients can acquire the lock only after the lock has expired. The default is 8 s, and the minimum is 1 ms.

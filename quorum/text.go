@@ -7,13 +7,15 @@ import (
 )
 
 // String formats the rule, and identifies each node by its index: "majority(#0,#1,#2)".
-func (r Rule) String() string {
-	names := make([]string, MaxNodes)
+func (r Rule) String() string { return r.Text(indices[:]) }
+
+// indices contains the names that String uses for the nodes.
+var indices = func() (names [MaxNodes]string) {
 	for i := range names {
 		names[i] = "#" + strconv.Itoa(i)
 	}
-	return r.Text(names)
-}
+	return names
+}()
 
 // Text formats the rule, and identifies each node by its name: "majority(a,b,c)" or
 // "joint(majority(a),majority(a,b,c))". The name of node i is names[i].

@@ -29,8 +29,11 @@ func New(pools ...redis.Pool) *Redsync {
 		nodes[i] = nodeOf(p)
 	}
 	locker := redlatch.New(nodes...)
-	return &Redsync{locker, locker.With(defaults, redlatch.WithOwner("")), len(nodes)}
+	return &Redsync{locker, locker.With(defaults, noOwner), len(nodes)}
 }
+
+// noOwner makes values look like those of the original redsync.
+var noOwner = redlatch.WithOwner("")
 
 // defaults is an option that applies the default settings of the original redsync.
 func defaults(m *redlatch.Mutex) {

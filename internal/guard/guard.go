@@ -2,7 +2,7 @@
 // first guarded request after a restart or a failover. If that request came from a nightly job, the node would refuse
 // the job, however long ago the failover was.
 //
-// Invariant: between two visits to the nodes, no goroutine runs, and no timer keeps a Watcher from being collected.
+// Invariant: between two visits to the nodes, no goroutine runs, and no timer keeps a watcher from being collected.
 package guard
 
 import (
@@ -10,7 +10,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 	"weak"
 
@@ -24,7 +23,7 @@ const (
 	minInterval = 500 * time.Millisecond
 	maxInterval = time.Minute
 
-	// maxUses is the number of scopes that a Watcher remembers.
+	// maxUses is the number of scopes that a watcher remembers.
 	maxUses = 256
 )
 
@@ -36,53 +35,39 @@ type Use struct {
 	Timeout time.Duration // how long a visit waits for the node
 }
 
-// A Watcher sends a guarded request to each node at regular intervals, from the first call of Note until the Watcher is
-// closed or garbage collected. It is safe for concurrent use.
-type Watcher struct {
-	nodes      []*node
-	background *tasks.Group
+// A use is a Use together with the pool of the call. Pools over one client can differ in their wrappers.
+type use struct {
+	Use
+	pool pool.Inspector
+	id   any // equal for pools with the same wrapper; comparable
+}
+
+// A watcher sends a guarded request to the server of one client at regular intervals. It does so until all its Groups
+// are closed or garbage collected. It is safe for concurrent use.
+type watcher struct {
+	groups int // the number of Groups that have joined and are not closed; guarded by the mu of the slot
 
 	mu       sync.Mutex
-	uses     []Use              // one for each scope, the most recent last; guarded by mu
+	uses     []use              // one for each scope and wrapper, the most recent last; guarded by mu
 	visits   int                // guarded by mu
 	interval time.Duration      // guarded by mu
 	timer    *time.Timer        // nil before the first use; guarded by mu
-	running  context.Context    // ends the visits that are under way; guarded by mu
-	stop     context.CancelFunc // cancels running; guarded by mu
-	closed   bool               // guarded by mu
+	cancel   context.CancelFunc // ends the visit that is under way; nil if there is none; guarded by mu
+	closer   *tasks.Group       // counts that visit as a task; nil before close; guarded by mu
 }
 
-type node struct {
-	pool.Inspector
-	busy atomic.Bool // a visit is under way
-}
-
-// New returns a Watcher for the given pools. The visits run in the given group.
-func New(pools []pool.Pool, background *tasks.Group) *Watcher {
-	w := &Watcher{background: background}
-	for _, p := range pools {
-		if i, ok := p.(pool.Inspector); ok {
-			w.nodes = append(w.nodes, &node{Inspector: i})
-		}
-	}
-	return w
-}
-
-// Note records a use of the guard. It does not block.
-func (w *Watcher) Note(u Use) {
+// note records a use of the guard. It does not block.
+func (w *watcher) note(u use) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.closed || len(w.nodes) == 0 {
-		return
-	}
-	if i := slices.IndexFunc(w.uses, func(other Use) bool { return other.Scope == u.Scope }); i >= 0 || len(w.uses) == maxUses {
+	same := func(other use) bool { return other.Scope == u.Scope && other.id == u.id }
+	if i := slices.IndexFunc(w.uses, same); i >= 0 || len(w.uses) == maxUses {
 		i = max(i, 0)
 		w.uses = slices.Delete(w.uses, i, i+1)
 	}
 	w.uses = append(w.uses, u)
 	switch interval := min(max(u.Guard/2, minInterval), maxInterval); {
 	case w.timer == nil:
-		w.running, w.stop = context.WithCancel(context.Background())
 		w.interval, w.timer = interval, newTimer(interval, weak.Make(w))
 	case interval < w.interval:
 		w.interval = interval
@@ -90,62 +75,73 @@ func (w *Watcher) Note(u Use) {
 	}
 }
 
-// Close ends the visits.
-func (w *Watcher) Close() {
+// close ends the visits. A visit that is under way becomes a task of the given group.
+func (w *watcher) close(background *tasks.Group) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.closed, w.uses = true, nil
-	if w.timer != nil {
-		w.timer.Stop()
-		w.stop()
+	w.closer, w.uses = background, nil
+	w.timer.Stop()
+	if w.cancel != nil {
+		background.Begin()
+		w.cancel()
 	}
 }
 
-func newTimer(after time.Duration, watcher weak.Pointer[Watcher]) *time.Timer {
+func newTimer(after time.Duration, weakly weak.Pointer[watcher]) *time.Timer {
 	return time.AfterFunc(after, func() {
-		if w := watcher.Value(); w != nil {
-			w.visitAll()
+		if w := weakly.Value(); w != nil {
+			w.beginVisit()
 		}
 	})
 }
 
-// visitAll begins a visit to each node, and sets the timer again. The scopes take turns at being first, because a client
-// might send each tenant to another server.
-func (w *Watcher) visitAll() {
+// beginVisit sets the timer again, and begins a visit unless one is under way. The scopes take turns at being first,
+// because a client might send each tenant to another server.
+func (w *watcher) beginVisit() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.closed {
+	if w.closer != nil {
+		return
+	}
+	w.timer.Reset(w.interval)
+	if w.cancel != nil {
 		return
 	}
 	first := w.visits % len(w.uses)
 	w.visits++
-	running, uses := w.running, slices.Concat(w.uses[first:], w.uses[:first])
-	for _, n := range w.nodes {
-		if n.busy.CompareAndSwap(false, true) {
-			w.background.Go(func() {
-				defer n.busy.Store(false)
-				n.visit(running, uses)
-			})
-		}
+	uses := slices.Concat(w.uses[first:], w.uses[:first])
+	running, cancel := context.WithCancel(context.Background())
+	w.cancel = cancel
+	go func() {
+		defer w.endVisit()
+		visit(running, uses)
+	}()
+}
+
+func (w *watcher) endVisit() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.cancel()
+	if w.cancel = nil; w.closer != nil {
+		w.closer.End()
 	}
-	w.timer.Reset(w.interval)
 }
 
 // visit asks the guard in the first scope. Only if the node may have lost data, it asks in the other scopes as well.
-func (n *node) visit(running context.Context, uses []Use) {
-	if !errors.Is(n.ask(running, uses[0]), pool.ErrQuarantined) {
+func visit(running context.Context, uses []use) {
+	if !errors.Is(uses[0].ask(running), pool.ErrQuarantined) {
 		return
 	}
 	for _, u := range uses[1:] {
-		if running.Err() != nil || errors.Is(n.ask(running, u), pool.ErrNoAnswer) {
+		if running.Err() != nil || errors.Is(u.ask(running), pool.ErrNoAnswer) {
 			return
 		}
 	}
 }
 
-func (n *node) ask(running context.Context, u Use) error {
+func (u *use) ask(running context.Context) error {
 	ctx, cancel := context.WithCancel(u.Scope.Context())
 	defer cancel()
 	defer context.AfterFunc(running, cancel)()
-	return n.Guard(ctx, u.Timeout, u.Name, u.Guard)
+	return u.pool.Guard(ctx, u.Timeout, u.Name, u.Guard)
 }

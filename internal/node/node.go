@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/internal/tasks"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -33,7 +34,8 @@ const (
 	maxOverdue = 16
 )
 
-// A Node sends requests to one lock server. All mutexes of a Locker share its Nodes. A Node is safe for concurrent use.
+// A Node sends requests to one lock server. All mutexes of a Locker share its Nodes, and all Lockers over one client
+// share a [server]. A Node is safe for concurrent use.
 //
 // A node is unresponsive if it has not answered a request in time. Calls that can do without such a node send no
 // requests to it, so no goroutines, connections or keys accumulate. Instead, a single background goroutine checks
@@ -43,20 +45,12 @@ const (
 // A node is slow if several requests wait unusually long for its answers. This detects a hung server before any request
 // has timed out. Calls send no requests to a slow node if the other nodes are enough for a quorum.
 type Node struct {
-	pool    pool.Pool
-	bounded bool         // the pool always returns in time
-	only    bool         // the Locker has no other node: see maxOverdue
-	queue   atomic.Int32 // a QueueState
+	*server
+	kind
 
+	pool        pool.Pool
 	connections int          // see pool.Limited and pool.Sized
-	awaited     atomic.Int32 // the number of exchanges in progress
-	took        atomic.Int64 // the duration of the latest answer in an exchange
-	probes      probes
-
-	served   atomic.Bool // the node has answered a request
-	scripted atomic.Bool // the node has run a script
-	guarded  atomic.Bool // the node's restart guard has worked
-	fenced   atomic.Bool // the node has issued a fencing token
+	queue       atomic.Int32 // a QueueState
 
 	// Notifies is true if the node notifies waiting clients of this process when it hands a lock to them.
 	Notifies atomic.Bool
@@ -64,25 +58,9 @@ type Node struct {
 	// Scopes records the context values that the pool reads. It may be replaced before the first request.
 	Scopes *scope.Keys
 
-	mu           sync.Mutex
-	active       []activeRequest // requests under way, the earliest first; guarded by mu
-	overdue      int             // how many requests have timed out since the last answer; guarded by mu
-	watched      bool            // a timer is set that will check for overdue requests; guarded by mu
-	latency      time.Duration   // a moving average of how long an answer takes; guarded by mu
-	unresponsive time.Time       // when the node stopped answering; zero if it answers; guarded by mu
-	probe        pool.Request    // sent to an unresponsive node; guarded by mu
-	probeCtx     context.Context // has the values of the call whose lock the probe names; guarded by mu
-	wanted       time.Time       // when a call last needed the node while it was unresponsive; guarded by mu
-	releases     []*release      // the releases that the node has yet to confirm; guarded by mu
-	sending      []*release      // the pending releases that are being sent; guarded by mu
-	confirming   bool            // the node has answered the latest pending release; guarded by mu
-	maintained   bool            // the goroutine that maintains the node is running; guarded by mu
-	pending      atomic.Bool     // releases or sending is not empty; written under mu
-
 	health health
 
-	wake chan struct{} // signals a new pending release to the maintaining goroutine; has room for one signal
-
+	use        use
 	background *tasks.Group
 }
 
@@ -98,6 +76,7 @@ const (
 
 // An activeRequest is a request that is under way.
 type activeRequest struct {
+	node *Node
 	ctx  context.Context
 	sent time.Time
 	req  pool.Request
@@ -106,7 +85,7 @@ type activeRequest struct {
 // New returns the Node for p. The flag tells whether this is the Locker's only node. Background work runs in the given
 // group.
 func New(p pool.Pool, only bool, background *tasks.Group) *Node {
-	n := &Node{pool: p, only: only, Scopes: new(scope.Keys), background: background, wake: make(chan struct{}, 1)}
+	n := &Node{pool: p, kind: kind{only: only}, Scopes: new(scope.Keys), background: background}
 	if b, ok := p.(pool.Bounded); ok {
 		n.bounded = b.Bounded()
 	}
@@ -116,6 +95,7 @@ func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 	if sized, ok := p.(pool.Sized); ok && n.connections == 0 {
 		n.connections = sized.PoolSize()
 	}
+	n.server = servers[n.kind].Of(shared.Client(p))
 	return n
 }
 
@@ -212,7 +192,7 @@ func (n *Node) begin(ctx context.Context, req pool.Request) time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	n.active = append(n.active, activeRequest{ctx, now, req})
+	n.active = append(n.active, activeRequest{n, ctx, now, req})
 	if !n.bounded && !n.watched {
 		n.watch(req.Timeout)
 	}
@@ -271,7 +251,7 @@ func (n *Node) expire(now time.Time) {
 		over := now.Sub(r.sent) >= r.req.Timeout
 		if over {
 			n.overdue++
-			n.noAnswer(r.ctx, now, r.req)
+			r.node.noAnswer(r.ctx, now, r.req)
 		}
 		return over
 	})
@@ -279,19 +259,19 @@ func (n *Node) expire(now time.Time) {
 
 // noAnswer records that the node has not answered req in time. The caller holds mu.
 func (n *Node) noAnswer(ctx context.Context, now time.Time, req pool.Request) {
-	n.wanted = now
+	n.wanted, n.use.wanted = now, now
 	if !n.unresponsive.IsZero() || n.only && n.overdue < maxOverdue {
 		return
 	}
 	n.unresponsive = now.Add(-req.Timeout)
 	n.probe, n.probeCtx = req, context.WithoutCancel(ctx)
-	n.probe.Op = pool.Check
+	n.probe.Op, n.prober = pool.Check, n
 	n.maintain()
 }
 
 // Unavailable returns nil if calls are allowed to send requests to the node. Otherwise, it returns the reason, as an
-// error that matches [pool.ErrNotSent].
-func (n *Node) Unavailable() error {
+// error that matches [pool.ErrNotSent]. The argument is the node timeout of the caller.
+func (n *Node) Unavailable(timeout time.Duration) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
@@ -299,40 +279,9 @@ func (n *Node) Unavailable() error {
 	if n.unresponsive.IsZero() {
 		return nil
 	}
-	n.wanted = now
-	n.maintain()
+	n.wanted, n.use.wanted = now, now
+	n.probe.Timeout = max(n.probe.Timeout, timeout) // a call with a shorter timeout must not keep the node from this caller
 	return pool.NotSent(fmt.Errorf("%w for %v: the node is asked again after it has answered a probe", pool.ErrNoAnswer, now.Sub(n.unresponsive).Round(time.Millisecond)))
-}
-
-// maintain starts the goroutine that sends probes and retries pending releases, unless this goroutine is already
-// running. The caller holds mu.
-func (n *Node) maintain() {
-	if n.maintained {
-		return
-	}
-	n.maintained = true
-	n.background.Go(func() {
-		for {
-			wait, more := n.step()
-			if !more {
-				return
-			}
-			n.pause(wait)
-		}
-	})
-}
-
-// pause waits for the given time, or until there is a new pending release.
-func (n *Node) pause(wait time.Duration) {
-	if wait <= 0 {
-		return
-	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-n.wake:
-	}
 }
 
 // step sends the probe or the pending releases that are due, if any. It returns how long to wait before the next step,
@@ -344,20 +293,22 @@ func (n *Node) step() (wait time.Duration, more bool) {
 	if !n.unresponsive.IsZero() && len(n.releases) == 0 && now.Sub(n.wanted) > unresponsiveTTL {
 		n.unresponsive = time.Time{}
 	}
+	n.dismissUsers(now)
 	if !n.unresponsive.IsZero() {
 		probe := n.probe
 		probe.Timeout = n.usualTimeout(probe.Timeout)
-		ctx := n.probeCtx
+		prober, ctx := n.prober, n.probeCtx
 		n.mu.Unlock()
-		return n.sendProbe(ctx, probe), true
+		return prober.sendProbe(ctx, probe), true
 	}
 	due, wait := n.takeDue(now)
-	n.maintained = len(due) > 0 || wait > 0
-	more = n.maintained
+	if more = len(due) > 0 || wait > 0; !more {
+		n.rest(now)
+	}
 	n.mu.Unlock()
 	var senders sync.WaitGroup
 	for _, r := range due {
-		senders.Go(func() { n.retry(r) })
+		senders.Go(func() { r.node.retry(r) })
 	}
 	senders.Wait()
 	return wait, more

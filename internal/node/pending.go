@@ -55,6 +55,7 @@ type Pending struct {
 
 // A release is a request to delete a key that is retried until the node confirms it.
 type release struct {
+	node    *Node           // sends the release
 	ctx     context.Context // has the values of the caller's context, from which the client may derive the key
 	req     pool.Request
 	scope   scope.Scope   // the scope of ctx
@@ -111,6 +112,7 @@ func (n *Node) Release(ctx context.Context, req Pending, times Confirmations, af
 	defer n.mu.Unlock()
 	now := time.Now()
 	r := &release{
+		node:  n,
 		ctx:   context.WithoutCancel(ctx),
 		req:   req.Request,
 		scope: n.Scopes.Of(ctx),
@@ -141,29 +143,37 @@ func (n *Node) Supersede(ctx context.Context, req pool.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	own := n.Scopes.Of(ctx)
-	earlier := func(r *release) bool { return !r.final && r.matches(req) && (r.suspended || r.scope == own) }
+	earlier := func(r *release) bool {
+		return !r.final && r.matches(req) && (r.suspended || r.node == n && r.scope == own)
+	}
 	n.releases = slices.DeleteFunc(n.releases, earlier)
 	for _, r := range n.sending {
 		r.superseded = r.superseded || earlier(r)
 	}
-	n.wakeMaintainer()
+	n.pending.Store(len(n.releases)+len(n.sending) > 0)
+	n.signal()
 }
 
 // wakeMaintainer signals the node's background goroutine to check the pending releases. The caller holds mu.
 func (n *Node) wakeMaintainer() {
 	n.maintain()
+	n.signal()
+}
+
+// signal wakes the background goroutine if it is running. The caller holds mu.
+func (n *Node) signal() {
 	select {
 	case n.wake <- struct{}{}:
 	default: // a signal is already waiting
 	}
 }
 
-// sameRelease returns the index of a pending release with the same request and scope, or -1. The caller holds mu.
+// sameRelease returns the index of a pending release with the same Node, request and scope, or -1. The caller holds mu.
 func (n *Node) sameRelease(r *release) int {
 	req := r.req
 	return slices.IndexFunc(n.releases, func(other *release) bool {
 		req.Reused = other.req.Reused
-		return other.req.Value == req.Value && other.req == req && other.scope == r.scope
+		return other.req.Value == req.Value && other.req == req && other.node == n && other.scope == r.scope
 	})
 }
 
@@ -224,17 +234,17 @@ func (n *Node) suspend(req pool.Request) bool {
 	return true
 }
 
-// resume reactivates the suspended releases of the value in req. They continue with the values of ctx, because in their
-// own scope, another tenant might hold a lock with the same name and value.
+// resume reactivates the suspended releases of the value in req. They continue with n and the values of ctx, because in
+// their own scope, another tenant might hold a lock with the same name and value.
 func (n *Node) resume(ctx context.Context, req pool.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, r := range n.releases {
 		if r.suspended && r.matches(req) {
-			r.suspended, r.ctx, r.scope = false, context.WithoutCancel(ctx), n.Scopes.Of(ctx)
+			r.suspended, r.node, r.ctx, r.scope = false, n, context.WithoutCancel(ctx), n.Scopes.Of(ctx)
+			n.wakeMaintainer()
 		}
 	}
-	n.wakeMaintainer()
 }
 
 // retry sends a pending release. If the release is not complete after that, it stays pending.

@@ -111,7 +111,7 @@ func TestNextRelease(t *testing.T) {
 		{"a suspended release is not due", []*release{at(1, true), at(3, false), at(2, false)}, 2},
 		{"all releases may be suspended", []*release{at(1, true)}, -1},
 	} {
-		n := &Node{releases: slices.Clone(test.releases)}
+		n := &Node{server: &server{releases: slices.Clone(test.releases)}}
 		got := -1
 		if due, _ := n.takeDue(now.Add(3)); len(due) == 1 {
 			got = slices.Index(test.releases, due[0])

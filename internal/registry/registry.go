@@ -10,8 +10,6 @@ import (
 	"crypto/rand"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
@@ -36,20 +34,15 @@ const (
 )
 
 // A Registry registers the configuration of one client on its nodes, and reads the configurations of other clients
-// there. It is safe for concurrent use.
+// there. All Registries with the same rule and the same Redis clients count as one client. A Registry is safe for
+// concurrent use.
 type Registry struct {
 	rule         quorum.Rule
 	nodes        []pool.Registrar // empty unless all nodes support registrations
 	unresponsive func(node int) bool
 	start        func(task func())
 
-	last atomic.Int64 // when Due last returned true, or was first called, in Unix nanoseconds
-
-	mu       sync.Mutex
-	names    [][]string           // for each node, its current name and then its earlier names; guarded by mu
-	reported map[string]time.Time // when a configuration was last reported as a conflict; guarded by mu
-
-	asking []atomic.Bool // for each node, whether a request is under way
+	*history
 }
 
 // A Conflict is a configuration of other clients that conflicts with the Registry's own. Clients with the two
@@ -66,8 +59,8 @@ type Conflict struct {
 // nodes, and only a Registrar can report its name.
 func New(rule quorum.Rule, pools []pool.Pool, unresponsive func(node int) bool, start func(task func())) *Registry {
 	r := &Registry{
-		rule: rule, unresponsive: unresponsive, start: start,
-		names: make([][]string, len(pools)), asking: make([]atomic.Bool, len(pools)),
+		rule: rule, nodes: make([]pool.Registrar, 0, len(pools)), unresponsive: unresponsive, start: start,
+		history: historyOf(rule, pools),
 	}
 	for _, p := range pools {
 		registrar, ok := p.(pool.Registrar)
@@ -83,11 +76,18 @@ func New(rule quorum.Rule, pools []pool.Pool, unresponsive func(node int) bool, 
 // Due reports whether the caller should call [Registry.Exchange]. Call Due whenever a lock was acquired or extended. It
 // returns true at most once a minute. With a single node, the first call returns false, which spares short-lived
 // programs the extra commands.
-func (r *Registry) Due(now time.Time) bool {
-	last, at := r.last.Load(), now.UnixNano()
-	if len(r.nodes) == 0 || !due(last, at) || !r.last.CompareAndSwap(last, at) {
+//
+// The flag tells whether the caller can report conflicts. Such a caller ignores the exchanges of other callers.
+func (r *Registry) Due(now time.Time, reports bool) bool {
+	clock := &r.last
+	if reports {
+		clock = &r.lastReporting
+	}
+	last, at := clock.Load(), now.UnixNano()
+	if len(r.nodes) == 0 || !due(last, at) || !clock.CompareAndSwap(last, at) {
 		return false
 	}
+	r.last.Store(at)
 	return last != 0 || len(r.nodes) > 1
 }
 
@@ -97,16 +97,20 @@ func due(last, now int64) bool {
 }
 
 // Exchange registers the configuration on every node, and returns the conflicts that it finds there. It leaves out
-// conflicts that were reported recently. It blocks until all nodes have answered or ctx ends.
+// conflicts that were reported recently, and all conflicts unless the caller reports them. It blocks until all nodes
+// have answered or ctx ends.
 //
 // With a single node, Exchange registers the configuration only if another configuration is already registered there.
-func (r *Registry) Exchange(ctx context.Context) []Conflict {
+func (r *Registry) Exchange(ctx context.Context, reports bool) []Conflict {
 	// Ask for the names of the nodes first. If the configuration contained outdated names, other clients would report
 	// it as a conflict.
 	registered := r.ask(ctx, "")
 	r.recordNames(registered)
 	if own := r.text(); own != "" && (len(r.nodes) > 1 || inUse(registered[0], own)) {
 		r.ask(ctx, own)
+	}
+	if !reports {
+		return nil
 	}
 	return r.conflicts(registered)
 }

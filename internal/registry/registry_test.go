@@ -306,7 +306,7 @@ func TestNodeThatLostItsName(t *testing.T) {
 			t.Errorf("got registrations %q, want %q as before", after, before)
 		}
 		w.nodes[0].Clear()
-		fresh := redlatch.New(w.pools(0, 1, 2)...)
+		fresh := redlatch.New(&node{Node: w.nodes[0].Node}, &node{Node: w.nodes[1].Node}, &node{Node: w.nodes[2].Node})
 		w.wantNone("new", w.lock(fresh))
 		time.Sleep(time.Minute)
 		w.wantNone("earlier", w.lock(l))
@@ -431,7 +431,7 @@ func TestDue(t *testing.T) {
 			}
 			r := registry.New(quorum.Majority(quorum.First(test.nodes)), pools, nil, nil)
 			for i, at := range test.at {
-				if got := r.Due(start.Add(at)); got != test.want[i] {
+				if got := r.Due(start.Add(at), true); got != test.want[i] {
 					t.Errorf("call %d, at %v: got %v, want %v", i, at, got, test.want[i])
 				}
 			}

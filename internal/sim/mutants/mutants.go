@@ -116,7 +116,7 @@ var lockMutants = []mutant{
 	{
 		"unresponsive node asked", "every call sends requests to a node that does not answer",
 		[]edit{
-			{"internal/node/node.go", "if n.unresponsive.IsZero() {\n\t\treturn nil\n\t}\n\tn.wanted = now", "if true {\n\t\treturn nil\n\t}\n\tn.wanted = now"},
+			{"internal/node/node.go", "if n.unresponsive.IsZero() {\n\t\treturn nil\n\t}\n\tn.wanted,", "if true {\n\t\treturn nil\n\t}\n\tn.wanted,"},
 			{"internal/round/nodes.go", "if isSlow {\n\t\t\tslow = slow.With(i)\n\t\t}", "_ = isSlow"},
 		}, 20000,
 	},
