@@ -51,7 +51,7 @@ const echoTimeout = 5 * time.Second
 // echo publishes an empty message. If Listen receives this message, the subscription works.
 func (r *Redis) echo(ctx context.Context, inbox string) error {
 	reply, _, err := r.commander.Do(ctx, echoTimeout, "PUBLISH", inbox, "")
-	if err == nil && reply == int64(0) { // in a Redis Cluster, PUBLISH counts only the subscribers of one server
+	if err == nil && reply == int64(0) {
 		return fmt.Errorf("%w: the server has found no subscriber", ErrNoNotifications)
 	}
 	return err

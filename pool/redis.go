@@ -71,13 +71,17 @@ type Subscriber interface {
 type Redis struct {
 	commander Commander
 	keys      keyCache
-	refusals  Refusals
+	refusals  *Refusals
 }
 
 var _ Listener = (*Redis)(nil)
 
 // NewRedis returns a node that sends its commands through c.
-func NewRedis(c Commander) *Redis { return &Redis{commander: c} }
+func NewRedis(c Commander) *Redis { return NewRedisWithRefusals(c, new(Refusals)) }
+
+// NewRedisWithRefusals is like [NewRedis], for nodes that use the same client. These nodes share r,
+// so a new node does not repeat a request that the server has just refused.
+func NewRedisWithRefusals(c Commander, r *Refusals) *Redis { return &Redis{commander: c, refusals: r} }
 
 // Commander returns the Commander of the node. Use it to send other commands to the server.
 func (r *Redis) Commander() Commander { return r.commander }

@@ -30,16 +30,18 @@ import (
 type externalNode struct {
 	pool    redis.Pool
 	id      any
+	shared  any  // see [pool.Sharer]
 	resends bool // the client library might send a SET NX twice without reporting it
 	known   bool // the pool comes from the original redsync, so it talks to a real Redis server
 
-	refusals pool.Refusals
+	refusals *pool.Refusals
 	recovery driver.Recovery
 }
 
 var (
 	_ pool.Identified = (*externalNode)(nil)
 	_ pool.Idler      = (*externalNode)(nil)
+	_ pool.Sharer     = (*externalNode)(nil)
 	_ pool.Sized      = (*externalNode)(nil)
 )
 
@@ -64,8 +66,15 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		n.recovery.Use(n.id)
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
 	}
+	n.shared = driver.SharedClient(n.id, nil)
+	state := driver.StateOf(n.shared)
+	n.refusals = &state.Refusals
+	n.recovery.Share(state)
 	return n
 }
+
+// SharedClient implements [pool.Sharer].
+func (n *externalNode) SharedClient() any { return n.shared }
 
 // ID implements [pool.Identified]. Two pools with the same client have the same ID.
 func (n *externalNode) ID() any { return n.id }

@@ -48,7 +48,7 @@ type batching struct {
 	Batcher
 	calls atomic.Int32  // the number of calls of Do in progress
 	slots chan struct{} // one element for each of the first maxBatches batches in progress
-	aside aside.Group
+	aside *aside.Group
 
 	mu   sync.Mutex
 	next *batch // the batch that further calls join, or nil; guarded by mu
@@ -57,7 +57,7 @@ type batching struct {
 // Batching returns a Commander that sends the commands of concurrent calls in batches. A call that is the only one in
 // progress goes directly to b.Do.
 func Batching(b Batcher) pool.Subscriber {
-	return &batching{Batcher: b, slots: make(chan struct{}, maxBatches)}
+	return &batching{Batcher: b, slots: make(chan struct{}, maxBatches), aside: new(aside.Group)}
 }
 
 // A batch contains the commands of several calls.
@@ -165,7 +165,7 @@ func (t *batching) run(b *batch) {
 		t.next = nil
 	}
 	t.mu.Unlock()
-	results, err := aside.Run(ctx, &t.aside, nil, func() ([]Result, error) {
+	results, err := aside.Run(ctx, t.aside, nil, func() ([]Result, error) {
 		left := max(time.Until(b.deadline), 1) // 0 would mean no timeout
 		return t.DoAll(b.ctx, left, b.commands), nil
 	}, func([]Result) {})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"strings"
 )
 
 // This file adapts a Recovery to the clients of redigo and of all versions of go-redis. It uses reflection, because
@@ -26,10 +25,10 @@ func (r *Recovery) Use(clients ...any) {
 			continue
 		}
 		seen[client] = true
-		switch path := v.Elem().Type().PkgPath(); {
-		case path == "github.com/gomodule/redigo/redis":
+		switch t := v.Elem().Type(); {
+		case t.PkgPath() == "github.com/gomodule/redigo/redis":
 			r.PoolSize = number(v, "MaxActive")
-		case strings.HasPrefix(path, "github.com/redis/go-redis/"), strings.HasPrefix(path, "github.com/go-redis/redis"):
+		case ofGoRedis(t):
 			if options := v.MethodByName("Options"); options.IsValid() {
 				r.PoolSize = poolSize(options.Call(nil)[0])
 			}

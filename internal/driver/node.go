@@ -11,8 +11,10 @@ import (
 // A Node is a [pool.Redis] whose ID method returns the underlying Redis client.
 type Node struct {
 	*pool.Redis
-	client any
+	client, shared any
+	state          *State
 
+	Masters  Masters // nil unless the client can subscribe to the masters of a Redis Cluster
 	Recovery Recovery
 
 	// Refused returns an error if the server refuses connections. It is nil unless the client hides that error while it
@@ -24,14 +26,37 @@ var (
 	_ pool.Bounded    = (*Node)(nil)
 	_ pool.Identified = (*Node)(nil)
 	_ pool.Idler      = (*Node)(nil)
+	_ pool.Sharer     = (*Node)(nil)
 	_ pool.Sized      = (*Node)(nil)
 )
 
 // NewNode returns a node that sends its commands through c. The methods of c must return when their
 // context is done or their timeout has passed.
 func NewNode(client any, c pool.Commander) *Node {
-	return &Node{Redis: pool.NewRedis(c), client: client}
+	return NewSharingNode(client, SharedClient(client, nil), c)
 }
+
+// NewSharingNode is like [NewNode], for a client that might be a wrapper. The second argument comes from [SharedClient].
+func NewSharingNode(client, shared any, c pool.Commander) *Node {
+	state := StateOf(shared)
+	if b, ok := c.(*batching); ok {
+		b.aside = &state.batches
+	}
+	n := &Node{Redis: pool.NewRedisWithRefusals(c, &state.Refusals), client: client, shared: shared, state: state}
+	n.Recovery.Share(state)
+	return n
+}
+
+// Listen implements [pool.Listener].
+func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
+	if n.Masters == nil {
+		return n.Redis.Listen(ctx, inbox, up, handed)
+	}
+	return pool.NewRedis(&fanOut{masters: n.Masters, aside: &n.state.Aside}).Listen(ctx, inbox, up, handed)
+}
+
+// SharedClient implements [pool.Sharer].
+func (n *Node) SharedClient() any { return n.shared }
 
 // Ask implements [pool.Pool].
 func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -39,9 +40,18 @@ type Recovery struct {
 
 	PoolSize int // see [pool.Sized]
 
+	own    recoveryState
+	shared *recoveryState // replaces own, unless it is nil
+}
+
+// A recoveryState records the tasks that are running in the background.
+type recoveryState struct {
 	connecting        atomic.Bool
 	reloads, closings limiter
 }
+
+// Share makes the limits of r apply to all Recoveries with the same State together. Call it before Ask.
+func (r *Recovery) Share(s *State) { r.shared = &s.recovery }
 
 // Idle returns the number of idle connections that probes must occupy. The function counts the client's connections.
 func (r *Recovery) Idle(count func() int) int {
@@ -56,9 +66,10 @@ func (r *Recovery) Ask(ctx context.Context, req pool.Request, ask func(context.C
 	if ctx.Err() != nil {
 		return ask(ctx, req)
 	}
+	s := cmp.Or(r.shared, &r.own)
 	if req.Detour { // the server is silent
-		r.reloads.run(ctx, r.Reload, reloadPause)
-		silent := time.AfterFunc(min(req.Timeout/4, closeDelay), func() { r.closings.run(ctx, r.CloseIdle, closePause) })
+		s.reloads.run(ctx, r.Reload, reloadPause)
+		silent := time.AfterFunc(min(req.Timeout/4, closeDelay), func() { s.closings.run(ctx, r.CloseIdle, closePause) })
 		defer silent.Stop()
 	}
 	a, err := ask(ctx, req)
@@ -66,12 +77,12 @@ func (r *Recovery) Ask(ctx context.Context, req pool.Request, ask func(context.C
 		return a, nil
 	}
 	if masterMayBeGone(err) {
-		r.reloads.run(ctx, r.Reload, reloadPause) // go-redis up to v9.23 keeps dialling a dead master for a minute
+		s.reloads.run(ctx, r.Reload, reloadPause) // go-redis up to v9.23 keeps dialling a dead master for a minute
 	}
-	if !req.Detour && r.shouldConnect(err) && r.connecting.CompareAndSwap(false, true) {
+	if !req.Detour && r.shouldConnect(err) && s.connecting.CompareAndSwap(false, true) {
 		check := pool.Request{Op: pool.Check, Name: req.Name, Value: req.Value} // without a Timeout, it joins no batch
 		go func() {
-			defer r.connecting.Store(false)
+			defer s.connecting.Store(false)
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTime)
 			defer cancel()
 			ask(ctx, check)

@@ -45,7 +45,10 @@ func Subscribe(ctx context.Context, g *aside.Group, open func() (PubSubConn, err
 	if err := ctx.Err(); err != nil {
 		return pool.NotSent(err)
 	}
-	conn, err := aside.Run(ctx, g, nil, open, func(conn PubSubConn) {
+	conn, err := aside.Run(ctx, g, nil, func() (_ PubSubConn, err error) {
+		defer RecoverUnimplemented(&err)
+		return open()
+	}, func(conn PubSubConn) {
 		if conn != nil {
 			conn.Close()
 		}
@@ -80,6 +83,14 @@ func Subscribe(ctx context.Context, g *aside.Group, open func() (PubSubConn, err
 		case kind == "message" && up:
 			message(payload)
 		}
+	}
+}
+
+// RecoverUnimplemented turns a panic into an error that matches [pool.ErrNoNotifications]. Defer it in a function that
+// calls a method only for the sake of notifications. Redsync calls no such method, so a wrapper or a mock might lack it.
+func RecoverUnimplemented(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("%w: the client has panicked: %v", pool.ErrNoNotifications, r)
 	}
 }
 

@@ -35,19 +35,20 @@ func TestCallsShareTheDialThatFindsARefusal(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var dials atomic.Int32
-			r := refusals{client: Client{
+			var r refusals
+			c := &Client{
 				Connected: func() bool { return test.connected },
 				Dial: func(context.Context) error {
 					dials.Add(1)
 					time.Sleep(time.Millisecond)
 					return test.dial
 				},
-			}}
+			}
 			var calls sync.WaitGroup
 			for i := range 400 {
 				calls.Go(func() {
 					time.Sleep(time.Duration(i) * time.Millisecond)
-					if err := r.check(t.Context()); err != test.want {
+					if err := r.check(t.Context(), c); err != test.want {
 						t.Errorf("%s: got %v, want %v", name, err, test.want)
 					}
 				})

@@ -11,7 +11,6 @@ package goredis
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/aside"
@@ -39,6 +38,9 @@ type Client struct {
 	Pipeline func(ctx context.Context) (add func(args []any) Result, exec func() error)
 
 	Subscribe Subscribe // nil if the client does not support subscriptions
+
+	// Masters returns the current masters of a Redis Cluster. It is nil for other clients.
+	Masters func(ctx context.Context) ([]Client, error)
 
 	// Cluster means that the client follows the redirections of a Redis Cluster.
 	Cluster bool
@@ -70,31 +72,49 @@ type Command interface {
 type Result interface{ Result() (any, error) }
 
 // NewNode returns a node that sends each command on its own through the client c.
-func NewNode(c Client) *driver.Node { return c.node(&commander{client: c}) }
+func NewNode(c Client) *driver.Node { return c.node(c.commander()) }
 
 // NewBatchingNode is like [NewNode], but sends the commands of concurrent calls in pipelines if c supports them.
 func NewBatchingNode(c Client) *driver.Node {
 	if c.Pipeline == nil {
 		return NewNode(c)
 	}
-	return c.node(driver.Batching(&commander{client: c}))
+	return c.node(driver.Batching(c.commander()))
 }
 
 // node returns a node that sends its commands through cm.
 func (c Client) node(cm pool.Commander) *driver.Node {
-	n := driver.NewNode(c.ID, cm)
+	n := driver.NewSharingNode(c.ID, c.shared(), cm)
 	n.Recovery.Use(append([]any{c.ID}, c.Own...)...)
 	if c.Dial != nil && c.Connected != nil {
-		n.Refused = (&refusals{client: c}).check
+		n.Refused = func(ctx context.Context) error { return refusalsOf.Of(n.SharedClient()).check(ctx, &c) }
+	}
+	if c.Masters != nil {
+		n.Masters = c.masters
 	}
 	return n
 }
 
+func (c Client) shared() any { return driver.SharedClient(c.ID, c.Own) }
+
+func (c Client) commander() *commander { return &commander{c, driver.StateOf(c.shared())} }
+
+// masters implements [driver.Masters].
+func (c Client) masters(ctx context.Context) ([]pool.Subscriber, error) {
+	clients, err := c.Masters(ctx)
+	if err != nil {
+		return nil, c.commander().explain(ctx, ctx, 0, 1, err)
+	}
+	masters := make([]pool.Subscriber, len(clients))
+	for i, master := range clients {
+		masters[i] = master.commander()
+	}
+	return masters, nil
+}
+
 type commander struct {
 	client Client
-	aside  aside.Group
-
-	replied atomic.Bool // the server has replied to a command
+	state  *driver.State
 }
 
 var (
@@ -113,7 +133,7 @@ func (c *commander) Connections() int { return c.client.Connections }
 // Idle implements [pool.Commander]. To count its connections, a cluster client that has no slots yet waits for a server.
 // Unless the client is known to have a single server, Idle therefore guesses until the first reply.
 func (c *commander) Idle() int {
-	if c.client.Connections == 0 && !c.replied.Load() {
+	if c.client.Connections == 0 && !c.state.Replied.Load() {
 		return assumedIdle
 	}
 	return c.client.Idle()
@@ -142,7 +162,7 @@ func (c *commander) do(ctx context.Context, timeout time.Duration, args []any, d
 	own, m := marked(args)
 	cmd, send := c.client.Command(bounded, own)
 	m.watch(cmd, c.client.refusal)
-	reply, err = run(bounded, &c.aside, func() time.Duration { return m.extraWait(reserved) }, func() (any, error) {
+	reply, err = run(bounded, &c.state.Aside, func() time.Duration { return m.extraWait(reserved) }, func() (any, error) {
 		reply, err := send()
 		c.client.leaveReplica(bounded, args, err)
 		return reply, err
@@ -156,7 +176,7 @@ func (c *commander) do(ctx context.Context, timeout time.Duration, args []any, d
 	case reply == nil && err == nil, null && sent == 0 && cmd != nil:
 		err = errNoAttempt // go-redis v8 sends nothing if MaxRetries is less than -1
 	case err == nil, null:
-		c.replied.Store(true)
+		c.state.Replied.Store(true)
 		return reply, repeated(sent, nil), nil
 	case unwritten(sent):
 		err = c.whyNotSent(ctx, reserved, err)
@@ -185,7 +205,7 @@ func (c *commander) whyNotSent(ctx context.Context, left time.Duration, err erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
-	_, reason := aside.Run(ctx, &c.aside, nil, func() (any, error) { return nil, c.client.Dial(ctx) }, func(any) {})
+	_, reason := aside.Run(ctx, &c.state.Aside, nil, func() (any, error) { return nil, c.client.Dial(ctx) }, func(any) {})
 	if reason != nil && !isTimeout(reason) {
 		return reason
 	}
@@ -194,12 +214,15 @@ func (c *commander) whyNotSent(ctx context.Context, left time.Duration, err erro
 
 // Subscribe implements [pool.Subscriber].
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
+	if c.client.Masters != nil {
+		return driver.Masters(c.client.masters).Subscribe(ctx, &c.state.Aside, channel, subscribed, message)
+	}
 	if c.client.Subscribe == nil {
 		return pool.ErrNoNotifications
 	}
 	open := func() (driver.PubSubConn, error) { return c.client.Subscribe(ctx, channel) }
 	explain := func(err error) error { return c.explain(ctx, ctx, 0, 1, err) }
-	return driver.Subscribe(ctx, &c.aside, open, explain, subscribed, message)
+	return driver.Subscribe(ctx, &c.state.Aside, open, explain, subscribed, message)
 }
 
 var errNoAttempt = errors.New("go-redis returned neither a reply nor an error: check that MaxRetries is at least -1")

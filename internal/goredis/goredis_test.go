@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/aside"
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -50,7 +51,7 @@ func (c *command) send() error {
 
 // client returns a commander that passes each command to the given function instead of a server.
 func client(process func(ctx context.Context, c *command)) *commander {
-	return &commander{client: Client{
+	return &commander{state: new(driver.State), client: Client{
 		Nil: errNil,
 		Command: func(ctx context.Context, args []any) (Command, func() (any, error)) {
 			c := &command{args: args}

@@ -27,7 +27,7 @@ func sets(n int) (commands []*driver.Batched) {
 
 // pipelining returns a commander that passes each pipeline to the given function instead of a server.
 func pipelining(exec func(cmds []*command)) *commander {
-	return &commander{client: Client{Nil: errNil, Pipeline: func(context.Context) (func([]any) Result, func() error) {
+	return &commander{state: new(driver.State), client: Client{Nil: errNil, Pipeline: func(context.Context) (func([]any) Result, func() error) {
 		var cmds []*command
 		return func(args []any) Result {
 				cmds = append(cmds, &command{args: args})
@@ -98,7 +98,7 @@ func TestPipelineLeavesReplica(t *testing.T) {
 func TestPipelineCannotConnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refused := errors.New("connection refused")
-		c := &commander{client: Client{
+		c := &commander{state: new(driver.State), client: Client{
 			Nil:  errNil,
 			Dial: func(context.Context) error { return refused },
 			Pipeline: func(ctx context.Context) (func([]any) Result, func() error) {
@@ -127,7 +127,7 @@ func TestPipelineCannotConnect(t *testing.T) {
 // the lock.
 func TestPipelineStoresNoError(t *testing.T) {
 	for _, failure := range []error{io.EOF, nil} {
-		c := &commander{client: Client{Nil: errNil, Pipeline: func(context.Context) (func([]any) Result, func() error) {
+		c := &commander{state: new(driver.State), client: Client{Nil: errNil, Pipeline: func(context.Context) (func([]any) Result, func() error) {
 			return func([]any) Result { return new(command) }, func() error { return failure }
 		}}}
 		want := cmp.Or(failure, errNoAttempt)

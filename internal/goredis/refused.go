@@ -6,6 +6,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/shared"
 )
 
 // dialPause is how long the result of a dial is reused.
@@ -14,29 +16,29 @@ const dialPause = 250 * time.Millisecond
 // refusals finds out whether the server refuses connections. Recent versions of go-redis dial twenty times before they
 // return that error.
 type refusals struct {
-	client Client
-
 	mu     sync.Mutex
 	latest *trial // guarded by mu
 }
 
+var refusalsOf shared.Map[refusals]
+
 // A trial is a dial whose result all waiting calls share.
 type trial struct {
 	done  chan struct{}
-	err   error     // written before done is closed
+	err   error     // the refusal, or nil; written before done is closed
 	ended time.Time // written before done is closed
 }
 
 // check implements [driver.Node.Refused]. It dials only if the client has no connection.
-func (r *refusals) check(ctx context.Context) error {
-	if r.client.Connected() {
+func (r *refusals) check(ctx context.Context, c *Client) error {
+	if c.Connected() {
 		return nil
 	}
-	t := r.trial(ctx)
+	t := r.trial(ctx, c)
 	select {
 	case <-ctx.Done():
 	case <-t.done:
-		if errors.Is(t.err, syscall.ECONNREFUSED) && !r.client.Connected() {
+		if t.err != nil && !c.Connected() {
 			return t.err
 		}
 	}
@@ -44,7 +46,7 @@ func (r *refusals) check(ctx context.Context) error {
 }
 
 // trial returns the trial that is running or has just ended, or else begins one.
-func (r *refusals) trial(ctx context.Context) *trial {
+func (r *refusals) trial(ctx context.Context, c *Client) *trial {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.latest != nil && !r.latest.outdated() {
@@ -54,7 +56,9 @@ func (r *refusals) trial(ctx context.Context) *trial {
 	r.latest = t
 	go func() {
 		defer close(t.done)
-		t.err = r.client.Dial(ctx)
+		if err := c.Dial(ctx); errors.Is(err, syscall.ECONNREFUSED) {
+			t.err = err
+		}
 		t.ended = time.Now()
 	}()
 	return t

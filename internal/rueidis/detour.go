@@ -2,10 +2,13 @@ package rueidis
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -22,7 +25,15 @@ const (
 // keeps these connections for ever. The detour closes them when it no longer needs them.
 type detour struct {
 	commander commander
-	slots     chan struct{} // one element for each command under way; nil if the client has no DoBlocking
+	*detours
+}
+
+// detours contains the state of all detours with the same connections. It points to a client only while connections are
+// idle.
+type detours struct {
+	aside aside.Group
+	once  sync.Once     // creates slots
+	slots chan struct{} // one element for each command under way
 
 	mu    sync.Mutex
 	idle  []idleConn  // guarded by mu
@@ -35,10 +46,14 @@ type idleConn struct {
 	args []any // a command that the client routes to the same server
 }
 
-func newDetour(c Client) *detour {
-	d := &detour{commander: commander{client: c}}
-	if c.DoBlocking != nil {
-		d.commander.client.Do, d.slots = c.DoBlocking, make(chan struct{}, maxDetours)
+var detoursOf shared.Map[detours]
+
+func newDetour(c commander) *detour {
+	d := &detour{c, detoursOf.Of(c.shared)}
+	d.once.Do(func() { d.slots = make(chan struct{}, maxDetours) })
+	d.commander.aside = &d.aside
+	if c.client.DoBlocking != nil {
+		d.commander.client.Do = c.client.DoBlocking
 	}
 	return d
 }
@@ -48,7 +63,7 @@ func (d *detour) Idle() int { return 0 }
 
 // Do implements [pool.Commander].
 func (d *detour) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
-	if d.slots == nil {
+	if d.commander.client.DoBlocking == nil {
 		return d.commander.Do(ctx, timeout, args...)
 	}
 	bounded, cancel := driver.WithTimeout(ctx, timeout)
@@ -74,7 +89,7 @@ func (d *detour) Do(ctx context.Context, timeout time.Duration, args ...any) (re
 func (d *detour) take() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.idle = d.idle[:max(len(d.idle)-1, 0)]
+	d.idle = slices.Delete(d.idle, max(len(d.idle)-1, 0), len(d.idle))
 }
 
 // put records that a connection has become idle.
@@ -91,7 +106,7 @@ func (d *detour) put(c idleConn) {
 func (d *detour) closeIdle() {
 	d.mu.Lock()
 	idle := d.idle
-	d.idle = nil
+	d.idle, d.timer = nil, nil
 	d.mu.Unlock()
 	for _, c := range idle {
 		ctx, cancel := context.WithTimeout(c.ctx, linger)

@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
+// The limit applies to all pools of a client together.
 func TestDetoursUseFewConnectionsAndCloseThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		idle, dialled := 0, 0
-		d := newDetour(Client{DoBlocking: func(_ context.Context, _ []any, last bool) (any, error) {
+		c := Client{ID: new(int), DoBlocking: func(_ context.Context, _ []any, last bool) (any, error) {
 			mu.Lock()
 			if idle--; idle < 0 {
 				idle, dialled = 0, dialled+1
@@ -25,11 +26,11 @@ func TestDetoursUseFewConnectionsAndCloseThem(t *testing.T) {
 				idle++
 			}
 			return "OK", nil
-		}})
+		}}
 		var calls sync.WaitGroup
 		for range 1000 {
 			calls.Go(func() {
-				if reply, _, err := d.Do(t.Context(), time.Second, "GET", "name"); reply != "OK" {
+				if reply, _, err := newCommander(c).Detour().Do(t.Context(), time.Second, "GET", "name"); reply != "OK" {
 					t.Errorf("got %v, %v", reply, err)
 				}
 			})

@@ -32,25 +32,45 @@ type Client struct {
 	// DoAll sends the commands in one write, and returns one result for each command.
 	DoAll func(ctx context.Context, commands [][]any) []driver.Result
 
-	Dedicate Dedicate
+	Dedicate Dedicate // nil if the client does not support subscriptions
+
+	// Nodes returns the known masters and replicas of a Redis Cluster. It is nil for other clients.
+	Nodes func() []Client
+
+	// Own contains the clients that [driver.Unwrap] has found in ID.
+	Own []any
 }
 
 // NewNode returns a node that sends each command on its own through the client c.
-func NewNode(c Client) *driver.Node { return driver.NewNode(c.ID, newCommander(c)) }
+func NewNode(c Client) *driver.Node {
+	cm := newCommander(c)
+	return cm.node(cm)
+}
 
 // NewBatchingNode is like [NewNode], but sends the commands of concurrent calls in batches.
 func NewBatchingNode(c Client) *driver.Node {
-	cm := newCommander(c)
 	if c.Cluster { // no batching, because the commands might have to go to different servers
-		return driver.NewNode(c.ID, cm)
+		return NewNode(c)
 	}
-	return driver.NewNode(c.ID, driver.Batching(cm))
+	cm := newCommander(c)
+	return cm.node(driver.Batching(cm))
+}
+
+// node returns a node that sends its commands through front, which is c or passes them to c.
+func (c *commander) node(front pool.Commander) *driver.Node {
+	n := driver.NewSharingNode(c.client.ID, c.shared, front)
+	if c.client.Nodes != nil {
+		n.Masters = c.masters
+	}
+	return n
 }
 
 type commander struct {
 	client Client
-	aside  aside.Group
-	detour *detour
+	shared any // see [pool.Sharer]
+	aside  *aside.Group
+
+	clusterNode bool // the server is a master or a replica of a Redis Cluster
 }
 
 var (
@@ -58,10 +78,13 @@ var (
 	_ pool.Detourer  = (*commander)(nil)
 )
 
-func newCommander(c Client) *commander { return &commander{client: c, detour: newDetour(c)} }
+func newCommander(c Client) *commander {
+	shared := driver.SharedClient(c.ID, c.Own)
+	return &commander{client: c, shared: shared, aside: &driver.StateOf(shared).Aside}
+}
 
 // Detour implements [pool.Detourer].
-func (c *commander) Detour() pool.Commander { return c.detour }
+func (c *commander) Detour() pool.Commander { return newDetour(*c) }
 
 // Idle implements [pool.Commander]. It returns 16 for every client, because clients do not report their number of
 // connections. By default, a client has 4 connections to a server, or 1 connection to each server of a Redis Cluster.
@@ -103,7 +126,7 @@ func (c *commander) send(s *sending, args []any, last bool) (any, error) {
 	if s.Done() == nil {
 		return do()
 	}
-	return aside.Run(s.Context, &c.aside, nil, do, func(any) {})
+	return aside.Run(s.Context, c.aside, nil, do, func(any) {})
 }
 
 // probe returns a command without effect that the client routes like args. The probe selects the connection to close.

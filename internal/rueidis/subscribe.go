@@ -2,6 +2,7 @@ package rueidis
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"time"
@@ -12,13 +13,14 @@ import (
 
 // Dedicate reserves a connection of the client for subscriptions. The client calls the given function for each message
 // and for each change of a subscription. These calls are made in order, by the goroutine that reads the connection.
-// Dedicate returns false if the client is connected to a Redis Cluster.
+// Dedicate returns false if the client cannot subscribe.
 type Dedicate func(event func(kind, payload string)) (Dedicated, bool)
 
 // Dedicated is a connection that [Dedicate] has returned.
 type Dedicated struct {
 	Subscribe func(channel string) error // returns when the server has replied or the connection has ended
 	Ping      func() error               // sends a PING and waits for the reply
+	Role      func() (any, error)        // sends ROLE, and returns the reply like Client.Do
 	Broken    <-chan error               // receives the reason why the connection has ended; no events follow
 	Close     func()                     // closes the connection
 }
@@ -26,9 +28,15 @@ type Dedicated struct {
 // Subscribe implements [pool.Subscriber]. The connection counts towards the client's
 // BlockingPoolSize.
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
+	if c.client.Nodes != nil {
+		return driver.Masters(c.masters).Subscribe(ctx, c.aside, channel, subscribed, message)
+	}
+	if c.client.Dedicate == nil {
+		return pool.ErrNoNotifications
+	}
 	open := func() (driver.PubSubConn, error) { return c.open(channel) }
 	explained := func(err error) error { return explain(ctx, ctx, 0, false, err) }
-	return driver.Subscribe(ctx, &c.aside, open, explained, subscribed, message)
+	return driver.Subscribe(ctx, c.aside, open, explained, subscribed, message)
 }
 
 func (c *commander) open(channel string) (driver.PubSubConn, error) {
@@ -40,11 +48,34 @@ func (c *commander) open(channel string) (driver.PubSubConn, error) {
 	}
 	go func() {
 		defer close(conn.done)
-		if err := conn.conn.Subscribe(channel); err != nil {
+		if err := c.subscribe(conn.conn, channel); err != nil {
 			conn.failed <- err
 		}
 	}()
 	return conn, nil
+}
+
+var errReplica = fmt.Errorf("%w: the server is a replica", pool.ErrNoNotifications)
+
+// subscribe requests the subscription. A cluster client does not reveal which of its servers are masters, so subscribe
+// asks the server. A server that refuses to tell counts as a master.
+func (c *commander) subscribe(conn Dedicated, channel string) (err error) {
+	defer driver.RecoverUnimplemented(&err)
+	if c.clusterNode {
+		reply, _ := conn.Role()
+		if role, _ := reply.([]any); len(role) > 0 && role[0] == "slave" {
+			return errReplica
+		}
+	}
+	return conn.Subscribe(channel)
+}
+
+// masters implements [driver.Masters].
+func (c *commander) masters(context.Context) (all []pool.Subscriber, _ error) {
+	for _, node := range c.client.Nodes() {
+		all = append(all, &commander{client: node, aside: c.aside, clusterNode: true})
+	}
+	return all, nil
 }
 
 // A pubSubConn implements [driver.PubSubConn] for a client that calls a function for each event.

@@ -46,7 +46,12 @@ func command(client redis.UniversalClient) func(context.Context, []any) (goredis
 			}
 			return nil, send
 		}
-		return nil, func() (any, error) { return client.Do(ctx, args...).Result() }
+		return nil, func() (_ any, err error) {
+			if args[0] == "publish" { // the test message of a subscription
+				defer driver.RecoverUnimplemented(&err)
+			}
+			return client.Do(ctx, args...).Result()
+		}
 	}
 }
 

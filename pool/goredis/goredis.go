@@ -34,9 +34,11 @@ import (
 // If the server is silent for most of a second, the pool closes the client's idle connections, because
 // a gateway may have dropped them. The pool also makes a cluster client reload its slots.
 //
-// If client is a *redis.Client, the server notifies waiting Lockers when a lock becomes free. The
-// notifications use one connection, which does not count towards PoolSize. With other types of
-// clients, waiting Lockers poll the server.
+// The server notifies waiting Lockers when a lock becomes free. The notifications use one connection
+// to the server, or to each master of a Redis Cluster. All pools of a client share these connections,
+// which do not count towards PoolSize. A wrapper receives notifications if it has exactly one client
+// of go-redis in its fields. With a single server, the pool calls the wrapper's method Subscribe.
+// With other wrappers and with a *redis.Ring, waiting Lockers poll the server.
 //
 // Do not use go-redis v9.17.0 or v9.17.1. After a timeout, their connection pool can block all
 // further calls: https://github.com/redis/go-redis/issues/3623.
@@ -78,7 +80,8 @@ func describe(client redis.UniversalClient) goredis.Client {
 		Command:  command(client),
 		Pipeline: pipeline(client),
 
-		Subscribe:   subscribe(client),
+		Subscribe:   subscribe(client, own),
+		Masters:     masters(own),
 		Cluster:     driver.Has[redis.ClusterClient](own),
 		Rehashes:    driver.Has[redis.Ring](own),
 		Connections: connections(single),

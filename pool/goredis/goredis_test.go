@@ -85,12 +85,12 @@ var kinds = map[string]goredistest.Kind{
 
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
-// A *redis.Client supports notifications. Other client types might publish a message on a server to
+// All clients support notifications, except for a Ring. A Ring might publish a message on a server to
 // which the Locker is not subscribed.
 func TestListening(t *testing.T) {
 	withoutNotifications := make(map[string]goredistest.Kind)
 	for kind, open := range kinds {
-		if kind == "another's" || kind == "ring" || kind == "cluster" {
+		if kind == "ring" {
 			withoutNotifications[kind] = open
 			continue
 		}

@@ -44,7 +44,7 @@ func connected(t *testing.T, reading func(closed chan struct{})) *commander {
 		return redis.NewConn(conn{reading: func() { reading(closed) }, closed: closed}, 0, 0), nil
 	}}
 	t.Cleanup(func() { p.Close() })
-	return &commander{pool: p, redisPool: p}
+	return newCommander(p)
 }
 
 const testTimeout = 30 * time.Second

@@ -14,6 +14,7 @@ import (
 	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
+	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -41,15 +42,16 @@ type Pool interface {
 // connection is available immediately. If 16 of these goroutines are past their deadline, further
 // calls wait until one of the goroutines ends.
 //
-// If p is a *redis.Pool, the server notifies waiting Lockers when a lock becomes free. For these
-// notifications, the pool opens one additional connection with the dial function of p. This
-// connection does not count towards MaxActive. With other types of p, waiting Lockers poll the
-// server.
+// If p is a *redis.Pool, or a wrapper with exactly one *redis.Pool in its fields, the server notifies
+// waiting Lockers when a lock becomes free. The notifications use one additional connection from the
+// dial function of that *redis.Pool. This connection does not count towards MaxActive. With other
+// types of p, waiting Lockers poll the server.
 func NewPool(p Pool) pool.Pool {
 	if nilable.IsNil(p) {
 		return nil
 	}
-	return newNode(p, newCommander(p))
+	c := newCommander(p)
+	return c.node(c)
 }
 
 // NewBatchingPool is like [NewPool], but sends the commands of concurrent calls together on one
@@ -65,24 +67,34 @@ func NewBatchingPool(p Pool) pool.Pool {
 	if nilable.IsNil(p) {
 		return nil
 	}
-	return newNode(p, driver.Batching(newCommander(p)))
+	c := newCommander(p)
+	return c.node(driver.Batching(c))
 }
 
-func newNode(p Pool, c pool.Commander) *driver.Node {
-	n := driver.NewNode(p, c)
-	n.Recovery.Use(driver.Unwrap[redis.Pool](p)...)
+// node returns a node that sends its commands through front, which is c or passes them to c.
+func (c *commander) node(front pool.Commander) *driver.Node {
+	n := driver.NewSharingNode(c.pool, driver.SharedClient(c.pool, c.own), front)
+	n.Recovery.Use(c.own...)
 	return n
 }
 
 type commander struct {
 	pool      Pool
-	redisPool *redis.Pool  // the pool field as a *redis.Pool, or nil
-	taking    atomic.Int32 // the number of calls that are about to take an idle connection
-	put       atomic.Int64 // when a connection was last returned, in Unix nanoseconds
-	aside     aside.Group
+	redisPool *redis.Pool // the pool field as a *redis.Pool, or nil
+	own       []any       // each *redis.Pool that the pool field is or contains
+	*state
 
 	connections int // MaxActive, or 0 if it is unknown
 }
+
+// A state is shared by all commanders with the same connections.
+type state struct {
+	taking atomic.Int32 // the number of calls that are about to take an idle connection
+	put    atomic.Int64 // when a connection was last returned, in Unix nanoseconds
+	aside  aside.Group
+}
+
+var states shared.Map[state]
 
 var (
 	_ driver.Batcher = (*commander)(nil)
@@ -90,9 +102,10 @@ var (
 )
 
 func newCommander(p Pool) *commander {
-	c := &commander{pool: p}
+	c := &commander{pool: p, own: driver.Unwrap[redis.Pool](p)}
+	c.state = states.Of(driver.SharedClient(p, c.own))
 	c.redisPool, _ = p.(*redis.Pool)
-	if own := driver.Only[redis.Pool](driver.Unwrap[redis.Pool](p)); own != nil {
+	if own := driver.Only[redis.Pool](c.own); own != nil {
 		c.connections = max(own.MaxActive, 0)
 	}
 	return c

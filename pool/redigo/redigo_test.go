@@ -116,7 +116,7 @@ func TestListening(t *testing.T) {
 			pooltest.RunNoNotifications(t, dial)
 		}
 	}
-	for _, kind := range []string{"Dial", "DialContext", "handshake", "no idle connections"} {
+	for _, kind := range []string{"Dial", "DialContext", "handshake", "no idle connections", "another's pool"} {
 		t.Run(kind, listening(kinds[kind]))
 	}
 	t.Run("one connection", listening(func(addr string) redigo.Pool {
@@ -124,8 +124,15 @@ func TestListening(t *testing.T) {
 			return redis.Dial("tcp", addr, redis.DialReadTimeout(time.Second)) // this must not end the subscription
 		}}
 	}))
-	for _, kind := range []string{"another's pool", "another's connections"} {
-		p := opened(t, kinds[kind](pooltest.NewServer(t).Addr()))
+	addr := pooltest.NewServer(t).Addr()
+	type router struct {
+		redigo.Pool
+		other redigo.Pool
+	}
+	for kind, p := range map[string]pool.Pool{
+		"another's connections": opened(t, kinds["another's connections"](addr)),
+		"two pools":             redigo.NewPool(router{kinds["Dial"](addr), kinds["Dial"](addr)}),
+	} {
 		err := p.(pool.Listener).Listen(t.Context(), "inbox", func() { t.Errorf("%s: up", kind) }, func(string) {})
 		if !errors.Is(err, pool.ErrNoNotifications) {
 			t.Errorf("%s: got %v, want ErrNoNotifications", kind, err)

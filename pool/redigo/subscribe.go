@@ -18,12 +18,13 @@ var _ pool.Subscriber = (*commander)(nil)
 // the pool. This connection does not count towards the pool's limits.
 //
 // Subscribe returns ErrNoNotifications if the connection does not support timeouts. It also returns
-// this error if the pool is not a *redis.Pool, because the dial function is then unknown.
+// this error if the pool contains no single *redis.Pool, because the dial function is then unknown.
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
-	if c.redisPool == nil || c.redisPool.DialContext == nil && c.redisPool.Dial == nil {
+	p := driver.Only[redis.Pool](c.own)
+	if p == nil || p.DialContext == nil && p.Dial == nil {
 		return pool.ErrNoNotifications
 	}
-	open := func() (driver.PubSubConn, error) { return subscribe(ctx, c.redisPool, channel) }
+	open := func() (driver.PubSubConn, error) { return subscribe(ctx, p, channel) }
 	err := driver.Subscribe(ctx, &c.aside, open, func(err error) error { return explain(ctx, 0, err) }, subscribed, message)
 	if lacksTimeouts(err) {
 		return errors.Join(pool.ErrNoNotifications, err)

@@ -26,9 +26,11 @@ import (
 // up to four connections that count towards BlockingPoolSize. The pool closes them afterwards,
 // unless the client was created with DisableAutoPipelining.
 //
-// The server notifies waiting Lockers when a lock becomes free. The notifications use one
-// connection, which counts towards BlockingPoolSize. With a Redis Cluster, waiting Lockers poll the
-// server.
+// The server notifies waiting Lockers when a lock becomes free. The notifications use one connection
+// to the server, or to each master of a Redis Cluster. All pools of a client share these connections,
+// which count towards BlockingPoolSize. A wrapper receives notifications through its methods Dedicate
+// and Nodes, if it has exactly one client of the library in its fields. With other wrappers, waiting
+// Lockers poll the server.
 func NewPool(client valkey.Client) pool.Pool {
 	if nilable.IsNil(client) {
 		return nil
@@ -63,8 +65,9 @@ func describe(client valkey.Client) common.Client {
 		before, keys, after := common.Words(args)
 		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Blocking()
 	}
-	return common.Client{
+	c := common.Client{
 		ID:      client,
+		Own:     driver.Unwrap[valkey.ClientOption](client),
 		Cluster: client.Mode() == valkey.ClientModeCluster,
 		Do: func(ctx context.Context, args []any, last bool) (any, error) {
 			return do(ctx, client, command(args), last)
@@ -86,8 +89,25 @@ func describe(client valkey.Client) common.Client {
 			}
 			return results
 		},
-		Dedicate: dedicate(client),
 	}
+	switch {
+	case len(c.Own) != 1: // wrappers of an unknown client could not share a subscription
+	case c.Cluster:
+		c.Nodes = func() []common.Client { return nodes(client) }
+	default:
+		c.Dedicate = dedicate(client)
+	}
+	return c
+}
+
+// nodes describes the servers of a cluster client.
+func nodes(cluster valkey.Client) (all []common.Client) {
+	for _, node := range cluster.Nodes() {
+		c := describe(node)
+		c.Dedicate = dedicate(node)
+		all = append(all, c)
+	}
+	return all
 }
 
 // do sends a command. If the last argument is true, do also closes the command's connection.
@@ -100,9 +120,6 @@ func do(ctx context.Context, client valkey.Client, command valkey.Completed, las
 
 func dedicate(client valkey.Client) common.Dedicate {
 	return func(event func(kind, payload string)) (common.Dedicated, bool) {
-		if client.Mode() == valkey.ClientModeCluster {
-			return common.Dedicated{}, false
-		}
 		d, _ := client.Dedicate()
 		broken := d.SetPubSubHooks(valkey.PubSubHooks{
 			OnMessage:      func(m valkey.PubSubMessage) { event("message", m.Message) },
@@ -113,6 +130,7 @@ func dedicate(client valkey.Client) common.Dedicate {
 				return d.Do(context.Background(), d.B().Subscribe().Channel(channel).Build()).Error()
 			},
 			Ping:   func() error { return d.Do(context.Background(), d.B().Ping().Build()).Error() },
+			Role:   func() (any, error) { return d.Do(context.Background(), d.B().Role().Build()).ToAny() },
 			Broken: broken,
 			Close:  d.Close,
 		}, true

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/internal/rueidis/rueidistest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -69,18 +70,41 @@ func TestListening(t *testing.T) {
 	}
 }
 
-// A clusterClient pretends to be connected to a Redis Cluster. Such clients do not support
-// notifications, because a message can be published on any server of the cluster.
+// A clusterClient pretends to be connected to a Redis Cluster with one master.
 type clusterClient struct{ valkey.Client }
 
 func (clusterClient) Mode() valkey.ClientMode { return valkey.ClientModeCluster }
 
-func TestClusterHasNoNotifications(t *testing.T) {
-	client := clusterClient{newClient(t, pooltest.NewServer(t).Addr(), valkey.ClientOption{})}
-	err := driver.NewPool(client).(pool.Listener).Listen(t.Context(), "inbox", func() { t.Error("up") }, func(string) {})
-	if !errors.Is(err, pool.ErrNoNotifications) {
-		t.Errorf("got %v, want ErrNoNotifications", err)
+func TestListeningThroughWrappers(t *testing.T) {
+	for name, wrap := range map[string]func(valkey.Client) valkey.Client{
+		"cluster": func(c valkey.Client) valkey.Client { return clusterClient{c} },
+		"single":  func(c valkey.Client) valkey.Client { return &struct{ valkey.Client }{c} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			client := newClient(t, pooltest.NewServer(t).Addr(), valkey.ClientOption{})
+			drivertest.WantNotifications(t, name, driver.NewPool(wrap(client)))
+			drivertest.WantShared(t, driver.NewPool(client), driver.NewPool(wrap(client)), driver.NewBatchingPool(wrap(wrap(client))))
+		})
 	}
+}
+
+// A partial client lacks the methods for subscriptions.
+type partial struct{ valkey.Client }
+
+func (partial) Dedicate() (valkey.DedicatedClient, func()) { return nil, nil }
+func (partial) Nodes() map[string]valkey.Client            { panic("not implemented") }
+
+func TestWrappersWithoutNotifications(t *testing.T) {
+	addr := pooltest.NewServer(t).Addr()
+	client := newClient(t, addr, valkey.ClientOption{})
+	type router struct {
+		valkey.Client
+		other valkey.Client
+	}
+	drivertest.WantPolling(t, "nil", driver.NewPool(partial{client}))
+	drivertest.WantPolling(t, "panic", driver.NewPool(clusterClient{partial{client}}))
+	drivertest.WantPolling(t, "two clients", driver.NewPool(router{client, newClient(t, addr, valkey.ClientOption{})}))
 }
 
 // A client has four connections by default. A call succeeds even if the server has closed all of
