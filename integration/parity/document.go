@@ -5,10 +5,7 @@ import (
 	_ "embed"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -49,17 +46,17 @@ func rowsTable(rows []row) string {
 	for _, column := range columns {
 		table[0] = append(table[0], column.title)
 	}
-	table[0] = append(table[0], "verdict")
+	table[0] = append(table[0], "CPU", "verdict")
 	for _, r := range rows {
 		label, result := r.values(), string(r.verdict())
 		if r.verdict() == worse {
 			result = "**" + result + "**"
 		}
 		if len(r.runs) == 0 {
-			table = append(table, slices.Concat(label, make([]string, len(columns)), []string{result}))
+			table = append(table, slices.Concat(label, make([]string, len(columns)+1), []string{result}))
 		}
 		for _, one := range r.runs {
-			table = append(table, slices.Concat(label, one.cells(), []string{result}))
+			table = append(table, slices.Concat(label, one.cells(), []string{one.busy, result}))
 			label, result = []string{"", "", "", "(repeated)"}, ""
 		}
 	}
@@ -79,20 +76,22 @@ func summary(rows []row) string {
 		totals = append(totals, []string{[...]string{"redsync", "the drop-in", "`Do`"}[c],
 			fmt.Sprint(f.calls), fmt.Sprint(f.secondHolders), fmt.Sprint(f.failed), fmt.Sprint(f.lost)})
 	}
-	text := fmt.Sprintf("Situations: %d. Worse than redsync: %d. Worse in one run, but not in the sum of the runs: %d.\n\n%s",
-		len(rows), count[worse], count[worseOnce], report.Table(totals))
+	text := fmt.Sprintf("Situations: %d. Worse than redsync: %d. Worse within the noise: %d. Worse in one of two runs, but not in their sum: %d.\n\n%s",
+		len(rows), count[worse], count[withinNoise], count[worseOnce], report.Table(totals))
 	if targets := targetsTable(rows); targets != "" {
 		text += "\n" + targets
 	}
-	return text + reasonsTable(rows, worse, notMeasured)
+	return text + reasonsTable(rows, notMeasured, worse, withinNoise)
 }
 
 // reasonsTable returns an empty line and a table of the rows with the given verdicts. It is empty without such rows.
 func reasonsTable(rows []row, verdicts ...verdict) string {
 	table := [][]string{{"situation", "verdict", "runs", "figures against those of redsync"}}
-	for _, r := range rows {
-		if slices.Contains(verdicts, r.verdict()) {
-			table = append(table, []string{strings.Join(r.values(), ", "), string(r.verdict()), fmt.Sprint(len(r.runs)), r.reason()})
+	for _, v := range verdicts {
+		for _, r := range rows {
+			if r.verdict() == v {
+				table = append(table, []string{strings.Join(r.values(), ", "), string(v), fmt.Sprint(len(r.runs)), r.reason()})
+			}
 		}
 	}
 	if len(table) == 1 {
@@ -111,25 +110,6 @@ func document(rows []row, took time.Duration) string {
 		took.Minutes(), machine(), summary(rows), rowsTable(rows), reasonsTable(rows, worseOnce), method, &rules)
 }
 
-// machine describes the hardware and the software versions.
-func machine() string {
-	processor := ""
-	info, _ := os.ReadFile("/proc/cpuinfo") // only Linux has this file
-	if model := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); model != nil {
-		processor = fmt.Sprintf(" (%s)", model[1])
-	}
-	var versions []string
-	if build, ok := debug.ReadBuildInfo(); ok {
-		for _, m := range build.Deps {
-			if regexp.MustCompile(`/(go-redsync|go-redis|gomodule|redis|valkey-io)/`).MatchString(m.Path) && !strings.Contains(m.Path, "redlatch") {
-				versions = append(versions, strings.TrimPrefix(m.Path, "github.com/")+" "+m.Version)
-			}
-		}
-	}
-	return fmt.Sprintf("Servers and clients ran on one machine: %s/%s with %d cores%s, %s, `%s`.\nThe libraries: %s.",
-		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), processor, runtime.Version(), image, strings.Join(versions, ", "))
-}
-
 // withSummary returns the text of a guide with a new summary between its markers.
 func withSummary(guide, summary string) (string, error) {
 	before, rest, _ := strings.Cut(guide, summaryBegins)
@@ -146,7 +126,7 @@ func (r run) details(verbose bool) string {
 	for i, cell := range r.cells() {
 		fmt.Fprintf(&b, "  %s %s", columns[i].title, strings.ReplaceAll(cell, " ", ""))
 	}
-	b.WriteString("\n")
+	fmt.Fprintf(&b, "  CPU %s\n", r.busy)
 	if !verbose {
 		return b.String()
 	}

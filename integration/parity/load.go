@@ -8,8 +8,7 @@ import (
 const (
 	processes = 8 // of each contender
 
-	shortHold = 5 * time.Millisecond
-	slowHold  = 300 * time.Millisecond // the first call of a steady load
+	slowHold = 300 * time.Millisecond // the first call of a steady load
 
 	// The load many-names. Its long holds outlast a restart or a failover, so that a second holder can appear.
 	names        = 200
@@ -40,9 +39,20 @@ type Plan struct {
 	Hold, Pause time.Duration
 }
 
-// plans returns the plan of each process. The result depends only on the arguments. The capacity of a lock is one call
-// for each turn, which is the time to acquire the lock, hold it for shortHold and release it.
-func (l load) plans(duration, turn time.Duration) []Plan {
+// hold returns the usual duration of the work under a busy lock. With shorter holds on three servers, the retries of
+// redsync would use up two processors.
+func (d deployment) hold() time.Duration {
+	if d == threeServers {
+		return 20 * time.Millisecond
+	}
+	return 5 * time.Millisecond
+}
+
+// turn returns the time to acquire, hold and release a lock. The capacity of a lock is one call for each turn.
+func (d deployment) turn() time.Duration { return d.hold() + 2*d.roundTrip() }
+
+// plans returns the plan of each process. The result depends only on the arguments.
+func (l load) plans(d deployment, duration time.Duration) []Plan {
 	plans := make([]Plan, processes)
 	random := rand.New(rand.NewPCG(1, 2))
 	poisson := func(rate float64, arrival func(i int, at time.Duration) Arrival) {
@@ -61,17 +71,17 @@ func (l load) plans(duration, turn time.Duration) []Plan {
 			return Arrival{at, namesHold, random.IntN(names)}
 		})
 	case steady20, steady50, steady80:
-		poisson(steadyShares[l]/turn.Seconds(), func(i int, at time.Duration) Arrival {
+		poisson(steadyShares[l]/d.turn().Seconds(), func(i int, at time.Duration) Arrival {
 			if i == 0 {
 				return Arrival{At: at, Hold: slowHold}
 			}
-			return Arrival{At: at, Hold: shortHold}
+			return Arrival{At: at, Hold: d.hold()}
 		})
 	case handoffs:
 		return []Plan{{Hold: handoffHold, Pause: handoffPause}, {Hold: handoffHold, Pause: handoffPause}}
 	case saturated, halfRedsync, sixRedsync:
 		for i := range plans {
-			plans[i].Hold = shortHold
+			plans[i].Hold = d.hold()
 		}
 	}
 	return plans

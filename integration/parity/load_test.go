@@ -8,10 +8,10 @@ import (
 )
 
 func TestSteadyLoadsUseTheirShare(t *testing.T) {
-	const duration, turn = 100 * time.Second, 10 * time.Millisecond
+	const duration = 100 * time.Second
 	for l, share := range steadyShares {
-		plans := l.plans(duration, turn)
-		if !reflect.DeepEqual(plans, l.plans(duration, turn)) {
+		plans := l.plans(oneServer, duration)
+		if !reflect.DeepEqual(plans, l.plans(oneServer, duration)) {
 			t.Errorf("%s: two calls return different plans", l)
 		}
 		calls, slow := 0, 0
@@ -22,7 +22,7 @@ func TestSteadyLoadsUseTheirShare(t *testing.T) {
 				}
 			}
 		}
-		if got := float64(calls) * turn.Seconds() / duration.Seconds(); math.Abs(got/share-1) > 0.05 || slow != 1 {
+		if got := float64(calls) * oneServer.turn().Seconds() / duration.Seconds(); math.Abs(got/share-1) > 0.05 || slow != 1 {
 			t.Errorf("%s: got %.2f of the capacity and %d slow holders, want %.2f and 1", l, got, slow, share)
 		}
 	}

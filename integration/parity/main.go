@@ -1,8 +1,8 @@
 // Command parity runs redsync, the drop-in and Do side by side on real servers, and reports the situations in which
 // redlatch is worse than redsync. See --help, and method.md for the method.
 //
-// The file cover.go selects the situations, and play.go runs one situation. The files figures.go, verdict.go and
-// targets.go evaluate the runs, and document.go writes the results.
+// The file cover.go selects the situations, measure.go schedules their runs, and play.go performs one run. The files
+// figures.go, verdict.go and targets.go evaluate the runs, and document.go writes the results.
 package main
 
 import (
@@ -26,8 +26,7 @@ const (
 	// process removes the containers if the benchmark crashes. See servers.Engine.Guard.
 	guardVariable = "REDLATCH_PARITY_GUARD"
 
-	lifetime  = time.Hour        // if this program crashes, a later run can remove the containers after this time
-	timeLimit = 19 * time.Minute // a full run starts no repetition that would end later
+	lifetime = time.Hour // if this program crashes, a later run can remove the containers after this time
 )
 
 func main() {
@@ -93,40 +92,6 @@ func compare(ctx context.Context, s settings) (err error) {
 		return errors.New("some situations were not measured")
 	}
 	return nil
-}
-
-// measure plays each situation. It then plays the situations again that look worse or have failed.
-func measure(ctx context.Context, s settings, play func(situation) (run, error)) []row {
-	began := time.Now()
-	rows := make([]row, len(s.situations))
-	took := make([]time.Duration, len(rows))
-	attempt := func(i int, label string) {
-		r, start := &rows[i], time.Now()
-		one, err := play(r.situation)
-		if ctx.Err() != nil {
-			return
-		}
-		took[i] = time.Since(start)
-		fmt.Fprintf(s.progress, "%s%d of %d, %.0f s: %s: ", label, i+1, len(rows), took[i].Seconds(), r.situation)
-		if r.err = err; err != nil {
-			fmt.Fprintln(s.progress, err)
-			return
-		}
-		r.runs = append(r.runs, one)
-		fmt.Fprintf(s.progress, "%s %s\n%s", r.verdict(), r.reason(), one.details(s.verbose))
-	}
-	for i := 0; i < len(rows) && ctx.Err() == nil; i++ {
-		rows[i].situation = s.situations[i]
-		attempt(i, "")
-	}
-	for _, again := range []verdict{notMeasured, worse} {
-		for i := 0; i < len(rows) && ctx.Err() == nil && !s.once; i++ {
-			if rows[i].verdict() == again && (!s.full || time.Since(began)+took[i] < timeLimit) {
-				attempt(i, "again: ")
-			}
-		}
-	}
-	return rows
 }
 
 // write writes parity.md, and the summary in from-redsync.md.

@@ -32,7 +32,7 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 	if err := site.prepare(); err != nil {
 		return r, err
 	}
-	plans := s.Load.plans(duration, shortHold+2*s.Deployment.roundTrip())
+	plans := s.Load.plans(s.Deployment, duration)
 	teams, err := startTeams(ctx, site, len(plans))
 	if err != nil {
 		return r, err
@@ -50,6 +50,15 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 			})
 		}
 	}
+	group.Go(func() error {
+		before := readProcessors()
+		select {
+		case <-time.After(duration):
+		case <-ctx.Done():
+		}
+		r.busy = readProcessors().busySince(before)
+		return nil
+	})
 	counted := whole
 	group.Go(func() error {
 		sleepUntil(start + min(eventAt, duration/3))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
@@ -15,10 +16,14 @@ const (
 	maxHandoff     = 1.5
 )
 
+// noise is the share of redsync's p99 wait or connections that chance can explain.
+const noise = 0.1
+
 // A run contains the results of playing a situation once, or the sum of several such results.
 type run struct {
 	figures   [contenders]figures
-	allowance int // how many more connections than redsync a contender may have: one for each client and server
+	allowance int    // how many more connections than redsync a contender may have: one for each client and server
+	busy      string // how busy the processors were during the load
 }
 
 // A row contains the runs of a situation.
@@ -39,32 +44,57 @@ func (r row) sum() (sum run) {
 	return sum
 }
 
-// faults describes each figure in which the drop-in or Do is worse than redsync.
-func (r run) faults(s situation) (faults []string) {
+// A fault is a figure in which the drop-in or Do is worse than redsync.
+type fault struct {
+	contender contender
+	text      string
+	noise     bool // chance can explain the difference
+}
+
+// faults returns the faults of a run.
+func (r run) faults(s situation) (faults []fault) {
 	theirs := r.figures[original]
 	for _, c := range []contender{dropIn, do} {
 		ours := r.figures[c]
-		var found []string
-		more := func(what string, ours, theirs, allowed int) {
-			if ours > theirs+allowed {
-				found = append(found, fmt.Sprintf("%s %d against %d", what, ours, theirs))
+		add := func(noise bool, format string, args ...any) {
+			faults = append(faults, fault{c, fmt.Sprintf(format, args...), noise})
+		}
+		count := func(what string, ours, theirs int) {
+			if more := ours - theirs; more > 0 {
+				add(theirs > 0 && more*more <= ours+theirs, "%s %d against %d", what, ours, theirs)
 			}
 		}
-		more("second holders", ours.secondHolders, theirs.secondHolders, 0)
-		more("failed calls", ours.failed, theirs.failed, 0)
-		more("lost locks", ours.lost, theirs.lost, 0)
-		more("connections", ours.connections, theirs.connections, r.allowance)
-		if steadyShares[s.Load] > 0 && float64(ours.p99()) > maxP99*float64(theirs.p99()) {
-			found = append(found, fmt.Sprintf("p99 wait %s against %s", report.Duration(ours.p99()), report.Duration(theirs.p99())))
+		count("second holders", ours.secondHolders, theirs.secondHolders)
+		count("failed calls", ours.failed, theirs.failed)
+		count("lost locks", ours.lost, theirs.lost)
+		if more := ours.connections - theirs.connections - r.allowance; more > 0 {
+			add(float64(more) <= noise*float64(theirs.connections), "connections %d against %d + %d", ours.connections, theirs.connections, r.allowance)
+		}
+		if ratio := float64(ours.p99()) / float64(theirs.p99()); steadyShares[s.Load] > 0 && ratio > maxP99 {
+			add(ratio <= maxP99+noise, "p99 wait %s against %s", report.Duration(ours.p99()), report.Duration(theirs.p99()))
 		}
 		if float64(ours.turns) < s.minTurns()*float64(theirs.turns) {
-			found = append(found, fmt.Sprintf("turns %d against %d", ours.turns, theirs.turns))
-		}
-		if found != nil {
-			faults = append(faults, c.String()+": "+strings.Join(found, ", "))
+			add(false, "turns %d against %d", ours.turns, theirs.turns)
 		}
 	}
 	return faults
+}
+
+// describe lists the faults of each contender.
+func describe(faults []fault) string {
+	var b strings.Builder
+	for i, f := range faults {
+		switch {
+		case i == 0:
+			fmt.Fprint(&b, f.contender, ": ")
+		case f.contender != faults[i-1].contender:
+			fmt.Fprint(&b, "; ", f.contender, ": ")
+		default:
+			b.WriteString(", ")
+		}
+		b.WriteString(f.text)
+	}
+	return b.String()
 }
 
 // minTurns returns the share of redsync's turns that a contender must reach.
@@ -84,6 +114,7 @@ type verdict string
 const (
 	notWorse    verdict = "ok"
 	worseOnce   verdict = "ok in sum" // one run was worse, but the sum of the runs is not
+	withinNoise verdict = "worse within noise"
 	worse       verdict = "worse"
 	notMeasured verdict = "not measured"
 )
@@ -92,8 +123,10 @@ func (r row) verdict() verdict {
 	if len(r.runs) == 0 {
 		return notMeasured
 	}
-	if r.sum().faults(r.situation) != nil {
+	if faults := r.sum().faults(r.situation); slices.ContainsFunc(faults, func(f fault) bool { return !f.noise }) {
 		return worse
+	} else if faults != nil {
+		return withinNoise
 	}
 	for _, one := range r.runs {
 		if one.faults(r.situation) != nil {
@@ -109,8 +142,8 @@ func (r row) reason() string {
 	for i := 0; faults == nil && i < len(r.runs); i++ {
 		faults = r.runs[i].faults(r.situation)
 	}
-	if r.err != nil {
-		faults = append(faults, "error: "+strings.Join(strings.Fields(r.err.Error()), " "))
+	if r.err == nil {
+		return describe(faults)
 	}
-	return strings.Join(faults, "; ")
+	return strings.TrimPrefix(describe(faults)+"; error: "+strings.Join(strings.Fields(r.err.Error()), " "), "; ")
 }

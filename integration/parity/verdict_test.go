@@ -31,7 +31,7 @@ func TestFaults(t *testing.T) {
 	}{
 		{manyNames, crash, func(f *figures) { f.secondHolders, f.failed, f.lost = 2, 6, 2 }, "Do: second holders 2 against 1, failed calls 6 against 5, lost locks 2 against 1"},
 		{manyNames, noEvent, func(f *figures) { f.connections = 16 }, ""},
-		{manyNames, noEvent, func(f *figures) { f.connections = 17 }, "Do: connections 17 against 8"},
+		{manyNames, noEvent, func(f *figures) { f.connections = 17 }, "Do: connections 17 against 8 + 8"},
 		{steady50, noEvent, func(*figures) {}, ""},
 		{steady50, noEvent, slow, "Do: p99 wait 2 s against 1 s"},
 		{saturated, noEvent, slow, ""},
@@ -40,9 +40,17 @@ func TestFaults(t *testing.T) {
 		{saturated, movingSlot, func(f *figures) { f.turns = 50 }, ""},
 		{manyNames, movingSlot, func(f *figures) { f.turns = 49 }, "Do: turns 49 against 100"},
 	} {
-		if got := strings.Join(runWith(c.change).faults(situation{Load: c.load, Event: c.event}), "; "); got != c.want {
+		if got := describe(runWith(c.change).faults(situation{Load: c.load, Event: c.event})); got != c.want {
 			t.Errorf("%s, %s: got %q, want %q", c.load, c.event, got, c.want)
 		}
+	}
+}
+
+func TestOneFaultAgainstNoneIsNotNoise(t *testing.T) {
+	var r run
+	r.figures[dropIn].secondHolders = 1
+	if got := (row{runs: []run{r}}).verdict(); got != worse {
+		t.Errorf("got %q, want %q", got, worse)
 	}
 }
 
@@ -53,8 +61,8 @@ func TestRepetitions(t *testing.T) {
 		failures []int // of Do in each run; redsync has 5
 		want     verdict
 	}{
-		{[]int{5}, notWorse}, {[]int{6, 4}, worseOnce}, {[]int{6, 5}, worse}, {[]int{broken, 5}, notWorse},
-		{[]int{6, broken}, worse}, {[]int{broken, broken}, notMeasured},
+		{[]int{5}, notWorse}, {[]int{8}, withinNoise}, {[]int{9, 1}, worseOnce}, {[]int{9, 5}, withinNoise}, {[]int{9, 9}, worse},
+		{[]int{broken, 5}, notWorse}, {[]int{9, broken}, worse}, {[]int{broken, broken}, notMeasured},
 	} {
 		left := c.failures
 		rows := measure(t.Context(), settings{situations: []situation{sixRow}, progress: io.Discard}, func(situation) (run, error) {
@@ -91,17 +99,19 @@ func TestSummary(t *testing.T) {
 		{situation: sixRow, runs: []run{runWithFailures(7), runWithFailures(2)}},
 		{situation: handoffOnOne, runs: handoff(10)},
 		{situation: handoffOnCluster, runs: handoff(20)},
+		{situation: pollingRows[1], runs: []run{runWithFailures(6)}},
 		{situation: pollingRows[0], err: errors.New("no\nserver")},
 	}
 	text := summary(rows)
 	for _, want := range []string{
-		"Situations: 5. Worse than redsync: 1. Worse in one run, but not in the sum of the runs: 1.",
-		"| redsync | 800 | 4 | 20 | 4 |",
-		"| `Do` | 800 | 4 | 22 | 4 |",
+		"Situations: 6. Worse than redsync: 1. Worse within the noise: 1. Worse in one of two runs, but not in their sum: 1.",
+		"| redsync | 1000 | 5 | 25 | 5 |",
+		"| `Do` | 1000 | 5 | 28 | 5 |",
 		"| median handoff on a Cluster / on one server | ≤ 1.5 | 1 | 1 | 2 | **no** |",
 		"| saturated lock while a large slot moves: turns / redsync's | ≥ 0.5 | 1 | 1 | 0.110 | **no** |",
 		"| six redsync processes and two of the contender, saturated: failed calls | no more | 10 | 10 | 9 | yes |",
 		"| cluster, go-redis-v9, saturated, moving-slot | worse | 1 | Do: turns 11 against 100 |",
+		"| one-server, kept-pool, saturated, none | worse within noise | 1 | Do: failed calls 6 against 5 |",
 		"| acl, go-redis-v9, saturated, none | not measured | 0 | error: no server |",
 	} {
 		if !slices.Contains(lines(text), want) {

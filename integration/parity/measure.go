@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	timeLimit = 19 * time.Minute // a full run starts no repetition that would end later
+
+	// Situations with a distant server wait for the network most of the time, so several of them run at once.
+	distantAtOnce = 3
+)
+
+// measure plays each situation. It then plays the situations again that have failed or are worse.
+func measure(ctx context.Context, s settings, play func(situation) (run, error)) []row {
+	began := time.Now()
+	rows := make([]row, len(s.situations))
+	for i := range rows {
+		rows[i].situation = s.situations[i]
+	}
+	took := make([]time.Duration, len(rows))
+	attempt := func(i int, label string) {
+		r, start := &rows[i], time.Now()
+		if ctx.Err() != nil || s.full && took[i] > 0 && start.Sub(began)+took[i] > timeLimit {
+			return
+		}
+		one, err := play(r.situation)
+		if ctx.Err() != nil {
+			return
+		}
+		took[i] = time.Since(start)
+		label += fmt.Sprintf("%d of %d, %.0f s: %s:", i+1, len(rows), took[i].Seconds(), r.situation)
+		if r.err = err; err != nil {
+			fmt.Fprintln(s.progress, label, err)
+			return
+		}
+		r.runs = append(r.runs, one)
+		fmt.Fprintf(s.progress, "%s [%s] %s\n%s", label, r.verdict(), r.reason(), one.details(s.verbose))
+	}
+	pass := func(v verdict, label string) {
+		for i, r := range rows {
+			if r.verdict() == v && r.Deployment != distantTLS {
+				attempt(i, label)
+			}
+		}
+		var group errgroup.Group
+		group.SetLimit(distantAtOnce)
+		for i := range rows {
+			if rows[i].verdict() == v && rows[i].Deployment == distantTLS {
+				group.Go(func() error {
+					attempt(i, label)
+					return nil
+				})
+			}
+		}
+		group.Wait()
+	}
+	pass(notMeasured, "")
+	if !s.once {
+		pass(notMeasured, "again: ")
+		pass(worse, "again: ")
+	}
+	return rows
+}
