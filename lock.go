@@ -443,13 +443,14 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	q.HandOver, q.Next, q.Reused = !m.redsync.Shares || m.locker.line.HandsOver(m.name), l.Next, l.Reused
 	// If this client had to wait for the lock, it may still be in the wait queues of some nodes, and the release must
 	// remove it from them. A single node needs no such cleanup: it removed the client when it granted the lock.
-	q.Again, q.Inbox = l.Queued && !m.locker.nodes.Direct, l.Inbox
+	q.Again, q.RollCall = l.Queued && !m.locker.nodes.Direct, l.Overtook
 	q.Final = m.guard == 0
 	q.Patience, q.Shared = patience, q.Shared || l.id == 0 // the origin of a value from WithValue is unknown
 	if retain > 0 {
 		q.RetainAs, q.RetainUntil = m.values.Retained(), time.Now().Add(retain)
 	}
 	t, r := m.locker.nodes.Ask(waitCtx, &l.Claim, q)
+	m.locker.line.Released(l.Value)
 	if t.Verdict != quorum.Won {
 		// A driver can return context.DeadlineExceeded slightly before waitCtx ends.
 		t.Ended = t.Ended || waitCtx != ctx && t.Unknown != 0 && !t.Taken()

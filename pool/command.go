@@ -1,6 +1,9 @@
 package pool
 
-import "time"
+import (
+	"strconv"
+	"time"
+)
 
 // helpers is a set of helper keys, which are the keys that a script uses in addition to the lock's
 // own key.
@@ -60,7 +63,7 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	switch {
 	case req.Op == Acquire && req.Wait:
 		s = &waitScript
-		c = append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), QueueTTL.Milliseconds(), req.waitFlags(h))
+		c = append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h))
 	case req.Op == Acquire:
 		s = &acquireScript
 		c = append(c, req.milliseconds())
@@ -88,6 +91,10 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	return s, c
 }
 
+// queueLasts is the time to live that wait.lua sets for a wait queue. Release 0.2.0 sets QueueTTL. A longer time to live
+// than queueLasts therefore shows handover.lua that a client of that release is waiting.
+const queueLasts = QueueTTL - 300*time.Millisecond
+
 func (req *Request) milliseconds() int64 { return int64(req.Expiry / time.Millisecond) }
 
 func (req *Request) waitFlags(h helpers) string {
@@ -101,6 +108,9 @@ func (req *Request) waitFlags(h helpers) string {
 	if req.Again {
 		flags += "again "
 	}
+	if within := req.PollsWithin.Milliseconds(); within > 0 && !req.Listens {
+		flags += "within " + strconv.FormatInt(within, 10) + " "
+	}
 	if req.ReportNext {
 		flags += "next"
 	}
@@ -108,13 +118,17 @@ func (req *Request) waitFlags(h helpers) string {
 }
 
 func (req *Request) handoverFlags() string {
-	switch {
-	case !req.HandOver:
+	if !req.HandOver {
 		return "leave"
-	case req.Again:
-		return "hand leave"
 	}
-	return "hand"
+	flags := "hand"
+	if req.Again {
+		flags = "hand leave"
+	}
+	if req.RollCall {
+		flags += " call"
+	}
+	return flags
 }
 
 // QueueScript returns the script and the arguments for a request that uses the wait queue. The

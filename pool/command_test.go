@@ -58,8 +58,8 @@ var (
 )
 
 const (
-	shaWait    = "EVALSHA wait 2 k k:redlatch:{k}:queue v 1500 in 2000000 90000 queue "
-	shaWaitOne = "EVALSHA wait 1 k v 1500 in 2000000 90000 "
+	shaWait    = "EVALSHA wait 2 k k:redlatch:{k}:queue v 1500 in 2000000 89700 queue "
+	shaWaitOne = "EVALSHA wait 1 k v 1500 in 2000000 89700 "
 	shaHand    = "EVALSHA handover 2 k k:redlatch:{k}:queue v "
 	shaRelease = "EVALSHA release 1 k v"
 )
@@ -181,10 +181,13 @@ func TestRefusedHelperKeys(t *testing.T) {
 				first := o.want
 				first.Queued = o.leavesQueued && !permanent
 				ask(first, o.with, o.without)
-				if permanent && o.req.Op != Extend {
+				if moving := strings.HasPrefix(refusal, "TRYAGAIN") || strings.HasPrefix(refusal, "ASK"); (permanent || moving) && o.req.Op != Extend {
 					server.replies = []any{o.reply}
-					ask(o.want, o.without)
-					time.Sleep(refusalTTL)
+					ask(first, o.without)
+					time.Sleep(movingTTL)
+					if permanent {
+						time.Sleep(refusalTTL - movingTTL)
+					}
 				}
 				server.replies = []any{o.reply}
 				if o.req.Op == Extend {

@@ -127,28 +127,46 @@ func hash(name string) uint32 {
 }
 
 // After a server has refused access to the wait queue of a lock, requests avoid this queue for the
-// duration refusalTTL.
-const refusalTTL = 5 * time.Second
+// duration refusalTTL. If a Redis Cluster is moving the slot of the lock, the duration is movingTTL.
+// Cluster clients retry such a refusal for dozens of milliseconds, which would delay each release.
+const (
+	refusalTTL = 5 * time.Second
+	movingTTL  = 2 * time.Second
+)
 
 // Refusals records the wait queues to which a server has denied access. Later requests can then
 // skip those queues instead of failing and being resent. The zero value is ready to use. Refusals
 // is safe for concurrent use.
 type Refusals struct {
-	any   atomic.Bool      // whether there was a refusal
-	until [64]atomic.Int64 // when to try a queue again, in Unix nanoseconds; indexed by the hash of the lock's name
+	any atomic.Bool // whether there was a refusal
+
+	// When to try a queue again, in Unix nanoseconds. The index is the hash of the lock's name.
+	forbidden, moving [64]atomic.Int64
 }
 
 // Recent reports whether the server has recently denied access to the named lock's wait queue.
-func (r *Refusals) Recent(name string) bool {
-	return r.any.Load() && time.Now().UnixNano() < r.until[hash(name)%uint32(len(r.until))].Load()
+func (r *Refusals) Recent(name string) bool { return r.lasts(&r.forbidden, name) || r.Moving(name) }
+
+// Moving reports whether a Redis Cluster has recently denied access to the named lock's wait queue
+// because it was moving the slot. The queue may then still contain clients.
+func (r *Refusals) Moving(name string) bool { return r.lasts(&r.moving, name) }
+
+func (r *Refusals) lasts(until *[64]atomic.Int64, name string) bool {
+	return r.any.Load() && time.Now().UnixNano() < until[hash(name)%uint32(len(until))].Load()
 }
 
 // Note marks the named lock's wait queue as inaccessible for a few seconds. The argument err is the
 // error with which the server denied access to the queue. Call it only if the same request then
-// succeeded without the queue. It does nothing unless [Forbidden] reports that err is permanent.
+// succeeded without the queue. It does nothing unless [Forbidden] reports that err is permanent, or
+// err shows that a slot is moving.
 func (r *Refusals) Note(name string, err error) {
-	if Forbidden(err) {
-		r.until[hash(name)%uint32(len(r.until))].Store(time.Now().Add(refusalTTL).UnixNano())
-		r.any.Store(true)
+	until, ttl := &r.forbidden, refusalTTL
+	switch {
+	case refusedWith(err, "TRYAGAIN"), refusedWith(err, "ASK "):
+		until, ttl = &r.moving, movingTTL
+	case !Forbidden(err):
+		return
 	}
+	until[hash(name)%uint32(len(until))].Store(time.Now().Add(ttl).UnixNano())
+	r.any.Store(true)
 }

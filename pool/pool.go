@@ -131,13 +131,18 @@ type Request struct {
 	// exists. Waited, the time that the client has spent waiting so far, determines the client's
 	// place in the queue. Wait implies Explain. Not every node has a wait queue: see Answer.Place.
 	//
-	// A Release with HandOver hands the lock to the first client in the queue. The node stores this
-	// client's value in the key, with [Reservation] as the time to live. To keep the lock, the
-	// client must repeat its Acquire before the key expires.
+	// A Release with HandOver hands the lock to a client in the queue. The node stores this client's
+	// value in the key, with [Reservation] as the time to live. To keep the lock, the client must
+	// repeat its Acquire before the key expires.
 	//
-	// The queue expires if no waiting client sends a request for the duration [QueueTTL].
+	// The queue expires if no waiting client sends a request for about the duration [QueueTTL].
 	Wait   bool
 	Waited time.Duration
+
+	// PollsWithin, if it is at least a millisecond, announces that a polling client will repeat its
+	// Acquire within this time if its place is 1. A Release with HandOver then reserves the lock for
+	// the client until that time. PollsWithin applies only with Wait and Again.
+	PollsWithin time.Duration
 
 	// Again is set if an earlier request might have added the client to the wait queue. If this
 	// field is set, an Acquire reports the client's place, and a Release removes the client from
@@ -150,13 +155,20 @@ type Request struct {
 	Inbox   string
 	Listens bool
 
-	// HandOver makes a Release hand the lock to the first client in the wait queue. If the Next
-	// field names a client that is still waiting, that client receives the lock instead: see
-	// Answer.Next. The node notifies the client that receives the lock, unless this client polls.
-	// Clients whose subscription has ended are skipped. If no client is waiting, the node deletes
-	// the key.
+	// HandOver makes a Release hand the lock to the first client in the wait queue that listens, and
+	// notify this client. If the Next field names a client that still listens, that client receives
+	// the lock instead: see Answer.Next. A client that polls receives the lock only if it is the
+	// first in the queue, and has set PollsWithin. Without a receiver, the node deletes the key.
+	//
+	// If the first client polls, has waited for the duration [Overdue], and then fails to announce
+	// its polls, it counts as dead. The node then removes all polling clients from the queue. Each
+	// live client regains its place with its next Acquire.
 	HandOver bool
 	Next     string
+
+	// RollCall makes a Release that hands over the lock also notify all other clients that listen,
+	// and remove them from the queue. A frozen client does not join the queue again.
+	RollCall bool
 
 	// RetainAs, if not empty, makes a Release keep the key until RetainUntil instead of deleting
 	// it. Until then, no client can acquire the lock. The node changes the key's value to RetainAs,
@@ -260,8 +272,12 @@ const (
 	// Reservation is how long a lock stays reserved for the client that it was handed to.
 	Reservation = 300 * time.Millisecond
 
-	// QueueTTL is the time to live of a wait queue. Each request of a waiting client resets the
-	// queue's expiry.
+	// Overdue is how long a polling client waits before it sets Request.PollsWithin. Until then, other
+	// clients can overtake it.
+	Overdue = 250 * time.Millisecond
+
+	// QueueTTL is the longest time to live of a wait queue. Each request of a waiting client resets
+	// the queue's expiry.
 	QueueTTL = 90 * time.Second
 )
 

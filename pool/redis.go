@@ -184,6 +184,7 @@ func (c *call) run() (reply any, used helpers, err error) {
 	k := c.redis.keys.of(c.Name)
 	wanted, required := c.helpers(), c.required()
 	if k.queue == nil || c.redis.refusals.Recent(c.Name) {
+		c.queueRefused = k.queue != nil && c.redis.refusals.Moving(c.Name)
 		wanted &^= withQueue
 	}
 	reply, err = c.eval(c.command(k, wanted))

@@ -14,6 +14,11 @@ import (
 func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start time.Time, again bool) (a pool.Answer, done bool, err error) {
 	req.Listens = false
 	script, keysAndArgs, ok := req.QueueScript()
+	if ok && n.refusals.Moving(req.Name) {
+		a, err = n.askWithoutQueue(conn, req, start, again)
+		a.Queued = err == nil && req.Op == pool.Release && req.Again
+		return a, true, err
+	}
 	if !ok || !n.known || n.refusals.Recent(req.Name) {
 		return pool.Answer{}, false, nil
 	}

@@ -81,12 +81,15 @@ func TestExternalPoolUsesTheQueue(t *testing.T) {
 	l.want(waits("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
 	l.want(waitsAgain("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: 2, Owner: "a"})
 	l.want(handsOver("a"), yes)
-	l.want(waits("d"), pool.Answer{State: pool.Other, TTL: pool.Reservation, Place: pool.Joined, Owner: "b"})
 	l.want(waitsAgain("b"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " c"})
-	toTheLast := handsOver("b")
-	toTheLast.Next = " d"
-	l.want(toTheLast, yes)
-	l.want(waitsAgain("d"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " c"})
+	announces := waitsAgain("c")
+	announces.PollsWithin = time.Hour
+	l.want(announces, pool.Answer{State: pool.Other, TTL: time.Minute, Place: 1, Owner: "b"})
+	l.want(handsOver("b"), yes)
+	l.want(pool.Request{Op: pool.Acquire, Value: "d", Wait: true}, pool.Answer{State: pool.Other, TTL: time.Hour, Place: pool.Joined, Owner: "c"})
+	l.want(handsOver("c"), yes)
+	l.want(waitsAgain("d"), taken)
+	l.want(waits("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "d"})
 	l.want(pool.Request{Op: pool.Release, Value: "c", Again: true, Inbox: "in"}, pool.Answer{State: pool.Other})
 	l.want(handsOver("d"), yes)
 	l.want(handsOver("d"), pool.Answer{State: pool.Absent})
@@ -126,11 +129,24 @@ func TestExternalPoolQueueNotForbidden(t *testing.T) {
 	}
 	l.server.Answer("EVALSHA", "")
 	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a"})
-	l.server.RefuseHelperKeys("TRYAGAIN Multiple keys request during rehashing of slot")
+	l.server.RefuseHelperKeys("CLUSTERDOWN Hash slot not served")
 	l.want(waits("c"), pool.Answer{State: pool.Other})
 	l.want(pool.Request{Op: pool.Release, Value: "a", Again: true, Inbox: "in"}, pool.Answer{State: pool.Yes, Queued: true})
 	l.server.RefuseHelperKeys("")
 	l.want(waitsAgain("c"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " b"})
+}
+
+// While a slot moves, cluster clients retry each refused script for a long time. The node therefore avoids the queue, but
+// reports that a client may still be in it.
+func TestExternalPoolAvoidsTheQueueOfAMovingSlot(t *testing.T) {
+	l := newExternalTest(t)
+	l.server.RefuseHelperKeys("TRYAGAIN Multiple keys request during rehashing of slot")
+	l.want(waits("a"), yes)
+	l.server.RefuseHelperKeys("")
+	a, err := l.node.Ask(context.Background(), pool.Request{Op: pool.Release, Name: "lock", Value: "a", Again: true, Timeout: time.Minute})
+	if err != nil || a.State != pool.Yes || !a.Queued && l.node.(*externalNode).refusals.Moving("lock") {
+		t.Errorf("got %+v, %v, want a release that has not left the queue", a, err)
+	}
 }
 
 // retains returns a Release request that makes the server keep the lock for another 30 s.
@@ -220,8 +236,8 @@ func TestExternalPoolReplyLost(t *testing.T) {
 	lose = 1
 	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a", Resent: true})
 	lose = 1
-	l.want(handsOver("a"), pool.Answer{State: pool.Other, Resent: true})
-	l.want(waits("b"), taken)
+	l.want(handsOver("a"), pool.Answer{State: pool.Absent, Resent: true})
+	l.want(waitsAgain("b"), taken)
 	lose = 1
 	l.want(handsOver("b"), pool.Answer{State: pool.Absent, Resent: true})
 }

@@ -25,7 +25,8 @@ func TestLateRenewal(t *testing.T) {
 		w.wantsKeys()
 
 		w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
-		w.join(waits("next", ""))
+		w.listen("in")
+		w.join(waits("next", "in"))
 		w.wants(pool.Answer{State: pool.Yes}, handOver("holder", ""))
 		w.wants(pool.Answer{State: pool.Other}, renewal)
 		w.wantsKeys("k = next, 300ms")

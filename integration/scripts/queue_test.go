@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"context"
+	"strconv"
 	"testing"
 	"time"
 
@@ -47,12 +48,12 @@ func TestWaitJoinsTheQueue(t *testing.T) {
 		w.wantsKeys("k = holder, 1.5s")
 		time.Sleep(500 * ms)
 		w.wants(taken(1000*ms, pool.Joined), waits("a", "in"))
-		w.wantsKeys("k = holder, 1s", queueKey+` = "in a" 946684800500000, 1m30s`)
+		w.wantsKeys("k = holder, 1s", queueKey+` = "in a" 946684800500000, 1m29.7s`)
 		time.Sleep(100 * ms)
 		earlier := waits("b", "")
 		earlier.Waited = 500 * ms
 		w.wants(taken(900*ms, pool.Joined), earlier)
-		w.wantsKeys("k = holder, 900ms", queueKey+` = " b" 946684800100000, "in a" 946684800500000, 1m30s`)
+		w.wantsKeys("k = holder, 900ms", queueKey+` = " b" 946684800100000, "in a" 946684800500000, 1m29.7s`)
 	})
 }
 
@@ -95,7 +96,7 @@ func TestWaitRemovesClientsThatStoppedListening(t *testing.T) {
 		w.wants(taken(1499*ms, 2), again(waits("b", "in")))
 		gone.leave()
 		w.wants(taken(1499*ms, 1), again(waits("b", "in")))
-		w.wantsKeys("k = holder, 1.499999s", queueKey+` = "in b" 946684800000001, 1m30s`)
+		w.wantsKeys("k = holder, 1.499999s", queueKey+` = "in b" 946684800000001, 1m29.7s`)
 	})
 }
 
@@ -109,9 +110,9 @@ func TestWaitChangesBetweenPollingAndListening(t *testing.T) {
 		w.wants(acquired, waits("holder", ""))
 		w.wants(taken(1500*ms, pool.Joined), polls)
 		w.wants(taken(1500*ms, 1), again(listens))
-		w.wantsKeys("k = holder, 1.5s", queueKey+` = "in a" 946684800000000, 1m30s`)
+		w.wantsKeys("k = holder, 1.5s", queueKey+` = "in a" 946684800000000, 1m29.7s`)
 		w.wants(taken(1500*ms, 1), again(polls))
-		w.wantsKeys("k = holder, 1.5s", queueKey+` = " a" 946684800000000, 1m30s`)
+		w.wantsKeys("k = holder, 1.5s", queueKey+` = " a" 946684800000000, 1m29.7s`)
 	})
 }
 
@@ -128,7 +129,7 @@ func TestWaitAcquiresAFreeLock(t *testing.T) {
 			next := again(waits("a", inbox))
 			next.ReportNext = true
 			w.wants(pool.Answer{State: pool.Yes, Place: pool.Joined, Next: inbox + " b"}, next)
-			w.wantsKeys("k = a, 1.5s", queueKey+` = "`+inbox+` b" 946684800000001, 1m28.5s`)
+			w.wantsKeys("k = a, 1.5s", queueKey+` = "`+inbox+` b" 946684800000001, 1m28.2s`)
 			w.wants(acquired, again(waits("a", inbox))) // this client has the lock already
 		})
 	}
@@ -150,24 +151,19 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 		w.wants(pool.Answer{State: pool.Other}, handOver("another", ""))
 		w.wants(pool.Answer{State: pool.Yes}, handOver("holder", ""))
 		in.wants("a")
-		w.wantsKeys("k = a, 300ms", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.999999s`)
+		w.wantsKeys("k = a, 300ms", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.699999s`)
 
 		time.Sleep(299 * ms)
 		w.wants(acquired, again(waits("a", "in"))) // "a" accepts the lock, and the key gets the full expiry
-		w.wantsKeys("k = a, 1.5s", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.700999s`)
+		w.wantsKeys("k = a, 1.5s", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.400999s`)
 
 		w.wants(pool.Answer{State: pool.Yes}, handOver("a", "in d"))
 		in.wants("d")
-		// Client "a" has left the queue, so "b" receives the lock. Since "b" polls, it is not notified.
+		// Client "a" has left the queue, and "b" polls, so "c" receives the lock.
 		w.wants(pool.Answer{State: pool.Yes}, handOver("d", "in a"))
-		in.wants()
-		w.wantsKeys("k = b, 300ms", queueKey+` = "in c" 946684800000002, 1m29.700999s`)
-
-		w.Deny("PUBLISH")
-		w.wants(pool.Answer{State: pool.Yes}, handOver("b", ""))
-		w.wantsKeys("k = c, 300ms")
-		w.wants(pool.Answer{State: pool.Yes}, handOver("c", ""))
-		w.wantsKeys()
+		in.wants("c")
+		w.wants(pool.Answer{State: pool.Yes}, handOver("c", " b"))
+		w.wants(pool.Answer{State: pool.Absent}, request(pool.Check, "b"))
 		w.wants(pool.Answer{State: pool.Absent}, handOver("c", ""))
 	})
 }
@@ -175,16 +171,19 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 func TestReleaseSkipsClientsThatStoppedListening(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		gone := w.listen("gone")
+		w.listen("in")
 		w.wants(acquired, waits("holder", ""))
-		w.wants(taken(1500*ms, pool.Joined), waits("a", "gone"))
+		for i := range 40 { // more clients than the script reads at a time
+			w.wants(taken(1500*ms, pool.Joined), waits(strconv.Itoa(i), "gone"))
+		}
 		w.wants(taken(1500*ms, pool.Joined), waits("b", "gone"))
 		time.Sleep(us)
-		w.wants(taken(1499*ms, pool.Joined), waits("c", ""))
+		w.wants(taken(1499*ms, pool.Joined), waits("c", "in"))
 		time.Sleep(us)
 		w.wants(taken(1499*ms, pool.Joined), waits("d", "gone"))
 		gone.leave()
 		w.wants(pool.Answer{State: pool.Yes}, handOver("holder", "gone b"))
-		w.wantsKeys("k = c, 300ms", queueKey+` = "gone d" 946684800000002, 1m30s`)
+		w.wantsKeys("k = c, 300ms", queueKey+` = "gone d" 946684800000002, 1m29.7s`)
 		w.wants(pool.Answer{State: pool.Yes}, handOver("c", ""))
 		w.wantsKeys()
 	})
@@ -205,14 +204,14 @@ func TestReleaseLeavesTheQueue(t *testing.T) {
 		in.wants("b")
 		w.wants(pool.Answer{State: pool.Other}, leaves("c"))
 		in.wants()
-		w.wantsKeys("k = holder, 1.499996s", queueKey+` = "in b" 946684800000001, "in d" 946684800000003, 1m29.999999s`)
+		w.wantsKeys("k = holder, 1.499996s", queueKey+` = "in b" 946684800000001, "in d" 946684800000003, 1m29.699999s`)
 
 		// A client can hold the lock while it is still listed in the queue. Its release must then delete both the lock
 		// key and the queue entry.
 		w.Set("k", "b")
 		w.wants(pool.Answer{State: pool.Yes}, leaves("b"))
 		in.wants()
-		w.wantsKeys(queueKey + ` = "in d" 946684800000003, 1m29.999999s`)
+		w.wantsKeys(queueKey + ` = "in d" 946684800000003, 1m29.699999s`)
 
 		// If the holder is still listed in the queue when it hands over the lock, the server must not choose it as the
 		// next holder.

@@ -35,7 +35,7 @@ func TestCrashedProcessIsSkipped(t *testing.T) {
 
 // The nodes hand the lock to a process that hangs, but whose connections stay open. The lock is briefly reserved for
 // the hung process. After that, the second process in the queue acquires the lock with its next request. It sends a
-// request every 2 seconds if it knows that it is second, and otherwise within 10 seconds.
+// request every second.
 func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		// In the second run, ten clients at the front of the queue hold the lock so briefly that the clients behind
@@ -56,11 +56,7 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 			w.Must(held.Unlock(w.Context()))
 			<-all[1].Done
 			w.Must(all[1].Err)
-			most := 2 * time.Second
-			if quick > 0 {
-				most = 10 * time.Second
-			}
-			if took := time.Since(start); took < pool.Reservation || took > most+pool.Reservation {
+			if took := time.Since(start); took < pool.Reservation || took > time.Second+pool.Reservation {
 				w.Errorf("the next client acquired the lock after %v", took)
 			}
 			w.Shutdown(processes[0]) // the delayed acquire arrives now

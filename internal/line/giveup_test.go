@@ -3,6 +3,7 @@ package line_test
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,14 +105,15 @@ func TestTriesEndAtEveryPlaceInTheQueue(t *testing.T) {
 				} else {
 					w.Must(m.Unlock(w.Context()))
 				}
-				time.Sleep(time.Second)
-				for i := range processes { // Free notifies no client, so clients further ahead may still wait
-					if all[i].Returned() {
-						w.Must(all[i].Err)
-						w.Must(all[i].Unlock(w.Context()))
-						time.Sleep(10 * time.Millisecond) // until the next client has the lock
-					}
+				var served sync.WaitGroup
+				for _, g := range all { // Free notifies no client, so the order is open
+					served.Go(func() {
+						<-g.Done
+						w.Must(g.Err)
+						w.Must(g.Unlock(w.Context()))
+					})
 				}
+				served.Wait()
 				// Close the last client first, so that no client is notified.
 				for _, p := range slices.Backward(append(processes, p)) {
 					w.Must(p.Close(context.Background()))

@@ -8,6 +8,7 @@ package line
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/round"
@@ -16,24 +17,29 @@ import (
 
 // A Line manages all goroutines that are waiting to acquire a lock through the same Locker.
 type Line struct {
-	nodes        *round.Nodes
-	closed       <-chan struct{}
-	queue        processQueue
-	subscription subscription
+	nodes         *round.Nodes
+	closed        <-chan struct{}
+	queue         processQueue
+	subscriptions subscriptions
+	observed      atomic.Pointer[observations] // see Line.observation
 }
 
 // New returns a Line for a Locker that uses the given nodes. When the caller closes the given channel, all waiting
 // calls return an error.
 func New(nodes *round.Nodes, closed <-chan struct{}) *Line {
-	return &Line{nodes: nodes, closed: closed, queue: processQueue{scopes: &nodes.Scopes}, subscription: subscription{nodes: nodes}}
+	return &Line{nodes: nodes, closed: closed, queue: processQueue{scopes: &nodes.Scopes}, subscriptions: subscriptions{nodes: nodes}}
 }
 
 // Busy reports whether the lock with the given name is probably taken. If it returns true, the caller should call Wait
 // at once, without first trying to acquire the lock.
-func (l *Line) Busy(name string) bool { return l.queue.busy(name) }
+func (l *Line) Busy(name string) bool { return l.contended(name) || l.queue.has(name) }
 
-// Close ends the subscription to notifications from the nodes. After that, no new subscription can begin.
-func (l *Line) Close() { l.subscription.close() }
+// Released is called after the Locker has released the lock with the given value. If a goroutine of the Locker polls for
+// this lock, it asks the nodes at once.
+func (l *Line) Released(value string) { l.queue.released(value) }
+
+// Close ends the subscriptions that no other Locker uses. After that, this Line begins no new subscription.
+func (l *Line) Close() { l.subscriptions.close() }
 
 // A Lock represents a lock that a goroutine waits for. Only the waiting goroutine calls its methods.
 type Lock interface {

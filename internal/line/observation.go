@@ -3,6 +3,8 @@ package line
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/shared"
 )
 
 // An observation records what this process has recently found out about a lock. The fields are times in Unix
@@ -12,33 +14,41 @@ type observation struct {
 	polled    atomic.Int64 // until this time, other clients probably poll for the lock
 }
 
+// observations is indexed by a hash of the lock name. Names with the same hash share an element.
+type observations [64]observation
+
+// observed contains the observations of all Lockers whose first node has the same client. A program that creates a
+// Locker for each request would otherwise learn nothing.
+var observed shared.Map[observations]
+
 // contentionTTL is how long a lock counts as busy after a goroutine had to wait for it.
 const contentionTTL = 10 * time.Second
 
-func (q *processQueue) slot(name string) *observation {
+// observation returns the observation for the lock with the given name. The Locker has at least one node.
+func (l *Line) observation(name string) *observation {
+	all := l.observed.Load()
+	if all == nil {
+		l.observed.CompareAndSwap(nil, observed.Of(shared.Client(l.nodes.All[0].Pool())))
+		all = l.observed.Load()
+	}
 	hash := uint32(2166136261) // FNV-1a
 	for i := range len(name) {
 		hash = (hash ^ uint32(name[i])) * 16777619
 	}
-	return &q.observations[hash%uint32(len(q.observations))]
+	return &all[hash%uint32(len(all))]
 }
 
-// busy reports whether the lock is probably taken, or other goroutines already wait for it. In both cases, a new
-// goroutine should join the queue at once, without first trying to acquire the lock.
-func (q *processQueue) busy(name string) bool {
-	if until := q.slot(name).contended.Load(); until != 0 && time.Now().UnixNano() < until {
-		return true
-	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.byName[name] > 0
+// contended reports whether a goroutine has recently had to wait for the lock.
+func (l *Line) contended(name string) bool {
+	until := l.observation(name).contended.Load()
+	return until != 0 && time.Now().UnixNano() < until
 }
 
 // recordWait records whether the latest call of Wait for this lock had to wait.
-func (q *processQueue) recordWait(name string, waited bool) {
+func (l *Line) recordWait(name string, waited bool) {
 	until := int64(0)
 	if waited {
 		until = time.Now().Add(contentionTTL).UnixNano()
 	}
-	q.slot(name).contended.Store(until)
+	l.observation(name).contended.Store(until)
 }

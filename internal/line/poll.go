@@ -47,7 +47,7 @@ func (l *Line) try(ctx context.Context, lock Lock, name string, explain bool) (p
 	if o.Won {
 		return false, nil
 	}
-	l.queue.recordPoller(name, &o.Tally)
+	l.recordPoller(name, &o.Tally)
 	return o.Permanent, lock.Abort(ctx, &o)
 }
 

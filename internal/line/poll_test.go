@@ -3,7 +3,6 @@ package line_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -121,8 +120,8 @@ func TestHandoffWithOneNotification(t *testing.T) {
 	})
 }
 
-// If the nodes send no notifications, the first client in the wait queue polls. The interval is a twentieth of its
-// waiting time, but at least 1 ms and at most 50 ms. The other clients send a request after each retry delay.
+// If the nodes send no notifications, the first client in the wait queue polls. The interval is a twentieth of the
+// holder's time, but at least 1 ms and at most 50 ms. The second client polls four times less often.
 func TestPolling(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(locktest.NoTimers...)
@@ -155,9 +154,8 @@ func TestPolling(t *testing.T) {
 			}
 			last = at
 		}
-		want := []time.Duration{0, 0, time.Millisecond, 700 * time.Millisecond, 1400 * time.Millisecond, 2100 * time.Millisecond}
-		if got := asked[1]; !slices.Equal(got[:2], want[:2]) || len(got) < 5 || len(got) > 6 || got[len(got)-1] < 2*time.Second {
-			w.Errorf("the second client asks at %v, want about %v", got, want)
+		if first, second := len(asked[0]), len(asked[1]); second > first/3 || second < first/5 {
+			w.Errorf("the first client asks %d times, and the second %d times", first, second)
 		}
 		mu.Unlock()
 		w.Must(held.Unlock(w.Context()))

@@ -24,8 +24,6 @@ type processQueue struct {
 	byScope map[scopedName]members // guarded by mu
 	byValue map[string]*lockQueue  // see lockQueue.values; guarded by mu
 	keys    int                    // scopes.Len() when the scopes of all places were last computed; guarded by mu
-
-	observations [64]observation // indexed by a hash of the lock name; names with the same hash share an element
 }
 
 type scopedName struct {
@@ -53,10 +51,35 @@ const maxValues = 4
 type place struct {
 	ctx   context.Context
 	first chan struct{} // closed when the goroutine is the first in the queue
+	try   chan struct{} // signals that a polling goroutine should ask the nodes at once; has room for one signal
 
 	// The mu of the processQueue guards these fields.
 	scopedName
 	queue *lockQueue
+}
+
+// has reports whether goroutines wait for a lock with this name.
+func (q *processQueue) has(name string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.byName[name] > 0
+}
+
+// released prompts the first goroutine that waits for the lock whose holder had the given value.
+func (q *processQueue) released(value string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if l := q.byValue[value]; l != nil {
+		signal(l.places[0].try)
+	}
+}
+
+// signal sends on a channel, unless the channel is full.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // ambiguous reports whether goroutines wait for a lock with this name, but none of them has the scope of ctx.
@@ -75,9 +98,12 @@ func (q *processQueue) enter(ctx context.Context, name, holder string) *place {
 		q.byName, q.byScope, q.byValue = make(map[string]int), make(map[scopedName]members), make(map[string]*lockQueue)
 	}
 	q.regroup()
-	p := &place{ctx: ctx, first: make(chan struct{}), scopedName: scopedName{name, q.scopes.Of(ctx)}}
+	p := &place{ctx: ctx, first: make(chan struct{}), try: make(chan struct{}, 1), scopedName: scopedName{name, q.scopes.Of(ctx)}}
 	q.add(p, holder)
 	q.remember(p.queue, holder)
+	if first := p.queue.places[0]; first != p {
+		signal(first.try) // the lock may be free, and p must not wait for the next poll of another goroutine
+	}
 	return p
 }
 

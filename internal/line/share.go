@@ -25,7 +25,7 @@ const (
 // the release should leave the lock free. Only clients with Settings.Shares need this method.
 func (l *Line) HandsOver(name string) bool {
 	now := time.Now()
-	return !l.queue.polled(name) && afterFree(now) == now
+	return !l.polled(name) && afterFree(now) == now
 }
 
 // afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a contended lock. The
@@ -50,15 +50,15 @@ func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 
 // recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait
 // queues. If so, it records this fact for the duration pollerTTL.
-func (q *processQueue) recordPoller(name string, t *round.Tally) {
+func (l *Line) recordPoller(name string, t *round.Tally) {
 	for _, a := range t.Answers {
 		if a.Owner != "" && !owner.IsOurs(a.Owner) {
-			q.slot(name).polled.Store(time.Now().Add(pollerTTL).UnixNano())
+			l.observation(name).polled.Store(time.Now().Add(pollerTTL).UnixNano())
 		}
 	}
 }
 
 // polled reports whether a client that only polls has held the lock in the last minute.
-func (q *processQueue) polled(name string) bool {
-	return time.Now().UnixNano() < q.slot(name).polled.Load()
+func (l *Line) polled(name string) bool {
+	return time.Now().UnixNano() < l.observation(name).polled.Load()
 }

@@ -2,32 +2,43 @@ package line
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
 )
 
-// A subscription receives the notifications for all waiting goroutines of a Locker. It uses one connection to each
-// node. It begins when a goroutine has to wait, and ends ten seconds after the last goroutine has stopped waiting.
+// A subscriber is a Redis client that can receive notifications. All Lockers over the client share its subscription.
+type subscriber struct {
+	mu      sync.Mutex
+	current *subscription // nil if there is none; guarded by mu
+}
+
+var subscribers shared.Map[subscriber]
+
+// A subscription receives the notifications for all goroutines that wait through one client. It begins when a goroutine
+// has to wait. It ends ten seconds after the last goroutine has stopped waiting, or when all its Lockers are closed.
 type subscription struct {
-	nodes *round.Nodes
+	*subscriber // its mu guards the fields below
+	node.Inbox
 
-	mu        sync.Mutex
-	inbox     string             // the channel on which the nodes notify this process; guarded by mu
-	waiters   map[string]*waiter // maps the value of each claim to the goroutine that waits with it; guarded by mu
-	stop      context.CancelFunc // ends the subscription; nil if there is none; guarded by mu
-	cancels   []func()           // for each node, a function that ends the subscription, or nil; guarded by mu
-	idleTimer *time.Timer        // ends the subscription when no goroutine has waited for a while; guarded by mu
-	closed    bool               // no new subscription may begin; guarded by mu
+	waiters   map[string]recipient // by the value of their claims
+	lockers   int                  // how many Lockers have used the subscription, and are not closed
+	idleTimer *time.Timer          // ends the subscription when no goroutine has waited for a while
+	reconnect context.CancelFunc   // closes the current connection; nil unless the inbox is open
 
-	lastAsked atomic.Int64 // when a goroutine last asked the nodes for a lock, in Unix nanoseconds
+	stop context.CancelFunc // ends the subscription
+	done chan struct{}      // closed when the connection is closed for good
+}
+
+// A recipient is a waiter, and those of its nodes that use the subscription.
+type recipient struct {
+	waiter *waiter
+	nodes  quorum.Set
 }
 
 const (
@@ -35,37 +46,42 @@ const (
 	// does not end at once, because another goroutine may soon begin to wait.
 	idleTimeout = 10 * time.Second
 
-	// A broken subscription is renewed after minRetry. The delay doubles with each failure, up to maxRetry. If the node
-	// refuses the subscription, the delay is refusedRetry. If the node accepts the subscription but no notifications
-	// arrive, the delay grows from minRetry to refusedRetry. It starts short because the cause may be temporary: during
-	// a failover, the message that tests the subscription may go to the old master.
+	// A broken subscription is renewed after minRetry. The delay doubles up to maxRetry, until a subscription has lasted
+	// for the duration stable. If the node refuses the subscription, the delay is refusedRetry. If the node accepts the
+	// subscription but no notifications arrive, the delay grows from minRetry to refusedRetry. It starts short because
+	// the cause may be temporary: during a failover, the message that tests the subscription may go to the old master.
 	minRetry     = 50 * time.Millisecond
 	maxRetry     = 5 * time.Second
+	stable       = time.Second
 	refusedRetry = time.Minute
-
-	// If this process has sent no request for a lock during askInterval, one of the waiting goroutines sends one. The
-	// answer shows whether the subscription still works. After a failover, the subscription may still be connected to
-	// the old master.
-	askInterval = 700 * time.Millisecond
 )
 
-// add registers w for notifications. A node notifies w when it hands a lock to the client with the given value. The
-// result is the name of the notification channel (the inbox), which w must include in every request.
-func (s *subscription) add(ctx context.Context, w *waiter, value string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.waiters == nil {
-		s.waiters = make(map[string]*waiter)
+// inbox returns the name of the client's inbox, or "" if the client has no subscription.
+func (c *subscriber) inbox() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current == nil {
+		return ""
 	}
-	s.waiters[value] = w
+	return c.current.Name
+}
+
+// subscribe begins a subscription. Its commands carry the values of ctx, in case the client's hooks require them. The
+// caller holds mu.
+func (c *subscriber) subscribe(ctx context.Context, l pool.Listener, inbox string) {
+	s := &subscription{subscriber: c, waiters: make(map[string]recipient), done: make(chan struct{})}
+	s.Name = inbox
+	ctx, s.stop = context.WithCancel(context.WithoutCancel(ctx))
+	c.current = s
+	go s.listen(ctx, l)
+}
+
+// add registers the waiter with the given value for the notifications of its node i. The caller holds mu.
+func (s *subscription) add(w *waiter, value string, i int) {
+	s.waiters[value] = recipient{w, s.waiters[value].nodes.With(i)}
 	if s.idleTimer != nil {
 		s.idleTimer.Stop()
-		s.idleTimer = nil
 	}
-	if s.stop == nil {
-		s.subscribe(ctx)
-	}
-	return s.inbox
 }
 
 // remove unregisters the waiter with the given value.
@@ -73,54 +89,62 @@ func (s *subscription) remove(value string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.waiters, value)
-	if len(s.waiters) > 0 || s.stop == nil {
-		return
-	}
-	s.idleTimer = time.AfterFunc(idleTimeout, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if len(s.waiters) == 0 {
-			s.end()
-		}
-	})
-}
-
-// subscribe subscribes to the notifications of every node that can send them. The commands carry the values of
-// ctx, in case the client's hooks require them. The caller holds mu.
-func (s *subscription) subscribe(ctx context.Context) {
-	if s.closed {
-		return
-	}
-	inbox := "redlatch-" + rand.Text()
-	s.inbox = inbox
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s.stop = cancel
-	s.cancels = make([]func(), len(s.nodes.All))
-	notify := false
-	for i, n := range s.nodes.All {
-		if l, ok := n.Pool().(pool.Listener); ok {
-			notify = true
-			s.nodes.Background.Go(func() { s.listen(ctx, i, l, inbox) })
-		}
-	}
-	if notify {
-		s.nodes.Background.Go(func() { s.askPeriodically(ctx) })
+	switch {
+	case len(s.waiters) > 0 || s.current != s:
+	case s.idleTimer != nil:
+		s.idleTimer.Reset(idleTimeout)
+	default:
+		s.idleTimer = time.AfterFunc(idleTimeout, func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if len(s.waiters) == 0 {
+				s.end()
+			}
+		})
 	}
 }
 
-// listen receives the notifications of node i until ctx ends.
-func (s *subscription) listen(ctx context.Context, i int, l pool.Listener, inbox string) {
+// leave is called when a Locker is closed. It reports whether the subscription has ended.
+func (s *subscription) leave() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lockers--; s.lockers == 0 {
+		s.end()
+	}
+	return s.current != s
+}
+
+// end ends the subscription. The caller holds mu.
+func (s *subscription) end() {
+	if s.current != s {
+		return
+	}
+	s.current = nil
+	s.stop()
+	s.setOpen(nil)
+	if s.idleTimer != nil {
+		s.idleTimer.Stop()
+	}
+}
+
+// listen receives notifications until ctx ends.
+func (s *subscription) listen(ctx context.Context, l pool.Listener) {
+	defer close(s.done)
 	retry := minRetry
 	for {
-		up := false
+		var up time.Time
 		once, cancel := context.WithCancel(ctx)
-		err := l.Listen(once, inbox, func() {
-			up = true
-			s.setNotifying(i, inbox, cancel)
-		}, func(value string) { s.dispatch(i, value) })
+		err := l.Listen(once, s.Name, func() {
+			up = time.Now()
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if s.current == s {
+				s.setOpen(cancel)
+			}
+		}, s.dispatch)
 		cancel()
-		if up {
-			s.setNotifying(i, inbox, nil)
+		s.lost()
+		if !up.IsZero() && time.Since(up) >= stable {
 			retry = minRetry
 		}
 		longest := maxRetry
@@ -137,94 +161,35 @@ func (s *subscription) listen(ctx context.Context, i int, l pool.Listener, inbox
 	}
 }
 
-// subscriptionLost is called when node i has reported that it has no subscription to the inbox. If this process had
-// subscribed successfully, it must now be talking to a different server, for example after a failover.
-func (s *subscription) subscriptionLost(i int) {
+// lost is called when the connection has ended, or when a server has reported that it has no subscription to the inbox.
+// In the second case, the client now talks to a different server, for example after a failover.
+func (s *subscription) lost() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stop != nil && s.cancels[i] != nil {
-		s.cancels[i]()
-		s.setCancel(i, nil)
+	if s.reconnect != nil {
+		s.reconnect()
+		s.setOpen(nil)
 	}
 }
 
-// askPeriodically makes one waiter send a request whenever the process has sent no request during askInterval. It
-// returns when ctx ends.
-func (s *subscription) askPeriodically(ctx context.Context) {
-	for pause(ctx, nil, askInterval) {
-		if time.Since(time.Unix(0, s.lastAsked.Load())) < askInterval {
-			continue
-		}
-		s.mu.Lock()
-		if slices.ContainsFunc(s.cancels, func(cancel func()) bool { return cancel != nil }) {
-			lowest := "" // pick the lowest value, because map order would make simulations irreproducible
-			for value := range s.waiters {
-				if lowest == "" || value < lowest {
-					lowest = value
-				}
-			}
-			if w := s.waiters[lowest]; w != nil {
-				w.askAgain()
-			}
-		}
-		s.mu.Unlock()
+// setOpen records the function that closes the connection, or nil if there is no connection. Whenever the inbox opens or
+// closes, all waiters ask the nodes again, because notifications may have been lost. The new requests also tell the nodes
+// whether the waiters receive notifications. The caller holds mu.
+func (s *subscription) setOpen(reconnect context.CancelFunc) {
+	s.reconnect = reconnect
+	s.Open.Store(reconnect != nil)
+	for _, r := range s.waiters {
+		signal(r.waiter.again)
 	}
 }
 
-// setNotifying records whether node i sends notifications to the inbox. The cancel function ends the subscription, and
-// is nil if there is none.
-func (s *subscription) setNotifying(i int, inbox string, cancel func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stop != nil && s.inbox == inbox { // otherwise a newer subscription has replaced this one
-		s.setCancel(i, cancel)
-	}
-}
-
-// setCancel records the function that ends the subscription to node i, or nil if there is no subscription. Whenever a
-// subscription begins or ends, all waiters ask the nodes again, because notifications may have been lost. The new
-// requests also tell the nodes whether the waiters receive notifications. The caller holds mu.
-func (s *subscription) setCancel(i int, cancel func()) {
-	if cancel == nil && s.cancels[i] == nil {
-		return
-	}
-	s.cancels[i] = cancel
-	s.nodes.All[i].Notifies.Store(cancel != nil)
-	for _, w := range s.waiters {
-		w.askAgain()
-	}
-}
-
-// dispatch is called when node i has handed a lock to the client with the given value. If this client has stopped
-// waiting, there is nothing to do: it is already sending a release, which makes the node hand the lock to the next
+// dispatch is called when the server has handed a lock to the client with the given value. If this client has stopped
+// waiting, there is nothing to do: it is already sending a release, which makes the server hand the lock to the next
 // client.
-func (s *subscription) dispatch(i int, value string) {
+func (s *subscription) dispatch(value string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if w := s.waiters[value]; w != nil {
-		w.notify(i)
-	}
-}
-
-// end ends the subscription. The caller holds mu.
-func (s *subscription) end() {
-	if s.stop == nil {
-		return
-	}
-	s.stop()
-	s.stop = nil
-	for _, n := range s.nodes.All { // the next subscription uses a new inbox
-		n.Notifies.Store(false)
-	}
-}
-
-// close ends the subscription, and prevents new ones.
-func (s *subscription) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	s.end()
-	if s.idleTimer != nil {
-		s.idleTimer.Stop()
+	if r, ok := s.waiters[value]; ok {
+		r.waiter.notify(r.nodes)
 	}
 }

@@ -207,7 +207,7 @@ func TestSubscriptionToAnOldMaster(t *testing.T) {
 			l.Node = after
 			l.mu.Unlock()
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second + 100*time.Millisecond)
 		for _, l := range listeners {
 			l.want(t, 1, 2)
 		}
@@ -229,26 +229,23 @@ func TestLostSubscriptionCountsAtOnce(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l, after := listeners[0], memory.New()
 		l.endDelay = time.Second
-		// The client must not be the first in the queue, or it would poll.
-		for _, value := range []string{"holder", "first in the queue"} {
-			if _, err := after.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: time.Hour, Wait: true}); err != nil {
-				t.Fatal(err)
-			}
+		if _, err := after.Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: "holder", Expiry: time.Hour}); err != nil {
+			t.Fatal(err)
 		}
 		w.Take(0)
-		g := w.StartLock(w.NewMutex(locktest.WithRetryDelay(time.Hour)))
+		g := w.StartLock(w.NewMutex())
 		time.Sleep(time.Second)
 		l.sent()
 		l.mu.Lock()
 		l.Node = after
 		l.mu.Unlock()
-		for _, want := range [][]bool{{true, false}, {true}} { // before and after the end of the old subscription
+		for _, want := range [][]bool{{true, false}, {false, true}} { // before and after the end of the old subscription
 			time.Sleep(time.Second)
 			var listens []bool
 			for _, req := range l.sent() {
 				listens = append(listens, req.Listens)
 			}
-			if !slices.Equal(listens, want) {
+			if listens = slices.Compact(listens); !slices.Equal(listens, want) {
 				t.Errorf("the requests have Listens = %v, want %v", listens, want)
 			}
 		}

@@ -11,22 +11,27 @@ import (
 
 const (
 	// If the nodes do not notify the first client in a wait queue, the client polls. The delay between two polls is the
-	// waiting time so far divided by pollShare, but at least minPoll and at most maxPoll.
+	// time for which the client has seen the same holder, divided by pollShare. The delay is at least minPoll and at most
+	// maxPoll. Within these limits, it is at least as long as a request takes, so that polls do not swamp a busy server.
+	// The client in place n polls n² times less often, so the polls of a queue hardly grow with its length.
 	pollShare = 20
 	minPoll   = time.Millisecond
 	maxPoll   = 50 * time.Millisecond
+
+	// pollSlack is how much later than planned an announced poll may be: see [pool.Request.PollsWithin].
+	pollSlack = 50 * time.Millisecond
 
 	// tryEvery is how often the first client in a wait queue asks for the lock without being notified. This is needed
 	// because the nodes send no notification when the lock is released by a client that does not use wait queues, such
 	// as redsync.
 	tryEvery = 250 * time.Millisecond
 
-	// Clients further back in the wait queue ask for the lock from time to time as well, because notifications can be
-	// lost. These clients must also find out when a new holder's key expires. The delay between two requests is
-	// watchEach times the number of clients ahead in the queue. It is capped at maxWatch and at the waiting client's
-	// lock expiry.
-	watchEach = 2 * time.Second
-	maxWatch  = 10 * time.Second
+	// watchEvery is how often clients further back in the wait queue ask for the lock. Notifications can be lost, the
+	// clients ahead can be frozen, and after a failover, the subscription may still be connected to the old master.
+	watchEvery = time.Second
+
+	// maxWatch limits every delay between two requests, and so does the waiting client's lock expiry.
+	maxWatch = 10 * time.Second
 
 	// The first client in a wait queue asks for the lock as soon as the holder's key is due to expire. Each further
 	// client asks expiryEach later than the one before it, in case the clients ahead have stopped waiting.
@@ -40,6 +45,8 @@ type view struct {
 	notified bool      // a quorum of the nodes notifies the client
 	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
+
+	poll time.Duration // the delay between two polls of the first client in the queue
 }
 
 // newView summarizes the answers in t. The second argument is the time at which the last answer arrived.
@@ -62,7 +69,7 @@ func (l *Line) newView(t *round.Tally, now time.Time) view {
 		if a.State != pool.Other || a.Place == 0 {
 			continue
 		}
-		if l.nodes.All[i].Notifies.Load() {
+		if l.nodes.All[i].Notifies() {
 			notifying = notifying.With(i)
 		}
 		if v.place == 0 || v.place == pool.Joined || a.Place > 0 && a.Place < v.place {
@@ -89,9 +96,8 @@ func (v *view) skipsTry(customDelays bool) bool {
 	return v.notified && (v.place > 1 || v.place == 1 && !customDelays)
 }
 
-// next returns the time at which the client must ask the nodes again, even if its retry delay has not passed. The first
-// argument is the time at which the client began to wait.
-func (v *view) next(since time.Time, expiry time.Duration, customDelays bool) time.Time {
+// next returns the time at which the client must ask the nodes again, even if its retry delay has not passed.
+func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
 	next := v.at.Add(min(maxWatch, max(expiry, tryEvery)))
 	earlier := func(at time.Time) {
 		if !at.IsZero() && at.Before(next) {
@@ -101,11 +107,12 @@ func (v *view) next(since time.Time, expiry time.Duration, customDelays bool) ti
 	earlier(v.soon)
 	switch {
 	case v.notified && v.place > 1:
-		earlier(v.at.Add(time.Duration(v.place-1) * watchEach))
+		earlier(v.at.Add(watchEvery))
 	case v.skipsTry(customDelays):
 		earlier(v.at.Add(tryEvery))
-	case v.place != 0 && !v.notified && v.place <= 1:
-		earlier(v.at.Add(min(max(v.at.Sub(since)/pollShare, minPoll), maxPoll)))
+	case v.place != 0 && !v.notified:
+		place := time.Duration(min(max(v.place, 1), 1000))
+		earlier(v.at.Add(min(v.poll*place*place, tryEvery)))
 	}
 	if !v.free.IsZero() { // clients further ahead in the queue ask first
 		earlier(v.free.Add(time.Duration(max(v.place-1, 0)) * expiryEach))

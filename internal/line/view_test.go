@@ -37,34 +37,45 @@ func TestNextRequest(t *testing.T) {
 		notified     bool
 		customDelays bool
 		free, soon   time.Duration // after the latest answers, or never
-		waited       time.Duration
+		poll         time.Duration
 		expiry       time.Duration
 		want         time.Duration // after the latest answers
 	}{
 		{"the first client asks four times a second although it is notified", 1, true, false, never, never, time.Second, 8 * time.Second, 250 * ms},
 		{"the first client asks at its retry delays alone if the user has chosen them", 1, true, true, never, never, time.Second, 8 * time.Second, 8 * time.Second},
-		{"the second client asks after two seconds", 2, true, false, never, never, time.Second, 8 * time.Second, 2 * time.Second},
-		{"the second client asks after two seconds, even if the user has chosen the retry delays", 2, true, true, never, never, time.Second, 8 * time.Second, 2 * time.Second},
-		{"the fourth client asks after six seconds", 4, true, false, never, never, time.Second, 8 * time.Second, 6 * time.Second},
-		{"a client far back asks after its expiry", 9, true, false, never, never, time.Second, 8 * time.Second, 8 * time.Second},
-		{"a client far back with a long expiry asks after ten seconds", 9, true, false, never, never, time.Second, time.Hour, 10 * time.Second},
+		{"the first client asks after ten seconds at the latest", 1, true, true, never, never, time.Second, time.Hour, 10 * time.Second},
+		{"the second client asks after a second", 2, true, false, never, never, time.Second, 8 * time.Second, time.Second},
+		{"the second client asks after a second, even if the user has chosen the retry delays", 2, true, true, never, never, time.Second, 8 * time.Second, time.Second},
+		{"a client far back asks after a second", 9, true, false, never, never, time.Second, 8 * time.Second, time.Second},
 		{"a client with a short expiry asks at most four times a second", 9, true, false, never, never, time.Second, 10 * ms, 250 * ms},
-		{"the first client polls after a twentieth of its wait if it is not notified", 1, false, false, never, never, 200 * ms, 8 * time.Second, 10 * ms},
-		{"the first client polls after a millisecond at the earliest", 1, false, false, never, never, 10 * ms, 8 * time.Second, 1 * ms},
-		{"the first client polls after 50 milliseconds at the latest", 1, false, false, never, never, time.Hour, 8 * time.Second, 50 * ms},
-		{"a client that does not know its place polls like the first one", pool.Joined, false, false, never, never, 200 * ms, 8 * time.Second, 10 * ms},
-		{"the second client does not poll", 2, false, false, never, never, 200 * ms, 8 * time.Second, 8 * time.Second},
+		{"the first client polls if it is not notified", 1, false, false, never, never, 10 * ms, 8 * time.Second, 10 * ms},
+		{"a client that does not know its place polls like the first one", pool.Joined, false, false, never, never, 10 * ms, 8 * time.Second, 10 * ms},
+		{"the third client polls nine times less often", 3, false, false, never, never, 10 * ms, 8 * time.Second, 90 * ms},
+		{"a client far back polls four times a second", 1 << 30, false, false, never, never, 50 * ms, 8 * time.Second, 250 * ms},
 		{"a client without a wait queue does not poll", 0, false, false, never, never, 200 * ms, 8 * time.Second, 8 * time.Second},
 		{"the first client asks when the key must have expired", 1, true, true, 3 * time.Second, never, time.Second, 8 * time.Second, 3 * time.Second},
-		{"the third client asks 100 milliseconds later than the first", 3, true, false, 3 * time.Second, never, time.Second, 8 * time.Second, 3100 * ms},
+		{"the third client asks 100 milliseconds later than the first", 3, true, false, 300 * ms, never, time.Second, 8 * time.Second, 400 * ms},
 		{"a client without a wait queue asks when the key must have expired", 0, false, false, 3 * time.Second, never, time.Second, 8 * time.Second, 3 * time.Second},
 		{"a client that does not know its place asks when the key must have expired", pool.Joined, true, false, 3 * time.Second, never, time.Second, 8 * time.Second, 3 * time.Second},
 		{"a client asks soon if no other can hold the lock", 3, true, false, never, 7 * ms, time.Second, 8 * time.Second, 7 * ms},
 		{"a client asks at the earliest of these times", 1, true, false, 20 * ms, 30 * ms, time.Second, 8 * time.Second, 20 * ms},
 	} {
-		v := view{at: now, place: test.place, notified: test.notified, free: after(test.free), soon: after(test.soon)}
-		if got := v.next(now.Add(-test.waited), test.expiry, test.customDelays).Sub(now); got != test.want {
+		v := view{at: now, place: test.place, notified: test.notified, free: after(test.free), soon: after(test.soon), poll: test.poll}
+		if got := v.next(test.expiry, test.customDelays).Sub(now); got != test.want {
 			t.Errorf("%s: got %v, want %v", test.rule, got, test.want)
+		}
+	}
+}
+
+func TestPollDelay(t *testing.T) {
+	const ms = time.Millisecond
+	now := time.Now()
+	for _, test := range []struct{ held, request, want time.Duration }{
+		{200 * ms, 0, 10 * ms}, {10 * ms, 0, ms}, {time.Hour, 0, 50 * ms}, {0, 7 * ms, 7 * ms}, {0, time.Second, 50 * ms},
+	} {
+		w := waiter{holderSince: now.Add(-test.held), last: Outcome{Elapsed: test.request}}
+		if got := w.pollDelay(now); got != test.want {
+			t.Errorf("same holder for %v, request of %v: got %v, want %v", test.held, test.request, got, test.want)
 		}
 	}
 }
@@ -121,7 +132,9 @@ func TestViewOfAnswers(t *testing.T) {
 		tally := &round.Tally{Answers: test.answers}
 		for i, a := range test.answers {
 			tally.Votes.Cast(i, a.State == pool.Yes)
-			l.nodes.All[i].Notifies.Store(test.notifying.Has(i))
+			inbox := new(node.Inbox)
+			inbox.Open.Store(test.notifying.Has(i))
+			l.nodes.All[i].Inbox.Store(inbox)
 		}
 		test.want.at = now
 		if got := l.newView(tally, now); got != test.want {

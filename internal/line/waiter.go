@@ -18,9 +18,10 @@ import (
 //	a node has notified it                              the node has handed the lock to it
 //	the holder's key must have expired                  nodes send no notification when a key expires
 //	4 times a second, or at each try, if first in line  the holder may not use wait queues
-//	after 1 to 50 ms, if first in line                  only if the nodes cannot notify it
+//	once a second, if further back                      a failover may have ended the subscription
+//	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it
+//	its Locker has released the lock, or a call begins  only if the nodes cannot notify it
 //	a subscription has begun or ended                   notifications may have been lost
-//	its process has sent no request for 0.7 s           a failover may have ended the subscription
 //	one or two round trips after a split vote           no client has a quorum
 //
 // Only the waiting goroutine calls the methods, unless their comments say otherwise.
@@ -36,6 +37,9 @@ type waiter struct {
 	last       Outcome      // the result of the latest attempt
 	view       view         // summarizes the answers to the latest attempt
 
+	holder      string    // the value of the holder in the latest answers
+	holderSince time.Time // when the nodes first reported that value
+
 	waited bool // the lock was taken, or other goroutines were already waiting for it
 
 	splits int // how often in a row the vote was split
@@ -45,15 +49,15 @@ type waiter struct {
 	until   time.Time // when the last try is due, because of MaxWait
 
 	// These channels wake the goroutine while it is in the nodes' wait queues.
-	handed chan int      // receives the nodes that have handed the lock to this goroutine; has room for each node twice
-	again  chan struct{} // signals that the goroutine must ask the nodes again; has room for one signal
+	handed chan quorum.Set // receives the nodes that have handed the lock to this goroutine; has room for each node twice
+	again  chan struct{}   // signals that the goroutine must ask the nodes again; has room for one signal
 }
 
 // Wait blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil
 // if the lock was acquired. If the caller has already tried to acquire the lock, it passes the claim and the outcome of
 // that try. Otherwise, it passes nil for both.
 func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, first *Outcome) error {
-	if first == nil && s.Shares && l.queue.polled(s.Name) {
+	if first == nil && s.Shares && l.polled(s.Name) {
 		return l.Poll(ctx, lock, s)
 	}
 	w := &waiter{Settings: s, line: l, lock: lock, since: time.Now(), claim: c}
@@ -90,7 +94,7 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 	if err == nil {
 		w.end()
 	}
-	l.queue.recordWait(s.Name, w.waited)
+	l.recordWait(s.Name, w.waited)
 	return err
 }
 
@@ -199,7 +203,7 @@ func (w *waiter) waitAtNodes(ctx context.Context, p *place) error {
 	}
 	// The channels have room for every notification that may arrive while the goroutine asks the nodes. If a channel
 	// does fill up, further signals can be dropped, because the buffered ones already cause a new request.
-	w.handed, w.again = make(chan int, 2*len(w.line.nodes.All)), make(chan struct{}, 1)
+	w.handed, w.again = make(chan quorum.Set, 2*len(w.line.nodes.All)), make(chan struct{}, 1)
 	for {
 		last := w.try >= w.Tries
 		select {
@@ -236,7 +240,7 @@ func (w *waiter) waitAtNodes(ctx context.Context, p *place) error {
 
 // mustPoll reports whether the goroutine must poll instead of waiting in a queue, because other clients also poll for
 // the lock.
-func (w *waiter) mustPoll() bool { return w.Shares && w.line.queue.polled(w.Name) }
+func (w *waiter) mustPoll() bool { return w.Shares && w.line.polled(w.Name) }
 
 // poll leaves all queues, waits until the next try is due, and then polls for the lock.
 func (w *waiter) poll(ctx context.Context, p *place) error {
@@ -261,33 +265,51 @@ func (w *waiter) ask(ctx context.Context) error {
 	q := w.lock.Request(pool.Acquire)
 	q.Wait, q.Again, q.ReportNext = true, c.Queued, len(w.line.nodes.All) > 1
 	if !w.registered { // register before sending the request, so that no notification is missed
-		w.registered, c.Inbox = true, w.line.subscription.add(ctx, w, c.Value)
+		w.registered = true
+		w.line.subscriptions.add(ctx, w, c.Value)
 	}
 	queued := c.Queued
 	c.Queued = true // set this now: once the lock is acquired, other goroutines can read c
-	q.Inbox, q.Waited = c.Inbox, time.Since(w.since)
+	if q.Waited = time.Since(w.since); q.Waited >= pool.Overdue {
+		q.PollsWithin = w.pollDelay(time.Now()) + 2*w.last.Elapsed + pollSlack
+	}
 	q.Reused, c.Reused = c.Reused, true
 	for len(w.handed) > 0 {
 		<-w.handed // discard old notifications, because all nodes are about to be asked anyway
 	}
+	if len(w.place.try) > 0 {
+		<-w.place.try
+	}
 	w.last = w.lock.Acquire(ctx, q)
 	w.line.queue.recordValues(w.place, holderOf(&w.last.Tally), c.Value)
-	w.line.subscription.lastAsked.Store(time.Now().UnixNano())
 	if w.last.Won { // do not modify c any more, because other goroutines can now read it
 		return nil
 	}
-	w.line.queue.recordPoller(w.Name, &w.last.Tally)
+	w.line.recordPoller(w.Name, &w.last.Tally)
 	c.Unanswered, c.Queued = c.Unanswered || w.last.Unknown != 0, queued || w.reached()
 	if o := &w.last; !o.Ended && o.Round != nil { // the nodes that have not answered yet may have granted the lock
 		o.Round.WaitForRemaining(ctx, &o.Tally, round.RemainingDeadline(w.Timeout, o.Elapsed))
 	}
 	for i, a := range w.last.Answers {
 		if a.NotSubscribed {
-			w.line.subscription.subscriptionLost(i)
+			w.line.subscriptions.lost(i)
 		}
 	}
 	w.view = w.line.newView(&w.last.Tally, time.Now())
+	if holder := holderOf(&w.last.Tally); holder != w.holder || w.holderSince.IsZero() {
+		w.holder, w.holderSince = holder, w.view.at
+	}
+	w.view.poll = w.pollDelay(w.view.at)
 	return nil
+}
+
+// pollDelay returns how long the first client in a wait queue pauses between two polls, at the given time.
+func (w *waiter) pollDelay(now time.Time) time.Duration {
+	var held time.Duration
+	if !w.holderSince.IsZero() {
+		held = now.Sub(w.holderSince)
+	}
+	return min(max(held/pollShare, w.last.Elapsed, minPoll), maxPoll)
 }
 
 // release deletes any keys that the current attempt has set, and leaves the wait queues of the nodes. If handOver is
@@ -302,7 +324,7 @@ func (w *waiter) release(ctx context.Context, handOver bool) {
 // end stops the notifications for the current attempt, and clears w.claim.
 func (w *waiter) end() {
 	if w.registered {
-		w.line.subscription.remove(w.claim.Value)
+		w.line.subscriptions.remove(w.claim.Value)
 	}
 	w.claim, w.registered = nil, false
 }
@@ -326,7 +348,7 @@ func (w *waiter) waitForEvent(ctx context.Context) bool {
 	// If ctx has ended, the goroutine gives up. Only the end of a retry delay counts toward the limit w.Tries. If a
 	// request is due for another reason at the same moment, the try is still counted.
 	for ctx.Err() == nil {
-		at, counts := w.view.next(w.since, w.Expiry, w.CustomDelays), false
+		at, counts := w.view.next(w.Expiry, w.CustomDelays), false
 		if w.Shares {
 			at = afterFree(at)
 		}
@@ -338,18 +360,24 @@ func (w *waiter) waitForEvent(ctx context.Context) bool {
 				w.countTry()
 			}
 			if !counts || w.try >= w.Tries || !w.skipsTry() {
+				w.setOvertook(w.view.notified && w.view.place > 1 && w.view.soon.IsZero())
 				return true
 			}
 			continue
 		}
 		timer.Reset(time.Until(at))
 		select {
-		case i := <-w.handed:
-			handed = handed.With(i)
+		case nodes := <-w.handed:
+			handed |= nodes
 			if w.line.nodes.Rule.Judge(quorum.Votes{Yes: handed}) == quorum.Won {
+				w.setOvertook(false)
 				return true
 			}
 			w.view.askWithin(max(2*w.last.Elapsed, minPoll)) // the notifications of the other nodes will arrive soon
+		case <-w.place.try:
+			if !w.view.notified && w.last.Taken() {
+				w.view.askWithin(0)
+			}
 		case <-w.again:
 			w.view.askWithin(minPoll) // wait briefly, in case subscriptions to other nodes also begin or end
 		case <-timer.C:
@@ -361,18 +389,17 @@ func (w *waiter) waitForEvent(ctx context.Context) bool {
 	return false
 }
 
-// askAgain makes the waiter ask the nodes again. Any goroutine may call it.
-func (w *waiter) askAgain() {
-	select {
-	case w.again <- struct{}{}:
-	default:
+// setOvertook sets [round.Claim.Overtook] for the next request.
+func (w *waiter) setOvertook(overtook bool) {
+	if w.claim != nil {
+		w.claim.Overtook = overtook
 	}
 }
 
-// notify is called when node i has handed the lock to this waiter. Any goroutine may call it.
-func (w *waiter) notify(i int) {
+// notify is called when the given nodes have handed the lock to this waiter. Any goroutine may call it.
+func (w *waiter) notify(nodes quorum.Set) {
 	select {
-	case w.handed <- i:
+	case w.handed <- nodes:
 	default:
 	}
 }

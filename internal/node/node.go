@@ -52,8 +52,8 @@ type Node struct {
 	connections int          // see pool.Limited and pool.Sized
 	queue       atomic.Int32 // a QueueState
 
-	// Notifies is true if the node notifies waiting clients of this process when it hands a lock to them.
-	Notifies atomic.Bool
+	// Inbox is where the node notifies waiting clients of this process. It is nil until a client waits.
+	Inbox atomic.Pointer[Inbox]
 
 	// Scopes records the context values that the pool reads. It may be replaced before the first request.
 	Scopes *scope.Keys
@@ -130,6 +130,7 @@ func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 // Ask sends req and returns the answer, like [pool.Pool.Ask]. If req is an acquire, Ask suspends pending releases of
 // the same value, so that they do not delete the new key.
 func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
+	n.address(&req.Request)
 	if !n.pending.Load() {
 		return n.send(ctx, req)
 	}

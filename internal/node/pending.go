@@ -108,6 +108,7 @@ var ErrReleasing = pool.NotSent(errors.New("not asked: an earlier lock with the 
 // the node has confirmed the release the given number of times, or the key has expired. Each attempt carries the values
 // of ctx, but is not cancelled with ctx.
 func (n *Node) Release(ctx context.Context, req Pending, times Confirmations, after time.Duration) {
+	n.address(&req.Request)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()

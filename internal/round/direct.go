@@ -11,7 +11,6 @@ import (
 // askDirectly implements Ask for a single node. It needs no lane and no Round.
 func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	n := ns.All[0]
-	q.Listens = q.Wait && n.Notifies.Load()
 	var start time.Time
 	if q.Restore {
 		start = time.Now()

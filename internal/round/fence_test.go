@@ -229,6 +229,8 @@ func TestWaitingClientReceivesAFencingToken(t *testing.T) {
 		}
 		r.next(holder.Fence())
 		for len(all) > 0 {
+			w.Must(holder.Extend(w.Context())) // after a split vote, the holder may lack some nodes
+			synctest.Wait()
 			for i := range w.Nodes { // a minority loses its data
 				if i < (len(w.Nodes)-1)/2 {
 					w.Nodes[i].Clear()

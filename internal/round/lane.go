@@ -193,7 +193,6 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 		}
 	}
 	req := r.q.Request
-	req.Listens = req.Wait && n.Notifies.Load()
 
 	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.

@@ -58,9 +58,12 @@ type Claim struct {
 	Lanes Lanes
 
 	Next   string // the client to which the nodes hand the lock; "" if each node chooses one
-	Inbox  string // the channel on which the nodes notify this client while it waits
 	Queued bool   // the value may be in the nodes' wait queues
 	Reused bool   // several acquires of the value may be under way
+
+	// Overtook is true if the client has asked without a notification, while other clients were ahead of it in the wait
+	// queue. If it has acquired the lock that way, those clients have missed their turn: see [pool.Request.RollCall].
+	Overtook bool
 
 	// Unanswered is true if the Locker's only node failed to answer an acquire with this value. If there are several
 	// nodes, the Lanes field tracks unanswered requests instead.

@@ -250,7 +250,7 @@ func (c *Claim) observe(ctx context.Context, i int, op pool.Op, err error) {
 // If handOver is true, or if there is only one node, each node hands the lock to the first client in its wait queue.
 // Otherwise, the nodes only delete the key. This avoids the risk that each node hands the lock to a different client.
 func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally, until time.Time, handOver bool) {
-	q.Reused, q.HandOver, q.Again, q.Inbox = c.Reused, handOver || ns.Direct, c.Queued, c.Inbox
+	q.Reused, q.HandOver, q.Again = c.Reused, handOver || ns.Direct, c.Queued
 	c.releaseStrays(ctx, q.pending())
 	if ns.Direct {
 		if times := c.confirmations(ns.All[0], acquired); times > 0 {

@@ -473,10 +473,10 @@ func (j *judge) checkQueuesEmpty() {
 	}
 	for i, s := range w.servers {
 		for lock := range s.queues {
-			for _, e := range s.queue(lock, w.now()) {
+			for _, e := range *s.queue(lock, w.now()) {
 				// A client that has acquired the lock from other nodes stays in this node's queue until it unlocks.
-				if t := j.tries[e.value]; (t.until == 0 || t.unlocked) && !w.s.hasShortTimeout(t.mutex.client.id) {
-					j.report(ruleCleanup, "%s is still in a wait queue on node %d", e.value, i)
+				if t := j.tries[e.Value]; (t.until == 0 || t.unlocked) && !w.s.hasShortTimeout(t.mutex.client.id) {
+					j.report(ruleCleanup, "%s is still in a wait queue on node %d", e.Value, i)
 				}
 			}
 		}

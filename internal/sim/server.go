@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"github.com/redlatch/redlatch/internal/waitqueue"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,7 +19,7 @@ type server struct {
 	past        []snapshot
 	replica     bool // the server was demoted, and refuses writes
 
-	queues      [numLocks]queue
+	queues      [numLocks]waitqueue.Queue
 	queueExpiry [numLocks]int64 // when each queue expires, in milliseconds on the server's clock
 
 	// Both functions return the number of subscribers of a channel. The second also sends them a notification.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/history"
+	"github.com/redlatch/redlatch/internal/waitqueue"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -233,7 +234,7 @@ func (w *world) restartNode(f *fault, now time.Duration) {
 	switch f.kind {
 	case restartEmpty:
 		s.loseData(now, snapshot{}, true)
-		s.queues = [numLocks]queue{}
+		s.queues = [numLocks]waitqueue.Queue{}
 	case restartOld: // the wait queues stay as they were just before the restart
 		s.loseData(now, s.snapshotAt(f.at-f.extent), true)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/waitqueue"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -19,11 +20,11 @@ type Node struct {
 	mu   sync.Mutex
 	keys map[string]key // guarded by mu
 
-	fences        map[string]counter  // the counters of fencing tokens, by the lock's name; guarded by mu
-	cleared       time.Time           // when Clear was last called, or zero; guarded by mu
-	queues        map[string][]place  // the wait queues, by the lock's name; guarded by mu
-	inboxes       map[string]*mailbox // the subscriptions, by the name of the channel; guarded by mu
-	registrations registrations       // guarded by mu
+	fences        map[string]counter         // the counters of fencing tokens, by the lock's name; guarded by mu
+	cleared       time.Time                  // when Clear was last called, or zero; guarded by mu
+	queues        map[string]waitqueue.Queue // the wait queues, by the lock's name; guarded by mu
+	inboxes       map[string]*mailbox        // the subscriptions, by the name of the channel; guarded by mu
+	registrations registrations              // guarded by mu
 }
 
 type key struct {
@@ -59,11 +60,13 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 		return n.retain(req, k, now), nil
 	}
 	if req.Op == pool.Release && req.Again {
-		if k.value == req.Value {
-			n.leave(req.Name, req.Value)
-		} else {
-			n.quit(req.Name, req.Value)
-		}
+		n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
+			if k.value == req.Value {
+				q.Leave(req)
+			} else {
+				q.Quit(s, req)
+			}
+		})
 	}
 	switch {
 	case !found:
@@ -109,10 +112,11 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		n.set(req.Name, req.Value, ends(req, now))
 		if req.Wait {
 			a.Place = pool.Joined
-			n.leave(req.Name, req.Value)
-			if queue := n.queues[req.Name]; req.ReportNext && len(queue) > 0 {
-				a.Next = queue[0].next()
-			}
+			n.inQueue(req.Name, now, func(q *waitqueue.Queue, _ waitqueue.Server) {
+				if q.Leave(req); req.ReportNext {
+					a.Next = q.First()
+				}
+			})
 		}
 		return a, nil
 	case mine && !req.FirstSent.IsZero():
@@ -122,9 +126,9 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		}
 		return a, err
 	case req.Wait:
-		notSubscribed := req.Listens && n.inboxes[req.Inbox] == nil
-		req.Listens = req.Listens && !notSubscribed
-		return pool.Answer{State: pool.Other, TTL: max(k.left(now), time.Millisecond), Place: n.join(req, now), Owner: k.value, NotSubscribed: notSubscribed}, nil
+		a := pool.Answer{State: pool.Other, TTL: max(k.left(now), time.Millisecond), Owner: k.value}
+		n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) { a.Place, a.NotSubscribed = q.Join(s, req) })
+		return a, nil
 	case req.Explain:
 		return pool.Answer{State: pool.Other, TTL: k.left(now), Owner: k.value}, nil
 	}

@@ -8,18 +8,21 @@ import (
 )
 
 // RunQueue tests that the node p has a wait queue, and that polling clients receive the lock in
-// order.
+// order if they announce their polls.
 func RunQueue(t *testing.T, p pool.Pool) {
 	c := conformance{p}
 	name := c.name(t, "holder", "a", "b", "c", "d", "kept")
 	wait := func(value string) pool.Answer {
 		t.Helper()
-		return c.ask(t, pool.Request{Op: pool.Acquire, Name: name, Value: value, Wait: true, Again: true, ReportNext: true})
+		return c.ask(t, pool.Request{Op: pool.Acquire, Name: name, Value: value, Wait: true, Again: true, ReportNext: true, PollsWithin: expiry})
 	}
 	hand := func(value, next, want string) {
 		t.Helper()
+		if a := wait(want); a.State != pool.Other || a.Place != 1 {
+			t.Fatalf("%q: got %+v, want the first place", want, a)
+		}
 		c.want(t, pool.Yes, pool.Request{Op: pool.Release, Name: name, Value: value, HandOver: true, Next: next})
-		wantTTL(t, c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: want}), pool.Reservation)
+		c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: want})
 	}
 	c.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "holder"})
 	for i, value := range []string{"a", "b", "c", "d"} {
@@ -34,10 +37,10 @@ func RunQueue(t *testing.T, p pool.Pool) {
 	if a.State != pool.Yes || a.Next != " b" {
 		t.Fatalf("got %+v, want Yes, and b as the next client", a)
 	}
-	hand("a", " d", "d")
-	hand("d", "", "b")
+	hand("a", " b", "b")
+	hand("b", "", "d")
 	wait("a")
-	retain := pool.Request{Op: pool.Release, Name: name, Value: "b", HandOver: true, Again: true, RetainAs: "kept", RetainUntil: time.Now().Add(expiry)}
+	retain := pool.Request{Op: pool.Release, Name: name, Value: "d", HandOver: true, Again: true, RetainAs: "kept", RetainUntil: time.Now().Add(expiry)}
 	if a := c.want(t, pool.Yes, retain); !a.Retained {
 		t.Errorf("a retained lock: got %+v", a)
 	}

@@ -2,6 +2,7 @@ package pooltest
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,7 +49,8 @@ func RunHelperKeys(t *testing.T, dial func(t testing.TB, addr string) pool.Pool)
 			}
 			c.want(t, pool.Yes, wait("v"))
 			server.RefuseHelperKeys("")
-			if a := c.want(t, pool.Other, wait("w")); (a.Place == 0) != permanent {
+			moving := strings.HasPrefix(refusal, "TRYAGAIN") || strings.HasPrefix(refusal, "ASK") // a node may avoid the queue for a while
+			if a := c.want(t, pool.Other, wait("w")); !moving && (a.Place == 0) != permanent {
 				t.Errorf("when the server accepts helper keys again: the place is %d", a.Place)
 			}
 		})

@@ -3,19 +3,21 @@ package pooltest
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/waitqueue"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A waiter is an entry in a wait queue. Its member field consists of the client's inbox, a space,
-// and the client's value.
-type waiter struct {
-	member string
-	since  time.Time
+// queue returns the wait queue with the given key, and its environment. The caller holds s.mu.
+func (s *Server) queue(key string) (*waitqueue.Queue, waitqueue.Server) {
+	if s.queues[key] == nil {
+		s.queues[key] = new(waitqueue.Queue)
+	}
+	subscribed := func(inbox string) bool { return s.listeners(inbox) > 0 }
+	return s.queues[key], waitqueue.Server{Now: time.Now(), Publish: s.publish, Subscribed: subscribed}
 }
 
 // wait emulates wait.lua. The script's keys are args[:keys]. The caller holds s.mu.
@@ -24,8 +26,7 @@ func (s *Server) wait(keys int, args []string) string {
 	if len(own) != 6 || (keys == 2) != strings.Contains(own[5], "queue") {
 		return "-ERR wait.lua has one key, or two if it uses the wait queue, and six arguments\r\n"
 	}
-	name, queue, inbox, flags := args[0], args[keys-1], own[2], own[5]
-	req := pool.Request{Op: pool.Acquire, Name: name, Value: own[0], Expiry: duration(own[1], time.Millisecond)}
+	req := pool.Request{Op: pool.Acquire, Name: args[0], Value: own[0], Expiry: duration(own[1], time.Millisecond)}
 	if err := req.Validate(); err != nil {
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
@@ -38,86 +39,35 @@ func (s *Server) wait(keys int, args []string) string {
 	if !handed {
 		a = s.ask(req)
 	}
-	if a.State == pool.Yes {
-		if !handed && keys == 2 && strings.Contains(flags, "again") {
-			s.leave(queue, inbox+" "+req.Value, " "+req.Value)
-		}
-		if keys == 1 {
-			return waitReply(1, 0, 0, "", "", 1)
-		}
-		next := ""
-		if members := s.queues[queue]; strings.Contains(flags, "next") && len(members) > 0 {
-			next = members[0].member
-		}
-		return waitReply(1, 0, pool.Joined, "", next, 1)
-	}
+	req.Inbox, req.Waited = own[2], duration(own[3], time.Microsecond)
+	waitqueue.Flags(&req, own[5])
 	subscribed := 1
-	if strings.Contains(flags, "listens") && s.listeners(inbox) == 0 {
-		own[5], subscribed = strings.Replace(flags, "listens", "", 1), 0
+	if a.State != pool.Yes && req.Listens && s.listeners(req.Inbox) == 0 {
+		subscribed = 0
 	}
-	place := 0
-	if keys == 2 {
-		place = s.join(queue, own)
+	switch {
+	case keys == 1 && a.State == pool.Yes:
+		return waitReply(1, 0, 0, "", "", 1)
+	case keys == 1:
+		return waitReply(0, a.TTL.Milliseconds(), 0, a.Owner, "", subscribed)
 	}
-	return waitReply(0, a.TTL.Milliseconds(), place, a.Owner, "", subscribed)
+	q, server := s.queue(args[1])
+	if a.State != pool.Yes {
+		place, _ := q.Join(server, req)
+		return waitReply(0, a.TTL.Milliseconds(), place, a.Owner, "", subscribed)
+	}
+	if !handed && req.Again {
+		q.Leave(req)
+	}
+	next := ""
+	if req.ReportNext {
+		next = q.First()
+	}
+	return waitReply(1, 0, pool.Joined, "", next, 1)
 }
 
 func waitReply(state int, ttl int64, place int, owner, next string, subscribed int) string {
 	return fmt.Sprintf("*6\r\n:%d\r\n:%d\r\n:%d\r\n%s%s:%d\r\n", state, ttl, place, bulk(owner), bulk(next), subscribed)
-}
-
-// join adds the client to the wait queue and returns its place.
-func (s *Server) join(queue string, own []string) int {
-	value, inbox := own[0], own[2]
-	listens, again := strings.Contains(own[5], "listens"), strings.Contains(own[5], "again")
-	me, other := inbox+" "+value, " "+value
-	if !listens {
-		me, other = other, me
-	}
-	if s.place(queue, me) == 0 {
-		since := time.Now().Add(-duration(own[3], time.Microsecond))
-		i := slices.IndexFunc(s.queues[queue], func(w waiter) bool { return w.since.After(since) })
-		if i < 0 {
-			i = len(s.queues[queue])
-		}
-		s.queues[queue] = slices.Insert(s.queues[queue], i, waiter{me, since})
-		if again && me != other {
-			s.leave(queue, other)
-		}
-	}
-	if !again {
-		return pool.Joined
-	}
-	for before := 0; ; {
-		first := s.queues[queue][before].member
-		switch inbox, _, _ := strings.Cut(first, " "); {
-		case first == me:
-			return 1
-		case inbox == "" && listens:
-			before++
-		case inbox != "" && s.listeners(inbox) == 0:
-			s.leave(queue, first)
-		default:
-			return s.place(queue, me)
-		}
-	}
-}
-
-// place returns the place of a member in the wait queue, or 0 if it is not there.
-func (s *Server) place(queue, member string) int {
-	return 1 + slices.IndexFunc(s.queues[queue], func(w waiter) bool { return w.member == member })
-}
-
-// first returns the first member of a wait queue, or "" if the queue is empty.
-func (s *Server) first(queue string) string {
-	if len(s.queues[queue]) == 0 {
-		return ""
-	}
-	return s.queues[queue][0].member
-}
-
-func (s *Server) leave(queue string, members ...string) {
-	s.queues[queue] = slices.DeleteFunc(s.queues[queue], func(w waiter) bool { return slices.Contains(members, w.member) })
 }
 
 // handOver does the same as handover.lua. The caller holds s.mu.
@@ -125,34 +75,24 @@ func (s *Server) handOver(args []string) string {
 	if len(args) != 6 {
 		return "-ERR handover.lua has two keys and four arguments\r\n"
 	}
-	name, queue, value, flags, next := args[0], args[1], args[2], args[3], args[5]
-	req := pool.Request{Op: pool.Release, Name: name, Value: value}
+	req := pool.Request{Op: pool.Release, Name: args[0], Value: args[2]}
 	if err := req.Validate(); err != nil {
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
 	a := s.ask(req)
-	if strings.Contains(flags, "leave") {
-		was := s.first(queue)
-		s.leave(queue, args[4]+" "+value, " "+value)
-		if is := s.first(queue); is != was && a.State != pool.Yes {
-			inbox, first, _ := strings.Cut(is, " ")
-			s.publish(inbox, first)
-		}
+	req.Inbox, req.Next = args[4], args[5]
+	waitqueue.Flags(&req, args[3])
+	q, server := s.queue(args[1])
+	switch {
+	case req.Again && a.State == pool.Yes:
+		q.Leave(req)
+	case req.Again:
+		q.Quit(server, req)
 	}
-	for a.State == pool.Yes && strings.Contains(flags, "hand") {
-		if next == "" || s.place(queue, next) == 0 {
-			if len(s.queues[queue]) == 0 {
-				break
-			}
-			next = s.queues[queue][0].member
+	if a.State == pool.Yes && req.HandOver {
+		if value, ttl := q.HandOver(server, req); value != "" {
+			s.ask(pool.Request{Op: pool.Acquire, Name: req.Name, Value: value, Expiry: ttl})
 		}
-		s.leave(queue, next)
-		inbox, nextValue, _ := strings.Cut(next, " ")
-		if nextValue != "" && (inbox == "" || s.publish(inbox, nextValue) > 0) {
-			s.ask(pool.Request{Op: pool.Acquire, Name: name, Value: nextValue, Expiry: pool.Reservation})
-			break
-		}
-		next = ""
 	}
 	return ":" + strconv.Itoa(number(a.State)) + "\r\n"
 }
@@ -163,26 +103,21 @@ func (s *Server) retain(keys int, args []string) string {
 	if keys > 2 || len(own) < 3 || own[1] == "" {
 		return "-ERR retain.lua has one or two keys and three or four arguments\r\n"
 	}
-	name, queue, value := args[0], args[keys-1], own[0]
+	name, value := args[0], own[0]
 	retained := pool.Request{Op: pool.Acquire, Name: name, Value: own[1], Expiry: duration(own[2], time.Millisecond)}
 	release := pool.Request{Op: pool.Release, Name: name, Value: value}
 	if err := errors.Join(retained.Validate(), release.Validate()); err != nil {
 		return fmt.Sprintf("-ERR %q\r\n", err)
 	}
-	was := s.first(queue)
-	if len(own) > 3 {
-		s.leave(queue, own[3]+" "+value, " "+value)
-	}
-	notify := s.first(queue) != was
+	q, server := s.queue(args[keys-1])
+	notify := len(own) > 3 && q.Leave(pool.Request{Inbox: own[3], Value: value})
 	state := s.ask(pool.Request{Op: pool.Check, Name: name, Value: own[1]}).State
 	if ttl := s.ask(pool.Request{Op: pool.Check, Name: name, Value: value}).TTL; s.ask(release).State == pool.Yes {
 		state = s.ask(retained).State
 		notify = notify || ttl > retained.Expiry
 	}
-	for _, w := range s.queues[queue] {
-		if inbox, value, _ := strings.Cut(w.member, " "); notify && inbox != "" && s.publish(inbox, value) > 0 {
-			break
-		}
+	if notify {
+		q.Notify(server)
 	}
 	return ":" + strconv.Itoa(number(state)) + "\r\n"
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/waitqueue"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -24,12 +25,12 @@ type Server struct {
 	node *memory.Node
 
 	mu       sync.Mutex
-	loaded   map[string]string     // the names of the scripts that were sent in full, by hash; guarded by mu
-	counts   map[string]int        // the number of received commands, by name; guarded by mu
-	answers  map[string]string     // the fixed replies, by the name of the command; guarded by mu
-	refusal  string                // the error reply to scripts with helper keys; guarded by mu
-	sessions map[net.Conn]*session // guarded by mu
-	queues   map[string][]waiter   // the wait queues, by their keys; guarded by mu
+	loaded   map[string]string           // the names of the scripts that were sent in full, by hash; guarded by mu
+	counts   map[string]int              // the number of received commands, by name; guarded by mu
+	answers  map[string]string           // the fixed replies, by the name of the command; guarded by mu
+	refusal  string                      // the error reply to scripts with helper keys; guarded by mu
+	sessions map[net.Conn]*session       // guarded by mu
+	queues   map[string]*waitqueue.Queue // the wait queues, by their keys; guarded by mu
 }
 
 func newServer() *Server {
@@ -39,7 +40,7 @@ func newServer() *Server {
 		counts:   make(map[string]int),
 		answers:  make(map[string]string),
 		sessions: make(map[net.Conn]*session),
-		queues:   make(map[string][]waiter),
+		queues:   make(map[string]*waitqueue.Queue),
 	}
 }
 

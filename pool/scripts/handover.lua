@@ -1,48 +1,118 @@
--- Releases a lock: hands it to the first client in the wait queue, or deletes the key if no client
--- waits. Also removes a client that stops waiting from the queue.
+-- Releases a lock: hands it to a client in the wait queue, or deletes the key. Also removes a client that
+-- stops waiting from the queue.
 --
 -- KEYS[1]  the lock's name
 -- KEYS[2]  its wait queue, as wait.lua describes it
 -- ARGV[1]  the value of the client that has the lock, or waits for it
--- ARGV[2]  'hand' to release the lock, 'leave' to leave the queue, 'hand leave' to do both
+-- ARGV[2]  'hand' to release the lock, 'leave' to leave the queue, 'hand leave' to do both. With the
+--          further word 'call', all clients that listen must join the queue again.
 -- ARGV[3]  the inbox of a client that leaves, even if it does not listen there now
--- ARGV[4]  the member of the queue that receives the lock if it still waits; empty for the first one
+-- ARGV[4]  the member of the queue that receives the lock if it still listens; empty for the first one
 --
 -- Reply: 1 released, 0 another client has the lock, -1 there is no key
 -- A replica replies with an error instead of 0 or -1: see replica.lua.
 --
--- The key is reserved for the next client for 300 ms. The script skips clients whose subscription has
--- ended. If the first client in the queue leaves, the script notifies the next one.
+-- The key is reserved only for a client that is about to ask for it: for a client that has received the
+-- notification, or for one that has announced its next poll. If the first client in the queue leaves,
+-- the script notifies the next one.
+
+local queue = KEYS[2]
+
+local function polls(member)
+	return string.sub(member, 1, 1) == ' '
+end
+
+-- notify sends a message to a member that listens. It returns the number of receivers, or nil if the user may not publish.
+local function notify(member)
+	local heard = redis.pcall('PUBLISH', string.match(member, '^(%S*) (.*)$'))
+	return type(heard) == 'number' and heard or nil
+end
 
 local owner = redis.call('GET', KEYS[1])
-if ARGV[2] ~= 'hand' then
-	local was = redis.pcall('ZRANGE', KEYS[2], 0, 0)[1]
-	redis.pcall('ZREM', KEYS[2], ARGV[3] .. ' ' .. ARGV[1], ' ' .. ARGV[1])
-	local is = redis.pcall('ZRANGE', KEYS[2], 0, 0)[1]
-	if is and is ~= was and owner ~= ARGV[1] then
-		local inbox, value = string.match(is, '^(%S*) (.*)$')
-		redis.pcall('PUBLISH', inbox, value)
+if string.find(ARGV[2], 'leave') then
+	local was = redis.pcall('ZRANGE', queue, 0, 0)[1]
+	redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. ARGV[1], ' ' .. ARGV[1])
+	local is = redis.pcall('ZRANGE', queue, 0, 0)[1]
+	if is and is ~= was and owner ~= ARGV[1] and not polls(is) then
+		notify(is)
 	end
 end
 if owner ~= ARGV[1] then
 	return replica(owner) or owner and 0 or -1
 end
 
-local member
-if ARGV[2] ~= 'leave' then
-	if ARGV[4] ~= '' and redis.pcall('ZREM', KEYS[2], ARGV[4]) == 1 then
-		member = ARGV[4]
-	else
-		member = redis.pcall('ZPOPMIN', KEYS[2])[1]
+local function reserve(member, milliseconds)
+	return redis.call('SET', KEYS[1], string.match(member, '^%S* (.*)$'), 'PX', milliseconds)
+end
+
+-- remove reports whether the member was in the queue. If the memory is full, only a script that has written can SET.
+local function remove(member)
+	return redis.pcall('ZREM', queue, member) == 1
+end
+
+-- toPoller handles the first member of the queue, which polls. It returns true if it has reserved the key.
+local function toPoller(member, score)
+	local time = redis.pcall('TIME')
+	if not time[1] then
+		return false
+	end
+	local now = time[1] * 1000 + math.floor(time[2] / 1000)
+	local waited = score < 1e14 and math.huge or now - score / 1000
+	if score > now and score < 1e14 then
+		return remove(member) and reserve(member, score - now)
+	elseif waited < 250 then
+		return false
+	end
+	local ttl = redis.pcall('PTTL', queue)
+	if (score < 0 or score >= 1e14) and type(ttl) == 'number' and ttl > 89700 then
+		-- A client of release 0.2.0 has just asked. It announces no polls, and would starve without a reservation.
+		return waited >= 1000 and remove(member) and reserve(member, 300)
+	elseif score >= 1e14 then
+		redis.pcall('ZADD', queue, 'XX', -(now + 500), member)
+	elseif math.abs(score) <= now then
+		-- The client is dead or frozen, and others may be too. Live clients regain their places with their next poll.
+		for _, other in ipairs(redis.pcall('ZRANGE', queue, 0, -1)) do
+			if polls(other) then
+				remove(other)
+			end
+		end
+	end
+	return false
+end
+
+-- toNext reserves the key for a waiting client, or returns false.
+local function toNext()
+	if ARGV[4] ~= '' and not polls(ARGV[4]) and remove(ARGV[4]) and (notify(ARGV[4]) or 0) > 0 then
+		return reserve(ARGV[4], 300)
+	end
+	repeat
+		local front, shorter = redis.pcall('ZRANGE', queue, 0, 15, 'WITHSCORES'), false
+		if front[1] and polls(front[1]) and toPoller(front[1], tonumber(front[2])) then
+			return true
+		end
+		for i = 1, #front, 2 do
+			if not polls(front[i]) then
+				local heard = notify(front[i])
+				if not heard or not remove(front[i]) then
+					return false
+				elseif heard > 0 then
+					return reserve(front[i], 300)
+				end
+				shorter = true -- its subscription has ended
+			end
+		end
+	until not shorter
+	return false
+end
+
+if not string.find(ARGV[2], 'hand') or not toNext() then
+	return redis.call('DEL', KEYS[1])
+end
+if string.find(ARGV[2], 'call') then -- a frozen client stays subscribed, but does not join again
+	for _, member in ipairs(redis.pcall('ZRANGE', queue, 0, -1)) do
+		if not polls(member) and notify(member) then
+			remove(member)
+		end
 	end
 end
-while member do
-	local inbox, value = string.match(member, '^(%S*) (.*)$')
-	local heard = inbox ~= '' and redis.pcall('PUBLISH', inbox, value)
-	if heard ~= 0 then -- a client that polls needs no notification, and the user may not be allowed to run PUBLISH
-		redis.call('SET', KEYS[1], value, 'PX', 300)
-		return 1
-	end
-	member = redis.pcall('ZPOPMIN', KEYS[2])[1]
-end
-return redis.call('DEL', KEYS[1])
+return 1

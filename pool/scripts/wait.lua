@@ -3,15 +3,19 @@
 -- KEYS[1]  the lock's name
 -- KEYS[2]  the wait queue, if ARGV[6] says so: a sorted set by the time at which each client began to
 --          wait, in microseconds on this server's clock. A member is the client's inbox, a space, and
---          its value. The inbox is empty if the client polls.
+--          its value. The inbox is empty if the client polls. If the first client polls, its score can
+--          instead be a deadline in milliseconds, which is less than 1e14 and so keeps it first. A
+--          positive deadline is the time by which the client has announced to ask again. A negative one
+--          is the time by which handover.lua expects such an announcement.
 -- ARGV[1]  the value of the client that asks
 -- ARGV[2]  the time to live to set, in milliseconds
 -- ARGV[3]  the client's inbox, even if it does not listen there now
 -- ARGV[4]  how long the client has waited, in microseconds
--- ARGV[5]  how long the queue lasts without further requests, in milliseconds
+-- ARGV[5]  how long the queue lasts without further requests, in milliseconds. Release 0.2.0 passes a
+--          longer time, by which handover.lua recognizes it, so this script never shortens that time.
 -- ARGV[6]  any of these words: 'queue' if KEYS[2] is the wait queue; 'listens' if the client listens to
 --          its inbox; 'again' if it may be in the queue already; 'next' to report the next client in the
---          queue
+--          queue; 'within' and a number of milliseconds to announce the next poll, if the client is first
 --
 -- Reply: {state, ttl, place, owner, next, heard}
 --   state   1 the lock was acquired, 0 another client has it
@@ -61,7 +65,10 @@ local joined = queue and now[1] and redis.pcall('ZADD', queue, 'NX', now[1] * 10
 if type(joined) ~= 'number' then
 	return { 0, ttl, 0, owner, '', heard }
 end
-redis.pcall('PEXPIRE', queue, ARGV[5])
+local lasts = redis.pcall('PTTL', queue)
+if type(lasts) ~= 'number' or lasts < tonumber(ARGV[5]) then
+	redis.pcall('PEXPIRE', queue, ARGV[5])
+end
 if not again then
 	return { 0, ttl, -1, owner, '', heard }
 end
@@ -75,14 +82,16 @@ local before = 0
 while true do
 	local other = at(before)
 	if not other or other == me then
+		local within = other and not listens and string.match(ARGV[6], 'within (%d+)')
+		if within then
+			redis.pcall('ZADD', queue, 'XX', now[1] * 1000 + math.floor(now[2] / 1000) + within, me)
+		end
 		return { 0, ttl, 1, owner, '', heard }
 	end
 	local inbox = string.match(other, '^(%S*) ')
 	if inbox == '' and listens then
 		before = before + 1
-	elseif inbox ~= '' and redis.pcall('PUBSUB', 'NUMSUB', inbox)[2] == 0 then
-		redis.pcall('ZREM', queue, other)
-	else
+	elseif inbox == '' or redis.pcall('PUBSUB', 'NUMSUB', inbox)[2] ~= 0 or redis.pcall('ZREM', queue, other) ~= 1 then
 		local rank = redis.pcall('ZRANK', queue, me)
 		return { 0, ttl, type(rank) == 'number' and rank + 1 or 1, owner, '', heard }
 	end

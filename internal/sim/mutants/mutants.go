@@ -62,7 +62,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no release after cancel", "a failed acquire is not released if the caller's context has ended",
-		[]edit{{"internal/round/round.go", "q.Reused, q.HandOver, q.Again, q.Inbox = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again, q.Inbox = c.Reused"}}, 1000,
+		[]edit{{"internal/round/round.go", "q.Reused, q.HandOver, q.Again = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again = c.Reused"}}, 1000,
 	},
 	{
 		"release only after yes", "a failed acquire is released only on the nodes that have granted it",
@@ -163,14 +163,14 @@ var lockMutants = []mutant{
 	{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
 		[]edit{
-			{"internal/line/waiter.go", "== quorum.Won {\n\t\t\t\treturn true\n\t\t\t}\n\t\t\tw.view.askWithin(", "== quorum.Won {\n\t\t\t\tw.last.Won = true\n\t\t\t\tw.lock.ReportWait(ctx, nil)\n\t\t\t\treturn true\n\t\t\t}\n\t\t\tw.view.askWithin("},
+			{"internal/line/waiter.go", "w.setOvertook(false)\n", "w.last.Won = true\n\t\t\t\tw.lock.ReportWait(ctx, nil)\n"},
 			{"internal/line/waiter.go", "return w.failed(ctx)\n\t\t}\n\t}\n}", "return w.failed(ctx)\n\t\t}\n\t\tif w.last.Won {\n\t\t\treturn nil\n\t\t}\n\t}\n}"},
 			{"lock.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
 		}, 1000,
 	},
 	{
 		"wakes all goroutines", "a notification for one waiting goroutine wakes all waiting goroutines of its process",
-		[]edit{{"internal/line/subscription.go", "if w := s.waiters[value]; w != nil {\n", "for _, w := range s.waiters {\n"}}, 20000,
+		[]edit{{"internal/line/subscription.go", "if r, ok := s.waiters[value]; ok {\n", "for _, r := range s.waiters {\n"}}, 20000,
 	},
 	{
 		"no polling", "the first client in a wait queue asks the nodes only after a notification, or when the key must have expired",
@@ -178,7 +178,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"stays in the queue", "a client that stops waiting remains in the nodes' wait queues",
-		[]edit{{"internal/round/round.go", "handOver || ns.Direct, c.Queued, c.Inbox", "handOver || ns.Direct, false, c.Inbox"}}, 1000,
+		[]edit{{"internal/round/round.go", "handOver || ns.Direct, c.Queued", "handOver || ns.Direct, false"}}, 1000,
 	},
 	{
 		"votes not released", "after a split vote, no client releases its votes",

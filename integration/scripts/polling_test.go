@@ -1,0 +1,202 @@
+package scripts
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
+)
+
+var released = pool.Answer{State: pool.Yes}
+
+// announces returns the request of a polling client that will ask again within 60 ms.
+func announces(value string) pool.Request {
+	req := again(waits(value, ""))
+	req.PollsWithin = 60 * ms
+	return req
+}
+
+// turn acquires the lock, which must be free, and releases it.
+func (w *world) turn() {
+	w.Helper()
+	w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
+	w.wants(released, handOver("holder", ""))
+}
+
+// wantsReservation checks the value and the time to live of the key.
+func (w *world) wantsReservation(value string, ttl time.Duration) {
+	w.Helper()
+	w.wants(pool.Answer{State: pool.Yes, TTL: ttl}, request(pool.Check, value))
+}
+
+func (w *world) wantsQueue(want ...string) {
+	w.Helper()
+	if got, _ := w.ZMembers(queueKey); !slices.Equal(got, want) {
+		w.Errorf("got the queue %q, want %q", got, want)
+	}
+}
+
+// joinAs020 does what wait.lua of release 0.2.0 does for a polling client that has waited for the given time.
+func (w *world) joinAs020(value string, waited time.Duration) {
+	w.ZAdd(queueKey, float64(time.Now().Add(-waited).UnixMicro()), " "+value)
+	w.SetTTL(queueKey, pool.QueueTTL)
+}
+
+func TestLockIsNotReservedForAClientThatPolls(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", ""), waits("b", ""))
+		w.wants(released, handOver("holder", " a"))
+		w.turn()
+		w.wantsQueue(" a", " b")
+	})
+}
+
+func TestLockIsNotReservedIfTheNotificationIsDenied(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		w.listen("in")
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", "in"))
+		w.Deny("PUBLISH")
+		w.wants(released, handOver("holder", ""))
+		w.turn()
+		w.wantsQueue("in a")
+	})
+}
+
+func TestLockIsReservedUntilTheAnnouncedPoll(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		in := w.listen("in")
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", ""), waits("b", ""), waits("c", "in"))
+		w.wants(taken(1499*ms, 2), announces("b")) // only the first client can announce a poll
+		w.wants(taken(1499*ms, 1), announces("a"))
+		time.Sleep(20 * ms)
+		w.wants(released, handOver("holder", ""))
+		w.wantsReservation("a", 40*ms)
+		in.wants()
+		w.wants(acquired, announces("a"))
+		w.wants(released, handOver("a", ""))
+		w.wantsReservation("c", 300*ms)
+	})
+}
+
+// Dead clients cost no turn. Once the first one has missed its deadline, all of them are gone.
+func TestDeadPollingClientsAreRemoved(t *testing.T) {
+	for name, deadline := range map[string]time.Duration{"announced": 60 * ms, "expected": 500 * ms} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(w *world) {
+				w.wants(acquired, waits("holder", ""))
+				w.join(waits("a", ""), waits("b", ""), waits("c", ""))
+				time.Sleep(pool.Overdue + ms)
+				if name == "announced" {
+					w.wants(taken(1248*ms, 1), announces("a"))
+					time.Sleep(deadline)
+					w.wants(released, handOver("holder", ""))
+				} else {
+					w.wants(released, handOver("holder", ""))
+					time.Sleep(deadline - ms)
+					w.turn()
+					w.wantsQueue(" a", " b", " c")
+					time.Sleep(ms)
+					w.turn()
+				}
+				w.wantsKeys()
+			})
+		})
+	}
+}
+
+func TestRollCallRemovesFrozenClients(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		in := w.listen("in")
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", "in"), waits("b", "in"), waits("c", ""), waits("d", "in"))
+		call := handOver("holder", "")
+		call.RollCall = true
+		w.wants(released, call)
+		in.wants("a", "b", "d")
+		w.wantsReservation("a", 300*ms)
+		w.wantsQueue(" c")
+	})
+}
+
+// A polling client of release 0.2.0 announces nothing. After a second, it receives the lock all the same.
+func TestClientOf020DoesNotStarve(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		w.listen("in")
+		w.wants(acquired, waits("holder", ""))
+		w.joinAs020("old", 999*ms)
+		w.join(waits("a", "in"), waits("b", "in"))
+		w.wants(released, handOver("holder", ""))
+		w.wantsReservation("a", 300*ms)
+		time.Sleep(2 * ms)
+		w.wants(released, handOver("a", ""))
+		w.wantsReservation("old", 300*ms)
+	})
+}
+
+func TestDeadClientsOf020CostOneTurnAtMost(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		for i := range 5 {
+			w.joinAs020(strconv.Itoa(i), time.Minute)
+		}
+		w.turn()
+		time.Sleep(pool.Reservation + ms)
+		w.turn()
+		time.Sleep(500 * ms)
+		w.turn()
+		w.wantsKeys()
+	})
+}
+
+// The scripts must end if the user may not remove a dead client.
+func TestDeadClientWithoutZREM(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		gone := w.listen("gone")
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", "gone"), waits("b", ""))
+		gone.leave()
+		w.Deny("ZREM")
+		w.wants(taken(1499*ms, 2), again(waits("b", "")))
+		w.wants(released, handOver("holder", ""))
+		w.turn()
+	})
+}
+
+// The simulated servers implement the wait queue in Go. They must answer as the scripts do.
+func TestSimulatedQueueAnswersLikeTheScripts(t *testing.T) {
+	for seed := range uint64(12) {
+		inVirtualTime(t, func(w *world) {
+			random, simulated := rand.New(rand.NewPCG(seed, 0)), memory.New()
+			w.listen("in")
+			up := make(chan struct{})
+			go simulated.Listen(w.Context(), "in", func() { close(up) }, func(string) {})
+			<-up
+			holder := "0"
+			for step := range 120 {
+				time.Sleep(time.Duration(1+random.IntN(1<<random.IntN(9))) * 7 * ms) // no step falls on a deadline
+				client := random.IntN(6)
+				req := again(waits(strconv.Itoa(client), []string{"", "", "in"}[client%3]))
+				req.PollsWithin, req.ReportNext = time.Duration(random.IntN(2))*200*ms, true
+				if random.IntN(3) == 0 {
+					req = handOver(holder, "")
+					req.RollCall = random.IntN(8) == 0
+				}
+				want, err := simulated.Ask(context.Background(), req)
+				if got, other := w.node.Ask(context.Background(), req); got != want || err != nil || other != nil {
+					w.Fatalf("seed %d, step %d, %s: the script answers %+v, %v, and the simulation %+v, %v", seed, step, fmt.Sprint(req.Op, " ", req.Value), got, other, want, err)
+				}
+				if want.State == pool.Yes && req.Op == pool.Acquire {
+					holder = req.Value
+				}
+			}
+		})
+	}
+}

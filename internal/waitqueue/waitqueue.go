@@ -1,0 +1,201 @@
+// Package waitqueue implements in Go what the scripts wait.lua, handover.lua and retain.lua do with a wait queue. The
+// simulated servers use it. It does not simulate denied commands, or clients of release 0.2.0.
+//
+// Invariant: no method changes the elements of a Queue in place, so a copy of a Queue is a snapshot.
+package waitqueue
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// An Entry is a client in a wait queue.
+type Entry struct {
+	Inbox, Value string // Inbox is empty if the client polls
+
+	since    time.Time // when the client began to wait
+	deadline time.Time // zero, unless the client is first and polls
+	expected bool      // the deadline is that for an announcement, and not that of an announced poll
+}
+
+// Member returns the entry as the server stores it.
+func (e Entry) Member() string { return e.Inbox + " " + e.Value }
+
+func (e Entry) polls() bool { return e.Inbox == "" }
+
+// A Queue is the wait queue of a lock. Its first element is the next client in line.
+type Queue []Entry
+
+// A Server is the environment of a Queue during one request.
+type Server struct {
+	Now        time.Time
+	Publish    func(inbox, value string) int // returns the number of receivers
+	Subscribed func(inbox string) bool
+
+	// ByValue orders clients that began to wait at the same time by their values, and not by their requests.
+	ByValue bool
+}
+
+const (
+	grace = 500 * time.Millisecond // how long an overdue client has to announce its polls
+	reach = 16                     // a release looks for a client that listens among this many clients
+)
+
+var within = regexp.MustCompile(`within (\d+)`)
+
+// Flags sets the fields of req that the words in the flags of wait.lua or handover.lua stand for. The flag "again" of
+// wait.lua and the flag "leave" of handover.lua both set Again.
+func Flags(req *pool.Request, flags string) {
+	has := func(word string) bool { return strings.Contains(flags, word) }
+	req.Listens, req.ReportNext, req.Again = has("listens"), has("next"), has("again") || has("leave")
+	req.HandOver, req.RollCall = has("hand"), has("call")
+	if m := within.FindStringSubmatch(flags); m != nil {
+		ms, _ := strconv.ParseInt(m[1], 10, 32)
+		req.PollsWithin = time.Duration(ms) * time.Millisecond
+	}
+}
+
+// First returns the first member, or "".
+func (q Queue) First() string {
+	if len(q) == 0 {
+		return ""
+	}
+	return q[0].Member()
+}
+
+func (q Queue) index(member string) int {
+	return slices.IndexFunc(q, func(e Entry) bool { return e.Member() == member })
+}
+
+func (q *Queue) removeFunc(remove func(Entry) bool) { *q = slices.DeleteFunc(slices.Clone(*q), remove) }
+
+func (q *Queue) remove(member string) {
+	q.removeFunc(func(e Entry) bool { return e.Member() == member })
+}
+
+// setDeadline sets the deadline of the first entry.
+func (q *Queue) setDeadline(deadline time.Time, expected bool) {
+	*q = slices.Clone(*q)
+	(*q)[0].deadline, (*q)[0].expected = deadline, expected
+}
+
+// Leave removes the client of req, and reports whether it was first.
+func (q *Queue) Leave(req pool.Request) bool {
+	first := q.First()
+	q.remove(req.Inbox + " " + req.Value)
+	q.remove(" " + req.Value)
+	return q.First() != first
+}
+
+// Quit removes a client that stops waiting. If this client was first, Quit notifies the next one.
+func (q *Queue) Quit(s Server, req pool.Request) {
+	if q.Leave(req) && len(*q) > 0 && !(*q)[0].polls() {
+		s.Publish((*q)[0].Inbox, (*q)[0].Value)
+	}
+}
+
+// Join adds the client of an Acquire that has found the lock taken. It returns the fields Place and NotSubscribed of the
+// answer.
+func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool) {
+	notSubscribed = req.Listens && !s.Subscribed(req.Inbox)
+	me, before := Entry{Value: req.Value, since: s.Now.Add(-req.Waited)}, Entry{Inbox: req.Inbox, Value: req.Value}
+	if req.Listens && !notSubscribed {
+		me.Inbox, before.Inbox = req.Inbox, ""
+	}
+	if q.index(me.Member()) < 0 {
+		if req.Again {
+			q.remove(before.Member())
+		}
+		i := slices.IndexFunc(*q, func(e Entry) bool {
+			order := e.since.Compare(me.since)
+			return e.deadline.IsZero() && (order > 0 || s.ByValue && cmp.Or(order, cmp.Compare(e.Value, me.Value)) > 0)
+		})
+		if i < 0 {
+			i = len(*q)
+		}
+		*q = slices.Insert(slices.Clone(*q), i, me)
+	}
+	if !req.Again {
+		return pool.Joined, notSubscribed
+	}
+	for i := 0; ; {
+		switch other := (*q)[i]; {
+		case other.Member() == me.Member():
+			if me.polls() && !req.Listens && req.PollsWithin >= time.Millisecond {
+				q.setDeadline(s.Now.Add(req.PollsWithin.Truncate(time.Millisecond)), false)
+			}
+			return 1, notSubscribed
+		case other.polls() && !me.polls():
+			i++
+		case !other.polls() && !s.Subscribed(other.Inbox):
+			q.remove(other.Member())
+		default:
+			return q.index(me.Member()) + 1, notSubscribed
+		}
+	}
+}
+
+// HandOver serves a Release with HandOver. It returns the value and the time to live of the reservation, or an empty
+// value if the lock becomes free.
+func (q *Queue) HandOver(s Server, req pool.Request) (value string, ttl time.Duration) {
+	if value, ttl = q.choose(s, req.Next); value != "" && req.RollCall {
+		q.removeFunc(func(e Entry) bool {
+			if !e.polls() {
+				s.Publish(e.Inbox, e.Value)
+			}
+			return !e.polls()
+		})
+	}
+	return value, ttl
+}
+
+// choose removes the client that receives the lock. The results are those of HandOver.
+func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) {
+	heard := func(e Entry) bool {
+		q.remove(e.Member())
+		return s.Publish(e.Inbox, e.Value) > 0
+	}
+	if i := q.index(next); i >= 0 {
+		if e := (*q)[i]; !e.polls() && heard(e) {
+			return e.Value, pool.Reservation
+		}
+	}
+	for shorter := true; shorter && len(*q) > 0; {
+		front := (*q)[:min(len(*q), reach)]
+		switch first := front[0]; {
+		case !first.polls():
+		case first.deadline.IsZero():
+			if s.Now.Sub(first.since) >= pool.Overdue {
+				q.setDeadline(s.Now.Add(grace), true)
+			}
+		case first.deadline.Sub(s.Now) < time.Millisecond:
+			q.removeFunc(Entry.polls)
+		case !first.expected:
+			q.remove(first.Member())
+			return first.Value, first.deadline.Sub(s.Now).Truncate(time.Millisecond)
+		}
+		shorter = false
+		for _, e := range front {
+			if !e.polls() && heard(e) {
+				return e.Value, pool.Reservation
+			}
+			shorter = shorter || !e.polls()
+		}
+	}
+	return "", 0
+}
+
+// Notify sends a message to the first client that listens.
+func (q Queue) Notify(s Server) {
+	for _, e := range q {
+		if !e.polls() && s.Publish(e.Inbox, e.Value) > 0 {
+			return
+		}
+	}
+}
