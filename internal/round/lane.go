@@ -69,6 +69,8 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
 		}
+	} else if r.q.Final && !l.nothingToRelease(r) { // a pending release must not overtake this one while it waits
+		r.nodes.All[i].Supersede(r.ctx, r.q.Request)
 	}
 	r.enqueue(i, task{Round: r})
 	return nil, false
