@@ -169,7 +169,7 @@ func (e *exchange) nextCopy() pool.Request {
 // ask passes a copy to the pool. Any goroutine may call it.
 func (e *exchange) ask(req *pool.Request) result {
 	start := time.Now()
-	a, err := e.node.pool.Ask(e.ctx, *req)
+	a, err := e.node.askWhenFree(e.ctx, *req)
 	if err == nil {
 		e.node.took.Store(int64(time.Since(start)))
 	}

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,13 +18,20 @@ const (
 	// requests in progress, up to maxIdle.
 	minIdle = 16
 	maxIdle = 64
+
+	// A client with at most fewConnections might have no connection left for the program if several probes are under way.
+	fewConnections = 8
+
+	// connectionPoll is how often a request asks an exhausted pool for a connection.
+	connectionPoll = 10 * time.Millisecond
 )
 
 // probes limits the requests that look for a working connection while a node is silent. All exchanges of the node share
 // these requests, so their number does not grow with the number of calls.
 //
 // A client dials only when it has no idle connection. Each probe occupies an idle connection, and the probes under way
-// double until none is left. From then on, single probes try new connections.
+// double until none is left. From then on, single probes try new connections. A client with few connections receives
+// one probe at a time instead, and its idle connections are given only a short time each.
 type probes struct {
 	mu       sync.Mutex
 	running  int       // probes under way that were sent after the latest answer; guarded by mu
@@ -30,6 +39,7 @@ type probes struct {
 	limit    int       // the most probes that may be under way; guarded by mu
 	next     time.Time // when further probes may be sent; guarded by mu
 	answered time.Time // when the latest probe that has an answer was sent; guarded by mu
+	single   bool      // the client has few connections, and has reported idle ones; guarded by mu
 }
 
 // answeredSince reports whether the node has answered a probe that was sent at the given time or later.
@@ -37,6 +47,36 @@ func (p *probes) answeredSince(t time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.answered.Before(t)
+}
+
+// recent reports whether probes are under way, or were sent within the last MaxPatience.
+func (p *probes) recent() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.running > 0 || time.Since(p.next) < MaxPatience
+}
+
+// askWhenFree passes req to the pool. While the node is being probed, it waits if the client has no free connection,
+// because the client might have had one without the probes.
+func (n *Node) askWhenFree(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	for {
+		a, err := n.pool.Ask(ctx, req)
+		if !exhausted(err) || req.Timeout <= connectionPoll || !n.probes.recent() {
+			return a, err
+		}
+		select {
+		case <-ctx.Done():
+			return a, err
+		case <-time.After(connectionPoll):
+			req.Timeout -= connectionPoll
+		}
+	}
+}
+
+// exhausted reports whether a client has refused a request instead of waiting for a connection. Redigo and go-redis use
+// the same words for that.
+func exhausted(err error) bool {
+	return err != nil && errors.Is(err, pool.ErrNotSent) && strings.Contains(err.Error(), "connection pool exhausted")
 }
 
 // probe sends the probes that are due. They name the lock of e, so that they reach the same server.
@@ -64,6 +104,11 @@ func (e *exchange) probe(now time.Time) {
 		count, delay = 1, e.interval()
 	}
 	req := pool.Request{Op: pool.Check, Name: e.Name, Value: e.Value, Timeout: e.probeTimeout(), Detour: true}
+	if p.single = p.single || idle > 0 && n.connections > 0 && n.connections <= fewConnections; p.single {
+		if limit = 1; idle > 0 {
+			req.Timeout, delay = max(e.pace(), n.usualTimeout(0)), 0
+		}
+	}
 	for range min(count, limit-p.running) {
 		p.running, p.next = p.running+1, now.Add(delay)
 		go n.tryConnection(context.WithoutCancel(e.ctx), req, now, p.answers)

@@ -50,7 +50,7 @@ func (c *client) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	case c.idle > 0:
 		c.idle--
 	case c.busy == c.size:
-		return pool.Answer{}, pool.NotSent(errors.New("the pool is exhausted"))
+		return pool.Answer{}, pool.NotSent(errors.New("connection pool exhausted"))
 	}
 	c.busy++
 	c.peak = max(c.peak, c.busy)
@@ -177,6 +177,34 @@ func TestProbesLeaveConnectionsToTheProgram(t *testing.T) {
 			}
 		})
 	}
+}
+
+// One call is under way when the node stalls. The other calls begin when the node is being probed.
+func TestProbesDoNotExhaustASmallPool(t *testing.T) {
+	for _, calls := range []int{1, 4} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			c := &client{Pool: w.Faulty[0], size: 4, idle: 4}
+			l := redlatch.New(c)
+			stall(w, 2500*time.Millisecond)
+			var all sync.WaitGroup
+			for i := range calls {
+				all.Go(func() { w.Must(l.NewMutex(fmt.Sprint(i)).TryLock(w.Context())) })
+				time.Sleep(710 * time.Millisecond)
+			}
+			all.Wait()
+			synctest.Wait()
+			if c.peak > calls+1 {
+				w.Errorf("%d connections were busy for %d calls", c.peak, calls)
+			}
+		})
+	}
+}
+
+func TestExhaustedPoolOfAHealthyNodeFailsAtOnce(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := redlatch.New(&client{Pool: w.Faulty[0], size: 4, busy: 4}).NewMutex(locktest.Name)
+		w.WantDuration(0, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum) })
+	})
 }
 
 // While the client has free connections, a slow request keeps its connection until the answer arrives.
