@@ -97,7 +97,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, err
 	}
 	q := m.request(pool.Acquire, l) // a plain SET NX, which usually succeeds
-	if tries > 1 {
+	if q.Decides = tries == 1; !q.Decides {
 		m.expectRetry(&q, m.maxWait)
 	}
 	o := m.ask(ctx, l, q)

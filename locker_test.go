@@ -288,11 +288,12 @@ func TestNodeTimeout(t *testing.T) {
 		locktest.Run(t, 3, func(w *locktest.World) {
 			w.Take(0) // two nodes answer, and split the vote
 			w.Faulty[2].Hang()
-			m := w.NewMutex(append(test.options, locktest.WithTries(1))...)
-			start := time.Now()
-			w.WantErr(m.TryLock(w.Context()), pool.ErrNoAnswer)
-			if got := time.Since(start); got < test.want || got > test.want+5*time.Millisecond {
-				w.Errorf("TryLock took %v, want %v", got, test.want)
+			start, got := time.Now(), time.Duration(0)
+			measure := locktest.WithRetryDelayFunc(func(int) time.Duration { got = time.Since(start); return 0 })
+			m := w.NewMutex(append(test.options, locktest.WithTries(2), measure)...)
+			w.WantErr(m.Lock(w.Context()), pool.ErrNoAnswer)
+			if got < test.want || got > test.want+5*time.Millisecond {
+				w.Errorf("the first try took %v, want %v", got, test.want)
 			}
 		})
 	}

@@ -26,7 +26,8 @@ func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) 
 			return err
 		}
 		q := lock.Request(pool.Acquire)
-		q.Explain = true // so that the answers contain the value of the holder
+		q.Explain = true        // so that the answers contain the value of the holder
+		q.Decides = splits == 1 // a later try could find the key of this try on the slow node
 		o := lock.Acquire(ctx, q)
 		if o.Won {
 			return nil

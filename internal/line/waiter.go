@@ -170,7 +170,7 @@ func (w *waiter) queue(ctx context.Context, p *place) error {
 	for ctx.Err() == nil {
 		if !time.Now().Before(w.nextTry) {
 			if w.countTry(); w.try >= w.Tries {
-				_, err := w.line.try(ctx, w.lock, w.Name, true)
+				_, err := w.line.try(ctx, w.lock, w.Name, true, true)
 				return err
 			}
 		}
@@ -273,6 +273,7 @@ func (w *waiter) ask(ctx context.Context) error {
 	if q.Waited = time.Since(w.since); q.Waited >= pool.Overdue {
 		q.PollsWithin = w.pollDelay(time.Now()) + 2*w.last.Elapsed + pollSlack
 	}
+	q.Decides = w.try >= w.Tries
 	q.Reused, c.Reused = c.Reused, true
 	for len(w.handed) > 0 {
 		<-w.handed // discard old notifications, because all nodes are about to be asked anyway

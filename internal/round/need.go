@@ -15,31 +15,49 @@ var _ node.Caller = (*Round)(nil)
 
 // Needs implements [node.Caller]. It reads the clock, so that its result does not depend on whether the timer of the round
 // or that of a request fires first.
-func (r *Round) Needs() bool { return r.needs.Load() && time.Since(r.start) < r.q.Patience }
+func (r *Round) Needs() bool { return r.needs.Load() && time.Since(r.start) < r.limit() }
 
 // Stray implements [node.Caller].
 func (r *Round) Stray(n *node.Node, anew bool) { r.claim.Stray(n, anew) }
 
 // limit returns how long the round waits for a node, counted from its start.
 func (r *Round) limit() time.Duration {
-	if r.needs.Load() {
-		return r.q.Patience
+	switch {
+	case !r.needs.Load():
+		return r.q.Timeout
+	case r.split.Load(): // the client blocks other clients meanwhile, so it waits only as long as redsync does
+		return min(max(r.q.Timeout, r.q.Expiry/20), r.q.Patience)
 	}
-	return r.q.Timeout
+	return r.q.Patience
 }
 
 // reconsider is called after each answer. It asks the skipped nodes if the other nodes cannot be a quorum any more.
 //
 // An acquire needs no further node once a quorum has answered, even if the vote is split. Otherwise, a hung minority
-// would delay each hand-over of a busy lock.
+// would delay each hand-over of a busy lock. Only a try with [Request.Decides] lets the other nodes decide a split vote.
 func (r *Round) reconsider(t *Tally) {
 	switch acquire := r.q.Op == pool.Acquire; {
-	case !r.needs.Load():
 	case acquire && t.rule.Judge(quorum.Votes{Yes: t.Votes.Yes | t.Other}) == quorum.Won:
-		r.needs.Store(false)
+		if !r.q.Decides || t.Verdict == quorum.Won || t.Taken() {
+			r.needs.Store(false)
+		} else if r.split.Store(true); t.Verdict == quorum.Lost {
+			r.insist(t, 0)
+		}
+	case !r.needs.Load():
 	case acquire && t.Unreachable(), !acquire && t.Verdict == quorum.Lost:
 		r.insist(t, 0)
 	}
+}
+
+// undecided reports whether the round must wait for further answers. If a try with [Request.Decides] is lost only
+// because nodes were skipped, the remaining answers show whether these nodes must be asked.
+func (r *Round) undecided(t *Tally) bool {
+	if t.Verdict != quorum.Lost || !r.q.Decides || t.complete() {
+		return t.Verdict == quorum.Pending
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !t.noQuorumWithout(t.Votes.No &^ r.skipped)
 }
 
 // waitLonger is called after each node timeout. It returns false if the round must give up.

@@ -37,10 +37,48 @@ func TestSplitVoteDoesNotWaitForAHungMinority(t *testing.T) {
 		}
 		w.Take(0)
 		m := w.NewMutex(locktest.WithTries(1))
-		w.WantDuration(locktest.NodeTimeout, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum) })
+		for range 2 {
+			w.WantDuration(locktest.NodeTimeout, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum) })
+		}
 		w.Sent(last)
-		w.WantDuration(0, func() { w.WantErr(m.TryLock(w.Context()), redlatch.ErrNoQuorum) })
+		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
+		defer cancel()
+		w.WantErr(w.NewMutex().Lock(ctx), context.DeadlineExceeded)
 		if got := w.Sent(last); slices.Contains(got, pool.Acquire) {
+			w.Errorf("the hung node received %v from a call with further tries, want no acquire", got)
+		}
+	})
+}
+
+// Node 0 has an outdated key, node 1 grants the lock, and node 2 answers within the timeout of redsync.
+func TestSlowNodeDecidesASplitVote(t *testing.T) {
+	tries := func(n int) []redlatch.Option { return []redlatch.Option{locktest.WithTries(n)} }
+	for name, options := range map[string][]redlatch.Option{
+		"no wait": {redlatch.WithNoWait()}, "one try": tries(1), "last try": tries(2), "last poll": append(tries(2), locktest.WithOneValue()),
+		"hard limit": {redlatch.WithNoWait(), redlatch.WithNodeTimeout(2 * time.Second)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				w.Faulty[2].Delay(0, 1500*time.Millisecond)
+				w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
+				time.Sleep(locktest.NodeTimeout + 1) // node 2 now counts as unresponsive
+				w.Take(0)
+				w.Faulty[1].Delay(0, time.Millisecond) // the vote seems lost before it is split
+				w.Lock(append(options, redlatch.WithExpiry(time.Minute))...)
+			})
+		})
+	}
+}
+
+func TestTakenLockIsNotRequestedFromAHungNode(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Faulty[2].Hang()
+		w.Lock()
+		time.Sleep(locktest.NodeTimeout + 1)
+		w.Sent(2)
+		w.Faulty[1].Delay(0, time.Millisecond)
+		w.WantDuration(time.Millisecond, func() { w.WantErr(w.NewMutex().TryLock(w.Context()), redlatch.ErrTaken) })
+		if got := w.Sent(2); slices.Contains(got, pool.Acquire) {
 			w.Errorf("the hung node received %v, want no acquire", got)
 		}
 	})

@@ -98,6 +98,9 @@ type Request struct {
 
 	Retries bool // see [node.Request.Retries]
 
+	// Decides means that the acquire waits for slow nodes after a split vote. A call sets it for one try at most.
+	Decides bool
+
 	// If Restore is true, an extend request sets the key again on a node that has lost it. The node then counts as
 	// having extended the lock.
 	Restore bool

@@ -27,6 +27,7 @@ type Round struct {
 	slow    quorum.Set  // nodes that are not asked, because they are slow
 
 	needs   atomic.Bool // the request has Patience, and the quorum depends on further answers
+	split   atomic.Bool // a quorum has answered an acquire, but the vote is split
 	insists atomic.Bool // slow and unresponsive nodes are asked too
 
 	mu      sync.Mutex
@@ -87,7 +88,7 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 func (r *Round) decide(ctx context.Context, t *Tally) {
 	defer r.dismiss()
 	r.reconsider(t)
-	for t.Verdict == quorum.Pending && !t.Ended {
+	for r.undecided(t) && !t.Ended {
 		a, why := r.next(ctx)
 		switch why {
 		case answered:

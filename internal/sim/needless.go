@@ -38,7 +38,12 @@ func (j *judge) checkWaitedForNodes(ctx context.Context, t *try, call history.Ca
 	var able quorum.Set
 	if call.Op == history.Lock {
 		end = min(end, call.Start+c.validity()*9/10) // the client's clock may be fast
-		able = j.freeFor(t, call)
+		var split bool
+		if able, split = j.freeFor(t, call); split && c.spec.tries > 1 {
+			return // a Lock with further tries does not wait for a minority that could decide a split vote
+		} else if split {
+			end = min(end, call.Start+c.splitPatience())
+		}
 	} else if t.function == nil || t.function.cancelled == never {
 		end = min(end, t.untilAtCall) // a renewal during the call does not add to its patience
 		able = t.keptBy(j, call.Start, call.End)
@@ -59,22 +64,20 @@ func (t *try) keptBy(j *judge, from, to time.Duration) quorum.Set {
 	return nodes
 }
 
-// freeFor returns the nodes that would have granted the lock to t during a call. The result is empty if the lock was
-// taken on any node, because a Lock does not wait for a minority that could decide a split vote.
-func (j *judge) freeFor(t *try, call history.Call) quorum.Set {
-	var nodes quorum.Set
+// freeFor returns the nodes that would have granted the lock to t during a call, and whether the lock was taken on any
+// other node.
+func (j *judge) freeFor(t *try, call history.Call) (nodes quorum.Set, split bool) {
 	if len(t.rounds) == 0 || t.rounds[0].start > call.Start+slack {
-		return 0 // the call has waited for another goroutine, or t is not its first try
+		return 0, false // the call has waited for another goroutine, or t is not its first try
 	}
 	for i, s := range j.world.servers {
 		if !s.wasFree(t.mutex.lock, t.value, call.Start, call.End) {
-			return 0
-		}
-		if s.grantsFrom(t.mutex.client.spec.guard) <= call.Start {
+			split = true
+		} else if s.grantsFrom(t.mutex.client.spec.guard) <= call.Start {
 			nodes = nodes.With(i)
 		}
 	}
-	return nodes
+	return nodes, split
 }
 
 // wouldAnswer returns those of the given nodes that answer a patient client of m in the given period. The flag tells

@@ -40,7 +40,8 @@ func (m *mutex) patienceOf(call history.Call) time.Duration {
 // extraTime returns how much longer a call may take than with a hard limit.
 //
 // A call has its patience once. A Lock has it again after each try that has found the lock taken, or has won the vote,
-// because such a try shows that the nodes answer. A Lock has no patience with a minority.
+// because such a try shows that the nodes answer. A Lock has no patience with a minority, except in the one try that
+// lets the minority decide a split vote.
 func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
 	c := m.client
 	if !c.patient() {
@@ -68,7 +69,12 @@ func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
 			times = won
 		}
 	}
-	return time.Duration(times) * m.patienceOf(call)
+	return time.Duration(times)*m.patienceOf(call) + c.splitPatience() - c.world.s.nodeTimeout(c.id)
+}
+
+// splitPatience returns how long the only or last try of a Lock waits for the nodes that could decide a split vote.
+func (c *client) splitPatience() time.Duration {
+	return c.patience(min(c.spec.expiry/20, c.validity()))
 }
 
 // votes returns the nodes that have granted the lock in the round with the given key, and those that have found it taken.

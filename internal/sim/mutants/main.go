@@ -90,6 +90,8 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 		return findInTests(root, overlay, "^TestOld", "./integration/scripts")
 	case byPoolTests:
 		return findInTests(root, overlay, "^Test", "./pool")
+	case byRoundTests:
+		return findInTests(root, overlay, "^Test", "./internal/round")
 	case byNodeTests:
 		return findInTests(root, overlay, "^Test", "./internal/node")
 	}

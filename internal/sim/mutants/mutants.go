@@ -107,7 +107,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"waits for all nodes", "a call waits for the answers of all nodes, not of a quorum",
-		[]edit{{"internal/round/round.go", "for t.Verdict == quorum.Pending && !t.Ended {", "for !t.complete() && !t.Ended {"}}, 1000,
+		[]edit{{"internal/round/round.go", "for r.undecided(t) && !t.Ended {", "for !t.complete() && !t.Ended {"}}, 1000,
 	},
 	{
 		"no node timeout", "a call waits for a node for much longer than the node timeout",

@@ -90,7 +90,39 @@ var patienceMutants = []mutant{
 	},
 	{
 		"waits for hung minority", "after a split vote, Lock waits for a minority of hung nodes",
-		[]edit{{"internal/round/need.go", "\t\tr.needs.Store(false)\n\tcase acquire", "\tcase acquire"}}, 10000,
+		[]edit{{"internal/round/need.go", "Won || t.Taken() {\n\t\t\tr.needs.Store(false)\n", "Won || t.Taken() {\n"}}, 10000,
+	},
+	{
+		"split vote has full patience", "after a split vote, TryLock keeps its keys for 3 s while a minority hangs",
+		[]edit{{"internal/round/need.go", "case r.split.Load():", "case false:"}}, byRoundTests,
+	},
+	{
+		"split vote not decided", "after a split vote, the last try does not wait for a slow node",
+		[]edit{{"internal/round/need.go", "if !r.q.Decides || t.Verdict == quorum.Won", "if true || t.Verdict == quorum.Won"}}, byRoundTests,
+	},
+	{
+		"lost before split", "the last try gives up before it knows whether a skipped node could decide the vote",
+		[]edit{{"internal/round/need.go", "|| !r.q.Decides || t.complete()", "|| true"}}, byRoundTests,
+	},
+	{
+		"overtaken in the lane", "a pending release overtakes a final release that waits for an earlier request",
+		[]edit{{"internal/round/lane.go", "r.nodes.All[i].Supersede(r.ctx, r.q.Request)", ""}}, byRoundTests,
+	},
+	{
+		"probes fill a small pool", "several probes occupy a client with few connections",
+		[]edit{{"internal/node/probe.go", "n.connections <= fewConnections", "false"}}, byNodeTests,
+	},
+	{
+		"probe displaces a call", "a call fails because a probe has the client's last connection",
+		[]edit{{"internal/node/probe.go", "|| !n.probes.recent()", "|| true"}}, byNodeTests,
+	},
+	{
+		"work for each Locker", "each Locker over one client has its own probes and pending releases",
+		[]edit{{"internal/node/node.go", "Of(shared.Client(p))", "Of([]any{shared.Client(p)})"}}, byNodeTests,
+	},
+	{
+		"Close waits for others", "Close waits for the pending releases of other Lockers",
+		[]edit{{"internal/node/server.go", "n.use.listed = n.use.releases ||", "n.use.listed = len(s.releases) > 0 ||"}}, byNodeTests,
 	},
 	{
 		"patience for each try", "each try of a Lock waits for 3 s",

@@ -11,6 +11,7 @@ import (
 const (
 	byNodeTests = -1 - iota
 	byPoolTests
+	byRoundTests
 )
 
 var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)
