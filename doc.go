@@ -32,8 +32,9 @@
 // lock to a second client.
 //
 // Clients acquire the lock in the order in which they began to wait. With several servers, and after failures, the
-// order can differ. Some clients, such as those of redsync, poll instead of joining the wait queue. They seldom acquire
-// the lock while the queue is not empty.
+// order can differ. A client that receives no notifications polls. Other clients can overtake it, but it does not
+// starve. Some clients, such as those of redsync, do not join the wait queue. They seldom acquire the lock while other
+// clients wait for notifications.
 //
 // # Failures
 //

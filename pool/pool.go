@@ -141,7 +141,7 @@ type Request struct {
 
 	// PollsWithin, if it is at least a millisecond, announces that a polling client will repeat its
 	// Acquire within this time if its place is 1. A Release with HandOver then reserves the lock for
-	// the client until that time. PollsWithin applies only with Wait and Again.
+	// the client until that time. It applies only with Wait and Again, and counts as a second at most.
 	PollsWithin time.Duration
 
 	// Again is set if an earlier request might have added the client to the wait queue. If this

@@ -83,10 +83,10 @@ func TestExternalPoolUsesTheQueue(t *testing.T) {
 	l.want(handsOver("a"), yes)
 	l.want(waitsAgain("b"), pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " c"})
 	announces := waitsAgain("c")
-	announces.PollsWithin = time.Hour
+	announces.PollsWithin = time.Second
 	l.want(announces, pool.Answer{State: pool.Other, TTL: time.Minute, Place: 1, Owner: "b"})
 	l.want(handsOver("b"), yes)
-	l.want(pool.Request{Op: pool.Acquire, Value: "d", Wait: true}, pool.Answer{State: pool.Other, TTL: time.Hour, Place: pool.Joined, Owner: "c"})
+	l.want(waitsAgain("c"), taken)
 	l.want(handsOver("c"), yes)
 	l.want(waitsAgain("d"), taken)
 	l.want(waits("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "d"})

@@ -79,7 +79,7 @@ func TestLockIsReservedUntilTheAnnouncedPoll(t *testing.T) {
 		w.wants(taken(1499*ms, 1), announces("a"))
 		time.Sleep(20 * ms)
 		w.wants(released, handOver("holder", ""))
-		w.wantsReservation("a", 40*ms)
+		w.wantsReservation("a", 50*ms) // the deadline is rounded up to 10 ms
 		in.wants()
 		w.wants(acquired, announces("a"))
 		w.wants(released, handOver("a", ""))
@@ -89,7 +89,7 @@ func TestLockIsReservedUntilTheAnnouncedPoll(t *testing.T) {
 
 // Dead clients cost no turn. Once the first one has missed its deadline, all of them are gone.
 func TestDeadPollingClientsAreRemoved(t *testing.T) {
-	for name, deadline := range map[string]time.Duration{"announced": 60 * ms, "expected": 500 * ms} {
+	for name, deadline := range map[string]time.Duration{"announced": 69 * ms, "expected": 509 * ms} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
 				w.wants(acquired, waits("holder", ""))
@@ -111,6 +111,30 @@ func TestDeadPollingClientsAreRemoved(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A deadline changes neither the waiting time that status reports, nor does it return when its digits wrap around.
+func TestDeadlineKeepsTheWaitingTime(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		holder := request(pool.Acquire, "holder")
+		holder.Expiry = time.Hour
+		w.wants(pool.Answer{State: pool.Yes}, holder)
+		w.join(waits("a", ""))
+		start := time.Now()
+		for range 20 {
+			time.Sleep(7777 * ms)
+			if _, err := w.node.Ask(w.Context(), announces("a")); err != nil {
+				w.Fatal(err)
+			}
+			score, _ := w.ZScore(queueKey, " a")
+			if early := start.Sub(time.UnixMicro(int64(score))); early < 0 || early > 20*ms {
+				w.Fatalf("the score is %v before the start of the wait", early)
+			}
+		}
+		time.Sleep(45 * time.Second)
+		w.wants(released, handOver("holder", ""))
+		w.wantsKeys()
+	})
 }
 
 func TestRollCallRemovesFrozenClients(t *testing.T) {
@@ -150,7 +174,7 @@ func TestDeadClientsOf020CostOneTurnAtMost(t *testing.T) {
 		w.turn()
 		time.Sleep(pool.Reservation + ms)
 		w.turn()
-		time.Sleep(500 * ms)
+		time.Sleep(510 * ms)
 		w.turn()
 		w.wantsKeys()
 	})

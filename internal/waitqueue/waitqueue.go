@@ -20,7 +20,7 @@ type Entry struct {
 	Inbox, Value string // Inbox is empty if the client polls
 
 	since    time.Time // when the client began to wait
-	deadline time.Time // zero, unless the client is first and polls
+	deadline time.Time // zero, unless the client has been first and polls
 	expected bool      // the deadline is that for an announcement, and not that of an announced poll
 }
 
@@ -79,10 +79,15 @@ func (q *Queue) remove(member string) {
 	q.removeFunc(func(e Entry) bool { return e.Member() == member })
 }
 
-// setDeadline sets the deadline of the first entry.
-func (q *Queue) setDeadline(deadline time.Time, expected bool) {
+// setDeadline sets the deadline of the first entry, with the precision of deadline.lua.
+func (q *Queue) setDeadline(now time.Time, after time.Duration, expected bool) {
+	const tick = 10 * time.Millisecond
 	*q = slices.Clone(*q)
-	(*q)[0].deadline, (*q)[0].expected = deadline, expected
+	first := &(*q)[0]
+	if first.deadline.IsZero() {
+		first.since = first.since.Truncate(tick).Add(-tick)
+	}
+	first.deadline, first.expected = now.Add(min(after, time.Second)+tick-1).Truncate(tick), expected
 }
 
 // Leave removes the client of req, and reports whether it was first.
@@ -114,7 +119,7 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 		}
 		i := slices.IndexFunc(*q, func(e Entry) bool {
 			order := e.since.Compare(me.since)
-			return e.deadline.IsZero() && (order > 0 || s.ByValue && cmp.Or(order, cmp.Compare(e.Value, me.Value)) > 0)
+			return order > 0 || s.ByValue && cmp.Or(order, cmp.Compare(e.Value, me.Value)) > 0
 		})
 		if i < 0 {
 			i = len(*q)
@@ -128,7 +133,7 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 		switch other := (*q)[i]; {
 		case other.Member() == me.Member():
 			if me.polls() && !req.Listens && req.PollsWithin >= time.Millisecond {
-				q.setDeadline(s.Now.Add(req.PollsWithin.Truncate(time.Millisecond)), false)
+				q.setDeadline(s.Now, req.PollsWithin.Truncate(time.Millisecond), false)
 			}
 			return 1, notSubscribed
 		case other.polls() && !me.polls():
@@ -172,7 +177,7 @@ func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) 
 		case !first.polls():
 		case first.deadline.IsZero():
 			if s.Now.Sub(first.since) >= pool.Overdue {
-				q.setDeadline(s.Now.Add(grace), true)
+				q.setDeadline(s.Now, grace, true)
 			}
 		case first.deadline.Sub(s.Now) < time.Millisecond:
 			q.removeFunc(Entry.polls)

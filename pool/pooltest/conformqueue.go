@@ -14,7 +14,7 @@ func RunQueue(t *testing.T, p pool.Pool) {
 	name := c.name(t, "holder", "a", "b", "c", "d", "kept")
 	wait := func(value string) pool.Answer {
 		t.Helper()
-		return c.ask(t, pool.Request{Op: pool.Acquire, Name: name, Value: value, Wait: true, Again: true, ReportNext: true, PollsWithin: expiry})
+		return c.ask(t, pool.Request{Op: pool.Acquire, Name: name, Value: value, Wait: true, Again: true, ReportNext: true, PollsWithin: time.Second})
 	}
 	hand := func(value, next, want string) {
 		t.Helper()

@@ -56,20 +56,20 @@ local function toPoller(member, score)
 	if not time[1] then
 		return false
 	end
-	local now = time[1] * 1000 + math.floor(time[2] / 1000)
-	local waited = score < 1e14 and math.huge or now - score / 1000
-	if score > now and score < 1e14 then
-		return remove(member) and reserve(member, score - now)
-	elseif waited < 250 then
+	local left, announced = deadline(score, time)
+	local waited = (time[1] * 1000000 + time[2] - score) / 1000
+	if announced and left > 0 then
+		return remove(member) and reserve(member, left)
+	elseif not left and waited < 250 then
 		return false
 	end
 	local ttl = redis.pcall('PTTL', queue)
-	if (score < 0 or score >= 1e14) and type(ttl) == 'number' and ttl > 89700 then
+	if not announced and type(ttl) == 'number' and ttl > 89700 then
 		-- A client of release 0.2.0 has just asked. It announces no polls, and would starve without a reservation.
 		return waited >= 1000 and remove(member) and reserve(member, 300)
-	elseif score >= 1e14 then
-		redis.pcall('ZADD', queue, 'XX', -(now + 500), member)
-	elseif math.abs(score) <= now then
+	elseif not left then
+		redis.pcall('ZADD', queue, 'XX', withDeadline(score, time, 500, false), member)
+	elseif left == 0 then
 		-- The client is dead or frozen, and others may be too. Live clients regain their places with their next poll.
 		for _, other in ipairs(redis.pcall('ZRANGE', queue, 0, -1)) do
 			if polls(other) then

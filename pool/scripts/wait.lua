@@ -4,9 +4,8 @@
 -- KEYS[2]  the wait queue, if ARGV[6] says so: a sorted set by the time at which each client began to
 --          wait, in microseconds on this server's clock. A member is the client's inbox, a space, and
 --          its value. The inbox is empty if the client polls. If the first client polls, its score can
---          instead be a deadline in milliseconds, which is less than 1e14 and so keeps it first. A
---          positive deadline is the time by which the client has announced to ask again. A negative one
---          is the time by which handover.lua expects such an announcement.
+--          also contain a deadline: see deadline.lua. By that time, the client has announced to ask
+--          again, or handover.lua expects such an announcement.
 -- ARGV[1]  the value of the client that asks
 -- ARGV[2]  the time to live to set, in milliseconds
 -- ARGV[3]  the client's inbox, even if it does not listen there now
@@ -84,7 +83,8 @@ while true do
 	if not other or other == me then
 		local within = other and not listens and string.match(ARGV[6], 'within (%d+)')
 		if within then
-			redis.pcall('ZADD', queue, 'XX', now[1] * 1000 + math.floor(now[2] / 1000) + within, me)
+			local score = tonumber(redis.call('ZRANGE', queue, 0, 0, 'WITHSCORES')[2])
+			redis.pcall('ZADD', queue, 'XX', withDeadline(score, now, tonumber(within), true), me)
 		end
 		return { 0, ttl, 1, owner, '', heard }
 	end

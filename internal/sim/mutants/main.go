@@ -88,6 +88,10 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	switch m.limit {
 	case byScriptTests: // other tests count commands, and the new hash of an edited script costs one more command
 		return findInTests(root, overlay, "^TestOld", "./integration/scripts")
+	case byQueueTests:
+		return findInTests(root, overlay, "Reserved|Dead|RollCall|Starve", "./integration/scripts")
+	case byLineTests:
+		return findInTests(root, overlay, "^Test", "./internal/line")
 	case byPoolTests:
 		return findInTests(root, overlay, "^Test", "./pool")
 	case byRoundTests:

@@ -12,6 +12,8 @@ const (
 	byNodeTests = -1 - iota
 	byPoolTests
 	byRoundTests
+	byLineTests
+	byQueueTests // the tests of the scripts for the wait queue
 )
 
 var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)

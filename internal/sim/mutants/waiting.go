@@ -1,0 +1,51 @@
+package main
+
+const handoverScript = "pool/scripts/handover.lua"
+
+// waitingMutants contains bugs that leave a lock idle, let a waiting client starve, or waste connections.
+var waitingMutants = []mutant{
+	{
+		"reserved for a poller", "a release reserves the lock for a client that is not notified",
+		[]edit{{handoverScript, "toPoller(front[1], tonumber(front[2]))", "remove(front[1]) and reserve(front[1], 300)"}}, byQueueTests,
+	},
+	{
+		"reserved without notification", "a release reserves the lock although the user may not publish",
+		[]edit{{handoverScript, "and heard or nil", "and heard or 1"}}, byQueueTests,
+	},
+	{
+		"dead pollers stay", "a polling client that has missed its deadline stays first in the queue",
+		[]edit{{handoverScript, "elseif left == 0 then", "elseif false then"}}, byQueueTests,
+	},
+	{
+		"old poller starves", "a polling client of release 0.2.0 never receives the lock",
+		[]edit{{handoverScript, "ttl > 89700", "ttl > 90000"}}, byQueueTests,
+	},
+	{
+		"old poller unnoticed", "a waiting client shortens the time to live that shows a client of release 0.2.0",
+		[]edit{{"pool/scripts/wait.lua", "lasts < tonumber(ARGV[5])", "true"}}, byQueueTests,
+	},
+	{
+		"poll never announced", "a polling client starves while other clients take turns",
+		[]edit{{"internal/line/waiter.go", "q.Waited >= pool.Overdue", "false"}}, byLineTests,
+	},
+	{
+		"release prompts no goroutine", "the next goroutine of the releasing process waits for its next poll",
+		[]edit{{"lock.go", "\tm.locker.line.Released(l.Value)\n", ""}}, byLineTests,
+	},
+	{
+		"no roll call", "each frozen process costs a reservation",
+		[]edit{{"internal/line/waiter.go", "w.claim.Overtook = overtook", "w.claim.Overtook = false"}}, byLineTests,
+	},
+	{
+		"subscription for each Locker", "Lockers over one client do not share their subscription",
+		[]edit{{"internal/line/subscriptions.go", "subscribers.Of(shared.Client(n.Pool()))", "subscribers.Of(shared.Client(nil))"}}, byLineTests,
+	},
+	{
+		"close ends shared subscription", "closing a Locker ends the subscription of other Lockers",
+		[]edit{{"internal/line/subscription.go", "s.lockers == 0 {", "true {"}}, byLineTests,
+	},
+	{
+		"moving slot forgotten", "each request tries the wait queue of a slot that is moving",
+		[]edit{{"pool/keys.go", "until, ttl = &r.moving, movingTTL", "return"}}, byPoolTests,
+	},
+}
