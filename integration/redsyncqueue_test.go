@@ -47,7 +47,7 @@ func TestQueueThroughRedsyncPools(t *testing.T) {
 				ask(pool.Request{Op: pool.Acquire, Value: "b", Wait: true, Again: true}, pool.Answer{State: pool.Other, Place: 1, Owner: "a \x00"})
 				ask(pool.Request{Op: pool.Acquire, Value: "c", Wait: true}, pool.Answer{State: pool.Other, Place: pool.Joined, Owner: "a \x00"})
 				ask(pool.Request{Op: pool.Release, Value: "a \x00", HandOver: true, Next: " c"}, pool.Answer{State: pool.Yes})
-				ask(pool.Request{Op: pool.Acquire, Value: "c", Wait: true, ReportNext: true}, pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " b"})
+				ask(pool.Request{Op: pool.Acquire, Value: "c", Wait: true, Again: true, ReportNext: true}, pool.Answer{State: pool.Yes, Place: pool.Joined, Next: " b"})
 				ask(pool.Request{Op: pool.Release, Value: "b", Again: true}, pool.Answer{State: pool.Other})
 				ask(pool.Request{Op: pool.Release, Value: "c", HandOver: true}, pool.Answer{State: pool.Yes})
 				ask(pool.Request{Op: pool.Release, Value: "c", HandOver: true}, pool.Answer{State: pool.Absent})

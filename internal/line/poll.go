@@ -23,7 +23,7 @@ func (l *Line) poll(ctx context.Context, lock Lock, s Settings, n int, until tim
 			return lock.Failed(ctx, failure)
 		}
 		last := n >= s.Tries || !time.Now().Before(until)
-		permanent, err := l.try(ctx, lock, s.Name, n > 1, last) // the first try sends a plain SET, which usually succeeds
+		permanent, err := l.try(ctx, lock, &s, n > 1, last) // the first try sends a plain SET, which usually succeeds
 		if err == nil || permanent || last || ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			return err
 		}
@@ -37,7 +37,7 @@ func (l *Line) poll(ctx context.Context, lock Lock, s Settings, n int, until tim
 }
 
 // try makes one attempt to acquire the lock. See [pool.Request.Explain] and [Outcome.Permanent] for the flags.
-func (l *Line) try(ctx context.Context, lock Lock, name string, explain, last bool) (permanent bool, err error) {
+func (l *Line) try(ctx context.Context, lock Lock, s *Settings, explain, last bool) (permanent bool, err error) {
 	if _, err := lock.Claim(); err != nil {
 		return true, err
 	}
@@ -47,7 +47,7 @@ func (l *Line) try(ctx context.Context, lock Lock, name string, explain, last bo
 	if o.Won {
 		return false, nil
 	}
-	l.recordPoller(name, &o.Tally)
+	l.recordPoller(s.Name, s.Shares, &o.Tally)
 	return o.Permanent, lock.Abort(ctx, &o)
 }
 

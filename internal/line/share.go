@@ -9,12 +9,13 @@ import (
 )
 
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
-// of redsync never find the lock free. To prevent that, calls with Settings.Shares follow two rules:
+// of redsync never find the lock free. Two rules prevent that:
 //
-//   - In the first 150 ms of every 5 s, these calls leave a contended lock free for other clients. Most waiting clients
-//     of redsync poll at least once in 150 ms.
-//   - If a client that only polls holds the lock, all calls in this process also poll for the next minute, which gives
-//     every client the same chance to acquire the lock.
+//   - In the first 150 ms of every 5 s, calls with Settings.Shares leave a contended lock free for other clients. Most
+//     waiting clients of redsync poll at least once in 150 ms.
+//   - If a client of redsync holds the lock, all calls through the same Redis client also poll for the next minute, which
+//     gives every client the same chance to acquire the lock. A call with Settings.Shares takes every value of another
+//     library for one of redsync, because programs can generate their own values.
 const (
 	freeEvery = 5 * time.Second
 	freeFor   = 150 * time.Millisecond // clients of redsync poll every 50 to 250 ms
@@ -22,10 +23,14 @@ const (
 )
 
 // HandsOver reports whether a release should hand the lock to the next client in the wait queue. If it returns false,
-// the release should leave the lock free. Only clients with Settings.Shares need this method.
-func (l *Line) HandsOver(name string) bool {
-	now := time.Now()
-	return !l.polled(name) && afterFree(now) == now
+// the release should leave the lock free. For the second argument, see [Settings.Shares].
+func (l *Line) HandsOver(name string, shares bool) bool {
+	if shares {
+		if now := time.Now(); afterFree(now) != now {
+			return false
+		}
+	}
+	return !l.polled(name)
 }
 
 // afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a contended lock. The
@@ -50,9 +55,9 @@ func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 
 // recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait
 // queues. If so, it records this fact for the duration pollerTTL.
-func (l *Line) recordPoller(name string, t *round.Tally) {
+func (l *Line) recordPoller(name string, shares bool, t *round.Tally) {
 	for _, a := range t.Answers {
-		if a.Owner != "" && !owner.IsOurs(a.Owner) {
+		if owner.IsRedsync(a.Owner) || shares && a.Owner != "" && !owner.IsOurs(a.Owner) {
 			l.observation(name).polled.Store(time.Now().Add(pollerTTL).UnixNano())
 		}
 	}
@@ -60,5 +65,6 @@ func (l *Line) recordPoller(name string, t *round.Tally) {
 
 // polled reports whether a client that only polls has held the lock in the last minute.
 func (l *Line) polled(name string) bool {
-	return time.Now().UnixNano() < l.observation(name).polled.Load()
+	until := l.observation(name).polled.Load()
+	return until != 0 && time.Now().UnixNano() < until
 }

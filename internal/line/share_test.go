@@ -19,7 +19,7 @@ var sharing = locktest.Redsync(func(s *dropin.Settings) { s.Shares, s.Tries = tr
 // polling is an option that makes a mutex poll and use the same kind of values as redsync.
 var polling = locktest.Redsync(func(s *dropin.Settings) {
 	s.Tries, s.OneValue = 32, true
-	s.Generate = func() (string, error) { return rand.Text(), nil }
+	s.Generate = func() (string, error) { return rand.Text()[:22] + "==", nil }
 })
 
 func withQueues(p pool.Pool) pool.Pool { return p }
@@ -99,6 +99,24 @@ func TestPollingClientsAcquireTheLock(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A call with the defaults of redlatch does not leave the lock free at intervals. But once it has seen a holder that uses redsync, it
+// does not starve such clients either.
+func TestDefaultCallsShareWithRedsync(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		now := time.Now()
+		f := &programStarter{w, now.Add(time.Second), now.Add(31 * time.Second)}
+		old := f.start(4, withoutQueues, polling)
+		time.Sleep(time.Millisecond)
+		others := f.start(4, withQueues, redlatch.WithMaxWait(5*time.Second))
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		const least = 30 * 1000 / 6 / 8 / 10 // a tenth of a client's fair share
+		if turns(old) < least || turns(others) < least {
+			t.Errorf("clients of redsync had %d turns, and others %d: want at least %d", turns(old), turns(others), least)
+		}
+	})
 }
 
 // Soon after the last polling client has exited, the other clients wait in the queue again.

@@ -57,7 +57,7 @@ type waiter struct {
 // if the lock was acquired. If the caller has already tried to acquire the lock, it passes the claim and the outcome of
 // that try. Otherwise, it passes nil for both.
 func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, first *Outcome) error {
-	if first == nil && s.Shares && l.polled(s.Name) {
+	if first == nil && l.polled(s.Name) {
 		return l.Poll(ctx, lock, s)
 	}
 	w := &waiter{Settings: s, line: l, lock: lock, since: time.Now(), claim: c}
@@ -170,7 +170,7 @@ func (w *waiter) queue(ctx context.Context, p *place) error {
 	for ctx.Err() == nil {
 		if !time.Now().Before(w.nextTry) {
 			if w.countTry(); w.try >= w.Tries {
-				_, err := w.line.try(ctx, w.lock, w.Name, true, true)
+				_, err := w.line.try(ctx, w.lock, &w.Settings, true, true)
 				return err
 			}
 		}
@@ -240,7 +240,7 @@ func (w *waiter) waitAtNodes(ctx context.Context, p *place) error {
 
 // mustPoll reports whether the goroutine must poll instead of waiting in a queue, because other clients also poll for
 // the lock.
-func (w *waiter) mustPoll() bool { return w.Shares && w.line.polled(w.Name) }
+func (w *waiter) mustPoll() bool { return w.line.polled(w.Name) }
 
 // poll leaves all queues, waits until the next try is due, and then polls for the lock.
 func (w *waiter) poll(ctx context.Context, p *place) error {
@@ -286,7 +286,7 @@ func (w *waiter) ask(ctx context.Context) error {
 	if w.last.Won { // do not modify c any more, because other goroutines can now read it
 		return nil
 	}
-	w.line.recordPoller(w.Name, &w.last.Tally)
+	w.line.recordPoller(w.Name, w.Shares, &w.last.Tally)
 	c.Unanswered, c.Queued = c.Unanswered || w.last.Unknown != 0, queued || w.reached()
 	if o := &w.last; !o.Ended && o.Round != nil { // the nodes that have not answered yet may have granted the lock
 		o.Round.WaitForRemaining(ctx, &o.Tally, round.RemainingDeadline(w.Timeout, o.Elapsed))

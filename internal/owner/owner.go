@@ -90,6 +90,9 @@ func IsOurs(value string) bool {
 	return len(value) >= encoded && value[len(value)-1] == '=' && value[len(value)-2] != '='
 }
 
+// IsRedsync reports whether the value has the form that redsync generates by default: 16 bytes in base64.
+func IsRedsync(value string) bool { return len(value) == 24 && strings.HasSuffix(value, "==") }
+
 // Name returns the name of the holder for a value: "web-1, process 4711 (Pf2iQm3k...)". The text in parentheses is the
 // beginning of the random part. Name returns "" if the value contains no name.
 func Name(value string) string {

@@ -33,6 +33,10 @@ var waitingMutants = []mutant{
 		[]edit{{"lock.go", "\tm.locker.line.Released(l.Value)\n", ""}}, byLineTests,
 	},
 	{
+		"redsync unnoticed", "calls without the settings of the drop-in starve clients of redsync",
+		[]edit{{"internal/line/share.go", "owner.IsRedsync(a.Owner) || ", ""}}, byLineTests,
+	},
+	{
 		"no roll call", "each frozen process costs a reservation",
 		[]edit{{"internal/line/waiter.go", "w.claim.Overtook = overtook", "w.claim.Overtook = false"}}, byLineTests,
 	},
