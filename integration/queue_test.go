@@ -117,6 +117,14 @@ func (q queue) wantReserved(value string) {
 	}
 }
 
+// wantFree checks that the key is not reserved.
+func (q queue) wantFree() {
+	q.t.Helper()
+	if got := do(q.t, q.server, "EXISTS", q.name); got != int64(0) {
+		q.t.Error("the key is reserved, want a free lock")
+	}
+}
+
 // longReservation changes the script that hands a lock to the next client in the queue. The changed script reserves the
 // lock for 90 s instead of [pool.Reservation], because a busy machine can delay a test for longer than
 // [pool.Reservation]. 90 s is more than the expiry of the locks in these tests.
@@ -199,9 +207,10 @@ func TestQueueIsOrderedByWaitingTime(t *testing.T) {
 		q.wantMembers(" b", " c", " a")
 		owner := "holder"
 		for _, next := range []string{"b", "c", "a"} {
+			q.retry(next, "", false, 1)
 			q.want(pool.Yes, q.release(owner, nil))
-			q.wantReserved(next)
-			q.want(pool.Yes, q.acquire(next, nil))
+			q.wantFree()
+			q.want(pool.Yes, q.acquire(next, func(req *pool.Request) { req.Again = true }))
 			if ttl := timeToLive(t, q.server, q.name); ttl > time.Minute {
 				t.Errorf("got time to live %v, want at most a minute", ttl)
 			}
@@ -212,15 +221,29 @@ func TestQueueIsOrderedByWaitingTime(t *testing.T) {
 	})
 }
 
+// The server reserves the lock for a polling client that has announced its next poll, until that time.
+func TestQueueReservesForAnAnnouncedPoll(t *testing.T) {
+	onQueue(t, func(q queue) {
+		eventually(t, "a release comes before the announced poll", func() bool {
+			do(t, q.server, "SET", q.name, "holder", "PX", 60000)
+			q.acquire("a", func(req *pool.Request) { req.Again, req.Waited, req.PollsWithin = true, time.Hour, time.Second })
+			q.want(pool.Yes, q.release("holder", nil))
+			a := q.ask(pool.Request{Op: pool.Check, Value: "a"})
+			return a.State == pool.Yes && a.TTL > pool.Reservation && a.TTL <= time.Second+10*time.Millisecond
+		})
+	})
+}
+
 // A release can name the client that should receive the lock. If this client is not in the queue, the first client in
 // the queue receives the lock.
 func TestReleaseToNamedClient(t *testing.T) {
 	onQueue(t, func(q queue) {
-		q.join("a", "", time.Hour)
-		q.join("b", "", time.Minute)
-		q.join("c", "", time.Second)
+		q.listen("in")
+		q.join("a", "in", time.Hour)
+		q.join("b", "in", time.Minute)
+		q.join("c", "in", time.Second)
 		owner := "holder"
-		for _, test := range []struct{ next, receiver string }{{" c", "c"}, {" holder", "a"}, {"in b", "b"}, {" a", ""}} {
+		for _, test := range []struct{ next, receiver string }{{"in c", "c"}, {"in holder", "a"}, {" b", "b"}, {"in a", ""}} {
 			q.want(pool.Yes, q.release(owner, func(req *pool.Request) { req.Next = test.next }))
 			if test.receiver != "" {
 				q.wantReserved(test.receiver)
@@ -251,9 +274,6 @@ func TestQueueNotifiesListeners(t *testing.T) {
 		}
 		q.wantMembers(" poller", "in b")
 		q.want(pool.Yes, q.release("a", nil))
-		q.wantReserved("poller")
-		q.want(pool.Yes, q.acquire("poller", nil))
-		q.want(pool.Yes, q.release("poller", nil))
 		q.wantNotification(notifications, "b")
 	})
 }
@@ -328,12 +348,12 @@ func TestFirstClientLeavesQueue(t *testing.T) {
 		leave("a", pool.Other, counts{"publish": 1})
 		q.wantNotification(notifications, "c")
 		do(t, q.server, "ZADD", queueKey, 1, "in holder")
-		leave("holder", pool.Yes, counts{"zpopmin": 1, "publish": 1, "set": 1})
+		leave("holder", pool.Yes, counts{"zrange": 3, "zrem": 2, "publish": 1, "set": 1})
 		q.wantNotification(notifications, "c")
 		q.wantReserved("c")
 		q.wantMembers("in d")
 		leave("d", pool.Other, nil)
-		leave("c", pool.Yes, counts{"zpopmin": 1, "del": 1})
+		leave("c", pool.Yes, counts{"zrange": 3, "del": 1})
 		if n := len(notifications); n > 0 {
 			t.Errorf("got %d more notifications, want none", n)
 		}
@@ -391,9 +411,9 @@ func TestQueueNeedsFewCommands(t *testing.T) {
 		do(t, q.server, "CONFIG", "RESETSTAT")
 
 		q.join("b", "in", 0)
-		wantCounts(q.t, q.server, "joining", counts{"evalsha": 1, "get": 1, "set": 1, "pubsub|numsub": 1, "pttl": 1, "time": 1, "zadd": 1, "pexpire": 1})
+		wantCounts(q.t, q.server, "joining", counts{"evalsha": 1, "get": 1, "set": 1, "pubsub|numsub": 1, "pttl": 2, "time": 1, "zadd": 1, "pexpire": 1})
 		q.want(pool.Yes, q.release("a", nil))
-		wantCounts(q.t, q.server, "handing over", counts{"evalsha": 1, "get": 1, "zpopmin": 1, "publish": 1, "set": 1})
+		wantCounts(q.t, q.server, "handing over", counts{"evalsha": 1, "get": 1, "zrange": 1, "zrem": 1, "publish": 1, "set": 1})
 		q.want(pool.Yes, q.acquire("b", func(req *pool.Request) { req.Inbox, req.Listens, req.Again = "in", true, true }))
 		wantCounts(q.t, q.server, "claiming", counts{"evalsha": 1, "get": 1, "set": 1})
 		q.wantNotification(notifications, "b")
@@ -440,10 +460,7 @@ func TestQueueWithoutPermissions(t *testing.T) {
 			q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "holder"}))
 			q.want(pool.Yes, limited.acquire("limited", nil))
 			q.want(pool.Yes, limited.release("limited", nil))
-			if test.queued {
-				q.wantReserved("a")
-				q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "a"}))
-			}
+			q.wantFree()
 			q.want(pool.Yes, q.acquire("holder", nil))
 
 			ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
@@ -456,7 +473,7 @@ func TestQueueWithoutPermissions(t *testing.T) {
 	})
 }
 
-// A waiting client acquires the lock even if the holder has no permission to notify it.
+// If the holder has no permission to notify a waiting client, the lock is free, and the client keeps its place.
 func TestQueueWithoutPublishPermission(t *testing.T) {
 	onQueue(t, func(q queue) {
 		limited := q.withPermissions("~*", "&*", "+@all", "-publish")
@@ -465,7 +482,8 @@ func TestQueueWithoutPublishPermission(t *testing.T) {
 		q.want(pool.Yes, q.ask(pool.Request{Op: pool.Release, Value: "holder"}))
 		q.want(pool.Yes, limited.acquire("limited", nil))
 		q.want(pool.Yes, limited.release("limited", nil))
-		q.wantReserved("a")
+		q.wantFree()
+		q.wantMembers("in a")
 	})
 }
 

@@ -41,8 +41,12 @@ if owner ~= ARGV[1] then
 	return replica(owner) or owner and 0 or -1
 end
 
-local function reserve(member, milliseconds)
-	return redis.call('SET', KEYS[1], string.match(member, '^%S* (.*)$'), 'PX', milliseconds)
+local function valueOf(member)
+	return string.match(member, '^%S* (.*)$')
+end
+
+local function reserve(member)
+	return redis.call('SET', KEYS[1], valueOf(member), 'PX', 300)
 end
 
 -- remove reports whether the member was in the queue. If the memory is full, only a script that has written can SET.
@@ -59,14 +63,14 @@ local function toPoller(member, score)
 	local left, announced = deadline(score, time)
 	local waited = (time[1] * 1000000 + time[2] - score) / 1000
 	if announced and left > 0 then
-		return remove(member) and reserve(member, left)
+		return remove(member) and redis.call('SET', KEYS[1], valueOf(member), 'PX', left)
 	elseif not left and waited < 250 then
 		return false
 	end
 	local ttl = redis.pcall('PTTL', queue)
 	if not announced and type(ttl) == 'number' and ttl > 89700 then
 		-- A client of release 0.2.0 has just asked. It announces no polls, and would starve without a reservation.
-		return waited >= 1000 and remove(member) and reserve(member, 300)
+		return waited >= 1000 and remove(member) and reserve(member)
 	elseif not left then
 		redis.pcall('ZADD', queue, 'XX', withDeadline(score, time, 500, false), member)
 	elseif left == 0 then
@@ -83,7 +87,7 @@ end
 -- toNext reserves the key for a waiting client, or returns false.
 local function toNext()
 	if ARGV[4] ~= '' and not polls(ARGV[4]) and remove(ARGV[4]) and (notify(ARGV[4]) or 0) > 0 then
-		return reserve(ARGV[4], 300)
+		return reserve(ARGV[4])
 	end
 	repeat
 		local front, shorter = redis.pcall('ZRANGE', queue, 0, 15, 'WITHSCORES'), false
@@ -96,7 +100,7 @@ local function toNext()
 				if not heard or not remove(front[i]) then
 					return false
 				elseif heard > 0 then
-					return reserve(front[i], 300)
+					return reserve(front[i])
 				end
 				shorter = true -- its subscription has ended
 			end

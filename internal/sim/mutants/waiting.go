@@ -6,7 +6,7 @@ const handoverScript = "pool/scripts/handover.lua"
 var waitingMutants = []mutant{
 	{
 		"reserved for a poller", "a release reserves the lock for a client that is not notified",
-		[]edit{{handoverScript, "toPoller(front[1], tonumber(front[2]))", "remove(front[1]) and reserve(front[1], 300)"}}, byQueueTests,
+		[]edit{{handoverScript, "toPoller(front[1], tonumber(front[2]))", "remove(front[1]) and reserve(front[1])"}}, byQueueTests,
 	},
 	{
 		"reserved without notification", "a release reserves the lock although the user may not publish",
