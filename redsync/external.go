@@ -49,6 +49,7 @@ var (
 // two nodes with the same client have the same ID.
 func newExternalNode(p redis.Pool) pool.Pool {
 	n := &externalNode{pool: p, id: p, resends: true}
+	var own []any
 	if wrapper, ok := wrapperOf(p); ok {
 		client := wrapper.Field(0)
 		if client.Kind() == reflect.Interface {
@@ -62,11 +63,11 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		default:
 			n.id = wrapper.Interface()
 		}
-		n.known = true
+		n.known, own = true, driver.UnwrapAny(client)
 		n.recovery.Use(n.id)
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
 	}
-	n.shared = driver.SharedClient(n.id, nil)
+	n.shared = driver.SharedClient(n.id, own)
 	state := driver.StateOf(n.shared)
 	n.refusals = &state.Refusals
 	n.recovery.Share(state)

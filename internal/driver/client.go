@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
+	"sync"
 )
 
 // This file adapts a Recovery to the clients of redigo and of all versions of go-redis. It uses reflection, because
@@ -12,8 +14,7 @@ import (
 // Use sets the exported fields of r for the given clients. It ignores clients of unknown types.
 func (r *Recovery) Use(clients ...any) {
 	var closers []func(context.Context)
-	seen := make(map[any]bool)
-	for _, client := range clients {
+	for i, client := range clients {
 		switch c := client.(type) {
 		case interface{ ReloadState(context.Context) }:
 			r.Reload = c.ReloadState
@@ -21,20 +22,15 @@ func (r *Recovery) Use(clients ...any) {
 			r.Reload = func(context.Context) { c.ReloadState() }
 		}
 		v := reflect.ValueOf(client)
-		if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct || seen[client] {
+		if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct || slices.Contains(clients[:i], client) {
 			continue
 		}
-		seen[client] = true
-		switch t := v.Elem().Type(); {
-		case t.PkgPath() == "github.com/gomodule/redigo/redis":
-			r.PoolSize = number(v, "MaxActive")
-		case ofGoRedis(t):
-			if options := v.MethodByName("Options"); options.IsValid() {
-				r.PoolSize = poolSize(options.Call(nil)[0])
-			}
-			if closer := idleCloser(v); closer != nil {
-				closers = append(closers, closer)
-			}
+		kind := cached(&clientKinds, v.Type(), kindOf)
+		if kind.poolSize != nil {
+			r.PoolSize = kind.poolSize(v)
+		}
+		if kind.closeIdle != nil {
+			closers = append(closers, func(ctx context.Context) { kind.closeIdle(ctx, v) })
 		}
 	}
 	if len(closers) > 0 {
@@ -46,36 +42,66 @@ func (r *Recovery) Use(clients ...any) {
 	}
 }
 
-// number returns a field of the struct that v points to. It returns 0 unless the field is a positive integer.
-func number(v reflect.Value, field string) int {
-	if f := v.Elem().FieldByName(field); f.CanInt() {
-		return max(int(f.Int()), 0)
-	}
-	return 0
+// A clientKind contains the functions for one type of client, because it is slow to look up fields and methods by name.
+// Each function may be nil.
+type clientKind struct {
+	poolSize  func(client reflect.Value) int
+	closeIdle func(ctx context.Context, client reflect.Value)
 }
 
-// poolSize returns the number of connections to one server that the options of go-redis allow.
-func poolSize(options reflect.Value) int {
-	size := number(options, "PoolSize")
-	if active := number(options, "MaxActiveConns"); active > 0 {
-		return min(size, active)
+// clientKinds caches the results of kindOf.
+var clientKinds sync.Map
+
+// kindOf returns the functions for t, which is a pointer to a struct.
+func kindOf(t reflect.Type) clientKind {
+	switch {
+	case t.Elem().PkgPath() == "github.com/gomodule/redigo/redis":
+		return clientKind{poolSize: number(t, "MaxActive")}
+	case ofGoRedis(t.Elem()):
+		return clientKind{poolSize(t), idleCloser(t)}
 	}
-	return size
+	return clientKind{}
 }
 
-// idleCloser returns the value of [Recovery.CloseIdle] for a client of go-redis, or nil. For a client with several
-// servers, the function closes the connections to all of them, because a hook might change the server of a lock.
-func idleCloser(client reflect.Value) func(context.Context) {
-	if p := connPool(client); p.IsValid() {
-		return func(ctx context.Context) { closeIdle(ctx, p) }
+// number returns a function that reads a field of the struct that a value of type t points to. The function returns 0
+// unless the field is a positive integer.
+func number(t reflect.Type, name string) func(reflect.Value) int {
+	field, ok := t.Elem().FieldByName(name)
+	if !ok || field.Type.Kind() != reflect.Int {
+		return func(reflect.Value) int { return 0 }
+	}
+	return func(v reflect.Value) int { return max(int(v.Elem().FieldByIndex(field.Index).Int()), 0) }
+}
+
+// poolSize returns a function that tells how many connections to one server the options of a client of go-redis allow.
+// It returns nil if the type t has no options.
+func poolSize(t reflect.Type) func(client reflect.Value) int {
+	method, ok := t.MethodByName("Options")
+	if !ok {
+		return nil
+	}
+	size, maxActive := number(method.Type.Out(0), "PoolSize"), number(method.Type.Out(0), "MaxActiveConns")
+	return func(client reflect.Value) int {
+		options := method.Func.Call([]reflect.Value{client})[0]
+		if active := maxActive(options); active > 0 {
+			return min(size(options), active)
+		}
+		return size(options)
+	}
+}
+
+// idleCloser returns a function that implements [Recovery.CloseIdle] for a type of go-redis, or nil. For a client with
+// several servers, the function closes the connections to all of them, because a hook might change the server of a lock.
+func idleCloser(t reflect.Type) func(context.Context, reflect.Value) {
+	if _, ok := connPoolField(t.Elem()); ok {
+		return closeIdleOf
 	}
 	for _, name := range []string{"ForEachMaster", "ForEachShard"} {
-		if each := client.MethodByName(name); each.IsValid() {
-			return func(ctx context.Context) {
+		if _, ok := t.MethodByName(name); ok {
+			return func(ctx context.Context, client reflect.Value) {
+				each := client.MethodByName(name)
 				visit := reflect.MakeFunc(each.Type().In(each.Type().NumIn()-1), func(args []reflect.Value) []reflect.Value {
-					if p := connPool(args[len(args)-1]); p.IsValid() {
-						closeIdle(ctx, p)
-					}
+					closeIdleOf(ctx, args[len(args)-1])
 					return []reflect.Value{reflect.Zero(reflect.TypeFor[error]())}
 				})
 				invoke(ctx, each, visit)
@@ -85,25 +111,28 @@ func idleCloser(client reflect.Value) func(context.Context) {
 	return nil
 }
 
-// connPool returns the connection pool of a *redis.Client. Go-redis exports no way to close idle connections, so the
-// pool comes from an unexported field. If a later version changes that field or its methods, the result is invalid, and
-// probes occupy the idle connections instead.
-func connPool(client reflect.Value) reflect.Value {
-	t := client.Elem().Type()
+// connPoolField returns the field of a redis.Client that contains its connection pool. Go-redis exports no way to close
+// idle connections, so the field is unexported. If a later version changes that field or its methods, connPoolField
+// returns false, and probes occupy the idle connections instead.
+func connPoolField(t reflect.Type) (reflect.StructField, bool) {
 	field, ok := t.FieldByName("connPool")
 	if !ok || t.Name() != "Client" || field.Type.Kind() != reflect.Interface {
-		return reflect.Value{}
+		return field, false
 	}
 	get, _ := field.Type.MethodByName("Get")
 	remove, _ := field.Type.MethodByName("Remove")
-	if !knownMethods(get.Type, remove.Type) || !field.Type.Implements(reflect.TypeFor[idleCounter]()) {
-		return reflect.Value{}
+	return field, knownMethods(get.Type, remove.Type) && field.Type.Implements(reflect.TypeFor[idleCounter]())
+}
+
+// closeIdleOf closes the idle connections of a *redis.Client.
+func closeIdleOf(ctx context.Context, client reflect.Value) {
+	field, ok := connPoolField(client.Type().Elem())
+	if !ok {
+		return
 	}
-	p, err := client.Elem().FieldByIndexErr(field.Index)
-	if err != nil || p.IsNil() {
-		return reflect.Value{}
+	if p, err := client.Elem().FieldByIndexErr(field.Index); err == nil && !p.IsNil() {
+		closeIdle(ctx, reflect.NewAt(field.Type, p.Addr().UnsafePointer()).Elem())
 	}
-	return reflect.NewAt(field.Type, p.Addr().UnsafePointer()).Elem()
 }
 
 type idleCounter interface{ IdleLen() int }

@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 	"reflect"
+	"sync"
 	"time"
 )
 
@@ -12,7 +13,16 @@ import (
 //
 // The methods are called by reflection, because their result types differ between the libraries, and the driver for
 // valkey-go does not import its adapter.
-type Methods struct{ setNX, set, eval, evalSha, get, pttl reflect.Value }
+type Methods struct {
+	client reflect.Value
+	*methodSet
+}
+
+// A methodSet contains the methods of a type, as functions whose first parameter is the receiver.
+type methodSet struct{ setNX, set, eval, evalSha, get, pttl reflect.Value }
+
+// methodSets caches the results of methodSetOf.
+var methodSets sync.Map
 
 // The parameters of the methods.
 type (
@@ -23,11 +33,18 @@ type (
 
 // MethodsOf returns the methods of client, or nil if client lacks one of them.
 func MethodsOf(client any) *Methods {
-	v := reflect.ValueOf(client)
-	m := &Methods{ // constant names let the linker drop the program's other unused methods
-		v.MethodByName("SetNX"), v.MethodByName("Set"),
-		v.MethodByName("Eval"), v.MethodByName("EvalSha"),
-		v.MethodByName("Get"), v.MethodByName("PTTL"),
+	if set := cached(&methodSets, reflect.TypeOf(client), methodSetOf); set != nil {
+		return &Methods{reflect.ValueOf(client), set}
+	}
+	return nil
+}
+
+// methodSetOf returns the methods of t, or nil if t lacks one of them.
+func methodSetOf(t reflect.Type) *methodSet {
+	m := &methodSet{ // constant names let the linker drop the program's other unused methods
+		function(t.MethodByName("SetNX")), function(t.MethodByName("Set")),
+		function(t.MethodByName("Eval")), function(t.MethodByName("EvalSha")),
+		function(t.MethodByName("Get")), function(t.MethodByName("PTTL")),
 	}
 	if like[setMethod, bool](m.setNX) && like[setMethod, string](m.set) &&
 		like[evalMethod, any](m.eval) && like[evalMethod, any](m.evalSha) &&
@@ -36,6 +53,9 @@ func MethodsOf(client any) *Methods {
 	}
 	return nil
 }
+
+// function converts the results of MethodByName into a function, which is invalid if there is no such method.
+func function(m reflect.Method, _ bool) reflect.Value { return m.Func }
 
 // Prepare returns a function that sends a command through its method, and returns the reply as [pool.Commander]
 // describes it. If SetNX finds an existing key, the function returns the error null. Prepare returns nil if m is nil or
@@ -47,18 +67,20 @@ func (m *Methods) Prepare(ctx context.Context, args []any, null error) (send fun
 	case m == nil:
 	case setNX:
 		return func() (any, error) {
-			set, err := call[bool](ctx, m.setNX, Text(args[1]), args[2], time.Duration(milliseconds)*time.Millisecond)
+			set, err := call[bool](ctx, m.client, m.setNX, Text(args[1]), args[2], time.Duration(milliseconds)*time.Millisecond)
 			return SetReply(set, err, null)
 		}
 	case script:
 		return func() (any, error) { return m.run(ctx, args, keys) }
 	case len(args) == 3 && is(args[0], "SET"):
-		return func() (any, error) { return reply(call[string](ctx, m.set, Text(args[1]), args[2], time.Duration(0))) }
+		return func() (any, error) {
+			return reply(call[string](ctx, m.client, m.set, Text(args[1]), args[2], time.Duration(0)))
+		}
 	case len(args) == 2 && is(args[0], "GET"):
-		return func() (any, error) { return reply(call[string](ctx, m.get, Text(args[1]))) }
+		return func() (any, error) { return reply(call[string](ctx, m.client, m.get, Text(args[1]))) }
 	case len(args) == 2 && is(args[0], "PTTL"):
 		return func() (any, error) {
-			ttl, err := call[time.Duration](ctx, m.pttl, Text(args[1]))
+			ttl, err := call[time.Duration](ctx, m.client, m.pttl, Text(args[1]))
 			if ttl > 0 { // the libraries do not scale the replies -1 and -2
 				ttl /= time.Millisecond
 			}
@@ -86,31 +108,31 @@ func (m *Methods) run(ctx context.Context, args []any, n int) (any, error) {
 	for i := range keys {
 		keys[i] = Text(args[3+i])
 	}
-	return reply(call[any](ctx, method, append([]any{Text(args[1]), keys}, args[3+n:]...)...))
+	return reply(call[any](ctx, m.client, method, append([]any{Text(args[1]), keys}, args[3+n:]...)...))
 }
 
 // An outcome is the value that a method returns, such as a *redis.BoolCmd.
 type outcome[T any] interface{ Result() (T, error) }
 
-// like reports whether method has the parameters of the function type F, and returns an outcome[T].
+// like reports whether method has a receiver and the parameters of the function type F, and returns an outcome[T].
 func like[F, T any](method reflect.Value) bool {
 	if !method.IsValid() {
 		return false
 	}
 	got, want := method.Type(), reflect.TypeFor[F]()
-	if got.NumIn() != want.NumIn() || got.IsVariadic() != want.IsVariadic() {
+	if got.NumIn() != 1+want.NumIn() || got.IsVariadic() != want.IsVariadic() {
 		return false
 	}
 	for i := range want.NumIn() {
-		if got.In(i) != want.In(i) {
+		if got.In(1+i) != want.In(i) {
 			return false
 		}
 	}
 	return got.NumOut() == 1 && got.Out(0).Implements(reflect.TypeFor[outcome[T]]())
 }
 
-func call[T any](ctx context.Context, method reflect.Value, args ...any) (T, error) {
-	in := []reflect.Value{reflect.ValueOf(ctx)}
+func call[T any](ctx context.Context, client, method reflect.Value, args ...any) (T, error) {
+	in := []reflect.Value{client, reflect.ValueOf(ctx)}
 	for _, arg := range args {
 		in = append(in, reflect.ValueOf(arg))
 	}

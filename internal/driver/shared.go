@@ -99,11 +99,11 @@ func ofGoRedis(t reflect.Type) bool {
 	return strings.HasPrefix(t.PkgPath(), "github.com/redis/go-redis/") || strings.HasPrefix(t.PkgPath(), "github.com/go-redis/redis")
 }
 
-// cached returns compute(t), and stores the result in the cache for later calls.
-func cached[T any](cache *sync.Map, t reflect.Type, compute func(reflect.Type) T) T {
-	value, ok := cache.Load(t)
+// cached returns compute(key), and stores the result in the cache for later calls.
+func cached[K comparable, T any](cache *sync.Map, key K, compute func(K) T) T {
+	value, ok := cache.Load(key)
 	if !ok {
-		value, _ = cache.LoadOrStore(t, compute(t))
+		value, _ = cache.LoadOrStore(key, compute(key))
 	}
 	return value.(T)
 }

@@ -13,14 +13,14 @@ import (
 )
 
 // command returns the Command function of a [goredis.Client]. Hooks and wrappers see the same types
-// of commands and the same method calls as with redsync.
-func command(client redis.UniversalClient) func(context.Context, []any) (goredis.Command, func() (any, error)) {
+// of commands and the same method calls as with redsync. The second argument is the result of
+// [driver.Unwrap].
+func command(client redis.UniversalClient, own []any) func(context.Context, []any) (goredis.Command, func() (any, error)) {
 	methods, direct := driver.MethodsOf(client), false
 	switch client.(type) {
 	case *redis.Client, *redis.ClusterClient, *redis.Ring:
 		direct = true // no method is overridden, so the driver can create the command and watch its attempts
 	}
-	own := driver.Unwrap[redis.Client, redis.Cmdable](client)
 	pipelines := slices.ContainsFunc(own, isAutoPipeliner)
 	if pipelines && own[0] == any(client) {
 		methods = nil // only its Do method sends a command on its own

@@ -77,7 +77,7 @@ func describe(client redis.UniversalClient) goredis.Client {
 		Own:      own,
 		Nil:      redis.Nil,
 		Idle:     func() int { return int(client.PoolStats().IdleConns) },
-		Command:  command(client),
+		Command:  command(client, own),
 		Pipeline: pipeline(client),
 
 		Subscribe:   subscribe(client, own),
@@ -96,12 +96,14 @@ func connections(c *redis.Client) int {
 		return 0
 	}
 	n := c.Options().PoolSize
-	// The first versions of go-redis v9 lack this option.
-	if active := reflect.ValueOf(c.Options()).Elem().FieldByName("MaxActiveConns"); active.CanInt() && active.Int() > 0 {
+	if active := reflect.ValueOf(c.Options()).Elem().FieldByIndex(maxActiveConns.Index); active.CanInt() && active.Int() > 0 {
 		n = min(n, int(active.Int()))
 	}
 	return n
 }
+
+// maxActiveConns is an option that the first versions of go-redis v9 lack. Its Index is then empty.
+var maxActiveConns, _ = reflect.TypeFor[redis.Options]().FieldByName("MaxActiveConns")
 
 // dial returns a function that tests the connection to the server, or nil if c is nil.
 func dial(c *redis.Client) func(ctx context.Context) error {
