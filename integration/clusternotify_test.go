@@ -137,6 +137,7 @@ func TestClusterNotifications(t *testing.T) {
 		added := g.JoinCluster(t, masters, masters[1], masters[2], nil)
 		replicas, empty := added[:2], added[2]
 		setUserInGuide(t, slices.Concat(masters, added)...)
+		wantOneSubscriptionEach(t, masters, replicas[0])
 		users := clusterUsers(t, masters)
 		move := func(tag string, from, to *servers.Server) {
 			slot := int(do(t, from, "CLUSTER", "KEYSLOT", tag).(int64))
@@ -170,51 +171,46 @@ func TestClusterNotifications(t *testing.T) {
 	})
 }
 
-// A client has one subscription on each master of a Redis Cluster, and none on a replica. The masters skip a waiting
-// client whose subscription has ended.
-func TestClusterSubscriptions(t *testing.T) {
-	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
-		masters := g.Cluster(t, 3)
-		replica := g.JoinCluster(t, masters, masters[0])[0]
-		setUserInGuide(t, append(masters, replica)...)
-		wantSubscriptions := func(n int) {
-			eventually(t, fmt.Sprint(n, " subscriptions on each master"), func() bool {
-				return !slices.ContainsFunc(masters, func(s *servers.Server) bool { return subscriptionsOn(t, s) != n })
-			})
-			if got := subscriptionsOn(t, replica); got != 0 {
-				t.Errorf("the replica has %d subscriptions", got)
-			}
+// wantOneSubscriptionEach checks that a client has one subscription on each master, and none on the replica. It also
+// checks that a master skips a waiting client whose subscription has ended.
+func wantOneSubscriptionEach(t *testing.T, masters []*servers.Server, replica *servers.Server) {
+	wantSubscriptions := func(n int) {
+		eventually(t, fmt.Sprint(n, " subscriptions on each master"), func() bool {
+			return !slices.ContainsFunc(masters, func(s *servers.Server) bool { return subscriptionsOn(t, s) != n })
+		})
+		if got := subscriptionsOn(t, replica); got != 0 {
+			t.Errorf("the replica has %d subscriptions", got)
 		}
-		for _, u := range clusterUsers(t, masters) {
-			ctx, kill := context.WithCancel(t.Context())
-			up := make(chan struct{})
-			go u.node.Listen(ctx, "redlatch-dead", func() { close(up) }, func(string) {})
-			<-up
-			wantSubscriptions(1)
-			name := "nightly-" + tagsOfMasters[0] + "0" + strings.Fields(u.library)[0]
-			do(t, masters[0], "SET", name, "holder")
-			dead := pool.Request{Op: pool.Acquire, Name: name, Value: "dead", Expiry: time.Hour, Wait: true, Inbox: "redlatch-dead", Listens: true}
-			if a, err := u.node.Ask(ctx, dead); a.State != pool.Other || err != nil {
-				t.Fatalf("%s: got %+v, %v, want a place in the queue", u.library, a, err)
-			}
-			kill()
-			wantSubscriptions(0)
-			_, err := u.node.Ask(testContext(t), pool.Request{Op: pool.Release, Name: name, Value: "holder", HandOver: true})
-			must(t, err)
-			if owner := do(t, masters[0], "GET", name); owner != nil {
-				t.Errorf("%s: the lock is reserved for %s", u.library, owner)
-			}
+	}
+	for _, u := range clusterUsers(t, masters) {
+		ctx, kill := context.WithCancel(t.Context())
+		up := make(chan struct{})
+		go u.node.Listen(ctx, "redlatch-dead", func() { close(up) }, func(string) {})
+		<-up
+		wantSubscriptions(1)
+		name := "nightly-" + tagsOfMasters[0] + "0" + strings.Fields(u.library)[0]
+		do(t, masters[0], "SET", name, "holder")
+		dead := pool.Request{Op: pool.Acquire, Name: name, Value: "dead", Expiry: time.Hour, Wait: true, Inbox: "redlatch-dead", Listens: true}
+		if a, err := u.node.Ask(ctx, dead); a.State != pool.Other || err != nil {
+			t.Fatalf("%s: got %+v, %v, want a place in the queue", u.library, a, err)
+		}
+		kill()
+		wantSubscriptions(0)
+		_, err := u.node.Ask(testContext(t), pool.Request{Op: pool.Release, Name: name, Value: "holder", HandOver: true})
+		must(t, err)
+		if owner := do(t, masters[0], "GET", name); owner != nil {
+			t.Errorf("%s: the lock is reserved for %s", u.library, owner)
+		}
 
-			var waits []clusterWait
-			for i := range 12 {
-				waits = append(waits, u.wait(t, masters[i%3], fmt.Sprint(tagsOfMasters[i%3], i)))
-			}
-			wantSubscriptions(1)
-			for i, w := range waits {
-				w.notified(t, masters[i%3])
-			}
-			must(t, u.locker.Close(testContext(t)))
-			wantSubscriptions(0)
+		var waits []clusterWait
+		for i := range 12 {
+			waits = append(waits, u.wait(t, masters[i%3], fmt.Sprint(tagsOfMasters[i%3], i)))
 		}
-	})
+		wantSubscriptions(1)
+		for i, w := range waits {
+			w.notified(t, masters[i%3])
+		}
+		must(t, u.locker.Close(testContext(t)))
+		wantSubscriptions(0)
+	}
 }
