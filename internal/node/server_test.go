@@ -73,6 +73,31 @@ func TestCloseWaitsOnlyForItsOwnReleases(t *testing.T) {
 	})
 }
 
+func TestCloseReturnsWhenItsOwnReleaseIsConfirmed(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		start := time.Now()
+		refusedFor := map[string]time.Duration{"long": 5 * time.Second, "short": 10 * time.Millisecond}
+		p := locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if req.Op == pool.Release && time.Since(start) < refusedFor[req.Name] {
+				return pool.Answer{}, pool.ErrNotSent
+			}
+			return w.Nodes[0].Ask(ctx, req)
+		})
+		lockers := map[string]*redlatch.Locker{"long": redlatch.New(&p), "short": redlatch.New(&p)}
+		for name, l := range lockers {
+			m := l.NewMutex(name)
+			w.Must(m.Lock(w.Context()))
+			w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotReleased)
+		}
+		for _, name := range []string{"short", "long"} {
+			w.Must(lockers[name].Close(w.Context()))
+			if took := time.Since(start); took < refusedFor[name] || took > refusedFor[name]+time.Second {
+				w.Errorf("Close returned after %v, want a little more than %v", took, refusedFor[name])
+			}
+		}
+	})
+}
+
 func TestPendingReleaseSparesTheLockOfAnotherLocker(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		sameValue := locktest.WithGenValueFunc(func() (string, error) { return "value", nil })

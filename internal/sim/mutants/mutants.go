@@ -134,7 +134,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no probes", "an unresponsive node is not probed, unless a release is pending there",
-		[]edit{{"internal/node/node.go", "if !n.unresponsive.IsZero() {\n\t\tprobe := n.probe", "if !n.unresponsive.IsZero() && len(n.releases) > 0 {\n\t\tprobe := n.probe"}}, 10000,
+		[]edit{{"internal/node/node.go", "return prober.sendProbe(", "if !n.pending.Load() {\n\t\t\treturn minBackoff, true\n\t\t}\n\t\treturn prober.sendProbe("}}, 10000,
 	},
 	{
 		"rare probes", "an unresponsive node is probed only every ten seconds",

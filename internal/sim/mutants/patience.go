@@ -90,7 +90,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"waits for hung minority", "after a split vote, Lock waits for a minority of hung nodes",
-		[]edit{{"internal/round/need.go", "Won || t.Taken() {\n\t\t\tr.needs.Store(false)\n", "Won || t.Taken() {\n"}}, 10000,
+		[]edit{{"internal/round/need.go", "Won || t.Taken() {\n\t\t\tr.needs.Store(false)\n", "Won || t.Taken() {\n"}}, byRoundTests,
 	},
 	{
 		"split vote has full patience", "after a split vote, TryLock keeps its keys for 3 s while a minority hangs",
