@@ -51,7 +51,7 @@ func TestLockAndUnlockAreTwoCommands(t *testing.T) {
 			lock(t, m)
 			wantCounts(t, s, "Lock", counts{"set": 1})
 			unlock(t, m)
-			wantCounts(t, s, "Unlock", counts{"evalsha": 1, "get": 1, "zpopmin": 1, "del": 1})
+			wantCounts(t, s, "Unlock", counts{"evalsha": 1, "get": 1, "zrange": 1, "del": 1})
 		}
 	})
 }
@@ -76,7 +76,7 @@ func TestOneServerStoresOnlyTheLock(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := commands(t, s)
-		if want := (counts{"set": 1, "evalsha": 1, "get": 1, "zpopmin": 1, "del": 1}); !maps.Equal(got, want) {
+		if want := (counts{"set": 1, "evalsha": 1, "get": 1, "zrange": 1, "del": 1}); !maps.Equal(got, want) {
 			t.Errorf("got the commands %v, want %v", got, want)
 		}
 
