@@ -105,6 +105,9 @@ func (req *Request) waitFlags(h helpers) string {
 	if req.Listens {
 		flags += "listens "
 	}
+	if req.Listens && req.TestInbox {
+		flags += "test "
+	}
 	if req.Again {
 		flags += "again "
 	}

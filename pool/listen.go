@@ -10,7 +10,7 @@ import (
 
 // Listen implements [Listener]. The error matches [ErrNoNotifications] if the client cannot
 // subscribe, or if Listen publishes a test message and the server reports that no subscriber
-// received it.
+// received it. See [WithoutTestMessage].
 func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	s, ok := r.commander.(Subscriber)
 	if !ok {
@@ -20,6 +20,10 @@ func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func
 	var echo sync.WaitGroup
 	confirmed := false
 	err := s.Subscribe(ctx, inbox, func() {
+		if confirmed = ctx.Value(untested{}) != nil; confirmed {
+			up()
+			return
+		}
 		echo.Go(func() {
 			if err := r.echo(ctx, inbox); err != nil {
 				cancel(err)
@@ -44,6 +48,15 @@ func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func
 	}
 	return err
 }
+
+// WithoutTestMessage returns a context with which [Redis.Listen] publishes no test message. The
+// caller sets Request.TestInbox instead. A separate command could make the client open another
+// connection, because the waiting goroutine is using the first one.
+func WithoutTestMessage(ctx context.Context) context.Context {
+	return context.WithValue(ctx, untested{}, true)
+}
+
+type untested struct{}
 
 // echoTimeout is the timeout for publishing the test message.
 const echoTimeout = 5 * time.Second

@@ -119,3 +119,15 @@ func TestListenRefused(t *testing.T) {
 		t.Errorf("a client that cannot subscribe: got %v, want ErrNoNotifications", err)
 	}
 }
+
+func TestListenWithoutTestMessage(t *testing.T) {
+	c := &channel{messages: make(chan string, 2)}
+	c.messages <- ""
+	c.messages <- "value"
+	close(c.messages)
+	var events []string
+	err := NewRedis(c).Listen(WithoutTestMessage(t.Context()), "in", func() { events = append(events, "up") }, func(value string) { events = append(events, value) })
+	if !errors.Is(err, ErrClosed) || !slices.Equal(events, []string{"up", "value"}) || len(c.got) > 0 {
+		t.Errorf("got %v, the events %q and the commands %q, want no command", err, events, c.got)
+	}
+}

@@ -155,6 +155,10 @@ type Request struct {
 	Inbox   string
 	Listens bool
 
+	// TestInbox makes an Acquire with Listens publish an empty message if it finds the lock taken.
+	// The answer has NotSubscribed unless the node may publish, and counts a receiver.
+	TestInbox bool
+
 	// HandOver makes a Release hand the lock to the first client in the wait queue that listens, and
 	// notify this client. If the Next field names a client that still listens, that client receives
 	// the lock instead: see Answer.Next. A client that polls receives the lock only if it is the

@@ -70,6 +70,24 @@ func TestLockIsNotReservedIfTheNotificationIsDenied(t *testing.T) {
 	})
 }
 
+// A client polls if its subscription is at another server, or if the user may not publish.
+func TestInboxIsTested(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		in, test, failed := w.listen("in"), again(waits("a", "in")), taken(1500*ms, 1)
+		test.TestInbox, failed.NotSubscribed = true, true
+		w.wants(acquired, waits("holder", ""))
+		w.wants(taken(1500*ms, 1), test)
+		in.wants("")
+		w.wantsQueue("in a")
+		w.Deny("PUBLISH")
+		w.wants(failed, test)
+		w.wantsQueue(" a")
+		w.Deny()
+		in.leave()
+		w.wants(failed, test)
+	})
+}
+
 func TestLockIsReservedUntilTheAnnouncedPoll(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		in := w.listen("in")

@@ -47,9 +47,8 @@ const (
 	idleTimeout = 10 * time.Second
 
 	// A broken subscription is renewed after minRetry. The delay doubles up to maxRetry, until a subscription has lasted
-	// for the duration stable. If the node refuses the subscription, the delay is refusedRetry. If the node accepts the
-	// subscription but no notifications arrive, the delay grows from minRetry to refusedRetry. It starts short because
-	// the cause may be temporary: during a failover, the message that tests the subscription may go to the old master.
+	// for the duration stable. If the node refuses the subscription, the delay is refusedRetry. If the node cannot
+	// send notifications for another reason, the delay grows from minRetry to refusedRetry.
 	minRetry     = 50 * time.Millisecond
 	maxRetry     = 5 * time.Second
 	stable       = time.Second
@@ -71,7 +70,7 @@ func (c *subscriber) inbox() string {
 func (c *subscriber) subscribe(ctx context.Context, l pool.Listener, inbox string) {
 	s := &subscription{subscriber: c, waiters: make(map[string]recipient), done: make(chan struct{})}
 	s.Name = inbox
-	ctx, s.stop = context.WithCancel(context.WithoutCancel(ctx))
+	ctx, s.stop = context.WithCancel(pool.WithoutTestMessage(context.WithoutCancel(ctx)))
 	c.current = s
 	go s.listen(ctx, l)
 }
@@ -177,6 +176,7 @@ func (s *subscription) lost() {
 // whether the waiters receive notifications. The caller holds mu.
 func (s *subscription) setOpen(reconnect context.CancelFunc) {
 	s.reconnect = reconnect
+	s.Tested.Store(false)
 	s.Open.Store(reconnect != nil)
 	for _, r := range s.waiters {
 		signal(r.waiter.again)

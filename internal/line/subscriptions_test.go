@@ -116,3 +116,26 @@ func TestSubscriptionDoesNotKeepAnAbandonedLocker(t *testing.T) {
 		wantNotified(w, held, []*locktest.Waiter{waiting})
 	})
 }
+
+// One request after each new subscription tests the inbox.
+func TestEachSubscriptionIsTestedOnce(t *testing.T) {
+	runListeners(t, 1, func(w *locktest.World, clients []*listener) {
+		held := w.Lock(locktest.NoTimers...)
+		waiting := w.StartLock(w.NewMutex())
+		for range 2 {
+			time.Sleep(2 * time.Second)
+			tests := 0
+			for _, req := range clients[0].sent() {
+				if req.TestInbox {
+					tests++
+				}
+			}
+			if tests != 1 {
+				t.Errorf("%d requests have tested the inbox, want 1", tests)
+			}
+			clients[0].endAll(nil)
+		}
+		w.Must(held.Unlock(w.Context()))
+		<-waiting.Done
+	})
+}

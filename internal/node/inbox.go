@@ -10,6 +10,8 @@ import (
 type Inbox struct {
 	Name string
 	Open atomic.Bool // the process is subscribed to the channel
+
+	Tested atomic.Bool // since the subscription has begun, the node has shown that it can publish there
 }
 
 // Notifies reports whether the node notifies the waiting clients of this process.
@@ -22,5 +24,15 @@ func (n *Node) Notifies() bool {
 func (n *Node) address(req *pool.Request) {
 	if in := n.Inbox.Load(); in != nil && (req.Wait || req.Again) {
 		req.Inbox, req.Listens = in.Name, req.Wait && in.Open.Load()
+		req.TestInbox = req.Listens && !in.Tested.Load()
+	}
+}
+
+// recordTest records the answer to a request with TestInbox.
+func (n *Node) recordTest(req *pool.Request, a pool.Answer) {
+	if req.TestInbox && a.State == pool.Other && !a.NotSubscribed {
+		if in := n.Inbox.Load(); in != nil && in.Name == req.Inbox {
+			in.Tested.Store(true)
+		}
 	}
 }

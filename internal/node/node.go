@@ -158,6 +158,7 @@ func (n *Node) send(ctx context.Context, req Request) (pool.Answer, error) {
 		n.served.Store(true)
 		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
 	}
+	n.recordTest(&req.Request, a)
 	if a.Guarded || errors.Is(err, pool.ErrQuarantined) {
 		n.guarded.Store(true)
 	}

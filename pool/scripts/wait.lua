@@ -13,8 +13,9 @@
 -- ARGV[5]  how long the queue lasts without further requests, in milliseconds. Release 0.2.0 passes a
 --          longer time, by which handover.lua recognizes it, so this script never shortens that time.
 -- ARGV[6]  any of these words: 'queue' if KEYS[2] is the wait queue; 'listens' if the client listens to
---          its inbox; 'again' if it may be in the queue already; 'next' to report the next client in the
---          queue; 'within' and a number of milliseconds to announce the next poll, if the client is first
+--          its inbox; 'test' to publish an empty message there; 'again' if it may be in the queue
+--          already; 'next' to report the next client in the queue; 'within' and a number of
+--          milliseconds to announce the next poll, if the client is first
 --
 -- Reply: {state, ttl, place, owner, next, heard}
 --   state   1 the lock was acquired, 0 another client has it
@@ -24,8 +25,8 @@
 --           has just joined, or has acquired the lock. 0 if the server keeps no queue.
 --   owner   the value that the key holds, unless the lock was acquired
 --   next    the first member of the queue, or empty
---   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription. The client then
---           has the place of a client that polls.
+--   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription, or the test
+--           has failed. The client then has the place of a client that polls.
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
@@ -53,9 +54,13 @@ if set and set.ok then
 end
 
 local heard = 1
-if listens and redis.pcall('PUBSUB', 'NUMSUB', ARGV[3])[2] == 0 then
-	listens, heard = nil, 0
+if listens and string.find(ARGV[6], 'test') then
+	local receivers = redis.pcall('PUBLISH', ARGV[3], '')
+	heard = type(receivers) == 'number' and receivers > 0 and 1 or 0
+elseif listens and redis.pcall('PUBSUB', 'NUMSUB', ARGV[3])[2] == 0 then
+	heard = 0
 end
+listens = listens and heard == 1
 local ttl = redis.pcall('PTTL', KEYS[1])
 ttl = type(ttl) == 'number' and ttl or -2
 local now = redis.pcall('TIME')
