@@ -181,8 +181,8 @@ func TestDeadPollersCostNoTurns(t *testing.T) {
 		}
 		w.Must(held.Unlock(w.Context()))
 		waited := saturate(w, []*redlatch.Locker{newPoller(w, true).Locker, newPoller(w, true).Locker}, holdTime, 2*time.Second)
-		if len(waited) < 340 || slices.Max(waited) > time.Second {
-			w.Errorf("got %d turns and a wait of %v, want at least 340 and at most 1s", len(waited), slices.Max(waited))
+		if len(waited) < 320 || slices.Max(waited) > time.Second {
+			w.Errorf("got %d turns and a wait of %v, want at least 320 and at most 1s", len(waited), slices.Max(waited))
 		}
 		w.WantNoQueues()
 	})

@@ -110,7 +110,7 @@ func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
 		earlier(v.at.Add(watchEvery))
 	case v.skipsTry(customDelays):
 		earlier(v.at.Add(tryEvery))
-	case v.place != 0 && !v.notified:
+	case v.place != 0 && !v.notified && v.soon.IsZero(): // polls must not cut short the random delay after a split vote
 		place := time.Duration(min(max(v.place, 1), 1000))
 		earlier(v.at.Add(min(v.poll*place*place, tryEvery)))
 	}

@@ -58,6 +58,7 @@ func TestNextRequest(t *testing.T) {
 		{"a client without a wait queue asks when the key must have expired", 0, false, false, 3 * time.Second, never, time.Second, 8 * time.Second, 3 * time.Second},
 		{"a client that does not know its place asks when the key must have expired", pool.Joined, true, false, 3 * time.Second, never, time.Second, 8 * time.Second, 3 * time.Second},
 		{"a client asks soon if no other can hold the lock", 3, true, false, never, 7 * ms, time.Second, 8 * time.Second, 7 * ms},
+		{"a client does not poll during the delay after a split vote", 1, false, false, never, 7 * ms, ms, 8 * time.Second, 7 * ms},
 		{"a client asks at the earliest of these times", 1, true, false, 20 * ms, 30 * ms, time.Second, 8 * time.Second, 20 * ms},
 	} {
 		v := view{at: now, place: test.place, notified: test.notified, free: after(test.free), soon: after(test.soon), poll: test.poll}
