@@ -13,6 +13,7 @@ type span struct{ from, to time.Duration }
 
 // figures contains the results of one contender.
 type figures struct {
+	crashes       int // of processes
 	secondHolders int
 	calls         int
 	failed        int
@@ -33,6 +34,9 @@ func evaluate(logs []Log, counted span, deadline time.Duration) figures {
 	holds := make(map[int][]Call)
 	for _, log := range logs {
 		f.connections += log.Connections
+		if log.Crashed {
+			f.crashes++
+		}
 		for _, c := range log.Calls {
 			if c.Held && c.Ended > c.Answered {
 				holds[c.Lock] = append(holds[c.Lock], c)
@@ -94,8 +98,8 @@ func handoffTimes(holds []Call) (times []time.Duration) {
 // plus returns the figures of two runs together.
 func (f figures) plus(g figures) figures {
 	return figures{
-		f.secondHolders + g.secondHolders, f.calls + g.calls, f.failed + g.failed, f.lost + g.lost, f.turns + g.turns,
-		f.connections + g.connections, slices.Concat(f.waits, g.waits), slices.Concat(f.handoffs, g.handoffs),
+		f.crashes + g.crashes, f.secondHolders + g.secondHolders, f.calls + g.calls, f.failed + g.failed, f.lost + g.lost,
+		f.turns + g.turns, f.connections + g.connections, slices.Concat(f.waits, g.waits), slices.Concat(f.handoffs, g.handoffs),
 		slices.Concat(f.errors, g.errors),
 	}
 }

@@ -39,10 +39,11 @@ func TestEvaluate(t *testing.T) {
 	lost, staged := held(0, 30, 60, 70), held(0, 70, 80, 90)
 	lost.Lost, lost.Error, staged.Staged = true, "expired", true
 	f := evaluate([]Log{
-		{[]Call{held(0, 1, 10, 20), held(0, 21, 22, 40), held(0, 41, 42, 50), staged}, 2},
-		{[]Call{lost, {Called: 5, Answered: 12, Error: "taken"}, {Called: 50, Error: "no answer"}}, 3},
+		{Calls: []Call{held(0, 1, 10, 20), held(0, 21, 22, 40), held(0, 41, 42, 50), staged}, Connections: 2},
+		{Calls: []Call{lost, {Called: 5, Answered: 12, Error: "taken"}, {Called: 50, Error: "no answer"}}, Connections: 3},
+		{Crashed: true},
 	}, span{15, 100}, 200)
-	got, want := []int{f.calls, f.failed, f.lost, f.turns, f.connections}, []int{6, 2, 1, 3, 5}
+	got, want := []int{f.calls, f.failed, f.lost, f.turns, f.connections, f.crashes}, []int{6, 2, 1, 3, 5, 1}
 	if !slices.Equal(got, want) || f.p99() != 150 {
 		t.Errorf("got %v and a p99 of %d, want %v and 150", got, f.p99(), want)
 	}

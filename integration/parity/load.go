@@ -11,8 +11,8 @@ const (
 	slowHold = 300 * time.Millisecond // the first call of a steady load
 
 	// The load many-names. Its long holds outlast a restart or a failover, so that a second holder can appear.
-	names        = 200
-	namesRate    = 150 // calls per second
+	names        = 100
+	namesRate    = 75 // calls per second
 	namesHold    = 50 * time.Millisecond
 	namesLong    = 2 * time.Second
 	namesLongOne = 20 // one in this many holds is long

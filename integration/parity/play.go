@@ -45,8 +45,8 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 	for _, t := range teams {
 		for i, p := range t.members {
 			group.Go(func() error {
-				_, err := process.Call[None](p, "Run", Schedule{plans[i], whole.from, whole.to, deadline})
-				return err
+				process.Call[None](p, "Run", Schedule{plans[i], whole.from, whole.to, deadline}) // if it fails, so does Log
+				return nil
 			})
 		}
 	}
@@ -79,13 +79,13 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 		logs := make([]Log, len(t.members))
 		for i, p := range t.members {
 			if logs[i], err = process.Call[Log](p, "Log", None{}); err != nil {
-				return r, err
+				logs[i].Crashed = true // the process has printed the reason
 			}
 		}
 		r.figures[t.contender] = evaluate(logs, counted, deadline)
 	}
 	r.allowance = (len(plans) - s.Load.onRedsync()) * len(site.masters)
-	return r, nil
+	return r, ctx.Err()
 }
 
 // startTeams starts n processes for each contender, and the victims. It returns when all processes are connected.

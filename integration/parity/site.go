@@ -21,8 +21,8 @@ const (
 	image    = "redis:7.0"
 	oldImage = "redis:6.0" // the cluster client of go-redis v8 cannot read the replies of newer servers
 
-	distance = 100 * time.Millisecond // the round trip of the deployment tls-100ms
-	downTime = 2 * time.Second        // Sentinel and Cluster replace a master that is silent for this long
+	distance      = 100 * time.Millisecond // the round trip of the deployment tls-100ms
+	gossipTimeout = 2 * time.Second        // while a Cluster forms: a short node timeout makes the servers exchange news sooner
 
 	user, password = "locks", "password"
 	masterName     = "mymaster"
@@ -50,7 +50,7 @@ func (s *site) open(engine *servers.Engine) error {
 		masters = 3
 	case cluster:
 		masters = 3
-		settings = servers.Local{Cluster: true, Config: fmt.Sprintln("cluster-node-timeout", downTime.Milliseconds())}
+		settings = servers.Local{Cluster: true, Config: fmt.Sprintln("cluster-node-timeout", gossipTimeout.Milliseconds())}
 		if s.situation.Client == goRedis8 {
 			version = oldImage
 		}
@@ -77,7 +77,7 @@ func (s *site) open(engine *servers.Engine) error {
 		s.access.Addrs = append(s.access.Addrs, s.addrOf(m))
 	}
 	if d == cluster {
-		return servers.FormCluster(s.masters, all[masters:]...)
+		return s.formCluster(all)
 	}
 	if s.replica != nil {
 		if err := s.replica.Follow(s.masters[0]); err != nil {
@@ -126,8 +126,28 @@ func (s *site) addrOf(server *servers.Server) string {
 	return server.Addr()
 }
 
+// downTime returns how long a master can be silent until Sentinel or Cluster replaces it. Only a crash may cause that.
+func (s *site) downTime() time.Duration {
+	if s.situation.Event == crash {
+		return 2 * time.Second
+	}
+	return 30 * time.Second
+}
+
+func (s *site) formCluster(all []*servers.Server) error {
+	if err := servers.FormCluster(s.masters, all[len(s.masters):]...); err != nil {
+		return err
+	}
+	for _, server := range all {
+		if _, err := server.Do("CONFIG", "SET", "cluster-node-timeout", s.downTime().Milliseconds()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (s *site) startSentinel(engine *servers.Engine) error {
-	config := fmt.Sprintln("sentinel down-after-milliseconds", masterName, downTime.Milliseconds())
+	config := fmt.Sprintln("sentinel down-after-milliseconds", masterName, s.downTime().Milliseconds())
 	started, err := s.start(engine, image, 1, servers.Local{Monitor: s.masters[0], Config: config})
 	if err != nil {
 		return err

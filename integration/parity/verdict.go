@@ -64,6 +64,9 @@ func (r run) faults(s situation) (faults []fault) {
 				add(theirs > 0 && more*more <= ours+theirs, "%s %d against %d", what, ours, theirs)
 			}
 		}
+		if ours.crashes > 0 {
+			add(false, "crashed processes %d", ours.crashes)
+		}
 		count("second holders", ours.secondHolders, theirs.secondHolders)
 		count("failed calls", ours.failed, theirs.failed)
 		count("lost locks", ours.lost, theirs.lost)

@@ -32,6 +32,7 @@ func TestFaults(t *testing.T) {
 		{manyNames, crash, func(f *figures) { f.secondHolders, f.failed, f.lost = 2, 6, 2 }, "Do: second holders 2 against 1, failed calls 6 against 5, lost locks 2 against 1"},
 		{manyNames, noEvent, func(f *figures) { f.connections = 16 }, ""},
 		{manyNames, noEvent, func(f *figures) { f.connections = 17 }, "Do: connections 17 against 8 + 8"},
+		{manyNames, noEvent, func(f *figures) { f.crashes = 1 }, "Do: crashed processes 1"},
 		{steady50, noEvent, func(*figures) {}, ""},
 		{steady50, noEvent, slow, "Do: p99 wait 2 s against 1 s"},
 		{saturated, noEvent, slow, ""},

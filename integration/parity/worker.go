@@ -56,7 +56,12 @@ func (w *Worker) Open(c Config, _ *None) error {
 		return err
 	}
 	w.guard = newGuard(c.Library, c.Situation, sources)
-	_, err = w.guard(context.Background(), fmt.Sprintf("first-%d{%s}", os.Getpid(), c.Tags[0]), func(context.Context, func() time.Time) {})
+	for try := range 3 { // many processes start at once, which can cause timeouts
+		name := fmt.Sprintf("first-%d-%d{%s}", os.Getpid(), try, c.Tags[0])
+		if _, err = w.guard(context.Background(), name, func(context.Context, func() time.Time) {}); err == nil {
+			break
+		}
+	}
 	return err
 }
 
@@ -164,13 +169,14 @@ func (w *Worker) Unblock(None, *None) error {
 // A Log contains the records of one process.
 type Log struct {
 	Calls       []Call
-	Connections int // the peak
+	Connections int  // the peak
+	Crashed     bool // the process has ended by itself, and its records are lost
 }
 
 // Log returns the records of the process.
 func (w *Worker) Log(_ None, l *Log) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	*l = Log{slices.Clone(w.calls), w.dialer.mostConnections()}
+	*l = Log{Calls: slices.Clone(w.calls), Connections: w.dialer.mostConnections()}
 	return nil
 }
