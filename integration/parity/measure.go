@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	timeLimit = 19 * time.Minute // a full run starts no repetition that would end later
-
-	// Situations with a distant server wait for the network most of the time, so several of them run at once.
-	distantAtOnce = 3
+	timeLimit  = 19 * time.Minute // a full run starts no repetition that would end later
+	idleAtOnce = 3                // how many idle situations run at the same time
 )
+
+// idle reports whether the processes of a situation wait for the network most of the time.
+func (s situation) idle() bool { return s.Deployment == distantTLS && s.Load != manyNames }
 
 // measure plays each situation. It then plays the situations again that have failed or are worse.
 func measure(ctx context.Context, s settings, play func(situation) (run, error)) []row {
@@ -43,14 +44,14 @@ func measure(ctx context.Context, s settings, play func(situation) (run, error))
 	}
 	pass := func(v verdict, label string) {
 		for i, r := range rows {
-			if r.verdict() == v && r.Deployment != distantTLS {
+			if r.verdict() == v && !r.idle() {
 				attempt(i, label)
 			}
 		}
 		var group errgroup.Group
-		group.SetLimit(distantAtOnce)
+		group.SetLimit(idleAtOnce)
 		for i := range rows {
-			if rows[i].verdict() == v && rows[i].Deployment == distantTLS {
+			if rows[i].verdict() == v && rows[i].idle() {
 				group.Go(func() error {
 					attempt(i, label)
 					return nil
