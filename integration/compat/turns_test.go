@@ -50,6 +50,39 @@ func TestTurns(t *testing.T) {
 	})
 }
 
+// A process of the release polls, as it does on a Redis Cluster. Two processes of today receive notifications, and hand
+// the lock to each other, so that it is never free.
+func TestPollerBesideListeners(t *testing.T) {
+	forEach(t, laterReleases(), func(t *testing.T, release version) {
+		s := newSite(t, 1)
+		node := s.nodes[0]
+		old, holder, next := s.worker(release), s.worker(today), s.worker(today)
+		listens := func() bool {
+			return slices.ContainsFunc(s.queue(node), func(member string) bool { return member[0] != ' ' })
+		}
+		holder.send("lock")
+		holder.receive()
+		s.text(node, "ACL", "SETUSER", "default", "-subscribe")
+		old.send("lock")
+		s.until("a refused subscription", func() bool {
+			entries, _ := node.Do("ACL", "LOG")
+			return strings.Contains(fmt.Sprintf("%s", entries), "subscribe") && len(s.queue(node)) > 0
+		})
+		s.text(node, "ACL", "SETUSER", "default", "+subscribe")
+		for end := time.Now().Add(patience); time.Now().Before(end); holder, next = next, holder {
+			next.send("lock")
+			s.until("a client that listens", listens)
+			holder.send("unlock")
+			select {
+			case <-old.lines:
+				return
+			case <-next.lines:
+			}
+		}
+		s.Fatal("the process of the release has starved")
+	})
+}
+
 // The test chooses each holder and uses no guard, because 0.1.0 shares neither the wait queue nor the guard's record.
 func TestAlternation(t *testing.T) {
 	onSites(t, releases, func(s *site, release version) {
