@@ -87,7 +87,7 @@ func Subscribe(ctx context.Context, g *aside.Group, open func() (PubSubConn, err
 }
 
 // RecoverUnimplemented turns a panic into an error that matches [pool.ErrNoNotifications]. Defer it in a function that
-// calls a method only for the sake of notifications. Redsync calls no such method, so a wrapper or a mock might lack it.
+// calls a method that redsync never calls, such as Subscribe. A wrapper or a mock might lack that method.
 func RecoverUnimplemented(err *error) {
 	if r := recover(); r != nil {
 		*err = fmt.Errorf("%w: the client has panicked: %v", pool.ErrNoNotifications, r)

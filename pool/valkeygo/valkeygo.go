@@ -73,6 +73,9 @@ func describe(client valkey.Client) common.Client {
 			return do(ctx, client, command(args), last)
 		},
 		DoBlocking: func(ctx context.Context, args []any, last bool) (any, error) {
+			if last && client.Mode() == valkey.ClientModeCluster {
+				return doDedicated(ctx, client, command(args))
+			}
 			if last { // with ToPipe, DoMulti would use a shared connection
 				return do(ctx, client, blocking(args), true)
 			}
@@ -116,6 +119,15 @@ func do(ctx context.Context, client valkey.Client, command valkey.Completed, las
 		return client.DoMulti(ctx, command, client.B().Quit().Build(), client.B().Ping().Build())[0].ToAny()
 	}
 	return client.Do(ctx, command).ToAny()
+}
+
+// doDedicated sends a command on an idle connection for blocking commands, and closes that connection. Unlike DoMulti,
+// it follows no redirection. A cluster client panics if ASK redirects a DoMulti with a blocking command.
+func doDedicated(ctx context.Context, client valkey.Client, command valkey.Completed) (_ any, err error) {
+	defer driver.RecoverUnimplemented(&err)
+	d, _ := client.Dedicate()
+	defer d.Close()
+	return d.Do(ctx, command).ToAny()
 }
 
 func dedicate(client valkey.Client) common.Dedicate {
