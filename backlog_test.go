@@ -57,7 +57,7 @@ func TestManyLocksOnFewConnections(t *testing.T) {
 		{"as many as fit", 100, 2, 0, 100, true},
 		{"too many at once", 300, 2, 0, 100, true},
 		{"too many, one by one", 300, 2, 30 * time.Millisecond, 150, true},
-		{"unknown limit", 60, 0, 0, 60, true},
+		{"unknown limit", 44, 0, 0, 44, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -64,7 +64,7 @@ var (
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
 	waitScript     = script("fa26c947a064d4cc908f7a9b12bce85c3ab4670f", replicaText+deadlineText+waitText)
-	handoverScript = script("bfd7b1f55fe85719f25d3c750250bb6b0125af53", replicaText+deadlineText+handoverText)
+	handoverScript = script("1533eabff4e391c84d48c369ac5e58b82766a567", replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.

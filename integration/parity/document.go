@@ -81,7 +81,14 @@ func summary(rows []row) string {
 	if targets := targetsTable(rows); targets != "" {
 		text += "\n" + targets
 	}
-	return text + reasonsTable(rows, notMeasured, worse, withinNoise)
+	others := slices.DeleteFunc(slices.Clone(rows), row.onlyConnections)
+	text += reasonsTable(others, notMeasured, worse, withinNoise)
+	if n := len(rows) - len(others); n > 0 {
+		connections := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !r.onlyConnections() })
+		text += fmt.Sprintf("\n<details><summary>Situations that are worse only in their connections: %d</summary>\n%s\n</details>\n",
+			n, reasonsTable(connections, worse, withinNoise))
+	}
+	return text
 }
 
 // reasonsTable returns an empty line and a table of the rows with the given verdicts. It is empty without such rows.

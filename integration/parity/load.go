@@ -95,6 +95,8 @@ func (s situation) duration() time.Duration {
 	switch {
 	case s.Load == sixRedsync:
 		return 10 * time.Second
+	case s.Deployment == distantTLS && steadyShares[s.Load] > 0 && s.Event == noEvent: // the p99 wait needs more calls
+		return 30 * time.Second
 	case s.Deployment == distantTLS: // the lock allows only five turns a second
 		return 8 * time.Second
 	case s.Event == crash && (s.Deployment == sentinel || s.Deployment == cluster): // the failover takes over 3 s

@@ -139,6 +139,12 @@ func (r row) verdict() verdict {
 	return notWorse
 }
 
+// onlyConnections reports whether the row is worse than redsync in its connections, and in nothing else.
+func (r row) onlyConnections() bool {
+	faults := r.sum().faults(r.situation)
+	return faults != nil && !slices.ContainsFunc(faults, func(f fault) bool { return !strings.HasPrefix(f.text, "connections") })
+}
+
 // reason explains the verdict. It is empty if no run is worse or missing.
 func (r row) reason() string {
 	faults := r.sum().faults(r.situation)

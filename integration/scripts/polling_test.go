@@ -169,12 +169,12 @@ func TestRollCallRemovesFrozenClients(t *testing.T) {
 	})
 }
 
-// A polling client of release 0.2.0 announces nothing. After a second, it receives the lock all the same.
+// A polling client of release 0.2.0 announces nothing. Once it is overdue, it receives the lock all the same.
 func TestClientOf020DoesNotStarve(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		w.listen("in")
 		w.wants(acquired, waits("holder", ""))
-		w.joinAs020("old", 999*ms)
+		w.joinAs020("old", 249*ms)
 		w.join(waits("a", "in"), waits("b", "in"))
 		w.wants(released, handOver("holder", ""))
 		w.wantsReservation("a", 300*ms)

@@ -9,28 +9,26 @@ import (
 )
 
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
-// of redsync never find the lock free. Two rules prevent that:
+// of redsync never find the lock free. These rules prevent that:
 //
-//   - In the first 150 ms of every 5 s, calls with Settings.Shares leave a contended lock free for other clients. Most
-//     waiting clients of redsync poll at least once in 150 ms.
-//   - If a client of redsync holds the lock, all calls through the same Redis client also poll for the next minute, which
-//     gives every client the same chance to acquire the lock. A call with Settings.Shares takes every value of another
-//     library for one of redsync, because programs can generate their own values.
+//   - In the first 75 ms of every 2 s, calls with Settings.Shares leave a contended lock free for other clients. By
+//     default, a call of redsync polls during two of these periods before it fails.
+//   - If a client that only polls holds the lock, calls with Settings.Shares leave the queues and poll like redsync for
+//     the next minute, which gives every client the same chance to acquire the lock.
+//   - If a client of redsync holds the lock, other calls stay in the queues, but poll there for the next minute. The lock
+//     is then mostly released without a reservation. These calls must not leave the queues, because processes that have
+//     not seen that holder would starve them.
 const (
-	freeEvery = 5 * time.Second
-	freeFor   = 150 * time.Millisecond // clients of redsync poll every 50 to 250 ms
+	freeEvery = 2 * time.Second
+	freeFor   = 75 * time.Millisecond // clients of redsync poll every 50 to 250 ms
 	pollerTTL = time.Minute
 )
 
 // HandsOver reports whether a release should hand the lock to the next client in the wait queue. If it returns false,
-// the release should leave the lock free. For the second argument, see [Settings.Shares].
-func (l *Line) HandsOver(name string, shares bool) bool {
-	if shares {
-		if now := time.Now(); afterFree(now) != now {
-			return false
-		}
-	}
-	return !l.polled(name)
+// the release should leave the lock free. Only clients with Settings.Shares need this method.
+func (l *Line) HandsOver(name string) bool {
+	now := time.Now()
+	return !l.polled(name) && afterFree(now) == now
 }
 
 // afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a contended lock. The
@@ -54,7 +52,8 @@ func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
 }
 
 // recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait
-// queues. If so, it records this fact for the duration pollerTTL.
+// queues. If so, it records this fact for the duration pollerTTL. A call with Settings.Shares takes each value of another
+// library for such a client, because programs can generate the values of redsync themselves.
 func (l *Line) recordPoller(name string, shares bool, t *round.Tally) {
 	for _, a := range t.Answers {
 		if owner.IsRedsync(a.Owner) || shares && a.Owner != "" && !owner.IsOurs(a.Owner) {

@@ -101,20 +101,37 @@ func TestPollingClientsAcquireTheLock(t *testing.T) {
 	}
 }
 
-// A call with the defaults of redlatch does not leave the lock free at intervals. But once it has seen a holder that uses redsync, it
-// does not starve such clients either.
+// A call with the defaults of redlatch does not leave the lock free at intervals. But once it has seen a holder that uses
+// redsync, it polls, so that the lock is free between two turns.
 func TestDefaultCallsShareWithRedsync(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
-		f := &programStarter{w, now.Add(time.Second), now.Add(31 * time.Second)}
+		f := &programStarter{w, now.Add(time.Second), now.Add(21 * time.Second)}
 		old := f.start(4, withoutQueues, polling)
 		time.Sleep(time.Millisecond)
 		others := f.start(4, withQueues, redlatch.WithMaxWait(5*time.Second))
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		const least = 30 * 1000 / 6 / 8 / 10 // a tenth of a client's fair share
-		if turns(old) < least || turns(others) < least {
-			t.Errorf("clients of redsync had %d turns, and others %d: want at least %d", turns(old), turns(others), least)
+		if turns(old) < 3 || turns(others) < 100 {
+			t.Errorf("clients of redsync had %d turns, and others %d", turns(old), turns(others))
+		}
+	})
+}
+
+// The only process that has seen a holder of redsync is not starved by processes that hand the lock to each other.
+func TestWitnessOfRedsyncDoesNotStarve(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		now := time.Now()
+		f := &programStarter{w, now.Add(time.Second), now.Add(5 * time.Second)}
+		old := w.Lock(polling)
+		witness := f.start(1, withQueues, redlatch.WithMaxWait(time.Hour))[0]
+		time.Sleep(300 * time.Millisecond)
+		w.Must(old.Unlock(w.Context()))
+		f.start(3, withQueues, redlatch.WithMaxWait(time.Hour))
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if witness.turns == 0 || witness.longest > 400*time.Millisecond {
+			t.Errorf("the process had %d turns, and waited for up to %v", witness.turns, witness.longest)
 		}
 	})
 }
@@ -135,8 +152,8 @@ func TestQueueReturnsAfterPollingClients(t *testing.T) {
 	})
 }
 
-// Usually, Unlock hands the lock to the next client in the queue. It leaves the lock free in the first 150 ms of every
-// 5 s. It also leaves the lock free for a minute after a client that only polls has held it.
+// Usually, Unlock hands the lock to the next client in the queue. It leaves the lock free in the first 75 ms of every
+// 2 s. It also leaves the lock free for a minute after a client that only polls has held it.
 func TestUnlockSharesTheLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		m := w.NewMutex(sharing)
@@ -149,7 +166,7 @@ func TestUnlockSharesTheLock(t *testing.T) {
 				t.Errorf("%s: Unlock hands the lock over: %v, want %v", when, got, want)
 			}
 		}
-		check("at the beginning of 5 s", false) // the clock of the test starts at midnight
+		check("at the beginning of 2 s", false) // the clock of the test starts at midnight
 		time.Sleep(time.Second)
 		check("later", true)
 

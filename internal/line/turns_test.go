@@ -191,26 +191,32 @@ func TestDeadPollersCostNoTurns(t *testing.T) {
 // A frozen process stays subscribed, so it costs a reservation. But many frozen processes cost only two.
 func TestFrozenListenersCostTwoTurns(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		held := w.Lock(locktest.NoTimers...)
-		_, frozen := queueProcesses(w, 12, locktest.NoTimers...)
-		for _, p := range frozen {
-			for _, link := range p.Links {
-				link.Hang()
-			}
-		}
-		w.Must(held.Unlock(w.Context()))
-		var r waits
-		live, start := w.NewProcess(), time.Now()
-		for range 20 {
-			r.turn(w, live.Locker, 0)
-		}
-		if took := time.Since(start); took > time.Second+2*pool.Reservation {
-			w.Errorf("20 turns took %v", took)
-		}
-		for _, p := range frozen {
-			w.Shutdown(p)
-		}
+		frozenListeners(w, w.NewProcess().Locker)
+		frozenListeners(w, newPoller(w, true).Locker)
 	})
+}
+
+func frozenListeners(w *locktest.World, live *redlatch.Locker) {
+	held := w.Lock(locktest.NoTimers...)
+	_, frozen := queueProcesses(w, 12, locktest.NoTimers...)
+	for _, p := range frozen {
+		for _, link := range p.Links {
+			link.Hang()
+		}
+	}
+	w.Must(held.Unlock(w.Context()))
+	var r waits
+	start := time.Now()
+	for range 20 {
+		r.turn(w, live, 0)
+	}
+	if took := time.Since(start); took > time.Second+2*pool.Reservation {
+		w.Errorf("20 turns took %v", took)
+	}
+	for _, p := range frozen {
+		w.Shutdown(p)
+	}
+	time.Sleep(time.Second)
 }
 
 // Polls grow much more slowly than the queue.

@@ -12,8 +12,7 @@ import (
 const (
 	// If the nodes do not notify the first client in a wait queue, the client polls. The delay between two polls is the
 	// time for which the client has seen the same holder, divided by pollShare. The delay is at least minPoll and at most
-	// maxPoll. Within these limits, it is at least as long as a request takes, so that polls do not swamp a busy server.
-	// The client in place n polls n² times less often, so the polls of a queue hardly grow with its length.
+	// maxPoll. The client in place n pauses n² times as long, so the polls of a queue hardly grow with its length.
 	pollShare = 20
 	minPoll   = time.Millisecond
 	maxPoll   = 50 * time.Millisecond

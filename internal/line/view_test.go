@@ -71,12 +71,12 @@ func TestNextRequest(t *testing.T) {
 func TestPollDelay(t *testing.T) {
 	const ms = time.Millisecond
 	now := time.Now()
-	for _, test := range []struct{ held, request, want time.Duration }{
-		{200 * ms, 0, 10 * ms}, {10 * ms, 0, ms}, {time.Hour, 0, 50 * ms}, {0, 7 * ms, 7 * ms}, {0, time.Second, 50 * ms},
+	for _, test := range []struct{ held, want time.Duration }{
+		{200 * ms, 10 * ms}, {10 * ms, ms}, {time.Hour, 50 * ms},
 	} {
-		w := waiter{holderSince: now.Add(-test.held), last: Outcome{Elapsed: test.request}}
+		w := waiter{holderSince: now.Add(-test.held)}
 		if got := w.pollDelay(now); got != test.want {
-			t.Errorf("same holder for %v, request of %v: got %v, want %v", test.held, test.request, got, test.want)
+			t.Errorf("same holder for %v: got %v, want %v", test.held, got, test.want)
 		}
 	}
 }

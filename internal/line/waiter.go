@@ -57,7 +57,7 @@ type waiter struct {
 // if the lock was acquired. If the caller has already tried to acquire the lock, it passes the claim and the outcome of
 // that try. Otherwise, it passes nil for both.
 func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, first *Outcome) error {
-	if first == nil && l.polled(s.Name) {
+	if first == nil && s.Shares && l.polled(s.Name) {
 		return l.Poll(ctx, lock, s)
 	}
 	w := &waiter{Settings: s, line: l, lock: lock, since: time.Now(), claim: c}
@@ -240,7 +240,7 @@ func (w *waiter) waitAtNodes(ctx context.Context, p *place) error {
 
 // mustPoll reports whether the goroutine must poll instead of waiting in a queue, because other clients also poll for
 // the lock.
-func (w *waiter) mustPoll() bool { return w.line.polled(w.Name) }
+func (w *waiter) mustPoll() bool { return w.Shares && w.line.polled(w.Name) }
 
 // poll leaves all queues, waits until the next try is due, and then polls for the lock.
 func (w *waiter) poll(ctx context.Context, p *place) error {
@@ -264,7 +264,8 @@ func (w *waiter) ask(ctx context.Context) error {
 	c := w.claim
 	q := w.lock.Request(pool.Acquire)
 	q.Wait, q.Again, q.ReportNext = true, c.Queued, len(w.line.nodes.All) > 1
-	if !w.registered { // register before sending the request, so that no notification is missed
+	q.Listens = !w.line.polled(w.Name) // each node clears this field unless it has a subscription
+	if !w.registered {                 // register before sending the request, so that no notification is missed
 		w.registered = true
 		w.line.subscriptions.add(ctx, w, c.Value)
 	}
@@ -297,6 +298,7 @@ func (w *waiter) ask(ctx context.Context) error {
 		}
 	}
 	w.view = w.line.newView(&w.last.Tally, time.Now())
+	w.view.notified = w.view.notified && q.Listens
 	if holder := holderOf(&w.last.Tally); holder != w.holder || w.holderSince.IsZero() {
 		w.holder, w.holderSince = holder, w.view.at
 	}
@@ -310,7 +312,7 @@ func (w *waiter) pollDelay(now time.Time) time.Duration {
 	if !w.holderSince.IsZero() {
 		held = now.Sub(w.holderSince)
 	}
-	return min(max(held/pollShare, w.last.Elapsed, minPoll), maxPoll)
+	return min(max(held/pollShare, minPoll), maxPoll)
 }
 
 // release deletes any keys that the current attempt has set, and leaves the wait queues of the nodes. If handOver is
@@ -361,7 +363,7 @@ func (w *waiter) waitForEvent(ctx context.Context) bool {
 				w.countTry()
 			}
 			if !counts || w.try >= w.Tries || !w.skipsTry() {
-				w.setOvertook(w.view.notified && w.view.place > 1 && w.view.soon.IsZero())
+				w.setOvertook(w.view.place > 1 && w.view.soon.IsZero())
 				return true
 			}
 			continue

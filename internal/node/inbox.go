@@ -20,12 +20,15 @@ func (n *Node) Notifies() bool {
 	return in != nil && in.Open.Load()
 }
 
-// address adds the inbox to a request that joins or leaves a wait queue.
+// address adds the inbox to a request that joins or leaves a wait queue. It clears Listens unless the inbox is open.
 func (n *Node) address(req *pool.Request) {
-	if in := n.Inbox.Load(); in != nil && (req.Wait || req.Again) {
-		req.Inbox, req.Listens = in.Name, req.Wait && in.Open.Load()
-		req.TestInbox = req.Listens && !in.Tested.Load()
+	in := n.Inbox.Load()
+	if in == nil || !req.Wait && !req.Again {
+		req.Listens = false
+		return
 	}
+	req.Inbox, req.Listens = in.Name, req.Listens && in.Open.Load()
+	req.TestInbox = req.Listens && !in.Tested.Load()
 }
 
 // recordTest records the answer to a request with TestInbox.

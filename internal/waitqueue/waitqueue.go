@@ -113,6 +113,10 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 	if req.Listens && !notSubscribed {
 		me.Inbox, before.Inbox = req.Inbox, ""
 	}
+	if i := q.index(before.Member()); i >= 0 && before.Inbox != me.Inbox && req.Again && !s.ByValue { // the client keeps its place among equals
+		*q = slices.Clone(*q)
+		(*q)[i] = Entry{Inbox: me.Inbox, Value: me.Value, since: (*q)[i].since}
+	}
 	if q.index(me.Member()) < 0 {
 		if req.Again {
 			q.remove(before.Member())

@@ -70,7 +70,7 @@ local function toPoller(member, score)
 	local ttl = redis.pcall('PTTL', queue)
 	if not announced and type(ttl) == 'number' and ttl > 89700 then
 		-- A client of release 0.2.0 has just asked. It announces no polls, and would starve without a reservation.
-		return waited >= 1000 and remove(member) and reserve(member)
+		return remove(member) and reserve(member)
 	elseif not left then
 		redis.pcall('ZADD', queue, 'XX', withDeadline(score, time, 500, false), member)
 	elseif left == 0 then

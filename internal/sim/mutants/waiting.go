@@ -37,6 +37,10 @@ var waitingMutants = []mutant{
 		[]edit{{"internal/line/share.go", "owner.IsRedsync(a.Owner) || ", ""}}, byLineTests,
 	},
 	{
+		"witness leaves the queue", "a process that has seen a holder of redsync is starved by those that have not",
+		[]edit{{"internal/line/waiter.go", "return w.Shares && w.line.polled", "return w.line.polled"}}, byLineTests,
+	},
+	{
 		"no roll call", "each frozen process costs a reservation",
 		[]edit{{"internal/line/waiter.go", "w.claim.Overtook = overtook", "w.claim.Overtook = false"}}, byLineTests,
 	},
