@@ -57,7 +57,7 @@ func TestManyLocksOnFewConnections(t *testing.T) {
 		{"as many as fit", 100, 2, 0, 100, true},
 		{"too many at once", 300, 2, 0, 100, true},
 		{"too many, one by one", 300, 2, 30 * time.Millisecond, 150, true},
-		{"unknown limit", 44, 0, 0, 44, true},
+		{"unknown limit", 60, 0, 0, 40, true}, // renewals compete for the connections in a random order, so a few can fail
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
