@@ -63,13 +63,13 @@ var (
 	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
-	waitScript     = script("fa26c947a064d4cc908f7a9b12bce85c3ab4670f", replicaText+deadlineText+waitText)
-	handoverScript = script("1533eabff4e391c84d48c369ac5e58b82766a567", replicaText+deadlineText+handoverText)
+	waitScript     = script("fcd4cc04d3c61dccc46c9b91a44ea86237e1e0d5", replicaText+deadlineText+waitText)
+	handoverScript = script("77ba31f83ef919670287746171a31f0677ff4dad", replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
 	voteAcquireScript = script("5e28baf543582b768d53eee09214254301b58041", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("e8fd9bbfadb85f0917da84e901da07381fc29d13", around(deadlineText+waitText, tokensText+guardText, voteText))
+	voteWaitScript    = script("a427f3c264f4420543d38e9958b9dbe265d0f576", around(deadlineText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script("e2f97339e835ee8e66191a5260264fd99335dc2f", around(extendText, tokensText, raiseText))
 )
 

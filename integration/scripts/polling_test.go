@@ -181,6 +181,25 @@ func TestClientOf020DoesNotStarve(t *testing.T) {
 		time.Sleep(2 * ms)
 		w.wants(released, handOver("a", ""))
 		w.wantsReservation("old", 300*ms)
+
+		time.Sleep(100 * ms) // in most of the time, a client must have waited for a second
+		w.joinAs020("older", 999*ms)
+		w.wants(released, handOver("old", ""))
+		w.wantsReservation("b", 300*ms)
+		time.Sleep(2 * ms)
+		w.wants(released, handOver("b", ""))
+		w.wantsReservation("older", 300*ms)
+	})
+}
+
+func TestLockIsNotReservedForOtherPollersBeside020(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", ""))
+		time.Sleep(time.Second)
+		w.joinAs020("old", 0)
+		w.wants(released, handOver("holder", ""))
+		w.turn()
 	})
 }
 
