@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-type client struct{ addresses []string }
+type client struct{ Addresses []string }
 
 var global client
 
