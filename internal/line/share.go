@@ -11,16 +11,16 @@ import (
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
 // of redsync never find the lock free. These rules prevent that:
 //
-//   - In the first 75 ms of every 2 s, calls with Settings.Shares leave a contended lock free for other clients. By
-//     default, a call of redsync polls during two of these periods before it fails.
+//   - In the first 100 ms of every 2.5 s, calls with Settings.Shares leave a contended lock free for other clients. By
+//     default, a call of redsync polls during about two of these periods before it fails.
 //   - If a client that only polls holds the lock, calls with Settings.Shares leave the queues and poll like redsync for
 //     the next minute, which gives every client the same chance to acquire the lock.
 //   - If a client of redsync holds the lock, other calls stay in the queues, but poll there for the next minute. The lock
 //     is then mostly released without a reservation. These calls must not leave the queues, because processes that have
 //     not seen that holder would starve them.
 const (
-	freeEvery = 2 * time.Second
-	freeFor   = 75 * time.Millisecond // clients of redsync poll every 50 to 250 ms
+	freeEvery = 2500 * time.Millisecond
+	freeFor   = 100 * time.Millisecond // clients of redsync poll every 50 to 250 ms
 	pollerTTL = time.Minute
 )
 

@@ -152,8 +152,8 @@ func TestQueueReturnsAfterPollingClients(t *testing.T) {
 	})
 }
 
-// Usually, Unlock hands the lock to the next client in the queue. It leaves the lock free in the first 75 ms of every
-// 2 s. It also leaves the lock free for a minute after a client that only polls has held it.
+// Usually, Unlock hands the lock to the next client in the queue. It leaves the lock free in the first 100 ms of every
+// 2.5 s. It also leaves the lock free for a minute after a client that only polls has held it.
 func TestUnlockSharesTheLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		m := w.NewMutex(sharing)
@@ -166,7 +166,7 @@ func TestUnlockSharesTheLock(t *testing.T) {
 				t.Errorf("%s: Unlock hands the lock over: %v, want %v", when, got, want)
 			}
 		}
-		check("at the beginning of 2 s", false) // the clock of the test starts at midnight
+		check("at the beginning of 2.5 s", false) // the clock of the test starts at midnight
 		time.Sleep(time.Second)
 		check("later", true)
 
