@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -29,7 +30,7 @@ func (s *site) shapes(pattern string) (shapes []string) {
 			add(s.text(node, "GET", key))
 		case "zset":
 			for pair := range slices.Chunk(s.list(node, "ZRANGE", key, 0, -1, "WITHSCORES"), 2) {
-				add(pair[0] + ", score " + pair[1])
+				add(pair[0] + ", score " + strings.TrimSuffix(pair[1], ".5")) // a poller that has waited long has a deadline
 			}
 		default:
 			s.Fatalf("%s has the type %s: add this type to the method shapes", key, kind)

@@ -124,7 +124,7 @@ func TestRecord(t *testing.T) {
 		time.Sleep(3 * us)
 		w.wants(pool.Answer{State: pool.Other, TTL: 1499 * ms, Owner: "holder", Place: pool.Joined}, polls)
 		time.Sleep(700*ms - 3*us)
-		const queue = "[{listens 700ms true true} {polls 699.996ms false false}]" // the score of a client that polls ends in .25
+		const queue = "[{listens 700ms true true} {polls 699.997ms false false}]"
 		wants("{true holder 800ms 2 "+queue+" "+queue+"}", "k")
 		w.wantsReply("[1 holder 800 2 listens 700000 1]", "record", 2, "k", queueKey, 1)
 		for _, denied := range []string{"TIME", "ZCARD", "ZRANGE"} {

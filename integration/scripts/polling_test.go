@@ -192,17 +192,6 @@ func TestClientOf020DoesNotStarve(t *testing.T) {
 	})
 }
 
-func TestLockIsNotReservedForOtherPollersBeside020(t *testing.T) {
-	inVirtualTime(t, func(w *world) {
-		w.wants(acquired, waits("holder", ""))
-		w.join(waits("a", ""))
-		time.Sleep(time.Second)
-		w.joinAs020("old", 0)
-		w.wants(released, handOver("holder", ""))
-		w.turn()
-	})
-}
-
 func TestDeadClientsOf020CostOneTurnAtMost(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		for i := range 5 {

@@ -118,6 +118,20 @@ func TestDefaultCallsShareWithRedsync(t *testing.T) {
 	})
 }
 
+// A holder that uses redsync sends no notification, so a call polls for it although it has a subscription.
+func TestCallPollsBehindRedsync(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		old := w.Lock(polling)
+		g := w.StartLock(w.NewProcess().NewMutex(locktest.Name, locktest.NoTimers...))
+		time.Sleep(100 * time.Millisecond)
+		if _, err := w.Nodes[0].Ask(w.Context(), pool.Request{Op: pool.Release, Name: locktest.Name, Value: old.Value()}); err != nil {
+			w.Fatal(err)
+		}
+		time.Sleep(10 * time.Millisecond)
+		w.WantHolder([]*locktest.Waiter{g}, 0)
+	})
+}
+
 // The only process that has seen a holder of redsync is not starved by processes that hand the lock to each other.
 func TestWitnessOfRedsyncDoesNotStarve(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {

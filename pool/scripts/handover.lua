@@ -68,8 +68,8 @@ local function toPoller(member, score)
 		return false
 	end
 	local ttl = redis.pcall('PTTL', queue)
-	if score % 1 == 0 and type(ttl) == 'number' and ttl > 89700 then
-		-- This client runs release 0.2.0, and such a client has just asked. It announces no polls, and could starve.
+	if not announced and type(ttl) == 'number' and ttl > 89700 then
+		-- A client of release 0.2.0 has just asked. It announces no polls, and could starve.
 		-- It also polls slowly, so in its first second, only the releases in a fifth of the time reserve the key.
 		return (waited >= 1000 or time[2] % 250000 < 50000) and remove(member) and reserve(member)
 	elseif not left then

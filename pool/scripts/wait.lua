@@ -3,10 +3,9 @@
 -- KEYS[1]  the lock's name
 -- KEYS[2]  the wait queue, if ARGV[6] says so: a sorted set by the time at which each client began to
 --          wait, in microseconds on this server's clock. A member is the client's inbox, a space, and
---          its value. The inbox is empty if the client polls. Its score then ends in .25, unless it
---          runs release 0.2.0. If the first client polls, its score can instead contain a deadline: see
---          deadline.lua. By that time, the client has announced to ask again, or handover.lua expects
---          such an announcement.
+--          its value. The inbox is empty if the client polls. If the first client polls, its score can
+--          also contain a deadline: see deadline.lua. By that time, the client has announced to ask
+--          again, or handover.lua expects such an announcement.
 -- ARGV[1]  the value of the client that asks
 -- ARGV[2]  the time to live to set, in milliseconds
 -- ARGV[3]  the client's inbox, even if it does not listen there now
@@ -66,8 +65,7 @@ local ttl = redis.pcall('PTTL', KEYS[1])
 ttl = type(ttl) == 'number' and ttl or -2
 local now = redis.pcall('TIME')
 local me = (listens and ARGV[3] or '') .. ' ' .. value
-local since = now[1] and string.format(listens and '%.0f' or '%.0f.25', now[1] * 1000000 + now[2] - ARGV[4])
-local joined = queue and since and redis.pcall('ZADD', queue, 'NX', since, me)
+local joined = queue and now[1] and redis.pcall('ZADD', queue, 'NX', now[1] * 1000000 + now[2] - ARGV[4], me)
 if type(joined) ~= 'number' then
 	return { 0, ttl, 0, owner, '', heard }
 end

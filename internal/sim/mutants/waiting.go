@@ -21,10 +21,6 @@ var waitingMutants = []mutant{
 		[]edit{{handoverScript, "ttl > 89700", "ttl > 90000"}}, byQueueTests,
 	},
 	{
-		"every poller is old", "beside release 0.2.0, a release reserves the lock for any client that polls",
-		[]edit{{handoverScript, "score % 1 == 0 and ", ""}}, byQueueTests,
-	},
-	{
 		"old poller unnoticed", "a waiting client shortens the time to live that shows a client of release 0.2.0",
 		[]edit{{"pool/scripts/wait.lua", "lasts < tonumber(ARGV[5])", "true"}}, byQueueTests,
 	},
