@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 	"weak"
 
@@ -62,6 +63,7 @@ func TestLockersOverOneClientShareASubscription(t *testing.T) {
 func TestConfigurationsShareSubscriptions(t *testing.T) {
 	runListeners(t, 3, func(w *locktest.World, clients []*listener) {
 		held := w.Lock(locktest.NoTimers...)
+		synctest.Wait() // until the node outside the quorum has the key too
 		for _, client := range clients {
 			w.WantErr(overClients(client).NewMutex(locktest.Name, locktest.WithTries(2)).Lock(w.Context()), redlatch.ErrTaken)
 		}
