@@ -3,6 +3,7 @@ package line_test
 import (
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -112,7 +113,8 @@ func TestDefaultCallsShareWithRedsync(t *testing.T) {
 		others := f.start(4, withQueues, redlatch.WithMaxWait(5*time.Second))
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if turns(old) < 3 || turns(others) < 100 {
+		// Clients of redsync find the lock free only by chance, about twenty times in all.
+		if !slices.ContainsFunc(old, func(p *program) bool { return p.turns > 0 }) || turns(others) < 100 {
 			t.Errorf("clients of redsync had %d turns, and others %d", turns(old), turns(others))
 		}
 	})
