@@ -182,7 +182,7 @@ func TestClientOf020DoesNotStarve(t *testing.T) {
 		w.wants(released, handOver("a", ""))
 		w.wantsReservation("old", 300*ms)
 
-		time.Sleep(100 * ms) // in most of the time, a client must have waited for a second
+		time.Sleep(100 * ms) // to a time at which only a client that has waited for a second receives the lock
 		w.joinAs020("older", 999*ms)
 		w.wants(released, handOver("old", ""))
 		w.wantsReservation("b", 300*ms)
