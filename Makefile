@@ -94,8 +94,8 @@ floor: ## test the published modules with the oldest Go version that they suppor
 
 .PHONY: model
 model: ## check every order of events in small models, and print the shortest one that breaks a guarantee
-	@go test -count=1 -timeout 0 -v -run '^TestScenarios$$' ./internal/model -args -model.all
-	@go test -count=1 -timeout 0 -run 'OfTheModel$$' ./internal/sim -args -model.all
+	@go test -count=1 -timeout 0 -v -run '^TestScenarios$$' ./internal/proof/model -args -model.all
+	@go test -count=1 -timeout 0 -run 'OfTheModel$$' ./internal/proof/sim -args -model.all
 
 # The simulator first runs SIM_SEEDS fixed seeds, and then random seeds for the time SIM_FOR. CI runs no random seeds.
 # Otherwise, a change could fail in CI because of a bug in older code.
@@ -103,7 +103,7 @@ SIM_SEEDS ?= $(if $(CI),30000,5000)
 SIM_FOR ?= $(if $(CI),0s,1m)
 .PHONY: sim
 sim: ## run random scenarios in virtual time; SIM_FOR=1h runs longer, SIM_SEED=1 runs one and prints its events
-	@go test -count=1 -timeout 0 -v -run '^TestSim$$' ./internal/sim -args -sim.for $(SIM_FOR) -sim.seeds $(SIM_SEEDS) \
+	@go test -count=1 -timeout 0 -v -run '^TestSim$$' ./internal/proof/sim -args -sim.for $(SIM_FOR) -sim.seeds $(SIM_SEEDS) \
 		-sim.seed '$(or $(SIM_SEED),0)' -sim.drop '$(SIM_DROP)'
 
 # The benchmark starts three servers and up to 64 processes at a time. Its results vary less if no other programs run on
@@ -120,7 +120,7 @@ parity: ## compare redlatch with redsync on many deployments and faults, and upd
 
 .PHONY: mutants
 mutants: ## check that the simulator finds known bugs, which are added to the code one at a time
-	@go run ./internal/sim/mutants
+	@go run ./internal/proof/sim/mutants
 
 # `make test` runs this test for only a few seconds.
 SOAK_FOR ?= 5m

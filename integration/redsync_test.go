@@ -14,7 +14,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/servers"
 	inner "github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/locktest"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
 )
 
 // mutex contains methods that a Mutex has both in redsync and in its drop-in replacement. A [mutexAdapter] adds these

@@ -14,7 +14,7 @@ import (
 
 	"github.com/redlatch/redlatch/integration/scripts"
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/internal/sim"
+	"github.com/redlatch/redlatch/internal/proof/sim"
 	"github.com/redlatch/redlatch/pool"
 )
 

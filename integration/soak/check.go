@@ -9,7 +9,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/redlatch/redlatch/internal/history"
+	"github.com/redlatch/redlatch/internal/proof/history"
 )
 
 // A Verdict is the result of [Check].

@@ -13,7 +13,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/integration/servers"
-	"github.com/redlatch/redlatch/internal/history"
+	"github.com/redlatch/redlatch/internal/proof/history"
 )
 
 // The constant faults is the name of the column that shows the faults of nodes and clients.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/history"
+	"github.com/redlatch/redlatch/internal/proof/history"
 	"github.com/redlatch/redlatch/pool"
 )
 

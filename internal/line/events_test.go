@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/locktest"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
 )
 
 // The hooks receive Waiting when Lock begins to wait. When Lock has acquired the lock, they receive Acquired, which

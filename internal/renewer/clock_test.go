@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/locktest"
 	"github.com/redlatch/redlatch/internal/machine"
-	"github.com/redlatch/redlatch/internal/readings"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/proof/readings"
 )
 
 // A suspendable is a machine whose wall clock can be set. Tests set it forward to simulate a suspended machine: during

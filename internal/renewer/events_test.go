@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/locktest"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
 )
 
 // The hooks receive an event for each renewal, whether it succeeds or fails. When the lock is lost, they receive one

@@ -1,0 +1,45 @@
+package main
+
+// failoverMutants contains bugs that matter when a replica is promoted.
+var failoverMutants = []mutant{
+	{
+		"release on successor", "a client that notices a failover repeats its latest confirmed release on the new master",
+		[]edit{
+			{"internal/node/node.go", "\thealth health\n", "\thealth health\n\tRepeat atomic.Pointer[func()]\n"},
+			{"internal/node/node.go", "a, err := n.observe(ctx, req)\n", "a, err := n.observe(ctx, req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\trepeat := func() { n.Release(ctx, Pending{Request: req.Request}, Once, 0) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
+			{"internal/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
+		}, 10000,
+	},
+	{
+		"release never final", "a confirmed release is repeated because an earlier acquire had no answer",
+		[]edit{{"lock.go", "q.Final = m.guard == 0", "q.Final = false"}}, 10000,
+	},
+	{
+		"retry never final", "a release is repeated after the node has confirmed it in the background",
+		[]edit{{"internal/node/pending.go", "case r.final && err == nil && a.State == pool.Yes:", "case false:"}}, 20000,
+	},
+	{
+		"split vote released again", "a pending release from a split vote is sent after the node has confirmed the final release",
+		[]edit{{"internal/round/lane.go", "n.Supersede(r.ctx, r.q.Request)", ""}}, 5000,
+	},
+	{
+		"replica says no key", "the script that extends a lock reports a missing key even on a replica",
+		[]edit{{"internal/proof/sim/oldmaster.go", "return script != \"check\" ||", "if script == \"extend\" {\n\t\treturn s.find(lockIndex(args[3]), t).value == args[4]\n\t}\n\treturn script != \"check\" ||"}}, 10000,
+	},
+	{
+		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",
+		[]edit{{"pool/redis.go", "a, err := c.ask()\n", "a, err := c.ask()\n\tif req.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
+	},
+	{
+		"guard omits old master", "the restart guard covers the expiry, but not the time for which an old master serves",
+		[]edit{{"internal/proof/sim/failovers.go", "c.guard += longest * 11 / 10", "_ = longest"}}, 50000,
+	},
+	{
+		"guard watched once", "an idle Locker does not start the restart guard's waiting time after a failover",
+		[]edit{{"internal/guard/guard.go", "\tw.timer.Reset(w.interval)\n", ""}}, 20000,
+	},
+	{
+		"guard watched after Close", "a closed Locker still asks the restart guard",
+		[]edit{{"locker.go", "\tl.guards.Close()\n", ""}}, 2000,
+	},
+}

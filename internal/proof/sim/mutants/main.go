@@ -1,0 +1,154 @@
+// The mutants command checks that the simulator can find bugs. It has a list of deliberate bugs, called mutants. For
+// each mutant, it builds the lock with this bug, and runs the simulator with the seeds 1, 2, 3 and so on. Each mutant
+// has a limit for the number of seeds. The program fails if the simulator does not find a bug within this limit.
+//
+// Each bug is an edit of source files. The edited files are stored in a temporary directory, and the flag -overlay
+// makes the compiler read them, so the source tree does not change.
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+)
+
+func main() {
+	log := flag.Bool("v", false, "print the simulator's output for each mutant")
+	only := flag.String("run", "", "run only the mutants whose names match the regular expression")
+	flag.Usage = func() {
+		fmt.Fprintln(flag.CommandLine.Output(), "usage: go run ./internal/proof/sim/mutants [-v] [-run REGEXP]\n\nChecks whether the simulator finds each of a list of bugs.")
+		flag.PrintDefaults()
+	}
+	flag.Parse()
+	if err := run(*only, *log); err != nil {
+		fmt.Fprintln(os.Stderr, "mutants:", err)
+		os.Exit(1)
+	}
+}
+
+func run(only string, verbose bool) error {
+	match, err := regexp.Compile(only)
+	if err != nil {
+		return err
+	}
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/redlatch/redlatch").Output()
+	if err != nil {
+		return fmt.Errorf("go list: %w", err)
+	}
+	dir, err := os.MkdirTemp("", "mutants")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	fmt.Printf("%-26s %8s %8s  %s\n", "mutant", "seed", "of", "found by")
+	var notFound []string
+	for _, m := range mutants {
+		if !match.MatchString(m.name) {
+			continue
+		}
+		start := time.Now()
+		seed, rule, output, err := m.find(strings.TrimSpace(string(root)), dir)
+		if verbose {
+			fmt.Printf("%s\n", output)
+		}
+		switch {
+		case err != nil:
+			notFound = append(notFound, m.name)
+			fmt.Printf("%-26s %v\n", m.name, err)
+		case seed == "":
+			notFound = append(notFound, m.name)
+			fmt.Printf("%-26s %8s %8d  NOT FOUND: %s\n", m.name, "-", max(m.limit, 0), m.what)
+		default:
+			fmt.Printf("%-26s %8s %8d  %-24s (%.1f s)  %s\n", m.name, seed, max(m.limit, 0), rule, time.Since(start).Seconds(), m.what)
+		}
+	}
+	if notFound != nil {
+		return fmt.Errorf("the simulator did not find %d of %d mutants: %s", len(notFound), len(mutants), strings.Join(notFound, ", "))
+	}
+	return nil
+}
+
+// violation matches the output of the simulator for a seed that breaks a rule.
+var violation = regexp.MustCompile(`seed (\d+): ([^:\n]+)`)
+
+// find builds the mutant and runs the simulator. It returns the first seed that breaks a rule, the rule, and the output
+// of the simulator. The seed is empty if the simulator does not find the bug.
+func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
+	overlay, err := m.overlay(root, dir)
+	if err != nil {
+		return "", "", "", err
+	}
+	switch m.limit {
+	case byScriptTests: // other tests count commands, and the new hash of an edited script costs one more command
+		return findInTests(root, overlay, "^TestOld", "./integration/scripts")
+	case byQueueTests:
+		return findInTests(root, overlay, "Reserved|Dead|RollCall|Starve", "./integration/scripts")
+	case byLineTests:
+		return findInTests(root, overlay, "^Test", "./internal/line")
+	case byPoolTests:
+		return findInTests(root, overlay, "^Test", "./pool")
+	case byRoundTests:
+		return findInTests(root, overlay, "^Test", "./internal/round")
+	case byNodeTests:
+		return findInTests(root, overlay, "^Test", "./internal/node")
+	}
+	program := filepath.Join(dir, "sim.test")
+	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./internal/proof/sim")
+	build.Dir = root
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", "", "", fmt.Errorf("the mutant does not compile:\n%s", out)
+	}
+	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0", fmt.Sprintf("-sim.seeds=%d", m.limit))
+	sim.Dir = root
+	out, err := sim.CombinedOutput()
+	var exit *exec.ExitError
+	switch found := violation.FindSubmatch(out); {
+	case err == nil:
+		return "", "", string(out), nil
+	case !errors.As(err, &exit):
+		return "", "", "", err
+	case found == nil:
+		return "", "", "", fmt.Errorf("the simulator failed without printing a seed:\n%s", out)
+	default:
+		return string(found[1]), string(found[2]), string(out), nil
+	}
+}
+
+// overlay writes the edited files, and returns the name of the file that lists them for the compiler.
+func (m *mutant) overlay(root, dir string) (string, error) {
+	replace := make(map[string]string)
+	text := make(map[string]string)
+	for _, e := range m.edits {
+		if text[e.file] == "" {
+			source, err := os.ReadFile(filepath.Join(root, e.file))
+			if err != nil {
+				return "", err
+			}
+			text[e.file] = string(source)
+		}
+		if n := strings.Count(text[e.file], e.old); n != 1 {
+			return "", fmt.Errorf("%s contains the search text %d times, want once; update the mutant: %q", e.file, n, e.old)
+		}
+		text[e.file] = strings.Replace(text[e.file], e.old, e.new, 1)
+	}
+	for file, source := range text {
+		edited := filepath.Join(dir, strings.ReplaceAll(file, "/", "_"))
+		if err := os.WriteFile(edited, []byte(source), 0o600); err != nil {
+			return "", err
+		}
+		replace[filepath.Join(root, file)] = edited
+	}
+	overlay := filepath.Join(dir, "overlay.json")
+	list, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		return "", err
+	}
+	return overlay, os.WriteFile(overlay, list, 0o600)
+}

@@ -1,0 +1,338 @@
+package main
+
+import "slices"
+
+// A mutant is a deliberate bug that is introduced by editing the source code. Some mutants reproduce real bugs that
+// have since been fixed.
+type mutant struct {
+	name  string
+	what  string // describes the bug
+	edits []edit
+	limit int // the simulator must find the bug with one of the seeds from 1 to limit; or byScriptTests
+}
+
+type edit struct{ file, old, new string }
+
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants)
+
+var lockMutants = []mutant{
+	{
+		"half quorum", "half of the nodes are a quorum",
+		[]edit{{"quorum/quorum.go", "enough := half.Len()/2 + 1", "enough := max(1, half.Len()/2)"}}, 1000,
+	},
+	{
+		"joint without two quorums", "a joint configuration needs only a majority of all its nodes together",
+		[]edit{{"quorum/quorum.go", "range r.halves {", "range []Set{r.halves[0] | r.halves[1]} {"}}, 10000,
+	},
+	{
+		"no drift", "the drift factor is ignored",
+		[]edit{{"option.go", "valid := expiry - time.Duration(float64(expiry)*s.driftFactor)", "valid := expiry"}}, 10000,
+	},
+	{
+		"Until from reply", "after Lock, Until counts from the time of the replies, not of the request",
+		[]edit{{"lock.go", "now := m.machine.Now()\n\to := line.Outcome", "now := m.machine.Now()\n\tstart, until = now, m.validUntil(now)\n\to := line.Outcome"}}, 10000,
+	},
+	{
+		"Until from Extend reply", "after Extend, Until counts from the time of the replies",
+		[]edit{{"lock.go", "if err := l.prolong(start, until)", "start = m.machine.Now()\n\tuntil = m.validUntil(start)\n\tif err := l.prolong(start, until)"}}, 10000,
+	},
+	{
+		"expired lock", "Lock returns a lock that has already expired",
+		[]edit{{"lock.go", "case until.Passed(now): // a majority", "case false: // a majority"}}, 10000,
+	},
+	{
+		"wall clock alone", "Until follows only the wall clock",
+		[]edit{{"internal/machine/deadline.go", "Deadline{mono: t, wall: t.Round(0)}", "Deadline{mono: t.Round(0), wall: t.Round(0)}"}}, 20000,
+	},
+	{
+		"monotonic clock alone", "Until follows only the monotonic clock, which stops while a machine is suspended",
+		[]edit{{"internal/machine/deadline.go", "return !now.Before(d.mono) || !now.Round(0).Before(d.wall)", "return !now.Before(d.mono)"}}, 20000,
+	},
+	{
+		"release by DEL", "a release deletes the key even if another client owns it",
+		[]edit{{"pool/redis.go", "reply, err = c.eval(c.command(k, wanted))\n", "if wanted == 0 && c.Op == Release {\n\t\treply, err = c.do(\"DEL\", c.Name)\n\t} else {\n\t\treply, err = c.eval(c.command(k, wanted))\n\t}\n"}}, 2000,
+	},
+	{
+		"helper keys required", "an operation fails if a server refuses helper keys",
+		[]edit{{"pool/redis.go", "wanted == required || !refusesKeys(err)", "wanted == required || err != nil || !refusesKeys(err)"}}, 10000,
+	},
+	{
+		"commands out of order", "a command does not wait for earlier commands to the same node",
+		[]edit{{"internal/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i)\n"}}, 1000,
+	},
+	{
+		"no release after cancel", "a failed acquire is not released if the caller's context has ended",
+		[]edit{{"internal/round/round.go", "q.Reused, q.HandOver, q.Again = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again = c.Reused"}}, 1000,
+	},
+	{
+		"release only after yes", "a failed acquire is released only on the nodes that have granted it",
+		[]edit{
+			{"internal/round/lane.go", "return l.stateOf(r.claim) == stateNothing && !(r.q.Again && l.queued)", "return l.stateOf(r.claim) != stateGranted"},
+			{"internal/round/direct.go", "case acquired.Unknown != 0:\n\t\treturn node.Thrice", "case acquired.Unknown != 0:"},
+		}, 10000,
+	},
+	{
+		"lost reply is a no", "a node whose reply was lost counts as one that has refused, and receives no release",
+		[]edit{{"internal/round/lane.go", "case err == nil && a.State != pool.Yes, node.NoEffect(err):", "case err != nil || a.State != pool.Yes:"}}, 10000,
+	},
+	{
+		"release not retried", "a release without an answer is not retried",
+		[]edit{{"internal/round/lane.go", "case err != nil || a.Queued:\n\t\tn.Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)", "case err != nil:"}}, 10000,
+	},
+	{
+		"late vote", "a node's vote counts even if it arrives after the node timeout",
+		[]edit{
+			{"quorum/quorum.go", "case v.Yes.Has(i) || v.No.Has(i):", "case v.Yes.Has(i):\n\tcase yes && v.No.Has(i):\n\t\tv.No &^= 1 << i\n\t\tv.Yes = v.Yes.With(i)\n\tcase v.No.Has(i):"},
+			{"internal/round/round.go", "for !t.complete() {", "for {"},
+		}, 20000,
+	},
+	{
+		"repair is a vote", "a node whose key Extend has restored counts as one that still had it",
+		[]edit{{"internal/round/lane.go", "if r.q.Restore && err == nil", "if err == nil"}}, 10000,
+	},
+	{
+		"Extend creates a key", "Extend sets a key that no longer exists",
+		[]edit{{"pool/redis.go", "a, err := c.stateAnswer(reply)\n", "a, err := c.stateAnswer(reply)\n\tif a.State == Absent && c.Op == Extend {\n\t\tc.Op, c.Fence, c.Explain = Acquire, 0, true\n\t\treturn c.ask()\n\t}\n"}}, 10000,
+	},
+	{
+		"Extend after Until", "Extend succeeds after Until",
+		[]edit{
+			{"lock.go", "case !old.IsZero() && old.Passed(start):", "case !old.IsZero() && old.Passed(start.Add(-time.Hour)):"},
+			{"lock.go", "case !l.until.IsZero() && l.until.Passed(now), until.Passed(now):", "case until.Passed(now):"},
+		}, 10000,
+	},
+	{
+		"Unlock without a key", "Unlock returns nil although the key no longer existed",
+		[]edit{{"internal/round/direct.go", "if (a.State == pool.Absent || a.State == pool.Other) && a.Resent && c.Owner.Valid() {", "if a.State == pool.Absent {"}}, 10000,
+	},
+	{
+		"waits for all nodes", "a call waits for the answers of all nodes, not of a quorum",
+		[]edit{{"internal/round/round.go", "for r.undecided(t) && !t.Ended {", "for !t.complete() && !t.Ended {"}}, 1000,
+	},
+	{
+		"no node timeout", "a call waits for a node for much longer than the node timeout",
+		[]edit{{"internal/round/round.go", "time.NewTimer(q.Timeout)", "time.NewTimer(100 * q.Timeout)"}}, 10000,
+	},
+	{
+		"unresponsive node asked", "every call sends requests to a node that does not answer",
+		[]edit{
+			{"internal/node/node.go", "if n.unresponsive.IsZero() {\n\t\treturn nil\n\t}\n\tn.wanted,", "if true {\n\t\treturn nil\n\t}\n\tn.wanted,"},
+			{"internal/round/nodes.go", "if isSlow {\n\t\t\tslow = slow.With(i)\n\t\t}", "_ = isSlow"},
+		}, 20000,
+	},
+	{
+		"asks only a majority", "Lock asks only a bare majority of the nodes",
+		[]edit{{"internal/round/round.go", "if some.Has(i) {", "if k > len(ns.All)/2 && r.q.Op == pool.Acquire {\n\t\t\terr = errSlow\n\t\t} else if some.Has(i) {"}}, 1000,
+	},
+	{
+		"Lock needs all nodes", "Lock fails if any node fails, although a quorum has granted the lock",
+		[]edit{{"lock.go", "case t.Verdict != quorum.Won:", "case t.Verdict != quorum.Won || t.Unknown != 0:"}}, 1000,
+	},
+	{
+		"Extend needs all nodes", "Extend fails if any node fails, although a quorum has extended the lock",
+		[]edit{{"lock.go", "if t.Verdict != quorum.Won {\n\t\terr := m.extendError(ctx, &t)", "if t.Verdict != quorum.Won || t.Unknown != 0 {\n\t\terr := m.extendError(ctx, &t)"}}, 1000,
+	},
+	{
+		"no probes", "an unresponsive node is not probed, unless a release is pending there",
+		[]edit{{"internal/node/node.go", "return prober.sendProbe(", "if !n.pending.Load() {\n\t\t\treturn minBackoff, true\n\t\t}\n\t\treturn prober.sendProbe("}}, 10000,
+	},
+	{
+		"rare probes", "an unresponsive node is probed only every ten seconds",
+		[]edit{{"internal/node/node.go", "return minBackoff - time.Since(start)", "return 10*time.Second - time.Since(start)"}}, 10000,
+	},
+	{
+		"node never asked again", "a node that did not answer once never receives a request again",
+		[]edit{{"internal/node/node.go", "if Unanswered(err) {\n\t\treturn minBackoff", "if err == nil || Unanswered(err) {\n\t\treturn minBackoff"}}, 10000,
+	},
+	{
+		"own key, clocks differ", "a client takes its own key for another client's if its clock and the server's run at different rates",
+		[]edit{{"pool/pool.go", "-2*elapsed-rounding", "-elapsed-rounding"}}, byPoolTests,
+	},
+	{
+		"own key after resend", "an acquire that was sent twice counts as refused if the second one finds the client's own key",
+		[]edit{{"pool/redis.go", "case c.resent:\n\t\treturn c.checkResentAcquire()", "case false:\n\t\treturn c.checkResentAcquire()"}}, byPoolTests,
+	},
+	{
+		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",
+		[]edit{{"internal/node/pending.go", "unresponsive && r.times > Once", "false"}}, 20000,
+	},
+	{
+		"release retried too late", "a release that has overtaken the acquire is retried only after the node timeout",
+		[]edit{{"internal/node/pending.go", "if r.times > Once {\n\t\tr.due", "if false {\n\t\tr.due"}}, 20000,
+	},
+	{
+		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
+		[]edit{
+			{"internal/line/waiter.go", "w.setOvertook(false)\n", "w.last.Won = true\n\t\t\t\tw.lock.ReportWait(ctx, nil)\n"},
+			{"internal/line/waiter.go", "return w.failed(ctx)\n\t\t}\n\t}\n}", "return w.failed(ctx)\n\t\t}\n\t\tif w.last.Won {\n\t\t\treturn nil\n\t\t}\n\t}\n}"},
+			{"lock.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
+		}, 1000,
+	},
+	{
+		"wakes all goroutines", "a notification for one waiting goroutine wakes all waiting goroutines of its process",
+		[]edit{{"internal/line/subscription.go", "if r, ok := s.waiters[value]; ok {\n", "for _, r := range s.waiters {\n"}}, 20000,
+	},
+	{
+		"no polling", "the first client in a wait queue asks the nodes only after a notification, or when the key must have expired",
+		[]edit{{"internal/line/waiter.go", "if !counts || w.try >= w.Tries || !w.skipsTry() {", "if !counts || w.try >= w.Tries || w.view.place == 0 {"}}, 10000,
+	},
+	{
+		"stays in the queue", "a client that stops waiting remains in the nodes' wait queues",
+		[]edit{{"internal/round/round.go", "handOver || ns.Direct, c.Queued", "handOver || ns.Direct, false"}}, 1000,
+	},
+	{
+		"votes not released", "after a split vote, no client releases its votes",
+		[]edit{{"internal/line/split.go", "case standing == leads && w.splits < maxSplits:", "case true:"}}, 10000,
+	},
+	{
+		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
+		[]edit{{"renewal.go", "until, err := m.extend(ctx, h.lease, start, patience)\n", "until, err := m.extend(ctx, h.lease, start, patience)\n\tif now := m.machine.Now(); err == nil {\n\t\th.lease.prolong(now, m.validUntil(now))\n\t}\n"}}, 20000,
+	},
+	{
+		"late timer", "the timer that cancels the function's context starts when the reply arrives, and runs for the whole expiry",
+		[]edit{{"renewal.go", "left := m.machine.Left(h.lease.until.Before(m.grace).Time())\n", "left := m.expiry\n"}}, 20000,
+	},
+	{
+		"wall clock ignored", "the function's context is not cancelled if the wall clock has jumped ahead of the monotonic clock",
+		[]edit{{"internal/renewer/renewer.go", "if r.clocksLeapt() {", "if false {"}}, 20000,
+	},
+	{
+		"Err ignores the clocks", "after a pause, the Err method of the function's context does not check the clocks",
+		[]edit{{"do.go", "h.checkClock()\n\treturn h.Context.Err()", "return h.Context.Err()"}}, 20000,
+	},
+	{
+		"lost quorum ignored", "the function's context is not cancelled if no quorum of nodes has the lock any more",
+		[]edit{{"lock.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if false {\n\t\t\tl.lose(err)"}}, 20000,
+	},
+	{
+		"cancelled by any error", "the function's context is cancelled if an extension fails for any reason",
+		[]edit{{"lock.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if true {\n\t\t\tl.lose(err)"}}, 10000,
+	},
+	{
+		"renewal too late", "Do extends the lock only after nine tenths of the expiry",
+		[]edit{{"renewal.go", "h.lease.since.Add(h.lease.mutex.expiry / 3)", "h.lease.since.Add(h.lease.mutex.expiry * 9 / 10)"}}, 10000,
+	},
+	{
+		"no WithMaxHold", "Do ignores WithMaxHold",
+		[]edit{{"do.go", "if m.maxHold > 0 {\n\t\th.maxHoldEnd", "if false {\n\t\th.maxHoldEnd"}}, 10000,
+	},
+	{
+		"no release after panic", "Do does not release the lock if the function panics",
+		[]edit{{"do.go", "reasons := h.end(returned", "if !returned {\n\t\t\treturn\n\t\t}\n\t\treasons := h.end(returned"}}, 10000,
+	},
+	{
+		"Close does not wait", "Close does not wait for the functions that Do runs",
+		[]edit{{"do.go", "m.locker.background.Begin() // before m.lock checks whether the Locker is closed\n\tdefer m.locker.background.End()\n", ""}}, 20000,
+	},
+	{
+		"fence not sent", "nodes that have issued a lower fencing token do not learn the token of the lock",
+		[]edit{{"lock.go", "if o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil {", "if true {"}}, 10000,
+	},
+	{
+		"fence without value", "nodes are asked to confirm a fencing token without its value",
+		[]edit{{"lock.go", "q.Fence = l.fence", "_ = l.fence"}}, 10000,
+	},
+	{
+		"fence without key", "a node that no longer has the key counts as one that has learned the fencing token",
+		[]edit{{"internal/round/fence.go", "Yes: raised.Votes.Yes | upToDate, No", "Yes: raised.Votes.Yes | raised.Absent | raised.Other | upToDate, No"}}, 50000,
+	},
+	{
+		"fence needs all nodes", "Lock fails if one node does not confirm the fencing token, although other nodes would",
+		[]edit{{"internal/round/fence.go", "behind = behind.With(i)\n\t\t\t\tsecond.sendToSkipped(i, &raised)", "_ = second.sendToSkipped"}}, 20000,
+	},
+	{
+		"fence of first node", "the fencing token is that of the first node, not the greatest one",
+		[]edit{{"internal/round/tally.go", "highest = max(highest, t.fences[i])", "if highest == 0 {\n\t\t\thighest = t.fences[i]\n\t\t}"}}, 10000,
+	},
+	{
+		"fences from 1", "a server without a counter begins its fencing tokens with 1, not with its clock",
+		[]edit{{"internal/proof/sim/vote.go", "return max(c.token, clock)", "return c.token"}}, 10000,
+	},
+	{
+		"fences ignore the clock", "a server that took no part in the latest locks issues fencing tokens by its counter, not by its clock",
+		[]edit{{"internal/proof/sim/vote.go", "clock -= clock % 1_000_000", "clock = 0"}}, 20000,
+	},
+	{
+		"fences from old data", "a server continues with the counter of fencing tokens that it finds in old data",
+		[]edit{{"internal/proof/sim/vote.go", "if c.replID == s.incarnation.replID {", "if c.replID != \"\" {"}}, 20000,
+	},
+	{
+		"guard skips first lock", "the restart guard does not refuse the first acquire after a restart",
+		[]edit{{"internal/proof/sim/vote.go", "s.saveSnapshot(t)\n\t}\n\treturn record", "s.saveSnapshot(t)\n\t\treturn 0\n\t}\n\treturn record"}}, 20000,
+	},
+	{
+		"guard ignores failback", "the restart guard does not notice that a server was a replica for a while, and was promoted again",
+		[]edit{{"internal/proof/sim/vote.go", "record.runID != current.runID || record.replID != current.replID && (current.secondOffset != -1 || record.masterChanges != current.masterChanges) {", "record.runID != current.runID {"}}, 10000,
+	},
+	{
+		"guard ignores promotion", "the restart guard takes a promotion for a change of the replication backlog if the server has begun or freed one since",
+		[]edit{{"internal/proof/sim/vote.go", "(current.secondOffset != -1 || record.masterChanges != current.masterChanges)", "current.secondOffset != -1"}}, 20000,
+	},
+	{
+		"guard without a record", "the restart guard trusts a server of which it has no record",
+		[]edit{{"internal/proof/sim/vote.go", "if record.runID != current.runID ||", "if record.runID != \"\" && record.runID != current.runID ||"}}, 20000,
+	},
+	{
+		"repair without guard", "Extend restores a key without the restart guard",
+		[]edit{{"internal/round/lane.go", "req.Op, req.Guard = pool.Acquire, q.RestoreGuard", "req.Op = pool.Acquire"}}, 50000,
+	},
+	{
+		"function without a lock", "Do runs the function to its end although another goroutine has unlocked the Mutex before the function began",
+		[]edit{{"do.go", "case !l.held: // another goroutine has already unlocked the Mutex", "case false: // another goroutine has already unlocked the Mutex"}}, 20000,
+	},
+	{
+		"claim without guard", "a waiting client claims the lock without the restart guard",
+		[]edit{{"internal/line/waiter.go", "q := w.lock.Request(pool.Acquire)\n", "q := w.lock.Request(pool.Acquire)\n\tq.Guard = 0\n"}}, 20000,
+	},
+	{
+		"renewal after retention", "a late renewal changes the expiry of a lock that is already retained",
+		[]edit{{"internal/proof/sim/server.go", "state := s.find(lock, t).state(value)\n\tif state == 1 {", "if s.find(lock, t).value == value+\"/retained\" {\n\t\tvalue += \"/retained\"\n\t}\n\tstate := s.find(lock, t).state(value)\n\tif state == 1 {"}}, 10000,
+	},
+	{
+		"release after retention", "a release that is retried in the background deletes a retained lock",
+		[]edit{
+			{"internal/node/pending.go", "r := &release{", "req.RetainAs = \"\"\n\tr := &release{"},
+			{"internal/proof/sim/server.go", "case value:\n\t\ts.recordRelease(k, t)", "case value, value + \"/retained\":\n\t\ts.recordRelease(k, t)"},
+		}, 10000,
+	},
+	{
+		"retained by a minority", "Do returns nil if any node retains the lock",
+		[]edit{{"lock.go", "if t.Verdict != quorum.Won {\n\t\t// A driver", "if t.Verdict != quorum.Won && !(retain > 0 && t.Votes.Yes != 0) {\n\t\t// A driver"}}, 20000,
+	},
+	{
+		"retained after an error", "Do retains the lock although the function has failed",
+		[]edit{{"do.go", "h.end(returned && err == nil)", "h.end(returned)"}}, 1000,
+	},
+	{
+		"retained after a loss", "Do retains the lock although it was lost before the function returned",
+		[]edit{{"do.go", "if done && len(reasons) == 0 {", "if done {"}}, 10000,
+	},
+	{
+		"retained by wall clock", "a lock is not retained for long enough if the wall clock was set forward",
+		[]edit{{"do.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.machine.Left(h.lease.acquired.Add(m.minHold))"}}, 20000,
+	},
+	{
+		"retained too long", "the time of WithMinHold counts from the end of the work",
+		[]edit{{"do.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.minHold"}}, 1000,
+	},
+	{
+		"two leaders", "Lead does not wait for the function to return after it has lost the lock",
+		[]edit{{"do.go", "h, err := m.do(ctx, fn)", "h, err := m.do(ctx, func(inside context.Context) error {\n\t\t\treturned := make(chan error, 1)\n\t\t\tgo func() { returned <- fn(inside) }()\n\t\t\tselect {\n\t\t\tcase err := <-returned:\n\t\t\t\treturn err\n\t\t\tcase <-inside.Done():\n\t\t\t\treturn nil\n\t\t\t}\n\t\t})"}}, 10000,
+	},
+	{
+		"renewed after Release", "the lock of a Held is renewed after Release",
+		[]edit{
+			{"do.go", "h.err = h.hold.joinErrors(h.hold.end(true), nil)", "h.hold.cancel(errReleased)\n\t\th.err = h.hold.lease.mutex.unlock(context.WithoutCancel(h.hold.caller), h.hold.lease, h.hold.remainingMinHold())"},
+			{"lock.go", "if h != nil {\n\t\th.finish(errReleased)", "if h != nil && h.Context.Err() == nil {\n\t\th.finish(errReleased)"},
+			{"lock.go", "case !held:\n\t\treturn machine.Deadline{}", "case l == nil:\n\t\treturn machine.Deadline{}"},
+		}, 10000,
+	},
+	{
+		"no retry after split vote", "clients that do not wait fail after a split vote, so that none acquires the lock",
+		[]edit{{"internal/line/split.go", "if o.Ended || o.Verdict != quorum.Lost ||", "if true ||"}}, 20000,
+	},
+	{
+		"error of reacquire ignored", "the drop-in's Extend returns nil although it could not acquire an expired lock again",
+		[]edit{{"lock.go", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn err", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn nil"}}, 10000,
+	},
+}

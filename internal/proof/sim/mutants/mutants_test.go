@@ -1,0 +1,56 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The edits of every mutant can be applied to the current source code.
+func TestEditsApply(t *testing.T) {
+	const root = "../../../.."
+	names := make(map[string]bool)
+	for _, m := range mutants {
+		if names[m.name] {
+			t.Errorf("two mutants have the name %q", m.name)
+		}
+		names[m.name] = true
+		if _, err := m.overlay(root, t.TempDir()); err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+	if len(mutants) < 15 {
+		t.Errorf("got %d mutants, want at least 15", len(mutants))
+	}
+}
+
+// An overlay contains the source files with the edits, and no other changes.
+func TestOverlay(t *testing.T) {
+	root := t.TempDir()
+	if err := os.WriteFile(filepath.Join(root, "a.go"), []byte("one two three"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	m := mutant{edits: []edit{{"a.go", "one", "1"}, {"a.go", "three", "3"}}}
+	overlay, err := m.overlay(root, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(overlay)
+	if err != nil {
+		t.Fatal(err)
+	}
+	edited := filepath.Join(dir, "a.go")
+	if !strings.Contains(string(text), edited) || !strings.Contains(string(text), filepath.Join(root, "a.go")) {
+		t.Errorf("the overlay does not list the files: %s", text)
+	}
+	if got, err := os.ReadFile(edited); string(got) != "1 two 3" || err != nil {
+		t.Errorf("got the file %q, %v; want 1 two 3", got, err)
+	}
+	for _, bad := range []mutant{{edits: []edit{{"a.go", "four", ""}}}, {edits: []edit{{"a.go", "t", ""}}}, {edits: []edit{{"b.go", "one", ""}}}} {
+		if _, err := bad.overlay(root, dir); err == nil {
+			t.Errorf("overlay of %v: got no error, want one", bad.edits)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// This file tells the judge how long a call may wait for a node that its quorum needs.
+
+// maxPatience is how long a call waits for such a node. The judge does not trust the constant of package node.
+const maxPatience = 3 * time.Second
+
+// patient reports whether the client waits longer than the node timeout. A timeout that the user has set is a hard limit.
+func (c *client) patient() bool { return c.spec.timeout == 0 }
+
+// patience returns how long the client waits for a node that its quorum needs, if the lock is valid for the given time.
+func (c *client) patience(valid time.Duration) time.Duration {
+	timeout := c.world.s.nodeTimeout(c.id)
+	if !c.patient() {
+		return timeout
+	}
+	return max(timeout, min(maxPatience, valid))
+}
+
+// patienceOf returns how long one round of a call may wait for a node that its quorum needs.
+func (m *mutex) patienceOf(call history.Call) time.Duration {
+	c := m.client
+	if call.Op == history.Lock {
+		return c.patience(c.validity())
+	}
+	if c.clockChanges() {
+		return c.patience(maxPatience)
+	}
+	return c.patience(c.clock.timeOf(call.Start, m.Until()) - call.Start)
+}
+
+// extraTime returns how much longer a call may take than with a hard limit.
+//
+// A call has its patience once. A Lock has it again after each try that has found the lock taken, or has won the vote,
+// because such a try shows that the nodes answer. A Lock has no patience with a minority, except in the one try that
+// lets the minority decide a split vote.
+func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
+	c := m.client
+	if !c.patient() {
+		return 0
+	}
+	if call.Op != history.Lock {
+		return m.patienceOf(call)
+	}
+	taken, won := 0, 0
+	for _, t := range j.tries {
+		if t.mutex.workerState != m.workerState || t.started < call.Start {
+			continue
+		}
+		for _, r := range t.rounds {
+			if yes, no := t.votes(r.key); m.rule().won(yes) {
+				won++
+			} else if no != 0 {
+				taken++
+			}
+		}
+	}
+	times := 1 + taken + won
+	if m.rule().won(j.healthy(c, call.Start, call.End)) {
+		if times = 0; c.spec.fenced { // the nodes that have granted the lock must also confirm the fencing token
+			times = won
+		}
+	}
+	return time.Duration(times)*m.patienceOf(call) + c.splitPatience() - c.world.s.nodeTimeout(c.id)
+}
+
+// splitPatience returns how long the only or last try of a Lock waits for the nodes that could decide a split vote.
+func (c *client) splitPatience() time.Duration {
+	return c.patience(min(c.spec.expiry/20, c.validity()))
+}
+
+// votes returns the nodes that have granted the lock in the round with the given key, and those that have found it taken.
+func (t *try) votes(round time.Duration) (yes, no quorum.Set) {
+	for _, a := range t.answers {
+		switch {
+		case a.op != pool.Acquire || a.round != round:
+		case a.yes:
+			yes = yes.With(a.node)
+		case a.no:
+			no = no.With(a.node)
+		}
+	}
+	return yes, no
+}
+
+// checkLockValidity checks that the validity of a new lock counts from before the first copy of its request. A later
+// copy may have found the key that the first copy has set.
+func (j *judge) checkLockValidity(t *try, call history.Call) {
+	m, c, asked := t.mutex, t.mutex.client, t.lastRound().start
+	if late := m.Until().Add(-c.validity()).Sub(c.clock.read(asked)); late > slack && !c.spec.shared && c.pausedFor(asked, call.End) == 0 {
+		j.report(ruleValidity, "%s's Until of %s counts from %v after the first request, which was sent at %v", c.name, t.value, late, asked)
+	}
+}
+
+// isProbe reports whether a request only looks for a working connection. Its answer is not a vote.
+func isProbe(req pool.Request) bool { return req.Detour && req.FirstSent.IsZero() }
