@@ -34,14 +34,14 @@ var protocol = []rule{
 	// A client takes a step.
 	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toNextConfig},
 	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toPreviousConfig},
-	{"{client} asks the nodes for the lock", "lock.go ask", (*step).ask},
-	{"{client} HOLDS the lock", "lock.go setLease", (*step).holdLock},
-	{"{client} asks the nodes to extend the lock", "lock.go extend", (*step).askToExtend},
-	{"{client} has extended the lock", "lock.go prolong", (*step).extended},
-	{"{client} finishes its work, and asks the nodes to retain the lock", "do.go end", (*step).askToRetain},
-	{"{client} has RETAINED the lock", "lock.go release", (*step).retained},
-	{"{client} unlocks", "lock.go endHold", (*step).unlock},
-	{"{client} gives up", "lock.go abort", (*step).giveUp},
+	{"{client} asks the nodes for the lock", "acquire.go ask", (*step).ask},
+	{"{client} HOLDS the lock", "lease.go setLease", (*step).holdLock},
+	{"{client} asks the nodes to extend the lock", "extend.go extend", (*step).askToExtend},
+	{"{client} has extended the lock", "extend.go prolong", (*step).extended},
+	{"{client} finishes its work, and asks the nodes to retain the lock", "context.go end", (*step).askToRetain},
+	{"{client} has RETAINED the lock", "release.go release", (*step).retained},
+	{"{client} unlocks", "release.go endHold", (*step).unlock},
+	{"{client} gives up", "acquire.go abort", (*step).giveUp},
 
 	// A message of a client arrives at a node.
 	{"{node} grants the lock to {client}", "pool/scripts/vote.lua", (*step).grant},

@@ -12,7 +12,7 @@ var failoverMutants = []mutant{
 	},
 	{
 		"release never final", "a confirmed release is repeated because an earlier acquire had no answer",
-		[]edit{{"lock.go", "q.Final = m.guard == 0", "q.Final = false"}}, 10000,
+		[]edit{{"release.go", "q.Final = m.guard == 0", "q.Final = false"}}, 10000,
 	},
 	{
 		"retry never final", "a release is repeated after the node has confirmed it in the background",

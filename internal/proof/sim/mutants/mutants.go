@@ -30,15 +30,15 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from reply", "after Lock, Until counts from the time of the replies, not of the request",
-		[]edit{{"lock.go", "now := m.machine.Now()\n\to := line.Outcome", "now := m.machine.Now()\n\tstart, until = now, m.validUntil(now)\n\to := line.Outcome"}}, 10000,
+		[]edit{{"acquire.go", "now := m.machine.Now()\n\to := line.Outcome", "now := m.machine.Now()\n\tstart, until = now, m.validUntil(now)\n\to := line.Outcome"}}, 10000,
 	},
 	{
 		"Until from Extend reply", "after Extend, Until counts from the time of the replies",
-		[]edit{{"lock.go", "if err := l.prolong(start, until)", "start = m.machine.Now()\n\tuntil = m.validUntil(start)\n\tif err := l.prolong(start, until)"}}, 10000,
+		[]edit{{"extend.go", "if err := l.prolong(start, until)", "start = m.machine.Now()\n\tuntil = m.validUntil(start)\n\tif err := l.prolong(start, until)"}}, 10000,
 	},
 	{
 		"expired lock", "Lock returns a lock that has already expired",
-		[]edit{{"lock.go", "case until.Passed(now): // a majority", "case false: // a majority"}}, 10000,
+		[]edit{{"acquire.go", "case until.Passed(now): // a majority", "case false: // a majority"}}, 10000,
 	},
 	{
 		"wall clock alone", "Until follows only the wall clock",
@@ -97,8 +97,8 @@ var lockMutants = []mutant{
 	{
 		"Extend after Until", "Extend succeeds after Until",
 		[]edit{
-			{"lock.go", "case !old.IsZero() && old.Passed(start):", "case !old.IsZero() && old.Passed(start.Add(-time.Hour)):"},
-			{"lock.go", "case !l.until.IsZero() && l.until.Passed(now), until.Passed(now):", "case until.Passed(now):"},
+			{"extend.go", "case !old.IsZero() && old.Passed(start):", "case !old.IsZero() && old.Passed(start.Add(-time.Hour)):"},
+			{"extend.go", "case !l.until.IsZero() && l.until.Passed(now), until.Passed(now):", "case until.Passed(now):"},
 		}, 10000,
 	},
 	{
@@ -126,11 +126,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"Lock needs all nodes", "Lock fails if any node fails, although a quorum has granted the lock",
-		[]edit{{"lock.go", "case t.Verdict != quorum.Won:", "case t.Verdict != quorum.Won || t.Unknown != 0:"}}, 1000,
+		[]edit{{"acquire.go", "case t.Verdict != quorum.Won:", "case t.Verdict != quorum.Won || t.Unknown != 0:"}}, 1000,
 	},
 	{
 		"Extend needs all nodes", "Extend fails if any node fails, although a quorum has extended the lock",
-		[]edit{{"lock.go", "if t.Verdict != quorum.Won {\n\t\terr := m.extendError(ctx, &t)", "if t.Verdict != quorum.Won || t.Unknown != 0 {\n\t\terr := m.extendError(ctx, &t)"}}, 1000,
+		[]edit{{"extend.go", "if t.Verdict != quorum.Won {\n\t\terr := m.extendError(ctx, &t)", "if t.Verdict != quorum.Won || t.Unknown != 0 {\n\t\terr := m.extendError(ctx, &t)"}}, 1000,
 	},
 	{
 		"no probes", "an unresponsive node is not probed, unless a release is pending there",
@@ -146,7 +146,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"own key, clocks differ", "a client takes its own key for another client's if its clock and the server's run at different rates",
-		[]edit{{"pool/pool.go", "-2*elapsed-rounding", "-elapsed-rounding"}}, byPoolTests,
+		[]edit{{"pool/answer.go", "-2*elapsed-rounding", "-elapsed-rounding"}}, byPoolTests,
 	},
 	{
 		"own key after resend", "an acquire that was sent twice counts as refused if the second one finds the client's own key",
@@ -165,7 +165,7 @@ var lockMutants = []mutant{
 		[]edit{
 			{"internal/line/waiter.go", "w.setOvertook(false)\n", "w.last.Won = true\n\t\t\t\tw.lock.ReportWait(ctx, nil)\n"},
 			{"internal/line/waiter.go", "return w.failed(ctx)\n\t\t}\n\t}\n}", "return w.failed(ctx)\n\t\t}\n\t\tif w.last.Won {\n\t\t\treturn nil\n\t\t}\n\t}\n}"},
-			{"lock.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
+			{"wait.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
 		}, 1000,
 	},
 	{
@@ -198,15 +198,15 @@ var lockMutants = []mutant{
 	},
 	{
 		"Err ignores the clocks", "after a pause, the Err method of the function's context does not check the clocks",
-		[]edit{{"do.go", "h.checkClock()\n\treturn h.Context.Err()", "return h.Context.Err()"}}, 20000,
+		[]edit{{"context.go", "h.checkClock()\n\treturn h.Context.Err()", "return h.Context.Err()"}}, 20000,
 	},
 	{
 		"lost quorum ignored", "the function's context is not cancelled if no quorum of nodes has the lock any more",
-		[]edit{{"lock.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if false {\n\t\t\tl.lose(err)"}}, 20000,
+		[]edit{{"extend.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if false {\n\t\t\tl.lose(err)"}}, 20000,
 	},
 	{
 		"cancelled by any error", "the function's context is cancelled if an extension fails for any reason",
-		[]edit{{"lock.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if true {\n\t\t\tl.lose(err)"}}, 10000,
+		[]edit{{"extend.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if true {\n\t\t\tl.lose(err)"}}, 10000,
 	},
 	{
 		"renewal too late", "Do extends the lock only after nine tenths of the expiry",
@@ -214,7 +214,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no WithMaxHold", "Do ignores WithMaxHold",
-		[]edit{{"do.go", "if m.maxHold > 0 {\n\t\th.maxHoldEnd", "if false {\n\t\th.maxHoldEnd"}}, 10000,
+		[]edit{{"renewal.go", "if m.maxHold > 0 {\n\t\th.maxHoldEnd", "if false {\n\t\th.maxHoldEnd"}}, 10000,
 	},
 	{
 		"no release after panic", "Do does not release the lock if the function panics",
@@ -226,11 +226,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"fence not sent", "nodes that have issued a lower fencing token do not learn the token of the lock",
-		[]edit{{"lock.go", "if o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil {", "if true {"}}, 10000,
+		[]edit{{"acquire.go", "if o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil {", "if true {"}}, 10000,
 	},
 	{
 		"fence without value", "nodes are asked to confirm a fencing token without its value",
-		[]edit{{"lock.go", "q.Fence = l.fence", "_ = l.fence"}}, 10000,
+		[]edit{{"lease.go", "q.Fence = l.fence", "_ = l.fence"}}, 10000,
 	},
 	{
 		"fence without key", "a node that no longer has the key counts as one that has learned the fencing token",
@@ -278,7 +278,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"function without a lock", "Do runs the function to its end although another goroutine has unlocked the Mutex before the function began",
-		[]edit{{"do.go", "case !l.held: // another goroutine has already unlocked the Mutex", "case false: // another goroutine has already unlocked the Mutex"}}, 20000,
+		[]edit{{"renewal.go", "case !l.held: // another goroutine has already unlocked the Mutex", "case false: // another goroutine has already unlocked the Mutex"}}, 20000,
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
@@ -297,7 +297,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"retained by a minority", "Do returns nil if any node retains the lock",
-		[]edit{{"lock.go", "if t.Verdict != quorum.Won {\n\t\t// A driver", "if t.Verdict != quorum.Won && !(retain > 0 && t.Votes.Yes != 0) {\n\t\t// A driver"}}, 20000,
+		[]edit{{"release.go", "if t.Verdict != quorum.Won {\n\t\t// A driver", "if t.Verdict != quorum.Won && !(retain > 0 && t.Votes.Yes != 0) {\n\t\t// A driver"}}, 20000,
 	},
 	{
 		"retained after an error", "Do retains the lock although the function has failed",
@@ -305,26 +305,26 @@ var lockMutants = []mutant{
 	},
 	{
 		"retained after a loss", "Do retains the lock although it was lost before the function returned",
-		[]edit{{"do.go", "if done && len(reasons) == 0 {", "if done {"}}, 10000,
+		[]edit{{"context.go", "if done && len(reasons) == 0 {", "if done {"}}, 10000,
 	},
 	{
 		"retained by wall clock", "a lock is not retained for long enough if the wall clock was set forward",
-		[]edit{{"do.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.machine.Left(h.lease.acquired.Add(m.minHold))"}}, 20000,
+		[]edit{{"context.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.machine.Left(h.lease.acquired.Add(m.minHold))"}}, 20000,
 	},
 	{
 		"retained too long", "the time of WithMinHold counts from the end of the work",
-		[]edit{{"do.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.minHold"}}, 1000,
+		[]edit{{"context.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.minHold"}}, 1000,
 	},
 	{
 		"two leaders", "Lead does not wait for the function to return after it has lost the lock",
-		[]edit{{"do.go", "h, err := m.do(ctx, fn)", "h, err := m.do(ctx, func(inside context.Context) error {\n\t\t\treturned := make(chan error, 1)\n\t\t\tgo func() { returned <- fn(inside) }()\n\t\t\tselect {\n\t\t\tcase err := <-returned:\n\t\t\t\treturn err\n\t\t\tcase <-inside.Done():\n\t\t\t\treturn nil\n\t\t\t}\n\t\t})"}}, 10000,
+		[]edit{{"lead.go", "h, err := m.do(ctx, fn)", "h, err := m.do(ctx, func(inside context.Context) error {\n\t\t\treturned := make(chan error, 1)\n\t\t\tgo func() { returned <- fn(inside) }()\n\t\t\tselect {\n\t\t\tcase err := <-returned:\n\t\t\t\treturn err\n\t\t\tcase <-inside.Done():\n\t\t\t\treturn nil\n\t\t\t}\n\t\t})"}}, 10000,
 	},
 	{
 		"renewed after Release", "the lock of a Held is renewed after Release",
 		[]edit{
-			{"do.go", "h.err = h.hold.joinErrors(h.hold.end(true), nil)", "h.hold.cancel(errReleased)\n\t\th.err = h.hold.lease.mutex.unlock(context.WithoutCancel(h.hold.caller), h.hold.lease, h.hold.remainingMinHold())"},
-			{"lock.go", "if h != nil {\n\t\th.finish(errReleased)", "if h != nil && h.Context.Err() == nil {\n\t\th.finish(errReleased)"},
-			{"lock.go", "case !held:\n\t\treturn machine.Deadline{}", "case l == nil:\n\t\treturn machine.Deadline{}"},
+			{"held.go", "h.err = h.hold.joinErrors(h.hold.end(true), nil)", "h.hold.cancel(errReleased)\n\t\th.err = h.hold.lease.mutex.unlock(context.WithoutCancel(h.hold.caller), h.hold.lease, h.hold.remainingMinHold())"},
+			{"release.go", "if h != nil {\n\t\th.finish(errReleased)", "if h != nil && h.Context.Err() == nil {\n\t\th.finish(errReleased)"},
+			{"extend.go", "case !held:\n\t\treturn machine.Deadline{}", "case l == nil:\n\t\treturn machine.Deadline{}"},
 		}, 10000,
 	},
 	{
@@ -333,6 +333,6 @@ var lockMutants = []mutant{
 	},
 	{
 		"error of reacquire ignored", "the drop-in's Extend returns nil although it could not acquire an expired lock again",
-		[]edit{{"lock.go", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn err", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn nil"}}, 10000,
+		[]edit{{"extend.go", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn err", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn nil"}}, 10000,
 	},
 }

@@ -15,7 +15,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Lock", "an acquire ends after the node timeout",
-		[]edit{{"lock.go", "q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))", "q.Patience = 0"}}, 5000,
+		[]edit{{"lease.go", "q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))", "q.Patience = 0"}}, 5000,
 	},
 	{
 		"impatient Extend", "Extend ends after the node timeout",
@@ -23,7 +23,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
-		[]edit{{"lock.go", "q.Patience, q.Shared = patience,", "q.Patience, q.Shared = 0,"}}, 5000,
+		[]edit{{"release.go", "q.Patience, q.Shared = patience,", "q.Patience, q.Shared = 0,"}}, 5000,
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
@@ -32,18 +32,18 @@ var patienceMutants = []mutant{
 	{
 		"late renewal counts", "the answer to a renewal or an Extend counts although the lock has expired meanwhile",
 		[]edit{
-			{"lock.go", "case !l.until.IsZero() && l.until.Passed(now), until.Passed(now):", "case until.Passed(now):"},
+			{"extend.go", "case !l.until.IsZero() && l.until.Passed(now), until.Passed(now):", "case until.Passed(now):"},
 			{"timeout.go", "if !l.until.IsZero() {", "if false {"},
 		}, 5000,
 	},
 	{
 		"Until from second copy", "after a repeated acquire, Until counts from the second copy",
 		[]edit{
-			{"pool/pool.go", "\tResent bool\n", "\tResent bool\n\tDelay time.Duration\n"},
+			{"pool/answer.go", "\tResent bool\n", "\tResent bool\n\tDelay time.Duration\n"},
 			{"internal/node/patience.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
 			{"internal/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
 			{"internal/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
-			{"lock.go", "\to := line.Outcome{Tally: t,", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to := line.Outcome{Tally: t,"},
+			{"acquire.go", "\to := line.Outcome{Tally: t,", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to := line.Outcome{Tally: t,"},
 		}, 5000,
 	},
 	{
@@ -126,7 +126,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"patience for each try", "each try of a Lock waits for 3 s",
-		[]edit{{"lock.go", "q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))", ""}}, 10000,
+		[]edit{{"wait.go", "q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))", ""}}, 10000,
 	},
 	{
 		"patience without end", "a call waits for a minute",
@@ -138,7 +138,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"reacquire waits twice", "the drop-in's Extend waits for 3 s to release an expired lock, and again to acquire it",
-		[]edit{{"lock.go", "q.HandOver, q.Patience = true, m.patience(0)", "q.HandOver = true"}}, 10000,
+		[]edit{{"extend.go", "q.HandOver, q.Patience = true, m.patience(0)", "q.HandOver = true"}}, 10000,
 	},
 	{
 		"detour without values", "a probe for a working connection lacks the context values of the call",

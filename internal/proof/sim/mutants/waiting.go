@@ -30,7 +30,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		"release prompts no goroutine", "the next goroutine of the releasing process waits for its next poll",
-		[]edit{{"lock.go", "\tm.locker.line.Released(l.Value)\n", ""}}, byLineTests,
+		[]edit{{"release.go", "\tm.locker.line.Released(l.Value)\n", ""}}, byLineTests,
 	},
 	{
 		"redsync unnoticed", "calls without the settings of the drop-in starve clients of redsync",

@@ -1,0 +1,115 @@
+package redlatch
+
+import (
+	"context"
+
+	"github.com/redlatch/redlatch/internal/line"
+	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// acquire acquires the lock, or fails after the given number of tries. It also reports whether the call had to wait.
+func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, err error) {
+	switch err := m.ready(ctx); {
+	case err != nil:
+		return nil, false, err
+	case m.locker.isClosed():
+		return nil, false, m.failed(ErrClosed)
+	}
+	if err := m.checkNesting(ctx); err != nil {
+		return nil, false, err
+	}
+	switch {
+	case tries == 1 && (m.redsync.Tries == 0 || m.deprecated.tries):
+		w := &waitingCall{mutex: m}
+		return w.result(m.locker.line.Try(ctx, w, m.machine.N))
+	case tries > 1 && (m.redsync.OneValue || m.locker.line.Busy(m.name)):
+		return m.wait(ctx, tries, nil, nil)
+	}
+	if l, err = m.tryLease(); err != nil {
+		return nil, false, err
+	}
+	q := m.request(pool.Acquire, l) // a plain SET NX, which usually succeeds
+	if q.Decides = tries == 1; !q.Decides {
+		m.expectRetry(&q, m.maxWait)
+	}
+	o := m.ask(ctx, l, q)
+	switch {
+	case o.Won:
+		return l, false, nil
+	case tries == 1 || o.Ended || o.Permanent, q.Patience > 0 && o.Elapsed >= max(m.maxWait, q.Patience):
+		return nil, false, m.abort(ctx, l, &o)
+	}
+	return m.wait(ctx, tries, l, &o)
+}
+
+// ask requests the lock from the nodes, and evaluates their answers. If the request has failed, some nodes may still
+// have set the key, so the caller must release the lock.
+func (m *Mutex) ask(ctx context.Context, l *lease, q round.Request) line.Outcome {
+	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	until := m.validUntil(start)
+	t, r := m.locker.nodes.Ask(ctx, &l.Claim, q)
+	now := m.machine.Now()
+	o := line.Outcome{Tally: t, Round: r, Elapsed: now.Sub(start)}
+	switch {
+	case t.Verdict != quorum.Won:
+		o.Err, o.Permanent = m.acquireError(ctx, &t), m.locker.nodes.Permanent(&t)
+	case until.Passed(now): // a majority has granted the lock, but its validity is over (S6)
+		o.Err = m.failed(ErrNoQuorum, errTooLate)
+	default:
+		l.Next, l.fence = t.Next(), t.Fence()
+		if o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil {
+			o.Won = true
+			l.id, l.acquired = leases.Add(1), now
+			m.setLease(l, start, until)
+			m.registerConfiguration(ctx, start)
+		}
+	}
+	if m.guard > 0 && !o.Permanent && t.Replied() { // only then have all hooks of the client read the context
+		m.watchGuard(ctx, m.name)
+	}
+	o.Err = setOp(pool.Acquire, o.Err)
+	return o
+}
+
+// raiseFence makes sure that every later holder receives a greater fencing token than l has. The argument o is the
+// outcome of the request that acquired the lock.
+func (m *Mutex) raiseFence(ctx context.Context, l *lease, o *line.Outcome, until machine.Deadline) error {
+	if l.fence == 0 {
+		return nil
+	}
+	t, behind := m.locker.nodes.RaiseFence(ctx, &l.Claim, m.request(pool.Extend, l), &o.Tally, o.Round)
+	reasons := []error{ErrNoQuorum}
+	switch {
+	case t.Verdict == quorum.Won && !until.Passed(m.machine.Now()): // the clock is read after the last answer (S6)
+		return nil
+	case t.Verdict == quorum.Won:
+		return m.failed(ErrNoQuorum, errTooLate)
+	case t.Ended:
+		o.Ended, reasons = true, ended(ctx)
+	}
+	return m.failed(append(append(reasons, errNotRaised), nodeErrors(&t, behind)...)...)
+}
+
+func (m *Mutex) acquireError(ctx context.Context, t *round.Tally) error {
+	if t.Taken() {
+		return m.tallyError(ctx, t, ErrTaken)
+	}
+	if m.locker.nodes.Permanent(t) {
+		return m.tallyError(ctx, t, errPermanent)
+	}
+	return m.tallyError(ctx, t, ErrNoQuorum)
+}
+
+// abort deletes the keys that a failed attempt may have set on the nodes, and returns the error of the attempt.
+func (m *Mutex) abort(ctx context.Context, l *lease, o *line.Outcome) error {
+	until := round.RemainingDeadline(m.timeout(), o.Elapsed)
+	m.locker.nodes.Abort(ctx, &l.Claim, m.request(pool.Release, l), &o.Tally, until, l.Queued)
+	if o.Round != nil && o.Verdict != quorum.Won {
+		o.Round.WaitForRemaining(ctx, &o.Tally, until)
+		return setOp(pool.Acquire, m.acquireError(ctx, &o.Tally))
+	}
+	return o.Err
+}

@@ -1,0 +1,118 @@
+package redlatch
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// extend extends the lock l, and returns the time until which the lock is then valid. The new expiry is measured from
+// the "start" argument, a time that the caller must read before this call.
+func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, patience time.Duration) (machine.Deadline, error) {
+	m.mu.Lock()
+	old, held := machine.Deadline{}, l != nil && l.held
+	if held {
+		old = l.until
+	}
+	m.mu.Unlock()
+	switch {
+	case !held:
+		return machine.Deadline{}, m.failed(ErrNotHeld)
+	case !old.IsZero() && old.Passed(start): // an expired lock must not be extended (S11)
+		return machine.Deadline{}, m.failed(ErrLost, dropin.ErrExpired)
+	}
+	until := m.validUntil(start)
+	q := m.request(pool.Extend, l)
+	q.Patience = patience
+	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
+	if t.Verdict != quorum.Won {
+		err := m.extendError(ctx, &t)
+		err = setOp(pool.Extend, err) // before l.lose passes err to other goroutines
+		if t.Gone() {
+			l.lose(err)
+		}
+		return machine.Deadline{}, err
+	}
+	if err := l.prolong(start, until); err != nil {
+		return machine.Deadline{}, m.failed(err)
+	}
+	m.registerConfiguration(ctx, start)
+	return until, nil
+}
+
+// reacquire acquires an expired lock again, unless another client holds it: see [dropin.Mutex].
+func (m *Mutex) reacquire(ctx context.Context, lost error) error {
+	m.mu.Lock()
+	old := m.lease
+	expired := old != nil && old.held && !old.until.IsZero() && old.until.Passed(m.machine.Now())
+	if expired {
+		m.freed = old.Lanes // so that each node deletes the old key before it is asked for the lock again
+	}
+	m.mu.Unlock()
+	if !expired {
+		return lost
+	}
+	q := m.request(pool.Release, old) // the nodes keep the key slightly beyond old.until, so it may still exist
+	// The key is about to expire, so the call keeps its patience for the acquire.
+	q.HandOver, q.Patience = true, m.patience(0)
+	m.locker.nodes.Ask(ctx, &old.Claim, q)
+	l, err := m.lock(ctx, 1)
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	unlocked := old.released
+	m.mu.Unlock()
+	if unlocked { // Unlock was called meanwhile
+		m.unlock(ctx, l, 0)
+		return lost
+	}
+	return nil
+}
+
+// extendError returns an error that tells why the nodes have not extended the lock.
+func (m *Mutex) extendError(ctx context.Context, t *round.Tally) error {
+	if t.Gone() {
+		return m.tallyError(ctx, t, ErrLost)
+	}
+	return m.tallyError(ctx, t, ErrNoQuorum)
+}
+
+// lose marks the lock as lost if it is being renewed, and stops the renewals. It is called with the error of an attempt
+// to extend the lock, after that attempt found the key on too few nodes.
+func (l *lease) lose(reason error) {
+	l.mutex.mu.Lock()
+	h := l.hold
+	if h != nil {
+		l.held = false
+		h.lose(reason, l.mutex.machine.Now())
+	}
+	l.mutex.mu.Unlock()
+	h.cancelIfOver()
+}
+
+// prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
+// lock was lost or released meanwhile.
+func (l *lease) prolong(start time.Time, until machine.Deadline) error {
+	l.mutex.mu.Lock()
+	defer l.mutex.mu.Unlock()
+	now := l.mutex.machine.Now() // read after the last answer
+	switch {
+	case !l.held:
+		return errReleased
+	case !l.until.IsZero() && l.until.Passed(now), until.Passed(now): // the answers have arrived too late (S11)
+		return fmt.Errorf("%w: %w", ErrLost, errTooLate)
+	case !start.Before(l.since): // skip the update if an Extend that started later has already succeeded
+		l.until, l.since = until, start
+		if l.hold != nil {
+			l.hold.renewed()
+		}
+	}
+	return nil
+}

@@ -1,0 +1,66 @@
+package redlatch
+
+import (
+	"context"
+	"runtime"
+	"sync/atomic"
+	"time"
+)
+
+// A Held is a lock that [Locker.Hold] has acquired. The lock is renewed until [Held.Release] is called.
+type Held struct {
+	hold      *hold
+	releasing atomic.Bool
+	released  chan struct{} // closed when err is set
+	err       error         // the result of the first Release
+}
+
+// Hold acquires the lock with the given name, and renews it until [Held.Release] is called. Use Hold instead of
+// [Locker.Do] if one function acquires the lock and another function releases it.
+//
+// If ctx ends while Hold waits for the lock, Hold returns an error. Once the lock is acquired, cancelling ctx has no
+// effect. The context of the Held has the values of ctx, but is not cancelled with ctx. A nil ctx means
+// context.Background.
+//
+// Hold returns the same errors as [Mutex.Lock]. If a Held is garbage collected before Release was called, its lock is
+// no longer renewed, and expires.
+func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Held, error) {
+	ctx = orBackground(ctx)
+	m := l.NewMutex(name, options...)
+	acquired, err := m.lock(ctx, m.tries())
+	if err != nil {
+		return nil, err
+	}
+	h := m.startRenewal(context.WithoutCancel(ctx), acquired)
+	if h.isLost() {
+		return nil, h.joinErrors(h.end(false), nil)
+	}
+	held := &Held{hold: h, released: make(chan struct{})}
+	runtime.AddCleanup(held, func(h *hold) { h.abandoned.Store(true) }, h)
+	return held, nil
+}
+
+// Context returns a context that is cancelled when the lock is lost or released, or when the limit of [WithMaxHold] is
+// reached. If the lock is lost, the context is cancelled before another client can acquire the lock.
+func (h *Held) Context() context.Context { return h.hold }
+
+// Fence returns the fencing token of the lock: see [Mutex.Fence].
+func (h *Held) Fence() uint64 { return h.hold.lease.fence }
+
+// Until returns the time until which the lock is valid. Each renewal sets a later time. See also [Mutex.Until].
+func (h *Held) Until() time.Time { return h.hold.lease.mutex.Until() }
+
+// Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers keep the lock until
+// the minimum duration has passed. Release waits for the servers to confirm the request, within the limits of
+// [WithNodeTimeout]. Later calls do nothing, and return the error of the first call.
+//
+// The error is nil, or matches [ErrLost], [ErrMaxHold], [ErrNotReleased] or [ErrNotRetained]. A [Hook] must not call
+// Release: the call would never return, because Release waits for the hooks.
+func (h *Held) Release() error {
+	if h.releasing.CompareAndSwap(false, true) {
+		h.err = h.hold.joinErrors(h.hold.end(true), nil)
+		close(h.released)
+	}
+	<-h.released
+	return h.err
+}

@@ -1,0 +1,53 @@
+package redlatch
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Lead elects a leader: it runs fn in one process at a time. Lead waits until this process has acquired the lock, and
+// then calls fn. When fn returns, Lead releases the lock, so that another process can become the leader, and returns
+// the error of fn. To become a candidate again, call Lead again.
+//
+// If this process loses the lock, Lead cancels the context of fn before another process can become the leader. Lead
+// also cancels the context of fn when the limit of [WithMaxHold] is reached. In both cases, Lead waits for fn to
+// return, and then tries to acquire the lock again.
+//
+// To find out whether this process is still the leader, fn can call the Err method of its context. This method checks
+// the clock, and returns an error as soon as the lock has expired.
+//
+// If Lead cannot acquire the lock, it returns an error that matches [ErrClosed], [ErrConfig] or the error of ctx. With
+// [WithNoWait] or [WithMaxWait], the error can also match [ErrTaken]. If too few servers grant the lock, Lead tries
+// again. If no retry can succeed, Lead returns an error that matches [ErrNoQuorum] and ErrConfig.
+func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context) error, options ...Option) error {
+	ctx = orBackground(ctx)
+	l.background.Begin() // so that Close also waits while Lead pauses between two attempts
+	defer l.background.End()
+	for {
+		// Use a new Mutex each time. With a shared Mutex, code that still has the context of an earlier call of fn
+		// could read the new fencing token through FromContext.
+		m := l.NewMutex(name, options...)
+		h, err := m.do(ctx, fn)
+		again := errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrConfig)
+		if h != nil {
+			again = h.lostLeadership()
+		}
+		if !again || ctx.Err() != nil {
+			return err
+		}
+		select {
+		case <-time.After(m.retryDelay(1)):
+		case <-l.closed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// lostLeadership reports whether the lock was lost, or the limit of WithMaxHold was reached, before the function passed
+// to Lead returned.
+func (h *hold) lostLeadership() bool {
+	h.lease.mutex.mu.Lock()
+	defer h.lease.mutex.mu.Unlock()
+	return h.lost != nil || h.cause == ErrMaxHold
+}

@@ -1,0 +1,123 @@
+package redlatch
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A lease represents one attempt of a Mutex to acquire its lock. If the attempt succeeds, the lease also represents the
+// acquired lock.
+type lease struct {
+	round.Claim
+	mutex *Mutex
+
+	// These fields are set when the lock is acquired, and do not change afterwards.
+	id       uint64 // the HoldID of its events; 0 for a lock that comes from WithValue
+	fence    uint64 // the fencing token, or 0
+	acquired time.Time
+
+	// The fields below are guarded by mutex.mu.
+	held  bool             // neither released nor known to be lost
+	until machine.Deadline // zero if unknown
+	since time.Time        // when the latest successful request to acquire or extend the lock was sent
+	hold  *hold            // renews the lock; nil if the lock is not renewed
+	ended bool             // an event has reported how long the lock was held
+
+	released bool // a release has begun
+}
+
+var _ round.Owner = (*lease)(nil)
+
+// leases is the number of locks that this process has acquired.
+var leases atomic.Uint64
+
+// newLease returns a lease with the given value. On each node, the commands of the new lease are sent only after all
+// earlier commands with the same value, and after the latest release by this Mutex.
+func (m *Mutex) newLease(value string) *lease {
+	l := &lease{mutex: m}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	lanes := m.freed
+	if value == m.latest {
+		lanes = m.lanes
+	}
+	if lanes == nil {
+		lanes = m.locker.nodes.NewLanes()
+	}
+	m.latest, m.lanes, m.freed = value, lanes, nil
+	l.Claim = round.Claim{Owner: l, Value: value, Lanes: lanes}
+	return l
+}
+
+// Holds implements [round.Owner].
+func (l *lease) Holds() bool {
+	l.mutex.mu.Lock()
+	defer l.mutex.mu.Unlock()
+	return l.held && (l.until.IsZero() || !l.until.Passed(l.mutex.machine.Now()))
+}
+
+// Valid implements [round.Owner].
+func (l *lease) Valid() bool {
+	l.mutex.mu.Lock()
+	defer l.mutex.mu.Unlock()
+	return !l.until.Passed(l.mutex.machine.Now())
+}
+
+// tryLease returns the lease for a new attempt to acquire the lock, with a newly generated value.
+func (m *Mutex) tryLease() (*lease, error) {
+	if m.redsync.Generate == nil {
+		return m.newLease(m.values.Next()), nil
+	}
+	value, err := m.redsync.Generate()
+	if err == nil && value == "" {
+		err = badConfig("the function that generates values has returned an empty value")
+	}
+	if err != nil {
+		return nil, m.failed(err)
+	}
+	return m.newLease(value), nil
+}
+
+// setLease makes l the lock of m, valid between the two given times. If the previous lock of m is still being renewed,
+// setLease marks the previous lock as lost.
+func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
+	m.mu.Lock()
+	before := m.lease
+	m.lease = l
+	l.held, l.since, l.until = true, since, until
+	var h *hold
+	if before != nil {
+		h, before.hold = before.hold, nil
+		before.held, before.until = false, machine.Deadline{}
+		if h != nil {
+			h.lose(errReplaced, l.acquired)
+		}
+	}
+	m.mu.Unlock()
+	h.cancelIfOver()
+}
+
+// request returns the request that acquires, extends, releases or checks l.
+func (m *Mutex) request(op pool.Op, l *lease) round.Request {
+	q := round.Request{
+		Request: pool.Request{Op: op, Name: m.name, Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
+		Restore: m.redsync.SetNXOnExtend, RestoreGuard: m.guard,
+		Patience: m.patience(node.MaxPatience), Shared: m.redsync.OneValue,
+	}
+	if m.redsync.Shuffle {
+		q.First = int(m.machine.N(time.Duration(len(m.locker.nodes.All))))
+	}
+	switch op {
+	case pool.Acquire:
+		q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))
+		q.Reused, q.Guard, q.Fenced = m.redsync.OneValue, m.guard, m.fenced
+	case pool.Extend:
+		q.Fence = l.fence
+	}
+	return q
+}

@@ -1,0 +1,105 @@
+package redlatch
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// release releases the lock l. If the given duration is not 0, the servers instead keep the lock for that long.
+func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) error {
+	if err := m.releasable(l); err != nil {
+		return m.failed(err)
+	}
+	patience := l.patience(node.MaxPatience)
+	timeout := max(m.timeout(), patience)
+	if ctx.Err() != nil { // wait briefly for the nodes, because the program may exit when this call returns
+		timeout = minUnlockWait
+	}
+	repeated, current := l.endHold() // this cancels ctx if ctx comes from Do, Lead or Hold for this lock
+	if !current {
+		return m.failed(ErrNotHeld)
+	}
+	waitCtx := ctx
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		waitCtx, cancel = context.WithTimeout(context.WithoutCancel(ctx), timeout)
+		defer cancel()
+	}
+	q := m.request(pool.Release, l)
+	q.HandOver, q.Next, q.Reused = !m.redsync.Shares || m.locker.line.HandsOver(m.name), l.Next, l.Reused
+	// If this client had to wait for the lock, it may still be in the wait queues of some nodes, and the release must
+	// remove it from them. A single node needs no such cleanup: it removed the client when it granted the lock.
+	q.Again, q.RollCall = l.Queued && !m.locker.nodes.Direct, l.Overtook
+	q.Final = m.guard == 0
+	q.Patience, q.Shared = patience, q.Shared || l.id == 0 // the origin of a value from WithValue is unknown
+	if retain > 0 {
+		q.RetainAs, q.RetainUntil = m.values.Retained(), time.Now().Add(retain)
+	}
+	t, r := m.locker.nodes.Ask(waitCtx, &l.Claim, q)
+	m.locker.line.Released(l.Value)
+	if t.Verdict != quorum.Won {
+		// A driver can return context.DeadlineExceeded slightly before waitCtx ends.
+		t.Ended = t.Ended || waitCtx != ctx && t.Unknown != 0 && !t.Taken()
+		return m.releaseError(ctx, &t, l, q, repeated)
+	}
+	retained := retain == 0 || l.Valid()
+	if r != nil { // wait briefly for slightly slower nodes, because the program may exit when this call returns
+		r.WaitForPeers(waitCtx, &t)
+	}
+	if !retained {
+		return m.failed(ErrNotRetained, errTooLate)
+	}
+	return nil
+}
+
+// releaseError returns an error that tells why the nodes have not confirmed the release request q. The "repeated"
+// argument is true if l was released before.
+func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q round.Request, repeated bool) error {
+	switch {
+	case t.Gone() && repeated:
+		return m.tallyError(ctx, t, ErrNotHeld)
+	case t.Gone() && q.RetainAs != "":
+		// The lock is lost, but some nodes might have agreed to keep it for WithMinHold. Delete their keys, so that
+		// another client can do the work. The deletion goes through the same command queues (l.Lanes) as the request to
+		// keep the lock, and therefore cannot overtake that request.
+		c := round.Claim{Owner: l, Value: q.RetainAs, Lanes: l.Lanes}
+		q.Value, q.RetainAs = q.RetainAs, ""
+		m.locker.nodes.Abort(ctx, &c, q, t, time.Now(), true)
+		return m.failed(ErrNotRetained, m.tallyError(ctx, t, ErrLost))
+	case t.Gone():
+		return m.tallyError(ctx, t, ErrLost)
+	case q.RetainAs != "":
+		return m.tallyError(ctx, t, ErrNotRetained)
+	}
+	return m.tallyError(ctx, t, ErrNotReleased)
+}
+
+// minUnlockWait is how long Unlock waits for the nodes if its context has already ended.
+const minUnlockWait = 20 * time.Millisecond
+
+// endHold stops the renewals of l, and cancels the context that Do, Lead or Hold has created for l. The first result
+// reports whether l was released before. The second is false if the Mutex has acquired the lock again with the same
+// value. The caller must then not delete the key, which now belongs to the new lock.
+func (l *lease) endHold() (repeated, current bool) {
+	m := l.mutex
+	m.mu.Lock()
+	repeated, l.released = l.released, true
+	if m.lease != l {
+		defer m.mu.Unlock()
+		return repeated, m.lease == nil || m.lease.Value != l.Value
+	}
+	l.held = false // so that a concurrent Extend does not set the key again
+	m.freed = l.Lanes
+	h := l.hold
+	if h != nil {
+		h.finish(errReleased)
+	}
+	m.mu.Unlock()
+	h.cancelIfOver()
+	return repeated, true
+}

@@ -1,0 +1,114 @@
+package redlatch
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/line"
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A waitingCall is a call that waits for the lock.
+type waitingCall struct {
+	mutex  *Mutex
+	lease  *lease // the lease of the latest attempt
+	waited bool
+
+	// A call has one Patience for consecutive tries that reach no quorum. If only time limits the tries, a try may also
+	// use the time until lastTry, so that a long wait can still succeed on a slow server.
+	spent   time.Duration // the duration of these tries
+	end     time.Time     // when the maximum wait ends; zero for a call that does not wait
+	lastTry time.Time     // when the maximum wait ends; zero if the number of tries is limited
+}
+
+var _ line.Lock = (*waitingCall)(nil)
+
+// wait waits for the lock. If the call has already made an attempt, the last two arguments are that attempt's lease and
+// outcome. Otherwise both are nil.
+func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outcome) (*lease, bool, error) {
+	w := &waitingCall{mutex: m, lease: l}
+	var claim *round.Claim
+	if l != nil {
+		claim = &l.Claim
+		w.record(first)
+	}
+	w.end = time.Now().Add(m.maxWait - w.spent)
+	if tries == math.MaxInt {
+		w.lastTry = w.end
+	}
+	s := line.Settings{
+		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.redsync.Delay != nil,
+		Shares: m.redsync.Shares, Random: m.machine.N,
+	}
+	if m.redsync.OneValue { // other clients may use the same value, so the value cannot identify a client in the queue
+		return w.result(m.locker.line.Poll(ctx, w, s))
+	}
+	return w.result(m.locker.line.Wait(ctx, w, s, claim, first))
+}
+
+func (w *waitingCall) result(err error) (*lease, bool, error) {
+	if err != nil {
+		return nil, w.waited, err
+	}
+	return w.lease, w.waited, nil
+}
+
+func (w *waitingCall) Claim() (*round.Claim, error) {
+	m := w.mutex
+	if w.lease != nil && m.redsync.OneValue {
+		w.lease = m.newLease(w.lease.Value)
+		return &w.lease.Claim, nil
+	}
+	l, err := m.tryLease()
+	if err != nil {
+		return nil, err
+	}
+	w.lease = l
+	return &l.Claim, nil
+}
+
+func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request(op, w.lease) }
+
+func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
+	q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))
+	w.mutex.expectRetry(&q, time.Until(w.end))
+	o := w.mutex.ask(ctx, w.lease, q)
+	w.record(&o)
+	return o
+}
+
+// record updates w.spent after a try.
+func (w *waitingCall) record(o *line.Outcome) {
+	if w.spent = min(w.spent+o.Elapsed, node.MaxPatience); !o.Unreachable() {
+		w.spent = 0
+	}
+}
+
+func (w *waitingCall) Abort(ctx context.Context, o *line.Outcome) error {
+	return w.mutex.abort(ctx, w.lease, o)
+}
+
+func (w *waitingCall) Failed(ctx context.Context, last error) error {
+	reasons := []error{ErrClosed}
+	if ctx.Err() != nil {
+		reasons = ended(ctx)
+	}
+	if errors.Is(last, ErrTaken) { // omit the name of the holder, because another client may hold the lock by now
+		last = ErrTaken
+	}
+	if last != nil {
+		reasons = append(reasons, last)
+	}
+	return w.mutex.failed(reasons...)
+}
+
+func (w *waitingCall) ReportWait(ctx context.Context, last error) {
+	w.waited = true
+	w.mutex.notify(ctx, Event{Kind: Waiting, Err: last})
+}
+
+func (w *waitingCall) RetryDelay(try int) time.Duration { return w.mutex.retryDelay(try) }
