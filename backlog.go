@@ -38,12 +38,11 @@ func connections(pools []pool.Pool, rule quorum.Rule) int {
 
 // awaitTurn waits until the client has a connection for the renewal, or ctx ends. The last argument is the time that
 // the lock has left. After half of this time, the hooks receive an ExtendFailed event that names the remedy.
-func (h *hold) awaitTurn(ctx context.Context, turn *renewer.Turn, left time.Duration) {
+func (r *renewal) awaitTurn(ctx context.Context, turn *renewer.Turn, left time.Duration) {
 	if turn.Ready == nil {
 		return
 	}
-	m := h.lease.mutex
-	start, late := m.clock(), time.NewTimer(left/2)
+	start, late := r.settings.clock(), time.NewTimer(left/2)
 	defer late.Stop()
 	for {
 		select {
@@ -53,27 +52,21 @@ func (h *hold) awaitTurn(ctx context.Context, turn *renewer.Turn, left time.Dura
 			return
 		case <-late.C:
 		}
-		h.warn(ctx, start, m.failed(ErrNoQuorum, backlogError(m.locker.gate.Len())))
+		r.warn(ctx, start, r.lock.failed(ErrNoQuorum, backlogError(r.locker.gate.Len())))
 	}
 }
 
 // warnIfUnanswered warns the hooks if the renewal that begins at the given time takes half of the time that the lock has
 // left, or longer than a call would wait. The caller must call the returned function when the renewal has ended.
-func (h *hold) warnIfUnanswered(ctx context.Context, start time.Time, patience time.Duration) (ended func()) {
-	m := h.lease.mutex
+func (r *renewal) warnIfUnanswered(ctx context.Context, start time.Time, patience time.Duration) (ended func()) {
 	if patience == 0 {
 		return func() {}
 	}
-	after, warned := min((patience-m.grace)/2, node.MaxPatience).Truncate(time.Millisecond), make(chan struct{})
+	after, warned := min((patience-r.settings.grace)/2, node.MaxPatience).Truncate(time.Millisecond), make(chan struct{})
 	timer := time.AfterFunc(after, func() {
 		defer close(warned)
-		reasons := []error{ErrNoQuorum}
-		for _, i := range h.lease.Awaited().Nodes() {
-			err := pool.NoAnswer(after)
-			h.lease.Observe(ctx, i, pool.Extend, err)
-			reasons = append(reasons, &NodeError{Node: i, Err: err})
-		}
-		h.warn(ctx, start, m.explainBacklog(m.failed(reasons...)))
+		reasons := append([]error{ErrNoQuorum}, r.lock.reportSilence(ctx, after)...)
+		r.warn(ctx, start, r.explainBacklog(r.lock.failed(reasons...)))
 	})
 	return func() {
 		if !timer.Stop() {
@@ -84,15 +77,14 @@ func (h *hold) warnIfUnanswered(ctx context.Context, start time.Time, patience t
 
 // warn sends an ExtendFailed event for a renewal that began at the given time, and is late but goes on. If the lock
 // expires, err becomes the reason.
-func (h *hold) warn(ctx context.Context, start time.Time, err error) {
-	m := h.lease.mutex
+func (r *renewal) warn(ctx context.Context, start time.Time, err error) {
 	err = setOp(pool.Extend, err)
-	m.mu.Lock()
-	if h.err == nil { // the error of an earlier attempt says more about the servers
-		h.err = err
+	r.mu.Lock()
+	if r.err == nil { // the error of an earlier attempt says more about the servers
+		r.err = err
 	}
-	m.mu.Unlock()
-	m.notifyExtend(ctx, start, h.lease, machine.Deadline{}, err)
+	r.mu.Unlock()
+	r.lock.reportExtend(ctx, start, machine.Deadline{}, err)
 }
 
 // manyRenewals is the number of concurrent renewals from which a timeout is probably caused by a lack of connections.
@@ -101,9 +93,9 @@ const manyRenewals = 10
 
 // explainBacklog adds the remedy to the error of a renewal that has no answer among many other renewals. Such a renewal
 // has probably waited inside the client, whose number of connections is unknown, or whose connections serve other calls.
-func (m *Mutex) explainBacklog(err error) error {
-	if renewals := m.locker.gate.Len(); renewals >= manyRenewals && errors.Is(err, pool.ErrNoAnswer) {
-		return m.failed(err, backlogError(renewals))
+func (r *renewal) explainBacklog(err error) error {
+	if renewals := r.locker.gate.Len(); renewals >= manyRenewals && errors.Is(err, pool.ErrNoAnswer) {
+		return r.lock.failed(err, backlogError(renewals))
 	}
 	return err
 }

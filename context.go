@@ -13,99 +13,75 @@ import (
 //
 // FromContext(ctx).Fence() returns the fencing token of the lock.
 func FromContext(ctx context.Context) *Mutex {
-	if h := holdOf(ctx); h != nil {
-		return h.lease.mutex
+	if c := lockContextOf(ctx); c != nil {
+		return c.lock.lease.mutex
 	}
 	return nil
 }
 
-type holdKey struct{}
+// A lockContext is the context that Do passes to its function, and that [Held.Context] returns.
+type lockContext struct {
+	// The embedded context is cancelled by a renewal, or when the caller's context ends. Embedding it lets the context
+	// package cancel derived contexts without extra goroutines.
+	context.Context
 
-// holdOf returns the *hold from which ctx is derived, or nil. If locks are nested, it returns the innermost *hold.
-func holdOf(ctx context.Context) *hold {
-	h, _ := ctx.Value(holdKey{}).(*hold)
-	return h
+	caller context.Context
+	lock   renewedLock
+}
+
+type lockContextKey struct{}
+
+// lockContextOf returns the innermost lockContext from which ctx is derived, or nil.
+func lockContextOf(ctx context.Context) *lockContext {
+	c, _ := ctx.Value(lockContextKey{}).(*lockContext)
+	return c
+}
+
+// newLockContext begins to renew the lock l, which the caller has just acquired.
+func newLockContext(ctx context.Context, l *lease) *lockContext {
+	inner, cancel := context.WithCancelCause(ctx)
+	c := &lockContext{Context: inner, caller: ctx}
+	c.lock.start(ctx, l, cancel)
+	return c
 }
 
 // Err implements [context.Context]. It checks the clock, because the timer may fire late.
-func (h *hold) Err() error {
-	if err := h.Context.Err(); err != nil {
+func (c *lockContext) Err() error {
+	if err := c.Context.Err(); err != nil {
 		return err
 	}
-	h.checkClock()
-	return h.Context.Err()
+	c.isLost()
+	return c.Context.Err()
 }
 
 // Value implements [context.Context].
-func (h *hold) Value(key any) any {
-	if key == (holdKey{}) {
-		return h
+func (c *lockContext) Value(key any) any {
+	if key == (lockContextKey{}) {
+		return c
 	}
-	return h.Context.Value(key)
+	return c.Context.Value(key)
 }
 
-// end stops the renewals and releases the lock. It returns the errors that concern the lock, such as ErrLost. Pass true
+// isLost checks the clock, and reports whether the lock is lost.
+func (c *lockContext) isLost() bool { return c.lock.renewal.checkClock() }
+
+// end stops the renewal and releases the lock. It returns the errors that concern the lock, such as ErrLost. Pass true
 // if the caller's work has succeeded: the servers then keep the lock for as long as WithMinHold requires.
-func (h *hold) end(done bool) []error {
-	m := h.lease.mutex
-	m.mu.Lock()
-	now := m.machine.Now() // read after fn has returned, to notice if the lock expired just before that
-	h.checkDeadlines(now)
-	unlocked, lost := h.over, h.lost != nil
-	var reasons []error
-	if !h.maxHoldEnd.IsZero() && h.maxHoldEnd.Passed(now) {
-		reasons = append(reasons, ErrMaxHold)
-	}
-	if lost {
-		reasons = append(reasons, h.lost)
-	}
-	h.finish(errReleased) // ends the renewals
-	m.mu.Unlock()
-	h.cancelIfOver() // cancel first: after the release, another client can acquire the lock
-	h.reportLoss()
-	if unlocked {
-		if done && len(reasons) == 0 && h.remainingMinHold() > 0 {
-			reasons = append(reasons, ErrNotRetained)
-		}
-		return reasons
-	}
-	ctx := context.WithoutCancel(h.caller)
-	if lost {
-		ctx = h // h is already cancelled, so unlock does not wait for nodes that do not answer
-	}
+func (c *lockContext) end(done bool) []error {
+	reasons := c.lock.stop() // cancel first: after the release, another client can acquire the lock
 	retain := time.Duration(0)
 	if done && len(reasons) == 0 {
-		retain = h.remainingMinHold()
+		retain = c.lock.lease.remainingMinHold()
 	}
-	err := m.unlock(ctx, h.lease, retain)
-	// It is not an error if the lock expired during the release, because the work had already finished by then.
-	expired := errors.Is(err, ErrLost) && retain == 0 && !h.lease.Valid()
-	if err != nil && !lost && !expired {
+	if err := c.lock.release(c, retain); err != nil {
 		reasons = append(reasons, err)
 	}
 	return reasons
 }
 
-// remainingMinHold returns how much longer the servers must keep the lock to satisfy WithMinHold. It returns 0 if the
-// lock must be released now.
-func (h *hold) remainingMinHold() time.Duration {
-	m := h.lease.mutex
-	if m.minHold == 0 {
-		return 0
-	}
-	// Use the monotonic clock: a jump of the wall clock could release the lock too early, and another client would
-	// repeat the work. The monotonic clock can stop while the machine is suspended. That does little harm here: after a
-	// long suspension, the lock would have expired, and this code would not run.
-	rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)
-	if rest < time.Millisecond { // the shortest expiry of a key is a millisecond
-		return 0
-	}
-	return rest
-}
-
 // joinErrors returns the error of Do or Release. It combines err, which the caller's function has returned, with the
 // errors that concern the lock, such as ErrLost.
-func (h *hold) joinErrors(reasons []error, err error) error {
+func (c *lockContext) joinErrors(reasons []error, err error) error {
 	// If the function has returned context.Cause(ctx), err already contains one of the reasons. Drop the duplicate.
 	reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
 	if len(reasons) == 0 {
@@ -118,5 +94,5 @@ func (h *hold) joinErrors(reasons []error, err error) error {
 		reasons = slices.Concat(first.reasons, reasons[1:])
 		return &failure{lock: first.lock, reasons: reasons, origin: first.origin}
 	}
-	return h.lease.mutex.failed(reasons...)
+	return c.lock.lease.failed(reasons...)
 }

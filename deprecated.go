@@ -78,10 +78,10 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	if err != nil {
 		return err
 	}
-	h, returned := m.startRenewal(ctx, l), false
-	defer func() { err = h.joinErrors(h.end(returned && err == nil), err) }()
-	if !h.isLost() {
-		err = fn(h)
+	c, returned := newLockContext(ctx, l), false
+	defer func() { err = c.joinErrors(c.end(returned && err == nil), err) }()
+	if !c.isLost() {
+		err = fn(c)
 	}
 	returned = true
 	return err

@@ -52,8 +52,8 @@ func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) e
 	return err
 }
 
-// do implements Do. It also returns the *hold that renewed the lock, or nil if the lock was not acquired.
-func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*hold, error) {
+// do implements Do. It also returns the context of fn, or nil if the lock was not acquired.
+func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*lockContext, error) {
 	if fn == nil {
 		return nil, m.failed(badConfig("the function is nil"))
 	}
@@ -64,24 +64,24 @@ func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*hold, 
 	if err != nil {
 		return nil, err
 	}
-	h := m.startRenewal(ctx, l)
-	return h, h.run(fn)
+	c := newLockContext(ctx, l)
+	return c, c.run(fn)
 }
 
 // run calls fn, and releases the lock.
-func (h *hold) run(fn func(context.Context) error) (err error) {
+func (c *lockContext) run(fn func(context.Context) error) (err error) {
 	returned := false
 	defer func() {
-		reasons := h.end(returned && err == nil)
+		reasons := c.end(returned && err == nil)
 		if returned { // otherwise fn has panicked or called runtime.Goexit, and Do does not return
 			// Do does not return an error for an unconfirmed release, because the work was done while the lock was
 			// held. The hooks still receive the error, and the lock expires on its own.
 			reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(reason, ErrNotReleased) })
-			err = h.joinErrors(reasons, err)
+			err = c.joinErrors(reasons, err)
 		}
 	}()
-	if !h.isLost() {
-		err = fn(h)
+	if !c.isLost() {
+		err = fn(c)
 	}
 	returned = true
 	return err

@@ -12,14 +12,12 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// extend extends the lock l, and returns the time until which the lock is then valid. The new expiry is measured from
-// the "start" argument, a time that the caller must read before this call.
-func (m *Mutex) extend(ctx context.Context, l *lease, start time.Time, patience time.Duration) (machine.Deadline, error) {
+// extend extends the lock, and returns the time until which the lock is then valid. The new expiry is measured from the
+// "start" argument, a time that the caller must read before this call.
+func (l *lease) extend(ctx context.Context, start time.Time, patience time.Duration) (machine.Deadline, error) {
+	m := l.mutex
 	m.mu.Lock()
-	old, held := machine.Deadline{}, l != nil && l.held
-	if held {
-		old = l.until
-	}
+	old, held := l.until, l.held
 	m.mu.Unlock()
 	switch {
 	case !held:
@@ -88,13 +86,13 @@ func (m *Mutex) extendError(ctx context.Context, t *round.Tally) error {
 // to extend the lock, after that attempt found the key on too few nodes.
 func (l *lease) lose(reason error) {
 	l.mutex.mu.Lock()
-	h := l.hold
-	if h != nil {
+	r := l.renewal
+	if r != nil {
 		l.held = false
-		h.lose(reason, l.mutex.machine.Now())
+		r.lose(reason, l.mutex.machine.Now())
 	}
 	l.mutex.mu.Unlock()
-	h.cancelIfOver()
+	r.cancelIfOver()
 }
 
 // prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
@@ -110,8 +108,8 @@ func (l *lease) prolong(start time.Time, until machine.Deadline) error {
 		return fmt.Errorf("%w: %w", ErrLost, errTooLate)
 	case !start.Before(l.since): // skip the update if an Extend that started later has already succeeded
 		l.until, l.since = until, start
-		if l.hold != nil {
-			l.hold.renewed()
+		if l.renewal != nil {
+			l.renewal.renewed()
 		}
 	}
 	return nil

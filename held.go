@@ -9,7 +9,7 @@ import (
 
 // A Held is a lock that [Locker.Hold] has acquired. The lock is renewed until [Held.Release] is called.
 type Held struct {
-	hold      *hold
+	ctx       *lockContext
 	releasing atomic.Bool
 	released  chan struct{} // closed when err is set
 	err       error         // the result of the first Release
@@ -31,24 +31,24 @@ func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Hel
 	if err != nil {
 		return nil, err
 	}
-	h := m.startRenewal(context.WithoutCancel(ctx), acquired)
-	if h.isLost() {
-		return nil, h.joinErrors(h.end(false), nil)
+	c := newLockContext(context.WithoutCancel(ctx), acquired)
+	if c.isLost() {
+		return nil, c.joinErrors(c.end(false), nil)
 	}
-	held := &Held{hold: h, released: make(chan struct{})}
-	runtime.AddCleanup(held, func(h *hold) { h.abandoned.Store(true) }, h)
+	held := &Held{ctx: c, released: make(chan struct{})}
+	runtime.AddCleanup(held, func(c *lockContext) { c.lock.renewal.abandoned.Store(true) }, c)
 	return held, nil
 }
 
 // Context returns a context that is cancelled when the lock is lost or released, or when the limit of [WithMaxHold] is
 // reached. If the lock is lost, the context is cancelled before another client can acquire the lock.
-func (h *Held) Context() context.Context { return h.hold }
+func (h *Held) Context() context.Context { return h.ctx }
 
 // Fence returns the fencing token of the lock: see [Mutex.Fence].
-func (h *Held) Fence() uint64 { return h.hold.lease.fence }
+func (h *Held) Fence() uint64 { return h.ctx.lock.lease.fence }
 
 // Until returns the time until which the lock is valid. Each renewal sets a later time. See also [Mutex.Until].
-func (h *Held) Until() time.Time { return h.hold.lease.mutex.Until() }
+func (h *Held) Until() time.Time { return h.ctx.lock.lease.mutex.Until() }
 
 // Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers keep the lock until
 // the minimum duration has passed. Release waits for the servers to confirm the request, within the limits of
@@ -58,7 +58,7 @@ func (h *Held) Until() time.Time { return h.hold.lease.mutex.Until() }
 // Release: the call would never return, because Release waits for the hooks.
 func (h *Held) Release() error {
 	if h.releasing.CompareAndSwap(false, true) {
-		h.err = h.hold.joinErrors(h.hold.end(true), nil)
+		h.err = h.ctx.joinErrors(h.ctx.end(true), nil)
 		close(h.released)
 	}
 	<-h.released

@@ -145,11 +145,11 @@ func (m *Mutex) notify(ctx context.Context, e Event) {
 
 // clock returns the current time, from which the durations of events are computed. If there are no hooks, it returns
 // the zero time without reading the clock.
-func (m *Mutex) clock() time.Time {
-	if len(m.hooks) == 0 {
+func (s *settings) clock() time.Time {
+	if len(s.hooks) == 0 {
 		return time.Time{}
 	}
-	return m.machine.Now()
+	return s.machine.Now()
 }
 
 // notifyLock calls the hooks with the result of a call to Lock. If the call failed, l is nil.
@@ -203,11 +203,26 @@ func (m *Mutex) notifyUnlock(ctx context.Context, start time.Time, l *lease, ret
 	m.notifyDegraded(ctx, l)
 }
 
-// notifyLost reports to the hooks that the lock of h is lost.
-func (m *Mutex) notifyLost(ctx context.Context, h *hold) {
-	e := Event{Kind: Lost, Held: h.lease.heldUntil(h.lostAt), Err: h.lost}
-	e.setLock(h.lease)
-	m.notify(ctx, e)
+// reportExtend implements [renewable].
+func (l *lease) reportExtend(ctx context.Context, start time.Time, until machine.Deadline, err error) {
+	l.mutex.notifyExtend(ctx, start, l, until, err)
+}
+
+// reportSilence implements [renewable].
+func (l *lease) reportSilence(ctx context.Context, after time.Duration) (silent []error) {
+	for _, i := range l.Awaited().Nodes() {
+		err := pool.NoAnswer(after)
+		l.Observe(ctx, i, pool.Extend, err)
+		silent = append(silent, &NodeError{Node: i, Err: err})
+	}
+	return silent
+}
+
+// reportLost implements [renewable].
+func (l *lease) reportLost(ctx context.Context, at time.Time, err error) {
+	e := Event{Kind: Lost, Held: l.heldUntil(at), Err: err}
+	e.setLock(l)
+	l.mutex.notify(ctx, e)
 }
 
 // notifyDegraded sends a Degraded event to the hooks if some nodes are failing. Call it only after a successful call

@@ -28,10 +28,10 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 		// Use a new Mutex each time. With a shared Mutex, code that still has the context of an earlier call of fn
 		// could read the new fencing token through FromContext.
 		m := l.NewMutex(name, options...)
-		h, err := m.do(ctx, fn)
+		c, err := m.do(ctx, fn)
 		again := errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrConfig)
-		if h != nil {
-			again = h.lostLeadership()
+		if c != nil {
+			again = c.lock.renewal.interrupted()
 		}
 		if !again || ctx.Err() != nil {
 			return err
@@ -42,12 +42,4 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 		case <-ctx.Done():
 		}
 	}
-}
-
-// lostLeadership reports whether the lock was lost, or the limit of WithMaxHold was reached, before the function passed
-// to Lead returned.
-func (h *hold) lostLeadership() bool {
-	h.lease.mutex.mu.Lock()
-	defer h.lease.mutex.mu.Unlock()
-	return h.lost != nil || h.cause == ErrMaxHold
 }

@@ -22,11 +22,11 @@ type lease struct {
 	acquired time.Time
 
 	// The fields below are guarded by mutex.mu.
-	held  bool             // neither released nor known to be lost
-	until machine.Deadline // zero if unknown
-	since time.Time        // when the latest successful request to acquire or extend the lock was sent
-	hold  *hold            // renews the lock; nil if the lock is not renewed
-	ended bool             // an event has reported how long the lock was held
+	held    bool             // neither released nor known to be lost
+	until   machine.Deadline // zero if unknown
+	since   time.Time        // when the latest successful request to acquire or extend the lock was sent
+	renewal *renewal         // nil if the lock is not renewed
+	ended   bool             // an event has reported how long the lock was held
 
 	released bool // a release has begun
 }
@@ -68,6 +68,12 @@ func (l *lease) Valid() bool {
 	return !l.until.Passed(l.mutex.machine.Now())
 }
 
+// term implements [renewable].
+func (l *lease) term() (since time.Time, until machine.Deadline) { return l.since, l.until }
+
+// failed implements [renewable].
+func (l *lease) failed(reasons ...error) error { return l.mutex.failed(reasons...) }
+
 // tryLease returns the lease for a new attempt to acquire the lock, with a newly generated value.
 func (m *Mutex) tryLease() (*lease, error) {
 	if m.redsync.Generate == nil {
@@ -90,16 +96,16 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 	before := m.lease
 	m.lease = l
 	l.held, l.since, l.until = true, since, until
-	var h *hold
+	var r *renewal
 	if before != nil {
-		h, before.hold = before.hold, nil
+		r, before.renewal = before.renewal, nil
 		before.held, before.until = false, machine.Deadline{}
-		if h != nil {
-			h.lose(errReplaced, l.acquired)
+		if r != nil {
+			r.lose(errReplaced, l.acquired)
 		}
 	}
 	m.mu.Unlock()
-	h.cancelIfOver()
+	r.cancelIfOver()
 }
 
 // request returns the request that acquires, extends, releases or checks l.

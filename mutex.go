@@ -151,8 +151,12 @@ func (m *Mutex) Extend(ctx context.Context) error {
 	l := m.current()
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until, err := machine.Deadline{}, m.ready(ctx)
-	if err == nil {
-		until, err = m.extend(ctx, l, start, l.patience(node.MaxPatience))
+	switch {
+	case err != nil:
+	case l == nil:
+		err = m.failed(ErrNotHeld)
+	default:
+		until, err = l.extend(ctx, start, l.patience(node.MaxPatience))
 	}
 	err = setOp(pool.Extend, err)
 	m.notifyExtend(ctx, start, l, until, err)

@@ -8,14 +8,14 @@ import (
 // checkNesting returns an error if the caller already holds the lock of m, and would wait for itself. That is the case
 // if ctx comes from a call of Do, Lead or Hold that still holds the same lock.
 func (m *Mutex) checkNesting(ctx context.Context) error {
-	for h := holdOf(ctx); h != nil; h = holdOf(h.caller) {
-		outer := h.lease.mutex
-		if outer.name != m.name || !outer.locker.shares(m.locker) || !h.lease.Holds() {
+	for c := lockContextOf(ctx); c != nil; c = lockContextOf(c.caller) {
+		outer := c.lock.lease.mutex
+		if outer.name != m.name || !outer.locker.shares(m.locker) || !c.lock.lease.Holds() {
 			continue
 		}
 		// The client may derive the key from the context, for example from a tenant. Only the nodes can then tell
 		// whether ctx leads to the key of the outer lock.
-		if scopes := &outer.locker.nodes.Scopes; scopes.Of(ctx) != scopes.Of(h.caller) {
+		if scopes := &outer.locker.nodes.Scopes; scopes.Of(ctx) != scopes.Of(c.caller) {
 			switch err := outer.valid(ctx); {
 			case errors.Is(err, ErrLost):
 				continue

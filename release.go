@@ -82,7 +82,7 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q ro
 // minUnlockWait is how long Unlock waits for the nodes if its context has already ended.
 const minUnlockWait = 20 * time.Millisecond
 
-// endHold stops the renewals of l, and cancels the context that Do, Lead or Hold has created for l. The first result
+// endHold stops the renewal of l, and cancels the context that Do, Lead or Hold has created for l. The first result
 // reports whether l was released before. The second is false if the Mutex has acquired the lock again with the same
 // value. The caller must then not delete the key, which now belongs to the new lock.
 func (l *lease) endHold() (repeated, current bool) {
@@ -95,11 +95,29 @@ func (l *lease) endHold() (repeated, current bool) {
 	}
 	l.held = false // so that a concurrent Extend does not set the key again
 	m.freed = l.Lanes
-	h := l.hold
-	if h != nil {
-		h.finish(errReleased)
+	r := l.renewal
+	if r != nil {
+		r.finish(errReleased)
+		l.renewal = nil
 	}
 	m.mu.Unlock()
-	h.cancelIfOver()
+	r.cancelIfOver()
 	return repeated, true
+}
+
+// remainingMinHold returns how much longer the servers must keep the lock to satisfy WithMinHold. It returns 0 if the
+// lock must be released now.
+func (l *lease) remainingMinHold() time.Duration {
+	m := l.mutex
+	if m.minHold == 0 {
+		return 0
+	}
+	// Use the monotonic clock: a jump of the wall clock could release the lock too early, and another client would
+	// repeat the work. The monotonic clock can stop while the machine is suspended. That does little harm here: after a
+	// long suspension, the lock would have expired, and this code would not run.
+	rest := m.minHold - m.machine.Now().Sub(l.acquired)
+	if rest < time.Millisecond { // the shortest expiry of a key is a millisecond
+		return 0
+	}
+	return rest
 }

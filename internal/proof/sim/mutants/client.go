@@ -16,7 +16,7 @@ var clientMutants = []mutant{
 	},
 	{
 		"renewal without values", "a renewal lacks the context values of the holder",
-		[]edit{{"renewal.go", "m.extend(ctx, h.lease, start", "m.extend(context.Background(), h.lease, start"}}, 1000,
+		[]edit{{"renewal.go", "r.lock.extend(ctx, start", "r.lock.extend(context.Background(), start"}}, 1000,
 	},
 	{
 		"Listen without values", "the subscription lacks the context values of a caller",
@@ -32,6 +32,6 @@ var clientMutants = []mutant{
 	},
 	{
 		"renewal keeps its turn", "a renewal does not pass its connection to the next renewal",
-		[]edit{{"renewal.go", "\tm.locker.gate.Leave(turn, err == nil)\n", ""}}, 5000,
+		[]edit{{"renewal.go", "\tr.locker.gate.Leave(turn, err == nil)\n", ""}}, 5000,
 	},
 }

@@ -186,11 +186,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
-		[]edit{{"renewal.go", "until, err := m.extend(ctx, h.lease, start, patience)\n", "until, err := m.extend(ctx, h.lease, start, patience)\n\tif now := m.machine.Now(); err == nil {\n\t\th.lease.prolong(now, m.validUntil(now))\n\t}\n"}}, 20000,
+		[]edit{{"renewal.go", "until, err := r.lock.extend(ctx, start, patience)\n", "until, err := r.lock.extend(ctx, start, patience)\n\tif now := r.now(); err == nil {\n\t\tr.lock.(*lease).prolong(now, r.settings.validUntil(now))\n\t}\n"}}, 20000,
 	},
 	{
 		"late timer", "the timer that cancels the function's context starts when the reply arrives, and runs for the whole expiry",
-		[]edit{{"renewal.go", "left := m.machine.Left(h.lease.until.Before(m.grace).Time())\n", "left := m.expiry\n"}}, 20000,
+		[]edit{{"renewal.go", "left := r.left(r.deadline().Time())\n", "left := r.settings.expiry\n"}}, 20000,
 	},
 	{
 		"wall clock ignored", "the function's context is not cancelled if the wall clock has jumped ahead of the monotonic clock",
@@ -198,7 +198,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Err ignores the clocks", "after a pause, the Err method of the function's context does not check the clocks",
-		[]edit{{"context.go", "h.checkClock()\n\treturn h.Context.Err()", "return h.Context.Err()"}}, 20000,
+		[]edit{{"context.go", "c.isLost()\n\treturn c.Context.Err()", "return c.Context.Err()"}}, 20000,
 	},
 	{
 		"lost quorum ignored", "the function's context is not cancelled if no quorum of nodes has the lock any more",
@@ -210,15 +210,15 @@ var lockMutants = []mutant{
 	},
 	{
 		"renewal too late", "Do extends the lock only after nine tenths of the expiry",
-		[]edit{{"renewal.go", "h.lease.since.Add(h.lease.mutex.expiry / 3)", "h.lease.since.Add(h.lease.mutex.expiry * 9 / 10)"}}, 10000,
+		[]edit{{"renewal.go", "since.Add(r.settings.expiry / 3)", "since.Add(r.settings.expiry * 9 / 10)"}}, 10000,
 	},
 	{
 		"no WithMaxHold", "Do ignores WithMaxHold",
-		[]edit{{"renewal.go", "if m.maxHold > 0 {\n\t\th.maxHoldEnd", "if false {\n\t\th.maxHoldEnd"}}, 10000,
+		[]edit{{"renewal.go", "if r.settings.maxHold > 0 {\n\t\tr.maxHoldEnd", "if false {\n\t\tr.maxHoldEnd"}}, 10000,
 	},
 	{
 		"no release after panic", "Do does not release the lock if the function panics",
-		[]edit{{"do.go", "reasons := h.end(returned", "if !returned {\n\t\t\treturn\n\t\t}\n\t\treasons := h.end(returned"}}, 10000,
+		[]edit{{"do.go", "reasons := c.end(returned", "if !returned {\n\t\t\treturn\n\t\t}\n\t\treasons := c.end(returned"}}, 10000,
 	},
 	{
 		"Close does not wait", "Close does not wait for the functions that Do runs",
@@ -278,7 +278,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"function without a lock", "Do runs the function to its end although another goroutine has unlocked the Mutex before the function began",
-		[]edit{{"renewal.go", "case !l.held: // another goroutine has already unlocked the Mutex", "case false: // another goroutine has already unlocked the Mutex"}}, 20000,
+		[]edit{{"renewed.go", "case !l.held: // another goroutine has already unlocked the Mutex", "case false: // another goroutine has already unlocked the Mutex"}}, 20000,
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
@@ -301,7 +301,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"retained after an error", "Do retains the lock although the function has failed",
-		[]edit{{"do.go", "h.end(returned && err == nil)", "h.end(returned)"}}, 1000,
+		[]edit{{"do.go", "c.end(returned && err == nil)", "c.end(returned)"}}, 1000,
 	},
 	{
 		"retained after a loss", "Do retains the lock although it was lost before the function returned",
@@ -309,22 +309,22 @@ var lockMutants = []mutant{
 	},
 	{
 		"retained by wall clock", "a lock is not retained for long enough if the wall clock was set forward",
-		[]edit{{"context.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.machine.Left(h.lease.acquired.Add(m.minHold))"}}, 20000,
+		[]edit{{"release.go", "rest := m.minHold - m.machine.Now().Sub(l.acquired)", "rest := m.machine.Left(l.acquired.Add(m.minHold))"}}, 20000,
 	},
 	{
 		"retained too long", "the time of WithMinHold counts from the end of the work",
-		[]edit{{"context.go", "rest := m.minHold - m.machine.Now().Sub(h.lease.acquired)", "rest := m.minHold"}}, 1000,
+		[]edit{{"release.go", "rest := m.minHold - m.machine.Now().Sub(l.acquired)", "rest := m.minHold"}}, 1000,
 	},
 	{
 		"two leaders", "Lead does not wait for the function to return after it has lost the lock",
-		[]edit{{"lead.go", "h, err := m.do(ctx, fn)", "h, err := m.do(ctx, func(inside context.Context) error {\n\t\t\treturned := make(chan error, 1)\n\t\t\tgo func() { returned <- fn(inside) }()\n\t\t\tselect {\n\t\t\tcase err := <-returned:\n\t\t\t\treturn err\n\t\t\tcase <-inside.Done():\n\t\t\t\treturn nil\n\t\t\t}\n\t\t})"}}, 10000,
+		[]edit{{"lead.go", "c, err := m.do(ctx, fn)", "c, err := m.do(ctx, func(inside context.Context) error {\n\t\t\treturned := make(chan error, 1)\n\t\t\tgo func() { returned <- fn(inside) }()\n\t\t\tselect {\n\t\t\tcase err := <-returned:\n\t\t\t\treturn err\n\t\t\tcase <-inside.Done():\n\t\t\t\treturn nil\n\t\t\t}\n\t\t})"}}, 10000,
 	},
 	{
 		"renewed after Release", "the lock of a Held is renewed after Release",
 		[]edit{
-			{"held.go", "h.err = h.hold.joinErrors(h.hold.end(true), nil)", "h.hold.cancel(errReleased)\n\t\th.err = h.hold.lease.mutex.unlock(context.WithoutCancel(h.hold.caller), h.hold.lease, h.hold.remainingMinHold())"},
-			{"release.go", "if h != nil {\n\t\th.finish(errReleased)", "if h != nil && h.Context.Err() == nil {\n\t\th.finish(errReleased)"},
-			{"extend.go", "case !held:\n\t\treturn machine.Deadline{}", "case l == nil:\n\t\treturn machine.Deadline{}"},
+			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := &h.ctx.lock\n\t\tk.renewal.cancel(errReleased)\n\t\tk.renewal.cancel = nil\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, k.lease.remainingMinHold())"},
+			{"release.go", "if r != nil {\n\t\tr.finish(errReleased)", "if r != nil && r.cancel != nil {\n\t\tr.finish(errReleased)"},
+			{"extend.go", "case !held:\n\t\treturn machine.Deadline{}", "case !held && old.IsZero():\n\t\treturn machine.Deadline{}"},
 		}, 10000,
 	},
 	{

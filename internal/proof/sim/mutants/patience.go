@@ -4,13 +4,13 @@ package main
 var patienceMutants = []mutant{
 	{
 		"impatient renewal", "a renewal ends after the node timeout",
-		[]edit{{"renewal.go", "m.extend(ctx, h.lease, start, patience)", "m.extend(ctx, h.lease, start, 0)"}}, 5000,
+		[]edit{{"renewal.go", "r.lock.extend(ctx, start, patience)", "r.lock.extend(ctx, start, 0)"}}, 5000,
 	},
 	{
 		"renewal ends like a call", "a renewal ends after 3 s, although the lock is still valid",
 		[]edit{
-			{"renewal.go", "h.lease.patience(m.expiry)", "h.lease.patience(3 * time.Second)"},
-			{"renewal.go", "m.patience(m.validity())", "m.patience(min(3*time.Second, m.validity()))"},
+			{"renewal.go", "r.lock.patience(r.settings.expiry)", "r.lock.patience(3 * time.Second)"},
+			{"renewal.go", "r.settings.patience(r.settings.validity())", "r.settings.patience(min(3*time.Second, r.settings.validity()))"},
 		}, 10000,
 	},
 	{
@@ -19,7 +19,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Extend", "Extend ends after the node timeout",
-		[]edit{{"mutex.go", "m.extend(ctx, l, start, l.patience(node.MaxPatience))", "m.extend(ctx, l, start, 0)"}}, 5000,
+		[]edit{{"mutex.go", "l.extend(ctx, start, l.patience(node.MaxPatience))", "l.extend(ctx, start, 0)"}}, 5000,
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
