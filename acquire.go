@@ -22,10 +22,10 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, err
 	}
 	switch {
-	case tries == 1 && (m.redsync.Tries == 0 || m.deprecated.tries):
+	case tries == 1 && m.resolvesSplitVotes():
 		w := &waitingCall{mutex: m}
 		return w.result(m.locker.line.Try(ctx, w, m.machine.N))
-	case tries > 1 && (m.redsync.OneValue || m.locker.line.Busy(m.name)):
+	case tries > 1 && (m.reusesValues() || m.locker.line.Busy(m.name)):
 		return m.wait(ctx, tries, nil, nil)
 	}
 	if l, err = m.tryLease(); err != nil {

@@ -76,13 +76,7 @@ func (l *lease) failed(reasons ...error) error { return l.mutex.failed(reasons..
 
 // tryLease returns the lease for a new attempt to acquire the lock, with a newly generated value.
 func (m *Mutex) tryLease() (*lease, error) {
-	if m.redsync.Generate == nil {
-		return m.newLease(m.values.Next()), nil
-	}
-	value, err := m.redsync.Generate()
-	if err == nil && value == "" {
-		err = badConfig("the function that generates values has returned an empty value")
-	}
+	value, err := m.newValue()
 	if err != nil {
 		return nil, m.failed(err)
 	}
@@ -112,16 +106,13 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 func (m *Mutex) request(op pool.Op, l *lease) round.Request {
 	q := round.Request{
 		Request: pool.Request{Op: op, Name: m.name, Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
-		Restore: m.redsync.SetNXOnExtend, RestoreGuard: m.guard,
-		Patience: m.patience(node.MaxPatience), Shared: m.redsync.OneValue,
-	}
-	if m.redsync.Shuffle {
-		q.First = int(m.machine.N(time.Duration(len(m.locker.nodes.All))))
+		Restore: m.countsRestoredKeys(), RestoreGuard: m.guard,
+		Patience: m.patience(node.MaxPatience), Shared: m.reusesValues(), First: m.firstNode(len(m.locker.nodes.All)),
 	}
 	switch op {
 	case pool.Acquire:
 		q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))
-		q.Reused, q.Guard, q.Fenced = m.redsync.OneValue, m.guard, m.fenced
+		q.Reused, q.Guard, q.Fenced = m.reusesValues(), m.guard, m.fenced
 	case pool.Extend:
 		q.Fence = l.fence
 	}

@@ -245,9 +245,9 @@ func (m *Mutex) unusable() error {
 		return m.err
 	case m.locker.err != nil:
 		return m.locker.err
-	case m.redsync.Err != nil:
-		return badConfig("%v", m.redsync.Err)
-	case !m.redsync.AnyName && pool.IsHelperKey(m.name):
+	case m.foreignProblem() != nil:
+		return badConfig("%v", m.foreignProblem())
+	case !m.allowsReservedNames() && pool.IsHelperKey(m.name):
 		return badConfig("this name is reserved for a helper key of another lock: use another name")
 	case m.fenced && !pool.CanFence(m.name):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")

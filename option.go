@@ -218,7 +218,7 @@ func (s *settings) validUntil(start time.Time) machine.Deadline {
 func (s *settings) validity() time.Duration {
 	expiry := s.expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
 	valid := expiry - time.Duration(float64(expiry)*s.driftFactor)
-	if valid > expiryPrecision && !s.redsync.WholeValidity {
+	if valid > expiryPrecision && s.subtractsPrecision() {
 		valid -= expiryPrecision
 	}
 	return valid
@@ -236,25 +236,4 @@ func (s *settings) keyExpiry() time.Duration {
 // third of the expiry has passed, and there must be time for two attempts of one node timeout each.
 func (s *settings) longestGrace() time.Duration {
 	return s.validity() - s.expiry/3 - 2*s.timeout()
-}
-
-// retryDelay returns how long to wait before the next try.
-func (s *settings) retryDelay(tries int) time.Duration {
-	if s.redsync.Delay != nil {
-		return s.redsync.Delay(tries)
-	}
-	return minRetryDelay + s.machine.N(maxRetryDelay-minRetryDelay)
-}
-
-// tries returns how many times a call may try to acquire the lock.
-func (s *settings) tries() int {
-	switch {
-	case s.maxWait == 0:
-		return 1
-	case s.redsync.Tries > 0:
-		return s.redsync.Tries
-	case s.deprecated.delay && s.maxWait == math.MaxInt64:
-		return oldTries
-	}
-	return math.MaxInt
 }

@@ -10,7 +10,7 @@ import (
 // timeout returns the node timeout: how long a call waits for a node that the quorum can do without.
 func (s *settings) timeout() time.Duration {
 	expiry := s.keyExpiry()
-	switch share := float64(expiry) * s.redsync.TimeoutFactor; {
+	switch share := float64(expiry) * s.timeoutShare(); {
 	case s.nodeTimeout > 0:
 		return s.nodeTimeout
 	case share >= math.MaxInt64: // the timeout would exceed the greatest Duration
@@ -24,7 +24,7 @@ func (s *settings) timeout() time.Duration {
 // patience returns how long to wait for a node that the quorum needs, if an answer is useful for the given time. It
 // returns 0 if the user has set the node timeout, which is then a hard limit.
 func (s *settings) patience(useful time.Duration) time.Duration {
-	if s.nodeTimeout > 0 || s.redsync.TimeoutFactor > 0 {
+	if s.nodeTimeout > 0 || s.timeoutShare() > 0 {
 		return 0
 	}
 	return max(useful.Truncate(time.Millisecond), s.timeout())

@@ -41,10 +41,10 @@ func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outco
 		w.lastTry = w.end
 	}
 	s := line.Settings{
-		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.redsync.Delay != nil,
-		Shares: m.redsync.Shares, Random: m.machine.N,
+		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.hasCustomDelays(),
+		Shares: m.yieldsToPollers(), Random: m.machine.N,
 	}
-	if m.redsync.OneValue { // other clients may use the same value, so the value cannot identify a client in the queue
+	if m.reusesValues() { // other clients may use the same value, so the value cannot identify a client in the queue
 		return w.result(m.locker.line.Poll(ctx, w, s))
 	}
 	return w.result(m.locker.line.Wait(ctx, w, s, claim, first))
@@ -59,7 +59,7 @@ func (w *waitingCall) result(err error) (*lease, bool, error) {
 
 func (w *waitingCall) Claim() (*round.Claim, error) {
 	m := w.mutex
-	if w.lease != nil && m.redsync.OneValue {
+	if w.lease != nil && m.reusesValues() {
 		w.lease = m.newLease(w.lease.Value)
 		return &w.lease.Claim, nil
 	}

@@ -82,11 +82,11 @@ var patienceMutants = []mutant{
 	},
 	{
 		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",
-		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.redsync.TimeoutFactor > 0 {", "if s.redsync.TimeoutFactor > 0 {"}}, 2000,
+		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.timeoutShare() > 0 {", "if s.timeoutShare() > 0 {"}}, 2000,
 	},
 	{
 		"timeout factor not hard", "a call waits longer than WithTimeoutFactor allows",
-		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.redsync.TimeoutFactor > 0 {", "if s.nodeTimeout > 0 {"}}, 2000,
+		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.timeoutShare() > 0 {", "if s.nodeTimeout > 0 {"}}, 2000,
 	},
 	{
 		"waits for hung minority", "after a split vote, Lock waits for a minority of hung nodes",
