@@ -25,7 +25,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	case tries == 1 && m.resolvesSplitVotes():
 		w := &waitingCall{mutex: m}
 		return w.result(m.locker.line.Try(ctx, w, m.machine.N))
-	case tries > 1 && (m.reusesValues() || m.locker.line.Busy(m.name)):
+	case tries > 1 && (m.reusesValues() || m.locker.line.Busy(m.key)):
 		return m.wait(ctx, tries, nil, nil)
 	}
 	if l, err = m.tryLease(); err != nil {
@@ -68,7 +68,7 @@ func (m *Mutex) ask(ctx context.Context, l *lease, q round.Request) line.Outcome
 		}
 	}
 	if m.guard > 0 && !o.Permanent && t.Replied() { // only then have all hooks of the client read the context
-		m.watchGuard(ctx, m.name)
+		m.watchGuard(ctx, m.key)
 	}
 	o.Err = setOp(pool.Acquire, o.Err)
 	return o

@@ -105,7 +105,7 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 // request returns the request that acquires, extends, releases or checks l.
 func (m *Mutex) request(op pool.Op, l *lease) round.Request {
 	q := round.Request{
-		Request: pool.Request{Op: op, Name: m.name, Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
+		Request: pool.Request{Op: op, Name: m.key, Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
 		Restore: m.countsRestoredKeys(), RestoreGuard: m.guard,
 		Patience: m.patience(node.MaxPatience), Shared: m.reusesValues(), First: m.firstNode(len(m.locker.nodes.All)),
 	}

@@ -247,13 +247,13 @@ func (l *Locker) With(options ...Option) *Locker {
 }
 
 // NewMutex returns a Mutex for the lock with the given name. The lock's key on the servers has the same name, byte for
-// byte. A name may contain any bytes, but must not be the name of a key that redlatch itself uses, such as
+// byte, after the text of [WithPrefix]. A name may contain any bytes, but must not be the name of a key that redlatch itself uses, such as
 // "{redlatch}:guard". In a Redis Cluster, locks are on the same server if their names contain the same text in braces,
 // such as {user7}.
 //
 // If an option is invalid, the methods of the Mutex that use this option return [ErrConfig].
 func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
-	m := &Mutex{locker: l.servers, name: name, settings: l.defaults, err: l.problem}
+	m := &Mutex{locker: l.servers, name: name, key: l.defaults.prefix + name, settings: l.defaults, err: l.problem}
 	for i, option := range options {
 		if option == nil {
 			m.err = badConfig("option #%d is nil", i)
@@ -288,7 +288,7 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 		pools[i] = n.Pool()
 	}
 	report := check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
-		Locks: names,
+		Locks: m.keysToCheck(names),
 		Pools: pools, Rule: l.nodes.Rule, Names: l.registry.Names(),
 		Expiry: m.expiry, NodeTimeout: m.timeout(), Patience: m.patience(node.MaxPatience),
 		Guard: m.guard, MinHold: m.minHold, Fence: m.fenced,
@@ -298,6 +298,17 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 		m.watchGuard(ctx, "")
 	}
 	return report
+}
+
+// keysToCheck returns the arguments of Check with the prefix of m.
+func (m *Mutex) keysToCheck(names []string) (keys []string) {
+	if len(names) == 0 && m.prefix != "" {
+		names = []string{"*"}
+	}
+	for _, name := range names {
+		keys = append(keys, m.prefix+name)
+	}
+	return keys
 }
 
 // Close closes the Locker. Calls that are waiting for a lock fail with [ErrClosed], and so do later calls that try to

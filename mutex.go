@@ -22,7 +22,8 @@ import (
 type Mutex struct {
 	locker *servers
 	name   string
-	err    error // set if an option is nil, or if WithValue was passed to Locker.With
+	key    string // the prefix and the name
+	err    error  // set if an option is nil, or if WithValue was passed to Locker.With
 	settings
 
 	mu     sync.Mutex
@@ -39,7 +40,7 @@ func init() {
 	}
 }
 
-// Name returns the name of the lock, which is also the name of its key on the servers.
+// Name returns the name of the lock, which is also the name of its key on the servers, apart from [WithPrefix].
 func (m *Mutex) Name() string { return m.name }
 
 // current returns the latest acquired lock, or nil.
@@ -247,9 +248,9 @@ func (m *Mutex) unusable() error {
 		return m.locker.err
 	case m.foreignProblem() != nil:
 		return badConfig("%v", m.foreignProblem())
-	case !m.allowsReservedNames() && pool.IsHelperKey(m.name):
+	case !m.allowsReservedNames() && pool.IsHelperKey(m.key):
 		return badConfig("this name is reserved for a helper key of another lock: use another name")
-	case m.fenced && !pool.CanFence(m.name):
+	case m.fenced && !pool.CanFence(m.key):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
 	return nil

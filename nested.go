@@ -10,7 +10,7 @@ import (
 func (m *Mutex) checkNesting(ctx context.Context) error {
 	for c := lockContextOf(ctx); c != nil; c = lockContextOf(c.caller) {
 		outer := c.lock.lease.mutex
-		if outer.name != m.name || !outer.locker.shares(m.locker) || !c.lock.lease.Holds() {
+		if outer.key != m.key || !outer.locker.shares(m.locker) || !c.lock.lease.Holds() {
 			continue
 		}
 		// The client may derive the key from the context, for example from a tenant. Only the nodes can then tell

@@ -37,6 +37,8 @@ const (
 type Option func(*Mutex)
 
 type settings struct {
+	prefix      string
+	permits     int
 	expiry      time.Duration
 	nodeTimeout time.Duration // 0: derived from the expiry
 	driftFactor float64
@@ -55,6 +57,7 @@ type settings struct {
 
 func defaultSettings() settings {
 	return settings{
+		permits:     1,
 		expiry:      defaultExpiry,
 		driftFactor: defaultDriftFactor,
 		maxWait:     math.MaxInt64,
@@ -150,6 +153,13 @@ func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.guard 
 func WithOwner(text string) Option {
 	values := owner.NewSource(text)
 	return func(m *Mutex) { m.values = values }
+}
+
+// WithPrefix puts a text before the name of each key of a lock, to keep the locks of several applications apart. The
+// default is no prefix. Events, errors and [Status] contain the name without the prefix. The records of the restart
+// guard and the registrations belong to the server, and have no prefix.
+func WithPrefix(prefix string) Option {
+	return func(m *Mutex) { m.prefix, m.key = prefix, prefix+m.name }
 }
 
 // WithNodeTimeout sets a hard limit on how long a call or a renewal waits for one server.

@@ -41,7 +41,7 @@ func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outco
 		w.lastTry = w.end
 	}
 	s := line.Settings{
-		Name: m.name, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.hasCustomDelays(),
+		Name: m.key, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.hasCustomDelays(),
 		Shares: m.yieldsToPollers(), Random: m.machine.N,
 	}
 	if m.reusesValues() { // other clients may use the same value, so the value cannot identify a client in the queue
