@@ -12,13 +12,7 @@ import (
 
 // acquire acquires the lock, or fails after the given number of tries. It also reports whether the call had to wait.
 func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, err error) {
-	switch err := m.ready(ctx); {
-	case err != nil:
-		return nil, false, err
-	case m.locker.isClosed():
-		return nil, false, m.failed(ErrClosed)
-	}
-	if err := m.checkNesting(ctx); err != nil {
+	if err := m.admit(ctx); err != nil {
 		return nil, false, err
 	}
 	switch {
@@ -43,6 +37,17 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, m.abort(ctx, l, &o)
 	}
 	return m.wait(ctx, tries, l, &o)
+}
+
+// admit returns an error if a call with the given context must not try to acquire the lock.
+func (m *Mutex) admit(ctx context.Context) error {
+	switch err := m.ready(ctx); {
+	case err != nil:
+		return err
+	case m.locker.isClosed():
+		return m.failed(ErrClosed)
+	}
+	return m.checkNesting(ctx)
 }
 
 // ask requests the lock from the nodes, and evaluates their answers. If the request has failed, some nodes may still

@@ -3,20 +3,38 @@ package redlatch
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/machine"
 )
 
 // FromContext returns the Mutex of the lock that ctx belongs to, or nil if ctx does not belong to a lock. A context
 // belongs to a lock if it comes from [Locker.Do], [Locker.Lead] or [Held.Context], or is derived from such a context.
-// If ctx belongs to several nested locks, FromContext returns the Mutex of the innermost lock.
+// If ctx belongs to several nested locks, FromContext returns the Mutex of the innermost lock. For [Locker.DoAll] and
+// [Locker.HoldAll], it returns the Mutex whose name sorts first.
 //
-// FromContext(ctx).Fence() returns the fencing token of the lock.
+// FromContext(ctx).Fence() returns the fencing token of the lock. For several locks, use [FenceOf].
 func FromContext(ctx context.Context) *Mutex {
 	if c := lockContextOf(ctx); c != nil {
-		return c.lock.lease.mutex
+		return c.locks[0].lease.mutex
 	}
 	return nil
+}
+
+// FenceOf returns the fencing token of the lock with the given name, among the locks that ctx belongs to. The name does
+// not include the text of [WithPrefix]. If nested locks have the same name, the innermost one counts. FenceOf returns 0
+// if ctx belongs to no such lock, or if the lock does not use [WithFence].
+func FenceOf(ctx context.Context, name string) uint64 {
+	for c := lockContextOf(ctx); c != nil; c = lockContextOf(c.caller) {
+		if l := c.find(c.locks[0].lease.mutex.prefix + name); l != nil {
+			return l.fence
+		}
+	}
+	return 0
 }
 
 // A lockContext is the context that Do passes to its function, and that [Held.Context] returns.
@@ -26,7 +44,10 @@ type lockContext struct {
 	context.Context
 
 	caller context.Context
-	lock   renewedLock
+	locks  []*renewedLock // sorted by key; never empty
+
+	// With several locks, no clock check can cancel the context before this time.
+	nextCheck atomic.Pointer[machine.Deadline]
 }
 
 type lockContextKey struct{}
@@ -39,10 +60,37 @@ func lockContextOf(ctx context.Context) *lockContext {
 
 // newLockContext begins to renew the lock l, which the caller has just acquired.
 func newLockContext(ctx context.Context, l *lease) *lockContext {
+	var one struct { // a single allocation
+		lockContext
+		lock renewedLock
+		list [1]*renewedLock
+	}
 	inner, cancel := context.WithCancelCause(ctx)
-	c := &lockContext{Context: inner, caller: ctx}
-	c.lock.start(ctx, l, cancel)
-	return c
+	one.list[0] = &one.lock
+	one.Context, one.caller, one.locks = inner, ctx, one.list[:]
+	one.lock.start(ctx, l, cancel)
+	return &one.lockContext
+}
+
+// newGroupContext returns one context for locks that are already being renewed.
+func newGroupContext(ctx context.Context, locks []*renewedLock) *lockContext {
+	inner, cancel := context.WithCancelCause(ctx)
+	locks[0].attach(cancel)
+	for _, k := range locks[1:] {
+		k.attach(cancel)
+	}
+	return &lockContext{Context: inner, caller: ctx, locks: locks}
+}
+
+// find returns the lock with the given key, or nil.
+func (c *lockContext) find(key string) *lease {
+	i, found := slices.BinarySearchFunc(c.locks, key, func(k *renewedLock, key string) int {
+		return strings.Compare(k.lease.mutex.key, key)
+	})
+	if !found {
+		return nil
+	}
+	return c.locks[i].lease
 }
 
 // Err implements [context.Context]. It checks the clock, because the timer may fire late.
@@ -50,7 +98,9 @@ func (c *lockContext) Err() error {
 	if err := c.Context.Err(); err != nil {
 		return err
 	}
-	c.isLost()
+	if next := c.nextCheck.Load(); next == nil || next.Passed(c.locks[0].renewal.now()) {
+		c.isLost()
+	}
 	return c.Context.Err()
 }
 
@@ -62,21 +112,56 @@ func (c *lockContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// isLost checks the clock, and reports whether the lock is lost.
-func (c *lockContext) isLost() bool { return c.lock.renewal.checkClock() }
+// isLost checks the clock, and reports whether one of the locks is lost.
+func (c *lockContext) isLost() bool {
+	if len(c.locks) == 1 {
+		return c.locks[0].renewal.checkClock()
+	}
+	now, left := c.locks[0].renewal.now(), time.Duration(math.MaxInt64)
+	for _, k := range c.locks {
+		left = min(left, k.renewal.timeLeft())
+		if k.renewal.checkClock() {
+			return true
+		}
+	}
+	next := machine.NewDeadline(now.Add(left))
+	c.nextCheck.Store(&next)
+	return false
+}
 
-// end stops the renewal and releases the lock. It returns the errors that concern the lock, such as ErrLost. Pass true
-// if the caller's work has succeeded: the servers then keep the lock for as long as WithMinHold requires.
-func (c *lockContext) end(done bool) []error {
-	reasons := c.lock.stop() // cancel first: after the release, another client can acquire the lock
+// end stops the renewals and releases the locks. It returns the errors that concern the locks, such as ErrLost. Pass true
+// if the caller's work has succeeded: the servers then keep the locks for as long as WithMinHold requires.
+func (c *lockContext) end(done bool) (reasons []error) {
+	for _, k := range c.locks { // cancel first: after a release, another client can acquire the lock
+		reasons = appendKinds(reasons, k.stop()...)
+	}
 	retain := time.Duration(0)
 	if done && len(reasons) == 0 {
-		retain = c.lock.lease.remainingMinHold()
+		for _, k := range c.locks {
+			retain = max(retain, k.lease.remainingMinHold())
+		}
 	}
-	if err := c.lock.release(c, retain); err != nil {
-		reasons = append(reasons, err)
+	if len(c.locks) == 1 {
+		return appendKinds(reasons, c.locks[0].release(c, retain))
 	}
-	return reasons
+	return appendKinds(reasons, c.releaseAll(retain)...)
+}
+
+func (c *lockContext) releaseAll(retain time.Duration) []error {
+	return releaseEach(c.locks, func(k *renewedLock) error { return k.release(c, retain) })
+}
+
+// appendKinds appends errors to a list. It leaves out nil, and errors that repeat the kinds of earlier errors.
+func appendKinds(list []error, errs ...error) []error {
+	kinds := func(err error) [4]bool {
+		return [...]bool{errors.Is(err, ErrLost), errors.Is(err, ErrMaxHold), errors.Is(err, ErrNotReleased), errors.Is(err, ErrNotRetained)}
+	}
+	for _, err := range errs {
+		if err != nil && !slices.ContainsFunc(list, func(earlier error) bool { return kinds(earlier) == kinds(err) }) {
+			list = append(list, err)
+		}
+	}
+	return list
 }
 
 // joinErrors returns the error of Do or Release. It combines err, which the caller's function has returned, with the
@@ -94,5 +179,5 @@ func (c *lockContext) joinErrors(reasons []error, err error) error {
 		reasons = slices.Concat(first.reasons, reasons[1:])
 		return &failure{lock: first.lock, reasons: reasons, origin: first.origin}
 	}
-	return c.lock.lease.failed(reasons...)
+	return c.locks[0].lease.failed(reasons...)
 }

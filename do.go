@@ -45,6 +45,8 @@ import (
 // return an error. Instead, hooks receive a [ReleaseFailed] event. Other clients may then have to wait until the lock
 // has expired.
 //
+// With [WithValue], Do takes over a lock that another process has acquired, instead of waiting for it.
+//
 // Locks are not reentrant: if fn calls Do with its context and the same name, the inner call returns [ErrConfig]
 // instead of deadlocking. Also, fn must not call [Locker.Close], which waits for fn to return.
 func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) error, options ...Option) error {
@@ -58,9 +60,9 @@ func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*lockCo
 		return nil, m.failed(badConfig("the function is nil"))
 	}
 	// Count this call as running, so that a concurrent Close waits for it.
-	m.locker.background.Begin() // before m.lock checks whether the Locker is closed
+	m.locker.background.Begin() // before m.obtain checks whether the Locker is closed
 	defer m.locker.background.End()
-	l, err := m.lock(ctx, m.tries())
+	l, err := m.obtain(ctx)
 	if err != nil {
 		return nil, err
 	}

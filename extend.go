@@ -27,7 +27,9 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 	}
 	until := m.validUntil(start)
 	q := m.request(pool.Extend, l)
-	q.Patience = patience
+	if q.Patience = patience; old.IsZero() { // the lock comes from WithValue, so its key might be outdated
+		q.Guard = m.guard
+	}
 	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	if t.Verdict != quorum.Won {
 		err := m.extendError(ctx, &t)
@@ -38,6 +40,9 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 		return machine.Deadline{}, err
 	}
 	if err := l.prolong(start, until); err != nil {
+		if q.Guard > 0 && err == errReleased && !q.Shared { // the request may have set the key again after the release
+			m.locker.nodes.Abort(ctx, &l.Claim, m.request(pool.Release, l), &t, start, true)
+		}
 		return machine.Deadline{}, m.failed(err)
 	}
 	m.registerConfiguration(ctx, start)
@@ -68,7 +73,7 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	unlocked := old.released
 	m.mu.Unlock()
 	if unlocked { // Unlock was called meanwhile
-		m.unlock(ctx, l, 0)
+		m.unlock(ctx, l, retention{})
 		return lost
 	}
 	return nil

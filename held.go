@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// A Held is a lock that [Locker.Hold] has acquired. The lock is renewed until [Held.Release] is called.
+// A Held is a lock that [Locker.Hold] has acquired, or the locks of [Locker.HoldAll]. They are renewed until
+// [Held.Release] or [Held.Detach] is called.
 type Held struct {
 	ctx       *lockContext
 	releasing atomic.Bool
 	released  chan struct{} // closed when err is set
-	err       error         // the result of the first Release
+	err       error         // the result of the first Release or Detach
 }
 
 // Hold acquires the lock with the given name, and renews it until [Held.Release] is called. Use Hold instead of
@@ -22,21 +23,30 @@ type Held struct {
 // effect. The context of the Held has the values of ctx, but is not cancelled with ctx. A nil ctx means
 // context.Background.
 //
+// With [WithValue], Hold takes over a lock that another process has acquired, instead of waiting for it.
+//
 // Hold returns the same errors as [Mutex.Lock]. If a Held is garbage collected before Release was called, its lock is
 // no longer renewed, and expires.
 func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Held, error) {
 	ctx = orBackground(ctx)
-	m := l.NewMutex(name, options...)
-	acquired, err := m.lock(ctx, m.tries())
+	acquired, err := l.NewMutex(name, options...).obtain(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c := newLockContext(context.WithoutCancel(ctx), acquired)
+	return newHeld(newLockContext(context.WithoutCancel(ctx), acquired))
+}
+
+// newHeld returns the Held for c, or an error if a lock is already lost.
+func newHeld(c *lockContext) (*Held, error) {
 	if c.isLost() {
 		return nil, c.joinErrors(c.end(false), nil)
 	}
 	held := &Held{ctx: c, released: make(chan struct{})}
-	runtime.AddCleanup(held, func(c *lockContext) { c.lock.renewal.abandoned.Store(true) }, c)
+	runtime.AddCleanup(held, func(c *lockContext) {
+		for _, k := range c.locks {
+			k.renewal.abandoned.Store(true)
+		}
+	}, c)
 	return held, nil
 }
 
@@ -44,11 +54,20 @@ func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Hel
 // reached. If the lock is lost, the context is cancelled before another client can acquire the lock.
 func (h *Held) Context() context.Context { return h.ctx }
 
-// Fence returns the fencing token of the lock: see [Mutex.Fence].
-func (h *Held) Fence() uint64 { return h.ctx.lock.lease.fence }
+// Fence returns the fencing token of the lock: see [Mutex.Fence]. For several locks, use [FenceOf].
+func (h *Held) Fence() uint64 { return h.ctx.locks[0].lease.fence }
 
 // Until returns the time until which the lock is valid. Each renewal sets a later time. See also [Mutex.Until].
-func (h *Held) Until() time.Time { return h.ctx.lock.lease.mutex.Until() }
+// For several locks, Until returns the earliest of their times.
+func (h *Held) Until() time.Time {
+	until := h.ctx.locks[0].lease.mutex.Until()
+	for _, k := range h.ctx.locks[1:] {
+		if other := k.lease.mutex.Until(); other.Before(until) {
+			until = other
+		}
+	}
+	return until
+}
 
 // Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers keep the lock until
 // the minimum duration has passed. Release waits for the servers to confirm the request, within the limits of

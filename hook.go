@@ -43,7 +43,7 @@ type Event struct {
 	Configuration string
 
 	// HoldID identifies one acquisition of a lock. It is unique in this process. It is 0 if no lock was acquired, or if
-	// the Mutex has received its lock from [WithValue].
+	// a Mutex from NewMutex has received its lock from [WithValue].
 	HoldID uint64
 	Until  time.Time // for Acquired and Extended: see Mutex.Until
 	Fence  uint64    // the fencing token, with WithFence
@@ -90,7 +90,7 @@ const (
 	// Released means that the lock was released.
 	Released
 	// Retained means that the work is done, and that the servers keep the lock until the duration of WithMinHold has
-	// passed.
+	// passed. Held.Detach causes this event too.
 	Retained
 	// ReleaseFailed means that too few servers have confirmed the release. The client no longer holds the lock, but
 	// other clients may have to wait until the lock has expired.

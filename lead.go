@@ -17,6 +17,8 @@ import (
 // To find out whether this process is still the leader, fn can call the Err method of its context. This method checks
 // the clock, and returns an error as soon as the lock has expired.
 //
+// With [WithValue], Lead first tries to take the lock over. After that, it is an ordinary candidate.
+//
 // If Lead cannot acquire the lock, it returns an error that matches [ErrClosed], [ErrConfig] or the error of ctx. With
 // [WithNoWait] or [WithMaxWait], the error can also match [ErrTaken]. If too few servers grant the lock, Lead tries
 // again. If no retry can succeed, Lead returns an error that matches [ErrNoQuorum] and ErrConfig.
@@ -24,14 +26,17 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 	ctx = orBackground(ctx)
 	l.background.Begin() // so that Close also waits while Lead pauses between two attempts
 	defer l.background.End()
-	for {
+	for first := true; ; first = false {
 		// Use a new Mutex each time. With a shared Mutex, code that still has the context of an earlier call of fn
 		// could read the new fencing token through FromContext.
 		m := l.NewMutex(name, options...)
+		if !first {
+			m.lease = nil // a value from WithValue applies only to the first attempt
+		}
 		c, err := m.do(ctx, fn)
-		again := errors.Is(err, ErrNoQuorum) && !errors.Is(err, ErrConfig)
+		again := (errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrLost)) && !errors.Is(err, ErrConfig)
 		if c != nil {
-			again = c.lock.renewal.interrupted()
+			again = c.locks[0].renewal.interrupted()
 		}
 		if !again || ctx.Err() != nil {
 			return err

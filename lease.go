@@ -17,7 +17,7 @@ type lease struct {
 	mutex *Mutex
 
 	// These fields are set when the lock is acquired, and do not change afterwards.
-	id       uint64 // the HoldID of its events; 0 for a lock that comes from WithValue
+	id       uint64 // the HoldID of its events; 0 if a Mutex has received the lock from WithValue
 	fence    uint64 // the fencing token, or 0
 	acquired time.Time
 
@@ -29,6 +29,8 @@ type lease struct {
 	ended   bool             // an event has reported how long the lock was held
 
 	released bool // a release has begun
+
+	takenOver bool // the value comes from WithValue; set before the first request
 }
 
 var _ round.Owner = (*lease)(nil)

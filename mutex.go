@@ -175,14 +175,14 @@ func (m *Mutex) Extend(ctx context.Context) error {
 // The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
 // have to wait until the lock expires.
 func (m *Mutex) Unlock(ctx context.Context) error {
-	return m.unlock(orBackground(ctx), m.current(), 0)
+	return m.unlock(orBackground(ctx), m.current(), retention{})
 }
 
 // unlock releases the lock, and calls the hooks.
-func (m *Mutex) unlock(ctx context.Context, l *lease, retain time.Duration) error {
+func (m *Mutex) unlock(ctx context.Context, l *lease, retain retention) error {
 	start := m.clock()
 	err := setOp(pool.Release, m.release(ctx, l, retain))
-	m.notifyUnlock(ctx, start, l, retain > 0, err)
+	m.notifyUnlock(ctx, start, l, retain.duration > 0, err)
 	return err
 }
 

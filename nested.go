@@ -9,10 +9,11 @@ import (
 // if ctx comes from a call of Do, Lead or Hold that still holds the same lock.
 func (m *Mutex) checkNesting(ctx context.Context) error {
 	for c := lockContextOf(ctx); c != nil; c = lockContextOf(c.caller) {
-		outer := c.lock.lease.mutex
-		if outer.key != m.key || !outer.locker.shares(m.locker) || !c.lock.lease.Holds() {
+		l := c.find(m.key)
+		if l == nil || !l.mutex.locker.shares(m.locker) || !l.Holds() {
 			continue
 		}
+		outer := l.mutex
 		// The client may derive the key from the context, for example from a tenant. Only the nodes can then tell
 		// whether ctx leads to the key of the outer lock.
 		if scopes := &outer.locker.nodes.Scopes; scopes.Of(ctx) != scopes.Of(c.caller) {

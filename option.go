@@ -130,10 +130,10 @@ func WithFence() Option { return func(m *Mutex) { m.fenced = true } }
 //
 // If there is only one server, no client can acquire a lock during this waiting period, and errors match
 // [pool.ErrQuarantined]. With several servers, clients can acquire locks as long as the other servers form a quorum.
-// Clients can always extend and release the locks that they hold. The guard detects restarts by the run ID in a
-// server's reply to INFO, so a server that reports no run ID does not count toward the quorum. The guard does not work
-// on a Redis Cluster, with a redis.Ring, or if scripts may not run INFO and TIME. If no quorum is left for these
-// reasons, calls return [ErrConfig] at once.
+// Clients can always extend and release the locks that they hold, but see [WithValue]. The guard detects restarts by the
+// run ID in a server's reply to INFO, so a server that reports no run ID does not count toward the quorum. The guard does
+// not work on a Redis Cluster, with a redis.Ring, or if scripts may not run INFO and TIME. If no quorum is left for
+// these reasons, calls return [ErrConfig] at once.
 //
 // The waiting period begins with the first guarded request after the restart or failover. From its first guarded call
 // or [Locker.Check] until it is closed or garbage collected, a Locker sends such a request to each server every d/2,
@@ -175,17 +175,26 @@ func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.nodeTim
 // least 0 and less than 1.
 func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.driftFactor = factor } }
 
-// WithValue makes the Mutex take over a lock that another Mutex has acquired, for example in another process. Pass the
-// [Mutex.Value] of the other Mutex. The new Mutex can extend and release the lock. Before the first Extend, Until
-// returns the zero time, because the new Mutex does not know when the lock expires. If the new Mutex acquires the lock
-// again later, its value changes.
+// WithValue takes over a lock that another client has acquired, for example in another process. Pass the result of
+// [Held.Detach], or the [Mutex.Value] of a Mutex that is no longer used. Give the value to only one client, because each
+// client that uses it counts as the holder. The empty value means no lock.
+//
+// [Locker.Do], [Locker.Lead] and [Locker.Hold] extend the lock at once, and then renew it. If the lock has expired or
+// was released, Do and Hold return [ErrLost]. With [WithFence], the new holder receives a new fencing token. If
+// [WithOwner] names another holder than the value does, the lock receives a new value.
+//
+// A [Mutex] can extend and release the lock. Before the first Extend, Until returns the zero time, because the Mutex
+// does not know when the lock expires. If the Mutex acquires the lock again later, its value changes.
+//
+// With [WithRestartGuard], a server in its waiting period does not count for the first extension, because its key might
+// be outdated. With several permits, calls return [ErrConfig].
 func WithValue(value string) Option {
 	return func(m *Mutex) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.lease = nil
 		if value != "" {
-			l := &lease{mutex: m, held: true}
+			l := &lease{mutex: m, held: true, takenOver: true}
 			l.Claim = round.Claim{Owner: l, Value: value, Lanes: m.locker.nodes.NewLanes()}
 			m.lease = l
 		}

@@ -38,9 +38,12 @@ func (s *settings) resolvesSplitVotes() bool { return s.redsync.Tries == 0 || s.
 // yieldsToPollers reports whether calls leave a busy lock free from time to time, for clients that only poll.
 func (s *settings) yieldsToPollers() bool { return s.redsync.Shares }
 
+// generatesValues reports whether the user has set a function that generates the values.
+func (s *settings) generatesValues() bool { return s.redsync.Generate != nil }
+
 // newValue returns the value for a new attempt to acquire the lock.
 func (s *settings) newValue() (string, error) {
-	if s.redsync.Generate == nil {
+	if !s.generatesValues() {
 		return s.values.Next(), nil
 	}
 	value, err := s.redsync.Generate()

@@ -1,6 +1,7 @@
 package redlatch
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -10,8 +11,14 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// release releases the lock l. If the given duration is not 0, the servers instead keep the lock for that long.
-func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) error {
+// A retention makes the servers keep a released lock under a new value.
+type retention struct {
+	duration  time.Duration // 0 for an ordinary release
+	successor string        // the value for the next holder; "" if no client holds the lock meanwhile
+}
+
+// release releases the lock l, or retains it.
+func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
 	}
@@ -36,30 +43,33 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain time.Duration) err
 	// remove it from them. A single node needs no such cleanup: it removed the client when it granted the lock.
 	q.Again, q.RollCall = l.Queued && !m.locker.nodes.Direct, l.Overtook
 	q.Final = m.guard == 0
-	q.Patience, q.Shared = patience, q.Shared || l.id == 0 // the origin of a value from WithValue is unknown
-	if retain > 0 {
-		q.RetainAs, q.RetainUntil = m.values.Retained(), time.Now().Add(retain)
+	q.Patience, q.Shared = patience, q.Shared || l.takenOver // the origin of a value from WithValue is unknown
+	if retain.duration > 0 {
+		q.RetainAs, q.RetainUntil = cmp.Or(retain.successor, m.values.Retained()), time.Now().Add(retain.duration)
 	}
 	t, r := m.locker.nodes.Ask(waitCtx, &l.Claim, q)
 	m.locker.line.Released(l.Value)
 	if t.Verdict != quorum.Won {
 		// A driver can return context.DeadlineExceeded slightly before waitCtx ends.
 		t.Ended = t.Ended || waitCtx != ctx && t.Unknown != 0 && !t.Taken()
-		return m.releaseError(ctx, &t, l, q, repeated)
+		return m.releaseError(ctx, &t, l, q, repeated, retain)
 	}
-	retained := retain == 0 || l.Valid()
+	retained := retain.duration == 0 || l.Valid()
 	if r != nil { // wait briefly for slightly slower nodes, because the program may exit when this call returns
 		r.WaitForPeers(waitCtx, &t)
 	}
-	if !retained {
-		return m.failed(ErrNotRetained, errTooLate)
+	switch {
+	case retained:
+		return nil
+	case retain.successor != "":
+		return m.failed(ErrLost, errTooLate)
 	}
-	return nil
+	return m.failed(ErrNotRetained, errTooLate)
 }
 
 // releaseError returns an error that tells why the nodes have not confirmed the release request q. The "repeated"
 // argument is true if l was released before.
-func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q round.Request, repeated bool) error {
+func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q round.Request, repeated bool, retain retention) error {
 	switch {
 	case t.Gone() && repeated:
 		return m.tallyError(ctx, t, ErrNotHeld)
@@ -70,9 +80,14 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q ro
 		c := round.Claim{Owner: l, Value: q.RetainAs, Lanes: l.Lanes}
 		q.Value, q.RetainAs = q.RetainAs, ""
 		m.locker.nodes.Abort(ctx, &c, q, t, time.Now(), true)
+		if retain.successor != "" {
+			return m.tallyError(ctx, t, ErrLost)
+		}
 		return m.failed(ErrNotRetained, m.tallyError(ctx, t, ErrLost))
 	case t.Gone():
 		return m.tallyError(ctx, t, ErrLost)
+	case retain.successor != "":
+		return m.tallyError(ctx, t, ErrNoQuorum)
 	case q.RetainAs != "":
 		return m.tallyError(ctx, t, ErrNotRetained)
 	}

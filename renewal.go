@@ -112,14 +112,28 @@ func (r *renewal) due() time.Time {
 // setTimer makes the Renewer call renewOrCancel when the next request is due, or when the context must be cancelled,
 // whichever is earlier. The caller must hold mu.
 func (r *renewal) setTimer() {
-	left := r.left(r.deadline().Time())
-	if r.cause == nil && !r.maxHoldEnd.IsZero() {
-		left = min(left, r.left(r.maxHoldEnd.Time()))
-	}
+	left := r.untilCancellation()
 	if r.renews() {
 		left = min(left, r.left(r.due()))
 	}
 	r.locker.renewer.Due(r.timer, left)
+}
+
+// untilCancellation returns the time until the lock counts as lost, or the limit of WithMaxHold is reached. The caller
+// must hold mu.
+func (r *renewal) untilCancellation() time.Duration {
+	left := r.left(r.deadline().Time())
+	if r.cause == nil && !r.maxHoldEnd.IsZero() {
+		left = min(left, r.left(r.maxHoldEnd.Time()))
+	}
+	return left
+}
+
+// timeLeft is like untilCancellation, for a caller that does not hold mu.
+func (r *renewal) timeLeft() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.untilCancellation()
 }
 
 // renewed records that the lock was extended, in the background or by Extend. The caller must hold mu.

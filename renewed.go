@@ -42,6 +42,16 @@ func (k *renewedLock) start(ctx context.Context, l *lease, cancel context.Cancel
 	}
 }
 
+// attach begins the work for a lock that start has received without a cancel function.
+func (k *renewedLock) attach(cancel context.CancelCauseFunc) {
+	r := &k.renewal
+	r.mu.Lock()
+	r.beginWork(cancel)
+	r.setTimer()
+	r.mu.Unlock()
+	r.cancelIfOver()
+}
+
 // stop ends the renewal, and cancels the context of the work. It returns ErrMaxHold and ErrLost if they apply.
 func (k *renewedLock) stop() (reasons []error) {
 	r := &k.renewal
@@ -73,10 +83,10 @@ func (k *renewedLock) release(over context.Context, retain time.Duration) error 
 	case k.unlocked:
 		return nil
 	case k.lost:
-		m.unlock(over, k.lease, 0) // does not wait for nodes that do not answer
+		m.unlock(over, k.lease, retention{}) // does not wait for nodes that do not answer
 		return nil
 	}
-	err := m.unlock(context.WithoutCancel(k.renewal.caller), k.lease, retain)
+	err := m.unlock(context.WithoutCancel(k.renewal.caller), k.lease, retention{duration: retain})
 	// It is not an error if the lock expired during the release, because the work had already finished by then.
 	if errors.Is(err, ErrLost) && retain == 0 && !k.lease.Valid() {
 		return nil

@@ -34,6 +34,9 @@ func New(nodes *round.Nodes, closed <-chan struct{}) *Line {
 // at once, without first trying to acquire the lock.
 func (l *Line) Busy(name string) bool { return l.contended(name) || l.queue.has(name) }
 
+// Awaited reports whether goroutines of the Locker wait for a lock with the given name.
+func (l *Line) Awaited(name string) bool { return l.queue.has(name) }
+
 // Released is called after the Locker has released the lock with the given value. If a goroutine of the Locker polls for
 // this lock, it asks the nodes at once.
 func (l *Line) Released(value string) { l.queue.released(value) }

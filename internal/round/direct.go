@@ -18,7 +18,7 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	var a pool.Answer
 	err := ctx.Err()
 	if err == nil {
-		a, err = n.Ask(ctx, q.forNode(q.Request, c))
+		a, err = q.send(ctx, n, c)
 	} else {
 		err = pool.NotSent(err)
 	}

@@ -198,7 +198,7 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 
 	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.
-	a, err := n.Ask(r.ctx, r.q.forNode(req, r))
+	a, err := r.q.send(r.ctx, n, r)
 	switch r.q.Op {
 	case pool.Acquire:
 		l.recordAcquire(r.claim, before, a, err)
@@ -272,7 +272,7 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 // voted for another client. Without the guard, both clients could count this node toward their quorums.
 func (q *Request) restoreRequest() pool.Request {
 	req := q.Request
-	req.Op, req.Guard = pool.Acquire, q.RestoreGuard
+	req.Op, req.Guard, req.Fenced = pool.Acquire, q.RestoreGuard, false
 	return req
 }
 

@@ -198,7 +198,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Err ignores the clocks", "after a pause, the Err method of the function's context does not check the clocks",
-		[]edit{{"context.go", "c.isLost()\n\treturn c.Context.Err()", "return c.Context.Err()"}}, 20000,
+		[]edit{{"context.go", "\t\tc.isLost()\n", ""}}, 20000,
 	},
 	{
 		"lost quorum ignored", "the function's context is not cancelled if no quorum of nodes has the lock any more",
@@ -222,7 +222,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Close does not wait", "Close does not wait for the functions that Do runs",
-		[]edit{{"do.go", "m.locker.background.Begin() // before m.lock checks whether the Locker is closed\n\tdefer m.locker.background.End()\n", ""}}, 20000,
+		[]edit{{"do.go", "m.locker.background.Begin() // before m.obtain checks whether the Locker is closed\n\tdefer m.locker.background.End()\n", ""}}, 20000,
 	},
 	{
 		"fence not sent", "nodes that have issued a lower fencing token do not learn the token of the lock",
@@ -274,7 +274,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"repair without guard", "Extend restores a key without the restart guard",
-		[]edit{{"internal/round/lane.go", "req.Op, req.Guard = pool.Acquire, q.RestoreGuard", "req.Op = pool.Acquire"}}, 50000,
+		[]edit{{"internal/round/lane.go", "pool.Acquire, q.RestoreGuard, false", "pool.Acquire, 0, false"}}, 50000,
 	},
 	{
 		"function without a lock", "Do runs the function to its end although another goroutine has unlocked the Mutex before the function began",
@@ -297,7 +297,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"retained by a minority", "Do returns nil if any node retains the lock",
-		[]edit{{"release.go", "if t.Verdict != quorum.Won {\n\t\t// A driver", "if t.Verdict != quorum.Won && !(retain > 0 && t.Votes.Yes != 0) {\n\t\t// A driver"}}, 20000,
+		[]edit{{"release.go", "if t.Verdict != quorum.Won {\n\t\t// A driver", "if t.Verdict != quorum.Won && !(retain.duration > 0 && t.Votes.Yes != 0) {\n\t\t// A driver"}}, 20000,
 	},
 	{
 		"retained after an error", "Do retains the lock although the function has failed",
@@ -322,7 +322,7 @@ var lockMutants = []mutant{
 	{
 		"renewed after Release", "the lock of a Held is renewed after Release",
 		[]edit{
-			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := &h.ctx.lock\n\t\tk.renewal.cancel(errReleased)\n\t\tk.renewal.cancel = nil\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, k.lease.remainingMinHold())"},
+			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := h.ctx.locks[0]\n\t\tk.renewal.cancel(errReleased)\n\t\tk.renewal.cancel = nil\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{duration: k.lease.remainingMinHold()})"},
 			{"release.go", "if r != nil {\n\t\tr.finish(errReleased)", "if r != nil && r.cancel != nil {\n\t\tr.finish(errReleased)"},
 			{"extend.go", "case !held:\n\t\treturn machine.Deadline{}", "case !held && old.IsZero():\n\t\treturn machine.Deadline{}"},
 		}, 10000,

@@ -1,0 +1,195 @@
+package redlatch
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// maxNames is the greatest number of different names in a call of DoAll or HoldAll.
+const maxNames = 10_000
+
+// DoAll is like [Locker.Do], but calls fn only while it holds the locks with all given names. The order of the names
+// does not matter, and duplicates count once. There must be 1 to 10,000 different names. In a Redis Cluster, the names
+// need no common hash tag.
+//
+// Calls of DoAll and HoldAll cannot deadlock with each other. A call tries the locks at the same time. If a lock is
+// taken, the call waits for it in its queue, and meanwhile keeps only the locks whose names sort before it. If DoAll
+// fails, it releases all locks.
+//
+// The context of fn is cancelled as soon as one of the locks is lost. Use [FenceOf] for the fencing token of each lock.
+// [WithMaxWait] limits the whole wait. [WithMinHold] and [WithMaxHold] count from the moment at which all locks are
+// held. With [WithValue] or several permits, DoAll returns [ErrConfig].
+//
+// Hooks receive the events of each lock, even if the call has to release the lock and acquire it again. A failed call
+// causes one [AcquireFailed] event.
+func (l *Locker) DoAll(ctx context.Context, names []string, fn func(context.Context) error, options ...Option) error {
+	ctx = orBackground(ctx)
+	g := l.newGroup(names, options)
+	if fn == nil {
+		return g.mutexes[0].failed(badConfig("the function is nil"))
+	}
+	l.background.Begin() // so that Close waits for fn
+	defer l.background.End()
+	if err := g.acquire(ctx); err != nil {
+		return err
+	}
+	return newGroupContext(ctx, g.locks).run(fn)
+}
+
+// HoldAll acquires the locks with all given names like [Locker.DoAll], and renews them until [Held.Release] is called.
+// The context and the errors are those of [Locker.Hold].
+func (l *Locker) HoldAll(ctx context.Context, names []string, options ...Option) (*Held, error) {
+	ctx = orBackground(ctx)
+	g := l.newGroup(names, options)
+	l.background.Begin() // before g.acquire checks whether the Locker is closed
+	defer l.background.End()
+	if err := g.acquire(ctx); err != nil {
+		return nil, err
+	}
+	return newHeld(newGroupContext(context.WithoutCancel(ctx), g.locks))
+}
+
+// A group acquires several locks.
+//
+// Invariant: a group waits only for a name that sorts after the names of all locks that it holds. So no cycle of groups
+// can wait for each other.
+type group struct {
+	mutexes []*Mutex       // sorted by name; never empty
+	locks   []*renewedLock // one for each mutex; nil if the lock is not held
+}
+
+// newGroup returns the group for the given names. If the call is invalid, the first mutex has the error.
+func (l *Locker) newGroup(names []string, options []Option) *group {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) == 0 || len(names) > maxNames {
+		m := l.NewMutex(append(names, "")[0], options...)
+		m.err = badConfig("there are %d different names: pass 1 to %d", len(names), maxNames)
+		return &group{mutexes: []*Mutex{m}}
+	}
+	g := &group{locks: make([]*renewedLock, len(names))}
+	for _, name := range names {
+		m := l.NewMutex(name, options...)
+		switch {
+		case m.lease != nil:
+			m.err = badConfig("WithValue applies to a single lock: use Do or Hold")
+		case m.permits > 1:
+			m.err = badConfig("WithPermits applies to a single name: use Do or Hold, or pass WithPermits(1)")
+		}
+		g.mutexes = append(g.mutexes, m)
+	}
+	return g
+}
+
+// acquire acquires all locks, or none.
+func (g *group) acquire(ctx context.Context) error {
+	first := g.mutexes[0]
+	start, end := first.clock(), time.Now().Add(first.maxWait)
+	refuse := func(m *Mutex, err error) error {
+		m.notifyLock(ctx, start, nil, false, setOp(pool.Acquire, err))
+		return err
+	}
+	for _, m := range g.mutexes {
+		if err := m.admit(ctx); err != nil {
+			return refuse(m, err)
+		}
+	}
+	complete := false
+	defer func() { // also runs if a hook panics
+		if !complete {
+			g.releaseFrom(ctx, 0)
+		}
+	}()
+	mayWait := func() bool { return first.tries() > 1 && time.Now().Before(end) }
+	for held := 0; ; {
+		miss, err := g.try(ctx, held, mayWait())
+		if lost := g.firstLost(miss); lost < miss {
+			miss, err = lost, g.mutexes[lost].failed(ErrNoQuorum, errTooLate)
+		}
+		if complete = miss == len(g.locks); complete {
+			return nil
+		}
+		m := g.mutexes[miss]
+		if err != nil && (!mayWait() || errors.Is(err, ErrConfig) || ctx.Err() != nil) {
+			return refuse(m, err)
+		}
+		g.releaseFrom(ctx, miss)
+		l, err := m.lockWithin(ctx, max(0, time.Until(end)))
+		if err != nil {
+			return err
+		}
+		g.keep(ctx, miss, l)
+		held = miss + 1
+	}
+}
+
+// try tries to acquire the locks from the given index on, without waiting. It returns the index of the first lock that
+// it has not acquired, and the reason. If the caller may wait, try does not overtake waiting goroutines of the Locker,
+// and the reason can be nil.
+func (g *group) try(ctx context.Context, from int, mayWait bool) (miss int, err error) {
+	var mu sync.Mutex
+	miss = len(g.locks)
+	g.mutexes[0].locker.concurrently(from, len(g.locks), func(i int) bool {
+		m := g.mutexes[i]
+		var l *lease
+		var failure error
+		start := m.clock()
+		if !mayWait || !m.locker.line.Awaited(m.key) {
+			l, _, failure = m.acquire(ctx, 1)
+		}
+		if l != nil {
+			m.notifyLock(ctx, start, l, false, nil)
+			g.keep(ctx, i, l)
+			return true
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if i < miss {
+			miss, err = i, failure
+		}
+		return false
+	})
+	return miss, err
+}
+
+// lockWithin acquires the lock in its queue. The limit is the rest of the maximum wait. No other goroutine may use m.
+func (m *Mutex) lockWithin(ctx context.Context, limit time.Duration) (*lease, error) {
+	if m.maxWait != math.MaxInt64 {
+		defer func(whole time.Duration) { m.maxWait = whole }(m.maxWait)
+		m.maxWait = limit
+	}
+	return m.lock(ctx, m.tries())
+}
+
+// keep begins to renew l, the lock with the index i.
+func (g *group) keep(ctx context.Context, i int, l *lease) {
+	g.locks[i] = new(renewedLock)
+	g.locks[i].start(ctx, l, nil)
+}
+
+// firstLost returns the index of the first lost lock among the first n locks, or n.
+func (g *group) firstLost(n int) int {
+	for i, k := range g.locks[:n] {
+		if k.renewal.checkClock() {
+			return i
+		}
+	}
+	return n
+}
+
+// releaseFrom releases the held locks from the given index on. Hooks receive the errors.
+func (g *group) releaseFrom(ctx context.Context, from int) {
+	var held []*renewedLock
+	for i, k := range g.locks[from:] {
+		if k != nil {
+			k.stop()
+			held, g.locks[from+i] = append(held, k), nil
+		}
+	}
+	releaseEach(held, func(k *renewedLock) error { return k.lease.mutex.unlock(ctx, k.lease, retention{}) })
+}

@@ -1,0 +1,114 @@
+package redlatch
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Detach hands the lock to another process. It cancels the context of the Held and stops the renewals, but does not
+// release the lock. Pass the returned value to [WithValue] in one other process. That process has the expiry of this
+// lock to take the lock over. After Detach, [Held.Release] does nothing.
+//
+// Detach gives the lock a new value and its full expiry, so that a delayed request of this process cannot affect the
+// next holder. It waits for the servers like Release. Hooks receive a [Retained] event.
+//
+// The error matches [ErrLost], [ErrMaxHold], [ErrNotHeld] or [ErrNoQuorum]. The lock is then released, or expires.
+// The locks of [Locker.HoldAll] and permits cannot be detached: Detach returns [ErrConfig], and they stay held.
+func (h *Held) Detach() (value string, err error) {
+	k := h.ctx.locks[0]
+	m := k.lease.mutex
+	if len(h.ctx.locks) > 1 || m.permits > 1 {
+		return "", m.failed(badConfig("Detach applies to a single lock, not to several names or a permit"))
+	}
+	if value, err = m.newValue(); err != nil {
+		return "", m.failed(err)
+	}
+	if !h.releasing.CompareAndSwap(false, true) {
+		return "", m.failed(errReleased)
+	}
+	defer close(h.released)
+	switch reasons := k.stop(); {
+	case len(reasons) > 0:
+		k.release(h.ctx, 0)
+		h.err = h.ctx.joinErrors(reasons, nil)
+	case k.unlocked:
+		return "", m.failed(errReleased)
+	default:
+		h.err = m.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{m.expiry, value})
+	}
+	if h.err != nil {
+		return "", h.err
+	}
+	return value, nil
+}
+
+// obtain acquires the lock for Do, Lead or Hold. With WithValue, it takes the lock over instead.
+func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
+	given := m.Value()
+	if given == "" {
+		return m.lock(ctx, m.tries())
+	}
+	m.locker.background.Begin() // before m.admit checks whether the Locker is closed
+	defer m.locker.background.End()
+	start := m.clock()
+	l, err := m.takeOver(ctx, given)
+	if value := m.valueForOwner(given); err == nil && value != given {
+		if err = m.release(context.WithoutCancel(ctx), l, retention{m.expiry, value}); err == nil {
+			l, err = m.takeOver(ctx, value)
+		}
+	}
+	if err != nil {
+		l = nil
+	}
+	m.notifyLock(ctx, start, l, false, setOp(pool.Acquire, err))
+	return l, err
+}
+
+// valueForOwner returns a new value if WithOwner names another holder than the given value does. Otherwise, it returns
+// the given value.
+func (m *Mutex) valueForOwner(given string) string {
+	if m.values == defaultValues() || m.generatesValues() {
+		return given
+	}
+	value := m.values.Next()
+	if strings.TrimSuffix(value, owner.Random(value)) == strings.TrimSuffix(given, owner.Random(given)) {
+		return given
+	}
+	return value
+}
+
+// takeOver extends the lock with the given value, and returns it as a lock of m. If too few nodes answer, takeOver tries
+// again for as long as the call may wait.
+func (m *Mutex) takeOver(ctx context.Context, value string) (*lease, error) {
+	if err := m.admit(ctx); err != nil {
+		return nil, err
+	}
+	end := time.Now().Add(m.maxWait)
+	for try := 1; ; try++ {
+		l := m.newLease(value)
+		l.takenOver = true
+		q := m.request(pool.Acquire, l)
+		q.Op = pool.Extend
+		switch o := m.ask(ctx, l, q); {
+		case o.Won:
+			return l, nil
+		case o.Gone():
+			return nil, m.extendError(ctx, &o.Tally)
+		case !errors.Is(o.Err, ErrNoQuorum) || o.Permanent || try >= m.tries() || !time.Now().Before(end):
+			return nil, o.Err
+		default:
+			select {
+			case <-time.After(min(m.retryDelay(try), time.Until(end))):
+			case <-ctx.Done():
+				return nil, m.failed(append(ended(ctx), o.Err)...)
+			case <-m.locker.closed:
+				return nil, m.failed(ErrClosed, o.Err)
+			}
+		}
+	}
+}
