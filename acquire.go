@@ -16,6 +16,8 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, err
 	}
 	switch {
+	case m.permits > 1:
+		return m.acquirePermit(ctx, tries)
 	case tries == 1 && m.resolvesSplitVotes():
 		w := &waitingCall{mutex: m}
 		return w.result(m.locker.line.Try(ctx, w, m.machine.N))

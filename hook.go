@@ -47,6 +47,7 @@ type Event struct {
 	HoldID uint64
 	Until  time.Time // for Acquired and Extended: see Mutex.Until
 	Fence  uint64    // the fencing token, with WithFence
+	Permit int       // the number of the permit, with WithPermits
 
 	// Took is the time from the start of the call to the event.
 	Took time.Duration
@@ -162,7 +163,8 @@ func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *lease, waite
 		m.notify(ctx, e)
 		return
 	}
-	e.Kind, e.HoldID, e.Fence, e.Until = Acquired, l.id, l.fence, l.untilIfHeld()
+	e.Kind, e.Until = Acquired, l.untilIfHeld()
+	e.setLock(l)
 	m.notify(ctx, e)
 	m.notifyDegraded(ctx, l)
 }
@@ -253,7 +255,7 @@ func (l *lease) Observe(ctx context.Context, i int, op pool.Op, err error) {
 // setLock sets the fields that identify the lock of the event. l may be nil.
 func (e *Event) setLock(l *lease) {
 	if l != nil {
-		e.HoldID, e.Fence = l.id, l.fence
+		e.HoldID, e.Fence, e.Permit = l.id, l.fence, l.permitNumber()
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 // acquired lock.
 type lease struct {
 	round.Claim
-	mutex *Mutex
+	mutex  *Mutex
+	permit *permit // nil for a plain lock
 
 	// These fields are set when the lock is acquired, and do not change afterwards.
 	id       uint64 // the HoldID of its events; 0 if a Mutex has received the lock from WithValue
@@ -107,7 +108,7 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 // request returns the request that acquires, extends, releases or checks l.
 func (m *Mutex) request(op pool.Op, l *lease) round.Request {
 	q := round.Request{
-		Request: pool.Request{Op: op, Name: m.key, Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
+		Request: pool.Request{Op: op, Name: l.key(), Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
 		Restore: m.countsRestoredKeys(), RestoreGuard: m.guard,
 		Patience: m.patience(node.MaxPatience), Shared: m.reusesValues(), First: m.firstNode(len(m.locker.nodes.All)),
 	}

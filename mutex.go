@@ -253,7 +253,7 @@ func (m *Mutex) unusable() error {
 	case m.fenced && !pool.CanFence(m.key):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
-	return nil
+	return m.checkPermits()
 }
 
 func orBackground(ctx context.Context) context.Context {

@@ -32,6 +32,11 @@ func (s *settings) retryDelay(tries int) time.Duration {
 // hasCustomDelays reports whether the user has set the delays between tries.
 func (s *settings) hasCustomDelays() bool { return s.redsync.Delay != nil }
 
+// countsTries reports whether the user has set the number of tries or their delays.
+func (s *settings) countsTries() bool {
+	return s.redsync.Tries > 0 || s.hasCustomDelays() || s.reusesValues()
+}
+
 // resolvesSplitVotes reports whether a call with a single try may ask again after a split vote.
 func (s *settings) resolvesSplitVotes() bool { return s.redsync.Tries == 0 || s.deprecated.tries }
 

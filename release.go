@@ -47,6 +47,10 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	if retain.duration > 0 {
 		q.RetainAs, q.RetainUntil = cmp.Or(retain.successor, m.values.Retained()), time.Now().Add(retain.duration)
 	}
+	var start time.Time
+	if l.permit != nil {
+		start = time.Now()
+	}
 	t, r := m.locker.nodes.Ask(waitCtx, &l.Claim, q)
 	m.locker.line.Released(l.Value)
 	if t.Verdict != quorum.Won {
@@ -57,6 +61,9 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	retained := retain.duration == 0 || l.Valid()
 	if r != nil { // wait briefly for slightly slower nodes, because the program may exit when this call returns
 		r.WaitForPeers(waitCtx, &t)
+	}
+	if l.permit != nil && retain.duration == 0 {
+		l.permit.ticket.Released(waitCtx, l.permit.number, time.Since(start))
 	}
 	switch {
 	case retained:

@@ -15,7 +15,8 @@ import (
 // A waitingCall is a call that waits for the lock.
 type waitingCall struct {
 	mutex  *Mutex
-	lease  *lease // the lease of the latest attempt
+	lease  *lease  // the lease of the latest attempt
+	permit *permit // the permit for the next attempt; nil for a plain lock
 	waited bool
 
 	// A call has one Patience for consecutive tries that reach no quorum. If only time limits the tries, a try may also
@@ -67,7 +68,7 @@ func (w *waitingCall) Claim() (*round.Claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.lease = l
+	w.lease, l.permit = l, w.permit
 	return &l.Claim, nil
 }
 

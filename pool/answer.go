@@ -88,6 +88,9 @@ type Answer struct {
 	// before the reply arrived. State describes only the last attempt, so a Release whose first
 	// attempt succeeded can report Absent or Other instead of Yes.
 	Resent bool
+
+	// Permits is the answer to Request.Permits. It is nil if the node has no wait queue for permits.
+	Permits *PermitAnswer
 }
 
 // AnswerSentTwice decides whether an Acquire succeeded if the request was sent twice and the second

@@ -19,7 +19,7 @@ const (
 // [Request.required].
 func (req *Request) helpers() helpers {
 	var h helpers
-	if req.Op == Acquire && req.Wait || req.Op == Release && (req.HandOver || req.Again || req.RetainAs != "") {
+	if req.Op == Acquire && req.Wait || req.Op == Release && (req.HandOver || req.Again || req.RetainAs != "") || req.Permits != nil {
 		h |= withQueue
 	}
 	if req.Op == Acquire && req.Fenced || (req.Op == Acquire || req.Op == Extend) && req.Fence > 0 {
@@ -47,6 +47,9 @@ func (req *Request) NeedsFenceOrGuard() bool { return req.required() != 0 }
 // command selects the script that serves the request, and builds the EVALSHA command for this
 // script. The command includes only the helper keys in h.
 func (req *Request) command(k *keys, h helpers) (*Script, []any) {
+	if req.Permits != nil && h&withQueue != 0 {
+		return &permitScript, req.permitCommand()
+	}
 	c := append(make([]any, 0, 9), "EVALSHA", nil, nil, k.lock)
 	if h&withQueue != 0 {
 		c = append(c, k.queue)
@@ -142,7 +145,7 @@ func (req *Request) handoverFlags() string {
 // or the restart guard.
 func (req Request) QueueScript() (s Script, keysAndArgs []any, ok bool) {
 	k := keysOf(req.Name)
-	if k.queue == nil || req.helpers() != withQueue {
+	if k.queue == nil || req.helpers() != withQueue || req.Permits != nil {
 		return Script{}, nil, false
 	}
 	script, command := req.command(k, withQueue)

@@ -10,6 +10,9 @@ import (
 const (
 	queueKind = "queue" // the wait queue
 	fenceKind = "fence" // the counter of fencing tokens
+
+	permitsKind = "permits" // the wait queue of the permits
+	offersKind  = "offers"  // the permits that are on offer
 )
 
 // serverKeys is the prefix of all keys that belong to a server and not to a lock. Because of the
@@ -72,7 +75,7 @@ func IsHelperKey(name string) bool {
 	if strings.HasPrefix(name, serverKeys) {
 		return true
 	}
-	for _, kind := range []string{queueKind, fenceKind} {
+	for _, kind := range []string{queueKind, fenceKind, permitsKind, offersKind} {
 		before, found := strings.CutSuffix(name, ":"+kind)
 		if !found {
 			continue

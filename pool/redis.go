@@ -150,6 +150,8 @@ func (c *call) ask() (Answer, error) {
 		return Answer{}, err
 	case c.Op == Acquire:
 		return c.acquired(reply, used)
+	case c.Permits != nil && used&withQueue != 0:
+		return permitAnswer(reply)
 	case c.Op == Check:
 		return c.stateAndTTL(reply, nil)
 	}

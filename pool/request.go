@@ -166,6 +166,11 @@ type Request struct {
 	// succeeds, the node sets Answer.Guarded. Guard is rounded down to whole milliseconds. A Guard
 	// of 0 has no effect.
 	Guard time.Duration
+
+	// Permits makes a Check use the wait queue of the lock's permits instead of the lock's key. The
+	// fields Waited, Inbox, Listens and TestInbox apply. The answer is Yes, and has the field Permits.
+	// A node without such a queue answers like for any other Check.
+	Permits *PermitRequest
 }
 
 // maxFence is the greatest fencing token that a request may contain. Lua numbers are exact up to
@@ -223,6 +228,8 @@ func (req Request) Validate() error {
 		problem = "RetainAs requires RetainUntil"
 	case req.RetainAs != "" && req.RetainAs == req.Value:
 		problem = "RetainAs must differ from Value"
+	case req.Permits != nil && (req.Op != Check || !req.Permits.valid()):
+		problem = "invalid request for permits"
 	case req.helpers()&withCounter != 0 && !CanFence(req.Name):
 		problem = fmt.Sprintf("a lock named %.100q cannot have a fencing token", req.Name)
 	case req.helpers()&withCounter != 0 && req.Fence > maxFence:

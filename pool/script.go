@@ -55,6 +55,9 @@ var voteText string
 //go:embed scripts/raise.lua
 var raiseText string
 
+//go:embed scripts/permit.lua
+var permitText string
+
 // tokensText contains the functions that each script with fencing tokens needs.
 var tokensText = replicaText + oldFenceText + fenceText
 
@@ -66,6 +69,7 @@ var (
 	waitScript     = script("9bef8bb6600afb823c495b5ebbbc0046b09db268", replicaText+deadlineText+waitText)
 	handoverScript = script("b250b702f1dd8975c39f8acae82c962e51400f81", replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
+	permitScript   = script("08b284e17b37db003964c89aaa1ce873a401f854", replicaText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
 	voteAcquireScript = script("5e28baf543582b768d53eee09214254301b58041", around(acquireText, tokensText+guardText, voteText))
@@ -86,7 +90,7 @@ func around(script, before, after string) string {
 func Scripts() map[string]Script {
 	return map[string]Script{
 		"acquire": acquireScript, "extend": extendScript, "release": releaseScript, "check": checkScript,
-		"wait": waitScript, "handover": handoverScript, "retain": retainScript,
+		"wait": waitScript, "handover": handoverScript, "retain": retainScript, "permit": permitScript,
 		"vote+acquire": voteAcquireScript, "vote+wait": voteWaitScript, "raise+extend": raiseExtendScript,
 		"register": registerScript, "inspect": inspectScript, "record": recordScript, "forcerelease": forceScript,
 	}

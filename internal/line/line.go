@@ -8,6 +8,7 @@ package line
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,7 @@ type Line struct {
 	closed        <-chan struct{}
 	queue         processQueue
 	subscriptions subscriptions
+	permitWaiters sync.Map                     // the *permitWaiter for the value of each Ticket that listens
 	observed      atomic.Pointer[observations] // see Line.observation
 }
 

@@ -20,21 +20,27 @@ const maxSplits = 8
 // the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
 // most votes tries again at once, and the other clients try again after random delays.
 func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration) error {
+	_, err := l.tryOnce(ctx, lock, random)
+	return err
+}
+
+// tryOnce implements Try. It also returns the outcome of the last request.
+func (l *Line) tryOnce(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration) (Outcome, error) {
 	for splits := 1; ; splits++ {
 		c, err := lock.Claim()
 		if err != nil {
-			return err
+			return Outcome{Permanent: true}, err
 		}
 		q := lock.Request(pool.Acquire)
 		q.Explain = true        // so that the answers contain the value of the holder
 		q.Decides = splits == 1 // a later try could find the key of this try on the slow node
 		o := lock.Acquire(ctx, q)
 		if o.Won {
-			return nil
+			return o, nil
 		}
 		err = lock.Abort(ctx, &o)
 		if o.Ended || o.Verdict != quorum.Lost || splits > maxSplits {
-			return err
+			return o, err
 		}
 		var delay time.Duration
 		switch standingOf(&o.Tally, l.nodes, c.Value, o.Votes.Yes) {
@@ -43,10 +49,10 @@ func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) 
 			base := max(o.Elapsed, minPoll)
 			delay = base + random(base*time.Duration(splits))
 		default: // another client may hold the lock, or too few nodes answer
-			return err
+			return o, err
 		}
 		if !pause(ctx, l.closed, delay) {
-			return lock.Failed(ctx, err)
+			return o, lock.Failed(ctx, err)
 		}
 	}
 }

@@ -35,9 +35,18 @@ type subscription struct {
 	done chan struct{}      // closed when the connection is closed for good
 }
 
+// A notifiable is a goroutine that waits for a lock or a permit. Any goroutine may call its methods.
+type notifiable interface {
+	// notify is called when the given nodes have handed the lock to the goroutine, or have offered a permit to it.
+	notify(nodes quorum.Set, permit int)
+
+	// askAgain is called when notifications may have been lost.
+	askAgain()
+}
+
 // A recipient is a waiter, and those of its nodes that use the subscription.
 type recipient struct {
-	waiter *waiter
+	waiter notifiable
 	nodes  quorum.Set
 }
 
@@ -76,7 +85,7 @@ func (c *subscriber) subscribe(ctx context.Context, l pool.Listener, inbox strin
 }
 
 // add registers the waiter with the given value for the notifications of its node i. The caller holds mu.
-func (s *subscription) add(w *waiter, value string, i int) {
+func (s *subscription) add(w notifiable, value string, i int) {
 	s.waiters[value] = recipient{w, s.waiters[value].nodes.With(i)}
 	if s.idleTimer != nil {
 		s.idleTimer.Stop()
@@ -179,17 +188,20 @@ func (s *subscription) setOpen(reconnect context.CancelFunc) {
 	s.Tested.Store(false)
 	s.Open.Store(reconnect != nil)
 	for _, r := range s.waiters {
-		signal(r.waiter.again)
+		r.waiter.askAgain()
 	}
 }
 
-// dispatch is called when the server has handed a lock to the client with the given value. If this client has stopped
-// waiting, there is nothing to do: it is already sending a release, which makes the server hand the lock to the next
+// dispatch is called when the server has handed a lock to a client, or has offered a permit. If this client has stopped
+// waiting, there is nothing to do: it is already sending a request that passes the lock or the offer on to the next
 // client.
-func (s *subscription) dispatch(value string) {
+func (s *subscription) dispatch(message string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r, ok := s.waiters[value]; ok {
-		r.waiter.notify(r.nodes)
+	if r, ok := s.waiters[message]; ok {
+		r.waiter.notify(r.nodes, 0)
+	} else if offer, ok := pool.ParseOffer(message); ok && s.waiters[offer.Value].waiter != nil {
+		r = s.waiters[offer.Value]
+		r.waiter.notify(r.nodes, offer.Permit)
 	}
 }

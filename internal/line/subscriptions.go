@@ -28,7 +28,7 @@ type use struct {
 }
 
 // add registers w for notifications. A node notifies w when it hands a lock to the client with the given value.
-func (s *subscriptions) add(ctx context.Context, w *waiter, value string) {
+func (s *subscriptions) add(ctx context.Context, w notifiable, value string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

@@ -399,8 +399,11 @@ func (w *waiter) setOvertook(overtook bool) {
 	}
 }
 
-// notify is called when the given nodes have handed the lock to this waiter. Any goroutine may call it.
-func (w *waiter) notify(nodes quorum.Set) {
+// askAgain implements [notifiable].
+func (w *waiter) askAgain() { signal(w.again) }
+
+// notify implements [notifiable].
+func (w *waiter) notify(nodes quorum.Set, _ int) {
 	select {
 	case w.handed <- nodes:
 	default:

@@ -23,7 +23,7 @@ func (n *Node) Notifies() bool {
 // address adds the inbox to a request that joins or leaves a wait queue. It clears Listens unless the inbox is open.
 func (n *Node) address(req *pool.Request) {
 	in := n.Inbox.Load()
-	if in == nil || !req.Wait && !req.Again {
+	if in == nil || !req.Wait && !req.Again && req.Permits == nil {
 		req.Listens = false
 		return
 	}
@@ -33,7 +33,7 @@ func (n *Node) address(req *pool.Request) {
 
 // recordTest records the answer to a request with TestInbox.
 func (n *Node) recordTest(req *pool.Request, a pool.Answer) {
-	if req.TestInbox && a.State == pool.Other && !a.NotSubscribed {
+	if req.TestInbox && (a.State == pool.Other || a.Permits != nil) && !a.NotSubscribed {
 		if in := n.Inbox.Load(); in != nil && in.Name == req.Inbox {
 			in.Tested.Store(true)
 		}

@@ -150,7 +150,7 @@ func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
 
 // send sends req, and records whether the node supports wait queues.
 func (n *Node) send(ctx context.Context, req Request) (pool.Answer, error) {
-	if req.Op == pool.Acquire {
+	if req.Op == pool.Acquire || req.Permits != nil {
 		ctx = n.Scopes.Watch(ctx)
 	}
 	a, err := n.observe(ctx, req)
@@ -267,7 +267,7 @@ func (n *Node) noAnswer(ctx context.Context, now time.Time, req pool.Request) {
 	}
 	n.unresponsive = now.Add(-req.Timeout)
 	n.probe, n.probeCtx = req, context.WithoutCancel(ctx)
-	n.probe.Op, n.prober = pool.Check, n
+	n.probe.Op, n.probe.Permits, n.prober = pool.Check, nil, n
 	n.maintain()
 }
 

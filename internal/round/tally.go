@@ -19,7 +19,7 @@ type Tally struct {
 	Unknown quorum.Set    // nodes that have failed, but may have run the request
 	NoVote  quorum.Set    // nodes that have set the key, but whose votes do not count: see node.ErrNoVote
 	Errs    []error       // nil if no node has failed
-	Answers []pool.Answer // nil if the request had neither Wait nor Explain
+	Answers []pool.Answer // nil if the request had none of Wait, Explain and Permits
 	Ended   bool          // the caller's context ended before the result was decided
 
 	fences []uint64      // the fencing tokens that the nodes have issued; nil if no tokens were requested
@@ -30,7 +30,7 @@ type Tally struct {
 
 func (ns *Nodes) newTally(req *pool.Request) Tally {
 	t := Tally{Verdict: quorum.Pending, guard: req.Guard, rule: ns.Rule, nodes: len(ns.All)}
-	if req.Wait || req.Explain {
+	if req.Wait || req.Explain || req.Permits != nil {
 		t.Answers = make([]pool.Answer, t.nodes)
 	}
 	if req.Fenced {

@@ -20,11 +20,12 @@ type Node struct {
 	mu   sync.Mutex
 	keys map[string]key // guarded by mu
 
-	fences        map[string]counter         // the counters of fencing tokens, by the lock's name; guarded by mu
-	cleared       time.Time                  // when Clear was last called, or zero; guarded by mu
-	queues        map[string]waitqueue.Queue // the wait queues, by the lock's name; guarded by mu
-	inboxes       map[string]*mailbox        // the subscriptions, by the name of the channel; guarded by mu
-	registrations registrations              // guarded by mu
+	fences        map[string]counter           // the counters of fencing tokens, by the lock's name; guarded by mu
+	cleared       time.Time                    // when Clear was last called, or zero; guarded by mu
+	queues        map[string]waitqueue.Queue   // the wait queues, by the lock's name; guarded by mu
+	permits       map[string]waitqueue.Permits // the wait queues of permits, by the lock's name; guarded by mu
+	inboxes       map[string]*mailbox          // the subscriptions, by the name of the channel; guarded by mu
+	registrations registrations                // guarded by mu
 }
 
 type key struct {
@@ -54,6 +55,9 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	now := time.Now()
 	if req.Op == pool.Acquire {
 		return n.acquire(req, now)
+	}
+	if req.Permits != nil && pool.HasHelperKeys(req.Name) {
+		return n.offerPermits(req, now), nil
 	}
 	k, found := n.find(req.Name, now)
 	if req.PrepareRetain(); req.RetainAs != "" {
@@ -144,7 +148,7 @@ func (n *Node) Bounded() bool { return true }
 func (n *Node) Clear() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.keys, n.queues, n.fences, n.registrations = nil, nil, nil, registrations{}
+	n.keys, n.queues, n.permits, n.fences, n.registrations = nil, nil, nil, nil, registrations{}
 	n.cleared = time.Now()
 }
 

@@ -2,6 +2,8 @@ package memory
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,7 +12,7 @@ import (
 )
 
 // Queues returns all wait queues, keyed by lock name. A wait queue is a list of the values of the
-// waiting clients, in order.
+// waiting clients, in order. Clients that wait for a permit of the lock, or have an offer, come last.
 func (n *Node) Queues() map[string][]string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -20,13 +22,18 @@ func (n *Node) Queues() map[string][]string {
 			queues[name] = append(queues[name], p.Value)
 		}
 	}
+	for name, permits := range n.permits {
+		for _, t := range slices.Concat(slices.Collect(maps.Values(permits.Offers)), permits.Waiting) {
+			queues[name] = append(queues[name], t.Value)
+		}
+	}
 	return queues
 }
 
 // inQueue lets a function change the wait queue of a lock. The caller holds mu.
 func (n *Node) inQueue(name string, now time.Time, change func(*waitqueue.Queue, waitqueue.Server)) {
 	q := n.queues[name]
-	change(&q, waitqueue.Server{Now: now, Publish: n.publish, Subscribed: func(inbox string) bool { return n.inboxes[inbox] != nil }})
+	change(&q, n.server(now))
 	switch {
 	case len(q) == 0:
 		delete(n.queues, name)
@@ -35,6 +42,11 @@ func (n *Node) inQueue(name string, now time.Time, change func(*waitqueue.Queue,
 	default:
 		n.queues[name] = q
 	}
+}
+
+// server returns the node as a wait queue sees it. The caller holds mu.
+func (n *Node) server(now time.Time) waitqueue.Server {
+	return waitqueue.Server{Now: now, Publish: n.publish, Subscribed: func(inbox string) bool { return n.inboxes[inbox] != nil }}
 }
 
 // publish sends a message, and returns the number of receivers. The caller holds mu.

@@ -170,7 +170,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"wakes all goroutines", "a notification for one waiting goroutine wakes all waiting goroutines of its process",
-		[]edit{{"internal/line/subscription.go", "if r, ok := s.waiters[value]; ok {\n", "for _, r := range s.waiters {\n"}}, 20000,
+		[]edit{{"internal/line/subscription.go", "if r, ok := s.waiters[message]; ok {\n", "for _, r := range s.waiters {\n\t\tr.waiter.notify(r.nodes, 0)\n\t}\n\tif r, ok := s.waiters[message]; ok && false {\n"}}, 20000,
 	},
 	{
 		"no polling", "the first client in a wait queue asks the nodes only after a notification, or when the key must have expired",

@@ -1,0 +1,331 @@
+package line
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+const (
+	// window is how many permits the nodes look at for an ordinary request. A look at all permits is called a scan.
+	window = 8
+
+	// maxScanDelay limits the time between two scans of a client that is far back in the queue.
+	maxScanDelay = 10 * time.Second
+)
+
+// A PermitLock represents the permits that a goroutine waits for. Only that goroutine calls its methods.
+type PermitLock interface {
+	Lock
+
+	// Select makes the methods of Lock apply to the permit with the given number.
+	Select(permit int)
+
+	// Refused returns the error for a request to the wait queues that has not led to a permit.
+	Refused(ctx context.Context, o *Outcome) error
+}
+
+// A permitWaiter is a goroutine that waits for any of several permits. It joins the permits' wait queues on the nodes,
+// and tries to acquire each permit that a node offers to it. Among the goroutines of a Locker, only the first one keeps
+// asking the nodes, in case a permit has expired or a notification was lost. If too few nodes keep such a queue, that
+// goroutine tries one permit after the other.
+type permitWaiter struct {
+	Settings
+	*Ticket
+	lock  PermitLock
+	place *place // nil until the goroutine has to wait
+	until time.Time
+
+	offers chan int      // receives the numbers of offered permits
+	again  chan struct{} // signals that a subscription has begun or ended
+	waited bool
+
+	asked    Outcome   // the answers to the latest request to the wait queues
+	view     view      // its place, and whether the nodes notify the client
+	free     int       // the most free permits that a node has reported there
+	scanned  time.Time // when the latest scan was sent, or when the goroutine became the first of its Locker
+	scanNow  bool
+	tried    []int // the permits that it has tried since that request
+	failures int   // how many requests in a row have led to a failed try
+	failure  error // why the goroutine has no permit yet
+}
+
+// WaitForPermit blocks until one of the permits of t is acquired, the time s.MaxWait is over, ctx has ended, or the
+// Locker is closed. It returns nil if the selected permit was acquired.
+func (l *Line) WaitForPermit(ctx context.Context, lock PermitLock, s Settings, t *Ticket) (err error) {
+	t.line, t.since = l, time.Now()
+	w := &permitWaiter{
+		Settings: s, Ticket: t, lock: lock, until: t.since.Add(s.MaxWait),
+		offers: make(chan int, 4*len(l.nodes.All)), again: make(chan struct{}, 1),
+	}
+	acquired := -1
+	defer func() { w.finish(ctx, acquired) }()
+	if s.MaxWait > 0 && l.contended(w.queueName()) {
+		w.listen(ctx)
+	}
+	for lastTries := 0; ; {
+		last, earlier := !time.Now().Before(w.until), w.failure
+		w.ask(ctx, last)
+		for asks := false; !asks; {
+			var done bool
+			if acquired, done = w.tryPermits(ctx, last); done {
+				if acquired < 0 && ctx.Err() != nil && earlier != nil { // more useful than the error of an interrupted request
+					return lock.Failed(ctx, earlier)
+				}
+				return w.failure
+			}
+			if last {
+				// With several nodes, clients can miss a free permit because their offers cross.
+				crossed := len(w.tried) > 0 || w.view.place > 0 && w.view.place <= w.free
+				if lastTries++; !crossed || w.blind() || lastTries > maxSplits {
+					return w.failure
+				}
+				base := max(w.asked.Elapsed, minPoll)
+				if !pause(ctx, l.closed, base+s.Random(base*time.Duration(lastTries))) {
+					return lock.Failed(ctx, w.failure)
+				}
+				break
+			}
+			if w.asked.Unreachable() && !time.Now().Before(w.until) {
+				return w.failure
+			}
+			if asks, done = w.waitForEvent(ctx); done {
+				return lock.Failed(ctx, w.failure)
+			}
+		}
+	}
+}
+
+// queueName returns the name of the goroutines' queue in the process, which differs from that of a plain lock.
+func (w *permitWaiter) queueName() string { return pool.PermitKey(w.Name, w.Permits) + "\x00" }
+
+// listen registers the goroutine for offers.
+func (w *permitWaiter) listen(ctx context.Context) {
+	w.listens = true
+	w.line.permitWaiters.Store(w.Claim.Value, w)
+	w.line.subscriptions.add(ctx, w, w.Claim.Value)
+}
+
+// finish leaves all queues. The argument is the number of the acquired permit, or -1.
+func (w *permitWaiter) finish(ctx context.Context, acquired int) {
+	if w.listens {
+		w.line.subscriptions.remove(w.Claim.Value)
+		w.line.permitWaiters.Delete(w.Claim.Value)
+	}
+	if w.place != nil {
+		w.line.queue.leave(w.place)
+	}
+	w.line.recordWait(w.queueName(), w.waited)
+	if done := w.leave(ctx, acquired, -1); acquired < 0 {
+		w.await(ctx, done, w.asked.Elapsed)
+	}
+}
+
+// ask joins the wait queues, or confirms the client's place there.
+func (w *permitWaiter) ask(ctx context.Context, last bool) {
+	now := time.Now()
+	p := pool.PermitRequest{Permits: w.Permits, Count: min(window, w.Permits), Decline: len(w.tried) > 0}
+	switch {
+	case !p.Decline:
+		w.failures = 0
+	case w.failures == 0: // the permit may be free again, but other permits come first
+		p.First = (w.tried[len(w.tried)-1] + 1 + w.Permits - p.Count) % w.Permits
+	}
+	if w.failures > 0 || !p.Decline && p.Count < w.Permits {
+		p.First = int(w.Random(time.Duration(w.Permits)))
+	}
+	if p.Decline {
+		w.failures++
+	}
+	if last || w.scanNow || w.isFirst() && !now.Before(w.nextScan()) {
+		p.Count, w.scanned = w.Permits, now
+	}
+	p.Collect = w.isFirst() && !w.view.notified
+	first := w.view.at.IsZero()
+	w.asked, w.tried = w.join(ctx, p), nil
+	w.view, w.free = view{at: time.Now()}, 0
+	w.failure = w.lock.Refused(ctx, &w.asked)
+	var notifying quorum.Set
+	for i, a := range w.asked.Answers {
+		if a.Permits == nil {
+			continue
+		}
+		if a.NotSubscribed {
+			w.line.subscriptions.lost(i)
+		} else if w.listens && w.line.nodes.All[i].Notifies() {
+			notifying = notifying.With(i)
+		}
+		w.view.place, w.free = max(w.view.place, a.Permits.Place), max(w.free, a.Permits.Free)
+		if at := w.view.at.Add(a.Permits.Next); a.Permits.Next > 0 && (w.view.free.IsZero() || at.Before(w.view.free)) {
+			w.view.free = at
+		}
+		for _, o := range a.Permits.Offers {
+			if o.Value == w.Claim.Value {
+				w.offer(o.Permit)
+			} else if other, ok := w.line.permitWaiters.Load(o.Value); ok {
+				other.(*permitWaiter).offer(o.Permit)
+			}
+		}
+	}
+	w.view.notified = w.line.nodes.Rule.Judge(quorum.Votes{Yes: notifying}) == quorum.Won
+	w.scanNow = first && w.view.place == 1 && p.Count < w.Permits // no other client has looked at the other permits
+}
+
+// blind reports whether the nodes answer, but too few of them keep a wait queue for permits.
+func (w *permitWaiter) blind() bool {
+	return w.asked.Verdict == quorum.Lost && !w.asked.Unreachable()
+}
+
+func (w *permitWaiter) isFirst() bool { return w.place != nil && w.place.isFirst() }
+
+// tryPermits tries to acquire the offered permits, or all permits if there is no wait queue. If done is true, the call
+// ends with the result w.failure. The first result is the number of the acquired permit, or -1.
+func (w *permitWaiter) tryPermits(ctx context.Context, last bool) (acquired int, done bool) {
+	if w.asked.Ended || w.asked.Permanent {
+		return -1, true
+	}
+	permits := w.offered()
+	if w.blind() && len(w.tried) == 0 && (last || w.enter(ctx).isFirst()) {
+		first := int(w.Random(time.Duration(w.Permits)))
+		for i := range w.Permits {
+			permits = append(permits, (first+i)%w.Permits)
+		}
+	}
+	for _, permit := range permits {
+		w.lock.Select(permit)
+		o, err := w.line.tryOnce(ctx, w.lock, w.Random)
+		if w.failure = err; err == nil {
+			return permit, true
+		}
+		if o.Ended || o.Permanent || ctx.Err() != nil {
+			return -1, true
+		}
+		if w.tried = append(w.tried, permit); o.Unreachable() {
+			return -1, !time.Now().Before(w.until)
+		}
+	}
+	return -1, false
+}
+
+// offered returns the permits that were offered since the last call. The permit with the most offers comes first.
+func (w *permitWaiter) offered() (permits []int) {
+	votes := make(map[int]int)
+	for len(w.offers) > 0 {
+		permit := <-w.offers
+		if votes[permit]++; votes[permit] == 1 {
+			permits = append(permits, permit)
+		}
+	}
+	slices.SortStableFunc(permits, func(a, b int) int { return votes[b] - votes[a] })
+	return permits
+}
+
+// enter returns the goroutine's place in the queue of its process, and adds that place if needed.
+func (w *permitWaiter) enter(ctx context.Context) *place {
+	if w.place == nil {
+		w.place, w.scanned = w.line.queue.enter(ctx, w.queueName(), ""), time.Now()
+	}
+	return w.place
+}
+
+// waitForEvent waits until the goroutine has an offer, or must ask the nodes. If done is true, ctx has ended, or the
+// Locker was closed.
+func (w *permitWaiter) waitForEvent(ctx context.Context) (asks, done bool) {
+	if w.scanNow && len(w.tried) == 0 {
+		return true, false
+	}
+	var promoted <-chan struct{}
+	if p := w.enter(ctx); !p.isFirst() {
+		promoted = p.first
+	}
+	if !w.waited {
+		w.waited = true
+		w.lock.ReportWait(ctx, w.failure)
+	}
+	if !w.listens && !w.blind() {
+		w.listen(ctx)
+		w.view.askWithin(0)
+	}
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for start := time.Now(); ctx.Err() == nil; {
+		timer.Reset(time.Until(w.nextRequest(start)))
+		select {
+		case permit := <-w.offers:
+			w.offer(permit)
+			return false, false
+		case <-timer.C:
+			return true, false
+		case <-promoted: // the goroutines ahead have looked for expired permits until now
+			promoted, w.scanned, w.view.free = nil, time.Now(), time.Time{}
+			if w.blind() {
+				return true, false
+			}
+		case <-w.again:
+			w.view.askWithin(minPoll)
+		case <-ctx.Done():
+		case <-w.line.closed:
+			return false, true
+		}
+	}
+	return false, true
+}
+
+// nextRequest returns when the goroutine must ask the nodes again. The argument is the end of its latest try or request.
+func (w *permitWaiter) nextRequest(idle time.Time) time.Time {
+	next := w.until
+	earlier := func(at time.Time) {
+		if !at.IsZero() && at.Before(next) {
+			next = at
+		}
+	}
+	earlier(w.view.soon)
+	poll := min(max(idle.Sub(w.since)/pollShare, 2*minPoll), maxPoll)
+	switch {
+	case w.blind() && w.isFirst(): // a pass over all permits must not keep the nodes busy
+		earlier(idle.Add(min(max(poll, 4*idle.Sub(w.view.at)), watchEvery)))
+	case w.blind():
+	case len(w.tried) > 0: // the client has left the queue for the offer
+		earlier(idle.Add(min(minPoll<<min(w.failures, 8)-minPoll, tryEvery)))
+	case !w.isFirst():
+	case w.asked.Unreachable():
+		earlier(w.view.at.Add(w.lock.RetryDelay(1)))
+	case !w.view.notified:
+		earlier(w.view.at.Add(poll))
+	default:
+		earlier(w.view.at.Add(watchEvery))
+		earlier(w.nextScan())
+	}
+	return next
+}
+
+// nextScan returns when the first goroutine of a Locker must look at all permits. Clients further ahead look earlier.
+func (w *permitWaiter) nextScan() time.Time {
+	place := time.Duration(min(max(w.view.place, 1), math.MaxInt16))
+	next := w.scanned.Add(min(place*tryEvery, maxScanDelay))
+	if expiry := w.view.free.Add((place - 1) * expiryEach); !w.view.free.IsZero() && expiry.Before(next) {
+		return expiry
+	}
+	return next
+}
+
+// offer is called when a node has offered a permit to this waiter. Any goroutine may call it.
+func (w *permitWaiter) offer(permit int) {
+	if permit >= w.Permits {
+		return
+	}
+	select {
+	case w.offers <- permit:
+	default:
+	}
+}
+
+// notify implements [notifiable].
+func (w *permitWaiter) notify(_ quorum.Set, permit int) { w.offer(permit) }
+
+// askAgain implements [notifiable].
+func (w *permitWaiter) askAgain() { signal(w.again) }

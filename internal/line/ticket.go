@@ -1,0 +1,95 @@
+package line
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Ticket identifies one call in the wait queues of a lock's permits. After the call has released its permit, the
+// Ticket lets the nodes offer this permit to the next client.
+type Ticket struct {
+	Claim   *round.Claim  // its value never becomes that of a key
+	Request round.Request // a Check for the lock
+	Permits int
+
+	// These fields do not change after the wait.
+	line       *Line
+	since      time.Time
+	listens    bool // the call is registered for notifications
+	queued     bool // a node may keep a wait queue
+	unanswered bool // a request to join may still take effect
+}
+
+// join sends p, which makes the client join the wait queues.
+func (t *Ticket) join(ctx context.Context, p pool.PermitRequest) Outcome {
+	q, start := t.Request, time.Now()
+	q.Permits, q.Waited, q.Listens = &p, start.Sub(t.since), t.listens
+	tally, _ := t.line.nodes.Ask(ctx, t.Claim, q)
+	t.queued = t.queued || tally.Votes.Yes|tally.Unknown != 0 || tally.Ended
+	t.unanswered = t.unanswered || tally.Unknown != 0 && t.line.nodes.Direct // otherwise the lanes keep the order
+	return Outcome{Tally: tally, Elapsed: time.Since(start), Permanent: t.line.nodes.Permanent(&tally)}
+}
+
+// Released is called after the permit with the given number was released, which has taken the given time.
+func (t *Ticket) Released(ctx context.Context, permit int, took time.Duration) {
+	t.await(ctx, t.leave(ctx, -1, permit), took) // the program may exit when the release returns
+}
+
+// leave leaves the wait queues in the background, and passes the offers to this client on to other clients. The
+// arguments are the permit that the client holds, and a permit that it has released. Each can be -1. The returned channel
+// is closed when the nodes have answered.
+func (t *Ticket) leave(ctx context.Context, held, released int) <-chan struct{} {
+	done := make(chan struct{})
+	if !t.queued {
+		close(done)
+		return done
+	}
+	ctx = context.WithoutCancel(ctx)
+	t.line.nodes.Background.Go(func() {
+		t.passOn(ctx, held, released)
+		close(done)
+		if t.unanswered && released < 0 {
+			time.Sleep(min(node.Reordered, t.Request.Timeout))
+			t.passOn(ctx, held, -1)
+		}
+	})
+	return done
+}
+
+// passOn implements leave.
+func (t *Ticket) passOn(ctx context.Context, held, released int) {
+	seen := map[int]bool{held: true, released: true}
+	for permits := []int{released}; len(permits) > 0; permits = permits[1:] {
+		q := t.Request
+		q.Permits = &pool.PermitRequest{Permits: t.Permits, Leave: true}
+		if permits[0] >= 0 {
+			q.Permits.First, q.Permits.Count = permits[0], 1
+		}
+		tally, r := t.line.nodes.Ask(ctx, t.Claim, q)
+		if r != nil {
+			r.WaitForPeers(ctx, &tally)
+		}
+		for _, a := range tally.Answers {
+			for i := 0; a.Permits != nil && i < len(a.Permits.Offers); i++ {
+				if permit := a.Permits.Offers[i].Permit; !seen[permit] && permit < t.Permits {
+					seen[permit], permits = true, append(permits, permit)
+				}
+			}
+		}
+	}
+}
+
+// await waits briefly until done is closed. The last argument is the duration of a request.
+func (t *Ticket) await(ctx context.Context, done <-chan struct{}, took time.Duration) {
+	timer := time.NewTimer(time.Until(round.RemainingDeadline(t.Request.Timeout, took)))
+	defer timer.Stop()
+	select {
+	case <-done:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}

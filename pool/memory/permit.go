@@ -1,0 +1,26 @@
+package memory
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/waitqueue"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// offerPermits serves a request that has the field Permits. The caller holds mu.
+func (n *Node) offerPermits(req pool.Request, now time.Time) pool.Answer {
+	q := n.permits[req.Name]
+	a := q.Serve(n.server(now), req, func(permit int) (time.Duration, bool) {
+		k, found := n.find(pool.PermitKey(req.Name, permit), now)
+		return k.left(now), found
+	})
+	switch {
+	case q.Empty():
+		delete(n.permits, req.Name)
+	case n.permits == nil:
+		n.permits = map[string]waitqueue.Permits{req.Name: q}
+	default:
+		n.permits[req.Name] = q
+	}
+	return a
+}
