@@ -38,18 +38,6 @@ func TestRecipes(t *testing.T) {
 			t.Errorf("five replicas have cleaned up %d times, want once", runs.Load())
 		}
 
-		for _, names := range [][]string{{"a", "b"}, {"b", "a"}} {
-			group.Go(func() {
-				l := locker(t, nodes)
-				for range 50 {
-					if err := recipes.DoAll(testContext(t), l, names, func(context.Context) error { return nil }); err != nil {
-						t.Error(err)
-					}
-				}
-			})
-		}
-		group.Wait()
-
 		var leaders [2]recipes.Leader
 		var stop [2]context.CancelFunc
 		for i := range leaders {

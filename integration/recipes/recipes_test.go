@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http/httptest"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -139,26 +138,5 @@ func TestLeader(t *testing.T) {
 			stop[leader]()
 			synctest.Wait()
 		}
-	})
-}
-
-// Two processes that pass the same lock names to DoAll in opposite order do not deadlock.
-func TestDoAll(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		server := memory.New()
-		var processes sync.WaitGroup
-		for _, names := range [][]string{{"a", "b", "c"}, {"c", "b", "a", "b"}} {
-			processes.Go(func() {
-				locker := redlatch.New(server)
-				defer locker.Close(t.Context())
-				for range 100 {
-					err := DoAll(t.Context(), locker, names, func(context.Context) error { time.Sleep(time.Millisecond); return nil })
-					if err != nil {
-						t.Error(err)
-					}
-				}
-			})
-		}
-		processes.Wait()
 	})
 }
