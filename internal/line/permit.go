@@ -2,20 +2,11 @@ package line
 
 import (
 	"context"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
-)
-
-const (
-	// window is how many permits the nodes look at for an ordinary request. A look at all permits is called a scan.
-	window = 8
-
-	// maxScanDelay limits the time between two scans of a client that is far back in the queue.
-	maxScanDelay = 10 * time.Second
 )
 
 // A PermitLock represents the permits that a goroutine waits for. Only that goroutine calls its methods.
@@ -48,15 +39,15 @@ type permitWaiter struct {
 	view     view      // its place, and whether the nodes notify the client
 	free     int       // the most free permits that a node has reported there
 	scanned  time.Time // when the latest scan was sent, or when the goroutine became the first of its Locker
-	scanNow  bool
-	tried    []int // the permits that it has tried since that request
-	failures int   // how many requests in a row have led to a failed try
-	failure  error // why the goroutine has no permit yet
+	scanNow  bool      // the next request is a scan, and is due at once
+	tried    []int     // the permits that it has tried since that request
+	failures int       // how many requests in a row have led to a failed try
+	failure  error     // why the goroutine has no permit yet
 }
 
 // WaitForPermit blocks until one of the permits of t is acquired, the time s.MaxWait is over, ctx has ended, or the
 // Locker is closed. It returns nil if the selected permit was acquired.
-func (l *Line) WaitForPermit(ctx context.Context, lock PermitLock, s Settings, t *Ticket) (err error) {
+func (l *Line) WaitForPermit(ctx context.Context, lock PermitLock, s Settings, t *Ticket) error {
 	t.line, t.since = l, time.Now()
 	w := &permitWaiter{
 		Settings: s, Ticket: t, lock: lock, until: t.since.Add(s.MaxWait),
@@ -67,7 +58,7 @@ func (l *Line) WaitForPermit(ctx context.Context, lock PermitLock, s Settings, t
 	if s.MaxWait > 0 && l.contended(w.queueName()) {
 		w.listen(ctx)
 	}
-	for lastTries := 0; ; {
+	for rounds := 1; ; {
 		last, earlier := !time.Now().Before(w.until), w.failure
 		w.ask(ctx, last)
 		for asks := false; !asks; {
@@ -79,25 +70,27 @@ func (l *Line) WaitForPermit(ctx context.Context, lock PermitLock, s Settings, t
 				return w.failure
 			}
 			if last {
-				// With several nodes, clients can miss a free permit because their offers cross.
-				crossed := len(w.tried) > 0 || w.view.place > 0 && w.view.place <= w.free
-				if lastTries++; !crossed || w.blind() || lastTries > maxSplits {
+				if !w.mayHaveMissed() || rounds > maxSplits {
 					return w.failure
 				}
 				base := max(w.asked.Elapsed, minPoll)
-				if !pause(ctx, l.closed, base+s.Random(base*time.Duration(lastTries))) {
+				if !pause(ctx, l.closed, base+s.Random(base*time.Duration(rounds))) {
 					return lock.Failed(ctx, w.failure)
 				}
+				rounds++
 				break
-			}
-			if w.asked.Unreachable() && !time.Now().Before(w.until) {
-				return w.failure
 			}
 			if asks, done = w.waitForEvent(ctx); done {
 				return lock.Failed(ctx, w.failure)
 			}
 		}
 	}
+}
+
+// mayHaveMissed reports whether a permit may be left for this client, although it has acquired none. Several nodes can
+// offer the same permits to concurrent clients in different orders.
+func (w *permitWaiter) mayHaveMissed() bool {
+	return !w.blind() && (len(w.tried) > 0 || w.view.place > 0 && w.view.place <= w.free)
 }
 
 // queueName returns the name of the goroutines' queue in the process, which differs from that of a plain lock.
@@ -120,32 +113,14 @@ func (w *permitWaiter) finish(ctx context.Context, acquired int) {
 		w.line.queue.leave(w.place)
 	}
 	w.line.recordWait(w.queueName(), w.waited)
-	if done := w.leave(ctx, acquired, -1); acquired < 0 {
+	if done := w.leave(ctx, acquired, -1); acquired < 0 && !w.asked.Unreachable() {
 		w.await(ctx, done, w.asked.Elapsed)
 	}
 }
 
 // ask joins the wait queues, or confirms the client's place there.
 func (w *permitWaiter) ask(ctx context.Context, last bool) {
-	now := time.Now()
-	p := pool.PermitRequest{Permits: w.Permits, Count: min(window, w.Permits), Decline: len(w.tried) > 0}
-	switch {
-	case !p.Decline:
-		w.failures = 0
-	case w.failures == 0: // the permit may be free again, but other permits come first
-		p.First = (w.tried[len(w.tried)-1] + 1 + w.Permits - p.Count) % w.Permits
-	}
-	if w.failures > 0 || !p.Decline && p.Count < w.Permits {
-		p.First = int(w.Random(time.Duration(w.Permits)))
-	}
-	if p.Decline {
-		w.failures++
-	}
-	if last || w.scanNow || w.isFirst() && !now.Before(w.nextScan()) {
-		p.Count, w.scanned = w.Permits, now
-	}
-	p.Collect = w.isFirst() && !w.view.notified
-	first := w.view.at.IsZero()
+	p, first := w.request(last), w.view.at.IsZero()
 	w.asked, w.tried = w.join(ctx, p), nil
 	w.view, w.free = view{at: time.Now()}, 0
 	w.failure = w.lock.Refused(ctx, &w.asked)
@@ -185,7 +160,7 @@ func (w *permitWaiter) isFirst() bool { return w.place != nil && w.place.isFirst
 // tryPermits tries to acquire the offered permits, or all permits if there is no wait queue. If done is true, the call
 // ends with the result w.failure. The first result is the number of the acquired permit, or -1.
 func (w *permitWaiter) tryPermits(ctx context.Context, last bool) (acquired int, done bool) {
-	if w.asked.Ended || w.asked.Permanent {
+	if w.asked.Ended || w.asked.Permanent || w.asked.Unreachable() && !time.Now().Before(w.until) {
 		return -1, true
 	}
 	permits := w.offered()
@@ -273,44 +248,6 @@ func (w *permitWaiter) waitForEvent(ctx context.Context) (asks, done bool) {
 		}
 	}
 	return false, true
-}
-
-// nextRequest returns when the goroutine must ask the nodes again. The argument is the end of its latest try or request.
-func (w *permitWaiter) nextRequest(idle time.Time) time.Time {
-	next := w.until
-	earlier := func(at time.Time) {
-		if !at.IsZero() && at.Before(next) {
-			next = at
-		}
-	}
-	earlier(w.view.soon)
-	poll := min(max(idle.Sub(w.since)/pollShare, 2*minPoll), maxPoll)
-	switch {
-	case w.blind() && w.isFirst(): // a pass over all permits must not keep the nodes busy
-		earlier(idle.Add(min(max(poll, 4*idle.Sub(w.view.at)), watchEvery)))
-	case w.blind():
-	case len(w.tried) > 0: // the client has left the queue for the offer
-		earlier(idle.Add(min(minPoll<<min(w.failures, 8)-minPoll, tryEvery)))
-	case !w.isFirst():
-	case w.asked.Unreachable():
-		earlier(w.view.at.Add(w.lock.RetryDelay(1)))
-	case !w.view.notified:
-		earlier(w.view.at.Add(poll))
-	default:
-		earlier(w.view.at.Add(watchEvery))
-		earlier(w.nextScan())
-	}
-	return next
-}
-
-// nextScan returns when the first goroutine of a Locker must look at all permits. Clients further ahead look earlier.
-func (w *permitWaiter) nextScan() time.Time {
-	place := time.Duration(min(max(w.view.place, 1), math.MaxInt16))
-	next := w.scanned.Add(min(place*tryEvery, maxScanDelay))
-	if expiry := w.view.free.Add((place - 1) * expiryEach); !w.view.free.IsZero() && expiry.Before(next) {
-		return expiry
-	}
-	return next
 }
 
 // offer is called when a node has offered a permit to this waiter. Any goroutine may call it.

@@ -45,7 +45,12 @@ func (q *Permits) Serve(s Server, req pool.Request, ttl func(permit int) (time.D
 			a.Next = d + time.Millisecond
 		}
 	}
-	q.Waiting = slices.DeleteFunc(q.Waiting, isMe)
+	if i := slices.IndexFunc(q.Waiting, isMe); i >= 0 && !p.Leave { // the client keeps its place
+		me.Time = q.Waiting[i].Time
+		q.Waiting[i] = me
+	} else {
+		q.Waiting = slices.DeleteFunc(q.Waiting, isMe)
+	}
 	for permit, offer := range q.Offers {
 		if isMe(offer) && (p.Leave || p.Decline || left(offer) <= 0) {
 			if delete(q.Offers, permit); p.Leave {
@@ -61,7 +66,7 @@ func (q *Permits) Serve(s Server, req pool.Request, ttl func(permit int) (time.D
 		if !taken && offered && left(offer) <= 0 {
 			delete(q.Offers, permit)
 			offered = false
-			q.Waiting = slices.DeleteFunc(q.Waiting, func(t Ticket) bool { return t.Inbox == offer.Inbox })
+			q.Waiting = slices.DeleteFunc(q.Waiting, func(t Ticket) bool { return t.Inbox == offer.Inbox && !isMe(t) })
 		}
 		switch {
 		case taken:
@@ -74,7 +79,7 @@ func (q *Permits) Serve(s Server, req pool.Request, ttl func(permit int) (time.D
 		}
 		a.Free++
 	}
-	if !p.Leave && !slices.ContainsFunc(slices.Collect(maps.Values(q.Offers)), isMe) {
+	if !p.Leave && !slices.ContainsFunc(q.Waiting, isMe) && !slices.ContainsFunc(slices.Collect(maps.Values(q.Offers)), isMe) {
 		at := len(q.Waiting)
 		for at > 0 && q.Waiting[at-1].Time.After(me.Time) {
 			at--

@@ -55,6 +55,7 @@ elseif listens and redis.pcall('PUBSUB', 'NUMSUB', inbox)[2] == 0 then
 end
 local asListener, asPoller = inbox .. ' ' .. permits .. ' ' .. value, ' ' .. permits .. ' ' .. value
 local me = listens and reply[4] == 1 and asListener or asPoller
+local since = not leaves and (redis.call('ZSCORE', queue, asListener) or redis.call('ZSCORE', queue, asPoller))
 
 -- A replica refuses this write, so its clients notice that it is not the master.
 local removed = redis.pcall('ZREM', queue, asListener, asPoller)
@@ -111,7 +112,7 @@ for i = 3, #KEYS do
 end
 
 if not leaves and not served then
-	redis.call('ZADD', queue, time[1] * 1000000 + time[2] - ARGV[5], me)
+	redis.call('ZADD', queue, since or time[1] * 1000000 + time[2] - ARGV[5], me)
 	redis.call('PEXPIRE', queue, 90000)
 end
 
