@@ -29,7 +29,6 @@ func TestPrefix(t *testing.T) {
 		if name := redlatch.FromContext(held.Context()).Name(); name != "job" || !slices.Equal(events, []string{"job"}) {
 			w.Errorf("got the name %q, and events for %q; want job", name, events)
 		}
-		nothing := func(context.Context) error { return nil }
 		w.WantErr(w.Locker.Do(w.Context(), "billing:job", nothing, redlatch.WithNoWait()), redlatch.ErrTaken)
 		w.WantErr(w.Locker.Do(held.Context(), "billing:job", nothing), redlatch.ErrConfig)
 		w.Must(w.Locker.Do(held.Context(), "job", nothing))
