@@ -93,5 +93,6 @@ func Scripts() map[string]Script {
 		"wait": waitScript, "handover": handoverScript, "retain": retainScript, "permit": permitScript,
 		"vote+acquire": voteAcquireScript, "vote+wait": voteWaitScript, "raise+extend": raiseExtendScript,
 		"register": registerScript, "inspect": inspectScript, "record": recordScript, "forcerelease": forceScript,
+		"read": readScript, "scan": scanScript,
 	}
 }

@@ -42,6 +42,10 @@ type Client struct {
 	// Masters returns the current masters of a Redis Cluster. It is nil for other clients.
 	Masters func(ctx context.Context) ([]Client, error)
 
+	// Shards calls visit for each master of a Redis Cluster, or for each live server of a Ring, possibly from several
+	// goroutines. It is nil for other clients.
+	Shards func(ctx context.Context, visit func(Client)) error
+
 	// Cluster means that the client follows the redirections of a Redis Cluster.
 	Cluster bool
 

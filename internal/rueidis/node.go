@@ -37,6 +37,9 @@ type Client struct {
 	// Nodes returns the known masters and replicas of a Redis Cluster. It is nil for other clients.
 	Nodes func() []Client
 
+	// Servers is like Nodes, but also returns the address of each server.
+	Servers func() map[string]Client
+
 	// Own contains the clients that [driver.Unwrap] has found in ID.
 	Own []any
 }

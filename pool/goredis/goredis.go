@@ -82,6 +82,7 @@ func describe(client redis.UniversalClient) goredis.Client {
 
 		Subscribe:   subscribe(client, own),
 		Masters:     masters(own),
+		Shards:      shards(own),
 		Cluster:     driver.Has[redis.ClusterClient](own),
 		Rehashes:    driver.Has[redis.Ring](own),
 		Connections: connections(single),

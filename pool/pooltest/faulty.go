@@ -175,7 +175,8 @@ func (f *Faulty) Bounded() bool { return !f.unbounded }
 // exchange is a request with its answer.
 type exchange struct {
 	req    pool.Request
-	result chan result // buffered, because the caller may have returned
+	read   func() error // replaces the request, unless it is nil
+	result chan result  // buffered, because the caller may have returned
 	delay  time.Duration
 	lost   bool
 }
@@ -190,16 +191,23 @@ func (f *Faulty) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	if err := req.Validate(); err != nil {
 		return pool.Answer{}, err
 	}
+	return f.send(ctx, req, nil)
+}
+
+// send passes req to the node, subject to the faults. If read is not nil, the node calls it instead of serving req.
+func (f *Faulty) send(ctx context.Context, req pool.Request, read func() error) (pool.Answer, error) {
 	if ctx.Err() != nil && !f.unbounded {
 		return pool.Answer{}, pool.NotSent(ctx.Err())
 	}
 	f.mu.Lock()
-	f.requests = append(f.requests, req)
+	if read == nil {
+		f.requests = append(f.requests, req)
+	}
 	if f.refusal != nil {
 		defer f.mu.Unlock()
 		return pool.Answer{}, pool.NotSent(f.refusal)
 	}
-	e := &exchange{req: req, result: make(chan result, 1), delay: f.answerDelay, lost: f.lose > 0}
+	e := &exchange{req: req, read: read, result: make(chan result, 1), delay: f.answerDelay, lost: f.lose > 0}
 	if e.lost {
 		f.lose--
 	}
@@ -234,7 +242,13 @@ func (f *Faulty) arrive(e *exchange) {
 
 // serve executes a request.
 func (f *Faulty) serve(e *exchange) {
-	answer, err := f.inner.Ask(context.Background(), e.req)
+	var answer pool.Answer
+	var err error
+	if e.read != nil {
+		err = e.read()
+	} else {
+		answer, err = f.inner.Ask(context.Background(), e.req)
+	}
 	if e.lost {
 		f.lost = append(f.lost, e)
 		return

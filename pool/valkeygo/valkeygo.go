@@ -97,6 +97,7 @@ func describe(client valkey.Client) common.Client {
 	case len(c.Own) != 1: // wrappers of an unknown client could not share a subscription
 	case c.Cluster:
 		c.Nodes = func() []common.Client { return nodes(client) }
+		c.Servers = func() map[string]common.Client { return servers(client) }
 	default:
 		c.Dedicate = dedicate(client)
 	}
@@ -109,6 +110,15 @@ func nodes(cluster valkey.Client) (all []common.Client) {
 		c := describe(node)
 		c.Dedicate = dedicate(node)
 		all = append(all, c)
+	}
+	return all
+}
+
+// servers describes the servers of a cluster client, by address.
+func servers(cluster valkey.Client) map[string]common.Client {
+	all := make(map[string]common.Client)
+	for address, node := range cluster.Nodes() {
+		all[address] = describe(node)
 	}
 	return all
 }

@@ -63,6 +63,7 @@ func describe(delegate client.UniversalClient) goredis.Client {
 		Nil:  client.Nil,
 		Idle: func() int { return int(delegate.PoolStats().IdleConns) },
 
+		Shards:      shards(own),
 		Cluster:     driver.Has[client.ClusterClient](own),
 		Rehashes:    driver.Has[client.Ring](own),
 		Connections: connections,

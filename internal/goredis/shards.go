@@ -1,0 +1,32 @@
+package goredis
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/pool"
+)
+
+var _ pool.Sharded = (*commander)(nil)
+
+// Shards implements [pool.Sharded].
+func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.Commander, error) {
+	switch {
+	case c.client.Shards == nil && c.client.Cluster:
+		return nil, fmt.Errorf("%w: this driver cannot name the masters of a Redis Cluster: use the current driver for go-redis v9", pool.ErrUnsupported)
+	case c.client.Shards == nil:
+		return nil, nil
+	}
+	return driver.Shards(ctx, timeout, &c.state.Aside, func(ctx context.Context) (all []pool.Commander, err error) {
+		var mu sync.Mutex
+		err = c.client.Shards(ctx, func(shard Client) {
+			mu.Lock()
+			defer mu.Unlock()
+			all = append(all, shard.commander())
+		})
+		return all, err
+	})
+}

@@ -1,0 +1,40 @@
+-- Reports a page of the string keys that begin with a prefix. Changes nothing.
+--
+-- KEYS[1]  optional: the script then only tells how the client has changed this key, for example in a hook
+--
+-- Reply: {key, cluster}, where cluster is 1 if the server is known to belong to a Redis Cluster
+--
+-- Without a key:
+-- ARGV[1]  the cursor of SCAN. It comes first, so that a hook that takes it for a key causes an error.
+-- ARGV[2]  the prefix that the client adds to each key
+-- ARGV[3]  the prefix of the names, as text
+--
+-- Reply: {cursor, name, value, ttl, waiting, name, ...}: see entry.lua. The names lack ARGV[2].
+-- Keys that the user may not read are left out. A replica replies with an error: see replica.lua.
+
+if KEYS[1] then
+	redis.call('STRLEN', KEYS[1]) -- without this permission, all keys would be left out
+	local info = redis.pcall('INFO', 'cluster')
+	return { KEYS[1], type(info) == 'string' and string.find(info, 'cluster_enabled:1') and 1 or 0 }
+end
+
+local prefix = ARGV[2] .. ARGV[3]
+local refusal = readonly(redis.pcall('SET', prefix, '', 'NX', 'XX')) -- a master rejects the contradictory options
+if refusal then
+	return refusal
+end
+local page = redis.call('SCAN', ARGV[1], 'MATCH', string.gsub(prefix, '[%*%?%[%]\\]', '\\%0') .. '*', 'COUNT', 1000, 'TYPE', 'string')
+local reply = { page[1] }
+for _, key in ipairs(page[2]) do
+	local size = redis.pcall('STRLEN', key)
+	if type(size) == 'number' then
+		local name = string.sub(key, #ARGV[2] + 1)
+		local tag = string.find(name, '^[^{]*{[^}]+}') and '' or '{' .. name .. '}:'
+		local value, ttl, waiting = entry(key, size, key .. ':redlatch:' .. tag .. 'queue')
+		if value then
+			local n = #reply
+			reply[n + 1], reply[n + 2], reply[n + 3], reply[n + 4] = name, value, ttl, waiting
+		end
+	end
+end
+return reply
