@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
 	"github.com/redis/go-redis/v9/maintnotifications"
+	"github.com/redlatch/redlatch/internal/node"
 )
 
 // limitTimeouts applies the timeouts of a URL to o. If o already has one of these timeouts, the shorter one remains.
@@ -31,7 +33,7 @@ func limitTimeouts(o *redis.UniversalOptions, url *redis.Options) {
 const sentinelMargin = 500 * time.Millisecond
 
 // newClient returns a client that has the timeouts of o. Without such timeouts, the client waits for an answer until
-// the deadline of the command's context. The given patience, but at least defaultPatience, limits the work that has no
+// the deadline of the command's context. The given patience, but at least node.MaxPatience, limits the work that has no
 // deadline: connecting, asking Sentinels, and loading the slots of a Cluster.
 func newClient(o redis.UniversalOptions, patience time.Duration) redis.UniversalClient {
 	o.ContextTimeoutEnabled, o.DialerRetries, o.MaxRetries = true, 1, -1 // redlatch retries
@@ -40,7 +42,7 @@ func newClient(o redis.UniversalOptions, patience time.Duration) redis.Universal
 	o.DisableIdentity = true
 	o.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
 
-	limit, hasReadTimeout := max(patience, defaultPatience), o.ReadTimeout > 0
+	limit, hasReadTimeout := max(patience, node.MaxPatience), o.ReadTimeout > 0
 	dial, read := limit, limit
 	if o.MasterName != "" {
 		dial = 3 * limit // a dial consists of two connections to a Sentinel and one to the master, and outlives its request

@@ -156,8 +156,8 @@ func TestClientTimeouts(t *testing.T) {
 func TestSlotsHaveDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &network{delays: map[string]time.Duration{"cluster": time.Minute}}
-		if took, err := get(n.open(t, deployments["Cluster"], 0), 0); err == nil || took != defaultPatience {
-			t.Errorf("got %v after %v, want an error after %v", err, took, defaultPatience)
+		if took, err := get(n.open(t, deployments["Cluster"], 0), 0); err == nil || took != Patience(0) {
+			t.Errorf("got %v after %v, want an error after %v", err, took, Patience(0))
 		}
 	})
 }
@@ -165,7 +165,7 @@ func TestSlotsHaveDeadline(t *testing.T) {
 func TestHungSentinel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &network{delays: map[string]time.Duration{"hello": 10 * time.Millisecond}}
-		if took, err := get(n.open(t, deployments["Sentinel"]+"addr=hung:1", 0), defaultPatience); err != nil {
+		if took, err := get(n.open(t, deployments["Sentinel"]+"addr=hung:1", 0), Patience(0)); err != nil {
 			t.Errorf("got %v after %v, want an answer from the master", err, took)
 		}
 	})

@@ -6,29 +6,22 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/quorum"
 )
 
-const (
-	// defaultPatience is how long to wait for a server that the quorum needs. The library waits equally long.
-	defaultPatience = 3 * time.Second
-
-	// SpareTimeout is how long [Ask] waits for a server that the quorum can do without.
-	SpareTimeout = 2 * time.Second
-)
+// SpareTimeout is how long [Ask] waits for a server that the quorum can do without.
+const SpareTimeout = 2 * time.Second
 
 // Patience returns how long a request waits for a server that the quorum needs. The node timeout is 0 by default.
-func Patience(nodeTimeout time.Duration) time.Duration { return cmp.Or(nodeTimeout, defaultPatience) }
+func Patience(nodeTimeout time.Duration) time.Duration { return cmp.Or(nodeTimeout, node.MaxPatience) }
 
 // Patience returns the [Patience] for the node timeout of c.
 func (c *Configuration) Patience() time.Duration { return Patience(c.nodeTimeout) }
 
 // A Reply is the answer of one server, or the reason why the server has not answered.
-type Reply[T any] struct {
-	Value T
-	Err   error
-}
+type Reply[T any] = survey.Reply[T]
 
 // A Request sends a request to a server, and waits for the answer until ctx is done or the timeout has passed.
 type Request[T any] func(ctx context.Context, s *Server, timeout time.Duration) (T, error)
@@ -49,56 +42,15 @@ func Ask[T any](ctx context.Context, c *Configuration, request Request[T], decid
 
 // ask implements Ask. When no further answer is needed, the function spare converts the elapsed time to a new limit.
 func ask[T any](ctx context.Context, c *Configuration, request Request[T], decided func([]Reply[T]) bool, spare func(time.Duration) time.Duration) []Reply[T] {
-	type result struct {
-		node int
-		Reply[T]
-	}
-	start, limit := time.Now(), c.Patience()
-	bounded, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	replies, results := make([]Reply[T], len(c.Servers)), make(chan result, len(c.Servers))
-	for i, s := range c.Servers {
-		replies[i].Err = pool.ErrNoAnswer
-		go func() {
-			value, err := request(bounded, s, c.Patience())
-			if err == nil || time.Since(start) < c.Patience() && bounded.Err() == nil { // else the server counts as silent
-				results <- result{i, Reply[T]{value, err}}
-			}
-		}()
-	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	var votes quorum.Votes
-	for silent, needed := quorum.First(len(c.Servers)), true; silent != 0; {
-		reason := pool.NoAnswer(limit)
-		select {
-		case r := <-results:
-			replies[r.node], silent = r.Reply, silent&^quorum.Set(0).With(r.node)
-			votes.Cast(r.node, r.Err == nil)
-			if needed && (c.Rule().Judge(votes) == quorum.Lost || decided(replies)) {
-				needed, limit = false, min(limit, spare(time.Since(start)))
-				timer.Reset(limit - time.Since(start))
-			}
-			continue
-		case <-timer.C:
-		case <-ctx.Done():
-			reason = ctx.Err()
-		}
-		for _, i := range silent.Nodes() {
-			replies[i].Err = reason
-		}
-		break
-	}
-	return replies
+	return survey.Survey[T]{
+		Nodes: len(c.Servers), Rule: c.Rule(), Patience: c.Patience(), Decided: decided, Spare: spare,
+		Request: func(ctx context.Context, i int) (T, error) { return request(ctx, c.Servers[i], c.Patience()) },
+	}.Run(ctx)
 }
 
 // Agree reports whether a quorum of the servers has sent an answer that the function accepts.
 func Agree[T any](c *Configuration, replies []Reply[T], accepts func(T) bool) bool {
-	var votes quorum.Votes
-	for i, r := range replies {
-		votes.Cast(i, r.Err == nil && accepts(r.Value))
-	}
-	return c.Rule().Judge(votes) == quorum.Won
+	return survey.Agree(c.Rule(), replies, accepts)
 }
 
 // CloseLocker closes l, and gives the servers the duration d to confirm pending releases. Unreleased keys expire.

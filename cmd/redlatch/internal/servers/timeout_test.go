@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -27,12 +26,6 @@ func simulated(n int, nodeTimeout time.Duration) (*Configuration, []*pooltest.Fa
 		pools, c.Servers = append(pools, p), append(c.Servers, &Server{Pool: p})
 	}
 	return c, pools
-}
-
-func TestPatienceOfLibrary(t *testing.T) {
-	if defaultPatience != node.MaxPatience {
-		t.Errorf("the command waits for %v, and the library for %v", defaultPatience, node.MaxPatience)
-	}
 }
 
 func TestAsk(t *testing.T) {

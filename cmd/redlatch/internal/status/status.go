@@ -8,31 +8,29 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Verdict is the state of a lock, derived from the answers of all servers.
-type Verdict string
-
+// These are the verdicts on a lock.
 const (
-	Held      Verdict = "held"      // the same client holds the lock on a quorum of the servers
-	Free      Verdict = "free"      // the lock is free on a quorum of the servers
-	Undecided Verdict = "undecided" // the servers disagree, for example because clients are competing for the lock
-	Unknown   Verdict = "unknown"   // too few servers have answered to form a quorum
+	Held      = survey.Held
+	Free      = survey.Free
+	Undecided = survey.Undecided
+	Unknown   = survey.Unknown
 )
 
 // A Lock is the state of a lock.
 type Lock struct {
-	Name     string   `json:"name"`
-	Verdict  Verdict  `json:"verdict"`
-	Owner    string   `json:"owner,omitempty"` // the value of the key, which identifies the holder
-	Retained bool     `json:"retained"`        // the holder is done, but WithMinHold keeps the lock taken
-	TTL      TTL      `json:"left_ms,omitempty"`
-	Nodes    []Node   `json:"nodes"`
-	Queue    []Waiter `json:"queue"` // the front of the wait queue, from the server whose queue is longest
-	Waiting  int      `json:"waiting"`
-	Line     []Waiter `json:"line"` // the same as Queue, for scripts that were written for release 0.1.0
+	Name     string         `json:"name"`
+	Verdict  survey.Verdict `json:"verdict"`
+	Owner    string         `json:"owner,omitempty"` // the value of the key, which identifies the holder
+	Retained bool           `json:"retained"`        // the holder is done, but WithMinHold keeps the lock taken
+	TTL      TTL            `json:"left_ms,omitempty"`
+	Nodes    []Node         `json:"nodes"`
+	Queue    []Waiter       `json:"queue"` // the front of the wait queue, from the server whose queue is longest
+	Waiting  int            `json:"waiting"`
+	Line     []Waiter       `json:"line"` // the same as Queue, for scripts that were written for release 0.1.0
 }
 
 // A Node is the answer of one server.
@@ -56,24 +54,21 @@ func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
 		return s.Records().Record(ctx, timeout, name)
 	}
 	return lockOf(c, name, servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Record]) bool {
-		verdict := lockOf(c, name, replies).Verdict
-		return verdict == Held || verdict == Free
+		return lockOf(c, name, replies).Verdict.Decided()
 	}))
 }
 
 // lockOf derives the state of a lock from the replies of the servers.
 func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.Record]) Lock {
-	records := make([]pool.Record, len(c.Servers))
-	l := Lock{Name: name, Nodes: make([]Node, len(c.Servers)), Queue: []Waiter{}}
+	entries := make([]survey.Reply[pool.Entry], len(replies))
+	l := Lock{Name: name, Nodes: make([]Node, len(replies)), Queue: []Waiter{}}
 	for i, reply := range replies {
 		r := reply.Value
-		records[i], l.Nodes[i] = r, Node{Server: c.Servers[i].Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r)}
+		entries[i] = survey.Reply[pool.Entry]{Value: pool.Entry{Held: r.Held, Value: r.Owner, TTL: r.TTL}, Err: reply.Err}
+		l.Nodes[i] = Node{Server: c.Servers[i].Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r.TTL)}
 		if reply.Err != nil {
 			l.Nodes[i].Error = servers.ErrorText(reply.Err)
 		}
-	}
-	l.evaluate(records, c.Rule())
-	for _, r := range records {
 		if r.Waiting <= l.Waiting {
 			continue
 		}
@@ -82,57 +77,10 @@ func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.
 			l.Queue = append(l.Queue, Waiter{w.Value, w.Waited.Milliseconds()})
 		}
 	}
+	judged := survey.Judge(c.Rule(), entries)
+	l.Verdict, l.Owner, l.TTL, l.Retained = judged.Verdict, judged.Value, ttlOf(judged.TTL), owner.IsRetained(judged.Value)
 	l.Line = l.Queue
 	return l
-}
-
-// evaluate derives l.Verdict from the servers' answers. If the lock is held, it also records the holder.
-func (l *Lock) evaluate(records []pool.Record, rule quorum.Rule) {
-	type answer struct {
-		held  bool
-		owner string
-	}
-	votes := make(map[answer]quorum.Set)
-	var answered quorum.Set
-	for i, r := range records {
-		if l.Nodes[i].Error != "" {
-			continue
-		}
-		answered = answered.With(i)
-		a := answer{r.Held, r.Owner}
-		votes[a] = votes[a].With(i)
-	}
-	l.Verdict = Undecided
-	if rule.Judge(quorum.Votes{Yes: answered}) != quorum.Won {
-		l.Verdict = Unknown
-	}
-	for a, nodes := range votes {
-		switch {
-		case rule.Judge(quorum.Votes{Yes: nodes}) != quorum.Won:
-		case a.held:
-			l.Verdict, l.Owner, l.TTL = Held, a.owner, l.ttlOn(nodes, rule)
-			l.Retained = owner.IsRetained(a.owner)
-		default:
-			l.Verdict = Free
-		}
-	}
-}
-
-// ttlOn returns how much longer the lock's key will exist on a quorum of the servers.
-func (l *Lock) ttlOn(nodes quorum.Set, rule quorum.Rule) TTL {
-	longest := TTL(0)
-	for _, i := range nodes.Nodes() {
-		ttl, keeping := l.Nodes[i].TTL, quorum.Set(0)
-		for _, j := range nodes.Nodes() {
-			if l.Nodes[j].TTL.longerThan(ttl) || l.Nodes[j].TTL == ttl {
-				keeping = keeping.With(j)
-			}
-		}
-		if rule.Judge(quorum.Votes{Yes: keeping}) == quorum.Won && ttl.longerThan(longest) {
-			longest = ttl
-		}
-	}
-	return longest
 }
 
 // A TTL is the time until a key expires, in milliseconds. It is 0 if the server has not reported the time, and NoExpiry
@@ -142,14 +90,12 @@ type TTL int64
 // NoExpiry is the TTL of a key that does not expire.
 const NoExpiry TTL = -1
 
-func ttlOf(r pool.Record) TTL {
-	if r.TTL == pool.NoExpiry {
+func ttlOf(d time.Duration) TTL {
+	if d == pool.NoExpiry {
 		return NoExpiry
 	}
-	return TTL(r.TTL.Milliseconds())
+	return TTL(d.Milliseconds())
 }
-
-func (l TTL) longerThan(other TTL) bool { return other != NoExpiry && (l == NoExpiry || l > other) }
 
 // Duration converts l to a time.Duration. Do not call it for NoExpiry.
 func (l TTL) Duration() time.Duration { return time.Duration(l) * time.Millisecond }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/quorum"
 )
 
 func TestVerdict(t *testing.T) {
@@ -23,7 +23,7 @@ func TestVerdict(t *testing.T) {
 	tests := []struct {
 		name    string
 		records []pool.Record
-		want    Verdict
+		want    survey.Verdict
 		owner   string
 		left    TTL
 	}{
@@ -41,14 +41,18 @@ func TestVerdict(t *testing.T) {
 		{"the unreachable server would decide", []pool.Record{by("a", time.Second), free, down}, Undecided, "", 0},
 	}
 	for _, test := range tests {
-		l := Lock{Nodes: make([]Node, len(test.records))}
+		c, err := servers.New(strings.Join([]string{"a:1", "b:1", "c:1"}[:len(test.records)], ","), servers.Access{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		replies := make([]servers.Reply[pool.Record], len(test.records))
 		for i, r := range test.records {
-			l.Nodes[i].TTL = ttlOf(r)
-			if r.Owner == unreachable {
-				l.Nodes[i].Error = unreachable
+			if replies[i].Value = r; r.Owner == unreachable {
+				replies[i].Err = pool.ErrNoAnswer
 			}
 		}
-		l.evaluate(test.records, quorum.Majority(quorum.First(len(test.records))))
+		l := lockOf(c, "night", replies)
 		if l.Verdict != test.want || l.Owner != test.owner || l.TTL != test.left {
 			t.Errorf("%s: got %s by %q, %v, want %s by %q, %v", test.name, l.Verdict, l.Owner, l.TTL, test.want, test.owner, test.left)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -54,7 +55,7 @@ func TestThirdServerIsSlow(t *testing.T) {
 	const delay = 2900 * time.Millisecond
 	for _, test := range []struct {
 		owners  [3]string
-		verdict Verdict
+		verdict survey.Verdict
 		took    time.Duration
 	}{
 		{[3]string{"a", "a", "a"}, Held, servers.SpareTimeout},

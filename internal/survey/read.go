@@ -1,0 +1,118 @@
+package survey
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/tasks"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Reader reads locks from single nodes.
+type Reader struct {
+	Timeout, Patience time.Duration // see [node.Request]
+	Background        *tasks.Group  // counts the requests under way
+}
+
+// Limit returns how long r waits for a reply that the quorum needs.
+func (r Reader) Limit() time.Duration { return max(r.Timeout, r.Patience) }
+
+// Read returns the entry of a lock. Like a request of the lock, it tries other connections while the node is silent.
+// After ctx has ended, the request continues for the node timeout, because a cancellation can cost a connection.
+func (r Reader) Read(ctx context.Context, n *node.Node, name string) (pool.Entry, error) {
+	a, err := r.ask(ctx, n, name)
+	return pool.Entry{Name: name, Held: a.State == pool.Other, Value: a.Owner, TTL: a.TTL, Waiting: a.Place}, err
+}
+
+// ask implements Read, and returns the answer of a [reading].
+func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer, error) {
+	p, ok := n.Pool().(pool.Reader)
+	if !ok {
+		return pool.Answer{}, pool.ErrNoReader
+	}
+	r.Background.Begin()
+	defer r.Background.End()
+	return node.New(reading{p, n}, true, r.Background).Ask(context.WithoutCancel(ctx), node.Request{
+		Request:  pool.Request{Op: pool.Check, Name: name, Value: "read", Timeout: r.Timeout},
+		Patience: r.Patience, Caller: caller{ctx},
+	})
+}
+
+// Scan returns the entries of all locks whose names begin with prefix, by name.
+func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[string]pool.Entry, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	pages, done := make(chan []pool.Entry), make(chan error, 1)
+	go func() {
+		a, err := r.ask(ctx, n, prefix+"redlatch-sample") // finds a working connection
+		if err == nil || node.Refused(err) {
+			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limit(), Detour: a.Resent}
+			err = n.Pool().(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
+				select {
+				case pages <- page:
+				case <-ctx.Done():
+				}
+			})
+		}
+		done <- err
+	}()
+	limit := 4 * r.Limit() // for a pool that ignores timeouts; the first page takes four steps
+	for entries := make(map[string]pool.Entry); ; {
+		select {
+		case page := <-pages:
+			for _, e := range page {
+				entries[e.Name] = e
+			}
+		case err := <-done:
+			return entries, err
+		case <-time.After(limit):
+			return nil, pool.NoAnswer(limit)
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// reading is a pool that serves each request by a Read, so that package node can repeat it on other connections.
+type reading struct {
+	reader pool.Reader
+	node   *node.Node
+}
+
+// Ask implements [pool.Pool].
+func (r reading) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	e, err := r.reader.Read(ctx, req)
+	if !e.Held {
+		return pool.Answer{State: pool.Absent}, err
+	}
+	return pool.Answer{State: pool.Other, Owner: e.Value, TTL: e.TTL, Place: e.Waiting}, err
+}
+
+// Bounded implements [pool.Bounded]. No caller depends on it, because each request has its own goroutine.
+func (reading) Bounded() bool { return true }
+
+// SharedClient implements [pool.Sharer]. All reads of a node share their probes, but do not affect its locks.
+func (r reading) SharedClient() any { return r.node }
+
+// Idle implements [pool.Idler].
+func (r reading) Idle() int {
+	if p, ok := r.reader.(pool.Idler); ok {
+		return p.Idle()
+	}
+	return 0
+}
+
+// PoolSize implements [pool.Sized].
+func (r reading) PoolSize() int {
+	if p, ok := r.reader.(pool.Sized); ok {
+		return p.PoolSize()
+	}
+	return 0
+}
+
+// A caller needs an answer until its context ends.
+type caller struct{ ctx context.Context }
+
+func (c caller) Needs() bool          { return c.ctx.Err() == nil }
+func (caller) Stray(*node.Node, bool) {} // only an acquire can stray
