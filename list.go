@@ -1,0 +1,108 @@
+package redlatch
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// List yields the [Status] of each lock whose name begins with prefix, sorted by name. The prefix is text, not a
+// pattern. List leaves out free locks and helper keys. Each held permit of WithPermits appears as a lock of its own.
+//
+// List cannot tell the locks of other libraries from other data. It reports every string key with the prefix as held,
+// but with an empty Owner. Unlike [Locker.Status], it reports a reservation for a waiting client as held, with a TTL of
+// at most 300 ms. A lock that changes hands during the call can be missing, or be reported as undecided.
+//
+// List scans all keys of each master before it yields the first lock, so its cost grows with the size of the database.
+// The Redis user needs the permission +scan. If a hook of the client adds a prefix to keys, List takes that into
+// account. Behind a proxy or a wrapper that spreads keys over several servers, List might see only one of them.
+//
+// An error ends the sequence. It matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error of ctx. A nil ctx means
+// context.Background.
+func (l *Locker) List(ctx context.Context, prefix string) iter.Seq2[Status, error] {
+	return func(yield func(Status, error) bool) {
+		ctx, cancel := l.untilClosed(ctx)
+		defer cancel()
+		m := l.NewMutex("list")
+		found, reasons := m.scan(ctx, prefix)
+		for _, status := range found {
+			if reasons = m.readable(ctx); reasons != nil {
+				break
+			}
+			if !yield(status, nil) {
+				return
+			}
+		}
+		if reasons != nil {
+			yield(Status{State: StateUnknown}, &listError{prefix, failure{reasons: reasons}})
+		}
+	}
+}
+
+// A listError is the error of [Locker.List].
+type listError struct {
+	prefix string
+	failure
+}
+
+func (e *listError) Error() string {
+	return fmt.Sprintf("redlatch: listing the locks with the prefix %q: %s", e.prefix, e.text())
+}
+
+// A scan contains the entries of one node, by key.
+type scan = map[string]pool.Entry
+
+// scan returns the sorted result of [Locker.List], or the reasons why it has failed.
+func (m *Mutex) scan(ctx context.Context, prefix string) ([]Status, []error) {
+	if reasons := m.readable(ctx); reasons != nil {
+		return nil, reasons
+	}
+	nodes, reader := &m.locker.nodes, m.reader()
+	answered := func(replies []survey.Reply[scan]) bool {
+		return survey.Agree(nodes.Rule, replies, func(scan) bool { return true })
+	}
+	replies := survey.Survey[scan]{
+		Nodes: len(nodes.All), Rule: nodes.Rule,
+		Request: func(ctx context.Context, i int) (scan, error) { return reader.Scan(ctx, nodes.All[i], m.prefix+prefix) },
+		Decided: func(replies []survey.Reply[scan]) bool {
+			return answered(replies) && !slices.ContainsFunc(m.merge(replies), func(s Status) bool { return s.State == StateUndecided })
+		},
+	}.Run(ctx)
+	if !answered(replies) || ctx.Err() != nil {
+		return nil, unanswered(ctx, m, replies)
+	}
+	found := m.merge(replies)
+	slices.SortFunc(found, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
+	return found, nil
+}
+
+// merge returns the status of each lock that a node has reported, unless the lock is free.
+func (m *Mutex) merge(scans []survey.Reply[scan]) (found []Status) {
+	entries := make([]survey.Reply[pool.Entry], len(scans))
+	for i, s := range scans {
+		for key := range s.Value {
+			merged := slices.ContainsFunc(scans[:i], func(earlier survey.Reply[scan]) bool { return earlier.Value[key].Held })
+			if merged || pool.IsHelperKey(key) || isOldHelperKey(key) {
+				continue
+			}
+			for j, s := range scans {
+				entries[j] = survey.Reply[pool.Entry]{Value: s.Value[key], Err: s.Err}
+			}
+			if lock := survey.Judge(m.locker.nodes.Rule, entries); lock.Verdict != survey.Free {
+				found = append(found, statusOf(strings.TrimPrefix(key, m.prefix), lock))
+			}
+		}
+	}
+	return found
+}
+
+// isOldHelperKey reports whether key is a token counter of release 0.1.0. Its other helper keys are not strings.
+func isOldHelperKey(key string) bool {
+	name, found := strings.CutSuffix(key, ":redlatch-fence")
+	return found && strings.Contains(name, "}")
+}

@@ -1,0 +1,98 @@
+package redlatch_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+)
+
+// wantList checks the name, the state and the owner of each lock that List yields.
+func wantList(w *locktest.World, l *redlatch.Locker, prefix string, want ...string) {
+	w.Helper()
+	var got []string
+	for s, err := range l.List(w.Context(), prefix) {
+		w.Must(err)
+		got = append(got, strings.TrimSpace(fmt.Sprint(s.Name, " ", s.State, " ", s.Owner)))
+	}
+	if !slices.Equal(got, want) {
+		w.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestListShowsLocksButNoHelperKeys(t *testing.T) {
+	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
+		values := owner.NewSource("me")
+		for key, value := range map[string]string{
+			"app:b": values.Next(), "app:a": values.Retained(), "app:data": "secret", "other": values.Next(),
+			"app:b:redlatch:{app:b}:fence": "1 ", "app:{c}:redlatch-fence": "1 ", "{app:b}:redlatch-fence": "1 ", "{redlatch}:node": "a 0",
+		} {
+			store(w, key, value, time.Hour, w.All()...)
+		}
+		wantList(w, w.Locker, "", "app:a retained", "app:b held me", "app:data held", "other held me")
+		wantList(w, w.Locker, "app:b", "app:b held me")
+		wantList(w, w.Locker.With(redlatch.WithPrefix("app:")), "b", "b held me")
+		wantList(w, w.Locker, "app*")
+	})
+}
+
+func TestListMergesByQuorum(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		store(w, "majority", "a", time.Hour, 1, 2)
+		store(w, "minority", "a", time.Hour, 0)
+		store(w, "split", "a", time.Hour, 0)
+		store(w, "split", "b", time.Hour, 1)
+		w.Faulty[2].Delay(0, time.Second)
+		wantList(w, w.Locker, "", "majority held", "split undecided")
+		_, joint, _ := w.Upgrade()
+		wantList(w, joint, "", "majority undecided", "minority undecided", "split undecided")
+		w.Faulty[1].Refuse(io.EOF)
+		w.Faulty[2].Refuse(io.EOF)
+		_, err := observers["List"](w.Context(), w.Locker)
+		w.WantErr(err, redlatch.ErrNoQuorum, io.EOF)
+	})
+}
+
+func TestHungServerCostsListOneTimeoutAtMost(t *testing.T) {
+	for name, run := range locktest.Drivers {
+		run(t, 3, func(w *locktest.World) {
+			var want []string
+			for i := range 1000 {
+				store(w, fmt.Sprint(1000+i), "a", time.Hour, w.All()...)
+				want = append(want, fmt.Sprint(1000+i, " held"))
+			}
+			w.Faulty[0].Hang()
+			w.WantDuration(0, func() { wantList(w, w.Locker, "", want...) })
+			store(w, "x", "a", time.Hour, 0, 1)
+			store(w, "y", "a", time.Hour, 0, 2)
+			timeout := map[string]time.Duration{"bounded": locktest.Patience, "unbounded": 4 * locktest.Patience}[name]
+			w.WantDuration(timeout, func() { wantList(w, w.Locker, "", append(want, "x undecided", "y undecided")...) })
+		})
+	}
+}
+
+func TestListStopsWithItsContext(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		for _, name := range []string{"a", "b", "c"} {
+			store(w, name, "a", time.Hour, 0)
+		}
+		ctx, cancel := context.WithCancel(w.Context())
+		defer cancel()
+		var errs []error
+		for _, err := range w.Locker.List(ctx, "") {
+			errs = append(errs, err)
+			cancel()
+		}
+		if len(errs) != 2 || errs[0] != nil {
+			w.Fatalf("got %v, want one lock and one error", errs)
+		}
+		w.WantErr(errs[1], context.Canceled)
+	})
+}

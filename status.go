@@ -1,0 +1,180 @@
+package redlatch
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// A State tells whether a client holds a lock, according to a quorum of the servers.
+type State string
+
+// These are the states of a lock.
+const (
+	StateHeld      State = "held"      // one client holds the lock on a quorum of the servers
+	StateRetained  State = "retained"  // the work is done, but WithMinHold keeps the lock taken
+	StateFree      State = "free"      // a quorum of the servers has no key for the lock
+	StateUndecided State = "undecided" // the servers disagree, or the lock is changing hands
+	StateUnknown   State = "unknown"   // the call has failed
+)
+
+// A Status describes a lock at a moment in the recent past. It does not contain the value that releases the lock.
+type Status struct {
+	Name  string // the name of the lock, without the prefix of WithPrefix
+	State State
+
+	// Owner is the text that the holder has passed to WithOwner, by default "HOST/PID". Owner is empty unless State is
+	// StateHeld. It is also empty if the key comes from another library, or contains other data.
+	Owner string
+
+	// TTL is the time until a held or retained lock expires, unless it is renewed. It is negative if the key never
+	// expires.
+	TTL time.Duration
+
+	Waiting int // the length of the wait queue on the servers; all waiting goroutines of a Locker take one place
+}
+
+const (
+	// reservation is how long a server keeps a released lock for the next client in line: see handover.lua.
+	reservation = 300 * time.Millisecond
+
+	// reservationPoll is the time between two reads of a key that might be a reservation.
+	reservationPoll = 20 * time.Millisecond
+)
+
+// Status reports whether a client holds the lock with the given name, and which one. It changes nothing. The lock can
+// change hands at any time, so [StateFree] is no permission to act: acquire the lock for that.
+//
+// Status returns when a quorum of the servers agrees. A key that expires within 300 ms might only be reserved for a
+// waiting client. Status then waits up to 300 ms, until the key is renewed or gone.
+//
+// After an error, the state is [StateUnknown]. The error matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error
+// of ctx. For a lock with several permits, use [Locker.List]. A nil ctx means context.Background.
+func (l *Locker) Status(ctx context.Context, name string) (Status, error) {
+	ctx, cancel := l.untilClosed(ctx)
+	defer cancel()
+	lock, err := l.NewMutex(name).observe(ctx)
+	return statusOf(name, lock), err
+}
+
+// statusOf returns the part of a lock's state that other clients may see.
+func statusOf(name string, lock survey.Lock) Status {
+	s := Status{Name: name, State: State(lock.Verdict), TTL: lock.TTL, Waiting: lock.Waiting}
+	switch text, retained := owner.Text(lock.Value); {
+	case lock.TTL == pool.NoExpiry: // each key of redlatch expires
+	case retained:
+		s.State = StateRetained
+	default:
+		s.Owner = text
+	}
+	return s
+}
+
+// observe returns the state of the lock. It never takes a reservation for a holder: a reservation neither gains time to
+// live, nor outlasts its duration.
+func (m *Mutex) observe(ctx context.Context) (survey.Lock, error) {
+	if m.permits > 1 {
+		return survey.Lock{Verdict: survey.Unknown}, m.failed(badConfig("a lock with several permits has no single holder: use List"))
+	}
+	first, err := m.read(ctx)
+	lock, end := first, time.Now().Add(reservation)
+	for statusOf("", lock).Owner != "" && lock.TTL > 0 && lock.TTL <= reservation {
+		pause(ctx, reservationPoll)
+		previous, late := lock, !time.Now().Before(end)
+		lock, err = m.read(ctx)
+		switch {
+		case lock.Value == previous.Value && lock.TTL > previous.TTL, late && lock.Value == first.Value:
+			return lock, err
+		case late && lock.Verdict == survey.Held && lock.TTL <= reservation:
+			return survey.Lock{Verdict: survey.Undecided, Waiting: lock.Waiting}, nil
+		}
+	}
+	return lock, err
+}
+
+// read asks each node once for the state of the lock.
+func (m *Mutex) read(ctx context.Context) (survey.Lock, error) {
+	if err := m.readable(ctx); err != nil {
+		return survey.Lock{Verdict: survey.Unknown}, m.failed(err...)
+	}
+	nodes, reader := &m.locker.nodes, m.reader()
+	replies := survey.Survey[pool.Entry]{
+		Nodes: len(nodes.All), Rule: nodes.Rule, Patience: reader.Limit(),
+		Request: func(ctx context.Context, i int) (pool.Entry, error) { return reader.Read(ctx, nodes.All[i], m.key) },
+		Decided: func(replies []survey.Reply[pool.Entry]) bool {
+			return survey.Judge(nodes.Rule, replies).Verdict.Decided()
+		},
+	}.Run(ctx)
+	lock := survey.Judge(nodes.Rule, replies)
+	if lock.Verdict == survey.Unknown || !lock.Verdict.Decided() && ctx.Err() != nil {
+		return survey.Lock{Verdict: survey.Unknown}, m.failed(unanswered(ctx, m, replies)...)
+	}
+	return lock, nil
+}
+
+// reader returns a reader with the timeouts of m.
+func (m *Mutex) reader() survey.Reader {
+	return survey.Reader{Timeout: m.timeout(), Patience: m.patience(node.MaxPatience), Background: m.locker.background}
+}
+
+// readable returns the reasons why m must not ask the nodes, or nil.
+func (m *Mutex) readable(ctx context.Context) []error {
+	switch err := m.problem(); {
+	case err != nil:
+		return []error{err}
+	case m.locker.isClosed():
+		return []error{ErrClosed}
+	case ctx.Err() != nil:
+		return ended(ctx)
+	}
+	return nil
+}
+
+// unanswered returns the reasons why a survey has failed.
+func unanswered[T any](ctx context.Context, m *Mutex, replies []survey.Reply[T]) []error {
+	if reasons := m.readable(ctx); reasons != nil {
+		return reasons
+	}
+	reasons := []error{ErrNoQuorum}
+	var hopeless quorum.Set
+	for i, r := range replies {
+		if r.Err == nil {
+			continue
+		}
+		reasons = append(reasons, &NodeError{Node: i, Err: r.Err})
+		if errors.Is(r.Err, pool.ErrUnsupported) || m.locker.nodes.All[i].Permanent(&pool.Request{}, r.Err) {
+			hopeless = hopeless.With(i)
+		}
+	}
+	if m.locker.nodes.Rule.Judge(quorum.Votes{No: hopeless}) == quorum.Lost {
+		reasons[0] = errPermanent
+	}
+	return reasons
+}
+
+// untilClosed returns a context that ends with ctx, which may be nil, or when the Locker is closed.
+func (l *servers) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(orBackground(ctx))
+	go func() {
+		select {
+		case <-l.closed:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+// pause waits for the duration d, or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
