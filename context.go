@@ -119,7 +119,7 @@ func (c *lockContext) isLost() bool {
 	}
 	now, left := c.locks[0].renewal.now(), time.Duration(math.MaxInt64)
 	for _, k := range c.locks {
-		left = min(left, k.renewal.timeLeft())
+		left = min(left, k.renewal.timeLeft(now))
 		if k.renewal.checkClock() {
 			return true
 		}

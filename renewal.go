@@ -129,11 +129,15 @@ func (r *renewal) untilCancellation() time.Duration {
 	return left
 }
 
-// timeLeft is like untilCancellation, for a caller that does not hold mu.
-func (r *renewal) timeLeft() time.Duration {
+// timeLeft is like untilCancellation, but counts from the given time. The caller must not hold mu.
+func (r *renewal) timeLeft(now time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.untilCancellation()
+	left := r.deadline().Left(now)
+	if r.cause == nil && !r.maxHoldEnd.IsZero() {
+		left = min(left, r.maxHoldEnd.Left(now))
+	}
+	return left
 }
 
 // renewed records that the lock was extended, in the background or by Extend. The caller must hold mu.

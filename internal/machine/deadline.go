@@ -24,6 +24,11 @@ func (d Deadline) Before(by time.Duration) Deadline {
 	return Deadline{mono: d.mono.Add(-by), wall: d.wall.Add(-by)}
 }
 
+// Left returns the duration from the given time until either clock reaches the deadline.
+func (d Deadline) Left(now time.Time) time.Duration {
+	return min(d.mono.Sub(now), d.wall.Sub(now.Round(0)))
+}
+
 // Passed reports whether the deadline has passed at the given time.
 func (d Deadline) Passed(now time.Time) bool {
 	return !now.Before(d.mono) || !now.Round(0).Before(d.wall)
