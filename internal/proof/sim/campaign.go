@@ -38,11 +38,12 @@ type failure struct {
 
 // The totals type sums the results of all scenarios.
 type totals struct {
-	scenarios, messages       int
-	granted, extended, failed int
-	functions, lostLocks      int // functions that Do has run, and how many of them lost the lock
-	retained                  int // locks that WithMinHold kept locked after the function had returned
-	fenced, quarantined       int // locks with a fencing token, and requests that the restart guard refused
+	scenarios, messages        int
+	granted, extended, failed  int
+	functions, lostLocks       int // functions that Do has run, and how many of them lost the lock
+	retained                   int // locks that WithMinHold kept locked after the function had returned
+	fenced, quarantined        int // locks with a fencing token, and requests that the restart guard refused
+	permits, groups, takeOvers int // composite calls that have begun their work
 	// These fields count the violations that an injected fault explains: two clients held a lock at the same time, or a
 	// fencing token did not increase.
 	excused, clocksBehind int
@@ -138,7 +139,12 @@ func (c *campaign) add(seed uint64, o outcome) {
 		c.totals.functions += len(w.judge.functions)
 		c.totals.lostLocks += w.judge.lostLocks
 		c.totals.retained += len(w.judge.retained)
-		c.totals.fenced += len(w.judge.fences[0]) + len(w.judge.fences[1])
+		for _, fences := range w.judge.fences {
+			c.totals.fenced += len(fences)
+		}
+		for _, k := range w.judge.compositeCalls {
+			c.totals.addComposite(k)
+		}
 		c.totals.quarantined += w.judge.quarantined
 		c.totals.excused += w.judge.excusedOverlaps
 		c.totals.clocksBehind += w.judge.clocksBehind
@@ -147,6 +153,19 @@ func (c *campaign) add(seed uint64, o outcome) {
 		for k, n := range w.faults {
 			c.totals.faults[k] += n
 		}
+	}
+}
+
+// addComposite counts a composite call if it has begun its work.
+func (s *totals) addComposite(k *compositeCall) {
+	switch {
+	case k.locks == nil:
+	case k.cycle.plan.permits > 0:
+		s.permits++
+	case k.cycle.plan.names != nil:
+		s.groups++
+	case k.given != "":
+		s.takeOvers++
 	}
 }
 
@@ -171,6 +190,7 @@ func (s *totals) String() string {
 	row("locks extended", "%d", s.extended)
 	row("calls that failed", "%d", s.failed)
 	row("functions run", "%d, %d of which lost the lock", s.functions, s.lostLocks)
+	row("composite calls", "%d with a permit, %d with several names, %d with a given value", s.permits, s.groups, s.takeOvers)
 	row("locks retained", "%d", s.retained)
 	row("fencing tokens", "%d; %d pairs do not rise, because a clock was behind", s.fenced, s.clocksBehind)
 	row("refused by restart guard", "%d", s.quarantined)

@@ -231,6 +231,8 @@ func (c *client) work(worker int) {
 		c.beginCycle(worker, cy)
 		switch {
 		case c.epoch == 1 && c.world.s.noLocksInJoint:
+		case c.spec.composite:
+			c.runCompositeCycle(worker, cy)
 		case cy.unlocksOther:
 			c.unlockOther(c.mutex(worker), cy.key())
 		case cy.method != byLock:

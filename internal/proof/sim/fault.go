@@ -77,6 +77,7 @@ type fault struct {
 	chance float64       // the probability that the fault affects a message or a step; 0: it always does
 	extent time.Duration // the longest delay or pause, the age of old data, a clock change, or how long an old master serves
 
+	lock        int // the lock whose key is evicted
 	connections int // how many idle connections of each client are dropped
 }
 

@@ -129,7 +129,7 @@ func (j *judge) functionReturned(f *function) {
 	if f.client.clockChanges() { // the Locker notices a clock change only at its next periodic check
 		tolerance += 2 * clockCheckInterval
 	}
-	if end := f.maxHoldEnd(); f.cancelled == never && end < f.returned-tolerance && f.noticedBy(end)+tolerance < f.returned && !f.client.killed && !f.unlocked {
+	if end := f.maxHoldEnd(); f.cancelled == never && end < f.returned-tolerance && f.client.noticedBy(end)+tolerance < f.returned && !f.client.killed && !f.unlocked {
 		j.report(ruleCancelsContext, "%s held %s until %v, but WithMaxHold allows it only until %v", f.client.name, f.try.value, f.returned, end)
 	}
 }
@@ -198,8 +198,7 @@ func (j *judge) checkValidityStart(f *function) {
 // noticedBy returns the latest time at which the client must react to an event that happens at the given time. If the
 // client is paused then, it reacts after the pause. After a suspension, the reaction takes a little longer, because
 // timers stand still while the machine is suspended.
-func (f *function) noticedBy(at time.Duration) time.Duration {
-	c := f.client
+func (c *client) noticedBy(at time.Duration) time.Duration {
 	for _, pause := range c.pauses {
 		end := pause[1] + slack
 		if c.isSuspended {
@@ -268,7 +267,7 @@ func (j *judge) checkCancelledBeforeNextHolder(holds []history.Hold) {
 			if h.Name != first.Name || h.Value == first.Value || h.From < first.From || h.From == h.To || h.From >= max(first.To, f.lastValid) {
 				continue
 			}
-			late := first.To > f.noticedBy(h.From) || f.lastValid > h.From
+			late := first.To > f.client.noticedBy(h.From) || f.lastValid > h.From
 			if o := (history.Overlap{First: first, Second: h}); late && !j.excused(o) {
 				j.report(ruleCancelsContext, "%s's context was cancelled at %v, and was last valid at %v: %v", first.Client, f.cancelled, f.lastValid, o)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/proof/history"
@@ -27,6 +28,9 @@ type judge struct {
 	retained    []history.Hold         // the periods in which WithMinHold must keep a lock locked
 	fences      [numLocks][]fencedLock // in the order in which they were granted
 	clockTokens [numLocks][]clockToken
+
+	compositeCalls  []*compositeCall          // the calls that have returned
+	compositeValues map[string]*compositeCall // the latest call that has generated a value or taken it over
 
 	granted, extended, failed int
 	mostPending               int
@@ -98,7 +102,7 @@ type answer struct {
 }
 
 func newJudge(w *world) *judge {
-	return &judge{world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration)}
+	return &judge{world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration), compositeValues: make(map[string]*compositeCall)}
 }
 
 // report records a violation of a rule. The format and its arguments describe the violation.
@@ -366,7 +370,7 @@ func (j *judge) checkCalls() {
 			holds[i].To = max(holds[i].From, min(holds[i].To, at))
 		}
 	}
-	holds = append(holds, j.retained...)
+	holds = slices.Concat(holds, j.retained, j.compositeHolds())
 	j.checkExclusion(holds)
 	j.checkCancelledBeforeNextHolder(holds)
 	j.checkFences()

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
@@ -50,11 +51,11 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	w, c := l.world, l.client
 	round := roundOf(req)
 	if c.spec.withoutQueues {
-		req.Wait, req.Again, req.HandOver = false, false, false
+		req.Wait, req.Again, req.HandOver, req.Permits = false, false, false, nil
 	}
 	req = w.replaceRetainedValue(req)
 	w.judge.checkCaller(ctx, l, req)
-	key := l.requestKey(req)
+	key := l.requestKey(withReproducibleTicket(ctx, req))
 	c.maybePause(key, 1)
 	w.mu.Lock()
 	l.countRequest(req, 1)
@@ -96,12 +97,21 @@ func (l *link) countRequest(req pool.Request, change int) {
 func (w *world) replaceRetainedValue(req pool.Request) pool.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if req.RetainAs != "" {
+	if req.RetainAs != "" && w.judge.compositeValues[req.RetainAs] == nil { // the value of Detach is not random
 		w.retainedValues[req.RetainAs] = req.Value + "/retained"
 		req.RetainAs = w.retainedValues[req.RetainAs]
 	}
 	if value, ok := w.retainedValues[req.Value]; ok {
 		req.Value = value
+	}
+	return req
+}
+
+// withReproducibleTicket returns req with a value that is the same in each replay, if req concerns the wait queue of the
+// permits.
+func withReproducibleTicket(ctx context.Context, req pool.Request) pool.Request {
+	if strings.HasPrefix(req.Value, ticketOwner) {
+		req.Value = callerOf(ctx).String()
 	}
 	return req
 }

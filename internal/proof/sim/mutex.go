@@ -181,13 +181,18 @@ func (m *mutex) generate() (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m.values++
-	value := fmt.Sprintf("%d.%d.%d#%d", m.client.id, m.worker, m.epoch, m.values)
-	// Give the value redlatch's format, unless the client simulates redsync, which uses no wait queues.
-	if !m.client.spec.withoutQueues {
-		value += fmt.Sprintf("/%023d=", mixString(m.client.world.s.seed, value))
-	}
+	value := m.client.formatValue(fmt.Sprintf("%d.%d.%d#%d", m.client.id, m.worker, m.epoch, m.values))
 	w.judge.tryStarted(m, value, w.now())
 	return value, nil
+}
+
+// formatValue gives a unique text the format of redlatch's values, unless the client simulates redsync, which uses no
+// wait queues.
+func (c *client) formatValue(text string) string {
+	if c.spec.withoutQueues {
+		return text
+	}
+	return text + fmt.Sprintf("/%023d=", mixString(c.world.s.seed, text))
 }
 
 // valid returns nil if a quorum of the nodes has the lock.

@@ -38,6 +38,7 @@ func (w *world) failOver(f *fault, now time.Duration) {
 func (s *server) split(t time.Duration) *server {
 	old := *s
 	old.past, old.changes = slices.Clone(s.past), slices.Clone(s.changes)
+	old.permits = s.permits.clone()
 	old.keyGone = func(key, time.Duration) {} // clients need not clean up a server that is being replaced
 	s.promoteReplica(t, snapshot{keys: s.keys, helpers: s.helpers})
 	return &old

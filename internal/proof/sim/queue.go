@@ -96,6 +96,7 @@ func (s *server) retain(t time.Duration, args []any) int64 {
 		notify = notify || k.expires-s.milliseconds(t) > ms
 		s.recordRelease(k, t)
 		s.set(lock, newValue, ms, t)
+		s.changes[len(s.changes)-1].isNew = false // the key continues with its new value
 	}
 	if notify && keys > 1 {
 		q.Notify(s.around(t))

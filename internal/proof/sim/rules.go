@@ -16,6 +16,21 @@ const (
 	// Two clients must never hold the same lock at the same time.
 	ruleExclusion = "two holders"
 
+	// With WithPermits(k), each holder must have a number below k that no other holder has. Its context must be cancelled
+	// before its permit expires.
+	rulePermits = "more than k holders"
+
+	// The work of DoAll and HoldAll must run only while the call is the only holder of each name. Its context must be
+	// cancelled before the first of these locks expires.
+	ruleAllOrNone = "not all or none"
+
+	// Detach and WithValue must pass a valid lock on without a second holder. With the restart guard, the value of a
+	// released lock must not lead to a second holder, even if a promoted replica still has its key.
+	ruleHandOver = "wrong hand-over"
+
+	// A call for a permit or for several names must succeed if it waits until all faults and all other work have ended.
+	ruleDeadlock = "deadlock"
+
 	// If Lock or Extend succeeds, the lock must still be valid when the call returns.
 	ruleValidity = "wrong validity"
 
@@ -109,6 +124,9 @@ func (j *judge) checkPendingRequests(l *link) {
 		j.report(rulePendingRequests, "%s has too many probes and copies under way to node %d: %d", c.name, l.node, l.detours)
 	}
 	background := l.pending - l.detours - 2*len(c.spec.workers)
+	if c.spec.composite { // each name of a call has its own goroutine
+		background -= 2 * (numNames - 1) * len(c.spec.workers)
+	}
 	if background <= c.maxPendingRequests() {
 		j.mostPending = max(j.mostPending, background)
 		return
@@ -401,6 +419,9 @@ const overtakeTolerance = 10 * time.Millisecond
 
 // keyGone checks that a key was released in time. The server calls it when a key is released or expires.
 func (j *judge) keyGone(node int, k key, at time.Duration) {
+	if call := j.compositeValues[k.value]; call != nil {
+		j.compositeKeyGone(node, call, k, at)
+	}
 	t := j.tries[k.value]
 	if t == nil || t.ended == never || k.reserved || t.mutex.client.killed || j.world.s.mayRestoreKeys(node, never) {
 		return // the client did not have to release the key, or a fault may have restored it
@@ -472,13 +493,20 @@ func (j *judge) checkQueuesEmpty() {
 		return
 	}
 	for i, s := range w.servers {
+		if s.spec.refusesPermits {
+			continue // after a refusal, a client avoids all wait queues of that name for a while, even to leave them
+		}
 		for lock := range s.queues {
 			for _, e := range *s.queue(lock, w.now()) {
 				// A client that has acquired the lock from other nodes stays in this node's queue until it unlocks.
-				if t := j.tries[e.Value]; (t.until == 0 || t.unlocked) && !w.s.hasShortTimeout(t.mutex.client.id) {
+				t, k := j.tries[e.Value], j.compositeValues[e.Value]
+				if t != nil && (t.until == 0 || t.unlocked) && !w.s.hasShortTimeout(t.mutex.client.id) || k != nil && !w.s.hasShortTimeout(k.client.id) {
 					j.report(ruleCleanup, "%s is still in a wait queue on node %d", e.Value, i)
 				}
 			}
+		}
+		if n := len(s.permitQueue(w.now()).Waiting); n > 0 && !w.s.anyShortTimeout() {
+			j.report(ruleCleanup, "the wait queue of the permits on node %d still contains clients: %d", i, n)
 		}
 	}
 }
@@ -488,7 +516,7 @@ func (j *judge) checkQueuesEmpty() {
 func (j *judge) checkExclusion(holds []history.Hold) {
 	for _, o := range history.Overlaps(holds) {
 		if !j.excused(o) {
-			j.report(ruleExclusion, "%v", o)
+			j.report(j.ruleOf(o), "%v", o)
 		} else {
 			j.excusedOverlaps++
 		}
@@ -558,6 +586,9 @@ func (j *judge) checkProgress(holds []history.Hold) {
 	s := j.world.s
 	if len(s.faults) > 0 || s.highLatency || s.hasHookPause() || s.anyShortTimeout() {
 		return // in such scenarios, competing clients can keep each other from reaching a quorum for a long time
+	}
+	if s.composite {
+		return // a call for several names keeps some of them before its work begins
 	}
 	for _, c := range j.gaveUp {
 		held, end := false, c.End

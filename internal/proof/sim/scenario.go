@@ -28,6 +28,7 @@ type scenario struct {
 	reconfigures bool
 
 	extras         bool // the scenario has the additional features: see extras.go
+	composite      bool // clients make composite calls: see composite.go
 	guarded        bool // all clients use the restart guard
 	noLocksInJoint bool // clients acquire no locks while they use the joint configuration
 
@@ -38,6 +39,8 @@ type scenario struct {
 type nodeSpec struct {
 	rate      float64 // how fast the clock runs; 1 is correct
 	wrongRate bool    // the error of the clock is greater than the drift factor
+
+	refusesPermits bool // the node denies access to the wait queue of the permits
 
 	// The state of the node when the world begins. The clock field is the time on the node's clock. The field guardAge
 	// is the age of the restart guard's record, and 0 if there is no record. The field fenceAge is the age of the
@@ -76,6 +79,7 @@ type clientSpec struct {
 	guard     time.Duration // the duration of the restart guard; 0: none
 	maxHold   time.Duration // the time limit of WithMaxHold; 0: none
 	closes    closePlan
+	composite bool // all cycles of the client have a plan
 }
 
 // setsNodeTimeout reports whether the client sets its timeout with WithNodeTimeout. Half of the clients that have a hard
@@ -117,6 +121,8 @@ type cycle struct {
 	workTime time.Duration  // how long the function works after its actions
 	result   functionResult // how the function ends
 	minHold  time.Duration  // the WithMinHold duration; 0: none
+
+	plan compositePlan
 }
 
 // A method selects how a worker acquires a lock.
@@ -183,6 +189,10 @@ func generate(seed uint64) *scenario {
 	if hasSlowness(seed) {
 		g.Rand = rand.New(rand.NewPCG(seed, 0x510f))
 		g.addSlowness(s)
+	}
+	if seed >= firstCompositeSeed {
+		g.Rand = rand.New(rand.NewPCG(seed, 0xa11))
+		g.addCompositeCalls(s)
 	}
 	return s
 }
@@ -344,9 +354,6 @@ func (g *generator) client(s *scenario, drift float64) clientSpec {
 
 // forever is the value of clientSpec.tries for a client that keeps retrying until its context ends.
 const forever = math.MaxInt
-
-// numLocks is the number of locks in a world.
-const numLocks = 2
 
 // lock returns the number of a random lock. Most clients use the first one.
 func (g *generator) lock() int {

@@ -21,6 +21,7 @@ type server struct {
 
 	queues      [numLocks]waitqueue.Queue
 	queueExpiry [numLocks]int64 // when each queue expires, in milliseconds on the server's clock
+	permits     permitQueue
 
 	// Both functions return the number of subscribers of a channel. The second also sends them a notification.
 	subscribers func(channel string) int
@@ -59,14 +60,14 @@ type keyChange struct {
 	byRestart bool          // the key was lost because the server was restarted or replaced
 	released  string        // the value of the key that was released
 	until     time.Duration // the true time at which the key expires
-	isNew     bool          // there was no key before, or it had another value
+	isNew     bool          // there was no key before, or it belonged to another holder
 	reserved  bool          // the server has reserved the lock for a waiting client
 }
 
 // A scriptSet records which scripts a server has loaded. The scripts have the same order as in scriptNames.
 type scriptSet [len(scriptNames)]bool
 
-var scriptNames = [...]string{"acquire", "extend", "release", "check", "wait", "handover", "retain", "vote+acquire", "vote+wait", "raise+extend", "inspect"}
+var scriptNames = [...]string{"acquire", "extend", "release", "check", "wait", "handover", "retain", "vote+acquire", "vote+wait", "raise+extend", "inspect", "permit"}
 
 // scriptHashes are the scripts' hashes, in the order of scriptNames.
 var scriptHashes = func() (hashes [len(scriptNames)]string) {
@@ -210,6 +211,8 @@ func (s *server) eval(t time.Duration, args []any) (any, error) {
 		return s.wait(t, args), nil
 	case "handover":
 		return s.handOver(t, args), nil
+	case "permit":
+		return s.offerPermits(t, args)
 	case "retain":
 		return s.retain(t, args), nil
 	case "acquire":
@@ -286,12 +289,14 @@ func (s *server) recordRelease(k *key, t time.Duration) {
 }
 
 // lockNames contains the names of the locks. The key of a lock has the same name as the lock.
-var lockNames = [numLocks]string{"lock", "other"}
+var lockNames = [numLocks]string{"lock", "other", "third", pool.PermitKey("lock", 1), pool.PermitKey("lock", 2)}
 
 // lockIndex returns the number of the lock with the name arg.
 func lockIndex(arg any) int {
-	if arg == lockNames[0] {
-		return 0
+	for lock, name := range lockNames {
+		if arg == name {
+			return lock
+		}
 	}
 	return 1
 }

@@ -160,6 +160,9 @@ func (s *scenario) describe(out io.Writer) {
 		if s.extras {
 			fmt.Fprintf(out, ", clock time %v, age of the restart guard's record %v, age of the latest fencing tokens %v", n.clock, n.guardAge, n.fenceAge)
 		}
+		if n.refusesPermits {
+			fmt.Fprint(out, ", no wait queue for permits")
+		}
 		fmt.Fprintln(out)
 	}
 	for i := range s.clients {

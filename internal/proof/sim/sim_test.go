@@ -11,11 +11,12 @@ import (
 )
 
 var (
-	simFor   = flag.Duration("sim.for", 0, "how long to play random seeds")
-	simSeeds = flag.Int("sim.seeds", 200, "how many fixed seeds to play, from 1 on")
-	simSeed  = flag.Uint64("sim.seed", 0, "play only this seed, and print its events")
-	simDrop  = flag.String("sim.drop", "", "parts of -sim.seed to leave out, as printed for a failure")
-	simBrief = flag.Bool("sim.brief", false, "print only the seed of a failure")
+	simFor       = flag.Duration("sim.for", 0, "how long to play random seeds")
+	simSeeds     = flag.Int("sim.seeds", 200, "how many fixed seeds to play, from 1 on")
+	simComposite = flag.Int("sim.composite", -1, "how many fixed seeds with composite calls to play; by default a quarter of -sim.seeds")
+	simSeed      = flag.Uint64("sim.seed", 0, "play only this seed, and print its events")
+	simDrop      = flag.String("sim.drop", "", "parts of -sim.seed to leave out, as printed for a failure")
+	simBrief     = flag.Bool("sim.brief", false, "print only the seed of a failure")
 )
 
 // The scenarios of the fixed seeds must not break any rule. With the flag -sim.for, the test also plays scenarios with
@@ -33,19 +34,38 @@ func TestSim(t *testing.T) {
 		}
 		return
 	}
-	var next atomic.Uint64
-	playSeeds(t, "fixed seeds", func() (uint64, bool) {
-		seed := next.Add(1)
-		return seed, seed <= uint64(*simSeeds)
-	})
+	if *simComposite < 0 {
+		*simComposite = *simSeeds / 4
+	}
+	playFixedSeeds(t, "fixed seeds", 0, *simSeeds)
+	playFixedSeeds(t, "fixed seeds with composite calls", firstCompositeSeed, *simComposite)
 	if t.Failed() || *simFor == 0 {
 		return
 	}
 	// Random seeds are greater than all fixed seeds, but still short enough to copy.
 	first := 1<<32 + rand.Uint64N(1<<40)
+	var next atomic.Uint64
 	next.Store(first)
 	end := time.Now().Add(*simFor)
-	playSeeds(t, fmt.Sprintf("random seeds from %d on", first), func() (uint64, bool) { return next.Add(1), time.Now().Before(end) })
+	playSeeds(t, fmt.Sprintf("random seeds from %d on", first), func() (uint64, bool) {
+		seed := next.Add(1)
+		if seed%4 == 0 || *simSeeds == 0 && *simComposite > 0 {
+			seed += firstCompositeSeed
+		}
+		return seed, time.Now().Before(end)
+	})
+}
+
+// playFixedSeeds plays the n seeds after the given one, unless the test has already failed.
+func playFixedSeeds(t *testing.T, title string, after uint64, n int) {
+	if t.Failed() || n == 0 {
+		return
+	}
+	var played atomic.Uint64
+	playSeeds(t, title, func() (uint64, bool) {
+		i := played.Add(1)
+		return after + i, i <= uint64(n)
+	})
 }
 
 // Each of these seeds once found a bug, which is fixed now. If the generator of scenarios changes, the seeds produce

@@ -30,5 +30,5 @@ func (s *Server) Do(args ...any) (any, error) { return s.server.do(time.Since(s.
 // Flush removes all scripts.
 func (s *Server) Flush() { s.server.incarnation.scripts = scriptSet{} }
 
-// Locks returns the names of the locks that simulated servers support.
-func Locks() [2]string { return lockNames }
+// Locks returns the names of two locks that simulated servers support.
+func Locks() [2]string { return [2]string(lockNames[:]) }

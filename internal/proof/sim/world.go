@@ -44,6 +44,7 @@ type world struct {
 	healedAt          time.Duration     // when all faults ended, or never
 	leftOldAt         time.Duration     // the last time that a client stopped using the old configuration
 	retainedValues    map[string]string // maps each random Request.RetainAs value to a reproducible one
+	leftValue         string            // the value for the next call that takes a lock over, or ""
 	delivered         int
 	faults            [faultKinds]int  // how often each kind of fault took effect
 	log               *[]history.Event // nil if no history is needed
@@ -112,11 +113,11 @@ func (w *world) beginFault(f *fault, now time.Duration) {
 		}
 	case evict:
 		s := w.servers[f.node]
-		if s.find(0, now).value != "" {
+		if s.find(f.lock, now).value != "" {
 			data := snapshot{keys: s.keys, helpers: s.helpers}
-			data.keys[0] = key{}
+			data.keys[f.lock] = key{}
 			s.loseData(now, data, false)
-			s.queues[0] = nil
+			s.queues[f.lock] = nil
 			w.countFault(evict)
 		}
 	case flushScripts:
@@ -234,7 +235,7 @@ func (w *world) restartNode(f *fault, now time.Duration) {
 	switch f.kind {
 	case restartEmpty:
 		s.loseData(now, snapshot{}, true)
-		s.queues = [numLocks]waitqueue.Queue{}
+		s.queues, s.permits = [numLocks]waitqueue.Queue{}, permitQueue{}
 	case restartOld: // the wait queues stay as they were just before the restart
 		s.loseData(now, s.snapshotAt(f.at-f.extent), true)
 	}
@@ -274,6 +275,7 @@ func (w *world) logEvent(now time.Duration, column, format string, args ...any) 
 
 // legible returns text without the random parts of names and values.
 func legible(text string) string {
+	text = ticketValues.ReplaceAllString(text, ticketOwner)
 	return randomParts.ReplaceAllString(channelNames.ReplaceAllString(text, "channel"), "")
 }
 

@@ -47,7 +47,7 @@ func run(only string, verbose bool) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	fmt.Printf("%-26s %8s %8s  %s\n", "mutant", "seed", "of", "found by")
+	fmt.Printf("%-26s %14s %8s  %s\n", "mutant", "seed", "of", "found by")
 	var notFound []string
 	for _, m := range mutants {
 		if !match.MatchString(m.name) {
@@ -64,9 +64,9 @@ func run(only string, verbose bool) error {
 			fmt.Printf("%-26s %v\n", m.name, err)
 		case seed == "":
 			notFound = append(notFound, m.name)
-			fmt.Printf("%-26s %8s %8d  NOT FOUND: %s\n", m.name, "-", max(m.limit, 0), m.what)
+			fmt.Printf("%-26s %14s %8d  NOT FOUND: %s\n", m.name, "-", max(m.limit, 0), m.what)
 		default:
-			fmt.Printf("%-26s %8s %8d  %-24s (%.1f s)  %s\n", m.name, seed, max(m.limit, 0), rule, time.Since(start).Seconds(), m.what)
+			fmt.Printf("%-26s %14s %8d  %-24s (%.1f s)  %s\n", m.name, seed, max(m.limit, 0), rule, time.Since(start).Seconds(), m.what)
 		}
 	}
 	if notFound != nil {
@@ -96,6 +96,8 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 		return findInTests(root, overlay, "^Test", "./pool")
 	case byRoundTests:
 		return findInTests(root, overlay, "^Test", "./internal/round")
+	case byRootTests:
+		return findInTests(root, overlay, "^Test", ".")
 	case byNodeTests:
 		return findInTests(root, overlay, "^Test", "./internal/node")
 	}
@@ -105,7 +107,12 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", "", "", fmt.Errorf("the mutant does not compile:\n%s", out)
 	}
-	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0", fmt.Sprintf("-sim.seeds=%d", m.limit))
+	ordinary, composite := m.limit, 0
+	if m.needsCompositeCalls() {
+		ordinary, composite = 0, m.limit
+	}
+	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0",
+		fmt.Sprintf("-sim.seeds=%d", ordinary), fmt.Sprintf("-sim.composite=%d", composite))
 	sim.Dir = root
 	out, err := sim.CombinedOutput()
 	var exit *exec.ExitError

@@ -14,6 +14,7 @@ const (
 	byRoundTests
 	byLineTests
 	byQueueTests // the tests of the scripts for the wait queue
+	byRootTests  // the tests of package redlatch
 )
 
 var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)

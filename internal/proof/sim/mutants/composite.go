@@ -1,0 +1,74 @@
+package main
+
+import "slices"
+
+// needsCompositeCalls reports whether the limit of m counts the seeds with composite calls, instead of the ordinary seeds.
+func (m *mutant) needsCompositeCalls() bool {
+	return slices.ContainsFunc(compositeMutants, func(other mutant) bool { return other.name == m.name })
+}
+
+// compositeMutants contains bugs in permits, in calls for several names, and in the hand-over of a lock.
+var compositeMutants = []mutant{
+	{
+		"one permit too many", "a call can acquire k+1 permits",
+		[]edit{{"permits.go", "Permits: m.permits}", "Permits: m.permits + 1}"}}, 500,
+	},
+	{
+		"permit number twice", "two permits have the same number",
+		[]edit{{"permits.go", "&permit{number, ", "&permit{number &^ 1, "}}, 500,
+	},
+	{
+		"permit without quorum", "a call keeps a permit that a single node has granted",
+		[]edit{{"acquire.go", "case t.Verdict != quorum.Won:\n\t\to.Err,", "case t.Verdict != quorum.Won && (l.permit == nil || t.Votes.Yes == 0):\n\t\to.Err,"}}, 2000,
+	},
+	{
+		"last permit unused", "a call waits although its last permit is free",
+		[]edit{{"permits.go", "Permits: m.permits}", "Permits: m.permits - 1}"}}, 2000,
+	},
+	{
+		"permit renews the name", "a renewal extends the plain lock instead of the permit",
+		[]edit{{"extend.go", "q := m.request(pool.Extend, l)\n", "q := m.request(pool.Extend, l)\n\tq.Name = m.key\n"}}, 500,
+	},
+	{
+		"only first loss cancels", "only the loss of the first name cancels the context",
+		[]edit{{"context.go", "\t\tk.attach(cancel)\n", "\t\tk.attach(func(error) {})\n"}}, 5000,
+	},
+	{
+		"only first name renewed", "a call for several names renews only the first name",
+		[]edit{{"all.go", "g.locks[i].start(ctx, l, nil)\n", "g.locks[i].start(ctx, l, nil)\n\tg.locks[i].renewal.abandoned.Store(i > 0)\n"}}, 500,
+	},
+	{
+		"work without last name", "the work begins although the last name is taken",
+		[]edit{{"all.go", "\t\tm := g.mutexes[miss]\n", "\t\tif complete = miss > 0 && miss == len(g.locks)-1; complete {\n\t\t\tg.locks = g.locks[:miss]\n\t\t\treturn nil\n\t\t}\n\t\tm := g.mutexes[miss]\n"}}, 500,
+	},
+	{
+		"failure keeps a name", "a failed call for several names lets its locks expire instead of releasing them",
+		[]edit{{"all.go", "\t\t\tg.releaseFrom(ctx, 0)\n", "\t\t\tfor _, k := range g.locks {\n\t\t\t\tif k != nil {\n\t\t\t\t\tk.stop()\n\t\t\t\t}\n\t\t\t}\n"}}, 500,
+	},
+	{
+		"names not sorted", "a call acquires the names in the order of its argument",
+		[]edit{
+			{"all.go", "names = slices.Compact(slices.Sorted(slices.Values(names)))", "seen := map[string]bool{}\n\tnames = slices.DeleteFunc(slices.Clone(names), func(name string) bool { defer func() { seen[name] = true }(); return seen[name] })"},
+			{"context.go", "caller: ctx, locks: locks}", "caller: ctx, locks: slices.SortedFunc(slices.Values(locks), func(a, b *renewedLock) int { return strings.Compare(a.lease.mutex.key, b.lease.mutex.key) })}"},
+		}, 2000,
+	},
+	{
+		"later names kept", "a call keeps the names that sort after the name that it waits for",
+		[]edit{
+			{"all.go", "\t\tg.releaseFrom(ctx, miss)\n", "\t\tif g.locks[miss] != nil {\n\t\t\tg.releaseFrom(ctx, miss)\n\t\t}\n"},
+			{"all.go", "\t\tm := g.mutexes[i]\n", "\t\tif g.locks[i] != nil {\n\t\t\treturn true\n\t\t}\n\t\tm := g.mutexes[i]\n"},
+		}, 2000,
+	},
+	{
+		"max wait for each name", "WithMaxWait limits the wait for each name, not the whole wait",
+		[]edit{{"all.go", "\t\tm.maxWait = limit\n", ""}}, 10000,
+	},
+	{
+		"unguarded takeover", "Hold with WithValue counts an outdated key despite the restart guard",
+		[]edit{{"handover.go", "q.Op = pool.Extend\n", "q.Op, q.Guard = pool.Extend, 0\n"}}, 2000,
+	},
+	{
+		"unguarded first Extend", "Extend with WithValue counts an outdated key despite the restart guard",
+		[]edit{{"extend.go", "\t\tq.Guard = m.guard\n", ""}}, 5000,
+	},
+}
