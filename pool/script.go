@@ -69,7 +69,7 @@ var (
 	waitScript     = script("9bef8bb6600afb823c495b5ebbbc0046b09db268", replicaText+deadlineText+waitText)
 	handoverScript = script("b250b702f1dd8975c39f8acae82c962e51400f81", replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
-	permitScript   = script("db613b710f4d5b1493b340afa828f00459f72127", replicaText+permitText)
+	permitScript   = script("980a6009d2c9a860a6a5b3cf802ad5d293c11ebc", replicaText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
 	voteAcquireScript = script("5e28baf543582b768d53eee09214254301b58041", around(acquireText, tokensText+guardText, voteText))

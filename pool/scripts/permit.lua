@@ -100,15 +100,16 @@ for i = 3, #KEYS do
 	local permit, ttl = (ARGV[3] + i - 3) % permits, redis.call('PTTL', KEYS[i])
 	if ttl == -2 then
 		local offer = redis.call('ZRANGEBYSCORE', offers, permit * span, (permit + 1) * span - 1, 'WITHSCORES')
-		ttl = offer[1] and select(2, decode(offer[2]))
-		if offer[1] and not ttl then
+		local left = offer[1] and select(2, decode(offer[2])) -- the Lua of miniredis would not assign this nil to ttl
+		if offer[1] and not left then
 			redis.call('ZREM', offers, offer[1])
 			evict((parse(offer[1])))
 		end
-		free[#free + 1] = not ttl and permit or nil
+		free[#free + 1] = not left and permit or nil
 		reply[2] = reply[2] + 1
+		changesIn(left or -1)
 	end
-	changesIn(ttl or -1)
+	changesIn(ttl)
 end
 
 if not leaves and not served then
