@@ -150,7 +150,7 @@ func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
 
 // send sends req, and records whether the node supports wait queues.
 func (n *Node) send(ctx context.Context, req Request) (pool.Answer, error) {
-	if req.Op == pool.Acquire || req.Permits != nil {
+	if req.Op == pool.Acquire || req.Permits != nil || req.Guard > 0 {
 		ctx = n.Scopes.Watch(ctx)
 	}
 	a, err := n.observe(ctx, req)
