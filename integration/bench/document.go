@@ -63,8 +63,19 @@ Without a lock, the same steps lose updates or do things twice. The last column 
 `)
 		b.WriteString(tasksTable(r))
 	}
-	return b.String()
+	return b.String() + permitsText(r)
 }
+
+// withPermits returns the text of results.md with a new section about permits. All other figures stay as they are.
+func withPermits(text string, r report.Results, quick bool) string {
+	text, _, _ = strings.Cut(text, permitsHeading)
+	if text += permitsText(r); quick {
+		text += "\n" + quickNote + "\n"
+	}
+	return text
+}
+
+const quickNote = "**This was a quick run, which measures everything only once.**"
 
 // about describes the machine and the software versions. The argument info is the server's reply to INFO.
 func about(info string, quick bool) string {
@@ -82,7 +93,7 @@ func about(info string, quick bool) string {
 	}
 	text += "\nThe other libraries: " + strings.Join(versions, ", ") + "."
 	if quick {
-		text += "\n\n**This was a quick run, which measures everything only once.**"
+		text += "\n\n" + quickNote
 	}
 	return text
 }

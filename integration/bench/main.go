@@ -82,7 +82,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.SetOutput(w)
 	flags.BoolVar(&s.quick, "quick", false, "measure everything once instead of five times")
 	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and the pictures; without it, no files are written")
-	flags.Func("only", "measure only these `sections`, separated by commas, and write no files", func(names string) error {
+	flags.Func("only", "measure only these `sections`, separated by commas, and write no files; permits alone rewrites its part of results.md", func(names string) error {
 		s.only = strings.Split(names, ",")
 		for _, name := range s.only {
 			if !slices.ContainsFunc(sections, func(s section) bool { return s.name == name }) {
@@ -142,6 +142,14 @@ func run(ctx context.Context, s settings) (err error) {
 	}
 	text := document(b.results, about(info, s.quick))
 	fmt.Print(text)
+	if s.out != "" && slices.Equal(s.only, []string{"permits"}) {
+		path := filepath.Join(s.out, "results.md")
+		old, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(path, []byte(withPermits(string(old), b.results, s.quick)), 0o644)
+	}
 	if s.out == "" || s.only != nil {
 		return nil
 	}

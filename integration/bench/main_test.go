@@ -53,3 +53,23 @@ func TestDocumentContainsMeasuredFigures(t *testing.T) {
 		}
 	}
 }
+
+func TestPermitsRewriteOnlyTheirSection(t *testing.T) {
+	const others = "# Measurements\n\nthe other figures\n"
+	measured := func(value float64) report.Results {
+		r := make(report.Results)
+		for _, target := range permitsTargets {
+			r.Add(target.Figure, value)
+		}
+		return r
+	}
+	first := withPermits(others, measured(77), true)
+	if !strings.Contains(first, "77 %") || !strings.Contains(first, quickNote) {
+		t.Errorf("the document lacks the figures of a quick run:\n%s", first)
+	}
+	r := measured(95)
+	section := permitsText(r)
+	if got := withPermits(first, r, false); got != others+section || !strings.HasSuffix(document(r, ""), section) {
+		t.Errorf("got the document\n%s\nwant the other figures, and then\n%s", got, section)
+	}
+}

@@ -29,6 +29,17 @@ var targets = []report.Target{
 	{Number: 12, What: "busy server, rueidis: 99th percentile of the time / redsync's", Figure: "busy rueidis", Goal: 1},
 }
 
+// permitsTargets lists the goals of the section "permits", which has its own table in results.md.
+var permitsTargets = []report.Target{
+	{Number: 13, What: "3 permits: share of the time for which they are busy", Figure: "permits busy 3", Goal: 90, AtLeast: true, Unit: " %"},
+	{Number: 13, What: "20 permits: share of the time for which they are busy", Figure: "permits busy 20", Goal: 90, AtLeast: true, Unit: " %"},
+	{Number: 13, What: "200 permits: share of the time for which they are busy", Figure: "permits busy 200", Goal: 90, AtLeast: true, Unit: " %"},
+	{Number: 13, What: "3 permits: commands for each acquired permit", Figure: "permits commands 3", Goal: 10},
+	{Number: 13, What: "20 permits: commands for each acquired permit", Figure: "permits commands 20", Goal: 10},
+	{Number: 13, What: "200 permits: commands for each acquired permit", Figure: "permits commands 200", Goal: 10},
+	{Number: 14, What: "100 free names, 1 ms away: time of `DoAll` / that of nested `Do`", Figure: "several", Goal: 0.1},
+}
+
 // A section is a group of related measurements.
 type section struct {
 	name  string
@@ -46,6 +57,7 @@ var sections = []section{
 	{"hung", "target 10: three servers, one of which hangs", hung},
 	{"crash", "target 11: holders that crash", crash},
 	{"busy", "target 12: a server that is busy with other clients", busy},
+	{"permits", "targets 13 and 14: contended permits, and DoAll of 100 names", permits},
 	{"capacity", "how many locks 10 connections keep on a server 100 ms away", capacity},
 	{"handoff", "2, 16 and 64 processes that contend for one lock", handoff},
 	{"tasks", "tasks that need no lock, with and without one", tasks},

@@ -79,3 +79,34 @@ func TestCancelKillsProcess(t *testing.T) {
 		}
 	}
 }
+
+func TestShare(t *testing.T) {
+	const k = 2
+	server := miniredis.RunT(t).Addr()
+	var s Shares
+	for period := 50 * time.Millisecond; s.Permits < 10; period *= 2 { // a busy machine needs a longer period
+		start := time.Now()
+		args := ShareArgs{Server: server, Permits: k, Goroutines: 2 * k, Hold: time.Millisecond, Start: start, End: start.Add(period)}
+		if err := new(Worker).Share(args, &s); err != nil {
+			t.Fatal(err)
+		}
+		if s.Held > k*period {
+			t.Fatalf("got %+v, want at most %d holders during %v", s, k, period)
+		}
+	}
+	if s.Held < time.Duration(s.Permits-k)*time.Millisecond || s.Commands < 2*s.Permits-k {
+		t.Errorf("got %+v, want at least 1 ms and two commands for each permit", s)
+	}
+}
+
+func TestSeveral(t *testing.T) {
+	server := miniredis.RunT(t)
+	w := &Worker{config: peer.Config{Peer: peer.RedlatchGoRedis, Servers: []string{server.Addr()}, Expiry: time.Minute}}
+	var times SeveralTimes
+	if err := w.Several(SeveralArgs{Names: 3, Rounds: 2}, &times); err != nil || len(times.DoAll) != 2 || len(times.Nested) != 2 {
+		t.Errorf("got %v, %v, want two times of each kind", times, err)
+	}
+	if keys := server.Keys(); len(keys) > 0 {
+		t.Errorf("got the keys %q, want none", keys)
+	}
+}
