@@ -229,7 +229,9 @@ func TestDoAllAcquiresAgainWhatItLosesWhileItWaits(t *testing.T) {
 		time.AfterFunc(time.Second, func() { deleteKey(w, "a") })
 		time.AfterFunc(time.Minute, func() { c.Release() })
 		w.Must(w.Locker.DoAll(w.Context(), abc, func(ctx context.Context) error {
-			wantNames(w, "a", "b", "c")
+			for _, name := range abc {
+				w.WantErr(w.NewProcess().NewMutex(name).TryLock(ctx), redlatch.ErrTaken)
+			}
 			return ctx.Err()
 		}))
 	})

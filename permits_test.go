@@ -263,6 +263,7 @@ func TestFailedCallForPermitLeavesNothing(t *testing.T) {
 		p := w.NewProcess()
 		waiter := w.StartLock(p.NewMutex(locktest.Name, permits))
 		w.Shutdown(p)
+		<-waiter.Done
 		w.WantErr(waiter.Err, redlatch.ErrClosed)
 		w.WantNoQueues()
 		releaseAll(w, held)
@@ -285,6 +286,7 @@ func TestCancelledWaiterPassesItsOfferOn(t *testing.T) {
 		synctest.Wait()
 		cancel()
 		time.Sleep(10 * time.Millisecond)
+		<-first.Done
 		w.WantErr(first.Err, context.Canceled)
 		w.WantHolder([]*locktest.Waiter{second}, 0)
 		releaseAll(w, held)
