@@ -19,15 +19,73 @@ import (
 )
 
 // The simulator's server and a real server send the same replies to random commands. The test uses all kinds of
-// commands that package pool can send.
+// commands that package pool sends for a plain lock.
 func TestSimulatedServerMatchesRealServer(t *testing.T) {
 	compareWithRealServer(t, func(testing.TB) double { return sim.NewServer() })
 }
 
 // The server of package scripts and a real server send the same replies to random commands. The test uses all kinds of
-// commands that package pool can send.
+// commands that package pool sends for a plain lock.
 func TestScriptsMatchRealServer(t *testing.T) {
 	compareWithRealServer(t, func(t testing.TB) double { return scriptServer{scripts.NewServer(t).Node(t).Commander()} })
+}
+
+// The simulator's server and a real server offer the same permits to the same clients. No client subscribes.
+func TestSimulatedPermitsMatchRealServer(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		real, r := g.Nodes(t, 1)[0], rand.New(rand.NewPCG(1, 2))
+		for range 100 {
+			do(t, real, "FLUSHALL")
+			double, start := sim.NewServer(), time.Now()
+			var commands []string
+			for range 15 {
+				args := permitCommand(r)
+				commands = append(commands, describeCommand(args))
+				want, got := describePermits(real.Do(args[0].(string), args[1:]...)), describePermits(double.Do(args...))
+				if time.Since(start) > pool.Reservation/2 {
+					break // an offer may have lapsed on only one of the servers
+				}
+				if got != want {
+					t.Fatalf("got the reply %s, want %s as from the real server; the commands:\n%s", got, want, strings.Join(commands, "\n"))
+				}
+			}
+		}
+	})
+}
+
+// permitCommand returns a random command that acquires or releases a permit, or that uses the permits' wait queue.
+func permitCommand(r *rand.Rand) []any {
+	const permits = 3
+	name, permit := sim.Locks()[0], r.IntN(permits)
+	switch r.IntN(6) {
+	case 0:
+		return scriptCommand("acquire", pool.PermitKey(name, permit), "holder", longMilliseconds)
+	case 1:
+		return scriptCommand("release", pool.PermitKey(name, permit), "holder")
+	}
+	client := r.IntN(5)
+	return recordedCommand(pool.Request{
+		Op: pool.Check, Name: name, Value: fmt.Sprint("client", client), Inbox: "in", Waited: time.Duration(client) * time.Minute,
+		Permits: &pool.PermitRequest{
+			Permits: permits, First: permit, Count: r.IntN(permits + 1),
+			Collect: r.IntN(2) == 0, Decline: r.IntN(4) == 0, Leave: r.IntN(4) == 0,
+		},
+	}, true)
+}
+
+// describePermits describes a reply of permit.lua without its duration, and with its offers in a fixed order. It passes
+// other replies to describeReply.
+func describePermits(reply any, err error) string {
+	list, _ := reply.([]any)
+	if len(list) < 4 {
+		return describeReply(reply, err)
+	}
+	var offers []string
+	for offer := range slices.Chunk(list[4:], 2) {
+		offers = append(offers, fmt.Sprintf("%d to %s", offer...))
+	}
+	slices.Sort(offers)
+	return fmt.Sprintf("place %d, %d free, subscribed %d, offers %q", list[0], list[1], list[3], offers)
 }
 
 // A double is a fake server that tests use in place of a real one.

@@ -86,6 +86,7 @@ func (j *judge) compositeReturned(k *compositeCall, err error) {
 	case !worked && plan.persistent && (!lost || s.isCalm()):
 		j.report(ruleDeadlock, "%v waited from %v to %v, long after all faults and all other work had ended: %v", k, k.start, k.returned, err)
 	case !s.isCalm():
+	case plan.permits > 0 && s.reconfigures: // a holder with another configuration looks like a split vote, which is retried
 	case plan.maxWait > 0 && waited > k.start+plan.maxWait+s.splitVoteTime()+2*s.nodeTimeout(c.id):
 		j.report(ruleDuration, "%v waited for %v, although WithMaxWait allows only %v", k, waited-k.start, plan.maxWait)
 	case !worked && lost && k.given != "" && j.keptByQuorum(k):
