@@ -1,0 +1,277 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/gomodule/redigo/redis"
+	goredis9 "github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/goredis"
+)
+
+const batchingDriver = "go-redis 9 with batches"
+
+// A setup describes servers and clients on which permits, DoAll, Detach and WithPrefix must work. All clients are the
+// user in docs/operating.md.
+type setup struct {
+	nodes   []*servers.Server // the running servers
+	cluster bool              // the servers are the masters of one Redis Cluster
+	hook    prefixHook        // nil if the clients do not change keys
+	tenants []string          // the tenants in the contexts of the calls; one tenant "" if nil
+	tagged  bool              // all names have one hash tag
+	polls   bool              // the user may not use channels
+}
+
+type tenantKey struct{}
+
+// A setupUser represents two processes of one tenant that use the same driver. WithPrefix separates the drivers.
+type setupUser struct {
+	*testing.T
+	*setup
+	ctx    context.Context
+	a, b   *redlatch.Locker
+	prefix string // the text before a lock's name in its key
+}
+
+func goredisOfUser(t *testing.T, addrs []string) goredis9.UniversalClient {
+	c := goredis9.NewUniversalClient(&goredis9.UniversalOptions{Addrs: addrs, Username: "locks", Password: "password", ReadTimeout: testTimeout})
+	closeAfter(t, c)
+	return c
+}
+
+// lockers returns a Locker with new connections for each driver.
+func (s *setup) lockers(t *testing.T) map[string]*redlatch.Locker {
+	var addrs []string
+	for _, node := range s.nodes {
+		addrs = append(addrs, node.Addr())
+	}
+	size := 1
+	if s.cluster {
+		size = len(addrs)
+	}
+	pools := make(map[string][]pool.Pool)
+	for addrs := range slices.Chunk(addrs, size) {
+		var ofNode map[string]pool.Pool
+		if s.hook != nil {
+			ofNode = s.hook.pools(t, addrs)
+		} else {
+			ofNode = poolsOfUser(t, addrs, "")
+			ofNode[batchingDriver] = goredis.NewBatchingPool(goredisOfUser(t, addrs))
+		}
+		for driver, p := range ofNode {
+			pools[driver] = append(pools[driver], p)
+		}
+	}
+	delete(pools, "go-redis 8") // its driver is that of the drop-in
+	if s.tenants != nil {
+		delete(pools, batchingDriver) // a batch has the context of only one call
+	}
+	lockers := make(map[string]*redlatch.Locker)
+	for driver, pools := range pools {
+		lockers[driver] = closingLocker(t, redlatch.New(pools...)).With(longTimeout, redlatch.WithPrefix(s.prefixOf(driver)))
+	}
+	return lockers
+}
+
+func (s *setup) prefixOf(driver string) string {
+	if s.tagged {
+		driver = "{" + driver + "}"
+	}
+	return "nightly-" + driver + ":"
+}
+
+// hasHelperKeys reports whether the locks have wait queues and fencing tokens.
+func (s *setup) hasHelperKeys() bool { return !s.cluster || s.hook == nil || s.tagged }
+
+// each runs the test for all drivers and tenants at the same time. The tenants share the Lockers.
+func (s *setup) each(t *testing.T, a, b map[string]*redlatch.Locker, test func(u setupUser)) {
+	tenants := s.tenants
+	if tenants == nil {
+		tenants = []string{""}
+	}
+	var users sync.WaitGroup
+	for _, driver := range slices.Sorted(maps.Keys(a)) {
+		for _, tenant := range tenants {
+			users.Go(func() {
+				t.Run(driver+tenant, func(t *testing.T) {
+					ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), tenantKey{}, tenant), 3*testTimeout)
+					defer cancel()
+					u := setupUser{t, s, ctx, a[driver], b[driver], s.prefixOf(driver)}
+					if s.hook != nil {
+						u.prefix = s.hook(ctx) + u.prefix
+					}
+					if s.hasHelperKeys() {
+						u.a, u.b = u.a.With(redlatch.WithFence()), u.b.With(redlatch.WithFence())
+					}
+					test(u)
+				})
+			})
+		}
+	}
+	users.Wait()
+}
+
+func (s *setup) run(t *testing.T) {
+	s.each(t, s.lockers(t), s.lockers(t), setupUser.useAll)
+	for _, node := range s.nodes {
+		if denied := fmt.Sprintf("%s", do(t, node, "ACL", "LOG", 128)); !s.polls && strings.Contains(denied, "reason command context lua") {
+			t.Errorf("the server has denied a command of a script: %s", denied)
+		}
+	}
+}
+
+func (u setupUser) useAll() {
+	u.usePermits()
+	u.wantKeys()
+	u.useSeveralNames()
+	u.wantKeys()
+	u.handOver()
+	u.wantKeys()
+}
+
+// keys returns the user's keys on each server, without their prefix and without the counters of fencing tokens.
+func (u setupUser) keys() (found [][]string) {
+	for _, node := range u.nodes {
+		names, err := redis.Strings(node.Do("KEYS", u.prefix+"*"))
+		must(u.T, err)
+		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ":fence") })
+		for i, name := range names {
+			names[i] = strings.TrimPrefix(name, u.prefix)
+		}
+		found = append(found, names)
+	}
+	return found
+}
+
+// wantKeys waits until the user has exactly the given keys: on each server, or in the whole Redis Cluster.
+func (u setupUser) wantKeys(want ...string) {
+	u.Helper()
+	var found [][]string
+	defer func() {
+		if u.Failed() {
+			u.Logf("the servers have the keys %q", found)
+		}
+	}()
+	want = slices.Sorted(slices.Values(want))
+	eventually(u, fmt.Sprintf("the keys %q", want), func() bool {
+		if found = u.keys(); u.cluster {
+			found = [][]string{slices.Concat(found...)}
+		}
+		return !slices.ContainsFunc(found, func(keys []string) bool { return !slices.Equal(slices.Sorted(slices.Values(keys)), want) })
+	})
+}
+
+// wantGreaterToken checks that fencing tokens rise, if the setup has them.
+func (u setupUser) wantGreaterToken(got, previous uint64) {
+	u.Helper()
+	if u.hasHelperKeys() && got <= previous {
+		u.Errorf("got the fencing token %d, want one greater than %d", got, previous)
+	}
+}
+
+// crowd makes the given number of goroutines, half of them in each process, run f three times each.
+func (u setupUser) crowd(goroutines int, f func(i int, l *redlatch.Locker) error) {
+	u.Helper()
+	must(u.T, concurrently(goroutines, func(i int) (err error) {
+		for n := 0; n < 3 && err == nil; n++ {
+			err = f(i, []*redlatch.Locker{u.a, u.b}[i%2])
+		}
+		return err
+	}))
+}
+
+func fixedPrefix(context.Context) string { return "nightly-app:" }
+
+func tenantPrefix(ctx context.Context) string { return fmt.Sprint("nightly-", ctx.Value(tenantKey{})) }
+
+func TestFeaturesOnOneServer(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		for name, s := range map[string]setup{
+			"plain":            {},
+			"without channels": {polls: true},
+			"key prefix":       {hook: fixedPrefix},
+			"tenants":          {hook: tenantPrefix, tenants: []string{"(1)", "(2)"}},
+		} {
+			if name != "plain" && !slices.Contains(oldestAndNewest, g.Image()) {
+				continue
+			}
+			t.Run(name, func(t *testing.T) {
+				s.nodes = g.Nodes(t, 1)
+				setUserInGuide(t, s.nodes...)
+				if s.polls && !s.nodes[0].Redis60() {
+					setUser(t, s.nodes[0], "locks", "resetchannels")
+				} else if s.polls {
+					setUser(t, s.nodes[0], "locks", "-subscribe", "-publish")
+				}
+				s.run(t)
+			})
+		}
+	})
+}
+
+func TestFeaturesOnACluster(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		nodes := g.Cluster(t, 2)
+		setUserInGuide(t, nodes...)
+		for name, s := range map[string]setup{
+			"plain":                   {},
+			"key prefix":              {hook: fixedPrefix},
+			"tenants with a hash tag": {hook: tenantPrefix, tenants: []string{"(1)", "(2)"}, tagged: true},
+		} {
+			s.nodes, s.cluster = nodes, true
+			t.Run(name, s.run)
+		}
+	})
+}
+
+// Locks that were acquired on three servers survive the death of one server, and new calls still work.
+func TestFeaturesOnThreeServers(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		s := &setup{nodes: g.Nodes(t, 3)}
+		setUserInGuide(t, s.nodes...)
+		a, b := s.lockers(t), s.lockers(t)
+		s.each(t, a, b, setupUser.useAll)
+		var survivors sync.Map // a function for each prefix, which ends its locks
+		s.each(t, a, b, func(u setupUser) {
+			permit, err := u.a.Hold(u.ctx, "export", redlatch.WithPermits(2))
+			must(u.T, err)
+			several, err := u.a.HoldAll(u.ctx, []string{"a", "b"})
+			must(u.T, err)
+			single, err := u.a.Hold(u.ctx, "job")
+			must(u.T, err)
+			u.wantKeys(u.permitKey(redlatch.Permit(permit.Context())), "a", "b", "job")
+			survivors.Store(u.prefix, func(u setupUser) {
+				must(u.T, permit.Release())
+				must(u.T, several.Release())
+				value, err := single.Detach()
+				must(u.T, err)
+				must(u.T, u.b.Do(u.ctx, "job", noWork, redlatch.WithValue(value)))
+			})
+		})
+		if t.Failed() {
+			return
+		}
+		killed := s.nodes[0]
+		must(t, killed.Kill())
+		s.nodes = s.nodes[1:]
+		s.each(t, a, b, func(u setupUser) {
+			end, _ := survivors.Load(u.prefix)
+			end.(func(setupUser))(u)
+			u.wantKeys()
+			u.useAll()
+		})
+		must(t, killed.Start()) // Close waits for the pending releases on this server
+		setUserInGuide(t, killed)
+	})
+}
+
+func noWork(context.Context) error { return nil }
