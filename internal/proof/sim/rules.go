@@ -120,7 +120,11 @@ func (j *judge) checkPendingRequests(l *link) {
 	if c.spec.driver == ignoresTimeouts && (w.s.hadFault(loseRequests, l.node, w.now()) || w.s.hadFault(loseReplies, l.node, w.now())) {
 		return // this driver waits forever for each lost reply, even if the node answers other requests
 	}
-	if l.detours > maxDetours+l.mostDead && c.spec.driver != ignoresTimeouts {
+	detours := maxDetours
+	if c.spec.composite { // such a client has up to twice as many workers
+		detours *= 2
+	}
+	if l.detours > detours+l.mostDead && c.spec.driver != ignoresTimeouts {
 		j.report(rulePendingRequests, "%s has too many probes and copies under way to node %d: %d", c.name, l.node, l.detours)
 	}
 	background := l.pending - l.detours - 2*len(c.spec.workers)
