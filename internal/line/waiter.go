@@ -170,6 +170,7 @@ func (w *waiter) queue(ctx context.Context, p *place) error {
 	for ctx.Err() == nil {
 		if !time.Now().Before(w.nextTry) {
 			if w.countTry(); w.try >= w.Tries {
+				w.release(ctx, false) // the last try has a new value, so the keys of a split first try would stay
 				_, err := w.line.try(ctx, w.lock, &w.Settings, true, true)
 				return err
 			}

@@ -2,13 +2,21 @@ package sim
 
 import "testing"
 
-// The guard must be watched with the context values of the caller, even if the client's only call is a failed takeover.
-func TestFailedTakeoverKeepsContextValues(t *testing.T) {
-	drop, err := parseParts("1-5,7-18,20-24,26-28,30-37,39-46")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, violation := firstViolation(t, generate(10975145723876).without(drop)); violation != "" {
-		t.Error(violation)
+// Each of these scenarios with composite calls once found a bug, which is fixed now.
+func TestCompositeSeedsThatFoundBugs(t *testing.T) {
+	for _, c := range []struct {
+		seed      uint64
+		drop, bug string
+	}{
+		{10975145723876, "1-5,7-18,20-24,26-28,30-37,39-46", "after a failed takeover, the guard was watched without the caller's context values"},
+		{11079508572224, "2-8,11,14,18-26", "the keys of a split vote stayed if WithMaxWait had ended during the first try"},
+	} {
+		drop, err := parseParts(c.drop)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, violation := firstViolation(t, generate(c.seed).without(drop)); violation != "" {
+			t.Errorf("seed %d (it once found this bug: %s): %s", c.seed, c.bug, violation)
+		}
 	}
 }
