@@ -30,7 +30,7 @@ func (u setupUser) handOver() {
 		must(u.T, err)
 		must(u.T, held.Release())
 		everywhere(value)
-		wantErrorIs(u.T, "a third client", next.Do(u.ctx, "job", noWork, redlatch.WithNoWait()), redlatch.ErrTaken)
+		u.wantTaken("a third client", next.Do(u.ctx, "job", noWork, redlatch.WithNoWait()))
 		wantErrorIs(u.T, "the old value", next.Do(u.ctx, "job", noWork, redlatch.WithValue(old)), redlatch.ErrLost)
 		if held, err = next.Hold(u.ctx, "job", redlatch.WithValue(value)); err != nil {
 			u.Fatalf("takeover %d: %v", i+1, err)

@@ -53,8 +53,8 @@ func (u setupUser) usePermits() {
 		holders[permit], taken = held, append(taken, u.permitKey(permit))
 		u.wantKeys(taken...)
 	}
-	wantErrorIs(u.T, "a fourth permit", u.b.Do(u.ctx, "export", noWork, three, redlatch.WithNoWait()), redlatch.ErrTaken)
-	wantErrorIs(u.T, "the plain lock", u.b.Do(u.ctx, "export", noWork, redlatch.WithNoWait()), redlatch.ErrTaken)
+	u.wantTaken("a fourth permit", u.b.Do(u.ctx, "export", noWork, three, redlatch.WithNoWait()))
+	u.wantTaken("the plain lock", u.b.Do(u.ctx, "export", noWork, redlatch.WithNoWait()))
 
 	hook, waits := waitingHook()
 	waiter := u.b.NewMutex("export", three, hook)

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/servers"
+	inner "github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 )
@@ -24,6 +26,7 @@ const batchingDriver = "go-redis 9 with batches"
 // user in docs/operating.md.
 type setup struct {
 	nodes   []*servers.Server // the running servers
+	killed  bool              // one of three servers is dead
 	cluster bool              // the servers are the masters of one Redis Cluster
 	hook    prefixHook        // nil if the clients do not change keys
 	tenants []string          // the tenants in the contexts of the calls; one tenant "" if nil
@@ -77,7 +80,16 @@ func (s *setup) lockers(t *testing.T) map[string]*redlatch.Locker {
 	}
 	lockers := make(map[string]*redlatch.Locker)
 	for driver, pools := range pools {
-		lockers[driver] = closingLocker(t, redlatch.New(pools...)).With(longTimeout, redlatch.WithPrefix(s.prefixOf(driver)))
+		l := redlatch.New(pools...)
+		t.Cleanup(func() {
+			if s.killed { // the dead server cannot confirm its pending releases
+				ctx, _ := cancelledContext()
+				l.Close(ctx)
+			} else if err := l.Close(testContext(t)); err != nil {
+				t.Errorf("%s: Close: %v", driver, err)
+			}
+		})
+		lockers[driver] = l.With(longTimeout, redlatch.WithPrefix(s.prefixOf(driver)))
 	}
 	return lockers
 }
@@ -170,6 +182,19 @@ func (u setupUser) wantKeys(want ...string) {
 	})
 }
 
+// wantTaken checks that a call has failed because of another holder. If a server is dead, the first refusal decides the
+// vote, and the call may return before the last server has answered.
+func (u setupUser) wantTaken(call string, err error) {
+	u.Helper()
+	taken := errors.Is(err, redlatch.ErrTaken)
+	for _, node := range nodeErrors(err) {
+		taken = taken || u.killed && errors.Is(node, inner.ErrOther)
+	}
+	if !taken {
+		u.Errorf("%s: got %v, want ErrTaken", call, err)
+	}
+}
+
 // wantGreaterToken checks that fencing tokens rise, if the setup has them.
 func (u setupUser) wantGreaterToken(got, previous uint64) {
 	u.Helper()
@@ -260,17 +285,14 @@ func TestFeaturesOnThreeServers(t *testing.T) {
 		if t.Failed() {
 			return
 		}
-		killed := s.nodes[0]
-		must(t, killed.Kill())
-		s.nodes = s.nodes[1:]
+		must(t, s.nodes[0].Kill())
+		s.nodes, s.killed = s.nodes[1:], true
 		s.each(t, a, b, func(u setupUser) {
 			end, _ := survivors.Load(u.prefix)
 			end.(func(setupUser))(u)
 			u.wantKeys()
 			u.useAll()
 		})
-		must(t, killed.Start()) // Close waits for the pending releases on this server
-		setUserInGuide(t, killed)
 	})
 }
 

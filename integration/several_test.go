@@ -19,7 +19,7 @@ func (u setupUser) useSeveralNames() {
 		u.Errorf("got the keys %q, want some on each master", u.keys())
 	}
 	overlapping := []string{"z", "d", "a"}
-	wantErrorIs(u.T, "DoAll", u.b.DoAll(u.ctx, overlapping, noWork, redlatch.WithNoWait()), redlatch.ErrTaken)
+	u.wantTaken("DoAll", u.b.DoAll(u.ctx, overlapping, noWork, redlatch.WithNoWait()))
 	u.wantKeys(names...)
 
 	waits, done, token := make(chan struct{}), make(chan error, 1), uint64(0)
