@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -27,7 +28,7 @@ const maxNames = 10_000
 // held. With [WithValue] or several permits, DoAll returns [ErrConfig].
 //
 // Hooks receive the events of each lock, even if the call has to release the lock and acquire it again. A failed call
-// causes one [AcquireFailed] event.
+// causes one [AcquireFailed] event. Hooks can run in other goroutines than the caller's, where a panic ends the program.
 func (l *Locker) DoAll(ctx context.Context, names []string, fn func(context.Context) error, options ...Option) error {
 	ctx = orBackground(ctx)
 	g := l.newGroup(names, options)
@@ -107,7 +108,11 @@ func (g *group) acquire(ctx context.Context) error {
 	}()
 	mayWait := func() bool { return first.tries() > 1 && time.Now().Before(end) }
 	for held := 0; ; {
+		began, spent := time.Now(), time.Duration(0)
 		miss, err := g.try(ctx, held, mayWait())
+		if errors.Is(err, ErrNoQuorum) {
+			spent = time.Since(began)
+		}
 		if lost := g.firstLost(miss); lost < miss {
 			miss, err = lost, g.mutexes[lost].failed(ErrNoQuorum, errTooLate)
 		}
@@ -119,7 +124,7 @@ func (g *group) acquire(ctx context.Context) error {
 			return refuse(m, err)
 		}
 		g.releaseFrom(ctx, miss)
-		l, err := m.lockWithin(ctx, max(0, time.Until(end)))
+		l, err := m.lockWithin(ctx, max(0, time.Until(end)), spent)
 		if err != nil {
 			return err
 		}
@@ -157,13 +162,20 @@ func (g *group) try(ctx context.Context, from int, mayWait bool) (miss int, err 
 	return miss, err
 }
 
-// lockWithin acquires the lock in its queue. The limit is the rest of the maximum wait. No other goroutine may use m.
-func (m *Mutex) lockWithin(ctx context.Context, limit time.Duration) (*lease, error) {
+// lockWithin acquires the lock in its queue. The limit is the rest of the maximum wait, and the last argument is the
+// time that the call has just spent on nodes that have failed. No other goroutine may use m.
+func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*lease, error) {
 	if m.maxWait != math.MaxInt64 {
 		defer func(whole time.Duration) { m.maxWait = whole }(m.maxWait)
 		m.maxWait = limit
 	}
-	return m.lock(ctx, m.tries())
+	if spent == 0 || m.tries() == 1 {
+		return m.lock(ctx, m.tries())
+	}
+	start := m.clock()
+	l, waited, err := (&waitingCall{mutex: m, spent: min(spent, node.MaxPatience)}).wait(ctx, m.tries(), nil)
+	m.notifyLock(ctx, start, l, waited, setOp(pool.Acquire, err))
+	return l, err
 }
 
 // keep begins to renew l, the lock with the index i.

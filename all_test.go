@@ -289,3 +289,60 @@ func TestHungServerCostsDoAllOneTimeout(t *testing.T) {
 		wantEmpty(w)
 	})
 }
+
+// A smallPool refuses requests instead of waiting for a connection, as a pool of redigo does by default.
+type smallPool struct {
+	locktest.BoundedFunc
+	size int
+}
+
+func (p smallPool) Connections() int { return p.size }
+
+func newSmallPool(w *locktest.World, size int) smallPool {
+	w.Faulty[0].Delay(time.Millisecond, 0)
+	var active atomic.Int64
+	return smallPool{func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		defer active.Add(-1)
+		if active.Add(1) > int64(size) {
+			return pool.Answer{}, pool.NotSent(errors.New("redigo: connection pool exhausted"))
+		}
+		return w.Faulty[0].Ask(ctx, req)
+	}, size}
+}
+
+func TestOneConnectionForEachCallIsEnough(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		const callers = 8
+		l := redlatch.New(newSmallPool(w, callers)).With(redlatch.WithNoWait(), redlatch.WithHooks(func(_ context.Context, e redlatch.Event) { w.Must(e.Err) }))
+		var all sync.WaitGroup
+		for i := range callers {
+			all.Go(func() {
+				for range 5 {
+					w.Must(l.DoAll(w.Context(), numbered(20), nothing, redlatch.WithPrefix(fmt.Sprint(i))))
+				}
+			})
+			synctest.Wait()
+		}
+		all.Wait()
+		for range callers {
+			all.Go(func() { w.Must(l.Do(w.Context(), "export", nothing, redlatch.WithPermits(callers))) })
+		}
+		all.Wait()
+	})
+}
+
+func TestMaxWaitCoversAHungServer(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Faulty[0].Hang()
+		l := w.Locker.With(redlatch.WithMaxWait(3500 * time.Millisecond))
+		for _, call := range []func() error{
+			func() error { return l.DoAll(w.Context(), abc, nothing) },
+			func() error { return l.Do(w.Context(), "export", nothing, redlatch.WithPermits(5)) },
+		} {
+			start := time.Now()
+			if w.WantErr(call(), redlatch.ErrNoQuorum); time.Since(start) > 3500*time.Millisecond+locktest.NodeTimeout {
+				w.Errorf("the call has taken %v, want at most a node timeout more than the limit", time.Since(start))
+			}
+		}
+	})
+}

@@ -40,9 +40,6 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 		return machine.Deadline{}, err
 	}
 	if err := l.prolong(start, until); err != nil {
-		if q.Guard > 0 && err == errReleased && !q.Shared { // the request may have set the key again after the release
-			m.locker.nodes.Abort(ctx, &l.Claim, m.request(pool.Release, l), &t, start, true)
-		}
 		return machine.Deadline{}, m.failed(err)
 	}
 	m.registerConfiguration(ctx, start)

@@ -18,12 +18,16 @@ import (
 // next holder. It waits for the servers like Release. Hooks receive a [Retained] event.
 //
 // The error matches [ErrLost], [ErrMaxHold], [ErrNotHeld] or [ErrNoQuorum]. The lock is then released, or expires.
-// The locks of [Locker.HoldAll] and permits cannot be detached: Detach returns [ErrConfig], and they stay held.
+// Detach returns [ErrConfig] for the locks of [Locker.HoldAll], for a permit, and before the time of [WithMinHold] has
+// passed. These locks stay held.
 func (h *Held) Detach() (value string, err error) {
 	k := h.ctx.locks[0]
 	m := k.lease.mutex
 	if len(h.ctx.locks) > 1 || m.permits > 1 {
 		return "", m.failed(badConfig("Detach applies to a single lock, not to several names or a permit"))
+	}
+	if k.lease.remainingMinHold() > 0 {
+		return "", m.failed(badConfig("Detach cannot keep the promise of WithMinHold: pass that option to the next holder instead"))
 	}
 	if value, err = m.newValue(); err != nil {
 		return "", m.failed(err)
@@ -58,12 +62,7 @@ func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
 	start := m.clock()
 	l, err := m.takeOver(ctx, given)
 	if value := m.valueForOwner(given); err == nil && value != given {
-		if err = m.release(context.WithoutCancel(ctx), l, retention{m.expiry, value}); err == nil {
-			l, err = m.takeOver(ctx, value)
-		}
-	}
-	if err != nil {
-		l = nil
+		l, err = m.changeValue(context.WithoutCancel(ctx), l, value)
 	}
 	m.notifyLock(ctx, start, l, false, setOp(pool.Acquire, err))
 	return l, err
@@ -82,13 +81,25 @@ func (m *Mutex) valueForOwner(given string) string {
 	return value
 }
 
+// changeValue gives the lock l a new value and its full expiry, and returns the lease for that value.
+func (m *Mutex) changeValue(ctx context.Context, l *lease, value string) (*lease, error) {
+	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	if err := m.release(ctx, l, retention{m.expiry, value}); err != nil {
+		return nil, err
+	}
+	next := m.newLease(value)
+	next.id, next.fence, next.acquired = l.id, l.fence, l.acquired
+	m.setLease(next, start, m.validUntil(start))
+	return next, nil
+}
+
 // takeOver extends the lock with the given value, and returns it as a lock of m. If too few nodes answer, takeOver tries
-// again for as long as the call may wait.
+// again, but only for one expiry: each try prolongs the key on the other nodes, where it can block other clients.
 func (m *Mutex) takeOver(ctx context.Context, value string) (*lease, error) {
 	if err := m.admit(ctx); err != nil {
 		return nil, err
 	}
-	end := time.Now().Add(m.maxWait)
+	end := time.Now().Add(min(m.maxWait, m.expiry))
 	for try := 1; ; try++ {
 		l := m.newLease(value)
 		l.takenOver = true

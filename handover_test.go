@@ -147,12 +147,13 @@ func TestDetachFails(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		several, err := w.Locker.HoldAll(w.Context(), abc)
 		w.Must(err)
-		for _, held := range []*redlatch.Held{several, mustHold(w, w.Locker, "d", redlatch.WithPermits(2))} {
+		for _, held := range []*redlatch.Held{several, mustHold(w, w.Locker, "d", redlatch.WithPermits(2)), mustHold(w, w.Locker, "f", redlatch.WithMinHold(time.Second))} {
 			_, err = held.Detach()
 			w.WantErr(err, redlatch.ErrConfig)
 			w.Must(held.Context().Err())
 			w.Must(held.Release())
 		}
+		time.Sleep(time.Second)
 		for want, fault := range map[error]func(){
 			redlatch.ErrLost:     func() { deleteKey(w, "e") },
 			redlatch.ErrMaxHold:  func() { time.Sleep(time.Second) },
@@ -168,5 +169,51 @@ func TestDetachFails(t *testing.T) {
 			time.Sleep(locktest.Expiry + time.Millisecond)
 			wantEmpty(w)
 		}
+	})
+}
+
+// One node has the key, one lacks it, and one is down. Each try prolongs the key, which blocks all other clients.
+func TestUndecidedTakeOverEnds(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		value := w.Lock().Value()
+		w.LoseData(w.Nodes[:1])
+		w.Faulty[1].Refuse(locktest.ErrDown)
+		ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
+		defer cancel()
+		w.WantDuration(locktest.Expiry, func() {
+			w.WantErr(w.Locker.Do(ctx, locktest.Name, nothing, redlatch.WithValue(value)), redlatch.ErrNoQuorum)
+		})
+	})
+}
+
+func TestTakeOverFailsIfTheKeyExpiresMeanwhile(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		value := w.Lock(redlatch.WithExpiry(100 * time.Millisecond)).Value()
+		w.Faulty[0].Delay(0, 200*time.Millisecond)
+		w.WantErr(w.Locker.Do(w.Context(), locktest.Name, nothing, redlatch.WithValue(value), redlatch.WithFence()), redlatch.ErrLost)
+		wantEmpty(w)
+	})
+}
+
+func TestOnlyOneOwnerTakesOver(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		value := detach(w, mustHold(w, w.Locker, locktest.Name))
+		ctx, cancel := context.WithTimeout(w.Context(), 15*time.Millisecond) // ends while the value changes
+		defer cancel()
+		first, second := w.NewProcess(), w.NewProcess()
+		for i := range w.Nodes {
+			first.Links[i].Delay(5*time.Millisecond, 5*time.Millisecond)
+			second.Links[i].Delay(6*time.Millisecond, 6*time.Millisecond)
+		}
+		go func() {
+			w.WantErr(second.Do(w.Context(), locktest.Name, nothing, redlatch.WithValue(value), redlatch.WithOwner("second")), redlatch.ErrLost)
+		}()
+		held, err := first.Hold(ctx, locktest.Name, redlatch.WithValue(value), redlatch.WithOwner("first"))
+		if err != nil {
+			w.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		w.WantHeld(held.Context())
+		w.Must(held.Release())
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/check"
@@ -44,6 +45,7 @@ type servers struct {
 	renewer    renewer.Renewer
 	gate       renewer.Gate
 	guards     guard.Group
+	workers    atomic.Int64 // the goroutines that acquire or release the locks of DoAll and HoldAll
 	background *tasks.Group // allocated separately, so that a running task does not keep an abandoned Locker alive
 
 	configuration string // the configuration as text, for errors, reports and hooks; "" if it is invalid

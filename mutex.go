@@ -26,11 +26,12 @@ type Mutex struct {
 	err    error  // set if an option is nil, or if WithValue was passed to Locker.With
 	settings
 
-	mu     sync.Mutex
-	lease  *lease      // the latest acquired lock, or the lock from WithValue; guarded by mu
-	latest string      // the key's value in the latest attempt to acquire the lock; guarded by mu
-	lanes  round.Lanes // the per-node command queues that the latest attempt used; guarded by mu
-	freed  round.Lanes // the command queues of the latest Unlock, until the next attempt reuses them; guarded by mu
+	mu      sync.Mutex
+	seeking bool        // a call is acquiring a permit; guarded by mu
+	lease   *lease      // the latest acquired lock, or the lock from WithValue; guarded by mu
+	latest  string      // the key's value in the latest attempt to acquire the lock; guarded by mu
+	lanes   round.Lanes // the per-node command queues that the latest attempt used; guarded by mu
+	freed   round.Lanes // the command queues of the latest Unlock, until the next attempt reuses them; guarded by mu
 }
 
 func init() {
@@ -111,7 +112,8 @@ func (m *Mutex) Fence() uint64 {
 //
 // Clients acquire the lock in the order in which they began to wait. The package documentation lists the exceptions.
 //
-// If the Mutex already holds the lock, Lock waits until the lock is released or expires.
+// If the Mutex already holds the lock, Lock waits until the lock is released or expires. With [WithPermits], a Mutex
+// holds or waits for one permit at a time, and further calls return ErrConfig.
 func (m *Mutex) Lock(ctx context.Context) error {
 	_, err := m.lock(ctx, m.tries())
 	return err

@@ -87,6 +87,10 @@ func (m *Mutex) acquirePermit(ctx context.Context, tries int) (*lease, bool, err
 	default:
 		return nil, false, m.failed(errPermitTries)
 	}
+	if !m.beginSeeking() {
+		return nil, false, m.failed(badConfig("this Mutex already holds or waits for a permit: use one Mutex for each permit"))
+	}
+	defer m.endSeeking()
 	asker := &lease{mutex: m}
 	asker.Owner, asker.Value, asker.Lanes = asker, m.values.Next(), m.locker.nodes.NewLanes()
 	c := &permitCall{
@@ -94,6 +98,23 @@ func (m *Mutex) acquirePermit(ctx context.Context, tries int) (*lease, bool, err
 		ticket:      line.Ticket{Claim: &asker.Claim, Request: m.request(pool.Check, asker), Permits: m.permits},
 	}
 	return c.result(m.locker.line.WaitForPermit(ctx, c, s, &c.ticket))
+}
+
+// beginSeeking reports whether a call may acquire a permit. Unlock and Extend would not know which of two permits to use.
+func (m *Mutex) beginSeeking() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if l := m.lease; m.seeking || l != nil && l.held && !l.until.Passed(m.machine.Now()) {
+		return false
+	}
+	m.seeking = true
+	return true
+}
+
+func (m *Mutex) endSeeking() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.seeking = false
 }
 
 // A permitCall is a call that waits for a permit.

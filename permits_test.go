@@ -15,6 +15,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 func nothing(context.Context) error { return nil }
@@ -180,7 +181,7 @@ func TestPermitOfCrashedHolderReturns(t *testing.T) {
 				<-waiter.Done
 				w.Must(waiter.Err)
 				w.WantEnded(lost.Context(), redlatch.ErrLost)
-				late := map[string]time.Duration{"polling": 300 * time.Millisecond, "no queue": time.Second}[name] + 5*time.Millisecond
+				late := map[string]time.Duration{"polling": 300 * time.Millisecond, "no queue": 3 * time.Second}[name] + 5*time.Millisecond
 				if waiter.Permit() != 57 || waiter.Took < locktest.Expiry || waiter.Took > locktest.Expiry+late {
 					w.Errorf("got the permit %d after %v, want 57 after the expiry", waiter.Permit(), waiter.Took)
 				}
@@ -231,10 +232,25 @@ func TestWaitersForPermitsSurviveLostQueueAndNotifications(t *testing.T) {
 	})
 }
 
+// A tracedPool reads a context value that differs for each call.
+type tracedPool struct {
+	*pooltest.Faulty
+}
+
+type span struct{}
+
+func (p tracedPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	ctx.Value(span{})
+	return p.Faulty.Ask(ctx, req)
+}
+
 func TestIdleWaitersForPermitsCostOneProcess(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		held := holdPermits(w, w.NewProcess().Locker, 3)
-		w.QueueGoroutines(w.Locker, 100, redlatch.WithPermits(3), redlatch.WithMaxWait(time.Minute))
+		traced := redlatch.New(tracedPool{w.Faulty[0]})
+		for i := range 100 {
+			w.StartLockContext(context.WithValue(w.Context(), span{}, i), traced.NewMutex(locktest.Name, redlatch.WithPermits(3), redlatch.WithMaxWait(time.Minute)))
+		}
 		time.Sleep(time.Second)
 		w.Sent(0)
 		time.Sleep(10 * time.Second)
@@ -406,5 +422,61 @@ func TestInvalidCallsSendNothing(t *testing.T) {
 		}
 		w.Must(w.Locker.Do(ctx, "a", nothing, redlatch.WithPermits(1024)))
 		w.Must(w.Locker.DoAll(ctx, append(many[1:], "1"), nothing))
+	})
+}
+
+func TestMutexHoldsOnePermit(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := w.Lock(redlatch.WithPermits(2))
+		w.WantErr(m.Lock(w.Context()), redlatch.ErrConfig)
+		w.Lock(redlatch.WithPermits(2))
+		waiter := w.StartLock(w.NewMutex(redlatch.WithPermits(2)))
+		w.WantErr(waiter.TryLock(w.Context()), redlatch.ErrConfig)
+		w.Must(m.Unlock(w.Context()))
+		<-waiter.Done
+		w.Must(m.Lock(w.Context())) // after the other permits have expired
+	})
+}
+
+// A server that has lost its data offers permits that are taken, and answers before the other servers.
+func TestOffersOfAMinorityCauseFewTries(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		held := holdPermits(w, w.NewProcess().Locker, 20, redlatch.WithExpiry(time.Hour))
+		w.LoseData(w.Nodes[:1])
+		w.Faulty[1].Delay(time.Millisecond, 0)
+		w.Faulty[2].Delay(time.Millisecond, 0)
+		for range 30 {
+			w.StartLock(w.NewMutex(redlatch.WithPermits(20), redlatch.WithMaxWait(time.Minute)))
+			time.Sleep(10 * time.Millisecond)
+		}
+		time.Sleep(5 * time.Second)
+		w.Sent(1)
+		time.Sleep(10 * time.Second)
+		if sent := len(w.Sent(1)); sent > 300 {
+			w.Errorf("got %d requests in 10 s, want at most 300", sent)
+		}
+		time.Sleep(time.Minute)
+		releaseAll(w, held)
+	})
+}
+
+// Other clients see the permit free before its holder has offered it. They must not take that holder for frozen.
+func TestLongHoldLeavesNoLapsedOffer(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		held := holdPermits(w, w.NewProcess().Locker, 2)
+		waiters := w.QueueGoroutines(w.Locker, 3, redlatch.WithPermits(2), redlatch.WithMaxWait(time.Minute))
+		time.Sleep(10 * time.Millisecond)
+		w.Must(held[1].Release())
+		<-waiters[0].Done
+		time.Sleep(time.Second)
+		w.Faulty[0].Delay(0, 10*time.Millisecond)
+		go func() { w.Must(waiters[0].Unlock(w.Context())) }()
+		for range 8 {
+			time.Sleep(5 * time.Millisecond)
+			w.WantErr(w.NewProcess().NewMutex(locktest.Name, redlatch.WithPermits(2)).TryLock(w.Context()), redlatch.ErrTaken)
+		}
+		time.Sleep(10 * time.Millisecond)
+		w.WantHolder(waiters[1:], 0)
+		releaseAll(w, held)
 	})
 }

@@ -49,6 +49,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	}
 	var start time.Time
 	if l.permit != nil {
+		l.permit.ticket.Releasing(ctx, l.permit.number, retain.duration > 0)
 		start = time.Now()
 	}
 	t, r := m.locker.nodes.Ask(waitCtx, &l.Claim, q)

@@ -31,10 +31,15 @@ var _ line.Lock = (*waitingCall)(nil)
 // wait waits for the lock. If the call has already made an attempt, the last two arguments are that attempt's lease and
 // outcome. Otherwise both are nil.
 func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outcome) (*lease, bool, error) {
-	w := &waitingCall{mutex: m, lease: l}
+	return (&waitingCall{mutex: m, lease: l}).wait(ctx, tries, first)
+}
+
+// wait implements [Mutex.wait].
+func (w *waitingCall) wait(ctx context.Context, tries int, first *line.Outcome) (*lease, bool, error) {
+	m := w.mutex
 	var claim *round.Claim
-	if l != nil {
-		claim = &l.Claim
+	if w.lease != nil {
+		claim = &w.lease.Claim
 		w.record(first)
 	}
 	w.end = time.Now().Add(m.maxWait - w.spent)

@@ -111,6 +111,9 @@ func (req *Request) waitFlags(h helpers) string {
 	if req.Listens && req.TestInbox {
 		flags += "test "
 	}
+	if req.OwnKey {
+		flags += "own "
+	}
 	if req.Again {
 		flags += "again "
 	}

@@ -41,6 +41,9 @@ type PermitAnswer struct {
 	Free  int           // how many of the requested permits are free, even if they are on offer
 	Next  time.Duration // the time until one of them expires or its offer lapses; 0 if unknown
 
+	// Head is the value of the first client in the queue. It is empty unless Place is at least 1.
+	Head string
+
 	// Offers contains the offer to this client, and those that Collect asks for. After a request with
 	// Leave, it contains the offer that was dropped.
 	Offers []Offer
@@ -105,6 +108,10 @@ func permitAnswer(reply any) (Answer, error) {
 	for i := 4; i < len(list); i += 2 {
 		value, is := list[i+1].(string)
 		ok = ok && is
+		if list[i] == int64(-1) {
+			p.Head = value
+			continue
+		}
 		p.Offers = append(p.Offers, Offer{number(i), value})
 	}
 	if !ok {

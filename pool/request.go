@@ -87,6 +87,10 @@ type Request struct {
 	Wait   bool
 	Waited time.Duration
 
+	// OwnKey makes an Acquire with Wait succeed only if the key already holds Value. Otherwise, the
+	// answer is Other with the place [Joined], although the client does not join the queue.
+	OwnKey bool
+
 	// PollsWithin, if it is at least a millisecond, announces that a polling client will repeat its
 	// Acquire within this time if its place is 1. A Release with HandOver then reserves the lock for
 	// the client until that time. It applies only with Wait and Again, and counts as a second at most.

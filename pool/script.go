@@ -66,14 +66,14 @@ var (
 	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
-	waitScript     = script("9bef8bb6600afb823c495b5ebbbc0046b09db268", replicaText+deadlineText+waitText)
+	waitScript     = script("e9b8399e5697fe5f93c9b8a79bac7a723e17bf0b", replicaText+deadlineText+waitText)
 	handoverScript = script("b250b702f1dd8975c39f8acae82c962e51400f81", replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
-	permitScript   = script("980a6009d2c9a860a6a5b3cf802ad5d293c11ebc", replicaText+permitText)
+	permitScript   = script("785b57b3842ea66ae3f1655cf53ac1388232279e", replicaText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
 	voteAcquireScript = script("5e28baf543582b768d53eee09214254301b58041", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("1c2f0624a891374e71d36a5c5861357fdff418c2", around(deadlineText+waitText, tokensText+guardText, voteText))
+	voteWaitScript    = script("ac1f92e324dcb81cd4c6bafbf834ac4ae0987adb", around(deadlineText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script("e2f97339e835ee8e66191a5260264fd99335dc2f", around(extendText, tokensText, raiseText))
 )
 

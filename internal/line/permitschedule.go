@@ -13,6 +13,17 @@ const (
 	// window is how many permits the nodes look at for an ordinary request. A look at all permits is called a scan.
 	window = 8
 
+	// front is the last place in the queue from which a client tries a permit that only a minority has offered.
+	front = 2
+
+	// Clients that poll, and are not first in the queue, pause for up to slowPoll. They still see each offer in time.
+	slowPoll = 200 * time.Millisecond
+
+	// Without a wait queue, the pause between two passes grows to passEach for each permit, but at most to maxPassDelay.
+	// On average, a client of redsync also sends one request in passEach.
+	passEach     = 150 * time.Millisecond
+	maxPassDelay = 5 * time.Second
+
 	// maxScanDelay limits the time between two scans of a client that is far back in the queue.
 	maxScanDelay = 10 * time.Second
 )
@@ -26,10 +37,10 @@ func (w *permitWaiter) nextRequest(idle time.Time) time.Time {
 		}
 	}
 	earlier(w.view.soon)
-	poll := min(max(idle.Sub(w.since)/pollShare, 2*minPoll), maxPoll)
+	waited := max(0, idle.Sub(w.leads))
 	switch {
 	case w.blind() && w.isFirst(): // a pass over all permits must not keep the nodes busy
-		earlier(idle.Add(min(max(poll, 4*idle.Sub(w.view.at)), watchEvery)))
+		earlier(idle.Add(min(max(waited/4, 4*idle.Sub(w.view.at), 2*minPoll), time.Duration(w.Permits)*passEach, maxPassDelay)))
 	case w.blind():
 	case len(w.tried) > 0: // the client has left the queue for the offer
 		earlier(idle.Add(min(minPoll<<min(w.failures, 8)-minPoll, tryEvery)))
@@ -37,12 +48,23 @@ func (w *permitWaiter) nextRequest(idle time.Time) time.Time {
 	case w.asked.Unreachable():
 		earlier(w.view.at.Add(w.lock.RetryDelay(1)))
 	case !w.view.notified:
-		earlier(w.view.at.Add(poll))
+		earlier(w.view.at.Add(w.pollDelay(waited)))
 	default:
 		earlier(w.view.at.Add(watchEvery))
 		earlier(w.nextScan())
 	}
 	return next
+}
+
+// pollDelay returns the pause of a polling goroutine that has been the first of its Locker for the given time. The pause
+// grows with the square of the number of turns that the permits need to reach the client.
+func (w *permitWaiter) pollDelay(waited time.Duration) time.Duration {
+	delay := max(waited/pollShare, 2*minPoll)
+	if w.view.place <= 1 {
+		return min(delay, maxPoll)
+	}
+	turns := time.Duration(min(1+(w.view.place-1)/w.Permits, 100))
+	return min(min(delay, slowPoll)*turns*turns, max(slowPoll-w.asked.Elapsed, maxPoll))
 }
 
 // nextScan returns when the first goroutine of a Locker must look at all permits. Clients further ahead look earlier.

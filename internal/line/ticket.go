@@ -19,19 +19,46 @@ type Ticket struct {
 	// These fields do not change after the wait.
 	line       *Line
 	since      time.Time
-	listens    bool // the call is registered for notifications
-	queued     bool // a node may keep a wait queue
-	unanswered bool // a request to join may still take effect
+	listens    bool      // the call is registered for notifications
+	queued     bool      // a node may keep a wait queue
+	unanswered bool      // a request to join may still take effect
+	keepsOffer time.Time // when the client has acquired a permit without dropping its offer, or zero
 }
 
+// nearby is the longest round trip with which a client may keep its offer until it releases the permit.
+const nearby = pool.Reservation / 10
+
 // join sends p, which makes the client join the wait queues.
-func (t *Ticket) join(ctx context.Context, p pool.PermitRequest) Outcome {
+func (t *Ticket) join(ctx context.Context, p pool.PermitRequest, patience time.Duration) Outcome {
 	q, start := t.Request, time.Now()
+	q.Spend(q.Patience - patience)
 	q.Permits, q.Waited, q.Listens = &p, start.Sub(t.since), t.listens
-	tally, _ := t.line.nodes.Ask(ctx, t.Claim, q)
+	tally, r := t.line.nodes.Ask(ctx, t.Claim, q)
+	if r != nil && disagree(&tally) { // a node sends no notification about an offer that is part of its answer
+		r.WaitForPeers(ctx, &tally)
+	}
 	t.queued = t.queued || tally.Votes.Yes|tally.Unknown != 0 || tally.Ended
 	t.unanswered = t.unanswered || tally.Unknown != 0 && t.line.nodes.Direct // otherwise the lanes keep the order
 	return Outcome{Tally: tally, Elapsed: time.Since(start), Permanent: t.line.nodes.Permanent(&tally)}
+}
+
+// disagree reports whether some nodes have left the client in their queues, while others have made an offer.
+func disagree(t *round.Tally) bool {
+	var queued, served bool
+	for _, a := range t.Answers {
+		if a.Permits != nil {
+			queued, served = queued || a.Permits.Place > 0, served || a.Permits.Place == 0
+		}
+	}
+	return queued && served
+}
+
+// Releasing is called before the permit is released or retained. If a node finds a free permit whose offer has lapsed, it
+// takes the client's process for frozen. So the client drops its offer first, unless Released will do that in time.
+func (t *Ticket) Releasing(ctx context.Context, permit int, retains bool) {
+	if !t.keepsOffer.IsZero() && (retains || time.Since(t.keepsOffer) > pool.Reservation/2) {
+		t.await(ctx, t.leave(ctx, permit, -1), nearby)
+	}
 }
 
 // Released is called after the permit with the given number was released, which has taken the given time.

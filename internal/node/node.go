@@ -58,6 +58,9 @@ type Node struct {
 	// Scopes records the context values that the pool reads. It may be replaced before the first request.
 	Scopes *scope.Keys
 
+	// Borrowed counts the connections that the Locker uses only to serve calls with several locks faster.
+	Borrowed atomic.Int64
+
 	health health
 
 	use        use

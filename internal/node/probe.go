@@ -56,12 +56,13 @@ func (p *probes) recent() bool {
 	return p.running > 0 || time.Since(p.next) < MaxPatience
 }
 
-// askWhenFree passes req to the pool. While the node is being probed, it waits if the client has no free connection,
-// because the client might have had one without the probes.
+// askWhenFree passes req to the pool. While the node is being probed, or connections are borrowed, it waits if the client
+// has no free connection. The client might otherwise have had one.
 func (n *Node) askWhenFree(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	for {
+		borrowed := n.Borrowed.Load() > 0
 		a, err := n.pool.Ask(ctx, req)
-		if !exhausted(err) || req.Timeout <= connectionPoll || !n.probes.recent() {
+		if !exhausted(err) || req.Timeout <= connectionPoll || !n.probes.recent() && !borrowed && n.Borrowed.Load() == 0 {
 			return a, err
 		}
 		select {

@@ -25,12 +25,12 @@ func (q *Request) send(ctx context.Context, n *node.Node, caller node.Caller) (p
 	}
 	step.Spend(time.Since(start))
 	claim := q.Request
-	claim.Op, claim.Wait = pool.Acquire, true
+	claim.Op, claim.Wait, claim.OwnKey = pool.Acquire, true, true
 	a, err = n.Ask(ctx, step.forNode(claim, caller))
 	if err != nil {
 		return a, err
 	}
-	if a.State == pool.Other && (a.Owner == "" || a.Owner == q.Value) { // the node cannot grant a reserved lock
+	if a.State == pool.Other && a.Place == 0 { // the node cannot grant a reserved lock
 		a.State = pool.Yes
 	}
 	return a, noVote(&claim, a)

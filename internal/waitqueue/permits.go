@@ -97,7 +97,9 @@ func (q *Permits) Serve(s Server, req pool.Request, ttl func(permit int) (time.D
 		}
 	}
 	slices.SortFunc(a.Offers, func(a, b pool.Offer) int { return a.Permit - b.Permit })
-	a.Place = slices.IndexFunc(q.Waiting, isMe) + 1
+	if a.Place = slices.IndexFunc(q.Waiting, isMe) + 1; a.Place > 0 {
+		a.Head = q.Waiting[0].Value
+	}
 	return pool.Answer{State: pool.Yes, Permits: a, NotSubscribed: req.Listens && me.Inbox == ""}
 }
 

@@ -108,6 +108,8 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		return pool.Answer{}, pool.Quarantined(left)
 	}
 	switch {
+	case req.Wait && req.OwnKey && !mine:
+		return pool.Answer{State: pool.Other, Place: pool.Joined, Owner: k.value}, nil
 	case !found || mine && req.Wait: // the lock is free, or was handed to this client
 		a := pool.Answer{State: pool.Yes, Guarded: req.Guard > 0}
 		if req.Fenced || req.Fence > 0 {

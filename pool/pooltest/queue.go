@@ -36,6 +36,9 @@ func (s *Server) wait(keys int, args []string) string {
 	extend.Op, req.Explain = pool.Extend, true
 	a := s.ask(extend)
 	handed := a.State == pool.Yes
+	if !handed && strings.Contains(own[5], "own") {
+		return waitReply(0, 0, pool.Joined, s.node.Keys()[req.Name], "", 1)
+	}
 	if !handed {
 		a = s.ask(req)
 	}

@@ -22,6 +22,7 @@
 --   next    the milliseconds until one of their keys expires or one of their offers lapses; 0 if unknown
 --   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription, or the test has failed
 --   The pairs are offers. After 'leave', the pair is the dropped offer. Otherwise, this client's open offer is among them.
+--   If the client has a place, the last pair is -1 and the value of the first client in the queue.
 
 local queue, offers = KEYS[1], KEYS[2]
 local value, permits, inbox = ARGV[1], tonumber(ARGV[2]), ARGV[4]
@@ -158,4 +159,7 @@ for i = 1, #all, 2 do
 	end
 end
 reply[1] = (not leaves and redis.call('ZRANK', queue, me) or -1) + 1
+if reply[1] > 0 then
+	report(-1, (select(3, parse(redis.call('ZRANGE', queue, 0, 0)[1]))))
+end
 return reply

@@ -15,7 +15,8 @@
 -- ARGV[6]  any of these words: 'queue' if KEYS[2] is the wait queue; 'listens' if the client listens to
 --          its inbox; 'test' to publish an empty message there; 'again' if it may be in the queue
 --          already; 'next' to report the next client in the queue; 'within' and a number of
---          milliseconds to announce the next poll, if the client is first
+--          milliseconds to announce the next poll, if the client is first; 'own' to acquire the lock only
+--          if the key holds the client's value, and otherwise to change nothing
 --
 -- Reply: {state, ttl, place, owner, next, heard}
 --   state   1 the lock was acquired, 0 another client has it
@@ -34,6 +35,9 @@ local value = ARGV[1]
 local queue = string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')
 local owner = redis.call('GET', KEYS[1])
+if owner ~= value and string.find(ARGV[6], 'own') then
+	return replica(owner) or { 0, 0, -1, owner or '', '', 1 }
+end
 
 -- at returns the member at a place of the queue, counted from 0, or nil.
 local function at(place)

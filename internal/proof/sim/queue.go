@@ -31,6 +31,9 @@ func (s *server) wait(t time.Duration, args []any) []any {
 	lock, own := lockIndex(args[3]), args[3+args[2].(int64):]
 	value, channel, flags := own[0].(string), own[2].(string), own[5].(string)
 	k, q := s.find(lock, t), s.queue(lock, t)
+	if strings.Contains(flags, "own") && k.value != value {
+		return []any{int64(0), int64(0), int64(-1), k.value, "", int64(1)}
+	}
 	if !strings.Contains(flags, "queue") {
 		if k.value == "" || k.value == value {
 			s.set(lock, value, own[1].(int64), t)
