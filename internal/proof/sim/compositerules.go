@@ -126,6 +126,9 @@ func (j *judge) compositeKeyGone(node int, k *compositeCall, gone key, at time.D
 	if k.returned == never || k.cycle.plan.detaches || gone.reserved || c.killed || j.world.s.mayRestoreKeys(node, never) {
 		return
 	}
+	if s := j.world.s; s.fullLinks && len(s.faults) > 0 && k.cycle.plan.names != nil {
+		return // with a single connection, the names are released in turn, so a fault of any node delays the later names
+	}
 	setLate := func(change keyChange) bool { return change.value == k.given && change.at > k.ended }
 	if k.given != "" && slices.ContainsFunc(j.world.servers[node].changes, setLate) {
 		return // the request of Detach may have reached this node after the release
