@@ -468,7 +468,7 @@ func TestLongHoldLeavesNoLapsedOffer(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		w.Must(held[1].Release())
 		<-waiters[0].Done
-		time.Sleep(time.Second)
+		time.Sleep(1100 * time.Millisecond) // between two scans of the next client
 		w.Faulty[0].Delay(0, 10*time.Millisecond)
 		go func() { w.Must(waiters[0].Unlock(w.Context())) }()
 		for range 8 {

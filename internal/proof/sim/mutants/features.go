@@ -1,0 +1,46 @@
+package main
+
+// featureMutants contains bugs in permits, several names and hand-overs that break no rule of the simulator, or that too
+// few scenarios show.
+var featureMutants = []mutant{
+	{
+		"permit not offered", "the release of a permit notifies no client",
+		[]edit{{"release.go", "if l.permit != nil && retain.duration == 0 {", "if false {"}}, byRootTests,
+	},
+	{
+		"offer not passed on", "a client that stops waiting drops its offer, and the next client receives none",
+		[]edit{{"internal/line/ticket.go", "!seen[permit] && permit < t.Permits {", "false {"}}, byRootTests,
+	},
+	{
+		"offer lapses in a hold", "a holder keeps its offer, so its process counts as frozen after the release",
+		[]edit{{"release.go", "\t\tl.permit.ticket.Releasing(ctx, l.permit.number, retain.duration > 0)\n", ""}}, byRootTests,
+	},
+	{
+		"minority offer trusted", "each client tries the permits that an empty server offers",
+		[]edit{{"internal/line/permit.go", "case agreed, fresh &&", "case agreed || nodes != 0, fresh &&"}}, byRootTests,
+	},
+	{
+		"two permits in a Mutex", "a shared Mutex acquires a second permit, and forgets the first",
+		[]edit{{"permits.go", "if !m.beginSeeking() {", "if false {"}}, byRootTests,
+	},
+	{
+		"endless takeover", "an undecided takeover keeps the key of a minority alive",
+		[]edit{{"handover.go", "min(m.maxWait, m.expiry)", "m.maxWait"}}, byRootTests,
+	},
+	{
+		"takeover sets the key", "a takeover with a fencing token acquires a lock that has expired meanwhile",
+		[]edit{{"internal/round/takeover.go", "pool.Acquire, true, true", "pool.Acquire, true, false"}}, byRootTests,
+	},
+	{
+		"Detach keeps the value", "a late renewal of the old holder shortens the lock of the new holder",
+		[]edit{{"handover.go", "h.err = m.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{m.expiry, value})", "value = k.lease.Value"}}, byRootTests,
+	},
+	{
+		"DoAll jumps the queue", "a call for several names overtakes the waiting goroutines of its Locker",
+		[]edit{{"all.go", "if !mayWait || !m.locker.line.Awaited(m.key) {", "if true {"}}, byRootTests,
+	},
+	{
+		"DoAll exhausts the pool", "a call for several names fails because another one has borrowed its connection",
+		[]edit{{"concurrently.go", "\t\tn.Borrowed.Add(connections)\n", "\t\tn.Borrowed.Add(0)\n"}}, byRootTests,
+	},
+}
