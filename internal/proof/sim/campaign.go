@@ -56,15 +56,14 @@ type totals struct {
 // time.
 const stuckAfter = time.Minute
 
-// maxHeap is the size of the heap above which a slow scenario counts as stuck at once. An endless loop could otherwise
-// use up the machine's memory.
-const maxHeap = 3 << 30
-
 // run plays scenarios until one of them has failed, or no seeds are left.
 func (c *campaign) run(t *testing.T) {
 	// Collect garbage less often. Each collection frees little, because a scenario needs most of its memory until it
 	// ends.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	// The cleanup of a Held keeps its world alive for one more collection. Without a limit, each collection would
+	// therefore allow a larger heap than the previous one.
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
 	start := time.Now()
 	c.running = make([]running, runtime.GOMAXPROCS(0))
 	done := make(chan struct{})
@@ -102,14 +101,11 @@ func (c *campaign) watch(start time.Time, done chan struct{}) {
 		case <-time.After(time.Second):
 		}
 		now := time.Since(start)
-		var memory runtime.MemStats
-		runtime.ReadMemStats(&memory)
 		for i := range c.running {
-			since := c.running[i].since.Load()
-			if took := now - time.Duration(since); since > 0 && (took > stuckAfter || took > 2*time.Second && memory.HeapAlloc > maxHeap) {
+			if since := c.running[i].since.Load(); since > 0 && now-time.Duration(since) > stuckAfter {
 				stacks := make([]byte, 1<<20)
 				fmt.Fprintf(c.out, "%s\nseed %d: does not end: still running after %v\n",
-					stacks[:runtime.Stack(stacks, true)], c.running[i].seed.Load(), took.Round(time.Second))
+					stacks[:runtime.Stack(stacks, true)], c.running[i].seed.Load(), stuckAfter)
 				os.Exit(1)
 			}
 		}
