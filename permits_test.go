@@ -470,7 +470,9 @@ func TestLongHoldLeavesNoLapsedOffer(t *testing.T) {
 		<-waiters[0].Done
 		time.Sleep(1100 * time.Millisecond) // between two scans of the next client
 		w.Faulty[0].Delay(0, 10*time.Millisecond)
-		go func() { w.Must(waiters[0].Unlock(w.Context())) }()
+		var unlocking sync.WaitGroup
+		defer unlocking.Wait()
+		unlocking.Go(func() { w.Must(waiters[0].Unlock(w.Context())) })
 		for range 8 {
 			time.Sleep(5 * time.Millisecond)
 			w.WantErr(w.NewProcess().NewMutex(locktest.Name, redlatch.WithPermits(2)).TryLock(w.Context()), redlatch.ErrTaken)

@@ -212,7 +212,7 @@ func (w *permitWaiter) tryPermits(ctx context.Context, fresh, last bool) (acquir
 // the nodes have just answered.
 //
 // A node that has lost its data offers permits that are taken. So if the offers come from less than a quorum, the client
-// asks the other nodes, and acts only if it is at the front of their queues.
+// asks the other nodes, and acts only if they see a free permit too, or if it is at the front of their queues.
 func (w *permitWaiter) offered(fresh bool) (permits []int) {
 	for len(w.offers) > 0 {
 		w.pending = append(w.pending, <-w.offers)
@@ -226,7 +226,7 @@ func (w *permitWaiter) offered(fresh bool) (permits []int) {
 		nodes, votes[o.permit] = nodes|o.nodes, votes[o.permit]|o.nodes
 	}
 	switch agreed := w.line.nodes.Rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won; {
-	case agreed, fresh && w.view.place <= front:
+	case agreed, fresh && (w.free > 0 || w.view.place <= front):
 	case fresh, nodes == 0:
 		permits = nil
 	default:

@@ -13,7 +13,7 @@ const (
 	// window is how many permits the nodes look at for an ordinary request. A look at all permits is called a scan.
 	window = 8
 
-	// front is the last place in the queue from which a client tries a permit that only a minority has offered.
+	// front is the last place in the queue from which a client tries a permit that only a minority sees free.
 	front = 2
 
 	// Clients that poll, and are not first in the queue, pause for up to slowPoll. They still see each offer in time.
@@ -88,6 +88,8 @@ func (w *permitWaiter) request(last bool) pool.PermitRequest {
 	switch {
 	case w.failures == 1: // the declined permit may be free again, but other permits come first
 		p.First = (w.tried[len(w.tried)-1] + 1 + w.Permits - p.Count) % w.Permits
+	case w.failures == 0 && len(w.pending) > 0: // a minority has offered this permit
+		p.First = w.pending[0].permit % w.Permits
 	case w.failures > 1, p.Count < w.Permits: // a node may keep offering a permit that is taken on the other nodes
 		p.First = int(w.Random(time.Duration(w.Permits)))
 	}
