@@ -19,8 +19,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	case m.permits > 1:
 		return m.acquirePermit(ctx, tries)
 	case tries == 1 && m.resolvesSplitVotes():
-		w := &waitingCall{mutex: m}
-		return w.result(m.locker.line.Try(ctx, w, m.machine.N))
+		return m.try(ctx, true)
 	case tries > 1 && (m.reusesValues() || m.locker.line.Busy(m.key)):
 		return m.wait(ctx, tries, nil, nil)
 	}
@@ -39,6 +38,13 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, m.abort(ctx, l, &o)
 	}
 	return m.wait(ctx, tries, l, &o)
+}
+
+// try acquires the lock without waiting for a holder. The flag tells that the call makes no further try.
+func (m *Mutex) try(ctx context.Context, last bool) (*lease, bool, error) {
+	w := &waitingCall{mutex: m}
+	_, err := m.locker.line.Try(ctx, w, m.machine.N, last)
+	return w.result(err)
 }
 
 // admit returns an error if a call with the given context must not try to acquire the lock.

@@ -145,7 +145,9 @@ func (g *group) try(ctx context.Context, from int, mayWait bool) (miss int, err 
 		var failure error
 		start := m.clock()
 		if !mayWait || !m.locker.line.Awaited(m.key) {
-			l, _, failure = m.acquire(ctx, 1)
+			if failure = m.admit(ctx); failure == nil {
+				l, _, failure = m.try(ctx, !mayWait)
+			}
 		}
 		if l != nil {
 			m.notifyLock(ctx, start, l, false, nil)

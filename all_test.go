@@ -346,3 +346,24 @@ func TestMaxWaitCoversAHungServer(t *testing.T) {
 		}
 	})
 }
+
+// A call that can still wait does not let a hung server decide a split vote.
+func TestHungMinorityDoesNotDelayASplitVote(t *testing.T) {
+	for name, call := range map[string]func(w *locktest.World) error{
+		"DoAll":   func(w *locktest.World) error { return w.Locker.DoAll(w.Context(), abc, nothing) },
+		"permits": func(w *locktest.World) error { return w.Locker.Do(w.Context(), "a", nothing, redlatch.WithPermits(2)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				w.Faulty[2].Hang()
+				defer mustHold(w, w.Locker, pool.PermitKey("a", 1)).Release()
+				time.Sleep(500 * time.Millisecond)
+				w.Nodes[1].Ask(w.Context(), pool.Request{Op: pool.Acquire, Name: "a", Value: "another", Expiry: 2 * time.Millisecond})
+				start := time.Now()
+				if w.Must(call(w)); time.Since(start) >= locktest.NodeTimeout/2 {
+					w.Errorf("the call has taken %v, want far less than the node timeout", time.Since(start))
+				}
+			})
+		})
+	}
+}

@@ -89,8 +89,10 @@ func (m *Mutex) extendError(ctx context.Context, t *round.Tally) error {
 func (l *lease) lose(reason error) {
 	l.mutex.mu.Lock()
 	r := l.renewal
-	if r != nil {
+	if r != nil || l.permit != nil { // the Mutex may then acquire another permit
 		l.held = false
+	}
+	if r != nil {
 		r.lose(reason, l.mutex.machine.Now())
 	}
 	l.mutex.mu.Unlock()

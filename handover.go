@@ -3,10 +3,8 @@ package redlatch
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -61,24 +59,11 @@ func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
 	defer m.locker.background.End()
 	start := m.clock()
 	l, err := m.takeOver(ctx, given)
-	if value := m.valueForOwner(given); err == nil && value != given {
-		l, err = m.changeValue(context.WithoutCancel(ctx), l, value)
+	if err == nil && m.values != defaultValues() && !m.generatesValues() { // the value must contain the text of WithOwner
+		l, err = m.changeValue(context.WithoutCancel(ctx), l, m.values.Next())
 	}
 	m.notifyLock(ctx, start, l, false, setOp(pool.Acquire, err))
 	return l, err
-}
-
-// valueForOwner returns a new value if WithOwner names another holder than the given value does. Otherwise, it returns
-// the given value.
-func (m *Mutex) valueForOwner(given string) string {
-	if m.values == defaultValues() || m.generatesValues() {
-		return given
-	}
-	value := m.values.Next()
-	if strings.TrimSuffix(value, owner.Random(value)) == strings.TrimSuffix(given, owner.Random(given)) {
-		return given
-	}
-	return value
 }
 
 // changeValue gives the lock l a new value and its full expiry, and returns the lease for that value.

@@ -197,8 +197,8 @@ func TestTakeOverFailsIfTheKeyExpiresMeanwhile(t *testing.T) {
 
 func TestOnlyOneOwnerTakesOver(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		value := detach(w, mustHold(w, w.Locker, locktest.Name))
-		ctx, cancel := context.WithTimeout(w.Context(), 15*time.Millisecond) // ends while the value changes
+		value := detach(w, mustHold(w, w.Locker, locktest.Name, redlatch.WithOwner("first"))) // the sender is a receiver too
+		ctx, cancel := context.WithTimeout(w.Context(), 15*time.Millisecond)                  // ends while the value changes
 		defer cancel()
 		first, second := w.NewProcess(), w.NewProcess()
 		for i := range w.Nodes {

@@ -181,8 +181,8 @@ func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.driftFac
 //
 // [Locker.Do], [Locker.Lead] and [Locker.Hold] extend the lock at once, and then renew it. If the lock has expired or
 // was released, Do and Hold return [ErrLost]. If too few servers answer, they retry for one expiry at most. With
-// [WithFence], the new holder receives a new fencing token. If [WithOwner] names another holder than the value does, the
-// lock receives a new value.
+// [WithFence], the new holder receives a new fencing token. With [WithOwner], the lock receives a new value that names the
+// new holder, and further takeovers with the old value fail.
 //
 // A [Mutex] can extend and release the lock. Before the first Extend, Until returns the zero time, because the Mutex
 // does not know when the lock expires. If the Mutex acquires the lock again later, its value changes.

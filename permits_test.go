@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -435,6 +436,25 @@ func TestMutexHoldsOnePermit(t *testing.T) {
 		w.Must(m.Unlock(w.Context()))
 		<-waiter.Done
 		w.Must(m.Lock(w.Context())) // after the other permits have expired
+		w.LoseData(w.Nodes)
+		w.WantErr(m.Extend(w.Context()), redlatch.ErrLost)
+		w.Must(m.Lock(w.Context()))
+	})
+}
+
+func TestPermitCanBeReleasedAsSoonAsItIsAcquired(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		held := holdPermits(w, w.Locker, 2)
+		m := w.NewMutex(redlatch.WithPermits(2))
+		waiter := w.StartLock(m)
+		time.Sleep(10 * time.Millisecond)
+		w.Must(held[1].Release())
+		for m.Unlock(w.Context()) != nil {
+			runtime.Gosched()
+		}
+		<-waiter.Done
+		releaseAll(w, held)
+		wantEmpty(w)
 	})
 }
 

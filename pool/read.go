@@ -18,7 +18,8 @@ type Entry struct {
 }
 
 // A Reader is a [Pool] that can report the locks of all clients. Its methods change nothing, and fail on a replica.
-// Their errors are those of Ask, and match [ErrUnsupported] if the node cannot or may not report its locks.
+// Their errors are those of Ask, and match [ErrUnsupported] if the node cannot or may not report its locks. Both
+// methods must respect their context and the timeout, or each poll of a hung node leaves a goroutine behind.
 type Reader interface {
 	Pool
 

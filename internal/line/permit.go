@@ -124,7 +124,8 @@ func (w *permitWaiter) finish(ctx context.Context, acquired int) {
 	}
 	w.line.recordWait(w.queueName(), w.waited)
 	if acquired >= 0 && w.line.nodes.Direct && w.view.notified && w.failures == 0 && len(w.tried) == 0 && w.asked.Elapsed < nearby {
-		w.keepsOffer = time.Now() // the offer has removed the client from the queue
+		now := time.Now()
+		w.keepsOffer.Store(&now) // the offer has removed the client from the queue
 		return
 	}
 	if done := w.leave(ctx, acquired, -1); !w.asked.Unreachable() { // wait, so that the call needs only one connection
@@ -194,7 +195,7 @@ func (w *permitWaiter) tryPermits(ctx context.Context, fresh, last bool) (acquir
 	}
 	for _, permit := range permits {
 		w.lock.Select(permit)
-		o, err := w.line.tryOnce(ctx, w.lock, w.Random)
+		o, err := w.line.Try(ctx, w.lock, w.Random, last)
 		if w.failure = err; err == nil {
 			return permit, true
 		}

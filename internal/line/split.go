@@ -19,21 +19,18 @@ const maxSplits = 8
 // Try acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
 // the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
 // most votes tries again at once, and the other clients try again after random delays.
-func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration) error {
-	_, err := l.tryOnce(ctx, lock, random)
-	return err
-}
-
-// tryOnce implements Try. It also returns the outcome of the last request.
-func (l *Line) tryOnce(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration) (Outcome, error) {
+//
+// The flag "last" tells that the call makes no further try, so slow nodes must decide a split vote. Try also returns the
+// outcome of its last request.
+func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration, last bool) (Outcome, error) {
 	for splits := 1; ; splits++ {
 		c, err := lock.Claim()
 		if err != nil {
 			return Outcome{Permanent: true}, err
 		}
 		q := lock.Request(pool.Acquire)
-		q.Explain = true        // so that the answers contain the value of the holder
-		q.Decides = splits == 1 // a later try could find the key of this try on the slow node
+		q.Explain = true                // so that the answers contain the value of the holder
+		q.Decides = last && splits == 1 // a later try could find the key of this try on the slow node
 		o := lock.Acquire(ctx, q)
 		if o.Won {
 			return o, nil

@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
@@ -19,10 +20,13 @@ type Ticket struct {
 	// These fields do not change after the wait.
 	line       *Line
 	since      time.Time
-	listens    bool      // the call is registered for notifications
-	queued     bool      // a node may keep a wait queue
-	unanswered bool      // a request to join may still take effect
-	keepsOffer time.Time // when the client has acquired a permit without dropping its offer, or zero
+	listens    bool // the call is registered for notifications
+	queued     bool // a node may keep a wait queue
+	unanswered bool // a request to join may still take effect
+
+	// keepsOffer tells when the client has acquired a permit without dropping its offer. It is set after the acquisition,
+	// when another goroutine can already release the permit.
+	keepsOffer atomic.Pointer[time.Time]
 }
 
 // nearby is the longest round trip with which a client may keep its offer until it releases the permit.
@@ -56,7 +60,7 @@ func disagree(t *round.Tally) bool {
 // Releasing is called before the permit is released or retained. If a node finds a free permit whose offer has lapsed, it
 // takes the client's process for frozen. So the client drops its offer first, unless Released will do that in time.
 func (t *Ticket) Releasing(ctx context.Context, permit int, retains bool) {
-	if !t.keepsOffer.IsZero() && (retains || time.Since(t.keepsOffer) > pool.Reservation/2) {
+	if since := t.keepsOffer.Load(); since != nil && (retains || time.Since(*since) > pool.Reservation/2) {
 		t.await(ctx, t.leave(ctx, permit, -1), nearby)
 	}
 }

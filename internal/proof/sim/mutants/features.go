@@ -40,6 +40,10 @@ var featureMutants = []mutant{
 		[]edit{{"all.go", "if !mayWait || !m.locker.line.Awaited(m.key) {", "if true {"}}, byRootTests,
 	},
 	{
+		"DoAll waits for minority", "each try of a call for several names lets a hung server decide a split vote",
+		[]edit{{"all.go", "m.try(ctx, !mayWait)", "m.try(ctx, true)"}}, byRootTests,
+	},
+	{
 		"DoAll exhausts the pool", "a call for several names fails because another one has borrowed its connection",
 		[]edit{{"concurrently.go", "\t\tn.Borrowed.Add(connections)\n", "\t\tn.Borrowed.Add(0)\n"}}, byRootTests,
 	},
