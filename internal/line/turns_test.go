@@ -148,6 +148,20 @@ func TestReleasePromptsTheNextGoroutine(t *testing.T) {
 	}
 }
 
+// The release alone prompts the next goroutine, even if no further call begins.
+func TestLastReleasePromptsTheNextGoroutine(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		p := newPoller(w, false)
+		holder := p.NewMutex(locktest.Name, locktest.NoTimers...)
+		w.Must(holder.Lock(w.Context()))
+		next := w.StartLock(p.NewMutex(locktest.Name, locktest.NoTimers...))
+		time.Sleep(time.Second)
+		w.Must(holder.Unlock(w.Context()))
+		w.WantDuration(2*oneWay, func() { <-next.Done })
+		w.Must(next.Unlock(w.Context()))
+	})
+}
+
 // A new call does not wait for the next poll of another goroutine.
 func TestNewCallPromptsTheFirstGoroutine(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
