@@ -57,7 +57,11 @@ func (j *judge) maxIdle(c *client) time.Duration {
 	}
 	for i := range s.faults {
 		f := &s.faults[i]
-		if f.kind == refuseSubscriptions || f.kind == loseNotifications && f.chance == 1 && f.at == 0 {
+		if f.kind == refuseSubscriptions {
+			continue
+		}
+		if f.kind == loseNotifications && f.chance == 1 && f.at == 0 {
+			bound += time.Second // the client cannot notice the loss, and asks only as often as a subscribed client
 			continue
 		}
 		return bound + hang + s.nodeTimeout(c.id) // the client may have to wait for a node that does not answer
