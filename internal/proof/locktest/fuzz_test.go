@@ -284,7 +284,15 @@ func (s *settings) works(m *redlatch.Mutex) {
 	if s.is(withLostReplies) {
 		s.losesReplies(m)
 	}
-	s.must("Do", s.locker.Do(s.Context(), locktest.Name, func(ctx context.Context) error { return ctx.Err() }, s.options...))
+	do := func(more ...redlatch.Option) error {
+		return s.locker.Do(s.Context(), locktest.Name, func(ctx context.Context) error { return ctx.Err() }, append(s.options, more...)...)
+	}
+	if s.is(givenValue) && s.text != "" {
+		if err := do(); !errors.Is(err, redlatch.ErrLost) {
+			s.Fatalf("Do with the value of no lock: got %v, want ErrLost", err)
+		}
+	}
+	s.must("Do", do(redlatch.WithValue("")))
 	synctest.Wait()
 	retained := s.is(givenMinHold) && s.length >= time.Millisecond
 	for i, node := range s.used {
