@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +18,14 @@ func TestDetourWhileASlotMoves(t *testing.T) {
 		from, to, name := masters[0], masters[1], "nightly-"+tagsOfMasters[0]
 		slot := do(t, from, "CLUSTER", "KEYSLOT", name)
 		do(t, to, "CLUSTER", "SETSLOT", slot, "IMPORTING", do(t, from, "CLUSTER", "MYID"))
-		connections := func() int { return strings.Count(string(do(t, from, "CLIENT", "LIST").([]byte)), "user=locks") }
+		connections := func() (ids []string) {
+			for line := range strings.Lines(string(do(t, from, "CLIENT", "LIST").([]byte))) {
+				if strings.Contains(line, "user=locks") {
+					ids = append(ids, strings.Fields(line)[0])
+				}
+			}
+			return ids
+		}
 		pools := poolsOfUser(t, []string{from.Addr(), to.Addr()}, "")
 		for _, library := range []string{"rueidis", "valkey-go"} {
 			check := pool.Request{Op: pool.Check, Name: name, Value: "value", Timeout: testTimeout}
@@ -27,8 +35,13 @@ func TestDetourWhileASlotMoves(t *testing.T) {
 			check.Detour = true
 			_, err = pools[library].Ask(testContext(t), check)
 			must(t, err)
+			// The clients can open further connections at any time, so the number of connections proves nothing.
+			opened := slices.DeleteFunc(connections(), func(id string) bool { return slices.Contains(before, id) })
 			do(t, from, "CLUSTER", "SETSLOT", slot, "MIGRATING", do(t, to, "CLUSTER", "MYID"))
-			eventually(t, library+" has closed the connection of the detour", func() bool { return connections() <= before })
+			eventually(t, library+" has closed the connection of the detour", func() bool {
+				open := connections()
+				return len(opened) == 0 || slices.ContainsFunc(opened, func(id string) bool { return !slices.Contains(open, id) })
+			})
 			do(t, from, "CLUSTER", "SETSLOT", slot, "STABLE")
 		}
 	})

@@ -133,6 +133,9 @@ func (s *setup) each(t *testing.T, a, b map[string]*redlatch.Locker, test func(u
 }
 
 func (s *setup) run(t *testing.T) {
+	for _, node := range s.nodes {
+		do(t, node, "ACL", "LOG", "RESET") // an earlier test may have used the server
+	}
 	s.each(t, s.lockers(t), s.lockers(t), setupUser.useAll)
 	for _, node := range s.nodes {
 		if denied := fmt.Sprintf("%s", do(t, node, "ACL", "LOG", 128)); !s.polls && strings.Contains(denied, "reason command context lua") {
