@@ -449,10 +449,14 @@ func TestPermitCanBeReleasedAsSoonAsItIsAcquired(t *testing.T) {
 		waiter := w.StartLock(m)
 		time.Sleep(10 * time.Millisecond)
 		w.Must(held[1].Release())
-		for m.Unlock(w.Context()) != nil {
+		released := false
+		for i := 0; i < 10_000 && !released; i++ { // virtual time stands still during this loop, so it must end
+			released = m.Unlock(w.Context()) == nil
 			runtime.Gosched()
 		}
-		<-waiter.Done
+		if <-waiter.Done; !released {
+			w.Must(m.Unlock(w.Context()))
+		}
 		releaseAll(w, held)
 		wantEmpty(w)
 	})
