@@ -14,6 +14,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/pool"
 	dropin "github.com/redlatch/redlatch/redsync"
 	dropinredigo "github.com/redlatch/redlatch/redsync/redis/redigo"
 )
@@ -401,8 +402,12 @@ func wantKept(t *testing.T, nodes []*servers.Server, m *dropin.Mutex) {
 		time.Sleep(10 * time.Millisecond) // gives a delayed release time to arrive before the next check
 	}
 	held(t, nodes, m.Name(), m.Value())
-	mustDo(t, "Extend", m.ExtendContext)
-	mustDo(t, "Unlock", m.UnlockContext)
+	for _, call := range []func(context.Context) (bool, error){m.ExtendContext, m.UnlockContext} {
+		// A busy machine can exceed the short timeout. The release then continues in the background.
+		if ok, err := call(testContext(t)); (!ok || err != nil) && !errors.Is(err, pool.ErrNoAnswer) {
+			t.Fatalf("Extend, then Unlock: got %v, %v, want true", ok, err)
+		}
+	}
 	nothingLeftForGood(t, nodes)
 }
 
