@@ -40,7 +40,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	return m.wait(ctx, tries, l, &o)
 }
 
-// try acquires the lock without waiting for a holder. The flag tells that the call makes no further try.
+// try acquires the lock without waiting for a holder. If last is true, the call makes no further try.
 func (m *Mutex) try(ctx context.Context, last bool) (*lease, bool, error) {
 	w := &waitingCall{mutex: m}
 	_, err := m.locker.line.Try(ctx, w, m.machine.N, last)

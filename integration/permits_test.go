@@ -95,7 +95,7 @@ func exclusively(mutexes ...*sync.Mutex) error {
 		}
 		defer mu.Unlock()
 	}
-	time.Sleep(2 * time.Millisecond)
+	time.Sleep(2 * time.Millisecond) // the work lasts, so that a second holder would overlap it
 	return nil
 }
 

@@ -209,11 +209,12 @@ func (w *permitWaiter) tryPermits(ctx context.Context, fresh, last bool) (acquir
 	return -1, false
 }
 
-// offered returns the permits that are worth a try. The permit with the most offers comes first. The flag tells whether
-// the nodes have just answered.
+// offered returns the permits that are worth a try. The permit with the most offers comes first. If fresh is true, the
+// nodes have just answered.
 //
 // A node that has lost its data offers permits that are taken. So if the offers come from less than a quorum, the client
-// asks the other nodes, and acts only if they see a free permit too, or if it is at the front of their queues.
+// asks the other nodes, and acts only if those nodes see a free permit too, or if the client is at the front of their
+// queues.
 func (w *permitWaiter) offered(fresh bool) (permits []int) {
 	for len(w.offers) > 0 {
 		w.pending = append(w.pending, <-w.offers)

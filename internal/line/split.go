@@ -20,7 +20,7 @@ const maxSplits = 8
 // the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
 // most votes tries again at once, and the other clients try again after random delays.
 //
-// The flag "last" tells that the call makes no further try, so slow nodes must decide a split vote. Try also returns the
+// If last is true, the call makes no further try, so slow nodes must decide a split vote. Try also returns the
 // outcome of its last request.
 func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration, last bool) (Outcome, error) {
 	for splits := 1; ; splits++ {

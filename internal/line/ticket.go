@@ -57,8 +57,8 @@ func disagree(t *round.Tally) bool {
 	return queued && served
 }
 
-// Releasing is called before the permit is released or retained. If a node finds a free permit whose offer has lapsed, it
-// takes the client's process for frozen. So the client drops its offer first, unless Released will do that in time.
+// Releasing is called before the permit is released or retained. A free permit with a lapsed offer makes a node treat the
+// client's process as frozen. So the client drops its offer first, unless Released will drop the offer in time.
 func (t *Ticket) Releasing(ctx context.Context, permit int, retains bool) {
 	if since := t.keepsOffer.Load(); since != nil && (retains || time.Since(*since) > pool.Reservation/2) {
 		t.await(ctx, t.leave(ctx, permit, -1), nearby)
