@@ -142,17 +142,17 @@ func TestCommandOnTwoHosts(t *testing.T) {
 			t.Fatal(err)
 		}
 		nodes := g.Nodes(t, 3)
-		server, err := nodes[0].ContainerIP()
+		host, port, err := nodes[0].PeerAddr()
 		if err != nil {
 			t.Fatal(err)
 		}
 		const turns = 20
 		// The hosts are containers on this machine, so /proc/uptime shows the same time on all hosts.
 		script := fmt.Sprintf(`for i in $(seq %d); do
-			redlatch run --redis %s:6379 shared -c '
+			redlatch run --redis %s:%s shared -c '
 				read -r begin _ </proc/uptime; sleep 0.03; read -r end _ </proc/uptime
 				echo $begin $end ${REDLATCH_VALUE%%%%/*}' || exit
-		done`, turns, server)
+		done`, turns, host, port)
 		printed := make([]string, 2)
 		all(t, nodes[1:], func(s *servers.Server) error { return s.Install(dir + "/redlatch") })
 		all(t, nodes[1:], func(s *servers.Server) error {

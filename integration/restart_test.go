@@ -95,9 +95,9 @@ var dataLosses = []dataLoss{
 	// The server becomes a replica of another master, and deletes its own data. It receives no new data, because the
 	// master is empty, or because the server cannot read the master's newer data format.
 	{"emptied by a master", noop, func(t *testing.T, p *pair) {
-		address, err := engine.Lease(t, images[len(images)-1]).Spare(t, 1)[0].ContainerIP()
+		host, port, err := engine.Lease(t, images[len(images)-1]).Spare(t, 1)[0].PeerAddr()
 		must(t, err)
-		do(t, p.primary, "REPLICAOF", address, "6379")
+		do(t, p.primary, "REPLICAOF", host, port)
 		eventually(t, "the server is empty", func() bool {
 			size, err := p.primary.Do("DBSIZE")
 			return err == nil && size == int64(0) // the server rejects commands while it loads data

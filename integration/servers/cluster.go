@@ -28,7 +28,7 @@ func (g *Group) Cluster(t TB, n int) []*Server {
 func FormCluster(masters []*Server, replicas ...*Server) error {
 	all := slices.Concat(masters, replicas)
 	for i, s := range all {
-		host, port, err := s.peerAddr()
+		host, port, err := s.PeerAddr()
 		if err != nil {
 			return err
 		}
@@ -111,7 +111,7 @@ func (s *Server) MoveSlot(slot int, to *Server, keys int, between func()) error 
 	if err != nil {
 		return err
 	}
-	host, port, err := to.peerAddr()
+	host, port, err := to.PeerAddr()
 	if err != nil {
 		return err
 	}

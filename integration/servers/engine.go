@@ -50,7 +50,7 @@ type Engine struct {
 	docker   *dockertest.Pool
 	run      string
 	lifetime time.Duration
-	ports    sync.Map // the ports that reservePort has returned
+	ports    sync.Map // the ports that have been assigned to servers
 
 	mu   sync.Mutex
 	free map[string][]*Group // the groups that no test uses, keyed by image; guarded by mu

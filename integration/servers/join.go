@@ -22,11 +22,11 @@ func (g *Group) JoinCluster(t TB, cluster []*Server, masters ...*Server) []*Serv
 	added := g.spare(t, len(masters), append([]string{"--cluster-enabled", "yes"}, noPersistence...))
 	all := slices.Concat(cluster, added)
 	for i, s := range added {
-		address, err := s.ContainerIP()
+		address, port, err := s.PeerAddr()
 		check(err)
 		check(s.send([]any{"CONFIG", "SET", "cluster-announce-ip", address}))
 		for _, other := range all[:len(cluster)+i] {
-			check(other.send([]any{"CLUSTER", "MEET", address, 6379}))
+			check(other.send([]any{"CLUSTER", "MEET", address, port}))
 		}
 	}
 	for i, s := range added {

@@ -43,7 +43,7 @@ func (g *Group) spare(t TB, n int, options []string) []*Server {
 
 // Follow makes the server a replica of the given primary, and returns when the server has received all data.
 func (s *Server) Follow(primary *Server) error {
-	host, port, err := primary.peerAddr()
+	host, port, err := primary.PeerAddr()
 	if err != nil {
 		return err
 	}
@@ -89,11 +89,15 @@ func (s *Server) Info(section string) (map[string]string, error) {
 // Sentinel starts a Redis Sentinel in the container of s, waits until it accepts connections, and returns its address.
 // The Sentinel monitors the given master under the name "mymaster", and runs until the container stops.
 func (s *Server) Sentinel(master *Server) (addr string, err error) {
-	address, err := master.ContainerIP()
+	masterHost, masterPort, err := master.PeerAddr()
 	if err != nil {
 		return "", err
 	}
-	config := "port 26379\nsentinel monitor mymaster " + address + " 6379 1\n"
+	port, err := s.engine.unusedPort()
+	if err != nil {
+		return "", err
+	}
+	config := "port " + port + "\nsentinel monitor mymaster " + masterHost + " " + masterPort + " 1\n"
 	start := "printf '" + config + "' >/tmp/sentinel.conf && $(command -v valkey-server || command -v redis-server) /tmp/sentinel.conf --sentinel --daemonize yes"
 	if output, status, err := s.Run(start); err != nil || status != 0 {
 		return "", errors.Join(fmt.Errorf("the Sentinel cannot be started: exit status %d, %s", status, output), err)
@@ -102,7 +106,7 @@ func (s *Server) Sentinel(master *Server) (addr string, err error) {
 	if err != nil {
 		return "", err
 	}
-	addr = net.JoinHostPort(own, "26379")
+	addr = net.JoinHostPort(own, port)
 	return addr, retry(func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
@@ -121,11 +125,11 @@ func (s *Server) ContainerIP() (string, error) {
 	return container.NetworkSettings.Networks[network].IPAddress, nil
 }
 
-// peerAddr returns the address at which other servers can connect to the server.
-func (s *Server) peerAddr() (host, port string, err error) {
+// PeerAddr returns the address at which other servers and containers can connect to the server.
+func (s *Server) PeerAddr() (host, port string, err error) {
 	if s.local {
 		return "127.0.0.1", s.port, nil
 	}
 	host, err = s.ContainerIP()
-	return host, "6379", err
+	return host, s.port, err
 }

@@ -2,6 +2,7 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -65,14 +66,20 @@ func (e *Engine) start(image string, options []string) (*Server, error) {
 }
 
 // create creates and starts the container. If it fails, it leaves no container behind.
+//
+// Each server has a port of its own, inside its container too, because Docker assigns the IP address of a stopped
+// container to the next one. With a common port, the clients, replicas and Sentinels of the stopped server would reach
+// the server of another test.
 func (e *Engine) create(image string, options []string) (*Server, error) {
-	port, err := freePort()
+	port, err := e.unusedPort()
 	if err != nil {
 		return nil, err
 	}
+	exposed := port + "/tcp"
 	resource, err := e.launch(image, &dockertest.RunOptions{
-		Cmd:          append([]string{"--repl-diskless-sync-delay", "0"}, options...), // do not wait for more replicas
-		PortBindings: map[dc.Port][]dc.PortBinding{"6379/tcp": {{HostIP: "127.0.0.1", HostPort: port}}},
+		Cmd:          append([]string{"--port", port, "--repl-diskless-sync-delay", "0"}, options...), // do not wait for more replicas
+		ExposedPorts: []string{exposed},
+		PortBindings: map[dc.Port][]dc.PortBinding{dc.Port(exposed): {{HostIP: "127.0.0.1", HostPort: port}}},
 	}, nil)
 	if err != nil {
 		return nil, err
@@ -105,6 +112,20 @@ func (e *Engine) launch(image string, options *dockertest.RunOptions, host func(
 	defer e.mu.Unlock()
 	e.used++
 	return resource, nil
+}
+
+// unusedPort returns a free port that the engine has not assigned to a server before.
+func (e *Engine) unusedPort() (string, error) {
+	for range 1000 {
+		port, err := freePort()
+		if err != nil {
+			return "", err
+		}
+		if _, taken := e.ports.LoadOrStore(port, true); !taken {
+			return port, nil
+		}
+	}
+	return "", errors.New("no free port")
 }
 
 // freePort returns a port of this machine that is not in use.
@@ -257,8 +278,8 @@ func (s *Server) Kill() error {
 }
 
 // RefuseConnections closes all connections to the server, and makes the server refuse new connections. Use it instead
-// of Kill if clients connect to the IP address of the container. Docker can assign the IP address of a killed container
-// to a new container, and clients would then mistake the new server for the old server.
+// of Kill if clients connect to the IP address of the container, because the address of a killed container does not
+// answer at all.
 func (s *Server) RefuseConnections() error {
 	commands := [][]any{{"CONFIG", "SET", "port", 0}}
 	if s.Redis60() { // in protected mode, the server closes each new connection from outside its container
