@@ -39,9 +39,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	}
 	q := m.request(pool.Release, l)
 	q.HandOver, q.Next, q.Reused = !m.yieldsToPollers() || m.locker.line.HandsOver(m.key), l.Next, l.Reused
-	// If this client had to wait for the lock, it may still be in the wait queues of some nodes, and the release must
-	// remove it from them. A single node needs no such cleanup: it removed the client when it granted the lock.
-	q.Again, q.RollCall = l.Queued && !m.locker.nodes.Direct, l.Overtook
+	q.Again, q.RollCall = m.locker.nodes.StillQueued(&l.Claim), l.Overtook
 	q.Final = m.guard == 0
 	q.Patience, q.Shared = patience, q.Shared || l.takenOver // the origin of a value from WithValue is unknown
 	if retain.duration > 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -69,7 +70,15 @@ func TestDoWhileNodesArePaused(t *testing.T) {
 			all(t, nodes, paused.end)
 		})
 		wantCancelledInTime(t, losses)
-		nothingLeftForGood(t, nodes)
+		// A connection that waits in the backlog of a server can deliver its request after the client's last release.
+		// Such a request can create a wait queue, which lasts longer than this test waits.
+		defer logKeys(t, nodes)
+		eventually(t, "no lock on any node", func() bool {
+			return !slices.ContainsFunc(nodes, func(s *servers.Server) bool {
+				names, err := keysOf(s)
+				return err != nil || slices.ContainsFunc(names, func(name string) bool { return !strings.HasSuffix(name, ":queue") })
+			})
+		})
 	})
 }
 

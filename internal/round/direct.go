@@ -23,6 +23,8 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 		err = pool.NotSent(err)
 	}
 	switch {
+	case q.Op == pool.Acquire && a.Resent:
+		c.resent = true
 	case q.Op == pool.Release:
 		a = c.correctRelease(a)
 		switch {

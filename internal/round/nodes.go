@@ -69,7 +69,15 @@ type Claim struct {
 	// nodes, the Lanes field tracks unanswered requests instead.
 	Unanswered bool
 
+	resent bool // an acquire with this value was sent to the Locker's only node more than once
 	strays strays
+}
+
+// StillQueued reports whether a client that has acquired the lock may have an entry in a wait queue, which its release
+// must remove. A single node removes the entry when it grants the lock, but only if it has run the client's requests in
+// order.
+func (ns *Nodes) StillQueued(c *Claim) bool {
+	return c.Queued && (!ns.Direct || c.Unanswered || c.resent)
 }
 
 // An Owner is the client that is acquiring or holding the lock that a [Claim] represents. Its methods are safe for

@@ -45,6 +45,10 @@ var waitingMutants = []mutant{
 		[]edit{{"internal/line/waiter.go", "w.claim.Overtook = overtook", "w.claim.Overtook = false"}}, byLineTests,
 	},
 	{
+		"late entry stays", "a request that was overtaken leaves an entry in the wait queue of a single node",
+		[]edit{{"internal/round/nodes.go", " || c.Unanswered || c.resent)", ")"}}, byLineTests,
+	},
+	{
 		"subscription for each Locker", "Lockers over one client do not share their subscription",
 		[]edit{{"internal/line/subscriptions.go", "subscribers.Of(shared.Client(n.Pool()))", "subscribers.Of(shared.Client(nil))"}}, byLineTests,
 	},

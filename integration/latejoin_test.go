@@ -1,0 +1,82 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+// A client first joins the wait queue as a polling client, and then as a listening client. If the first request takes
+// effect after the second, the queue has two entries of the client. The grant removes only one of them, so the release
+// must remove the other.
+func TestLateRequestLeavesNoEntryInTheQueue(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		for _, cause := range []string{"unanswered", "sent twice"} {
+			t.Run(cause, func(t *testing.T) {
+				nodes := g.Nodes(t, 1)
+				server := pools(t, nodes)[0]
+				link := &lateLink{Faulty: pooltest.Wrap(server), copies: cause == "sent twice"}
+				link.FailListen(errors.New("no subscription yet"))
+				holder := closingLocker(t, locker(t, nodes)).NewMutex("lock", longTimeout)
+				lock(t, holder)
+				l := closingLocker(t, redlatch.New(link)).With(mediumTimeout)
+				// A client that knows that the server has wait queues keeps its value after an unanswered request.
+				do(t, nodes[0], "SET", "other", "another's")
+				wantTaken(t, "Lock", l.NewMutex("other", locktest.WithTries(2)).Lock(testContext(t)), 1)
+				do(t, nodes[0], "DEL", "other")
+				waiter := l.NewMutex("lock")
+				done := lockInBackground(t, waiter)
+				eventually(t, "a request is late", func() bool { return link.late.Load() != nil })
+				link.FailListen(nil)
+				entries := func() []string {
+					members, err := redis.Strings(do(t, nodes[0], "ZRANGE", queueKey, 0, -1), nil)
+					must(t, err)
+					return members
+				}
+				eventually(t, "the client listens", func() bool {
+					return slices.ContainsFunc(entries(), func(member string) bool { return strings.HasPrefix(member, "redlatch-") })
+				})
+				_, err := server.Ask(testContext(t), *link.late.Load())
+				must(t, err)
+				if got := entries(); len(got) != 2 {
+					t.Fatalf("got the entries %q, want two", got)
+				}
+				unlock(t, holder)
+				must(t, <-done)
+				unlock(t, waiter)
+				nothingLeft(t, nodes)
+			})
+		}
+	})
+}
+
+// A lateLink keeps the first request to join the wait queue of "lock", so that a test can deliver this request later.
+type lateLink struct {
+	*pooltest.Faulty
+	copies bool // a copy of the request reaches the server at once
+	late   atomic.Pointer[pool.Request]
+}
+
+// Ask implements [pool.Pool].
+func (l *lateLink) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if !req.Wait || req.Name != "lock" || !l.late.CompareAndSwap(nil, &req) {
+		return l.Faulty.Ask(ctx, req)
+	}
+	if !l.copies {
+		return pool.Answer{}, pool.NoAnswer(req.Timeout)
+	}
+	a, err := l.Faulty.Ask(ctx, req)
+	a.Resent = true
+	return a, err
+}
