@@ -79,7 +79,10 @@ func (e *Engine) create(image string, options []string) (*Server, error) {
 	resource, err := e.launch(image, &dockertest.RunOptions{
 		Cmd:          append([]string{"--port", port, "--repl-diskless-sync-delay", "0"}, options...), // do not wait for more replicas
 		ExposedPorts: []string{exposed},
-		PortBindings: map[dc.Port][]dc.PortBinding{dc.Port(exposed): {{HostIP: "127.0.0.1", HostPort: port}}},
+		PortBindings: map[dc.Port][]dc.PortBinding{
+			dc.Port(exposed): {{HostIP: "127.0.0.1", HostPort: port}},
+			"6379/tcp":       {{HostIP: "127.0.0.1"}}, // dockertest waits a second for a port of the image that has no binding
+		},
 	}, nil)
 	if err != nil {
 		return nil, err
