@@ -61,6 +61,7 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	q := m.request(pool.Release, old) // the nodes keep the key slightly beyond old.until, so it may still exist
 	// The key is about to expire, so the call keeps its patience for the acquire.
 	q.HandOver, q.Patience = true, m.patience(0)
+	q.Again = m.locker.nodes.StillQueued(&old.Claim)
 	m.locker.nodes.Ask(ctx, &old.Claim, q)
 	l, err := m.lock(ctx, 1)
 	if err != nil {

@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -42,7 +43,10 @@ func (t *Ticket) join(ctx context.Context, p pool.PermitRequest, patience time.D
 		r.WaitForPeers(ctx, &tally)
 	}
 	t.queued = t.queued || tally.Votes.Yes|tally.Unknown != 0 || tally.Ended
-	t.unanswered = t.unanswered || tally.Unknown != 0 && t.line.nodes.Direct // otherwise the lanes keep the order
+	if t.line.nodes.Direct { // otherwise the lanes keep the order
+		resent := slices.ContainsFunc(tally.Answers, func(a pool.Answer) bool { return a.Resent })
+		t.unanswered = t.unanswered || tally.Unknown != 0 || resent
+	}
 	return Outcome{Tally: tally, Elapsed: time.Since(start), Permanent: t.line.nodes.Permanent(&tally)}
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // If Lock uses one value for all its tries, it does not join a wait queue, because other clients might use the same
@@ -209,38 +208,6 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 			}
 			w.WantNoKeys()
 			w.Shutdown(p)
-		})
-	}
-}
-
-// The release after a wait leaves the queue of a single node only if the node may have run the client's requests in the
-// wrong order.
-func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
-	for _, fault := range []string{"none", "unanswered", "sent twice"} {
-		t.Run(fault, func(t *testing.T) {
-			locktest.Run(t, 1, func(w *locktest.World) {
-				held := w.Lock(locktest.NoTimers...)
-				link := pooltest.Wrap(w.Nodes[0])
-				l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-					a, err := link.Ask(ctx, req)
-					a.Resent = fault == "sent twice" && req.Wait && !req.Again
-					return a, err
-				}))
-				g := w.StartLock(l.NewMutex(locktest.Name, redlatch.WithNodeTimeout(locktest.NodeTimeout)))
-				if fault == "unanswered" {
-					link.LoseReplies(1)
-				}
-				time.Sleep(2 * time.Second)
-				w.Must(held.Unlock(w.Context()))
-				<-g.Done
-				w.Must(g.Err)
-				link.ClearRequests()
-				w.Must(g.Unlock(w.Context()))
-				if release := link.Requests()[0]; release.Op != pool.Release || release.Again != (fault != "none") {
-					w.Errorf("got the request %v with Again = %v", release.Op, release.Again)
-				}
-				w.Must(l.Close(w.Context()))
-			})
 		})
 	}
 }

@@ -27,6 +27,9 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 		c.resent = true
 	case q.Op == pool.Release:
 		a = c.correctRelease(a)
+		if q.Final { // an entry in the wait queue is not worth the risk of a repetition: see Request.Final
+			q.Again, a.Queued = false, false
+		}
 		switch {
 		case q.Final && err == nil && a.State == pool.Yes:
 		case c.Unanswered:
@@ -71,7 +74,7 @@ func (c *Claim) correctRelease(a pool.Answer) pool.Answer {
 // to acquire the lock. The Tally holds the result of that attempt. The method returns 0 if there is nothing to release.
 func (c *Claim) confirmations(n *node.Node, acquired *Tally) node.Confirmations {
 	switch {
-	case c.Unanswered:
+	case c.Unanswered, c.resent:
 		return node.Thrice
 	case acquired.Votes.Yes|acquired.NoVote != 0:
 		return node.Once

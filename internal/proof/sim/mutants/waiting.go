@@ -49,6 +49,14 @@ var waitingMutants = []mutant{
 		[]edit{{"internal/round/nodes.go", " || c.Unanswered || c.resent)", ")"}}, byLineTests,
 	},
 	{
+		"late copy not released", "a failed acquire that was sent twice leaves a key or a queue entry on a single node",
+		[]edit{{"internal/round/direct.go", "case c.Unanswered, c.resent:", "case c.Unanswered:"}}, byLineTests,
+	},
+	{
+		"release repeated for the queue", "a final release is repeated for as long as the node refuses the wait queue",
+		[]edit{{"internal/round/direct.go", "q.Again, a.Queued = false, false", ""}}, byLineTests,
+	},
+	{
 		"subscription for each Locker", "Lockers over one client do not share their subscription",
 		[]edit{{"internal/line/subscriptions.go", "subscribers.Of(shared.Client(n.Pool()))", "subscribers.Of(shared.Client(nil))"}}, byLineTests,
 	},

@@ -1,0 +1,139 @@
+package line_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+// changingLocker returns a Locker for the only node of w. The given function can change each answer.
+func changingLocker(w *locktest.World, change func(pool.Request, *pool.Answer)) (*redlatch.Locker, *pooltest.Faulty) {
+	link := pooltest.Wrap(w.Nodes[0])
+	l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+		a, err := link.Ask(ctx, req)
+		change(req, &a)
+		return a, err
+	}))
+	return l.With(redlatch.WithNodeTimeout(locktest.NodeTimeout)), link
+}
+
+// resendJoin reports that the driver has sent the request to join the wait queue twice.
+func resendJoin(req pool.Request, a *pool.Answer) { a.Resent = req.Wait && !req.Again }
+
+// acquireAfterWait makes l wait for the lock and acquire it. The given function runs when the wait has begun.
+func acquireAfterWait(w *locktest.World, l *redlatch.Locker, waiting func()) *redlatch.Mutex {
+	w.Helper()
+	held := w.Lock(locktest.NoTimers...)
+	g := w.StartLock(l.NewMutex(locktest.Name))
+	waiting()
+	time.Sleep(2 * time.Second)
+	w.Must(held.Unlock(w.Context()))
+	<-g.Done
+	w.Must(g.Err)
+	return g.Mutex
+}
+
+// The release after a wait leaves the queue of a single node only if the node may have run the client's requests in the
+// wrong order.
+func TestReleaseLeavesTheQueueAfterDisorder(t *testing.T) {
+	for _, fault := range []string{"none", "unanswered", "sent twice", "sent twice, and expired"} {
+		t.Run(fault, func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				change := resendJoin
+				if fault == "none" || fault == "unanswered" {
+					change = func(pool.Request, *pool.Answer) {}
+				}
+				l, link := changingLocker(w, change)
+				m := acquireAfterWait(w, l, func() {
+					if fault == "unanswered" {
+						link.LoseReplies(1)
+					}
+				})
+				link.ClearRequests()
+				if fault == "sent twice, and expired" {
+					time.Sleep(locktest.Expiry)
+					w.Must(dropin.Of(m).Reacquire(w.Context(), redlatch.ErrLost))
+				}
+				w.Must(m.Unlock(w.Context()))
+				if release := link.Requests()[0]; release.Op != pool.Release || release.Again != (fault != "none") {
+					w.Errorf("got the request %v with Again = %v", release.Op, release.Again)
+				}
+				w.Must(l.Close(w.Context()))
+			})
+		})
+	}
+}
+
+// After a failover, a repeated release could delete the key that excludes a second holder. A holder therefore does not
+// repeat its release only because the node refuses the wait queue, as it does while a slot moves.
+func TestReleaseIsNotRepeatedForTheQueue(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		l, link := changingLocker(w, func(req pool.Request, a *pool.Answer) {
+			resendJoin(req, a)
+			a.Queued = req.Op == pool.Release && req.Again
+		})
+		m := acquireAfterWait(w, l, func() {})
+		link.ClearRequests()
+		link.LoseReplies(1)
+		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotReleased)
+		time.Sleep(time.Minute)
+		if got := len(link.Requests()); got != 2 {
+			w.Errorf("got %d releases, want the unanswered one and one more", got)
+		}
+		w.Must(l.Close(w.Context()))
+	})
+}
+
+// The driver sends an acquire twice, and the second copy fails. The first copy takes effect after the client has given
+// up, and must not leave a key or an entry in the wait queue.
+func TestLateCopyOfAFailedAcquire(t *testing.T) {
+	for _, waits := range []bool{false, true} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			w.Take(0)
+			l, link := changingLocker(w, func(req pool.Request, a *pool.Answer) { a.Resent = req.Op == pool.Acquire })
+			if waits {
+				w.WantErr(l.NewMutex(locktest.Name, locktest.WithTries(3)).Lock(w.Context()), redlatch.ErrTaken)
+			} else {
+				w.WantErr(l.NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
+				w.Free()
+			}
+			synctest.Wait()
+			requests := link.Requests()
+			late := slices.IndexFunc(requests, func(req pool.Request) bool { return req.Op == pool.Acquire && req.Wait == waits })
+			_, err := w.Nodes[0].Ask(w.Context(), requests[late])
+			w.Must(err)
+			w.Must(l.Close(w.Context()))
+			if waits {
+				w.Free()
+			}
+			w.WantNoKeys()
+			w.WantNoQueues()
+		})
+	}
+}
+
+// A client that gives up leaves the wait queue of the permits a second time if a request to join was sent twice.
+func TestLateCopyOfARequestForAPermit(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		for range 2 {
+			m := w.Lock(redlatch.WithPermits(2))
+			defer func() { w.Must(m.Unlock(w.Context())) }()
+		}
+		l, link := changingLocker(w, func(req pool.Request, a *pool.Answer) { a.Resent = req.Permits != nil })
+		m := l.NewMutex(locktest.Name, redlatch.WithPermits(2), redlatch.WithMaxWait(time.Second))
+		w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken)
+		w.Must(l.Close(w.Context()))
+		leaves := slices.DeleteFunc(link.Requests(), func(req pool.Request) bool { return req.Permits == nil || !req.Permits.Leave })
+		if len(leaves) != 2 {
+			w.Errorf("the client has left the queue %d times, want twice", len(leaves))
+		}
+	})
+}
