@@ -70,8 +70,8 @@ func TestDoWhileNodesArePaused(t *testing.T) {
 			all(t, nodes, paused.end)
 		})
 		wantCancelledInTime(t, losses)
-		// A connection that waits in the backlog of a server can deliver its request after the client's last release.
-		// Such a request can create a wait queue, which lasts longer than this test waits.
+		// On a busy machine, Docker's proxy can deliver a request after the client's last release. Such a request can
+		// create a wait queue, which lasts longer than this test waits.
 		defer logKeys(t, nodes)
 		eventually(t, "no lock on any node", func() bool {
 			return !slices.ContainsFunc(nodes, func(s *servers.Server) bool {

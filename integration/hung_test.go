@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"fmt"
+	"net"
 	"regexp"
 	"runtime"
 	"runtime/pprof"
@@ -27,8 +28,12 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 	onNodesSequentially(t, []int{len(libraries)}, func(t *testing.T, nodes []*servers.Server) {
 		var lockers []*redlatch.Locker
 		for i, name := range libraries {
+			// The clients avoid Docker's proxy. It would keep thousands of connections, and deliver their requests long after
+			// the server has resumed, or run out of file descriptors.
+			host, port, err := nodes[i].PeerAddr()
+			must(t, err)
 			// The keys outlast the test, unless they are released.
-			l := redlatch.New(drivers[name](t, nodes[i].Addr())).With(redlatch.WithExpiry(10 * time.Minute))
+			l := redlatch.New(drivers[name](t, net.JoinHostPort(host, port))).With(redlatch.WithExpiry(10 * time.Minute))
 			first := l.NewMutex("first", longTimeout)
 			if err := first.TryLock(testContext(t)); err != nil { // loads the script, so that late acquires take effect
 				t.Fatal(err)

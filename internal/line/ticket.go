@@ -2,7 +2,6 @@ package line
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -43,10 +42,7 @@ func (t *Ticket) join(ctx context.Context, p pool.PermitRequest, patience time.D
 		r.WaitForPeers(ctx, &tally)
 	}
 	t.queued = t.queued || tally.Votes.Yes|tally.Unknown != 0 || tally.Ended
-	if t.line.nodes.Direct { // otherwise the lanes keep the order
-		resent := slices.ContainsFunc(tally.Answers, func(a pool.Answer) bool { return a.Resent })
-		t.unanswered = t.unanswered || tally.Unknown != 0 || resent
-	}
+	t.unanswered = t.unanswered || tally.Unknown != 0 && t.line.nodes.Direct // otherwise the lanes keep the order
 	return Outcome{Tally: tally, Elapsed: time.Since(start), Permanent: t.line.nodes.Permanent(&tally)}
 }
 
