@@ -2,9 +2,7 @@ package line_test
 
 import (
 	"context"
-	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
@@ -92,48 +90,16 @@ func TestReleaseIsNotRepeatedForTheQueue(t *testing.T) {
 	})
 }
 
-// The driver sends an acquire twice, and the second copy fails. The first copy takes effect after the client has given
-// up, and must not leave a key or an entry in the wait queue.
-func TestLateCopyOfAFailedAcquire(t *testing.T) {
-	for _, waits := range []bool{false, true} {
-		locktest.Run(t, 1, func(w *locktest.World) {
-			w.Take(0)
-			l, link := changingLocker(w, func(req pool.Request, a *pool.Answer) { a.Resent = req.Op == pool.Acquire })
-			if waits {
-				w.WantErr(l.NewMutex(locktest.Name, locktest.WithTries(3)).Lock(w.Context()), redlatch.ErrTaken)
-			} else {
-				w.WantErr(l.NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
-				w.Free()
-			}
-			synctest.Wait()
-			requests := link.Requests()
-			late := slices.IndexFunc(requests, func(req pool.Request) bool { return req.Op == pool.Acquire && req.Wait == waits })
-			_, err := w.Nodes[0].Ask(w.Context(), requests[late])
-			w.Must(err)
-			w.Must(l.Close(w.Context()))
-			if waits {
-				w.Free()
-			}
-			w.WantNoKeys()
-			w.WantNoQueues()
-		})
-	}
-}
-
-// A client that gives up leaves the wait queue of the permits a second time if a request to join was sent twice.
-func TestLateCopyOfARequestForAPermit(t *testing.T) {
+// Behind some hooks, a driver cannot rule out for any command that it was sent twice. A failed try still costs only one
+// request.
+func TestPossibleCopyCausesNoRelease(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		for range 2 {
-			m := w.Lock(redlatch.WithPermits(2))
-			defer func() { w.Must(m.Unlock(w.Context())) }()
-		}
-		l, link := changingLocker(w, func(req pool.Request, a *pool.Answer) { a.Resent = req.Permits != nil })
-		m := l.NewMutex(locktest.Name, redlatch.WithPermits(2), redlatch.WithMaxWait(time.Second))
-		w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken)
-		w.Must(l.Close(w.Context()))
-		leaves := slices.DeleteFunc(link.Requests(), func(req pool.Request) bool { return req.Permits == nil || !req.Permits.Leave })
-		if len(leaves) != 2 {
-			w.Errorf("the client has left the queue %d times, want twice", len(leaves))
+		w.Take(0)
+		l, link := changingLocker(w, func(_ pool.Request, a *pool.Answer) { a.Resent = true })
+		w.WantErr(l.NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
+		w.WantDuration(0, func() { w.Must(l.Close(w.Context())) })
+		if got := len(link.Requests()); got != 1 {
+			w.Errorf("got %d requests, want 1", got)
 		}
 	})
 }

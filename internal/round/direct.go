@@ -74,7 +74,7 @@ func (c *Claim) correctRelease(a pool.Answer) pool.Answer {
 // to acquire the lock. The Tally holds the result of that attempt. The method returns 0 if there is nothing to release.
 func (c *Claim) confirmations(n *node.Node, acquired *Tally) node.Confirmations {
 	switch {
-	case c.Unanswered, c.resent:
+	case c.Unanswered:
 		return node.Thrice
 	case acquired.Votes.Yes|acquired.NoVote != 0:
 		return node.Once

@@ -69,7 +69,10 @@ type Claim struct {
 	// nodes, the Lanes field tracks unanswered requests instead.
 	Unanswered bool
 
-	resent bool // an acquire with this value was sent to the Locker's only node more than once
+	// resent is true if an acquire with this value may have been sent to the Locker's only node more than once. Drivers
+	// also report that after a redirection, and for all commands behind some hooks, so it must cause no further requests.
+	resent bool
+
 	strays strays
 }
 

@@ -49,8 +49,8 @@ var waitingMutants = []mutant{
 		[]edit{{"internal/round/nodes.go", " || c.Unanswered || c.resent)", ")"}}, byLineTests,
 	},
 	{
-		"late copy not released", "a failed acquire that was sent twice leaves a key or a queue entry on a single node",
-		[]edit{{"internal/round/direct.go", "case c.Unanswered, c.resent:", "case c.Unanswered:"}}, byLineTests,
+		"redirection causes releases", "each failed acquire that may have been sent twice costs three releases",
+		[]edit{{"internal/round/direct.go", "case c.Unanswered:\n\t\treturn", "case c.Unanswered, c.resent:\n\t\treturn"}}, byLineTests,
 	},
 	{
 		"release repeated for the queue", "a final release is repeated for as long as the node refuses the wait queue",
