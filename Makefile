@@ -66,8 +66,8 @@ quick: ## run the tests of the root module in seconds, without race detector and
 # successful tests only if it has no package argument.
 .PHONY: test
 test: lint ## run lint and most tests, in minutes; CI=true runs all tests
-	go test $(race) -p 4 $(call packages,$(CONCURRENT))
-	go test $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
+	.ci/race go test $(race) -p 4 $(call packages,$(CONCURRENT))
+	.ci/race go test $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
 	$(if $(CI),@$(MAKE) --no-print-directory model)
 	$(if $(CI),@$(MAKE) --no-print-directory compat)
