@@ -221,8 +221,8 @@ func (l *lease) reportSilence(ctx context.Context, after time.Duration) (silent 
 }
 
 // reportLost implements [renewable].
-func (l *lease) reportLost(ctx context.Context, at time.Time, err error) {
-	e := Event{Kind: Lost, Held: l.heldUntil(at), Err: err}
+func (l *lease) reportLost(ctx context.Context, held time.Duration, err error) {
+	e := Event{Kind: Lost, Held: held, Err: err}
 	e.setLock(l)
 	l.mutex.notify(ctx, e)
 }
@@ -270,12 +270,17 @@ func (l *lease) untilIfHeld() time.Time {
 // heldUntil returns the duration from the acquisition of the lock to the given time. It returns 0 if an earlier event
 // has already reported this duration, or if this Mutex has not acquired the lock itself.
 func (l *lease) heldUntil(now time.Time) time.Duration {
-	if l == nil || l.id == 0 {
+	if l == nil {
 		return 0
 	}
 	l.mutex.mu.Lock()
 	defer l.mutex.mu.Unlock()
-	if l.ended {
+	return l.takeHeld(now)
+}
+
+// takeHeld implements [renewable]. It is like heldUntil, but the caller holds the mu of the Mutex.
+func (l *lease) takeHeld(now time.Time) time.Duration {
+	if l.id == 0 || l.ended {
 		return 0
 	}
 	l.ended = true

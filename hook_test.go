@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -470,4 +472,33 @@ func TestLogToDefaultLogger(t *testing.T) {
 	if got := out.String(); !strings.HasPrefix(got, `level=DEBUG msg="lock acquired" lock=a hold=`) {
 		t.Errorf("got the log line %q, want the Acquired event", got)
 	}
+}
+
+// The Lost event is reported in the background, while Do already releases the lock. The duration of the hold belongs to
+// the Lost event all the same.
+func TestLostEventHasTheDurationOfTheHold(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		const locks = 500
+		var withDuration atomic.Int64
+		hook := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+			if e.Kind == redlatch.Lost && e.Held > 0 {
+				withDuration.Add(1)
+			}
+		})
+		var group sync.WaitGroup
+		for i := range locks {
+			group.Go(func() {
+				w.WantErr(w.Locker.Do(w.Context(), strconv.Itoa(i), func(ctx context.Context) error {
+					<-ctx.Done()
+					return nil
+				}, hook), redlatch.ErrLost)
+			})
+		}
+		w.LoseData(w.Nodes)
+		group.Wait()
+		synctest.Wait()
+		if got := withDuration.Load(); got != locks {
+			w.Errorf("%d of %d Lost events have the duration", got, locks)
+		}
+	})
 }

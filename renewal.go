@@ -18,6 +18,9 @@ type renewable interface {
 	// term returns the period in which the lock is valid. The caller must hold the mu of the renewal.
 	term() (since time.Time, until machine.Deadline)
 
+	// takeHeld returns [Event.Held] for an event at the given time. The caller must hold the mu of the renewal.
+	takeHeld(at time.Time) time.Duration
+
 	patience(limit time.Duration) time.Duration
 	extend(ctx context.Context, start time.Time, patience time.Duration) (machine.Deadline, error)
 
@@ -27,7 +30,7 @@ type renewable interface {
 	// These methods call the hooks. reportSilence also returns a NodeError for each node that has not answered.
 	reportExtend(ctx context.Context, start time.Time, until machine.Deadline, err error)
 	reportSilence(ctx context.Context, after time.Duration) []error
-	reportLost(ctx context.Context, at time.Time, err error)
+	reportLost(ctx context.Context, held time.Duration, err error)
 }
 
 // A renewal keeps an acquired lock alive in the background, and cancels a context before the lock expires.
@@ -296,10 +299,12 @@ func (r *renewal) interrupted() bool {
 // reportLoss sends a Lost event to the hooks if the lock is lost. Later calls do nothing.
 func (r *renewal) reportLoss() {
 	r.mu.Lock()
-	lost, at, reported := r.lost, r.lostAt, r.reported
-	r.reported = r.reported || lost != nil
-	r.mu.Unlock()
-	if lost != nil && !reported {
-		r.lock.reportLost(context.WithoutCancel(r.caller), at, lost)
+	if r.lost == nil || r.reported {
+		r.mu.Unlock()
+		return
 	}
+	r.reported = true
+	lost, held := r.lost, r.lock.takeHeld(r.lostAt) // in one step, or the event of the release could take the duration
+	r.mu.Unlock()
+	r.lock.reportLost(context.WithoutCancel(r.caller), held, lost)
 }

@@ -22,6 +22,10 @@ var patienceMutants = []mutant{
 		[]edit{{"mutex.go", "l.extend(ctx, start, l.patience(node.MaxPatience))", "l.extend(ctx, start, 0)"}}, 5000,
 	},
 	{
+		"loss without duration", "the duration of a lost lock is left to the event of its release",
+		[]edit{{"renewal.go", "r.lock.takeHeld(r.lostAt)", "time.Duration(0)"}}, byRootTests,
+	},
+	{
 		"impatient Unlock", "Unlock ends after the node timeout",
 		[]edit{{"release.go", "q.Patience, q.Shared = patience,", "q.Patience, q.Shared = 0,"}}, 5000,
 	},
