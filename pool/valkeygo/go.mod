@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/pool/valkeygo
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261226063652-676a62f65d57
+	github.com/redlatch/redlatch v0.0.0-20261226070346-00c9c1371518
 	github.com/valkey-io/valkey-go v1.0.60
 )
 
