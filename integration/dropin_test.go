@@ -143,6 +143,7 @@ func testDropinManyTimes(t *testing.T, nodes []*servers.Server, rs *dropin.Redsy
 	for range cycles {
 		cycle()
 	}
+	runtime.GC() // a collection in progress would make ended goroutines count again
 	duringFault := runtime.NumGoroutine()
 	if duringFault > goroutines+cycles/2 {
 		t.Errorf("got %d goroutines after %d cycles, want not many more than the %d before", duringFault, cycles, goroutines)

@@ -101,6 +101,9 @@ func TestManyMutexesWithOneNodePaused(t *testing.T) {
 
 func wantNoGoroutineLeak(t *testing.T, before int) {
 	t.Helper()
+	if runtime.NumGoroutine() > before+maxGrowth {
+		runtime.GC() // while the garbage collector frees the stacks of ended goroutines, these goroutines count again
+	}
 	if now := runtime.NumGoroutine(); now > before+maxGrowth {
 		t.Fatalf("got %d goroutines, want not many more than the %d before", now, before)
 	}

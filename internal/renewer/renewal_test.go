@@ -338,6 +338,7 @@ func TestRenewalsOfHundredsOfLocks(t *testing.T) {
 					})
 				}
 				synctest.Wait()
+				runtime.GC() // a collection in progress would make ended goroutines count again
 				if got := runtime.NumGoroutine() - before - locks; got > 5 {
 					t.Errorf("got %d goroutines in addition to those of the functions, want at most 5", got)
 				}

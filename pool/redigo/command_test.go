@@ -63,6 +63,7 @@ func TestNoGoroutineForACommand(t *testing.T) {
 	before := runtime.NumGoroutine()
 	for do(); runtime.NumGoroutine() > before; runtime.Gosched() { // wait until the goroutine that has dialled ends
 	}
+	runtime.GC() // a collection in progress would make ended goroutines count again
 	most = 0
 	for range 100 {
 		do()
