@@ -28,8 +28,8 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 	onNodesSequentially(t, []int{len(libraries)}, func(t *testing.T, nodes []*servers.Server) {
 		var lockers []*redlatch.Locker
 		for i, name := range libraries {
-			// The clients avoid Docker's proxy. It would keep thousands of connections, and deliver their requests long after
-			// the server has resumed, or run out of file descriptors.
+			// The clients avoid Docker's proxy, which would keep thousands of connections. The proxy could then run out of
+			// file descriptors, or deliver requests long after the server has resumed.
 			host, port, err := nodes[i].PeerAddr()
 			must(t, err)
 			// The keys outlast the test, unless they are released.

@@ -70,7 +70,8 @@ type Claim struct {
 	Unanswered bool
 
 	// resent is true if an acquire with this value may have been sent to the Locker's only node more than once. Drivers
-	// also report that after a redirection, and for all commands behind some hooks, so it must cause no further requests.
+	// also report a possible copy after a redirection, and for all commands behind some hooks. This field must therefore
+	// cause no further requests.
 	resent bool
 
 	strays strays
