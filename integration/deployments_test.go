@@ -68,12 +68,8 @@ func poolsOfUser(t *testing.T, addrs []string, master string) map[string]pool.Po
 	closeAfter(t, v9)
 	v8 := goredis8.NewUniversalClient(&goredis8.UniversalOptions{Addrs: addrs, MasterName: master, Username: user, Password: password, ReadTimeout: testTimeout})
 	closeAfter(t, v8)
-	r, err := rueidisclient.NewClient(rueidisclient.ClientOption{InitAddress: addrs, Sentinel: rueidisclient.SentinelOption{MasterSet: master}, Username: user, Password: password})
-	must(t, err)
-	t.Cleanup(r.Close)
-	v, err := valkey.NewClient(valkey.ClientOption{InitAddress: addrs, Sentinel: valkey.SentinelOption{MasterSet: master}, Username: user, Password: password})
-	must(t, err)
-	t.Cleanup(v.Close)
+	r := newRueidis(t, rueidisclient.ClientOption{InitAddress: addrs, Sentinel: rueidisclient.SentinelOption{MasterSet: master}, Username: user, Password: password})
+	v := newValkey(t, valkey.ClientOption{InitAddress: addrs, Sentinel: valkey.SentinelOption{MasterSet: master}, Username: user, Password: password})
 	pools := map[string]pool.Pool{
 		"go-redis 9": goredis.NewPool(v9), "go-redis 8": nodeOf(dropingoredis8.NewPool(v8)),
 		"rueidis": rueidis.NewPool(r), "valkey-go": valkeygo.NewPool(v),

@@ -62,22 +62,12 @@ var drivers = map[string]func(t testing.TB, addr string) pool.Pool{
 		return nodeOf(dropinrueidis.NewPool(rueidiscompat.NewAdapter(rueidisOf(t, addr))))
 	},
 	"valkey-go": func(t testing.TB, addr string) pool.Pool {
-		c, err := valkey.NewClient(valkey.ClientOption{InitAddress: []string{addr}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(c.Close)
-		return valkeygo.NewPool(c)
+		return valkeygo.NewPool(newValkey(t, valkey.ClientOption{InitAddress: []string{addr}}))
 	},
 }
 
 func rueidisOf(t testing.TB, addr string) rueidisclient.Client {
-	c, err := rueidisclient.NewClient(rueidisclient.ClientOption{InitAddress: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	return c
+	return newRueidis(t, rueidisclient.ClientOption{InitAddress: []string{addr}})
 }
 
 func closeAfter(t testing.TB, c io.Closer) { t.Cleanup(func() { c.Close() }) }

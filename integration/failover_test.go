@@ -105,9 +105,7 @@ func TestFailoverBySentinel(t *testing.T) {
 		closeAfter(t, sentinel)
 		client := goredis9.NewFailoverClient(&goredis9.FailoverOptions{SentinelAddrs: []string{address}, MasterName: "mymaster"})
 		closeAfter(t, client)
-		other, err := rueidisclient.NewClient(rueidisclient.ClientOption{InitAddress: []string{address}, Sentinel: rueidisclient.SentinelOption{MasterSet: "mymaster"}})
-		must(t, err)
-		t.Cleanup(other.Close)
+		other := newRueidis(t, rueidisclient.ClientOption{InitAddress: []string{address}, Sentinel: rueidisclient.SentinelOption{MasterSet: "mymaster"}})
 		mutexes := []*redlatch.Mutex{
 			closingLocker(t, redlatch.New(goredis.NewPool(client))).NewMutex("lock", mediumTimeout),
 			closingLocker(t, redlatch.New(rueidis.NewPool(other))).NewMutex("lock", mediumTimeout),

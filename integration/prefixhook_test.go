@@ -43,12 +43,8 @@ func rewrite[T any](ctx context.Context, h prefixHook, args []T) (first int) {
 func (h prefixHook) pools(t *testing.T, addrs []string) map[string]pool.Pool {
 	g := goredisOfUser(t, addrs)
 	g.AddHook(h)
-	r, err := rueidisclient.NewClient(rueidisclient.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
-	must(t, err)
-	t.Cleanup(r.Close)
-	v, err := valkey.NewClient(valkey.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
-	must(t, err)
-	t.Cleanup(v.Close)
+	r := newRueidis(t, rueidisclient.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
+	v := newValkey(t, valkey.ClientOption{InitAddress: addrs, Username: "locks", Password: "password"})
 	pools := map[string]pool.Pool{
 		"go-redis 9": goredis.NewPool(g), batchingDriver: goredis.NewBatchingPool(g),
 		"rueidis": rueidis.NewPool(hookedRueidis{r, h}), "valkey-go": valkeygo.NewPool(hookedValkey{v, h}),
