@@ -225,3 +225,26 @@ func TestServersAreReset(t *testing.T) {
 		}
 	})
 }
+
+// Requests can reach a server long after an outage, so the next test gets a server with another address.
+func TestServersAreReplacedAfterAnOutage(t *testing.T) {
+	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+		for name, test := range map[string]struct {
+			fault
+			replaced bool
+		}{"paused": {paused, false}, "killed": {killed, true}, "disconnected": {disconnected, true}} {
+			for _, ended := range []bool{false, true} {
+				before := g.Nodes(t, 1)[0]
+				must(t, test.begin(before))
+				if ended {
+					must(t, test.end(before))
+				}
+				after := g.Nodes(t, 1)[0]
+				do(t, after, "PING")
+				if replaced := after.Addr() != before.Addr(); replaced != test.replaced {
+					t.Errorf("%s, fault ended %v: replaced is %v, want %v", name, ended, replaced, test.replaced)
+				}
+			}
+		}
+	})
+}

@@ -1,8 +1,8 @@
 // Package servers starts real Redis and Valkey servers in containers. It can pause, kill and restart them, and
 // disconnect them from the network.
 //
-// An [Engine] reuses its containers for later tests, and deletes the data of the servers before each test. A test can
-// use up to [Max] servers of the same image.
+// An [Engine] reuses its containers for later tests, and deletes the data of the servers before each test. It replaces
+// a server that was killed or disconnected. A test can use up to [Max] servers of the same image.
 //
 // [Engine.Close] removes all containers. If the program crashes before it calls Close, a cleanup process removes them
 // (see [Engine.Guard]). If the cleanup process crashes too, the containers remain until a later run calls [Find], which
@@ -154,10 +154,9 @@ func split(image string) (repository, tag string) {
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
-// Lease returns a group of servers for the exclusive use of the test t. When t ends, any paused, killed or disconnected
-// servers are restored, and another test can use the group. Lease never waits for another test to return a group,
-// because that could deadlock: the other test might be waiting for subtests, which cannot start while too many tests
-// run in parallel.
+// Lease returns a group of servers for the exclusive use of the test t. When t ends, another test can use the group.
+// Lease never waits for another test to return a group, because that could deadlock: the other test might be waiting
+// for subtests, which cannot start while too many tests run in parallel.
 func (e *Engine) Lease(t TB, image string) *Group {
 	t.Helper()
 	e.mu.Lock()
@@ -167,7 +166,7 @@ func (e *Engine) Lease(t TB, image string) *Group {
 		g, e.free[image] = free[len(free)-1], free[:len(free)-1]
 	}
 	t.Cleanup(func() {
-		g.repair()
+		g.resume()
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.free[image] = append(e.free[image], g)

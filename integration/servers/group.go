@@ -74,11 +74,10 @@ func (g *Group) take(t TB, places []int) []*Server {
 	return slices.Clone(servers)
 }
 
-// ready returns a running, empty server. It reuses s if possible, and starts a new server if s is nil or does not
-// recover.
+// ready returns a running, empty server. It reuses s if possible, and starts a new server otherwise.
 func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	if s != nil {
-		if s.repair() == nil && s.reset() == nil {
+		if s.reusable() && s.reset() == nil {
 			return s, nil
 		}
 		if err := g.engine.remove(context.Background(), s.id()); err != nil {
@@ -96,14 +95,11 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	return s, s.reset() // clears the command statistics collected during startup
 }
 
-// repair undoes any Pause, Disconnect or Kill of the servers. If a server does not recover, it is replaced when a test
-// next needs it.
-func (g *Group) repair() {
-	var group sync.WaitGroup
+// resume undoes any Pause of the servers, so that they process the requests of a test before the next test begins.
+func (g *Group) resume() {
 	for _, s := range g.servers {
-		if s != nil {
-			group.Go(func() { s.repair() })
+		if s != nil && s.paused {
+			s.Unpause() // after a failure, ready tries again, or replaces the server
 		}
 	}
-	group.Wait()
 }

@@ -37,8 +37,8 @@ type Server struct {
 	local    bool              // the server uses the host network
 	settings map[string]string // the original settings; the keys are the parameters of CONFIG
 
-	// These fields record whether Pause, Kill or Disconnect is in effect.
-	paused, down, disconnected bool
+	paused      bool // Pause is in effect
+	interrupted bool // Kill or Disconnect has been called
 }
 
 // pauseAttempts is how many times Pause tries to pause a container before it gives up.
@@ -233,22 +233,10 @@ func (s *Server) reset() error {
 	return s.send(append(commands, []any{"CONFIG", "RESETSTAT"})...)
 }
 
-// repair undoes any Pause, Disconnect or Kill of the server.
-func (s *Server) repair() error {
-	if s.paused {
-		if err := s.Unpause(); err != nil {
-			return err
-		}
-	}
-	if s.disconnected {
-		if err := s.Connect(); err != nil {
-			return err
-		}
-	}
-	if s.down {
-		return s.Start()
-	}
-	return nil
+// reusable undoes a Pause, and reports whether another test can use the server. A server that was killed or
+// disconnected is not reusable, because it can still receive requests on connections that their clients have closed.
+func (s *Server) reusable() bool {
+	return !s.interrupted && (!s.paused || s.Unpause() == nil)
 }
 
 // Pause suspends the server's process. Clients can still connect, but receive no replies.
@@ -276,7 +264,7 @@ func (s *Server) Unpause() error {
 // Kill kills the server's process, so that connections are refused. The server loses its data unless it was started
 // with persistence (see [Group.NodesAndDurable]).
 func (s *Server) Kill() error {
-	s.down = true
+	s.interrupted = true
 	return s.engine.docker.Client.KillContainer(dc.KillContainerOptions{ID: s.id(), Signal: dc.SIGKILL})
 }
 
@@ -299,14 +287,13 @@ func (s *Server) Start() error {
 	if err := s.engine.docker.Client.StartContainer(s.id(), nil); err != nil {
 		return err
 	}
-	s.down = false
 	return s.await()
 }
 
 // Disconnect disconnects the server from the network. Existing connections break, and new connections are refused. The
 // server keeps its data.
 func (s *Server) Disconnect() error {
-	s.disconnected = true
+	s.interrupted = true
 	return s.engine.docker.Client.DisconnectNetwork(network, dc.NetworkConnectionOptions{Container: s.id()})
 }
 
@@ -315,6 +302,5 @@ func (s *Server) Connect() error {
 	if err := s.engine.docker.Client.ConnectNetwork(network, dc.NetworkConnectionOptions{Container: s.id()}); err != nil {
 		return err
 	}
-	s.disconnected = false
 	return s.await()
 }
