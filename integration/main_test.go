@@ -209,6 +209,7 @@ func TestServersAreReset(t *testing.T) {
 		script := do(t, s, "SCRIPT", "LOAD", "return 1")
 		do(t, s, "ACL", "SETUSER", "app", "on", "nopass", "~*")
 		do(t, s, "CONFIG", "SET", "lua-time-limit", "10")
+		s.Do("AUTH", "app2", "wrong") // adds an entry to the ACL log
 		s = g.Nodes(t, 1)[0]
 		for _, test := range []struct {
 			command []any
@@ -216,6 +217,7 @@ func TestServersAreReset(t *testing.T) {
 		}{
 			{[]any{"DBSIZE"}, int64(0)},
 			{[]any{"SCRIPT", "EXISTS", script}, []any{int64(0)}},
+			{[]any{"ACL", "LOG"}, []any{}},
 			{[]any{"ACL", "USERS"}, []any{[]byte("default")}},
 			{[]any{"CONFIG", "GET", "lua-time-limit"}, []any{[]byte("lua-time-limit"), []byte("5000")}},
 		} {
@@ -229,20 +231,18 @@ func TestServersAreReset(t *testing.T) {
 // Requests can reach a server long after an outage, so the next test gets a server with another address.
 func TestServersAreReplacedAfterAnOutage(t *testing.T) {
 	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
-		for name, test := range map[string]struct {
-			fault
-			replaced bool
-		}{"paused": {paused, false}, "killed": {killed, true}, "disconnected": {disconnected, true}} {
+		if first := g.Nodes(t, 1)[0]; g.Nodes(t, 1)[0] != first {
+			t.Error("a server without an outage was replaced")
+		}
+		for name, f := range map[string]fault{"paused": paused, "killed": killed, "disconnected": disconnected} {
 			for _, ended := range []bool{false, true} {
 				before := g.Nodes(t, 1)[0]
-				must(t, test.begin(before))
+				must(t, f.begin(before))
 				if ended {
-					must(t, test.end(before))
+					must(t, f.end(before))
 				}
-				after := g.Nodes(t, 1)[0]
-				do(t, after, "PING")
-				if replaced := after.Addr() != before.Addr(); replaced != test.replaced {
-					t.Errorf("%s, fault ended %v: replaced is %v, want %v", name, ended, replaced, test.replaced)
+				if g.Nodes(t, 1)[0].Addr() == before.Addr() {
+					t.Errorf("a server that was %s was not replaced (outage ended: %v)", name, ended)
 				}
 			}
 		}

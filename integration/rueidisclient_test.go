@@ -37,7 +37,8 @@ func newValkey(t testing.TB, option valkey.ClientOption) valkey.Client {
 	return c
 }
 
-// dialDuring returns a dial function without TLS. When the test ends, its connections are closed, and it fails.
+// dialDuring returns a dial function without TLS. When the test ends, the function closes its connections and
+// rejects new dials.
 //
 // Closing the client is not enough. If a dial has failed, rueidis and valkey-go connect again even after Close. The
 // pending releases for a killed server would then reach the next test that uses this server.

@@ -134,7 +134,7 @@ func (s *setup) each(t *testing.T, a, b map[string]*redlatch.Locker, test func(u
 
 func (s *setup) run(t *testing.T) {
 	for _, node := range s.nodes {
-		do(t, node, "ACL", "LOG", "RESET") // an earlier test may have used the server
+		do(t, node, "ACL", "LOG", "RESET") // the subtests of a Redis Cluster share its servers
 	}
 	s.each(t, s.lockers(t), s.lockers(t), setupUser.useAll)
 	for _, node := range s.nodes {

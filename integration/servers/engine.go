@@ -2,7 +2,7 @@
 // disconnect them from the network.
 //
 // An [Engine] reuses its containers for later tests, and deletes the data of the servers before each test. It replaces
-// a server that was killed or disconnected. A test can use up to [Max] servers of the same image.
+// a server that was paused, killed or disconnected. A test can use up to [Max] servers of the same image.
 //
 // [Engine.Close] removes all containers. If the program crashes before it calls Close, a cleanup process removes them
 // (see [Engine.Guard]). If the cleanup process crashes too, the containers remain until a later run calls [Find], which
@@ -166,7 +166,6 @@ func (e *Engine) Lease(t TB, image string) *Group {
 		g, e.free[image] = free[len(free)-1], free[:len(free)-1]
 	}
 	t.Cleanup(func() {
-		g.resume()
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.free[image] = append(e.free[image], g)

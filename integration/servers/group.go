@@ -1,7 +1,6 @@
 package servers
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -34,7 +33,8 @@ type Group struct {
 func (g *Group) Image() string { return g.image }
 
 // Nodes returns n running servers, without keys, scripts, statistics or settings of earlier tests. If n is 5, the last
-// server keeps its data when it is killed.
+// server keeps its data when it is killed. Servers that were paused, killed or disconnected are replaced, so do not use
+// the result of an earlier call again.
 func (g *Group) Nodes(t TB, n int) []*Server {
 	t.Helper()
 	places := make([]int, n)
@@ -77,10 +77,10 @@ func (g *Group) take(t TB, places []int) []*Server {
 // ready returns a running, empty server. It reuses s if possible, and starts a new server otherwise.
 func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	if s != nil {
-		if s.reusable() && s.reset() == nil {
+		if !s.interrupted && s.reset() == nil {
 			return s, nil
 		}
-		if err := g.engine.remove(context.Background(), s.id()); err != nil {
+		if err := g.engine.retire(s); err != nil {
 			return s, err
 		}
 	}
@@ -93,13 +93,4 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 		return nil, err
 	}
 	return s, s.reset() // clears the command statistics collected during startup
-}
-
-// resume undoes any Pause of the servers, so that they process the requests of a test before the next test begins.
-func (g *Group) resume() {
-	for _, s := range g.servers {
-		if s != nil && s.paused {
-			s.Unpause() // after a failure, ready tries again, or replaces the server
-		}
-	}
 }

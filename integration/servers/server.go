@@ -25,6 +25,8 @@ const (
 	// a server's port while the server is down, and the server could not restart.
 	minPort, maxPort = 20000, 32000
 
+	portQuarantine = time.Hour // longer than any client keeps sending to a removed server
+
 	network = "bridge" // the default network of all containers
 )
 
@@ -37,8 +39,9 @@ type Server struct {
 	local    bool              // the server uses the host network
 	settings map[string]string // the original settings; the keys are the parameters of CONFIG
 
-	paused      bool // Pause is in effect
-	interrupted bool // Kill or Disconnect has been called
+	// interrupted is true after a call of Pause, Kill or Disconnect. The server can then receive requests late, even on
+	// connections that their clients have closed, so no other test may use the server.
+	interrupted bool
 }
 
 // pauseAttempts is how many times Pause tries to pause a container before it gives up.
@@ -117,7 +120,17 @@ func (e *Engine) launch(image string, options *dockertest.RunOptions, host func(
 	return resource, nil
 }
 
-// unusedPort returns a free port that the engine has not assigned to a server before.
+// retire removes a server. Its port can be assigned again after portQuarantine, so that long runs do not use up the
+// ports.
+func (e *Engine) retire(s *Server) error {
+	if err := e.remove(context.Background(), s.id()); err != nil {
+		return err
+	}
+	time.AfterFunc(portQuarantine, func() { e.ports.Delete(s.port) })
+	return nil
+}
+
+// unusedPort returns a free port that is not assigned to a server.
 func (e *Engine) unusedPort() (string, error) {
 	for range 1000 {
 		port, err := freePort()
@@ -205,8 +218,8 @@ func (s *Server) send(commands ...[]any) error {
 	return nil
 }
 
-// reset deletes the server's keys, scripts, users and statistics. The first call saves the server's settings, and
-// later calls restore them.
+// reset deletes the server's keys, scripts, users, ACL log and statistics. The first call saves the server's
+// settings, and later calls restore them.
 func (s *Server) reset() error {
 	settings, err := redis.StringMap(s.Do("CONFIG", "GET", "*"))
 	if err != nil {
@@ -216,7 +229,7 @@ func (s *Server) reset() error {
 	if err != nil {
 		return err
 	}
-	commands := [][]any{{"FLUSHALL"}, {"SCRIPT", "FLUSH"}}
+	commands := [][]any{{"FLUSHALL"}, {"SCRIPT", "FLUSH"}, {"ACL", "LOG", "RESET"}}
 	if s.settings == nil {
 		s.settings = settings
 	}
@@ -233,15 +246,9 @@ func (s *Server) reset() error {
 	return s.send(append(commands, []any{"CONFIG", "RESETSTAT"})...)
 }
 
-// reusable undoes a Pause, and reports whether another test can use the server. A server that was killed or
-// disconnected is not reusable, because it can still receive requests on connections that their clients have closed.
-func (s *Server) reusable() bool {
-	return !s.interrupted && (!s.paused || s.Unpause() == nil)
-}
-
 // Pause suspends the server's process. Clients can still connect, but receive no replies.
 func (s *Server) Pause() error {
-	s.paused = true
+	s.interrupted = true
 	var err error
 	for range pauseAttempts { // on a busy machine, the engine sometimes fails to pause a container
 		if err = s.engine.docker.Client.PauseContainer(s.id()); err == nil {
@@ -257,7 +264,6 @@ func (s *Server) Unpause() error {
 	if err := s.engine.docker.Client.UnpauseContainer(s.id()); err != nil {
 		return err
 	}
-	s.paused = false
 	return s.await()
 }
 
