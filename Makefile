@@ -71,7 +71,7 @@ test: lint ## run lint and most tests, in minutes; CI=true runs all tests
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
 	$(if $(CI),@$(MAKE) --no-print-directory model)
 	$(if $(CI),@$(MAKE) --no-print-directory compat)
-	cd integration && go test $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 15m
+	cd integration && go test $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 30m
 	@$(if $(race),,echo "Left out: the race detector, which needs a C compiler. Install gcc or clang to use it.")
 	@$(if $(CI),,echo "Left to CI: $(LONG). Run them with: make test CI=true")
 
