@@ -5,9 +5,7 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"log/slog"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -19,7 +17,6 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/hold"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 )
@@ -155,24 +152,6 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 		exitBySIGINT()
 	}
 	return f.status(ended, err)
-}
-
-// newLogger returns a logger for the events of the lock. The logger prints server names instead of node numbers. Where
-// a message mentions a library option, the logger prints the corresponding flag.
-func newLogger(out io.Writer, s *servers.Configuration) *slog.Logger {
-	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-		switch value := a.Value.Any().(type) {
-		case error:
-			return slog.String(a.Key, s.Explain(value).Error())
-		case time.Duration:
-			return slog.String(a.Key, wording.Duration(value))
-		case int64:
-			if a.Key == "node" {
-				return slog.String("server", s.Names()[value])
-			}
-		}
-		return a
-	}}))
 }
 
 // exitBySIGINT kills this process with SIGINT. Call it when the command has died from SIGINT. A shell script that runs
