@@ -16,6 +16,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/owner"
 )
 
 // KillMargin is how long before the lock expires the command is killed, at the latest. The margin is needed because
@@ -76,6 +77,7 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	extended := make(chan struct{}, 1) // one message is enough, even if the lock was extended several times
 	options := append([]redlatch.Option{
 		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithFence(),
+		redlatch.WithOwner(owner.WithTime(owner.Process(), time.Now())),
 		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {
 				select {
