@@ -68,6 +68,7 @@ Go programs can use the same locks: see https://github.com/redlatch/redlatch.`,
 	}
 	root.AddCommand(newRun(), newStatus(), newCheck(), newBreak(), newDemo(), newVersion(), newManual())
 	root.AddCommand(newWatchdogCommand(), newDemoReplica(), newCopy())
+	addVersionFlag(root)
 	root.SetHelpTemplate(helpTemplate)
 	root.SetUsageTemplate(usageTemplate)
 	return root

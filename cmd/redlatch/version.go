@@ -18,18 +18,30 @@ func newVersion() *cobra.Command {
 		Use:   "version",
 		Short: "Print the version",
 		Args:  noArguments,
-		Run: func(cmd *cobra.Command, _ []string) {
-			v := versionOf()
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if asJSON {
-				json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]string{"version": v, "go": runtime.Version()})
-				return
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]string{"version": versionOf(), "go": runtime.Version()})
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "redlatch %s, %s\n", v, runtime.Version())
+			return printVersion(cmd)
 		},
 	}
 	addJSON(cmd.Flags(), &asJSON, "print the version as a JSON object")
 	return cmd
 }
+
+// addVersionFlag makes cmd print the version for --version and -V.
+func addVersionFlag(cmd *cobra.Command) {
+	cmd.Version = versionLine()
+	cmd.SetVersionTemplate("{{.Version}}\n")
+	cmd.Flags().BoolP("version", "V", false, "print the version")
+}
+
+func printVersion(cmd *cobra.Command) error {
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), versionLine())
+	return err
+}
+
+func versionLine() string { return "redlatch " + versionOf() + ", " + runtime.Version() }
 
 func versionOf() string {
 	if version != "" {
