@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch"
@@ -12,39 +13,6 @@ import (
 
 // defaultExpiry is the default of --expiry.
 const defaultExpiry = 30 * time.Second
-
-// seconds is a flag type for durations. It accepts a number of seconds, as in flock(1), or a duration such as 1m30s.
-type seconds time.Duration
-
-var errDuration = errors.New("invalid duration: use 90 or 1m30s")
-
-// Set implements [pflag.Value].
-func (s *seconds) Set(text string) error {
-	d, err := time.ParseDuration(text)
-	if n, numberErr := strconv.ParseFloat(text, 64); numberErr == nil {
-		d, err = time.Duration(n*float64(time.Second)), nil
-		if n >= maxSeconds || n != n {
-			err = errDuration
-		}
-	}
-	if err != nil || d < 0 {
-		return errDuration
-	}
-	*s = seconds(d)
-	return nil
-}
-
-// maxSeconds is the largest number of seconds that a flag accepts. It is more than a hundred years, but still fits in a
-// time.Duration.
-const maxSeconds = 4e9
-
-// String implements [pflag.Value].
-func (s *seconds) String() string {
-	return strconv.FormatFloat(time.Duration(*s).Seconds(), 'f', -1, 64)
-}
-
-// Type implements [pflag.Value].
-func (s *seconds) Type() string { return "seconds" }
 
 // checkDurations returns a *usageError if --expiry is too short, or if --restart-guard is shorter than --expiry or
 // --min-hold.
@@ -79,6 +47,7 @@ type integer struct {
 
 // Set implements [pflag.Value].
 func (i *integer) Set(text string) error {
+	text = bareNumber(text)
 	n, err := strconv.ParseInt(text, 10, 0)
 	if err != nil {
 		n, err = strconv.ParseInt(text, 0, 0) // such as 0x10; tried second, so that 010 is not an octal number
@@ -95,3 +64,12 @@ func (i *integer) String() string { return strconv.Itoa(*i.value) }
 
 // Type implements [pflag.Value].
 func (i *integer) Type() string { return "number" }
+
+// bareNumber removes what a file of settings leaves around a number: a byte order mark, white space and quotes.
+func bareNumber(text string) string {
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	if n := len(text); n >= 2 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
+		return strings.TrimSpace(text[1 : n-1])
+	}
+	return text
+}
