@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -247,7 +248,7 @@ type RedisError struct {
 }
 
 // Error returns a message that says why the server has failed.
-func (e RedisError) Error() string { return fmt.Sprintf("node #%d: %v", e.Node, e.Err) }
+func (e RedisError) Error() string { return message.Style{}.Sprintf("node #%d: %v", e.Node, e.Err) }
 
 // Unwrap returns Err.
 func (e RedisError) Unwrap() error { return e.Err }

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/redlatch/redlatch/internal/config"
+	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
@@ -42,7 +44,7 @@ var (
 	ErrNotRetained = errors.New("redlatch: the work is done, but the servers have not confirmed that they retain the lock")
 
 	// ErrMaxHold means that the time limit set by [WithMaxHold] was reached.
-	ErrMaxHold = errors.New("redlatch: the lock was held for as long as WithMaxHold allows")
+	ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as WithMaxHold allows")
 
 	// ErrClosed means that [Locker.Close] was called before the lock was acquired.
 	ErrClosed = errors.New("redlatch: the Locker is closed")
@@ -63,14 +65,19 @@ type NodeError struct {
 }
 
 // Error returns a message that says why the server has failed and, if known, how to fix the problem.
-func (e NodeError) Error() string {
+func (e NodeError) Error() string { return e.word(message.Style{}) }
+
+// word is unexported, because a method of [message.Wording] would become a part of the API.
+func (e NodeError) word(s message.Style) string {
+	text := s.Sprintf("%v: %v", message.Node(e.Node), e.Err)
 	if e.Owner != "" {
-		return fmt.Sprintf("node #%d: %v: %s", e.Node, e.Err, e.Owner)
+		return text + ": " + e.Owner
 	}
-	if remedy, _ := pool.Remedy(e.Err); remedy != "" {
-		return fmt.Sprintf("node #%d: %v (%s)", e.Node, e.Err, remedy)
+	own, _ := pool.Remedy(e.Err)
+	if remedy := s.Advice(e.Err, own); remedy != "" {
+		return text + " (" + remedy + ")"
 	}
-	return fmt.Sprintf("node #%d: %v", e.Node, e.Err)
+	return text
 }
 
 // Unwrap returns Err.
@@ -123,17 +130,18 @@ var _ dropin.Failure = (*failure)(nil)
 
 func (m *Mutex) failed(reasons ...error) error { return &failure{lock: m.name, reasons: reasons} }
 
-func (f *failure) Error() string { return fmt.Sprintf("redlatch: lock %q: %s", f.lock, f.text()) }
+func (f *failure) Error() string { return f.Word(message.Style{}) }
+
+// Word implements [message.Wording].
+func (f *failure) Word(s message.Style) string {
+	return "redlatch: lock " + display.Quoted(f.lock) + ": " + f.text(s)
+}
 
 // text returns the first reason, a colon, and the other reasons.
-func (f *failure) text() string {
+func (f *failure) text(s message.Style) string {
 	var texts []string
 	for _, reason := range f.reasons {
-		text := strings.TrimPrefix(reason.Error(), "redlatch: ")
-		if inner, ok := reason.(*failure); ok && inner.lock == f.lock {
-			text = inner.text()
-		}
-		if text != "" {
+		if text := f.reasonText(s, reason); text != "" {
 			texts = append(texts, text)
 		}
 	}
@@ -141,6 +149,20 @@ func (f *failure) text() string {
 		return texts[0]
 	}
 	return texts[0] + ": " + strings.Join(texts[1:], "; ")
+}
+
+func (f *failure) reasonText(s message.Style, reason error) string {
+	switch reason := reason.(type) {
+	case *NodeError:
+		return reason.word(s)
+	case *holders:
+		return reason.Error() // package owner has already escaped and cut the name
+	case *failure:
+		if reason.lock == f.lock {
+			return reason.text(s)
+		}
+	}
+	return strings.TrimPrefix(s.Error(reason), "redlatch: ")
 }
 
 func (f *failure) Unwrap() []error { return f.reasons }
@@ -249,5 +271,5 @@ func isEnd(err error) bool {
 }
 
 func badConfig(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrConfig, fmt.Sprintf(format, args...))
+	return message.Errorf("%w: %v", ErrConfig, message.Errorf(format, args...))
 }

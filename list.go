@@ -2,11 +2,12 @@ package redlatch
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
 
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -50,8 +51,11 @@ type listError struct {
 	failure
 }
 
-func (e *listError) Error() string {
-	return fmt.Sprintf("redlatch: listing the locks with the prefix %q: %s", e.prefix, e.text())
+func (e *listError) Error() string { return e.Word(message.Style{}) }
+
+// Word implements [message.Wording].
+func (e *listError) Word(s message.Style) string {
+	return "redlatch: listing the locks with the prefix " + display.Quoted(e.prefix) + ": " + e.text(s)
 }
 
 // A scan contains the entries of one node, by key.

@@ -2,6 +2,7 @@ package redlatch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/guard"
 	"github.com/redlatch/redlatch/internal/line"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/nilable"
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/registry"
@@ -222,11 +224,16 @@ func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), timeout)
 		defer cancel()
 		for _, c := range l.registry.Exchange(ctx, len(m.hooks) > 0) {
-			m.notify(context.Background(), Event{Kind: ConfigurationConflict, Err: fmt.Errorf(
-				"redlatch: clients on node #%d use the configuration %s, which does not exclude %s: both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md",
-				c.Node, c.Configuration, l.configuration)})
+			m.notify(context.Background(), Event{Kind: ConfigurationConflict, Err: message.Errorf(
+				"redlatch: clients on %v use the configuration %v, which does not exclude %v: both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md",
+				message.Node(c.Node), c.Configuration, message.Func(l.wordConfiguration))})
 		}
 	})
+}
+
+// wordConfiguration returns the configuration of l in the given style.
+func (l *servers) wordConfiguration(s message.Style) string {
+	return l.nodes.Rule.Text(s.Labels(len(l.nodes.All)))
 }
 
 // watchGuard makes the Locker keep the restart guard of the nodes up to date, if m uses the guard. The name is that of a
@@ -283,7 +290,7 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	}
 	m := l.NewMutex("check")
 	if err := m.problem(); err != nil {
-		return check.Misconfigured(err)
+		return check.Misconfigured(errors.New(message.StyleOf(ctx).Error(err)))
 	}
 	pools := make([]pool.Pool, len(l.nodes.All))
 	for i, n := range l.nodes.All {

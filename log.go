@@ -6,6 +6,10 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+	"unicode/utf8"
+
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 )
 
 // LogTo returns a [Hook] that logs each event to l. If l is nil, the Hook logs to the logger that slog.Default returns
@@ -21,7 +25,8 @@ import (
 //
 // The "lock" attribute is the name of the lock. The attributes "hold", "fence", "node", "took", "held", "until" and
 // "error" contain the other fields of the event, unless they are zero. The value of a lock is never logged, because any
-// client could release the lock with it.
+// client could release the lock with it. A name is cut after 1,024 bytes, and is written as a quoted Go string if it is
+// not valid UTF-8.
 //
 // ExtendFailed, Degraded, NodeFailed and NodeRecovered events are logged at most once every ten seconds. For NodeFailed
 // and NodeRecovered events, this limit applies to each server separately. The "unlogged" attribute counts the events
@@ -92,7 +97,7 @@ func (e *Event) level() slog.Level {
 
 // attrs appends an attribute for each field of the event that is set.
 func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
-	attrs = append(attrs, slog.String("lock", e.Name))
+	attrs = append(attrs, slog.String("lock", loggedName(e.Name)))
 	if e.HoldID != 0 {
 		attrs = append(attrs, slog.Uint64("hold", e.HoldID))
 	}
@@ -112,9 +117,26 @@ func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
 		attrs = append(attrs, slog.Time("until", e.Until))
 	}
 	if e.Err != nil {
-		attrs = append(attrs, slog.Any("error", e.Err))
+		attrs = append(attrs, slog.Any("error", loggedError(e.Err)))
 	}
 	return attrs
+}
+
+// loggedName returns the attribute for a lock's name. Handlers escape control characters, but slog's JSON handler would
+// replace invalid UTF-8, so that different names look the same.
+func loggedName(name string) string {
+	if !utf8.ValidString(name) {
+		return display.Quoted(name)
+	}
+	return display.Cut(name)
+}
+
+// loggedError returns err, or a wrapper if the text of err must be escaped or cut.
+func loggedError(err error) error {
+	if wrapper := message.Errorf("%w", err); wrapper.Error() != err.Error() {
+		return wrapper
+	}
+	return err
 }
 
 // ofNode reports whether the event is about a node.

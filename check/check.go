@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/registry"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -43,11 +44,11 @@ func (s *Setup) timeout() time.Duration { return max(s.NodeTimeout, s.Patience) 
 
 // Run checks all nodes at the same time. It returns when each node has answered or timed out, or when ctx has ended.
 func Run(ctx context.Context, s Setup) Report {
-	targets := targets(s.Locks)
+	targets, style := targets(s.Locks), message.StyleOf(ctx)
 	probes := make([]*probe, len(s.Pools))
 	done, quorate := make(chan int, len(s.Pools)), make(chan struct{})
 	for i, p := range s.Pools {
-		probes[i] = &probe{setup: &s, targets: targets, pool: p, ctx: ctx, quorate: quorate, report: NodeReport{Node: i}}
+		probes[i] = &probe{setup: &s, targets: targets, pool: p, ctx: ctx, style: style, quorate: quorate, report: NodeReport{Node: i}}
 		s.Go(func() {
 			probes[i].run()
 			done <- i
@@ -70,7 +71,7 @@ func Run(ctx context.Context, s Setup) Report {
 		registered[i] = p.registered
 	}
 	r.Others = others(registry.NewDirectory(s.Rule, s.Names, registered), registered, r.Configuration)
-	r.Findings = findings(&r, &s, targets)
+	r.Findings = findings(&r, &s, targets, style)
 	r.Conclusion = conclusion(&r, &s, targets)
 	r.Misconfigured = s.misconfigured(r.Nodes, targets)
 	return r

@@ -2,16 +2,16 @@ package check
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // findings examines the test results in r and returns the problems, most severe first.
-func findings(r *Report, s *Setup, targets []target) []Finding {
-	f := finder{report: r, setup: s, targets: targets}
+func findings(r *Report, s *Setup, targets []target, style message.Style) []Finding {
+	f := finder{report: r, setup: s, targets: targets, style: style}
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
 		f.independence(n)
@@ -39,13 +39,14 @@ type finder struct {
 	report  *Report
 	setup   *Setup
 	targets []target
+	style   message.Style
 	found   []Finding
 }
 
 // add adds a finding about a node, or about the whole configuration if node is -1. If several nodes have the same
 // problem, they share one finding.
 func (f *finder) add(s Severity, node int, format string, args ...any) {
-	one := Finding{Severity: s, Text: fmt.Sprintf(format, args...)}
+	one := Finding{Severity: s, Text: f.style.Sprintf(format, args...)}
 	for i, other := range f.found {
 		if node >= 0 && other.Severity == s && other.Text == one.Text {
 			f.found[i].Nodes = append(other.Nodes, node)
@@ -91,7 +92,7 @@ func (f *finder) independence(n *NodeReport) {
 // ring adds a finding if the client of n moves names between servers.
 func (f *finder) ring(n *NodeReport) {
 	if n.rehashes {
-		f.add(SeverityError, n.Node, "the client, such as a redis.Ring, moves names to another server when a server fails or returns: a lock can then have two holders, and the restart guard does not work; %s", onePoolEach)
+		f.add(SeverityError, n.Node, "the client, such as a redis.Ring, moves names to another server when a server fails or returns: a lock can then have two holders, and the restart guard does not work; %s", message.Constant(onePoolEach))
 	}
 }
 
@@ -108,25 +109,25 @@ func (f *finder) locks(n *NodeReport) {
 			if permanent {
 				s = SeverityError
 			}
-			f.add(s, n.Node, "clients cannot use %s: %s%s", t, has.lock.Why, advice)
+			f.add(s, n.Node, "clients cannot use %s: %s%v", t, has.lock.Why, advice)
 		case has.lock.State == AbilityYes && n.moved:
-			advice, _ := remedy("MOVED")
-			f.add(SeverityWarning, n.Node, "clients can use %s only until the Redis Cluster moves it to another server%s", t, advice)
+			advice, _ := remedy("MOVED ")
+			f.add(SeverityWarning, n.Node, "clients can use %s only until the Redis Cluster moves it to another server%v", t, advice)
 		case has.lock.Why != "":
 			f.add(SeverityWarning, n.Node, "it is not known whether clients can use %s: %s", t, has.lock.Why)
 		}
 		if has.queue.Why != "" {
 			advice, _ := remedy(has.queue.Why)
-			f.add(SeverityNote, n.Node, "the server keeps no wait queue for %s: %s; waiting clients poll, and acquire the lock in no particular order%s", t, has.queue.Why, advice)
+			f.add(SeverityNote, n.Node, "the server keeps no wait queue for %s: %s; waiting clients poll, and acquire the lock in no particular order%v", t, has.queue.Why, advice)
 		}
 		if has.fences.Why != "" {
-			s, then := SeverityNote, "the lock cannot use WithFence here"
+			s, then := SeverityNote, message.Constant("the lock cannot use WithFence here")
 			advice, _ := remedy(has.fences.Why)
 			if f.setup.Fence {
 				advice, _ = withFence.remedy(has.fences.Why)
 				s, then = f.failing(), "with WithFence, this server counts as failed"
 			}
-			f.add(s, n.Node, "the server issues no fencing tokens for %s: %s; %s%s", t, has.fences.Why, then, advice)
+			f.add(s, n.Node, "the server issues no fencing tokens for %s: %s; %s%v", t, has.fences.Why, then, advice)
 		}
 	}
 }
@@ -136,11 +137,11 @@ func (f *finder) locks(n *NodeReport) {
 func (f *finder) features(n *NodeReport) {
 	if n.Notifications.State == AbilityNo {
 		advice, _ := remedy(n.Notifications.Why)
-		f.add(SeverityNote, n.Node, "the server cannot notify waiting clients: %s; they poll instead%s", n.Notifications.Why, advice)
+		f.add(SeverityNote, n.Node, "the server cannot notify waiting clients: %s; they poll instead%v", n.Notifications.Why, advice)
 	}
 	if n.Registrations.State == AbilityNo && !n.moved { // a cluster client may be able to read the registrations
 		advice, _ := remedy(n.Registrations.Why)
-		f.add(SeverityNote, n.Node, "this report does not list the configurations of other clients on this server: %s%s", n.Registrations.Why, advice)
+		f.add(SeverityNote, n.Node, "this report does not list the configurations of other clients on this server: %s%v", n.Registrations.Why, advice)
 	}
 	advice, _ := remedy(n.Guard.Why)
 	switch {
@@ -148,9 +149,9 @@ func (f *finder) features(n *NodeReport) {
 		f.add(f.failing(), n.Node, "the server grants no locks yet: %s", n.Guard.Why)
 	case n.Guard.State == AbilityNo && f.setup.Guard > 0:
 		advice, _ = withGuard.remedy(n.Guard.Why)
-		f.add(f.failing(), n.Node, "the restart guard does not work: %s; a lock that uses WithRestartGuard counts this server as failed%s", n.Guard.Why, advice)
+		f.add(f.failing(), n.Node, "the restart guard does not work: %s; a lock that uses WithRestartGuard counts this server as failed%v", n.Guard.Why, advice)
 	case n.Guard.State == AbilityNo && n.Mode != "cluster" && !n.rehashes: // f.role and f.ring report these cases
-		f.add(SeverityNote, n.Node, "the restart guard does not work: %s; locks cannot use WithRestartGuard here%s", n.Guard.Why, advice)
+		f.add(SeverityNote, n.Node, "the restart guard does not work: %s; locks cannot use WithRestartGuard here%v", n.Guard.Why, advice)
 	}
 }
 
@@ -162,11 +163,11 @@ func (f *finder) quorum() {
 			continue
 		}
 		s, does := f.failing(), "does not answer"
-		advice, permanent := remedy(n.Error)
+		advice, permanent := n.remedy()
 		if permanent {
 			s, does = SeverityError, "refuses this client"
 		}
-		f.add(s, i, "the server %s: %s%s", does, n.Error, advice)
+		f.add(s, i, "the server %s: %s%v", does, n.Error, advice)
 	}
 	if nodes := len(f.report.Nodes); nodes%2 == 0 && f.setup.Rule.Plain() {
 		f.add(SeverityNote, -1, "%d servers tolerate no more failures than %d: add one, or remove one", nodes, nodes-1)

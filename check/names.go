@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
+
+	"github.com/redlatch/redlatch/internal/display"
 )
 
 // A target is a lock to check, or all locks whose names begin with a prefix.
@@ -26,9 +28,9 @@ func (t target) String() string {
 	case t.unnamed:
 		return "locks"
 	case t.prefix:
-		return fmt.Sprintf("locks named %.100q", t.text)
+		return fmt.Sprintf("locks named %s", display.Quoted(t.text))
 	}
-	return fmt.Sprintf("the lock %.100q", t.text)
+	return fmt.Sprintf("the lock %s", display.Quoted(t.text))
 }
 
 // targets returns a target for each name, or one target for all locks if there is no name.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -19,6 +21,7 @@ type probe struct {
 	targets      []target
 	pool         pool.Pool
 	ctx          context.Context
+	style        message.Style
 	quorate      <-chan struct{} // closed when a quorum of the nodes has answered all tests
 	unresponsive bool            // the node has not answered a test, so the other tests are skipped
 	report       NodeReport
@@ -46,7 +49,7 @@ func (p *probe) run() {
 	_, err := inTime(p, 1, func(ctx context.Context) (pool.Answer, error) { return p.pool.Ask(ctx, first) })
 	r.RoundTrip = max(time.Since(start), 1)
 	if err != nil && (!node.Refused(err) || errors.Is(err, pool.ErrNotSent) || strings.HasPrefix(err.Error(), "NOAUTH")) {
-		r.Error = strings.TrimSuffix(err.Error(), ".")
+		p.fail(err)
 		return
 	}
 	p.inspect()
@@ -59,6 +62,11 @@ func (p *probe) run() {
 		p.tryWithoutInspector()
 	}
 	p.tryNotifications()
+}
+
+// fail records that the node does not answer, or refuses this client.
+func (p *probe) fail(err error) {
+	p.report.err, p.report.Error = err, strings.TrimSuffix(p.style.Error(err), ".")
 }
 
 // inTime calls f and returns its results. It waits for at most the given number of node timeouts, because a driver
@@ -120,6 +128,12 @@ func (p *probe) inspect() {
 	if i.RoundTrip == 0 {
 		i.RoundTrip = p.report.RoundTrip
 	}
+	for _, text := range []*string{
+		&i.Server, &i.Version, &i.Mode, &i.Role, &i.RunID, &i.History,
+		&i.Persistence.Log, &i.Persistence.Fsync, &i.Persistence.Snapshots, &i.Memory.Policy,
+	} {
+		*text = display.Sentence(*text)
+	}
 	p.report.Inspection = *i
 }
 
@@ -134,21 +148,21 @@ func (p *probe) readRegistrations() {
 	registered, err := inTime(p, 1, func(ctx context.Context) (pool.Registrations, error) {
 		return r.Register(ctx, pool.Registration{Timeout: p.setup.timeout()})
 	})
-	p.registered, p.report.Name, p.report.Registrations = registered, registered.Name, ability(err)
+	p.registered, p.report.Name, p.report.Registrations = registered, display.Sentence(registered.Name), p.ability(err)
 }
 
 // ability converts err, the result of a test, to an Ability. ErrQuarantined counts as success, because it shows that
 // the restart guard works.
-func ability(err error) Ability {
+func (p *probe) ability(err error) Ability {
 	switch {
 	case err == nil:
 		return Ability{State: AbilityYes}
 	case errors.Is(err, pool.ErrQuarantined):
-		return Ability{AbilityYes, err.Error()}
+		return Ability{AbilityYes, p.style.Error(err)}
 	case errors.Is(err, pool.ErrUnsupported):
-		return Ability{AbilityNo, notProvided + strings.TrimPrefix(err.Error(), "pool: ")}
+		return Ability{AbilityNo, notProvided + strings.TrimPrefix(p.style.Error(err), "pool: ")}
 	}
-	return Ability{AbilityNo, strings.TrimSuffix(err.Error(), ".")}
+	return Ability{AbilityNo, strings.TrimSuffix(p.style.Error(err), ".")}
 }
 
 // test runs the given test of a feature, and returns the result as an Ability.
@@ -162,10 +176,11 @@ func (p *probe) test(ask func(context.Context, pool.Inspector) error) Ability {
 	}
 	_, err := inTime(p, 1, func(ctx context.Context) (struct{}, error) { return struct{}{}, ask(ctx, inspector) })
 	if node.Unanswered(err) || err != nil && p.ctx.Err() != nil {
-		p.unresponsive, p.report.Error = true, err.Error()
+		p.unresponsive = true
+		p.fail(err)
 		return unknown
 	}
-	return ability(err)
+	return p.ability(err)
 }
 
 // dryRun tests whether the node would serve a request.
@@ -269,9 +284,9 @@ func (p *probe) tryNotifications() {
 	case up:
 		p.report.Notifications = Ability{State: AbilityYes}
 	case node.Unanswered(err):
-		p.report.Notifications = Ability{AbilityNo, fmt.Sprintf("no message arrived within %v", p.setup.NodeTimeout)}
+		p.report.Notifications = Ability{AbilityNo, p.style.Sprintf("no message arrived within %v", p.setup.NodeTimeout)}
 	case p.ctx.Err() == nil:
 		why := strings.TrimPrefix(fmt.Sprint(err), pool.ErrNoNotifications.Error())
-		p.report.Notifications = Ability{AbilityNo, cmp.Or(strings.TrimLeft(why, ":\n "), unsupported)}
+		p.report.Notifications = Ability{AbilityNo, cmp.Or(display.Sentence(strings.Trim(why, ":\n ")), unsupported)}
 	}
 }

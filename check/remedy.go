@@ -1,8 +1,10 @@
 package check
 
 import (
+	"regexp"
 	"strings"
 
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -18,16 +20,49 @@ const (
 
 const onePoolEach = "use a client for one server, or pass one pool for each server to New"
 
-// remedy returns advice on how to fix a server's error, in a form that can be appended to a message: "; use its
-// master". It returns "" if no remedy is known. The second result is true if retries fail until the cause is fixed: see
-// [pool.Remedy].
-func remedy(refusal string) (text string, permanent bool) {
-	text, permanent = pool.Remedy(&pool.ServerError{Message: refusal})
+// An advice tells how to fix the error of a server.
+type advice struct {
+	err  error            // the error, if the style may have its own remedy
+	text message.Constant // the library's remedy, or ""
+	more message.Constant // a further remedy, which begins with "; "
+}
+
+// Word returns the advice in a form that can be appended to a message: "; use its master". It returns "" if no remedy
+// is known.
+func (a advice) Word(s message.Style) string {
+	text := a.text.Word(s)
+	if a.err != nil {
+		text = s.Advice(a.err, string(a.text))
+	}
 	if text != "" {
 		text = "; " + text
 	}
-	return text, permanent
+	return text + a.more.Word(s)
 }
+
+// remedyOf returns the advice for a server's error, which may be nil. The second result is true if retries fail until
+// the cause is fixed: see [pool.Remedy].
+func remedyOf(err error) (a advice, permanent bool) {
+	text, permanent := pool.Remedy(err)
+	return advice{err: err, text: message.Constant(text)}, permanent
+}
+
+// remedy is like remedyOf, for the text of an error reply.
+func remedy(refusal string) (a advice, permanent bool) {
+	return remedyOf(&pool.ServerError{Message: refusal})
+}
+
+// remedy returns the advice for n.Error.
+func (n *NodeReport) remedy() (a advice, permanent bool) {
+	if a, permanent = remedyOf(n.err); a.text == "" { // the pool may have returned an error reply as a plain error
+		a, permanent = remedy(n.Error)
+		a.err = n.err
+	}
+	return a, permanent
+}
+
+// crossSlot matches the error code CROSSSLOT, but not a name that the server has quoted in its reply.
+var crossSlot = regexp.MustCompile(`(^|^ERR |: )CROSSSLOT\b`)
 
 // An option is the name of an option that a server must support before its vote counts.
 type option string
@@ -38,25 +73,26 @@ const (
 )
 
 // remedy is like the function remedy, for the reason why a node does not support the option.
-func (o option) remedy(why string) (text string, permanent bool) {
-	leaveOut := "leave out " + string(o)
-	spansSlots := strings.Contains(why, "CROSSSLOT")
+func (o option) remedy(why string) (a advice, permanent bool) {
+	leaveOut := "leave out " + message.Constant(o)
+	spansSlots := crossSlot.MatchString(why)
 	switch {
 	case why == onCluster, spansSlots && o == withGuard:
-		return "; keep the locks on a server without cluster mode, or use WithFence instead of WithRestartGuard", true
+		return advice{text: "keep the locks on a server without cluster mode, or use WithFence instead of WithRestartGuard"}, true
 	case spansSlots:
-		return "; if the client adds a prefix to keys, give the lock a name with a hash tag such as {job}", true
+		return advice{text: "if the client adds a prefix to keys, give the lock a name with a hash tag such as {job}"}, true
 	case why == onRing:
-		return "; " + onePoolEach, true
+		return advice{text: onePoolEach}, true
 	case why == noHelperKeys:
-		return "; use another name", true
+		return advice{text: "use another name"}, true
 	case why == unsupported:
-		return "; use a driver of redlatch, or " + leaveOut, true
+		return advice{text: "use a driver of redlatch, or " + leaveOut}, true
 	case strings.HasPrefix(why, "UNGUARDED"), strings.HasPrefix(why, notProvided):
-		return "; use another server, or " + leaveOut, true
+		return advice{text: "use another server, or " + leaveOut}, true
 	case strings.HasPrefix(why, "NOPERM"): // a dry run reports every command that is denied to a script in this way
-		text, _ = remedy(why)
-		return text + "; if the server does not let scripts do this, " + leaveOut, true
+		a, _ = remedy(why)
+		a.more = "; if the server does not let scripts do this, " + leaveOut
+		return a, true
 	}
 	return remedy(why)
 }
@@ -79,7 +115,7 @@ func (s *Setup) misconfigured(nodes []NodeReport, targets []target) bool {
 
 // neverVotes reports whether node n refuses the locks of n.targets[target] until the configuration is corrected.
 func (s *Setup) neverVotes(n *NodeReport, target int) bool {
-	_, client := remedy(n.Error)
+	_, client := n.remedy()
 	_, lock := remedy(n.targets[target].lock.Why)
 	_, fences := withFence.remedy(n.targets[target].fences.Why)
 	_, guard := withGuard.remedy(n.Guard.Why)

@@ -46,7 +46,7 @@ func (f *finder) failover(n *NodeReport) {
 // cutOffMaster adds a finding if locks of n might still be valid when its successor begins to grant locks.
 func (f *finder) cutOffMaster(n *NodeReport) {
 	warn := func(format string, args ...any) {
-		f.add(SeverityWarning, n.Node, "%s; see %s", fmt.Sprintf(format, args...), failoverGuide)
+		f.add(SeverityWarning, n.Node, "%s; see %s", f.style.Sprintf(format, args...), failoverGuide)
 	}
 	const unlimited = "a master that is cut off from its replicas keeps granting locks, which the restart guard cannot prevent"
 	enough := (n.Replicas + 1) / 2 // with their master, these replicas are a majority of the servers

@@ -54,6 +54,7 @@ type NodeReport struct {
 	// Deprecated: Use the field Why of Locks, Queue and Notifications.
 	Denied []string `json:"denied,omitempty"`
 
+	err      error          // the cause of Error
 	targets  []targetReport // one report for each checked lock name or prefix
 	moved    bool           // this client knows only one server of a Redis Cluster
 	rehashes bool           // see pool.Rehasher

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"fmt"
 	"strings"
 	"time"
 )
@@ -41,11 +40,11 @@ func (f *finder) useGuard(n *NodeReport) string {
 	d := f.setup.lifetime()
 	if n.Replicas > 0 {
 		if n.MinReplicas == nil || n.MinReplicas.MaxLag == 0 {
-			return fmt.Sprintf("use WithRestartGuard with at least %v plus min-replicas-max-lag", d+lagMargin)
+			return f.style.Sprintf("use WithRestartGuard with at least %v plus min-replicas-max-lag", d+lagMargin)
 		}
 		d = f.setup.guardFor(n.MinReplicas)
 	}
-	return fmt.Sprintf("use WithRestartGuard(%v) or longer", d)
+	return f.style.Sprintf("use WithRestartGuard(%v) or longer", d)
 }
 
 // memory is a step of the check that adds a finding if the server might evict locks, or reject them because its memory

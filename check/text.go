@@ -137,8 +137,8 @@ func durationOr(d time.Duration) string {
 	return d.String()
 }
 
-// shortened returns the first 12 bytes of id, which are enough to tell identifiers apart.
-func shortened(id string) string { return id[:min(len(id), 12)] }
+// shortened returns the first 12 characters of id, which are enough to tell identifiers apart.
+func shortened(id string) string { return fmt.Sprintf("%.12s", id) }
 
 func memoryOf(m pool.Memory) string {
 	used := "?"

@@ -35,9 +35,9 @@ func (p *probe) trial(req pool.Request) Ability {
 	})
 	switch {
 	case errors.Is(err, pool.ErrQuarantined):
-		return ability(err)
+		return p.ability(err)
 	case errors.Is(err, pool.ErrUnsupported) && !strings.Contains(err.Error(), "NOPERM"): // NOPERM may apply to this name alone
-		return ability(err)
+		return p.ability(err)
 	case err != nil || a.State != pool.Yes:
 		return unknown
 	case req.Fenced && a.Fence == 0, req.Guard > 0 && !a.Guarded:

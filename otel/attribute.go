@@ -8,6 +8,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -38,9 +39,18 @@ func (s series) attributes(common []attribute.KeyValue) []attribute.KeyValue {
 func (c *config) ofLock(e redlatch.Event) series {
 	s := series{configuration: e.Configuration}
 	if c.lockName != nil {
-		s.lock = c.lockName(e.Name)
+		s.lock = nameAttribute(c.lockName(e.Name))
 	}
 	return s
+}
+
+// nameAttribute returns the value of the attribute redlatch.lock.name. An OTLP exporter drops a whole batch if one string
+// in the batch is not valid UTF-8, or if the batch is too large.
+func nameAttribute(name string) string {
+	if name == "" {
+		return ""
+	}
+	return display.Text(name)
 }
 
 var outcomes = map[redlatch.EventKind]string{

@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/display"
 )
 
 // expiryDelay is how long an expired lock still counts as held if no event reports its release or loss. This delay
@@ -103,7 +104,7 @@ func (h *hook) traceAcquire(ctx context.Context, e redlatch.Event, now time.Time
 	_, span := h.tracer.Start(ctx, "redlatch.acquire", trace.WithTimestamp(now.Add(-e.Took)))
 	h.describe(span, e)
 	if e.Err != nil && errorType(e.Err) != taken {
-		span.SetStatus(codes.Error, e.Err.Error())
+		span.SetStatus(codes.Error, display.Escape(e.Err.Error()))
 	}
 	span.End(trace.WithTimestamp(now))
 	return span
@@ -114,7 +115,7 @@ func (h *hook) describe(span trace.Span, e redlatch.Event) {
 	if !span.IsRecording() {
 		return
 	}
-	span.SetAttributes(series{configuration: e.Configuration, lock: e.Name}.ended(e).attributes(h.attributes)...)
+	span.SetAttributes(series{configuration: e.Configuration, lock: nameAttribute(e.Name)}.ended(e).attributes(h.attributes)...)
 	if e.Fence != 0 {
 		span.SetAttributes(attribute.Int64("redlatch.fence", int64(e.Fence)))
 	}
@@ -160,7 +161,7 @@ func (h *hook) end(ctx context.Context, e redlatch.Event) {
 	h.held.Add(ctx, -1, hold.attributes)
 	h.describe(hold.span, e)
 	if e.Err != nil {
-		hold.span.SetStatus(codes.Error, e.Err.Error())
+		hold.span.SetStatus(codes.Error, display.Escape(e.Err.Error()))
 	}
 	hold.span.End()
 }

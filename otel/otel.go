@@ -45,6 +45,9 @@
 // redlatch.fence with the fencing token. In a redlatch.hold span, the attribute redlatch.outcome can also be "expired".
 // If a call fails because another client holds the lock, its span is not marked as failed.
 //
+// In spans and metrics, a name is cut after 1,024 bytes. A name is written as a quoted Go string if it contains invalid
+// UTF-8 or characters that are not printable, begins with a quote, or begins or ends with a space.
+//
 // # Errors
 //
 // The attribute error.type is the first of these that applies:
@@ -97,7 +100,7 @@ func WithTracerProvider(p trace.TracerProvider) Option { return func(c *config) 
 // the attribute.
 //
 // Each value adds a series to every metric, so the function should return only a few different values. For example, it
-// can return "order" for all locks whose names contain an order number. Spans always have the full name of the lock.
+// can return "order" for all locks whose names contain an order number. Spans always have the name of the lock.
 func WithLockName(of func(name string) string) Option { return func(c *config) { c.lockName = of } }
 
 // WithAttributes adds attributes to all metrics and spans, for example the name of the group of servers.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/message"
 )
 
 // ErrQuarantined is returned by Ask, possibly wrapped, if the restart guard refuses an Acquire. The
@@ -18,7 +20,17 @@ func Quarantined(left time.Duration) error {
 		unit = time.Second
 	}
 	left = (left + unit - 1).Truncate(unit) // round up
-	return &ServerError{Message: fmt.Sprintf("QUARANTINE the restart guard allows no new locks on this server for another %v", left), Err: ErrQuarantined}
+	return &ServerError{Message: quarantineLeft(left).Error(), Err: quarantineLeft(left)}
+}
+
+// A quarantineLeft is the time until the restart guard allows new locks.
+type quarantineLeft time.Duration
+
+func (q quarantineLeft) Error() string { return q.Word(message.Style{}) }
+func (q quarantineLeft) Unwrap() error { return ErrQuarantined }
+
+func (q quarantineLeft) Word(s message.Style) string {
+	return s.Sprintf("QUARANTINE the restart guard allows no new locks on this server for another %v", time.Duration(q))
 }
 
 // quarantined converts the restart guard's error reply into a [Quarantined] error. It returns any
@@ -46,7 +58,7 @@ var ErrNoAnswer = errors.New("no answer")
 // NoAnswer returns the error of a request that has timed out. The error matches [ErrNoAnswer], but
 // not [context.DeadlineExceeded], since the caller's context might still be active.
 func NoAnswer(timeout time.Duration) error {
-	return fmt.Errorf("%w within %v", ErrNoAnswer, timeout)
+	return message.Errorf("%w within %v", ErrNoAnswer, timeout)
 }
 
 // ErrNotSent is returned by Ask, possibly wrapped, if the request was not sent, for example because

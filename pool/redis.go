@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/message"
 )
 
 // ErrClosed is returned by a [Commander], possibly wrapped, if the server has closed the connection
@@ -113,7 +115,8 @@ func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
 // err.
 type unknownOutcome struct{ err error }
 
-func (e *unknownOutcome) Error() string { return e.err.Error() }
+func (e *unknownOutcome) Error() string               { return e.err.Error() }
+func (e *unknownOutcome) Word(s message.Style) string { return s.Error(e.err) }
 func (e *unknownOutcome) Is(target error) bool {
 	return target != ErrNotSent && errors.Is(e.err, target)
 }
@@ -338,7 +341,7 @@ func (c *call) do(args ...any) (any, error) {
 		case errors.Is(err, ErrNoAnswer):
 			return nil, NoAnswer(c.Timeout) // the error names the timeout of the whole request
 		case errors.Is(err, ErrNotSent) && broken != nil:
-			return nil, fmt.Errorf("%w; the retry failed: %v", broken, err) // an earlier attempt was sent
+			return nil, message.Errorf("%w; the retry failed: %v", broken, err) // an earlier attempt was sent
 		case !errors.Is(err, ErrClosed) || c.ctx.Err() != nil:
 			return nil, err
 		}

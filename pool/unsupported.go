@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 )
 
 // ErrUnsupported is returned by Ask, possibly wrapped, if the request requires a fencing token or
@@ -42,12 +45,12 @@ func (c *call) whyRefused(err error) error {
 		return &unsupported{err, "use another server, or leave out WithRestartGuard"}
 	case needs&withGuard != 0 && spansSlots(err):
 		return &unsupported{
-			fmt.Errorf("pool: the restart guard does not work on a Redis Cluster: %w", err),
+			message.Errorf("pool: the restart guard does not work on a Redis Cluster: %w", err),
 			"keep the locks on a server without cluster mode, or use WithFence instead of WithRestartGuard",
 		}
 	case spansSlots(err):
 		return &unsupported{
-			fmt.Errorf("pool: a fencing token requires the key %q in the slot of the lock: %w", counterKey(c.Name), err),
+			message.Errorf("pool: a fencing token requires the key %s in the slot of the lock: %w", display.Quoted(counterKey(c.Name)), err),
 			"if the client adds a prefix to keys, give the lock a name with a hash tag such as {job}",
 		}
 	case !denied(err):
@@ -55,13 +58,13 @@ func (c *call) whyRefused(err error) error {
 	case needs == withGuard:
 		why, option = fmt.Sprintf("the restart guard requires the commands INFO and TIME and the key %q", guardKey), "WithRestartGuard"
 	case needs == withCounter:
-		why, option = fmt.Sprintf("a fencing token requires the command TIME and the key %q", counterKey(c.Name)), "WithFence"
+		why, option = fmt.Sprintf("a fencing token requires the command TIME and the key %s", display.Quoted(counterKey(c.Name))), "WithFence"
 	default:
-		why = fmt.Sprintf("the restart guard and a fencing token require the commands INFO and TIME and the keys %q and %q",
-			guardKey, counterKey(c.Name))
+		why = fmt.Sprintf("the restart guard and a fencing token require the commands INFO and TIME and the keys %q and %s",
+			guardKey, display.Quoted(counterKey(c.Name)))
 		option = "WithRestartGuard or WithFence"
 	}
-	return &unsupported{fmt.Errorf("pool: %s: %w", why, err), givePermissions + "; if the server does not let scripts do this, leave out " + option}
+	return &unsupported{message.Errorf("pool: %s: %w", why, err), givePermissions + "; if the server does not let scripts do this, leave out " + option}
 }
 
 // spansSlots reports whether a server or a proxy has refused a command because its keys belong to

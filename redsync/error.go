@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/display"
 )
 
 // ErrFailed means that Lock or TryLock has not acquired the lock. These methods return ErrFailed itself if no more
@@ -104,7 +105,9 @@ type RedisError struct {
 }
 
 // Error implements error.
-func (e RedisError) Error() string { return fmt.Sprintf("node #%d: %s", e.Node, e.Err) }
+func (e RedisError) Error() string {
+	return fmt.Sprintf("node #%d: %s", e.Node, display.Sentence(fmt.Sprint(e.Err)))
+}
 
 // Unwrap returns Err.
 func (e RedisError) Unwrap() error { return e.Err }

@@ -6,12 +6,12 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/internal/tasks"
@@ -286,7 +286,7 @@ func (n *Node) Unavailable(timeout time.Duration) error {
 	}
 	n.wanted, n.use.wanted = now, now
 	n.probe.Timeout = max(n.probe.Timeout, timeout) // a call with a shorter timeout must not keep the node from this caller
-	return pool.NotSent(fmt.Errorf("%w for %v: the node is asked again after it has answered a probe", pool.ErrNoAnswer, now.Sub(n.unresponsive).Round(time.Millisecond)))
+	return pool.NotSent(message.Errorf("%w for %v: the node is asked again after it has answered a probe", pool.ErrNoAnswer, now.Sub(n.unresponsive).Round(time.Millisecond)))
 }
 
 // step sends the probe or the pending releases that are due, if any. It returns how long to wait before the next step,

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -101,10 +103,17 @@ func (d *Directory) Compare(text string) Compatibility {
 // Text returns a readable form of a registered configuration. It replaces the names of our nodes by their indices, and
 // keeps the names of other nodes: "majority(#0,#1,name)". If text is not a configuration, the result is the quoted
 // text.
-func (d *Directory) Text(text string) string {
+func (d *Directory) Text(text string) string { return d.word(message.Style{}, text) }
+
+// word is like [Directory.Text], but the style labels our nodes.
+func (d *Directory) word(s message.Style, text string) string {
 	rule, labels, ok := d.parse(text)
 	if !ok {
-		return strconv.QuoteToASCII(text)
+		return strconv.QuoteToASCII(display.Cut(text))
+	}
+	copy(labels, s.Labels(d.nodes))
+	for i := d.nodes; i < len(labels); i++ {
+		labels[i] = display.Text(labels[i])
 	}
 	return rule.Text(labels)
 }

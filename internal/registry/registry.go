@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -48,8 +49,8 @@ type Registry struct {
 // A Conflict is a configuration of other clients that conflicts with the Registry's own. Clients with the two
 // configurations can hold the same lock at the same time.
 type Conflict struct {
-	Node          int    // the node on which the configuration was found
-	Configuration string // nodes of the Registry appear by index: "majority(#0)"
+	Node          int          // the node on which the configuration was found
+	Configuration message.Func // see Directory.Text
 }
 
 // New returns the Registry of a client that uses the given pools. The rule defines which sets of nodes form a quorum.
@@ -203,7 +204,7 @@ func (r *Registry) conflicts(registered []pool.Registrations) []Conflict {
 				r.reported = make(map[string]time.Time)
 			}
 			r.reported[text] = now
-			found = append(found, Conflict{i, directory.Text(text)})
+			found = append(found, Conflict{i, func(s message.Style) string { return directory.word(s, text) }})
 		}
 	}
 	return found

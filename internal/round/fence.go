@@ -5,16 +5,17 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 var (
-	errNoFence   = fmt.Errorf("%w: its pool issues no fencing tokens; use a driver of redlatch, or leave out WithFence", node.ErrNoVote)
-	errNoRetain  = fmt.Errorf("%w: its pool cannot retain locks; use a driver of redlatch, or leave out WithMinHold", node.ErrNoVote)
+	errNoFence   = message.Errorf("%w: its pool issues no fencing tokens; use a driver of redlatch, or leave out WithFence", node.ErrNoVote)
+	errNoRetain  = message.Errorf("%w: its pool cannot retain locks; use a driver of redlatch, or leave out WithMinHold", node.ErrNoVote)
 	errNotRaised = fmt.Errorf("%w: it cannot raise its counter of fencing tokens now", node.ErrNoVote)
-	errNoGuard   = fmt.Errorf("%w: its pool has no restart guard; use a driver of redlatch, or leave out WithRestartGuard", node.ErrNoVote)
+	errNoGuard   = message.Errorf("%w: its pool has no restart guard; use a driver of redlatch, or leave out WithRestartGuard", node.ErrNoVote)
 )
 
 // noVote returns an error if the node has served req, but does not support a feature that req requires. The feature can
