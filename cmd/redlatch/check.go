@@ -12,7 +12,8 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 )
 
 func newCheck() *cobra.Command {
@@ -66,11 +67,10 @@ Otherwise it is 0.`,
 			}
 			report := configuration.Locker().With(redlatch.WithFence(),
 				redlatch.WithExpiry(time.Duration(expiry)), redlatch.WithRestartGuard(time.Duration(guard)),
-			).Check(cmd.Context(), names...)
+			).Check(message.WithStyle(cmd.Context(), configuration.Style()), names...)
 			if cmd.Context().Err() != nil {
 				return context.Cause(cmd.Context())
 			}
-			translate(&report)
 			out := cmd.OutOrStdout()
 			if asJSON {
 				json.NewEncoder(out).Encode(struct {
@@ -79,7 +79,7 @@ Otherwise it is 0.`,
 				}{configuration.Names(), report})
 			} else {
 				for i, name := range configuration.Names() {
-					fmt.Fprintf(out, "#%d is %s\n", i, name)
+					fmt.Fprintf(out, "#%d is %s\n", i, display.Text(name))
 				}
 				fmt.Fprint(out, "\n", report)
 			}
@@ -97,14 +97,6 @@ Otherwise it is 0.`,
 	addJSON(flags, &asJSON, "print the report as a JSON object")
 	c.add(flags)
 	return cmd
-}
-
-// translate rewrites the messages in a report so that they name command-line flags instead of the Go library's options.
-func translate(r *check.Report) {
-	for i := range r.Findings {
-		r.Findings[i].Text = wording.Translate(r.Findings[i].Text)
-	}
-	r.Conclusion = wording.Translate(r.Conclusion)
 }
 
 func isWarning(f check.Finding) bool { return f.Severity == check.SeverityWarning }

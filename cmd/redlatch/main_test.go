@@ -22,7 +22,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
@@ -175,11 +174,6 @@ func TestOutputWithoutGoNames(t *testing.T) {
 				t.Errorf("%s: got output with %s:\n%s", args, found, &out)
 			}
 		}
-	}
-	r := check.Report{Conclusion: "see WithExpiry", Findings: []check.Finding{{Text: "use WithRestartGuard(30s) or longer"}, {Text: "locks cannot use WithAnyOption"}}}
-	translate(&r)
-	if text := r.String(); names.MatchString(text) || !strings.Contains(text, "use --restart-guard 30s or longer") {
-		t.Errorf("got\n%s\nwant flags instead of options", text)
 	}
 }
 

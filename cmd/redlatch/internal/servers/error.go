@@ -4,11 +4,13 @@ import (
 	"strings"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 )
 
 // ErrorText returns the text of a server's error, with a remedy if one is known.
 func ErrorText(err error) string {
-	text := wording.Translate(strings.TrimSuffix(strings.TrimPrefix(err.Error(), "pool: "), "."))
+	text := strings.TrimSuffix(strings.TrimPrefix(wording.Style.Error(err), "pool: "), ".")
 	return text + remedyOf(err)
 }
 
@@ -24,18 +26,26 @@ func (c *Configuration) ErrorTexts(errs []error) string {
 		if last := len(texts) - 1; last >= 0 {
 			texts[last] = strings.TrimSuffix(texts[last], remedyOf(err))
 		}
-		texts = append(texts, c.Servers[i].Name+": "+ErrorText(err))
+		texts = append(texts, display.Text(c.Servers[i].Name)+": "+ErrorText(err))
 	}
 	return strings.Join(texts, "; ")
 }
 
+// Style returns [wording.Style] with the names of the servers and the remedies of the command.
+func (c *Configuration) Style() message.Style {
+	style := wording.Style
+	style.Servers = c.Names()
+	style.Remedy = func(err error) string { return strings.TrimSuffix(strings.TrimPrefix(remedyOf(err), " ("), ")") }
+	return style
+}
+
 // Explain wraps an error of the library in an error whose text is written for users of the command: see
-// [wording.Translate]. The text does not begin with "redlatch: ". Explain returns nil if err is nil.
+// [Configuration.Style]. The text does not begin with "redlatch: ". Explain returns nil if err is nil.
 func (c *Configuration) Explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &explained{err, wording.Translate(strings.TrimPrefix(err.Error(), "redlatch: "), c.Names()...)}
+	return &explained{err, strings.TrimPrefix(c.Style().Error(err), "redlatch: ")}
 }
 
 type explained struct {

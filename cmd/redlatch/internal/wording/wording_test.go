@@ -1,8 +1,13 @@
 package wording
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/pool"
 )
 
 func TestDuration(t *testing.T) {
@@ -25,23 +30,28 @@ func TestDuration(t *testing.T) {
 	}
 }
 
-func TestTranslate(t *testing.T) {
-	for text, want := range map[string]string{
-		"use WithRestartGuard(1m30s) or longer":               "use --restart-guard 1m30s or longer",
-		"locks cannot use WithFence here":                     "locks cannot use fencing tokens here",
-		"leave out WithFence":                                 "use another server",
-		"leave out WithRestartGuard or WithFence":             "leave out --restart-guard or use another server",
-		"or use WithFence instead of WithRestartGuard":        "or use REDLATCH_FENCE instead of --restart-guard",
-		"WithMaxHold, WithDriftFactor()":                      "--max-hold, drift factor",
-		"use WithNodeTimeout(1500ms)":                         "use --node-timeout 1.5s",
-		`lock "WithGrace 1500ms": no answer within 1500ms`:    `lock "WithGrace 1500ms": no answer within 1.5s`,
-		"allows no new locks for another 59m42.925s":          "allows no new locks for another 59m43s",
-		"node #1: context deadline exceeded":                  "b:1: timed out",
-		"clients on node #0 use majority(#0,#1,#2)":           "clients on a:1 use majority(a:1,b:1,#2)",
-		"node #2: dial tcp 10.0.0.1:6379: connection refused": "node #2: dial tcp 10.0.0.1:6379: connection refused",
+func TestStyle(t *testing.T) {
+	style := Style
+	style.Servers = []string{"a:1", "b-90s:1"}
+	const value = "WithGrace 1500ms node #0 context canceled"
+	for _, test := range []struct {
+		err  error
+		want string
+	}{
+		{message.Errorf("use WithRestartGuard(%v) or longer", time.Hour), "use --restart-guard 1h or longer"},
+		{message.Errorf("locks cannot use WithFence here"), "locks cannot use fencing tokens here"},
+		{message.Errorf("leave out WithFence"), "use another server"},
+		{message.Errorf("leave out WithRestartGuard or WithFence"), "leave out --restart-guard or use another server"},
+		{message.Errorf("or use WithFence instead of WithRestartGuard"), "or use REDLATCH_FENCE instead of --restart-guard"},
+		{message.Errorf("the expiry is %v", 100*time.Microsecond), "the expiry is 100µs"},
+		{pool.NotSent(pool.NoAnswer(400 * time.Millisecond)), "no answer within 0.4s"},
+		{pool.Quarantined(time.Hour), "QUARANTINE the restart guard allows no new locks on this server for another 1h"},
+		{message.Errorf("%v: %w", message.Node(1), context.DeadlineExceeded), "b-90s:1: timed out"},
+		{message.Errorf("%v: %s", message.Node(2), value), "node #2: " + value},
+		{message.Errorf("WithGrace: %w", errors.New(value)), "--grace: " + value},
 	} {
-		if got := Translate(text, "a:1", "b:1"); got != want {
-			t.Errorf("%s: got %s, want %s", text, got, want)
+		if got := style.Error(test.err); got != test.want {
+			t.Errorf("%v: got %s, want %s", test.err, got, test.want)
 		}
 	}
 }

@@ -1,0 +1,47 @@
+package wording
+
+import (
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/message"
+)
+
+// Style words the library's messages for users of the command: it names flags instead of Go options.
+var Style = message.Style{Terms: words, Duration: libraryDuration}
+
+// words maps parts of the library's constant texts to the words of the command. The first matching entry applies.
+var words = strings.NewReplacer(
+	// There is no flag for WithFence, because redlatch run always uses fencing tokens.
+	"leave out WithFence", "use another server",
+	"or WithFence", "or use another server", // after "leave out WithRestartGuard"
+	"use WithFence instead", "use REDLATCH_FENCE instead",
+	"WithFence does not", "fencing tokens do not",
+	"WithFence", "fencing tokens",
+
+	"WithRestartGuard(%v)", "--restart-guard %v",
+	"WithRestartGuard", "--restart-guard",
+	"WithExpiry", "--expiry",
+	"WithGrace", "--grace",
+	"WithMaxHold", "--max-hold",
+	"WithMaxWait", "--wait",
+	"WithMinHold", "--min-hold",
+	"WithNodeTimeout", "--node-timeout",
+	"WithNoWait", "--nonblock",
+	"WithPermits", "--permits",
+
+	"context canceled", "cancelled",
+	"context deadline exceeded", "timed out",
+)
+
+// Constant returns a constant text of the library, such as the result of pool.Remedy, in the words of the command. The
+// text must not contain a name or any other value.
+func Constant(text string) string { return message.Constant(text).Word(Style) }
+
+// libraryDuration is like [Duration], but does not round a short time to 0.
+func libraryDuration(d time.Duration) string {
+	if d.Abs() < time.Millisecond {
+		return d.String()
+	}
+	return Duration(d)
+}
