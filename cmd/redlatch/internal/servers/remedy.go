@@ -29,7 +29,7 @@ func remedyOf(err error) string {
 		}
 	}
 	if remedy, _ := pool.Remedy(err); remedy != "" {
-		return " (" + wording.Translate(remedy) + ")"
+		return " (" + wording.Constant(remedy) + ")"
 	}
 	return ""
 }
