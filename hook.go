@@ -250,6 +250,9 @@ func (l *lease) Observe(ctx context.Context, i int, op pool.Op, err error) {
 		}
 		m.notify(ctx, e)
 	})
+	if observe := m.redsync.Observe; observe != nil {
+		observe(i, m.locker.nodes.All[i].Failure())
+	}
 }
 
 // setLock sets the fields that identify the lock of the event. l may be nil.

@@ -70,6 +70,10 @@ type Settings struct {
 
 	// AnyName allows lock names that redlatch reserves for its helper keys.
 	AnyName bool
+
+	// Observe, unless nil, receives the current failure of a node, or nil, after each request to the node. Unlike the
+	// hooks, it also learns that a failing node now fails for another reason. It is called only if the mutex has hooks.
+	Observe func(node int, failure error)
 }
 
 // A Failure is an error that contains the answers of the nodes.
