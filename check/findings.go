@@ -19,6 +19,10 @@ func findings(r *Report, s *Setup, targets []target, style message.Style) []Find
 		if n.Error != "" {
 			continue
 		}
+		if n.Mode == "sentinel" { // all other findings would follow from this one
+			f.add(SeverityError, n.Node, "this server is a Sentinel, which stores no locks: use a Sentinel client with the name of the master")
+			continue
+		}
 		f.locks(n)
 		f.features(n)
 		f.version(n)

@@ -53,7 +53,7 @@ type Inspector interface {
 type Inspection struct {
 	Server  string `json:"server"` // for example "redis" or "valkey"
 	Version string `json:"version"`
-	Mode    string `json:"mode"`    // "standalone" or "cluster"
+	Mode    string `json:"mode"`    // "standalone", "cluster" or "sentinel"
 	Role    string `json:"role"`    // "master" or "replica"
 	RunID   string `json:"run_id"`  // identifies the server process
 	History string `json:"history"` // the replication ID, which replicas share with their master

@@ -34,8 +34,12 @@ func Remedy(err error) (remedy string, permanent bool) {
 	if !errors.As(err, &refusal) {
 		return "", false
 	}
+	if remedy := refusal.commandRemedy(); remedy != "" {
+		return remedy, true
+	}
+	cause, reply := refusal.cause(), withoutArguments(refusal.Message)
 	for _, r := range remedies {
-		if strings.HasPrefix(refusal.cause(), r.code) && strings.Contains(refusal.Message, r.text) {
+		if strings.HasPrefix(cause, r.code) && strings.Contains(reply, r.text) {
 			return r.remedy, r.permanent
 		}
 	}
@@ -57,6 +61,8 @@ const (
 	givePermissions = "give the user the permissions in https://github.com/redlatch/redlatch/blob/main/docs/operating.md"
 	checkPassword   = "correct the user name and the password"
 	allowScripts    = "the server, or a proxy before it, must allow the commands EVAL and EVALSHA"
+	ifSentinel      = "; if the server is a Sentinel, use a Sentinel client with the name of the master"
+	noCluster       = "this server is not part of a Redis Cluster: do not use a cluster client"
 )
 
 // remedies lists known error replies. A reply matches an entry if it begins with the entry's code
@@ -78,6 +84,7 @@ var remedies = []struct {
 	{"CROSSSLOT", "", true, "even a cluster client needs all keys of a lock in one slot: leave out WithRestartGuard, and use a name with a hash tag such as {job} if the client adds a prefix to keys"},
 	{"ERR", "SELECT is not allowed in cluster mode", true, "a Redis Cluster has only the database 0"},
 	{"ERR", "DB index is out of range", true, "the server has no such database"},
+	{"ERR", "cluster support disabled", true, noCluster},
 	{"ERR", "unknown command", true, allowScripts},
 	{"ERR", "not supported", true, allowScripts},
 	{"ERR", "unsupported", true, allowScripts},

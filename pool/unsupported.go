@@ -76,6 +76,9 @@ func spansSlots(err error) bool {
 // denied reports whether the server has denied a script one of its keys or commands. Each kind of
 // server has its own text for a denied command, but all of these texts mention the script.
 func denied(err error) bool {
-	return !errors.Is(err, ErrNotSent) &&
-		(refusedWith(err, "NOPERM") || refusedWith(err, "ERR") && strings.Contains(err.Error(), "script"))
+	var refusal *ServerError
+	if errors.Is(err, ErrNotSent) || !errors.As(err, &refusal) || refusal.refusesSetUp() {
+		return false
+	}
+	return refusedWith(err, "NOPERM") || refusedWith(err, "ERR") && strings.Contains(withoutArguments(refusal.Message), "script")
 }

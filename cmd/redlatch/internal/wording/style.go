@@ -30,6 +30,10 @@ var words = strings.NewReplacer(
 	"WithNoWait", "--nonblock",
 	"WithPermits", "--permits",
 
+	"use a Sentinel client with the name of the master", "name its master in the URL: redis://host:port?master_name=NAME",
+	"leave out the name of the master", "leave out master_name",
+	"do not use a cluster client", "leave out cluster=true",
+
 	"context canceled", "cancelled",
 	"context deadline exceeded", "timed out",
 )

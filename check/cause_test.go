@@ -1,0 +1,60 @@
+package check_test
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/pool"
+)
+
+func refusing(err error) *server {
+	s := goodServer("a")
+	s.refuse = func(pool.Request) error { return err }
+	return s
+}
+
+func TestCheckNamesTheCause(t *testing.T) {
+	sentinel := refusing(refusal("ERR unknown command 'evalsha', with args beginning with: 'job' "))
+	sentinel.facts = pool.Inspection{Server: "redis", Version: "7.0.15", Mode: "sentinel", Replicas: -1}
+	for want, s := range map[string]*server{
+		"error #0: this server is a Sentinel":    sentinel,
+		"check the TLS settings":                 refusing(pool.NotSent(tls.RecordHeaderError{Msg: "not TLS"})),
+		"close the Locker before its clients":    refusing(pool.NotSent(pool.ErrClientClosed)),
+		"this server is not part of a Redis":     refusing(pool.NotSent(refusal("ERR This instance has cluster support disabled"))),
+		"correct the user name and the password": refusing(errors.New("WRONGPASS as a plain error")),
+	} {
+		r := redlatch.New(s).Check(t.Context(), "job")
+		if got := findings(r); len(got) != 1 || !strings.Contains(got[0], want) || !errors.Is(r.Err(), redlatch.ErrConfig) {
+			t.Errorf("got the findings %q and the error %v, want one finding with %q, and ErrConfig", got, r.Err(), want)
+		}
+	}
+}
+
+// A style changes the words and the remedies of the findings, but neither names nor replies.
+func TestCheckInStyle(t *testing.T) {
+	down := errors.New("WithRestartGuard is down for 90s")
+	ctx := message.WithStyle(t.Context(), message.Style{
+		Terms:    strings.NewReplacer("WithRestartGuard", "GUARD"),
+		Duration: func(d time.Duration) string { return fmt.Sprint(d.Seconds(), " seconds") },
+		Remedy:   func(err error) string { return fmt.Sprint("is down: ", errors.Is(err, down)) },
+	})
+	volatile, full := goodServer("b"), goodServer("c")
+	volatile.facts.Persistence = pool.Persistence{Log: "no", Snapshots: "no"}
+	full.refuse = refuses(refusal("OOM no"), acquires(""))
+	got := findings(redlatch.New(refusing(down), volatile, full).Check(ctx, "WithRestartGuard"))
+	want := []string{
+		`error #2: clients cannot use the lock "WithRestartGuard": OOM no; is down: false`,
+		"error #0: the server does not answer: WithRestartGuard is down for 90s; is down: true",
+		"warning #1: the server stores nothing on disk: a restart loses every lock; use GUARD(8 seconds) or longer",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
