@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,8 +15,8 @@ import (
 const defaultServer = "127.0.0.1:6379"
 
 // connectHelp is the help text for the flags that select the servers.
-const connectHelp = `The flag --redis names the servers of the lock, separated by commas. A server is
-host:port, or one of
+const connectHelp = `The flag --redis names the servers of the lock. Separate them by commas, or
+repeat the flag. A server is host:port, or one of
 
     redis://[user[:password]@]host[:port][/database]
     rediss://...                    over TLS
@@ -23,6 +25,8 @@ host:port, or one of
     redis://...?cluster=true        a Redis Cluster; host is one of its servers
 
 To list more Sentinels, or more servers of the Cluster, append &addr=host:port.
+If the Sentinels have a password, append &sentinel_password=PASSWORD in
+REDLATCH_REDIS. With --cacert or --cert, host:port also uses TLS.
 
 With one server, locks stop working when this server fails. To prevent that, use
 three or five masters that do not replicate each other. A majority of them must
@@ -43,27 +47,34 @@ variable REDLATCH_PASSWORD. Redlatch rejects passwords on the command line,
 because all users of the machine can read them.`
 
 // A connection contains the flags for the servers, their passwords and certificates, and the node timeout.
-// If a flag is not set, its environment variable is used.
+// If a flag is not set, its environment variable is used. Warnings go to the output of the flag set.
 type connection struct {
 	flags  *pflag.FlagSet
-	values map[string]*string // the keys are the names of the flags
+	values map[string]*[]string // the keys are the names of the flags; a flag can be repeated
 }
 
+var (
+	listFlags   = []string{"redis", "from", "to"} // repeated values add up
+	singleFlags = []string{"password-file", "cacert", "cert", "key", "node-timeout"}
+)
+
 func (c *connection) add(flags *pflag.FlagSet) {
-	c.flags, c.values = flags, make(map[string]*string)
+	c.flags, c.values = flags, make(map[string]*[]string)
 	for _, f := range []struct{ name, usage string }{
 		{"redis", "the Redis or Valkey `servers`, separated by commas (default " + defaultServer + ")"},
 		{"from", "the old `servers`, while clients move to the new servers in --to"},
 		{"to", "the new `servers`, while clients move from the old servers in --from"},
 		{"password-file", "the `file` that contains the password, for servers whose URL has none"},
-		{"cacert", "the PEM `file` with certificate authorities for TLS (default: the authorities of the system)"},
-		{"cert", "the PEM `file` with the client certificate for TLS"},
-		{"key", "the PEM `file` with the private key for --cert"},
+		{"cacert", "use TLS, and trust the certificate authorities in this PEM `file` (default for rediss://: those of the system)"},
+		{"cert", "use TLS with the client certificate in this PEM `file`"},
+		{"key", "the PEM `file` with the private key for --cert (default: the file of --cert)"},
 		{"node-timeout", "wait for a server for at most this many `seconds` (default: 3, and longer for a renewal)"},
 	} {
-		c.values[f.name] = flags.String(f.name, "", f.usage)
+		c.values[f.name] = flags.StringArray(f.name, nil, f.usage)
 	}
 }
+
+func (c *connection) warn(text string) { fmt.Fprintln(c.flags.Output(), "redlatch: warning: "+text) }
 
 // variable returns the name of the environment variable for a flag.
 func variable(flag string) string {
@@ -72,10 +83,38 @@ func variable(flag string) string {
 
 // value returns the value of a flag, or the value of its environment variable if the flag is not set.
 func (c *connection) value(flag string) string {
-	if c.flags.Changed(flag) {
-		return *c.values[flag]
+	switch values := *c.values[flag]; {
+	case !c.flags.Changed(flag):
+		return os.Getenv(variable(flag))
+	case slices.Contains(listFlags, flag):
+		return servers.JoinLists(values)
+	default:
+		return values[len(values)-1]
 	}
-	return os.Getenv(variable(flag))
+}
+
+// source returns the name of the flag, or of its environment variable if the value comes from there.
+func (c *connection) source(flag string) string {
+	if _, set := os.LookupEnv(variable(flag)); set && !c.flags.Changed(flag) {
+		return variable(flag)
+	}
+	return "--" + flag
+}
+
+// checkRepeated rejects an empty list among others, which would make the quorum smaller. It warns about values that a
+// later flag replaces.
+func (c *connection) checkRepeated() error {
+	for _, flag := range listFlags {
+		if values := *c.values[flag]; c.value(flag) != "" && slices.ContainsFunc(values, func(v string) bool { return servers.Trim(v) == "" }) {
+			return usageErrorf("one of the flags --%s is empty: use host:port, such as localhost:6379", flag)
+		}
+	}
+	for _, flag := range singleFlags {
+		if slices.ContainsFunc(*c.values[flag], func(v string) bool { return v != c.value(flag) }) {
+			c.warn("--" + flag + " is repeated, and only the last value applies")
+		}
+	}
+	return nil
 }
 
 // hasServerFlag reports whether --redis, --from or --to is set on the command line.
@@ -86,7 +125,7 @@ func (c *connection) hasServerFlag() bool {
 // serverLists returns the values of --redis, --from and --to, or of their environment variables. The command line takes
 // precedence: for example, --redis causes REDLATCH_FROM and REDLATCH_TO to be ignored.
 func (c *connection) serverLists() (list, from, to string) {
-	list, from, to = c.value("redis"), c.value("from"), c.value("to")
+	list, from, to = servers.Trim(c.value("redis")), servers.Trim(c.value("from")), servers.Trim(c.value("to"))
 	switch {
 	case !c.hasServerFlag():
 	case !c.flags.Changed("redis"):
@@ -105,14 +144,14 @@ const (
 
 // nodeTimeout returns the value of --node-timeout or of its environment variable. The value 0 selects the default.
 func (c *connection) nodeTimeout() (time.Duration, error) {
-	source, text := "--node-timeout", c.value("node-timeout")
-	if !c.flags.Changed("node-timeout") {
-		if source = variable("node-timeout"); text == "" {
-			return 0, nil
-		}
+	source, text := c.source("node-timeout"), servers.Trim(c.value("node-timeout"))
+	if text == "" && !c.flags.Changed("node-timeout") {
+		return 0, nil
 	}
 	var timeout seconds
 	switch err := timeout.Set(text); {
+	case err != nil && servers.MayContainPassword(text):
+		return 0, usageErrorf("%s: %v", source, err)
 	case err != nil:
 		return 0, usageErrorf("%s %q: %v", source, text, err)
 	case timeout != 0 && timeout < minNodeTimeout, timeout > maxNodeTimeout:
@@ -121,18 +160,47 @@ func (c *connection) nodeTimeout() (time.Duration, error) {
 	return time.Duration(timeout), nil
 }
 
+// password returns the password for servers whose URL has none. The flag takes precedence over REDLATCH_PASSWORD, and
+// that variable over REDLATCH_PASSWORD_FILE.
+func (c *connection) password() (string, error) {
+	password, file := os.Getenv("REDLATCH_PASSWORD"), c.value("password-file")
+	if file == "" {
+		return password, nil
+	}
+	if password != "" && !c.flags.Changed("password-file") {
+		if !containsPassword(file, password) {
+			c.warn("REDLATCH_PASSWORD_FILE is ignored, because REDLATCH_PASSWORD is set: unset one of them")
+		}
+		return password, nil
+	}
+	password, err := servers.ReadPassword(file)
+	if err == nil && servers.Trim(password) == "" {
+		c.warn("the file of " + c.source("password-file") + " is empty: write the password to it")
+	}
+	return password, flagError(c.source("password-file"), err)
+}
+
+// containsPassword reports whether a regular file contains the password. It does not read from a pipe.
+func containsPassword(file, password string) bool {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	saved, err := servers.ReadPassword(file)
+	return err == nil && servers.Trim(saved) == servers.Trim(password)
+}
+
 // open returns the configuration of the servers, and does not connect to them. If a flag is invalid, the error is a
 // *usageError.
 func (c *connection) open() (*servers.Configuration, error) {
-	access := servers.Access{CA: c.value("cacert"), Certificate: c.value("cert"), Key: c.value("key"), Password: os.Getenv("REDLATCH_PASSWORD")}
-	if file := c.value("password-file"); file != "" && (access.Password == "" || c.flags.Changed("password-file")) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return nil, usageErrorf("--password-file: %v", err)
-		}
-		access.Password = strings.TrimRight(string(text), "\r\n")
+	c.warnOfVariables()
+	err := c.checkRepeated()
+	if err != nil {
+		return nil, err
 	}
-	var err error
+	access := servers.Access{CA: c.value("cacert"), Certificate: c.value("cert"), Key: c.value("key"), Warn: c.warn}
+	if access.Password, err = c.password(); err != nil {
+		return nil, err
+	}
 	if access.NodeTimeout, err = c.nodeTimeout(); err != nil {
 		return nil, err
 	}
@@ -145,13 +213,27 @@ func (c *connection) open() (*servers.Configuration, error) {
 	case from != "":
 		access.OnCommandLine = c.flags.Changed("from") || c.flags.Changed("to")
 		opened, err := servers.NewJoint(from, to, access)
-		return opened, flagError("--from, --to", err)
+		return opened, flagError(c.source("from")+", "+c.source("to"), err)
 	case list == "" && !c.flags.Changed("redis"):
+		if err := c.checkDefault(); err != nil {
+			return nil, err
+		}
 		list = defaultServer
 	}
 	access.OnCommandLine = c.flags.Changed("redis")
 	opened, err := servers.New(list, access)
-	return opened, flagError("--redis", err)
+	return opened, flagError(c.source("redis"), err)
+}
+
+// checkDefault returns an error if a list of servers is set but empty. With the default server, each machine would
+// have a lock of its own.
+func (c *connection) checkDefault() error {
+	for _, flag := range listFlags {
+		if _, set := os.LookupEnv(variable(flag)); c.flags.Changed(flag) || set && !c.hasServerFlag() {
+			return usageErrorf("%s is empty: name the servers, or remove it to use %s", c.source(flag), defaultServer)
+		}
+	}
+	return nil
 }
 
 // flagError adds the name of a flag to err, and returns the result as a *usageError. It returns nil if err is nil.
@@ -184,7 +266,7 @@ func withoutPasswords(environment []string) []string {
 func (c *connection) environment() []string {
 	list, from, to := c.serverLists()
 	all := []string{"REDLATCH_REDIS=" + list, "REDLATCH_FROM=" + from, "REDLATCH_TO=" + to}
-	for _, name := range []string{"password-file", "cacert", "cert", "key", "node-timeout"} {
+	for _, name := range singleFlags {
 		all = append(all, variable(name)+"="+c.value(name))
 	}
 	if c.flags.Changed("password-file") {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"os/exec"
 	"strconv"
@@ -40,7 +41,8 @@ shows when each replica holds the lock. You do not need a server.
 Demo starts a server that is compatible with Redis, on a free port of 127.0.0.1.
 With --nodes 3, it starts three servers, and a majority of them must grant the
 lock. During the demo, it stops one of them for a while, and the replicas
-continue. With --redis, the replicas use your own servers.
+continue. With --redis, the replicas use your own servers. Demo ignores the
+variable REDLATCH_REDIS.
 
 Demo also checks that no two replicas hold the lock at the same time. For this
 check, each replica reports the beginning and the end of its turns to demo, and
@@ -103,6 +105,11 @@ func (f demoFlags) config() (demo.Config, error) {
 	}
 	c.Patience = servers.Patience(timeout)
 	if !f.hasServerFlag() { // without --redis, --from or --to, start embedded servers and ignore those in the environment
+		for _, flag := range []string{"password-file", "cacert", "cert", "key"} {
+			if f.flags.Changed(flag) {
+				f.warn("--" + flag + " is ignored without --redis, because demo starts its own servers")
+			}
+		}
 		return c, nil
 	}
 	c.Servers, err = f.open()
@@ -122,7 +129,8 @@ func (f demoFlags) replicaCommand(number int, embedded []string, lock string) (*
 	cmd := exec.Command(self, replicaSubcommand, "--number", strconv.Itoa(number), "--lock", lock)
 	cmd.Env = append(os.Environ(), f.environment()...)
 	if embedded != nil {
-		cmd.Env = append(cmd.Env, "REDLATCH_REDIS="+strings.Join(embedded, ","), "REDLATCH_FROM=", "REDLATCH_TO=", "REDLATCH_PASSWORD=", "REDLATCH_PASSWORD_FILE=")
+		cmd.Env = append(cmd.Env, "REDLATCH_REDIS="+strings.Join(embedded, ","), "REDLATCH_FROM=", "REDLATCH_TO=", "REDLATCH_PASSWORD=", "REDLATCH_PASSWORD_FILE=",
+			"REDLATCH_CACERT=", "REDLATCH_CERT=", "REDLATCH_KEY=")
 	}
 	return cmd, nil
 }
@@ -137,6 +145,7 @@ func newDemoReplica() *cobra.Command {
 		Args:   noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			demo.LeaveSignalsToParent()
+			cmd.Flags().SetOutput(io.Discard) // the demo has printed the warnings
 			configuration, err := c.open()
 			if err != nil {
 				return err

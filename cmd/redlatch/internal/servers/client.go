@@ -3,6 +3,7 @@ package servers
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -35,7 +36,7 @@ const sentinelMargin = 500 * time.Millisecond
 // newClient returns a client that has the timeouts of o. Without such timeouts, the client waits for an answer until
 // the deadline of the command's context. The given patience, but at least node.MaxPatience, limits the work that has no
 // deadline: connecting, asking Sentinels, and loading the slots of a Cluster.
-func newClient(o redis.UniversalOptions, patience time.Duration) redis.UniversalClient {
+func newClient(o redis.UniversalOptions, t transport, patience time.Duration) redis.UniversalClient {
 	o.ContextTimeoutEnabled, o.DialerRetries, o.MaxRetries = true, 1, -1 // redlatch retries
 
 	// Each of these features would add a round trip to the first request.
@@ -53,15 +54,20 @@ func newClient(o redis.UniversalOptions, patience time.Duration) redis.Universal
 	o.DialTimeout, o.ReadTimeout, o.WriteTimeout = cmp.Or(o.DialTimeout, dial), cmp.Or(o.ReadTimeout, read), cmp.Or(o.WriteTimeout, limit)
 	o.PoolTimeout = cmp.Or(o.PoolTimeout, time.Hour) // go-redis cannot turn this timeout off
 
+	if t.encrypted {
+		o.Dialer = t.dialer(o.Addrs, o.DialTimeout, patience)
+	}
+
 	// Go-redis passes its options on to the clients of the Sentinels, which have no hooks and must keep ReadTimeout.
-	awaitLateAnswers := func(c *redis.Client) {
+	addHooks := func(c *redis.Client) {
+		c.AddHook(&diagnosis{masterName: o.MasterName, hasSentinelPassword: o.SentinelPassword != "", database: o.DB, encrypted: t.encrypted})
 		if !hasReadTimeout {
 			c.Options().ReadTimeout = 0
 			c.AddHook(defaultDeadline(limit))
 		}
 	}
 	var client redis.UniversalClient
-	if o.IsClusterMode && o.MasterName == "" {
+	if o.IsClusterMode {
 		cluster := o.Cluster()
 		cluster.DisableRoutingPolicies = true // else the first request waits for the long reply to COMMAND
 		client = redis.NewClusterClient(cluster)
@@ -70,11 +76,25 @@ func newClient(o redis.UniversalOptions, patience time.Duration) redis.Universal
 	}
 	switch c := client.(type) {
 	case *redis.Client:
-		awaitLateAnswers(c)
+		addHooks(c)
 	case *redis.ClusterClient:
-		c.OnNewNode(awaitLateAnswers)
+		c.OnNewNode(addHooks)
 	}
 	return client
+}
+
+// setClientName returns a function that names a connection. Unlike with the option ClientName of go-redis, the
+// connection is usable if the server rejects the name. The function rejected is then called once.
+func setClientName(name string, rejected func()) func(context.Context, *redis.Conn) error {
+	rejected = sync.OnceFunc(rejected)
+	return func(ctx context.Context, conn *redis.Conn) error {
+		err := conn.ClientSetName(ctx, name).Err()
+		if isReply(err) {
+			rejected()
+			return nil
+		}
+		return err
+	}
 }
 
 // A defaultDeadline is a hook that limits the duration of commands whose context has no deadline.

@@ -19,6 +19,12 @@ var remedies = []struct{ code, remedy string }{
 // remedyOf returns a text in parentheses that tells how to correct a server's error. It returns "" if no remedy is
 // known.
 func remedyOf(err error) string {
+	if errors.As(err, new(*diagnosed)) { // the text contains the remedy
+		return ""
+	}
+	if unknown := new(net.DNSError); errors.As(err, &unknown) && unknown.IsNotFound {
+		return " (correct the name of the host in --redis)"
+	}
 	var failed *net.OpError
 	if errors.As(err, &failed) && failed.Op == "dial" {
 		return " (start the server, or correct --redis)"

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -23,8 +23,10 @@ type Server struct {
 	Name string // such as "10.0.0.1:6379"; contains no password
 	Pool pool.Pool
 
-	options *redis.UniversalOptions
-	client  redis.UniversalClient
+	options    *redis.UniversalOptions
+	transport  transport
+	clientName string
+	client     redis.UniversalClient
 }
 
 // A Configuration contains the servers of a lock, and the rule for how many of them must grant the lock.
@@ -36,14 +38,15 @@ type Configuration struct {
 }
 
 // New returns the configuration in which a majority of the listed servers must grant each lock. Commas or spaces
-// separate the addresses. [Access] describes the format of an address. New does not connect to the servers.
+// separate the addresses, whose forms are in docs/connecting.md. New does not connect to the servers. Its errors and
+// warnings contain no password.
 func New(list string, access Access) (*Configuration, error) {
 	c := &Configuration{nodeTimeout: access.NodeTimeout}
 	var err error
-	if c.from, err = c.add(list, access); err == nil {
-		c.createClients()
+	if c.from, err = c.add(list, access); err != nil {
+		return c, err
 	}
-	return c, err
+	return c, c.open(access)
 }
 
 // NewJoint returns the configuration in which each lock needs a majority of the servers in each of the two lists. A
@@ -54,52 +57,56 @@ func NewJoint(from, to string, access Access) (*Configuration, error) {
 	if c.from, err = c.add(from, access); err != nil {
 		return c, err
 	}
-	if c.to, err = c.add(to, access); err == nil {
-		c.createClients()
+	if c.to, err = c.add(to, access); err != nil {
+		return c, err
 	}
-	return c, err
+	return c, c.open(access)
+}
+
+// open checks the settings that concern all servers, and creates the clients.
+func (c *Configuration) open(access Access) error {
+	if err := c.configureTLS(access); err != nil {
+		return err
+	}
+	if access.Password != "" && !slices.ContainsFunc(c.Servers, func(s *Server) bool { return s.options.Password == access.Password }) {
+		access.warnf("the password of --password-file or REDLATCH_PASSWORD is ignored, because each URL has another one")
+	}
+	c.createClients()
+	return nil
 }
 
 func (c *Configuration) createClients() {
 	for _, s := range c.Servers {
-		s.client = newClient(*s.options, c.Patience())
+		s.client = newClient(*s.options, s.transport, c.Patience())
 		s.Pool = goredis.NewPool(s.client)
 	}
 }
 
+// emptyEntry matches the gap that an unset variable leaves in a list such as "$A,$B,$C".
+var emptyEntry = regexp.MustCompile(`(^|,)\s*(,|$)`)
+
 // add adds the listed servers to c, and returns the set of their indices.
 func (c *Configuration) add(list string, access Access) (quorum.Set, error) {
-	var set quorum.Set
-	addresses := splitList(list)
-	if len(addresses) == 0 {
-		return 0, errors.New("missing server: use host:port, such as localhost:6379")
+	addresses, err := parseList(list)
+	if err != nil {
+		return 0, err
 	}
+	if emptyEntry.MatchString(Trim(list)) {
+		access.warnf("the list of servers has an empty entry: add the missing server, or remove the comma")
+	}
+	var set quorum.Set
 	for _, address := range addresses {
-		options, err := access.parse(address)
+		s, err := access.server(address)
 		if err != nil {
 			return 0, err
 		}
-		name := nameOf(options)
-		i := slices.IndexFunc(c.Servers, func(s *Server) bool { return s.Name == name })
-		switch {
-		case i >= 0 && set.Has(i):
-			return 0, fmt.Errorf("%s is listed twice: list each server once", name)
-		case i < 0 && len(c.Servers) == quorum.MaxNodes:
-			return 0, fmt.Errorf("too many servers: list at most %d", quorum.MaxNodes)
-		case i < 0:
-			i = len(c.Servers)
-			c.Servers = append(c.Servers, &Server{Name: name, options: options})
-		default:
-			limitTimeouts(c.Servers[i].options, options.Simple())
+		i, err := c.place(s, set, access)
+		if err != nil {
+			return 0, err
 		}
 		set = set.With(i)
 	}
 	return set, nil
-}
-
-// splitList returns the addresses in a list.
-func splitList(list string) []string {
-	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\t' })
 }
 
 // libraryExpiry is the expiry of a lock without redlatch.WithExpiry.

@@ -34,11 +34,11 @@ func TestNew(t *testing.T) {
 		{":6379", "", `invalid server ":6379": use host:port, such as localhost:6379`},
 		{"a:0", "", `invalid server "a:0": use host:port, such as localhost:6379`},
 		{"a:65536", "", `invalid server "a:65536": use host:port, such as localhost:6379`},
-		{"a:redis", "", `invalid server "a:redis": use host:port, such as localhost:6379`},
+		{"a:redis", "", `invalid server: use host:port, such as localhost:6379`},
 		{"a:1,b:1, redis://u:p@a:1", "", "a:1 is listed twice: list each server once"},
-		{"http://a:1", "", "http://a:1: invalid URL scheme: http"},
-		{"redis://u:secret@a:1/x", "", `redis://u:xxxxx@a:1/x: invalid database number: "x"`},
-		{"redis://a:1?addr=b:2", "", "redis://a:1?addr=b%3A2: unexpected option: addr"},
+		{"http://a:1", "", "invalid server: unknown scheme: use redis://, rediss:// for TLS, or unix://"},
+		{"redis://u:secret@a:1/x", "", "invalid server: invalid database: use a number, as in redis://host/1"},
+		{"redis://a:1?addr=b:2", "", "invalid server: the parameter addr needs master_name or cluster=true: separate independent servers by commas"},
 	}
 	for _, test := range tests {
 		c, err := New(test.list, Access{})
@@ -64,9 +64,13 @@ func TestWithoutPasswords(t *testing.T) {
 		"redis://u:secret@a:1/2": "redis://u@a:1/2",
 		"rediss://:secret@a:1":   "rediss://@a:1",
 		"redis://u@s:1?master_name=m&sentinel_password=secret&addr=t:1": "redis://u@s:1?addr=t%3A1&master_name=m",
-		"redis://a:1?sentinel_password=secret%,b:1":                     "redis://a:1,b:1",
+		"redis://a:1?sentinel_password=secret,b:1":                      "redis://a:1,b:1",
+		"redis://a:1?sentinel_password=secret%,b:1":                     "invalid",
+		"\"valkeys://a:1?password=se#cret\"\r\n":                        "rediss://a:1",
+		"tcp://:secret@a:1":                                             "tcp://@a:1",
+		"redis://u:12,secret@a:1":                                       "invalid",
 		"unix://u:secret@/run/redis.sock?db=1":                          "unix://u@/run/redis.sock?db=1",
-		"a:1,redis://u:sec/ret@b:1":                                     "a:1,invalid",
+		"a:1,redis://u:sec/ret@b:1":                                     "invalid",
 	} {
 		got := WithoutPasswords(list)
 		if got != want {
@@ -74,7 +78,7 @@ func TestWithoutPasswords(t *testing.T) {
 		}
 		if c, err := New(got, Access{}); err == nil {
 			c.Close()
-		} else if strings.Contains(want, ":") && !strings.HasSuffix(want, "invalid") {
+		} else if strings.Contains(want, ":") {
 			t.Errorf("%q: %v", got, err)
 		}
 	}
