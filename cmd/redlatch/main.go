@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -28,12 +29,18 @@ func execute(ctx context.Context, args []string, out, errOut io.Writer) int {
 	root.SetOut(out)
 	root.SetErr(errOut)
 	started := false
-	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
+	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
+		started = true
+		cmd.Flags().SetOutput(errOut) // for warnings about flags
+	}
 
 	cmd, err := root.ExecuteContextC(ctx)
 	status, usage := statusOf(err)
 	if err != nil && !started { // cobra has rejected the arguments
 		status, usage = statusUsage, true
+	}
+	if usage {
+		err = errors.New(withoutSecrets(err.Error(), args))
 	}
 	if err != nil && err.Error() != "" {
 		fmt.Fprintf(errOut, "redlatch: %s\n", strings.TrimPrefix(err.Error(), "redlatch: "))
