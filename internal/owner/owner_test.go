@@ -17,14 +17,14 @@ func TestDescribe(t *testing.T) {
 		"billing/nightly/" + random:          "billing/nightly (Pf/iQm3k...)",
 		"billing/" + random:                  "billing (Pf/iQm3k...)",
 		"/4711/" + random:                    "/4711 (Pf/iQm3k...)",
-		"\x1b[2J\n\u202e/1/" + random:        "\ufffd[2J\ufffd\ufffd, process 1 (Pf/iQm3k...)",
+		"\x1b[2J\n\u202e/1/" + random:        `"\x1b[2J\n\u202e", process 1 (Pf/iQm3k...)`,
 		random:                               "Pf/iQm3k...",
 		"Pf/iQm3kUuOe1mYxZ5xGwA==":           "Pf/iQm3k...", // a value of redsync
 		random + "/retained":                 "Pf/iQm3k...",
 		"web-1/4711/other software's value":  "web-1/47...",
-		"\x1b[2J":                            "\ufffd[2J",
+		"\x1b[2J":                            `"\x1b[2J"`,
 		"old":                                "old",
-		"":                                   "",
+		"":                                   `""`,
 	} {
 		if got := Describe(value); got != want {
 			t.Errorf("%q: got %q, want %q", value, got, want)
