@@ -9,7 +9,6 @@ import (
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/survey"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // List yields the [Status] of each lock whose name begins with prefix, sorted by name. The prefix is text, not a
@@ -58,55 +57,26 @@ func (e *listError) Word(s message.Style) string {
 	return "redlatch: listing the locks with the prefix " + display.Quoted(e.prefix) + ": " + e.text(s)
 }
 
-// A scan contains the entries of one node, by key.
-type scan = map[string]pool.Entry
-
 // scan returns the sorted result of [Locker.List], or the reasons why it has failed.
 func (m *Mutex) scan(ctx context.Context, prefix string) ([]Status, []error) {
 	if reasons := m.readable(ctx); reasons != nil {
 		return nil, reasons
 	}
 	nodes, reader := &m.locker.nodes, m.reader()
-	answered := func(replies []survey.Reply[scan]) bool {
-		return survey.Agree(nodes.Rule, replies, func(scan) bool { return true })
-	}
-	replies := survey.Survey[scan]{
+	replies := survey.Survey[survey.Scan]{
 		Nodes: len(nodes.All), Rule: nodes.Rule,
-		Request: func(ctx context.Context, i int) (scan, error) { return reader.Scan(ctx, nodes.All[i], m.prefix+prefix) },
-		Decided: func(replies []survey.Reply[scan]) bool {
-			return answered(replies) && !slices.ContainsFunc(m.merge(replies), func(s Status) bool { return s.State == StateUndecided })
+		Request: func(ctx context.Context, i int) (survey.Scan, error) {
+			return reader.Scan(ctx, nodes.All[i], m.prefix+prefix)
 		},
+		Decided: func(replies []survey.Reply[survey.Scan]) bool { return survey.Settled(nodes.Rule, replies) },
 	}.Run(ctx)
-	if !answered(replies) || ctx.Err() != nil {
+	if !survey.Scanned(nodes.Rule, replies) || ctx.Err() != nil {
 		return nil, unanswered(ctx, m, replies)
 	}
-	found := m.merge(replies)
+	var found []Status
+	for key, lock := range survey.Locks(nodes.Rule, replies) {
+		found = append(found, statusOf(strings.TrimPrefix(key, m.prefix), lock))
+	}
 	slices.SortFunc(found, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
 	return found, nil
-}
-
-// merge returns the status of each lock that a node has reported, unless the lock is free.
-func (m *Mutex) merge(scans []survey.Reply[scan]) (found []Status) {
-	entries := make([]survey.Reply[pool.Entry], len(scans))
-	for i, s := range scans {
-		for key := range s.Value {
-			merged := slices.ContainsFunc(scans[:i], func(earlier survey.Reply[scan]) bool { return earlier.Value[key].Held })
-			if merged || pool.IsHelperKey(key) || isOldHelperKey(key) {
-				continue
-			}
-			for j, s := range scans {
-				entries[j] = survey.Reply[pool.Entry]{Value: s.Value[key], Err: s.Err}
-			}
-			if lock := survey.Judge(m.locker.nodes.Rule, entries); lock.Verdict != survey.Free {
-				found = append(found, statusOf(strings.TrimPrefix(key, m.prefix), lock))
-			}
-		}
-	}
-	return found
-}
-
-// isOldHelperKey reports whether key is a token counter of release 0.1.0. Its other helper keys are not strings.
-func isOldHelperKey(key string) bool {
-	name, found := strings.CutSuffix(key, ":redlatch-fence")
-	return found && strings.Contains(name, "}")
 }
