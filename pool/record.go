@@ -13,13 +13,16 @@ type Record struct {
 	Owner string        // the value of the key, which identifies the client that holds the lock
 	TTL   time.Duration // the key's time to live; [NoExpiry] if the key never expires, 0 if unknown
 
-	Waiting int      // the length of the wait queue
+	Waiting int      // the length of the wait queue; if it is empty, that of the queue for the lock's permits
 	Queue   []Waiter // the first hundred clients in the queue, in order
 
 	// Line is the same slice as Queue.
 	//
 	// Deprecated: Use Queue.
 	Line []Waiter
+
+	Token   int64 // if Held, the greatest fencing token that the node has issued for the lock; 0 if unknown
+	Permits int   // unless Held, how many of the lock's other permits are held
 }
 
 // A Waiter is a client in the wait queue of a lock.
@@ -44,19 +47,23 @@ var recordText string
 var forceText string
 
 var (
-	recordScript = script("c7547abf495b848b713af92914468a3e5076dff9", recordText)
+	recordScript = script("cc7663aebca44b89de0df768858213c5d7589306", recordText)
 	forceScript  = script("ba333baa6195c9c7ced1212e4a8d276f4e74341e", replicaText+forceText)
 )
 
 // Record returns what the server stores for the lock with the given name. The timeout has the same
-// meaning as in a [Request].
+// meaning as in a [Request]. If the server denies access to the helper keys, Record reports only the key.
 func (r *Redis) Record(ctx context.Context, timeout time.Duration, name string) (Record, error) {
 	c := call{redis: r, ctx: ctx, start: time.Now(), Request: Request{Timeout: timeout}}
-	command := []any{"EVALSHA", recordScript.hash, int64(1), name}
-	if queue := helperKey(name, queueKind); queue != "" {
-		command = []any{"EVALSHA", recordScript.hash, int64(2), name, queue}
+	var reply any
+	var err error
+	queue := helperKey(name, queueKind)
+	if queue != "" {
+		reply, err = c.eval(&recordScript, []any{"EVALSHA", recordScript.hash, int64(2), name, queue, int64(maxWaiters)})
 	}
-	reply, err := c.eval(&recordScript, append(command, int64(maxWaiters)))
+	if queue == "" || refusesKeys(err) {
+		reply, err = c.eval(&recordScript, []any{"EVALSHA", recordScript.hash, int64(1), name, int64(maxWaiters)})
+	}
 	if err != nil {
 		return Record{}, err
 	}
@@ -70,18 +77,20 @@ func (r *Redis) Record(ctx context.Context, timeout time.Duration, name string) 
 // recordOf converts the reply of record.lua into a Record.
 func recordOf(reply any) (Record, bool) {
 	r, _ := reply.([]any)
-	if len(r) < 4 || len(r)%3 != 1 {
+	if len(r) < 6 || len(r)%3 != 0 {
 		return Record{}, false
 	}
 	held, ok1 := r[0].(int64)
 	owner, ok2 := r[1].(string)
 	ttl, ok3 := r[2].(int64)
 	waiting, ok4 := r[3].(int64)
-	if !ok1 || !ok2 || !ok3 || !ok4 {
+	token, ok5 := r[4].(string)
+	permits, ok6 := r[5].(int64)
+	if !ok1 || !ok2 || !ok3 || !ok4 || !ok5 || !ok6 {
 		return Record{}, false
 	}
-	record := Record{Held: held == 1, Owner: owner, TTL: ttlOf(ttl), Waiting: int(waiting)}
-	for r = r[4:]; len(r) > 0; r = r[3:] {
+	record := Record{Held: held == 1, Owner: owner, TTL: ttlOf(ttl), Waiting: int(waiting), Token: tokenOf(token), Permits: int(permits)}
+	for r = r[6:]; len(r) > 0; r = r[3:] {
 		value, ok1 := r[0].(string)
 		waited, ok2 := r[1].(int64)
 		notified, ok3 := r[2].(int64)

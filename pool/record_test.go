@@ -9,12 +9,12 @@ import (
 
 func TestRecord(t *testing.T) {
 	s := &scripted{t: t, replies: []any{
-		noScript, []any{int64(1), "o", int64(1500), int64(7), "v", int64(2000), int64(1), "w", int64(-1), int64(0)},
-		[]any{int64(0), "", int64(0), int64(0)},
+		noScript, []any{int64(1), "o", int64(1500), int64(7), "12", int64(0), "v", int64(2000), int64(1), "w", int64(-1), int64(0)},
+		[]any{int64(0), "", int64(0), int64(0), "", int64(0)},
 	}}
 	node := NewRedis(s)
 	got, err := node.Record(t.Context(), time.Second, "a")
-	want := Record{Held: true, Owner: "o", TTL: 1500 * time.Millisecond, Waiting: 7,
+	want := Record{Held: true, Owner: "o", TTL: 1500 * time.Millisecond, Waiting: 7, Token: 12,
 		Queue: []Waiter{{"v", 2 * time.Millisecond, true, true}, {"w", 0, false, false}}}
 	want.Line = want.Queue
 	if err != nil || !reflect.DeepEqual(got, want) {
@@ -28,7 +28,7 @@ func TestRecord(t *testing.T) {
 	}
 	for _, reply := range []any{
 		nil, "OK", []any{}, integers(1, 2, 3, 4), []any{int64(1), "o", int64(1)},
-		[]any{int64(1), "o", int64(1), int64(1), "v"}, []any{int64(1), "o", int64(1), int64(1), "v", "1", int64(1)},
+		[]any{int64(1), "o", int64(1), int64(1), "", int64(0), "v"}, []any{int64(1), "o", int64(1), int64(1), "", int64(0), "v", "1", int64(1)},
 	} {
 		s.replies = []any{reply}
 		if got, err := node.Record(t.Context(), time.Second, "a"); err == nil {

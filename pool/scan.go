@@ -20,7 +20,7 @@ type Sharded interface {
 //go:embed scripts/scan.lua
 var scanText string
 
-var scanScript = script("f6245e6f014fdd842ca5caad9cdfc302d79bb94b", replicaText+entryText+scanText)
+var scanScript = script("0eb465230ab38491448c1f08142f69937157d787", replicaText+entryText+scanText)
 
 var (
 	errUnknownShards = &unsupported{

@@ -30,6 +30,9 @@ func (n *Node) Scan(ctx context.Context, req pool.Request, page func([]pool.Entr
 	now := time.Now()
 	for name := range n.keys {
 		if e := n.entry(name, now); e.Held && strings.HasPrefix(name, req.Name) {
+			if e.Waiting == 0 {
+				e.Waiting = len(n.permits[name].Waiting)
+			}
 			entries = append(entries, e)
 		}
 	}

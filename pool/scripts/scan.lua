@@ -10,6 +10,7 @@
 -- ARGV[3]  the prefix of the names, as text
 --
 -- Reply: {cursor, name, value, ttl, waiting, name, ...}: see entry.lua. The names lack ARGV[2].
+-- If the wait queue is empty, waiting is the length of the queue in permit.lua.
 -- Keys that the user may not read are left out. A replica replies with an error: see replica.lua.
 
 if KEYS[1] then
@@ -30,8 +31,12 @@ for _, key in ipairs(page[2]) do
 	if type(size) == 'number' then
 		local name = string.sub(key, #ARGV[2] + 1)
 		local tag = string.find(name, '^[^{]*{[^}]+}') and '' or '{' .. name .. '}:'
-		local value, ttl, waiting = entry(key, size, key .. ':redlatch:' .. tag .. 'queue')
+		local stem = key .. ':redlatch:' .. tag
+		local value, ttl, waiting = entry(key, size, stem .. 'queue')
 		if value then
+			if waiting == 0 then
+				waiting = tonumber(redis.pcall('ZCARD', stem .. 'permits')) or 0
+			end
 			local n = #reply
 			reply[n + 1], reply[n + 2], reply[n + 3], reply[n + 4] = name, value, ttl, waiting
 		end
