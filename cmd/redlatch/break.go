@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/display"
 )
 
 // breakFlags contains the values of the flags of redlatch break.
@@ -29,6 +29,9 @@ func newBreak() *cobra.Command {
 		Short: "Release a lock that another client holds",
 		Long: `Break shows the holder of the lock, asks for confirmation, and releases the
 lock. The next waiting client can then acquire it.
+
+NAME is the exact name of one lock. Break never releases locks by pattern. If
+locks match NAME as a pattern, such as 'app:*', break names them and fails.
 
 The holder notices the loss only when it tries to renew the lock. Until then, it
 continues its work. So break first waits until the lock would have expired.
@@ -74,7 +77,9 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	if err := checkLock(configuration.Locker(), name, allowReservedName); err != nil {
 		return err
 	}
-	lock := status.Query(ctx, configuration, name)
+	found := []status.Lock{status.Query(ctx, configuration, name)}
+	status.Search(ctx, configuration, found)
+	lock := found[0]
 	if err := protectHelperKey(lock); err != nil {
 		return err
 	}
@@ -90,6 +95,10 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 		return context.Cause(ctx)
 	case lock.Verdict == status.Unknown:
 		err = &statusError{status: statusNoQuorum}
+	case lock.Permits > 0:
+		err = errors.New("nothing was released: pass the name of one permit, as redlatch list shows it")
+	case lock.Matches != nil && (lock.Matches.Count > 0 || lock.Matches.Error != "" && strings.Contains(name, "*")):
+		err = errors.New("nothing was released, because break takes no pattern: pass the exact name of one lock")
 	case lock.Verdict == status.Free:
 	case lock.Verdict == status.Undecided:
 		err = errors.New("no client holds the lock, so there is nothing to release")
@@ -107,16 +116,16 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 		broken = err == nil
 		switch {
 		case broken && lock.Retained:
-			printf("%s is no longer retained.\n", name)
+			printf("%s is no longer retained.\n", display.Text(name))
 		case broken:
-			printf("%s was released. Its holder was %s.\n", name, status.Describe(lock.Owner))
+			printf("%s was released. Its holder was %s.\n", display.Text(name), status.Describe(lock.Owner))
 		}
 	}
 	if f.json {
-		json.NewEncoder(cmd.OutOrStdout()).Encode(struct {
+		status.NewEncoder(cmd.OutOrStdout()).Encode(struct {
 			status.Lock
 			Broken bool `json:"broken"`
-		}{lock, broken})
+		}{lock.ForJSON(), broken})
 	}
 	return err
 }

@@ -13,6 +13,7 @@ const (
 	statusFailure  = 1
 	statusUsage    = 64 // EX_USAGE
 	statusNoQuorum = 69 // EX_UNAVAILABLE
+	statusOutput   = 74 // EX_IOERR
 	statusLost     = 75 // EX_TEMPFAIL
 	statusMaxHold  = 124
 	statusNotRun   = 126

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ func main() {
 }
 
 // execute runs the command with the given arguments and returns its exit status. The output can contain texts from
-// servers and other clients, so execute escapes control characters.
+// servers and other clients, so execute escapes control characters. It also reports a failed write to out.
 func execute(ctx context.Context, args []string, out, errOut io.Writer) int {
 	out, errOut = terminal.NewWriter(out), terminal.NewWriter(errOut)
 	root := newRoot()
@@ -41,6 +42,13 @@ func execute(ctx context.Context, args []string, out, errOut io.Writer) int {
 	}
 	if usage {
 		err = errors.New(withoutSecrets(err.Error(), args))
+	}
+	if failed := terminal.Err(out); failed != nil {
+		if errors.Is(err, failed) {
+			err, status = nil, 0
+		}
+		fmt.Fprintf(errOut, "redlatch: cannot write the output: %v\n", failed)
+		status = cmp.Or(status, statusOutput)
 	}
 	if err != nil && err.Error() != "" {
 		fmt.Fprintf(errOut, "redlatch: %s\n", strings.TrimPrefix(err.Error(), "redlatch: "))
@@ -69,11 +77,12 @@ The machines share a lock on a Redis or Valkey server, or on several servers.
 Go programs can use the same locks: see https://github.com/redlatch/redlatch.`,
 		Example: `  redlatch run nightly-report -- ./report.sh   # on one machine at a time
   redlatch status nightly-report               # show the holder of the lock
+  redlatch list                                # show all locks
   redlatch demo                                # show how it works`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(newRun(), newStatus(), newCheck(), newBreak(), newDemo(), newVersion(), newManual())
+	root.AddCommand(newRun(), newStatus(), newList(), newCheck(), newBreak(), newDemo(), newVersion(), newManual())
 	root.AddCommand(newWatchdogCommand(), newDemoReplica(), newCopy())
 	addVersionFlag(root)
 	root.SetHelpTemplate(helpTemplate)

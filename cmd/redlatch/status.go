@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,12 +27,18 @@ func newStatus() *cobra.Command {
 		Long: `Status shows the holder of each lock, the time until the lock expires, and the
 waiting clients. It does not change the lock.
 
+If the holder is redlatch run, status also shows how long it has held the lock.
+
+NAME is an exact name. If it is free and looks like a pattern, such as 'app:*',
+status also names the locks that match. For their details, use redlatch list.
+
 With several servers, status also shows the answer of each server.
 
 With --min-hold, redlatch run can keep a lock after its command has ended.
 Status then shows the last holder.
 
-With --watch, status prints changes until you interrupt it. In a terminal, it
+With --watch, status asks once a second until you interrupt it, and prints the
+state when it has changed. So it can miss a short holder. In a terminal, it
 updates the output in place.
 
 ` + connectHelp + `
@@ -44,7 +50,7 @@ answered, and 64 for invalid flags or arguments.`,
   redlatch status --json nightly-report | jq -r .verdict   # held, free, ...`,
 		Args: func(_ *cobra.Command, names []string) error {
 			if len(names) == 0 {
-				return usageErrorf("missing name of the lock: use redlatch status NAME")
+				return usageErrorf("missing name of the lock: use redlatch status NAME, or redlatch list for all locks")
 			}
 			return nil
 		},
@@ -55,28 +61,26 @@ answered, and 64 for invalid flags or arguments.`,
 			}
 			defer configuration.Close()
 			v := printer{out: cmd.OutOrStdout(), json: asJSON}
+			if watch && asJSON && slices.ContainsFunc(names, status.IsPattern) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "redlatch: warning: --watch takes exact names: to search by pattern, use redlatch list")
+			}
 			if watch {
 				return v.watch(cmd.Context(), configuration, names)
 			}
-			locks := query(cmd.Context(), configuration, names)
-			v.print(locks)
+			locks := status.QueryAll(cmd.Context(), configuration, names)
+			status.Search(cmd.Context(), configuration, locks)
+			if err := v.print(locks); err != nil {
+				return err
+			}
 			return errorIfUnknown(locks)
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.BoolVar(&watch, "watch", false, "print every change until you interrupt the command")
+	flags.BoolVar(&watch, "watch", false, "ask once a second, and print the state when it has changed")
 	addJSON(flags, &asJSON, "print a JSON object for each lock")
 	c.add(flags)
 	return cmd
-}
-
-func query(ctx context.Context, c *servers.Configuration, names []string) []status.Lock {
-	var locks []status.Lock
-	for _, name := range names {
-		locks = append(locks, status.Query(ctx, c, name))
-	}
-	return locks
 }
 
 // errorIfUnknown returns an error if the state of a lock is unknown, because too few servers have answered.
@@ -96,13 +100,13 @@ type printer struct {
 	lines int // the number of lines in the latest output, so that the next output can replace them
 }
 
-// watch prints the state of the locks until ctx is cancelled, and then returns the cause of the cancellation.
+// watch prints the state of the locks until ctx is cancelled or a write fails, and then returns the cause.
 func (v *printer) watch(ctx context.Context, c *servers.Configuration, names []string) error {
 	screen := terminal.Of(v.out)
 	redraw := screen != nil && !v.json
 	last := ""
 	for {
-		locks := query(ctx, c, names)
+		locks := status.QueryAll(ctx, c, names)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -110,7 +114,9 @@ func (v *printer) watch(ctx context.Context, c *servers.Configuration, names []s
 			if redraw && v.lines > 0 {
 				fmt.Fprintf(screen, "\x1b[%dA\x1b[J", v.lines)
 			}
-			v.print(locks)
+			if err := v.print(locks); err != nil {
+				return err
+			}
 			last = now
 		}
 		select {
@@ -125,7 +131,7 @@ func (v *printer) watch(ctx context.Context, c *servers.Configuration, names []s
 func withoutTimes(locks []status.Lock) string {
 	var b strings.Builder
 	for _, l := range locks {
-		fmt.Fprintln(&b, l.Verdict, l.Owner, l.Waiting)
+		fmt.Fprintln(&b, l.Verdict, l.Owner, l.Waiting, l.Permits)
 		for _, n := range l.Nodes {
 			fmt.Fprintln(&b, n.Owner, n.Error)
 		}
@@ -133,17 +139,20 @@ func withoutTimes(locks []status.Lock) string {
 	return b.String()
 }
 
-func (v *printer) print(locks []status.Lock) {
+func (v *printer) print(locks []status.Lock) error {
 	if v.json {
 		for _, l := range locks {
-			json.NewEncoder(v.out).Encode(l)
+			if err := status.NewEncoder(v.out).Encode(l.ForJSON()); err != nil {
+				return err
+			}
 		}
-		return
+		return nil
 	}
 	var b strings.Builder
 	for _, l := range locks {
 		b.WriteString(l.String())
 	}
 	v.lines = strings.Count(b.String(), "\n")
-	io.WriteString(v.out, b.String())
+	_, err := io.WriteString(v.out, b.String())
+	return err
 }

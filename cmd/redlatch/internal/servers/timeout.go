@@ -32,20 +32,32 @@ type Request[T any] func(ctx context.Context, s *Server, timeout time.Duration) 
 // that time shrinks to SpareTimeout if too many servers have failed, or if the function decided returns true. In the
 // argument of decided, each silent server has an error.
 func Ask[T any](ctx context.Context, c *Configuration, request Request[T], decided func([]Reply[T]) bool) []Reply[T] {
-	return ask(ctx, c, request, decided, func(elapsed time.Duration) time.Duration {
-		if c.nodeTimeout > 0 {
-			return c.nodeTimeout
-		}
-		return max(SpareTimeout, elapsed+elapsed/4) // a server that is about as slow as the quorum still answers
-	})
+	return surveyOf(c, request, decided).Run(ctx)
 }
 
-// ask implements Ask. When no further answer is needed, the function spare converts the elapsed time to a new limit.
-func ask[T any](ctx context.Context, c *Configuration, request Request[T], decided func([]Reply[T]) bool, spare func(time.Duration) time.Duration) []Reply[T] {
+// AskInSteps is like [Ask] for a request that takes any number of steps. The timeout of the request applies to each step,
+// and only the request itself limits the wait for a server that the quorum needs.
+func AskInSteps[T any](ctx context.Context, c *Configuration, request Request[T], decided func([]Reply[T]) bool) []Reply[T] {
+	s := surveyOf(c, request, decided)
+	s.Patience = 0
+	s.Spare = func(elapsed time.Duration) time.Duration { return max(c.spare(elapsed), elapsed+elapsed/4) }
+	return s.Run(ctx)
+}
+
+// surveyOf returns the survey that implements Ask.
+func surveyOf[T any](c *Configuration, request Request[T], decided func([]Reply[T]) bool) survey.Survey[T] {
 	return survey.Survey[T]{
-		Nodes: len(c.Servers), Rule: c.Rule(), Patience: c.Patience(), Decided: decided, Spare: spare,
+		Nodes: len(c.Servers), Rule: c.Rule(), Patience: c.Patience(), Decided: decided, Spare: c.spare,
 		Request: func(ctx context.Context, i int) (T, error) { return request(ctx, c.Servers[i], c.Patience()) },
-	}.Run(ctx)
+	}
+}
+
+// spare returns the time limit of a survey that needs no further answer after the elapsed time.
+func (c *Configuration) spare(elapsed time.Duration) time.Duration {
+	if c.nodeTimeout > 0 {
+		return c.nodeTimeout
+	}
+	return max(SpareTimeout, elapsed+elapsed/4) // a server that is about as slow as the quorum still answers
 }
 
 // Agree reports whether a quorum of the servers has sent an answer that the function accepts.
@@ -88,5 +100,7 @@ func (c *Configuration) responds(ctx context.Context, name string) bool {
 	answered := func(replies []Reply[pool.Answer]) bool {
 		return Agree(c, replies, func(pool.Answer) bool { return true })
 	}
-	return answered(ask(ctx, c, check, answered, func(time.Duration) time.Duration { return 0 }))
+	s := surveyOf(c, check, answered)
+	s.Spare = nil
+	return answered(s.Run(ctx))
 }

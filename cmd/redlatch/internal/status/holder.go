@@ -3,20 +3,45 @@ package status
 import (
 	"regexp"
 
+	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // oldValue matches the values that the command of release 0.1.0 writes: the host, the process ID and 26 random
 // characters. The host must be printable, because the value comes from another client.
-var oldValue = regexp.MustCompile(`^([^/\pC]*)/(\d+)/([A-Z2-7]{8})[A-Z2-7]{18}$`)
+var oldValue = regexp.MustCompile(`^([^/\pC]{0,255})/(\d{1,10})/([A-Z2-7]{8})[A-Z2-7]{18}$`)
 
-// Describe is like [owner.Describe], but also names a holder that runs the command of release 0.1.0.
+// randomValue matches the values of redsync, and those of redlatch without an owner.
+var randomValue = regexp.MustCompile(`^[A-Za-z0-9+/]{22}[A-Za-z0-9+/=]=(/retained)?$`)
+
+// Describe names the holder of a lock with the given value, as [owner.Describe] does. It also names a holder that runs
+// the command of release 0.1.0. A hand-written value usually names its holder in some way, so Describe shows that value.
 func Describe(value string) string {
-	if oldValue.MatchString(value) {
+	switch {
+	case oldValue.MatchString(value):
 		return oldValue.ReplaceAllString(value, "$1, process $2 ($3...)")
+	case owner.Name(value) != "" || randomValue.MatchString(value):
+		return owner.Describe(value)
 	}
-	return owner.Describe(value)
+	return display.Text(value)
 }
 
 // NamesHolder reports whether the value of a key names the holder of a lock.
 func NamesHolder(value string) bool { return owner.Name(value) != "" || oldValue.MatchString(value) }
+
+// holderOf returns the text with which the holder of l names itself, by default "HOST/PID". It returns "" unless the key
+// has the exact form of a lock of redlatch, so that the result is never a part of other data.
+func holderOf(l survey.Lock) string {
+	if l.TTL == pool.NoExpiry && owner.Time(l.Value).IsZero() {
+		return ""
+	}
+	if text, _ := owner.Text(l.Value); text != "" {
+		return text
+	}
+	if groups := oldValue.FindStringSubmatch(l.Value); groups != nil {
+		return groups[1] + "/" + groups[2]
+	}
+	return ""
+}

@@ -2,7 +2,6 @@
 package status
 
 import (
-	"context"
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
@@ -31,6 +30,12 @@ type Lock struct {
 	Queue    []Waiter       `json:"queue"` // the front of the wait queue, from the server whose queue is longest
 	Waiting  int            `json:"waiting"`
 	Line     []Waiter       `json:"line"` // the same as Queue, for scripts that were written for release 0.1.0
+
+	NameBase64 []byte `json:"name_base64,omitempty"` // see ForJSON
+	Holder     string `json:"holder,omitempty"`      // the text with which the holder names itself, by default HOST/PID
+	Age
+	Permits int      `json:"other_permits,omitempty"` // if the lock is free, how many of its other permits are held
+	Matches *Matches `json:"matches,omitempty"`       // see Search
 }
 
 // A Node is the answer of one server.
@@ -48,23 +53,29 @@ type Waiter struct {
 	Waited int64  `json:"waited_ms"`
 }
 
-// Query asks all servers for the state of a lock. [servers.Ask] describes how long it waits.
-func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
-	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (pool.Record, error) {
-		return s.Records().Record(ctx, timeout, name)
+// judge derives the verdict on a lock from the replies of the servers.
+func judge(c *servers.Configuration, replies []servers.Reply[pool.Record]) survey.Lock {
+	entries := make([]survey.Reply[pool.Entry], len(replies))
+	for i, reply := range replies {
+		r := reply.Value
+		entries[i] = survey.Reply[pool.Entry]{Value: pool.Entry{Held: r.Held, Value: r.Owner, TTL: r.TTL}, Err: reply.Err}
 	}
-	return lockOf(c, name, servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Record]) bool {
-		return lockOf(c, name, replies).Verdict.Decided()
-	}))
+	return survey.Judge(c.Rule(), entries)
 }
 
 // lockOf derives the state of a lock from the replies of the servers.
 func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.Record]) Lock {
-	entries := make([]survey.Reply[pool.Entry], len(replies))
+	judged := judge(c, replies)
+	var tokens []int64
 	l := Lock{Name: name, Nodes: make([]Node, len(replies)), Queue: []Waiter{}}
 	for i, reply := range replies {
 		r := reply.Value
-		entries[i] = survey.Reply[pool.Entry]{Value: pool.Entry{Held: r.Held, Value: r.Owner, TTL: r.TTL}, Err: reply.Err}
+		if r.Owner == judged.Value {
+			tokens = append(tokens, r.Token)
+		}
+		if judged.Verdict == Free {
+			l.Permits = max(l.Permits, r.Permits)
+		}
 		l.Nodes[i] = Node{Server: c.Servers[i].Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r.TTL)}
 		if reply.Err != nil {
 			l.Nodes[i].Error = servers.ErrorText(reply.Err)
@@ -77,9 +88,8 @@ func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.
 			l.Queue = append(l.Queue, Waiter{w.Value, w.Waited.Milliseconds()})
 		}
 	}
-	judged := survey.Judge(c.Rule(), entries)
 	l.Verdict, l.Owner, l.TTL, l.Retained = judged.Verdict, judged.Value, ttlOf(judged.TTL), owner.IsRetained(judged.Value)
-	l.Line = l.Queue
+	l.Line, l.Holder, l.Age = l.Queue, holderOf(judged), ageOf(judged, tokens, time.Now())
 	return l
 }
 

@@ -75,7 +75,7 @@ func TestText(t *testing.T) {
   bb:1  free
   c:1   error: refused
   1. waiting for 1.5s: short
-  2. waiting for 0s: another ...
+  2. waiting for 0s: another program's value
   3. waiting for 0s: x
   4. waiting for 0s: x
   5. waiting for 0s: x

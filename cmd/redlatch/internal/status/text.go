@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
@@ -16,27 +17,33 @@ const maxShown = 5
 // are several servers, the lines also contain the answer of each server.
 func (l Lock) String() string {
 	var b strings.Builder
-	switch l.Verdict {
-	case Held:
-		fmt.Fprintf(&b, "%s: %s, %v\n", l.Name, Holder(l.Owner), l.TTL)
-	case Free:
-		fmt.Fprintf(&b, "%s: free\n", l.Name)
-	case Undecided:
-		fmt.Fprintf(&b, "%s: no client has a majority\n", l.Name)
-	case Unknown:
-		fmt.Fprintf(&b, "%s: unknown, because too few servers have answered\n", l.Name)
+	switch name := display.Text(l.Name); {
+	case l.Verdict == Held && l.Held != nil:
+		fmt.Fprintf(&b, "%s: %s for %s, %v\n", name, Holder(l.Owner), wording.Duration(l.Age.Duration()), l.TTL)
+	case l.Verdict == Held:
+		fmt.Fprintf(&b, "%s: %s, %v\n", name, Holder(l.Owner), l.TTL)
+	case l.Permits > 0:
+		fmt.Fprintf(&b, "%s: permit 0 is free, but other permits are held: use redlatch list\n", name)
+	case l.looksLikePattern():
+		b.WriteString(l.patternText())
+	case l.Verdict == Free:
+		fmt.Fprintf(&b, "%s: free\n", name)
+	case l.Verdict == Undecided:
+		fmt.Fprintf(&b, "%s: no client has a majority\n", name)
+	default:
+		fmt.Fprintf(&b, "%s: unknown, because too few servers have answered\n", name)
 	}
 	width := 0
 	for _, n := range l.Nodes {
 		width = max(width, len(n.Server))
 	}
 	for _, n := range l.Nodes {
-		if len(l.Nodes) > 1 || n.Error != "" {
+		if len(l.Nodes) > 1 && !l.looksLikePattern() || n.Error != "" {
 			fmt.Fprintf(&b, "  %-*s  %s\n", width, n.Server, n.answer())
 		}
 	}
 	for i, w := range l.Queue[:min(len(l.Queue), maxShown)] {
-		fmt.Fprintf(&b, "  %d. waiting for %s: %s\n", i+1, wording.Duration(time.Duration(w.Waited)*time.Millisecond), owner.Describe(w.Owner))
+		fmt.Fprintf(&b, "  %d. waiting for %s: %s\n", i+1, wording.Duration(time.Duration(w.Waited)*time.Millisecond), Describe(w.Owner))
 	}
 	if more := l.Waiting - maxShown; more > 0 {
 		fmt.Fprintf(&b, "  and %d more\n", more)
@@ -60,7 +67,7 @@ func (n Node) answer() string {
 // "retained after the work of web-1, process 42 (Pf2iQm3k...)".
 func Holder(value string) string {
 	if owner.IsRetained(value) {
-		return "retained after the work of " + owner.Describe(value)
+		return "retained after the work of " + Describe(value)
 	}
 	return "held by " + Describe(value)
 }

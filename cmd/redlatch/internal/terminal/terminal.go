@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 	"unicode"
 
 	"golang.org/x/term"
@@ -16,23 +17,36 @@ import (
 //
 // The text can be JSON. Escaping does not change the meaning of JSON, which contains control characters only within
 // strings.
-func NewWriter(out io.Writer) io.Writer { return writer{out} }
+func NewWriter(out io.Writer) io.Writer { return &writer{out: out} }
 
-type writer struct{ out io.Writer }
+type writer struct {
+	out io.Writer
+	err atomic.Pointer[error] // the first failure
+}
 
 // Write implements io.Writer.
-func (w writer) Write(text []byte) (int, error) {
+func (w *writer) Write(text []byte) (int, error) {
 	if _, err := io.WriteString(w.out, Escape(string(text))); err != nil {
+		w.err.CompareAndSwap(nil, &err)
 		return 0, err
 	}
 	return len(text), nil
+}
+
+// Err returns the error of the first failed write to out, which must come from NewWriter. It returns nil if no write has
+// failed.
+func Err(out io.Writer) error {
+	if err := out.(*writer).err.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // Of returns the terminal behind the given writer, which can come from NewWriter. The result is nil if the writer does
 // not write to a terminal, or if the terminal does not support escape sequences. Text that is written to the returned
 // file is not escaped.
 func Of(out io.Writer) *os.File {
-	if w, ok := out.(writer); ok {
+	if w, ok := out.(*writer); ok {
 		out = w.out
 	}
 	if file, ok := out.(*os.File); ok && term.IsTerminal(int(file.Fd())) && os.Getenv("TERM") != "dumb" {

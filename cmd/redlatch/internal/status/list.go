@@ -1,0 +1,92 @@
+package status
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Row is the state of one lock in a [Listing]. Its JSON fields have the same meaning as those of a [Lock].
+type Row struct {
+	Name       string         `json:"name"`
+	NameBase64 []byte         `json:"name_base64,omitempty"`
+	Verdict    survey.Verdict `json:"verdict"`
+	Owner      string         `json:"owner,omitempty"`
+	Holder     string         `json:"holder,omitempty"`
+	Retained   bool           `json:"retained"`
+	TTL        TTL            `json:"left_ms,omitempty"`
+	Age
+	Waiting int `json:"waiting"`
+}
+
+// Foreign reports whether the key of r names no holder. It can be a lock of another program, or other data.
+func (r Row) Foreign() bool { return r.Verdict == Held && r.Holder == "" && !r.Retained }
+
+// A Listing is the result of [List].
+type Listing struct {
+	Complete bool    // whether a quorum of the servers has answered; if not, there are no rows
+	Rows     []Row   // sorted by name
+	Errors   []error // an error or nil for each server
+}
+
+// List scans all servers for the locks that the filter selects. It reports each string key, except helper keys. It calls
+// progress, from any goroutine, with the number of keys in each reply.
+func List(ctx context.Context, c *servers.Configuration, filter Filter, progress func(keys int)) Listing {
+	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (survey.Scan, error) {
+		var mu sync.Mutex
+		entries := make(survey.Scan)
+		req := pool.Request{Op: pool.Check, Name: filter.prefix, Value: "scan", Timeout: timeout}
+		err := s.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
+			progress(len(page))
+			mu.Lock()
+			defer mu.Unlock()
+			for _, e := range page {
+				entries[e.Name] = e
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+		return entries, nil
+	}
+	rule := c.Rule()
+	scans := servers.AskInSteps(ctx, c, request, func(scans []servers.Reply[survey.Scan]) bool { return survey.Settled(rule, scans) })
+	l := Listing{Complete: survey.Scanned(rule, scans)}
+	for _, s := range scans {
+		l.Errors = append(l.Errors, s.Err)
+	}
+	if !l.Complete {
+		return l
+	}
+	now := time.Now()
+	for name, lock := range survey.Locks(rule, scans) {
+		if !filter.match(name) {
+			continue
+		}
+		var tokens []int64
+		for _, s := range scans {
+			if s.Value[name].Value == lock.Value {
+				tokens = append(tokens, pool.Token(s.Value, name))
+			}
+		}
+		l.Rows = append(l.Rows, Row{
+			Name: name, Verdict: lock.Verdict, Owner: lock.Value, Holder: holderOf(lock), Retained: isRetained(lock),
+			TTL: ttlOf(lock.TTL), Age: ageOf(lock, tokens, now), Waiting: lock.Waiting,
+		})
+	}
+	slices.SortFunc(l.Rows, func(a, b Row) int { return strings.Compare(a.Name, b.Name) })
+	return l
+}
+
+// isRetained is like [owner.IsRetained], but does not take other data for a retained lock.
+func isRetained(l survey.Lock) bool {
+	_, retained := owner.Text(l.Value)
+	return retained
+}

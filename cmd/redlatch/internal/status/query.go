@@ -1,0 +1,92 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Query asks all servers for the state of a lock. [servers.Ask] describes how long it waits.
+func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
+	return lockOf(c, name, ask(ctx, c, func(ctx context.Context, s *servers.Server, timeout time.Duration) (pool.Record, error) {
+		return s.Records().Record(ctx, timeout, name)
+	}))
+}
+
+func ask(ctx context.Context, c *servers.Configuration, request servers.Request[pool.Record]) []servers.Reply[pool.Record] {
+	return servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Record]) bool {
+		return judge(c, replies).Verdict.Decided()
+	})
+}
+
+// concurrentQueries is how many locks QueryAll asks for at a time. The smallest connection pool of go-redis has this size.
+const concurrentQueries = 10
+
+// QueryAll is like [Query] for several locks. If a server has not answered for one lock, QueryAll does not ask it for the
+// remaining locks, so that a hung server costs one timeout. In a Redis Cluster, that rule applies to each master.
+func QueryAll(ctx context.Context, c *servers.Configuration, names []string) []Lock {
+	locks := make([]Lock, len(names))
+	silent := silences{errs: make(map[master]error)}
+	var next atomic.Int64
+	var all sync.WaitGroup
+	for range min(len(names), concurrentQueries) {
+		all.Go(func() {
+			for i := next.Add(1) - 1; i < int64(len(names)); i = next.Add(1) - 1 {
+				locks[i] = silent.query(ctx, c, names[i])
+			}
+		})
+	}
+	all.Wait()
+	return locks
+}
+
+// A master is a server, or one master of a server that is a Redis Cluster.
+type master struct {
+	server  *servers.Server
+	address string // see servers.Server.Master
+}
+
+// silences contains the masters that have not answered in time.
+type silences struct {
+	mu   sync.Mutex
+	errs map[master]error // guarded by mu
+}
+
+// query is like [Query], but skips the silent masters, and adds new ones.
+func (s *silences) query(ctx context.Context, c *servers.Configuration, name string) Lock {
+	addresses := make(map[*servers.Server]string) // guarded by s.mu, because a request can outlast ask
+	skip := func(m master) error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		addresses[m.server] = m.address
+		return s.errs[m]
+	}
+	replies := ask(ctx, c, func(ctx context.Context, server *servers.Server, timeout time.Duration) (pool.Record, error) {
+		if err := skip(master{server, ""}); err != nil {
+			return pool.Record{}, err
+		}
+		address, err := server.Master(ctx, name)
+		if err == nil {
+			err = skip(master{server, address})
+		}
+		if err != nil {
+			return pool.Record{}, err
+		}
+		return server.Records().Record(ctx, timeout, name)
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, r := range replies {
+		var failed net.Error
+		if errors.Is(r.Err, pool.ErrNoAnswer) || errors.As(r.Err, &failed) && failed.Timeout() {
+			s.errs[master{c.Servers[i], addresses[c.Servers[i]]}] = r.Err
+		}
+	}
+	return lockOf(c, name, replies)
+}

@@ -1,0 +1,50 @@
+package status
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// maxLead is how far a fencing token may be ahead of this machine's clock, and still count as a time.
+const maxLead = time.Minute
+
+// An Age tells since when a client has held a lock. It is zero if the time is unknown.
+type Age struct {
+	Since time.Time `json:"since,omitzero"`
+	Held  *int64    `json:"held_ms,omitempty"`
+}
+
+// ageOf returns the age of a lock. The tokens come from the counters of the servers that store the holder's value, and
+// are 0 where they are unknown.
+//
+// Only redlatch run writes a time into its value: the time at which it began to wait. Run also draws a fencing token,
+// and a token is the server's time in µs. The token is therefore the better source, until its counter expires.
+func ageOf(l survey.Lock, tokens []int64, now time.Time) Age {
+	since := owner.Time(l.Value)
+	if since.IsZero() || owner.IsRetained(l.Value) || l.TTL > 0 && l.TTL <= pool.Reservation {
+		return Age{}
+	}
+	var granted time.Time
+	for _, token := range tokens { // the earliest one, because a restarted server receives the lock later
+		t := time.UnixMicro(token).UTC().Truncate(time.Second)
+		if token > 0 && t.Sub(now) <= maxLead && (granted.IsZero() || t.Before(granted)) {
+			granted = t
+		}
+	}
+	if !granted.IsZero() {
+		since = granted
+	}
+	held := max(0, now.Sub(since).Milliseconds())
+	return Age{since, &held}
+}
+
+// Duration returns how long the client has held the lock, in whole seconds. It returns -1 if the time is unknown.
+func (a Age) Duration() time.Duration {
+	if a.Held == nil {
+		return -1
+	}
+	return (time.Duration(*a.Held) * time.Millisecond).Truncate(time.Second)
+}
