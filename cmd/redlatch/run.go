@@ -17,15 +17,18 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/hold"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // runFlags contains the values of the flags of redlatch run.
 type runFlags struct {
 	connection
 	nonblock, verbose bool
-	conflict          int
+	conflict, permits int
 	wait              seconds
 	expiry, grace     seconds
 	minHold, maxHold  seconds
@@ -34,7 +37,7 @@ type runFlags struct {
 }
 
 func newRun() *cobra.Command {
-	f := runFlags{conflict: statusFailure, expiry: seconds(defaultExpiry), grace: seconds(5 * time.Second)}
+	f := runFlags{conflict: statusFailure, permits: 1, expiry: seconds(defaultExpiry), grace: seconds(5 * time.Second)}
 	cmd := &cobra.Command{
 		Use:   "run [flags] NAME [--] COMMAND [ARGUMENT...]",
 		Short: "Run a command while redlatch holds a lock",
@@ -42,9 +45,19 @@ func newRun() *cobra.Command {
 command has ended. So the command runs on one machine at a time.
 
 The command runs in its own process group, with the standard input and output of
-redlatch. It runs without a shell, unless you use -c. Redlatch forwards the
-signals INT, TERM, HUP and QUIT to the command. When the command has ended,
-redlatch ends all processes that are left in the group, and releases the lock.
+redlatch. It runs without a shell, unless you use -c or a script without #!.
+Redlatch forwards the signals INT, TERM, HUP and QUIT to the command. When the
+command has ended, redlatch ends all processes that are left in the group, and
+releases the lock.
+
+With --permits K, up to K commands run at the same time. Each permit is a lock
+of its own, with its own fencing tokens and its own --min-hold.
+
+Redlatch waits for a holder silently, except on a terminal. It reports any other
+reason to wait on stderr, such as the restart guard or a key that never expires.
+
+A duration is a number of seconds, such as 90 or 0.5, or has units, such as
+500ms, 1m30s, 1d12h or 1w.
 
 While the command runs, redlatch renews the lock. If the lock is about to
 expire, or was lost, the process group receives SIGTERM, and SIGKILL after
@@ -63,6 +76,8 @@ The environment of the command contains these variables:
     REDLATCH_NAME     the name of the lock
     REDLATCH_FENCE    a fencing token: a number that is greater for each new
                       holder of the lock
+    REDLATCH_PERMIT   the number of the permit, from 0 to K-1; 0 without
+                      --permits
     REDLATCH_VALUE    the value of the lock's key, which identifies the holder
     REDLATCH_UNTIL    the time at which the lock expires unless redlatch renews
                       it, in seconds since 1970
@@ -81,6 +96,8 @@ even if the restart was long ago. To avoid this, run redlatch check with the
 same --restart-guard every minute. On a server with replicas, the guard must be
 longer than --expiry: see the report of redlatch check.
 
+` + flockHelp + `
+
 ` + connectHelp + `
 
 ` + runStatuses,
@@ -93,6 +110,9 @@ longer than --expiry: see the report of redlatch check.
   # Run once, although the crontabs of several hosts start it every 10 minutes.
   redlatch run -n --min-hold 300 clean-up -- ./clean-up.sh
 
+  # Run on at most three machines at a time.
+  redlatch run --permits 3 export -- ./export.sh
+
   # Wait for 10 seconds at most, and use a shell.
   redlatch run -w 10 backup -c 'pg_dump shop | gzip > shop.gz'`,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
@@ -104,13 +124,18 @@ longer than --expiry: see the report of redlatch check.
 	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
+	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
 	flags.Var(&f.grace, "grace", "end the command by SIGTERM, and by SIGKILL this many `seconds` later")
 	flags.Var(&f.expiry, "expiry", "the lock expires after this many `seconds` unless redlatch renews it")
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
 	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
 	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds` (default: no guard)")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log the events of the lock to stderr")
+	recordFlags(flags, singleFlags...)
+	recordFlags(flags, "command")
 	f.connection.add(flags)
+	addFlockFlags(flags)
+	addVersionFlag(cmd)
 	return cmd
 }
 
@@ -126,6 +151,12 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if help, _ := cmd.Flags().GetBool("help"); help {
 		return cmd.Help()
 	}
+	if version, _ := cmd.Flags().GetBool("version"); version {
+		return printVersion(cmd)
+	}
+	if err := checkFlockFlags(cmd.Flags(), f.permits); err != nil {
+		return err
+	}
 	config, err := f.config(args[0], cmd.Flags().Args())
 	if err != nil {
 		return err
@@ -138,6 +169,9 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	}
 	config.Err = cmd.ErrOrStderr()
 	warnOfReservedName(config.Err, config.Name)
+	for _, warning := range f.ignoredSettings() {
+		fmt.Fprintln(config.Err, "redlatch: warning:", warning)
+	}
 	if f.verbose {
 		config.Options = append(config.Options, redlatch.WithHooks(redlatch.LogTo(newLogger(config.Err, config.Servers))))
 	} else {
@@ -167,16 +201,12 @@ func exitBySIGINT() {
 }
 
 // config returns the configuration that the flags describe. If the flags are invalid, the error is a *usageError.
-func (f *runFlags) config(name string, command []string) (hold.Config, error) {
-	wait := time.Duration(f.wait)
-	switch {
-	case f.shell != "" && len(command) > 0:
-		return hold.Config{}, usageErrorf("unexpected argument %q: -c takes the whole command, so quote it", command[0])
-	case f.shell != "":
-		command = []string{"sh", "-c", f.shell}
-	case len(command) == 0:
-		return hold.Config{}, usageErrorf("missing command: use redlatch run %s -- COMMAND", name)
+func (f *runFlags) config(name string, arguments []string) (hold.Config, error) {
+	command, err := f.command(name, arguments)
+	if err != nil {
+		return hold.Config{}, err
 	}
+	wait := time.Duration(f.wait)
 	switch {
 	case f.nonblock:
 		wait = 0
@@ -191,13 +221,33 @@ func (f *runFlags) config(name string, command []string) (hold.Config, error) {
 		return hold.Config{}, err
 	}
 	return hold.Config{
-		Name: name, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
+		Name: name, Permits: f.permits, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
 		Options: []redlatch.Option{
 			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithMaxHold(time.Duration(f.maxHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
 			allowReservedName,
 		},
 		Watchdog: watchdog,
 	}, nil
+}
+
+// command returns the program to run and its arguments, or a *usageError. The slice contains the arguments that follow
+// the name and the flags.
+func (f *runFlags) command(name string, arguments []string) ([]string, error) {
+	switch {
+	case len(replacedValues(f.flags, "command")) > 0:
+		return nil, usageErrorf("-c is given several times: join the commands, as in -c 'first && second'")
+	case f.shell != "" && len(arguments) > 0:
+		return nil, usageErrorf("unexpected argument %s: -c takes the whole command, so quote it", display.Quoted(arguments[0]))
+	case f.shell != "":
+		return []string{program.Shell, "-c", f.shell}, nil
+	case len(arguments) > 0:
+		return arguments, nil
+	case f.flags.Changed("command"):
+		return nil, usageErrorf("the text of -c is empty: to run nothing, use -c true")
+	case isDescriptor(name):
+		return nil, usageErrorf("missing command: redlatch cannot lock a file descriptor, so use redlatch run NAME -- COMMAND")
+	}
+	return nil, usageErrorf("missing command: use redlatch run %s -- COMMAND", display.Text(name))
 }
 
 // checkGrace returns a *usageError if --expiry is too short for --grace and for the node timeout of l, which is 0 by

@@ -4,6 +4,7 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,9 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
@@ -27,6 +30,7 @@ const KillMargin = 500 * time.Millisecond
 type Config struct {
 	Servers *servers.Configuration
 	Name    string // the name of the lock
+	Permits int    // how many clients can hold the lock at the same time; 0 means 1
 
 	Command     []string
 	Environment []string // the environment of the command; Run adds variables that describe the lock
@@ -66,18 +70,17 @@ var (
 // After the command has started, Run ignores ctx. If the command has ended by itself, Run returns its exit status and
 // no error.
 func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
-	cmd := exec.Command(c.Command[0], c.Command[1:]...)
-	if cmd.Err != nil { // the command cannot be run, so do not wait for the lock
-		return 0, fmt.Errorf("%w: %w", ErrNotRun, cmd.Err)
+	p, err := program.Find(c.Command)
+	if err != nil { // the command cannot be run, so do not wait for the lock
+		return 0, fmt.Errorf("%w: %w", ErrNotRun, err)
 	}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 
 	w := c.newWaiter(ctx)
 	defer w.cancel(nil)
 	extended := make(chan struct{}, 1) // one message is enough, even if the lock was extended several times
 	options := append([]redlatch.Option{
 		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithFence(),
-		redlatch.WithOwner(owner.WithTime(owner.Process(), time.Now())),
+		redlatch.WithOwner(owner.WithTime(owner.Process(), time.Now())), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers,
 		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {
 				select {
@@ -104,7 +107,7 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 		err = context.Cause(ctx)
 	default:
 		r := &run{Config: c, lock: held, extended: extended}
-		err = r.release(r.run(cmd))
+		err = r.release(r.run(p))
 		ended = r.ended
 	}
 	if held == nil && ctx.Err() != nil {
@@ -129,7 +132,7 @@ type run struct {
 
 // run runs the command, and returns when all processes of its process group have ended. It returns an error only if the
 // command was not started.
-func (r *run) run(cmd *exec.Cmd) error {
+func (r *run) run(p program.Program) error {
 	watchdog, err := job.NewWatchdog(r.Watchdog)
 	if err != nil {
 		return fmt.Errorf("%w: the watchdog process does not start: %w", ErrNotRun, err)
@@ -138,13 +141,19 @@ func (r *run) run(cmd *exec.Cmd) error {
 	watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
 
 	held := r.lock.Context()
-	cmd.Env = append(r.Environment,
+	environment := append(r.Environment,
 		"REDLATCH_NAME="+r.Name,
 		fmt.Sprint("REDLATCH_FENCE=", r.lock.Fence()),
+		fmt.Sprint("REDLATCH_PERMIT=", redlatch.Permit(held)),
 		"REDLATCH_VALUE="+redlatch.FromContext(held).Value(),
 		fmt.Sprint("REDLATCH_UNTIL=", r.lock.Until().Unix()),
 	)
-	j, err := job.Start(held, cmd)
+	var j *job.Job
+	err = p.Start(func(cmd *exec.Cmd) (err error) {
+		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
+		j, err = job.Start(held, cmd)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotRun, err)
 	}
@@ -171,7 +180,10 @@ func (r *run) run(cmd *exec.Cmd) error {
 		case <-j.Ended():
 			r.ended = j.Status()
 			if j.End(r.killAt()) > 0 {
-				fmt.Fprintf(r.Err, "redlatch: %s has exited: its background processes were ended before the lock was released\n", r.Command[0])
+				fmt.Fprintf(r.Err, "redlatch: %s has exited: its background processes were ended before the lock was released\n", display.Text(r.Command[0]))
+			}
+			if advice := p.Advice(r.ended.ExitStatus()); advice != "" {
+				fmt.Fprintln(r.Err, "redlatch:", advice)
 			}
 			return nil
 		}
@@ -193,7 +205,7 @@ func (r *run) warn(j *job.Job) bool {
 	if name == "" {
 		return false
 	}
-	fmt.Fprintf(r.Err, "redlatch: no permission to kill %s, which runs as another user: it may continue after the lock is lost; use sudo redlatch run\n", name)
+	fmt.Fprintf(r.Err, "redlatch: no permission to kill %s, which runs as another user: it may continue after the lock is lost; use sudo redlatch run\n", display.Text(name))
 	return true
 }
 

@@ -15,10 +15,12 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
-// progress is a status line on a terminal that names the holder of the lock while redlatch waits.
+// progress reads the state of the lock while redlatch waits. It reports an unusual wait once. On a terminal, it also
+// shows a status line that names the holder.
 type progress struct {
 	stop  context.CancelFunc
 	ended chan struct{}
@@ -27,53 +29,98 @@ type progress struct {
 const (
 	firstProgress = 300 * time.Millisecond // show nothing if the wait is shorter
 	nextProgress  = time.Second
+	slowProgress  = time.Minute // without a terminal, the pauses grow from nextProgress to this duration
 )
 
-// showProgress shows a line with the holder of the lock, and updates the line until progress.end is called.
-func (w *waiter) showProgress() *progress {
+// watchProgress reads the state of the lock until progress.end is called.
+func (w *waiter) watchProgress() *progress {
 	ctx, stop := context.WithCancel(w.ctx)
 	p := &progress{stop, make(chan struct{})}
 	go func() {
 		defer close(p.ended)
-		holder, since, shown := "", time.Now(), false
+		holder, since, shown, reported := "", time.Now(), false, false
 		defer func() {
 			if shown {
 				io.WriteString(w.Terminal, clearLine)
 			}
 		}()
-		for wait := firstProgress; ; wait = nextProgress {
+		for pause := w.pauseAfter(0); ; pause = w.pauseAfter(pause) {
 			select {
-			case <-time.After(wait):
+			case <-time.After(pause):
 			case <-ctx.Done():
 				return
 			}
-			l := status.Query(ctx, w.Servers, w.Name)
+			var l status.Lock
+			if w.Permits <= 1 { // the key of the lock is only one of several permits
+				l = status.Query(ctx, w.Servers, w.Name)
+			}
 			if ctx.Err() != nil {
 				return
 			}
 			if l.Owner != holder {
 				holder, since = l.Owner, time.Now()
 			}
-			shown = true
-			text := []rune(terminal.Escape(w.describe(l, time.Since(since))))
-			width, _, _ := term.GetSize(int(w.Terminal.Fd())) // width is 0 after an error
-			io.WriteString(w.Terminal, clearLine+string(text[:min(len(text), max(0, width-1))]))
+			w.mu.Lock()
+			if obstacle := w.obstacle(l); obstacle != "" && !reported {
+				reported = true
+				w.printf("%s: %s", w.subject(), obstacle)
+			}
+			if w.Terminal != nil {
+				shown = true
+				w.showLine(w.describe(l, time.Since(since)))
+			}
+			w.mu.Unlock()
 		}
 	}()
 	return p
 }
 
-// clearLine clears the current line.
-const clearLine = "\r\x1b[K"
+// pauseAfter returns the pause that follows the given one, which is 0 at first.
+func (w *waiter) pauseAfter(last time.Duration) time.Duration {
+	switch {
+	case w.Terminal == nil:
+		return min(max(2*last, nextProgress), slowProgress)
+	case last == 0:
+		return firstProgress
+	}
+	return nextProgress
+}
+
+// These escape sequences control the terminal.
+const (
+	clearLine = "\r\x1b[K"
+	wrapOff   = "\x1b[?7l"
+	wrapOn    = "\x1b[?7h"
+)
+
+// showLine replaces the status line. The line must not wrap, even if some characters take two columns.
+func (w *waiter) showLine(line string) {
+	text := []rune(terminal.Escape(line))
+	width, _, _ := term.GetSize(int(w.Terminal.Fd())) // width is 0 after an error
+	io.WriteString(w.Terminal, clearLine+wrapOff+string(text[:min(len(text), max(0, width-1))])+wrapOn)
+}
+
+// subject returns the beginning of a message about the wait.
+func (w *waiter) subject() string {
+	if w.Permits > 1 {
+		return fmt.Sprintf("waiting for one of %d permits of %s", w.Permits, display.Text(w.Name))
+	}
+	return "waiting for " + display.Text(w.Name)
+}
 
 // describe returns the text of the status line. The current holder is known to have held the lock for at least heldFor.
+// The caller holds mu.
 func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
-	text := "waiting for " + w.Name
+	text := w.subject()
 	switch {
 	case l.Retained:
 		text += fmt.Sprintf(": %s, %v", status.Holder(l.Owner), l.TTL)
 	case l.Verdict == status.Held:
 		text += fmt.Sprintf(": %s for at least %s", status.Holder(l.Owner), wording.Duration(heldFor.Round(time.Second)))
+	case w.guardLeft() > 0:
+		text += ": the restart guard ends in " + wording.Duration(w.guardLeft().Round(time.Second))
+	case w.Permits > 1:
+		text += ": " + wording.Duration(time.Since(w.start).Round(time.Second)) + " so far"
 	}
 	switch position := positionIn(l.Queue); {
 	case position == 1:
@@ -90,7 +137,7 @@ func positionIn(queue []status.Waiter) int {
 	return 1 + slices.IndexFunc(queue, func(waiter status.Waiter) bool { return strings.HasPrefix(waiter.Owner, owner.Process()+"/") })
 }
 
-// end removes the line from the terminal. It is safe to call repeatedly or on a nil receiver.
+// end stops reading, and removes the line from the terminal. It is safe to call repeatedly or on a nil receiver.
 func (p *progress) end() {
 	if p != nil {
 		p.stop()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -24,21 +25,25 @@ type waiter struct {
 	ctx      context.Context // the context of the call that acquires the lock
 	cancel   context.CancelCauseFunc
 	start    time.Time
-	progress *progress // the status line, or nil if none is shown
+	progress *progress // nil if Run does not wait
 
 	mu          sync.Mutex
 	ended       bool        // the wait has ended; guarded by mu
 	errs        []error     // an error for each failing server, and nil for each other server; guarded by mu
 	quorumTimer *time.Timer // cancels ctx when it fires; nil while enough servers work; guarded by mu
 	warned      bool        // the user was warned about a conflicting configuration; guarded by mu
+
+	guardEnds     []time.Time // when the restart guard of each server ends, or zero; guarded by mu
+	guardReported bool        // guarded by mu
 }
 
 // newWaiter returns a waiter. Call it when the wait for the lock begins.
 func (c Config) newWaiter(ctx context.Context) *waiter {
-	w := &waiter{Config: c, start: time.Now(), errs: make([]error, len(c.Servers.Servers))}
+	n := len(c.Servers.Servers)
+	w := &waiter{Config: c, start: time.Now(), errs: make([]error, n), guardEnds: make([]time.Time, n)}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
-	if c.Terminal != nil && c.Wait != 0 {
-		w.progress = w.showProgress()
+	if c.Wait != 0 {
+		w.progress = w.watchProgress()
 	}
 	return w
 }
@@ -54,33 +59,40 @@ func (w *waiter) end() {
 	w.progress.end()
 }
 
-// onEvent is the hook that receives the lock's events. It tracks which servers are failing, and warns the user if
-// another client has a conflicting configuration.
+// onEvent is the hook that receives the lock's events. It warns the user if another client has a conflicting
+// configuration.
 func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch e.Kind {
-	case redlatch.NodeFailed:
-		if errors.Is(e.Err, pool.ErrQuarantined) { // the server works, but restarted too recently to grant locks
-			return
-		}
-		w.errs[e.Node] = e.Err
-	case redlatch.NodeRecovered:
-		w.errs[e.Node] = nil
-	case redlatch.ConfigurationConflict:
-		if !w.warned {
-			w.warned = true
-			w.printf("%v; run redlatch check for a report", w.Servers.Explain(e.Err))
-		}
+	if e.Kind == redlatch.ConfigurationConflict && !w.warned {
+		w.warned = true
+		w.printf("%v; run redlatch check for a report", w.Servers.Explain(e.Err))
+	}
+}
+
+// observeServers is an option that makes the lock call w.observe. The events of a hook are not enough: a server that
+// restarts fails only once, although it first refuses connections and then waits for the restart guard.
+func (w *waiter) observeServers(m *redlatch.Mutex) { dropin.Of(m).Settings.Observe = w.observe }
+
+// observe records the current failure of a server, or nil.
+func (w *waiter) observe(server int, failure error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.ended || w.ctx.Err() != nil { // keep the failures that have ended the wait
 		return
-	default:
-		return
+	}
+	w.errs[server], w.guardEnds[server] = failure, time.Time{}
+	if errors.Is(failure, pool.ErrQuarantined) { // the server works, but restarted too recently to grant locks
+		w.errs[server], w.guardEnds[server] = nil, time.Now().Add(pool.QuarantineLeft(failure))
+	}
+	if !w.guardReported && w.Wait != 0 && w.guardLeft() > 0 {
+		time.AfterFunc(reportDelay, w.reportGuard) // the other servers answer in the meantime
 	}
 	switch noQuorum := w.noQuorum(); {
 	case !noQuorum && w.quorumTimer != nil:
 		w.quorumTimer.Stop()
 		w.quorumTimer = nil
-	case noQuorum && w.quorumTimer == nil && !w.ended && w.Wait != 0:
+	case noQuorum && w.quorumTimer == nil && w.Wait != 0:
 		timer := time.AfterFunc(w.Expiry, func() { w.cancel(ErrNoQuorum) })
 		w.quorumTimer = timer
 		time.AfterFunc(reportDelay, func() { w.reportNoQuorum(timer) })
@@ -106,7 +118,7 @@ func (w *waiter) reportNoQuorum(timer *time.Timer) {
 	}
 }
 
-// printf writes a line to Err.
+// printf writes a line to Err. The caller holds mu.
 func (w *waiter) printf(format string, args ...any) {
 	if w.Terminal != nil && !w.ended {
 		io.WriteString(w.Terminal, clearLine)
@@ -115,14 +127,21 @@ func (w *waiter) printf(format string, args ...any) {
 }
 
 // noQuorum reports whether so many servers are failing that the rest cannot grant the lock. The caller holds mu.
-func (w *waiter) noQuorum() bool {
-	var failing quorum.Set
+func (w *waiter) noQuorum() bool { return w.blocks(w.failing()) }
+
+// failing returns the servers that are failing. The caller holds mu.
+func (w *waiter) failing() (servers quorum.Set) {
 	for i, err := range w.errs {
 		if err != nil {
-			failing = failing.With(i)
+			servers = servers.With(i)
 		}
 	}
-	return w.Servers.Rule().Judge(quorum.Votes{No: failing}) == quorum.Lost
+	return servers
+}
+
+// blocks reports whether the lock cannot be acquired without the given servers.
+func (w *waiter) blocks(servers quorum.Set) bool {
+	return w.Servers.Rule().Judge(quorum.Votes{No: servers}) == quorum.Lost
 }
 
 // reason returns an error that names the failing servers. The caller holds mu.

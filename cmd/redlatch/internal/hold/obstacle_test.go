@@ -1,0 +1,162 @@
+//go:build unix
+
+package hold
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+// A recordless server reports a fixed record, because a server in memory has no records.
+type recordless struct {
+	*pooltest.Faulty
+	servers.Records
+	record pool.Record
+}
+
+func (r recordless) Record(context.Context, time.Duration, string) (pool.Record, error) {
+	return r.record, nil
+}
+
+// A fakeServer is a server in memory whose faults and record a test can set.
+type fakeServer struct {
+	recordless
+	node *memory.Node
+}
+
+// waitOn returns the lines that Run prints while it waits for five minutes of virtual time. The function prepare must
+// keep the command from starting.
+func waitOn(t *testing.T, list string, prepare func(c *Config, all []*fakeServer)) (lines []string, err error) {
+	s, err := servers.New(list, servers.Access{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var out strings.Builder
+	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(2 * time.Hour) // lets the probes and the pending releases end
+		var all []*fakeServer
+		for i := range s.Servers {
+			node := memory.New()
+			all = append(all, &fakeServer{recordless{Faulty: pooltest.Wrap(node)}, node})
+			s.Servers[i].Pool = all[i]
+		}
+		c := Config{Servers: s, Name: "report-2456s", Command: []string{os.Args[0]}, Wait: -1, Expiry: 30 * time.Second, Err: &out}
+		prepare(&c, all)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		_, err = Run(ctx, c)
+	})
+	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == '\n' }), err
+}
+
+func wantLines(t *testing.T, got []string, parts ...string) {
+	t.Helper()
+	if len(got) != len(parts) {
+		t.Fatalf("got %q, want lines with %q", got, parts)
+	}
+	for i, part := range parts {
+		if !strings.Contains(got[i], part) {
+			t.Errorf("got %q, want %q", got[i], part)
+		}
+	}
+}
+
+var (
+	guard   = []redlatch.Option{redlatch.WithRestartGuard(time.Hour)}
+	errDown = pool.NotSent(errors.New("connection refused"))
+)
+
+func TestReportsGuardOnce(t *testing.T) {
+	for permits, subject := range map[int]string{1: "report-2456s", 3: "one of 3 permits of report-2456s"} {
+		lines, _ := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
+			c.Options, c.Permits = guard, permits
+			all[0].node.Clear()
+		})
+		wantLines(t, lines, "redlatch: waiting for "+subject+": the restart guard of a:1 allows no new lock for another 1h")
+	}
+}
+
+// The wait ends when the second of three servers is ready.
+func TestReportsGuardOfQuorum(t *testing.T) {
+	lines, err := waitOn(t, "a:1,b:1,c:1", func(c *Config, all []*fakeServer) {
+		c.Options, c.Wait = guard, time.Minute
+		for _, s := range all {
+			s.node.Clear()
+			time.Sleep(10 * time.Minute)
+		}
+	})
+	wantLines(t, lines, "the restart guard of a:1, b:1, c:1 allows no new lock for another 40m, which outlasts --wait 1m")
+	if !errors.Is(err, redlatch.ErrNoQuorum) {
+		t.Errorf("got %v, want ErrNoQuorum", err)
+	}
+}
+
+// A server that is back counts as reachable, although it has granted nothing yet.
+func TestWaitsForGuardAfterOutage(t *testing.T) {
+	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
+		c.Options = guard
+		all[0].node.Clear()
+		all[0].Refuse(errDown)
+		time.AfterFunc(5*time.Second, func() { all[0].Refuse(nil) })
+	})
+	wantLines(t, lines, "connection refused; retrying for 30s", "the restart guard of a:1")
+	if !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v, want a wait until the end", err)
+	}
+}
+
+func TestGivesUpAfterOutageDuringGuard(t *testing.T) {
+	lines, err := waitOn(t, "a:1", func(c *Config, all []*fakeServer) {
+		c.Options = guard
+		all[0].node.Clear()
+		time.AfterFunc(5*time.Second, func() { all[0].Refuse(errDown) })
+	})
+	wantLines(t, lines, "the restart guard of a:1", "connection refused; retrying for 30s")
+	if !errors.Is(err, ErrNoQuorum) {
+		t.Errorf("got %v, want ErrNoQuorum", err)
+	}
+}
+
+func TestReportsUnusualHolders(t *testing.T) {
+	const value = "web-1/42/ABCDEFGHIJKLMNOPQRSTUVQ="
+	held := func(value string, ttl time.Duration) pool.Record {
+		return pool.Record{Held: true, Owner: value, TTL: ttl}
+	}
+	working, endless := held("x"+value, time.Hour), held("script", pool.NoExpiry)
+	for name, test := range map[string]struct {
+		records [2]pool.Record // of the first server, and of the other two
+		want    []string
+	}{
+		"holder":           {[2]pool.Record{working, working}, nil},
+		"endless minority": {[2]pool.Record{endless, working}, nil},
+		"endless majority": {[2]pool.Record{working, endless}, []string{"waiting for report-2456s: its key never expires"}},
+		"briefly retained": {[2]pool.Record{1: held(value+"/retained", time.Second)}, nil},
+		"retained":         {[2]pool.Record{1: held(value+"/retained", time.Hour)}, []string{"retained after the work of web-1"}},
+		"nested":           {[2]pool.Record{1: held(value, time.Minute)}, []string{"not reentrant"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lines, _ := waitOn(t, "a:1,b:1,c:1", func(c *Config, all []*fakeServer) {
+				c.Environment, c.Wait = []string{"REDLATCH_VALUE=" + value}, 20*time.Second
+				for i, s := range all {
+					s.record = test.records[min(i, 1)]
+					if _, err := s.node.Ask(context.Background(), pool.Request{Op: pool.Acquire, Name: c.Name, Value: value, Expiry: time.Hour}); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+			wantLines(t, lines, test.want...)
+		})
+	}
+}

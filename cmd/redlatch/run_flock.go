@@ -1,0 +1,65 @@
+//go:build unix
+
+package main
+
+import (
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// flockHelp is the part of the manual of redlatch run about the flags of flock(1).
+const flockHelp = `The flags of flock(1) work too: --nb and --nonblocking mean -n, and --timeout
+means -w. The flags -x, -e, --exclusive, -o and --close change nothing, because
+a lock is exclusive by default, and the command does not inherit it. Redlatch
+rejects -s, -u, -F and file descriptors.`
+
+// flockSpellings maps long names of flock(1) to those of redlatch run.
+var flockSpellings = map[string]string{"nb": "nonblock", "nonblocking": "nonblock", "timeout": "wait"}
+
+// flockSwitches are the flags of flock(1) that have no counterpart.
+var flockSwitches = []struct {
+	name, shorthand string
+	refusal         string // empty if the flag describes what redlatch run does anyway
+}{
+	{"exclusive", "x", ""},
+	{"e", "e", ""}, // a flag cannot have two shorthands
+	{"close", "o", ""},
+	{"shared", "s", "redlatch has no shared locks: to let K commands run at the same time, use --permits K"},
+	{"unlock", "u", "redlatch releases the lock when the command ends: to release the lock of another process, use redlatch break NAME"},
+	{"no-fork", "F", "redlatch must keep running to renew the lock: leave out -F, since redlatch forwards signals and the exit status"},
+}
+
+// addFlockFlags makes flags accept the flags of flock(1), without listing them in the help.
+func addFlockFlags(flags *pflag.FlagSet) {
+	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if own, found := flockSpellings[name]; found {
+			name = own
+		}
+		return pflag.NormalizedName(name)
+	})
+	for _, s := range flockSwitches {
+		flags.BoolP(s.name, s.shorthand, false, "")
+		flags.Lookup(s.name).Hidden = true
+	}
+}
+
+// checkFlockFlags returns a *usageError if a flag of flock(1) asks for something that redlatch cannot do.
+func checkFlockFlags(flags *pflag.FlagSet, permits int) error {
+	isSet := func(name string) bool {
+		set, _ := flags.GetBool(name)
+		return set
+	}
+	for _, s := range flockSwitches {
+		if s.refusal != "" && isSet(s.name) {
+			return usageErrorf("-%s, --%s: %s", s.shorthand, s.name, s.refusal)
+		}
+	}
+	if permits > 1 && (isSet("exclusive") || isSet("e")) {
+		return usageErrorf("--exclusive cannot be combined with --permits %d: leave out one of them", permits)
+	}
+	return nil
+}
+
+// isDescriptor reports whether flock(1) would take the argument for a file descriptor if no command follows.
+func isDescriptor(argument string) bool { return strings.Trim(argument, "0123456789") == "" }
