@@ -1,6 +1,7 @@
 # This CronJob writes a report once a night, even if it runs in several clusters. Apply this manifest to each cluster,
-# with the same Redis. Because of the lock, the script runs in only one cluster at a time. The script itself must check
-# whether tonight's report already exists. If the report exists, the script must do nothing.
+# with the same Redis. One cluster runs the script, and the Jobs of the other clusters succeed without running it. If the
+# script fails, redlatch releases the lock, and the Job retries. A crash just after the work can repeat the work, so the
+# script must tolerate a second run.
 #
 # The image must contain the command redlatch. To copy it into the image, add this line to the Dockerfile:
 #
@@ -11,10 +12,13 @@ metadata:
   name: nightly-report
 spec:
   schedule: "0 2 * * *"
+  timeZone: Etc/UTC # the same in all clusters, and without daylight saving time
+  startingDeadlineSeconds: 3600 # with activeDeadlineSeconds, less than --min-hold: a late Job must still find the lock
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 3 # after the exit statuses 69 and 75, a retry may succeed
+      backoffLimit: 3 # retries a failed script, and the exit statuses 69, 75 and 124
+      activeDeadlineSeconds: 36000
       template:
         spec:
           restartPolicy: Never
@@ -22,7 +26,16 @@ spec:
           containers:
             - name: report
               image: registry.example.com/report:1.0.0
-              command: [redlatch, run, --max-hold, 2h, nightly-report, --, /report.sh]
+              command:
+                - redlatch
+                - run
+                - --min-hold=12h # after a success, keep the lock for half the period
+                - --conflict-exit-code=0 # succeed if another cluster runs the script, or has run it
+                - --wait=40s # longer than --expiry; with -n, a retry would skip the night if a killed pod has left the lock
+                - --max-hold=2h
+                - nightly-report
+                - --
+                - /report.sh
               env:
                 - name: REDLATCH_REDIS
                   value: rediss://reports@redis.example.com:6380

@@ -25,7 +25,7 @@ spec:
           command: [redlatch, run, --wait, 10m, shop-schema, --, /shop, migrate]
           env:
             - name: REDLATCH_REDIS
-              value: redis-0.redis:6379,redis-1.redis:6379,redis-2.redis:6379 # a majority must grant the lock
+              value: locks-0.locks:6379,locks-1.locks:6379,locks-2.locks:6379 # the servers of servers.yaml
       containers:
         - name: shop
           image: registry.example.com/shop:1.0.0
