@@ -16,8 +16,8 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/hold"
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
@@ -131,7 +131,7 @@ longer than --expiry: see the report of redlatch check.
 	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
 	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds` (default: no guard)")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log the events of the lock to stderr")
-	recordFlags(flags, singleFlags...)
+	recordFlags(flags, valueFlags...)
 	recordFlags(flags, "command")
 	f.connection.add(flags)
 	addFlockFlags(flags)
@@ -170,7 +170,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	config.Err = cmd.ErrOrStderr()
 	warnOfReservedName(config.Err, config.Name)
 	for _, warning := range f.ignoredSettings() {
-		fmt.Fprintln(config.Err, "redlatch: warning:", warning)
+		f.warn(warning)
 	}
 	if f.verbose {
 		config.Options = append(config.Options, redlatch.WithHooks(redlatch.LogTo(newLogger(config.Err, config.Servers))))
@@ -184,6 +184,9 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	config.Servers.Close()
 	if err == nil && ended.Signaled() && ended.Signal() == syscall.SIGINT {
 		exitBySIGINT()
+	}
+	if errors.Is(err, hold.ErrNotRun) && servers.MayContainPassword(config.Command[0]) { // a URL, or a quoted command line
+		return &statusError{statusOfNotRun(err), fmt.Errorf("%w %s: for a command line of the shell, use -c", hold.ErrNotRun, hidden)}
 	}
 	return f.status(ended, err)
 }
@@ -276,10 +279,8 @@ func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
 		return &statusError{status: f.conflict} // like flock, print no message
 	case errors.Is(err, hold.ErrNoQuorum), errors.Is(err, redlatch.ErrNoQuorum):
 		return &statusError{statusNoQuorum, err}
-	case errors.Is(err, exec.ErrNotFound), errors.Is(err, fs.ErrNotExist):
-		return &statusError{statusNotFound, err}
 	case errors.Is(err, hold.ErrNotRun):
-		return &statusError{statusNotRun, err}
+		return &statusError{statusOfNotRun(err), err}
 	case err != nil:
 		return err
 	}
@@ -293,31 +294,10 @@ func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
 	return &statusError{status: code}
 }
 
-// watchdogCommand is the hidden subcommand that runs the watchdog.
-const watchdogCommand = "watchdog"
-
-// newWatchdog returns the command that starts the watchdog.
-func newWatchdog() (*exec.Cmd, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
+// statusOfNotRun returns the exit status for an error that matches hold.ErrNotRun.
+func statusOfNotRun(err error) int {
+	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+		return statusNotFound
 	}
-	cmd := exec.Command(self, watchdogCommand)
-	cmd.Args[0] = watchdogCommand // so that `pkill -f redlatch` does not kill the watchdog
-	return cmd, nil
-}
-
-func newWatchdogCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:    watchdogCommand,
-		Short:  "Kill the command of redlatch run after redlatch was killed",
-		Hidden: true,
-		Args:   cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			// On Linux, this line changes the name of the process, so that `pkill redlatch` does not kill the watchdog.
-			os.WriteFile("/proc/self/comm", []byte(watchdogCommand), 0)
-			job.Watch(cmd.InOrStdin())
-			return nil
-		},
-	}
+	return statusNotRun
 }

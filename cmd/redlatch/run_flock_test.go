@@ -41,6 +41,7 @@ func TestFlagsOfFlock(t *testing.T) {
 		{"job -c ''", statusUsage, "the text of -c is empty"},
 		{"-c first job -c second", statusUsage, "-c is given several times"},
 		{"job -c first -c '' second", statusUsage, "-c is given several times"},
+		{"job db:hunter2@host", statusNotFound, "redlatch: the command cannot be run " + hidden},
 		{"-n -w 1d job true", 1, "warning: --wait 86400 has no effect, because -n does not wait"},
 		{"-w 1h job --timeout 0 true", 1, "warning: --wait 3600 has no effect, because --wait 0 follows"},
 		{"-E 0 job no-such-command", statusNotFound, "warning: -E has no effect"},
@@ -59,8 +60,9 @@ func TestVariableWithoutEffect(t *testing.T) {
 	server.Set("job", "another client")
 	t.Setenv("REDLATCH_REDIS", server.Addr())
 	t.Setenv("REDLATCH_MAX_HOLD", "60")
+	t.Setenv("REDLATCH_VERSION", "0.2.0") // as in a Dockerfile
 	for args, want := range map[string]string{
-		"run -n job true":               "redlatch: warning: the variable REDLATCH_MAX_HOLD has no effect: use --max-hold\n",
+		"run -n job true":               "redlatch: warning: REDLATCH_MAX_HOLD is ignored: use the flag --max-hold\n",
 		"run -n --max-hold 60 job true": "",
 	} {
 		var out bytes.Buffer

@@ -4,14 +4,13 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/spf13/pflag"
 )
 
-// singleFlags are the flags of redlatch run that take one value, and have no environment variable.
-var singleFlags = []string{"wait", "conflict-exit-code", "permits", "grace", "expiry", "min-hold", "max-hold", "restart-guard"}
+// valueFlags are the flags of redlatch run that take one number or duration.
+var valueFlags = []string{"wait", "conflict-exit-code", "permits", "grace", "expiry", "min-hold", "max-hold", "restart-guard"}
 
 // A recorded flag remembers all values that it has had.
 type recorded struct {
@@ -45,12 +44,9 @@ func replacedValues(flags *pflag.FlagSet, name string) []string {
 // ignoredSettings returns a warning for each setting that has no effect. These settings are not errors, because scripts
 // for flock(1) and for earlier releases contain them.
 func (f *runFlags) ignoredSettings() (warnings []string) {
-	for _, name := range singleFlags {
+	for _, name := range valueFlags {
 		for _, value := range replacedValues(f.flags, name) {
 			warnings = append(warnings, fmt.Sprintf("--%s %s has no effect, because --%[1]s %[3]s follows", name, value, f.flags.Lookup(name).Value))
-		}
-		if os.Getenv(variable(name)) != "" && !f.flags.Changed(name) {
-			warnings = append(warnings, fmt.Sprintf("the variable %s has no effect: use --%s", variable(name), name))
 		}
 	}
 	switch {

@@ -41,7 +41,7 @@ func (c *connection) warnOfVariables() {
 			c.warn(display.Text(name) + " is ignored: use " + variable(meant))
 		case slices.Contains(urlParts, strings.TrimPrefix(rest, "REDIS_")) && !strings.Contains(list+from, "://"):
 			c.warn(display.Text(name) + " is ignored: use a URL in REDLATCH_REDIS")
-		case c.flags.Lookup(flag) != nil && !c.flags.Changed(flag):
+		case c.flags.Lookup(flag) != nil && !c.flags.Changed(flag) && flag != "version":
 			c.warn(display.Text(name) + " is ignored: use the flag --" + flag)
 		}
 	}
