@@ -54,7 +54,7 @@ type connection struct {
 }
 
 var (
-	listFlags   = []string{"redis", "from", "to"} // repeated values add up
+	serverFlags = []string{"redis", "from", "to"} // repeated values add up
 	singleFlags = []string{"password-file", "cacert", "cert", "key", "node-timeout"}
 )
 
@@ -86,7 +86,7 @@ func (c *connection) value(flag string) string {
 	switch values := *c.values[flag]; {
 	case !c.flags.Changed(flag):
 		return os.Getenv(variable(flag))
-	case slices.Contains(listFlags, flag):
+	case slices.Contains(serverFlags, flag):
 		return servers.JoinLists(values)
 	default:
 		return values[len(values)-1]
@@ -104,7 +104,7 @@ func (c *connection) source(flag string) string {
 // checkRepeated rejects an empty list among others, which would make the quorum smaller. It warns about values that a
 // later flag replaces.
 func (c *connection) checkRepeated() error {
-	for _, flag := range listFlags {
+	for _, flag := range serverFlags {
 		if values := *c.values[flag]; c.value(flag) != "" && slices.ContainsFunc(values, func(v string) bool { return servers.Trim(v) == "" }) {
 			return usageErrorf("one of the flags --%s is empty: use host:port, such as localhost:6379", flag)
 		}
@@ -228,7 +228,7 @@ func (c *connection) open() (*servers.Configuration, error) {
 // checkDefault returns an error if a list of servers is set but empty. With the default server, each machine would
 // have a lock of its own.
 func (c *connection) checkDefault() error {
-	for _, flag := range listFlags {
+	for _, flag := range serverFlags {
 		if _, set := os.LookupEnv(variable(flag)); c.flags.Changed(flag) || set && !c.hasServerFlag() {
 			return usageErrorf("%s is empty: name the servers, or remove it to use %s", c.source(flag), defaultServer)
 		}

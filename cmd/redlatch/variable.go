@@ -55,7 +55,7 @@ func (c *connection) isSet(setting string) bool {
 	flags := []string{setting}
 	switch setting {
 	case "redis":
-		flags = listFlags
+		flags = serverFlags
 	case "password":
 		flags = append(flags, "password-file")
 	}
@@ -65,7 +65,7 @@ func (c *connection) isSet(setting string) bool {
 // meantSetting returns the setting that the name of a variable resembles, or "". The name has no prefix REDLATCH_.
 func meantSetting(name string) string {
 	short := strings.TrimPrefix(strings.TrimPrefix(name, "REDIS_"), "TLS_")
-	for _, setting := range slices.Concat(listFlags, singleFlags, []string{"password"}) {
+	for _, setting := range slices.Concat(serverFlags, singleFlags, []string{"password"}) {
 		own := strings.TrimPrefix(variable(setting), "REDLATCH_")
 		if short == own || slices.Contains(guesses[setting], short) || len(own) > len("KEY") && isTypo(name, own) {
 			return setting
