@@ -77,9 +77,10 @@ func TestCheckShowsRemediesOfCommand(t *testing.T) {
 	server := miniredis.RunT(t)
 	t.Setenv("REDLATCH_REDIS", server.Addr())
 	for reply, remedy := range map[string]string{
-		"NOAUTH no":                     "--password-file",
-		"MOVED 1 b:1":                   "cluster=true",
-		"ERR unknown command 'evalsha'": "master_name",
+		"NOAUTH no":                             "--password-file",
+		"NOPERM no access to the 'MOVED x' key": "docs/operating.md",
+		"MOVED 1 b:1":                           "cluster=true",
+		"ERR unknown command 'evalsha'":         "master_name",
 	} {
 		server.SetError(reply)
 		wantPrinted(t, []string{"check", "job"}, remedy)

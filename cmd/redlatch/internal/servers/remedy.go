@@ -30,7 +30,7 @@ func remedyOf(err error) string {
 		return " (start the server, or correct --redis)"
 	}
 	for _, r := range remedies {
-		if strings.Contains(err.Error(), r.code+" ") {
+		if text := err.Error(); strings.HasPrefix(text, r.code+" ") || strings.Contains(text, ": "+r.code+" ") { // not in a quoted name
 			return " (" + r.remedy + ")"
 		}
 	}
