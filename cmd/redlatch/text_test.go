@@ -5,7 +5,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,7 +44,7 @@ func TestRunKeepsNamesAndOwners(t *testing.T) {
 	server := miniredis.RunT(t)
 	t.Setenv("REDLATCH_REDIS", server.Addr())
 	for _, text := range texts.Sample(10, 100_000) {
-		value, name := owner.NewSource(fmt.Sprintf("%.100s", text)).Next(), strings.ReplaceAll(text, "\x00", "") // no argument contains NUL
+		value, name := owner.NewSource(text).Next(), strings.ReplaceAll(text, "\x00", "") // no argument contains NUL
 		server.Set(name, value)
 		wantPrinted(t, []string{"run", "-n", "-v", name, "true"}, logged(display.Quoted(name)), logged(owner.Name(value)))
 	}
