@@ -25,14 +25,19 @@ var exceptions string
 //go:embed testdata/aliases-0.1.0.txt
 var aliases string
 
+// corrections lists the constants whose wrong value was corrected, which apidiff reports as incompatible.
+//
+//go:embed testdata/corrections.txt
+var corrections string
+
 func TestAPI(t *testing.T) {
 	const tool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 	_, err := output(programs, []string{"GOBIN=" + programs}, "go", "install", tool)
 	must(t, err)
 	forEach(t, releases, func(t *testing.T, release version) {
-		var allowed []string
+		allowed := entries(corrections)
 		if release.first() {
-			allowed = slices.Concat(entries(exceptions), entries(aliases))
+			allowed = slices.Concat(allowed, entries(exceptions), entries(aliases))
 		}
 		changes := incompatibleChanges(t, filepath.Join(programs, "apidiff"), release)
 		for _, change := range without(changes, allowed) {

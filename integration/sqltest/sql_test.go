@@ -34,8 +34,9 @@ func onEachDatabase(t *testing.T, f func(t *testing.T, db *sql.DB)) {
 			for _, statement := range []string{
 				`DROP TABLE IF EXISTS redlatch_fences`, `DROP TABLE IF EXISTS account`,
 				fence.Schema, fence.Schema,
-				`CREATE TABLE account (id BIGINT PRIMARY KEY, balance BIGINT NOT NULL, fence BIGINT NOT NULL)`,
-				`INSERT INTO account VALUES (7, 0, 0)`,
+				`CREATE TABLE account (id BIGINT PRIMARY KEY, balance BIGINT NOT NULL)`,
+				`INSERT INTO account VALUES (7, 0)`,
+				`ALTER TABLE account ADD COLUMN fence BIGINT NOT NULL DEFAULT 0`,
 			} {
 				if _, err := db.Exec(statement); err != nil {
 					t.Fatalf("%s: %v", statement, err)
@@ -164,7 +165,7 @@ func TestSQLConcurrently(t *testing.T) {
 func TestSQLInOneStatement(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, db *sql.DB) {
 		write := func(n uint64, balance int) int64 {
-			result, err := db.Exec(`UPDATE account SET balance = $1, fence = $2 WHERE id = 7 AND fence <= $2`, balance, int64(n))
+			result, err := db.Exec(`UPDATE account SET balance = $1, fence = $2 WHERE id = 7 AND fence <= $2 AND $2 > 0`, balance, int64(n))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -178,7 +179,7 @@ func TestSQLInOneStatement(t *testing.T) {
 			fence    uint64
 			affected int64
 			balance  int
-		}{{5, 1, 0}, {5, 1, 1}, {4, 0, 1}, {6, 1, 3}} {
+		}{{0, 0, 0}, {5, 1, 1}, {5, 1, 2}, {4, 0, 2}, {1 << 52, 1, 4}} {
 			if got := write(step.fence, i); got != step.affected {
 				t.Errorf("step %d: got %d changed rows, want %d", i, got, step.affected)
 			}
