@@ -116,8 +116,10 @@ func (m *Mutex) request(op pool.Op, l *lease) round.Request {
 	case pool.Acquire:
 		q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))
 		q.Reused, q.Guard, q.Fenced = m.reusesValues(), m.guard, m.fenced
+		q.CounterTTL = m.counterTTL
 	case pool.Extend:
 		q.Fence = l.fence
+		q.CounterTTL = m.counterTTL // for the counters that the extension raises or restores
 	}
 	return q
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
 )
 
 const (
@@ -29,6 +30,10 @@ const (
 	// addition to the allowance of WithDriftFactor. The margin covers two inaccuracies: servers expire keys with a
 	// precision of a millisecond, and clocks can drift apart by another millisecond in a short time.
 	expiryPrecision = 2 * time.Millisecond
+
+	// minCounterTTL keeps fencing tokens rising after the usual steps of a clock, such as a leap second or a correction
+	// by NTP. A shorter time would save little memory.
+	minCounterTTL = time.Minute
 )
 
 // An Option changes a setting of a lock. Pass it to the method that acquires the lock, or to [Locker.NewMutex]. To use
@@ -48,6 +53,7 @@ type settings struct {
 	grace       time.Duration // how long before the expiry the function's context is cancelled
 	guard       time.Duration // 0: no restart guard
 	fenced      bool
+	counterTTL  time.Duration // 0: a day
 	deprecated  deprecatedOptions
 	hooks       []Hook
 	values      *owner.Source
@@ -121,7 +127,27 @@ func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.grace = d } }
 // With one server, a fencing token needs no additional command. With several servers, acquiring the lock can take a
 // second round trip, to update servers whose token counters are behind. A server that cannot issue tokens does not
 // count toward the quorum. Tokens require that scripts may run TIME. If no quorum allows that, calls return [ErrConfig].
+//
+// Each name has a token counter on the servers, which stays for a day: see [WithCounterTTL].
 func WithFence() Option { return func(m *Mutex) { m.fenced = true } }
+
+// WithCounterTTL sets how long the servers keep the counter of a lock's fencing tokens after its last use. Use it to
+// save memory if there are many names, such as one for each order. The duration d must be from a minute to a day. The
+// default, 0, means a day. Without [WithFence], the option has no effect.
+//
+// A server without the counter derives the next token from its clock. Tokens therefore keep rising only if no server's
+// clock is set back by d or more, and no promoted replica's clock is that far behind its former master's clock. The
+// clocks of independent servers can differ by more than d, because a server keeps a counter until its own clock is
+// past the token by d, but for a day at most.
+//
+// Clients of one lock can use different durations. A client never shortens the time that another client has set, so
+// each token is remembered for the duration of the client that has received it.
+func WithCounterTTL(d time.Duration) Option {
+	if d == pool.MaxCounterTTL {
+		d = 0 // needs no further commands on the servers
+	}
+	return func(m *Mutex) { m.counterTTL = d }
+}
 
 // WithRestartGuard prevents a server that has lost its data from granting locks that other clients still hold. A server
 // grants no locks for the duration d after it was started or promoted from a replica. The same applies to a server that
@@ -217,6 +243,8 @@ func (s *settings) check() error {
 		return badConfig("the maximum hold is %v: it must be at least 0, which is no limit", s.maxHold)
 	case s.guard != 0 && s.guard < max(s.expiry, s.minHold):
 		return badConfig("the restart guard is %v: it must be at least the expiry, %v, and the minimum hold, %v", s.guard, s.expiry, s.minHold)
+	case s.counterTTL != 0 && (s.counterTTL < minCounterTTL || s.counterTTL > pool.MaxCounterTTL):
+		return badConfig("the time to live of the token counter is %v: it must be from 1m to 24h, or 0 for the default", s.counterTTL)
 	case s.grace < 0:
 		return badConfig("the grace is %v: it must be at least 0", s.grace)
 	case s.grace > 0 && s.grace > s.longestGrace():

@@ -89,6 +89,9 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	}
 	if h&(withCounter|withGuard) != 0 {
 		s, c = req.around(s, c)
+		if h&withCounter != 0 && req.CounterTTL != 0 {
+			s, c = req.withCounterTTL(s, c, h)
+		}
 	}
 	c[1] = s.hash
 	return s, c

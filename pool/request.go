@@ -158,6 +158,13 @@ type Request struct {
 	// effect.
 	Fence uint64
 
+	// CounterTTL lets the node delete its counter of fencing tokens sooner than [MaxCounterTTL] after
+	// a request with Fenced or Fence. The node keeps the counter until its clock is past the counter's
+	// token by this duration. It also keeps the counter for Expiry, and as long as earlier requests
+	// have asked for, but never for longer than MaxCounterTTL. A node may ignore this field.
+	// CounterTTL is rounded down to whole milliseconds. A CounterTTL of 0 has no effect.
+	CounterTTL time.Duration
+
 	// Guard enables the restart guard, which stops a node from granting locks soon after it may
 	// have lost data. An Acquire fails with [ErrQuarantined] until the node has run for this
 	// duration without losing data. The node starts to measure the duration when it receives the
@@ -211,6 +218,9 @@ const (
 	// QueueTTL is the longest time to live of a wait queue. Each request of a waiting client resets
 	// the queue's expiry.
 	QueueTTL = 90 * time.Second
+
+	// MaxCounterTTL is how long a node keeps a counter of fencing tokens, unless Request.CounterTTL is set.
+	MaxCounterTTL = 24 * time.Hour
 )
 
 // Validate returns an error if the request is invalid. The error matches [ErrNotSent]. For an
@@ -238,6 +248,8 @@ func (req Request) Validate() error {
 		problem = fmt.Sprintf("a lock named %.100q cannot have a fencing token", req.Name)
 	case req.helpers()&withCounter != 0 && req.Fence > maxFence:
 		problem = fmt.Sprintf("%d is greater than any fencing token", req.Fence)
+	case req.CounterTTL != 0 && (req.CounterTTL < time.Millisecond || req.CounterTTL > MaxCounterTTL):
+		problem = fmt.Sprintf("the CounterTTL %v is not between 1ms and %v", req.CounterTTL, MaxCounterTTL)
 	default:
 		return nil
 	}

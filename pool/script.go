@@ -55,6 +55,9 @@ var voteText string
 //go:embed scripts/raise.lua
 var raiseText string
 
+//go:embed scripts/counterttl.lua
+var counterTTLText string
+
 //go:embed scripts/permit.lua
 var permitText string
 
@@ -75,6 +78,11 @@ var (
 	voteAcquireScript = script("5e28baf543582b768d53eee09214254301b58041", around(acquireText, tokensText+guardText, voteText))
 	voteWaitScript    = script("ac1f92e324dcb81cd4c6bafbf834ac4ae0987adb", around(deadlineText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script("e2f97339e835ee8e66191a5260264fd99335dc2f", around(extendText, tokensText, raiseText))
+
+	// These scripts are only for requests that shorten the life of a token counter.
+	shortAcquireScript = script("eab7d73e0c35d494abf460e36d126798b16fa5b2", around(voteAcquireScript.Text, "", counterTTLText))
+	shortWaitScript    = script("3c8484d25301f18d0c56ac48f60007600ad2405a", around(voteWaitScript.Text, "", counterTTLText))
+	shortExtendScript  = script("934593a29c72226afeb19bbad3831ee86dca24fb", around(raiseExtendScript.Text, "", counterTTLText))
 )
 
 // around wraps script in a Lua function named "ask", and places that function between the other two
@@ -92,6 +100,7 @@ func Scripts() map[string]Script {
 		"acquire": acquireScript, "extend": extendScript, "release": releaseScript, "check": checkScript,
 		"wait": waitScript, "handover": handoverScript, "retain": retainScript, "permit": permitScript,
 		"vote+acquire": voteAcquireScript, "vote+wait": voteWaitScript, "raise+extend": raiseExtendScript,
+		"counterttl+vote+acquire": shortAcquireScript, "counterttl+vote+wait": shortWaitScript, "counterttl+raise+extend": shortExtendScript,
 		"register": registerScript, "inspect": inspectScript, "record": recordScript, "forcerelease": forceScript,
 		"read": readScript, "scan": scanScript,
 	}

@@ -22,6 +22,22 @@ func (req *Request) around(s *Script, command []any) (*Script, []any) {
 	return &voteAcquireScript, command
 }
 
+// withCounterTTL is like [Request.around] for counterttl.lua, which wraps a result of that method.
+func (req *Request) withCounterTTL(s *Script, command []any, h helpers) (*Script, []any) {
+	position := int64(2) // of the counter among the keys
+	if h&withQueue != 0 {
+		position++
+	}
+	command = append(command, position, req.CounterTTL.Milliseconds())
+	switch s {
+	case &voteAcquireScript:
+		return &shortAcquireScript, command
+	case &voteWaitScript:
+		return &shortWaitScript, command
+	}
+	return &shortExtendScript, command
+}
+
 // cutFence splits the reply of vote.lua into two parts: the reply of the script that vote.lua
 // wraps, and the fencing token.
 func (c *call) cutFence(reply any) (inner any, fence int64, err error) {

@@ -12,9 +12,6 @@ type counter struct {
 	ends time.Time
 }
 
-// counterTTL is how long an unused counter is kept.
-const counterTTL = 24 * time.Hour
-
 // count updates the lock's fencing token counter. It returns a new fencing token if the request
 // needs one, or else 0. This token is greater than req.Fence and than all earlier tokens of the
 // lock. The script fence.lua in package pool explains why the token also depends on the clock. The
@@ -30,10 +27,19 @@ func (n *Node) count(req pool.Request, now time.Time) (first uint64) {
 		first = c.last + 1
 		c.last++
 	}
-	c.ends = now.Add(counterTTL)
+	c.ends = now.Add(c.timeToLive(req, now))
 	if n.fences == nil {
 		n.fences = make(map[string]counter)
 	}
 	n.fences[req.Name] = c
 	return first
+}
+
+// timeToLive returns how long the counter is kept after req has used it: see [pool.Request].CounterTTL.
+func (c counter) timeToLive(req pool.Request, now time.Time) time.Duration {
+	if req.CounterTTL == 0 {
+		return pool.MaxCounterTTL
+	}
+	reached := time.UnixMicro(max(int64(c.last), now.UnixMicro()))
+	return min(pool.MaxCounterTTL, max(reached.Add(req.CounterTTL).Sub(now), req.Expiry, c.ends.Sub(now)))
 }

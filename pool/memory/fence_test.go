@@ -91,3 +91,36 @@ func TestGuardAfterClear(t *testing.T) {
 		}
 	})
 }
+
+// A token shows whether the counter has expired, because only then it contains a fraction of a second.
+func TestCounterTTL(t *testing.T) {
+	for _, test := range []struct {
+		name                 string
+		earlier              bool // a request without CounterTTL has used the counter
+		ahead, expiry, stays time.Duration
+	}{
+		{"alone", false, 0, time.Second, time.Minute},
+		{"token ahead of the clock", false, time.Hour, time.Second, time.Hour + time.Minute},
+		{"long expiry", false, 0, time.Hour, time.Hour},
+		{"after another client", true, 0, time.Second, 24 * time.Hour},
+	} {
+		for _, after := range []time.Duration{-time.Millisecond, time.Millisecond} {
+			synctest.Test(t, func(t *testing.T) {
+				n := memory.New()
+				if test.earlier {
+					fenceOf(t, n)
+				}
+				req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: test.expiry, CounterTTL: time.Minute}
+				req.Fence = uint64(time.Now().Add(test.ahead).UnixMicro())
+				if _, err := n.Ask(t.Context(), req); err != nil {
+					t.Fatal(err)
+				}
+				ask(t, n, pool.Release)
+				time.Sleep(test.stays + after)
+				if expired := fenceOf(t, n)%1e6 != 1; expired != (after > 0) {
+					t.Errorf("%s: after %v, expired = %v", test.name, test.stays+after, expired)
+				}
+			})
+		}
+	}
+}

@@ -11,8 +11,13 @@ import (
 )
 
 // withFenceOrGuard emulates vote.lua or raise.lua. Both wrap another script, which the inner
-// argument names. The caller holds s.mu.
+// argument names, and counterttl.lua can wrap both. The caller holds s.mu.
 func (s *Server) withFenceOrGuard(around, inner string, keys int, args []string) string {
+	req := pool.Request{Op: pool.Acquire, Value: "v", Expiry: time.Second}
+	if around == "counterttl" {
+		req.CounterTTL, args = duration(args[len(args)-1], time.Millisecond), args[:max(0, len(args)-2)]
+		around, inner, _ = strings.Cut(inner, "+")
+	}
 	tail := map[string]int{"vote": 3, "raise": 1}[around]
 	if len(args) < keys+2+tail {
 		return "-ERR too few arguments\r\n"
@@ -22,7 +27,6 @@ func (s *Server) withFenceOrGuard(around, inner string, keys int, args []string)
 	if inner == "wait" && strings.Contains(args[len(args)-tail-1], "queue") {
 		plain = 2
 	}
-	req := pool.Request{Op: pool.Acquire, Value: "v", Expiry: time.Second}
 	if around == "vote" {
 		req.Fenced, req.Fence, req.Guard = own[0] == "1", parseUint(own[1]), duration(own[2], time.Millisecond)
 	} else {

@@ -107,7 +107,7 @@ func (m *mutex) options() []redlatch.Option {
 		options = append(options, redlatch.WithNoWait())
 	}
 	if spec.fenced {
-		options = append(options, redlatch.WithFence())
+		options = append(options, redlatch.WithFence(), redlatch.WithCounterTTL(m.client.world.s.counterTTL))
 	}
 	if spec.hookPause > 0 {
 		options = append(options, redlatch.WithHooks(m.pauseHook))

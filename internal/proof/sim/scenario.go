@@ -15,6 +15,7 @@ import (
 type scenario struct {
 	seed        uint64
 	parts       part          // the total number of clients, cycles, actions and faults
+	counterTTL  time.Duration // the duration of WithCounterTTL; 0: the default
 	unit        time.Duration // the usual expiry of a lock; other durations are chosen in proportion to it
 	nodes       []nodeSpec
 	clients     []clientSpec
@@ -182,6 +183,9 @@ func generate(seed uint64) *scenario {
 		if mix(seed, 0xfa11)%4 == 0 {
 			g.Rand = rand.New(rand.NewPCG(seed, 0xfa11))
 			g.addFailovers(s)
+		}
+		if mix(seed, 0x771)%4 == 0 {
+			s.counterTTL = time.Minute
 		}
 		s.acquireReadsCaller = mix(seed, 0xca11)%3 == 0
 		s.fullLinks = mix(seed, 0xf011)%12 == 0 && !s.reconfigures

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/waitqueue"
@@ -67,7 +68,10 @@ type keyChange struct {
 // A scriptSet records which scripts a server has loaded. The scripts have the same order as in scriptNames.
 type scriptSet [len(scriptNames)]bool
 
-var scriptNames = [...]string{"acquire", "extend", "release", "check", "wait", "handover", "retain", "vote+acquire", "vote+wait", "raise+extend", "inspect", "permit"}
+var scriptNames = [...]string{
+	"acquire", "extend", "release", "check", "wait", "handover", "retain", "vote+acquire", "vote+wait", "raise+extend", "inspect", "permit",
+	"counterttl+vote+acquire", "counterttl+vote+wait", "counterttl+raise+extend",
+}
 
 // scriptHashes are the scripts' hashes, in the order of scriptNames.
 var scriptHashes = func() (hashes [len(scriptNames)]string) {
@@ -206,7 +210,15 @@ func (s *server) eval(t time.Duration, args []any) (any, error) {
 	if s.replica && s.refusesAsReplica(t, scriptNames[script], args) {
 		return nil, errReadOnly
 	}
-	switch scriptNames[script] {
+	return s.runScript(t, scriptNames[script], args)
+}
+
+// runScript simulates the script with the given name.
+func (s *server) runScript(t time.Duration, name string, args []any) (any, error) {
+	if inner, ok := strings.CutPrefix(name, "counterttl+"); ok {
+		return s.withCounterTTL(t, inner, args)
+	}
+	switch name {
 	case "wait":
 		return s.wait(t, args), nil
 	case "handover":
@@ -230,7 +242,7 @@ func (s *server) eval(t time.Duration, args []any) (any, error) {
 	}
 	value := args[4].(string)
 	k := s.find(lockIndex(args[3]), t)
-	if scriptNames[script] == "release" {
+	if name == "release" {
 		return s.release(k, value, t), nil
 	}
 	return []any{k.state(value), max(0, k.expires-s.milliseconds(t))}, nil

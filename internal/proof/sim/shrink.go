@@ -181,6 +181,9 @@ func (s *scenario) describe(out io.Writer) {
 				fmt.Fprint(out, ", ", option.name)
 			}
 		}
+		if c.fenced && s.counterTTL > 0 {
+			fmt.Fprintf(out, ", token counters stay for %v", s.counterTTL)
+		}
 		if c.hookPause > 0 {
 			fmt.Fprintf(out, ", a hook pauses the client for up to %v, one goroutine unlocks the Mutex of the other", c.hookPause)
 		}

@@ -48,6 +48,22 @@ func (s *server) raise(t time.Duration, args []any) int64 {
 	return state
 }
 
+// withCounterTTL simulates the script counterttl.lua, which wraps the script with the given name.
+func (s *server) withCounterTTL(t time.Duration, inner string, args []any) (any, error) {
+	n, keys := len(args)-2, 3+int(args[2].(int64))
+	if key := args[2+args[n].(int64)].(string); !strings.HasSuffix(key, ":fence") {
+		return nil, &pool.ServerError{Message: "ERR " + key + " is not a token counter"}
+	}
+	c := s.fenceCounter(lockIndex(args[3]), t)
+	before := c.expires
+	reply, err := s.runScript(t, inner, args[:n])
+	if reply == int64(1) || c.expires > before {
+		now, expiry, ttl := s.milliseconds(t), args[keys+1].(int64), args[n+1].(int64)
+		c.expires = min(now+pool.MaxCounterTTL.Milliseconds(), max(max(now, (c.token+999)/1000)+ttl, now+expiry, before))
+	}
+	return reply, err
+}
+
 // latestFence simulates the script fence.lua. It returns the greatest fencing token that the server may have issued.
 func (s *server) latestFence(lock int, t time.Duration) int64 {
 	c, clock := s.fenceCounter(lock, t), s.microseconds(t)
@@ -72,7 +88,7 @@ func (s *server) fenceCounter(lock int, t time.Duration) *counter {
 // storeFence stores the greatest fencing token that the server has issued for a lock. The stored counter expires after
 // a day.
 func (s *server) storeFence(lock int, token int64, t time.Duration) {
-	s.helpers.fences[lock] = counter{token, s.incarnation.replID, s.milliseconds(t) + (24 * time.Hour).Milliseconds()}
+	s.helpers.fences[lock] = counter{token, s.incarnation.replID, s.milliseconds(t) + pool.MaxCounterTTL.Milliseconds()}
 }
 
 // guardTimeLeft simulates the script guard.lua. It returns the remaining milliseconds until the restart guard allows

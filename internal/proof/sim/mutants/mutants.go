@@ -13,7 +13,7 @@ type mutant struct {
 
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, featureMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, featureMutants, counterMutants)
 
 var lockMutants = []mutant{
 	{
