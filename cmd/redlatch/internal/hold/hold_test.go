@@ -28,7 +28,7 @@ func onHungServer(t *testing.T, test func(t *testing.T, c Config, server *poolte
 		defer time.Sleep(time.Hour) // lets the probes and the pending releases end
 		server := pooltest.Wrap(memory.New())
 		server.Hang()
-		s.Servers[0].Pool = recordless{Faulty: server}
+		s.Servers[0].Pool = withRecord{Faulty: server}
 		test(t, Config{Servers: s, Name: "night", Command: []string{os.Args[0]}, Expiry: 30 * time.Second, Err: io.Discard}, server)
 	})
 }

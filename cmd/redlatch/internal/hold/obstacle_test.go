@@ -18,20 +18,20 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// A recordless server reports a fixed record, because a server in memory has no records.
-type recordless struct {
+// A server withRecord reports a fixed record, because a server in memory has no records.
+type withRecord struct {
 	*pooltest.Faulty
 	servers.Records
 	record pool.Record
 }
 
-func (r recordless) Record(context.Context, time.Duration, string) (pool.Record, error) {
+func (r withRecord) Record(context.Context, time.Duration, string) (pool.Record, error) {
 	return r.record, nil
 }
 
 // A fakeServer is a server in memory whose faults and record a test can set.
 type fakeServer struct {
-	recordless
+	withRecord
 	node *memory.Node
 }
 
@@ -49,7 +49,7 @@ func waitOn(t *testing.T, list string, prepare func(c *Config, all []*fakeServer
 		var all []*fakeServer
 		for i := range s.Servers {
 			node := memory.New()
-			all = append(all, &fakeServer{recordless{Faulty: pooltest.Wrap(node)}, node})
+			all = append(all, &fakeServer{withRecord{Faulty: pooltest.Wrap(node)}, node})
 			s.Servers[i].Pool = all[i]
 		}
 		c := Config{Servers: s, Name: "report-2456s", Command: []string{os.Args[0]}, Wait: -1, Expiry: 30 * time.Second, Err: &out}

@@ -112,6 +112,9 @@ func (w *waiter) subject() string {
 // The caller holds mu.
 func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
 	text := w.subject()
+	if l.Age.Held != nil {
+		heldFor = max(heldFor, time.Duration(*l.Age.Held)*time.Millisecond)
+	}
 	switch {
 	case l.Retained:
 		text += fmt.Sprintf(": %s, %v", status.Holder(l.Owner), l.TTL)
