@@ -102,6 +102,8 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	case lock.Verdict == status.Free:
 	case lock.Verdict == status.Undecided:
 		err = errors.New("no client holds the lock, so there is nothing to release")
+	case lock.Owner == "" && (f.now || lock.TTL == status.NoExpiry):
+		err = errors.New("the key has an empty value, so break cannot tell its holder from the next one: delete it with DEL")
 	case lock.TTL == status.NoExpiry && !f.now:
 		err = errors.New("the lock never expires: check that its holder has stopped, and use --now")
 	default:

@@ -120,6 +120,11 @@ func TestPatternsAreNeverJustFree(t *testing.T) {
 	}
 }
 
+func TestBreakEmptyValue(t *testing.T) {
+	useServer(t).Set("job", "")
+	wantMatch(t, outputOf(t, statusFailure, "break", "--yes", "--now", "job"), "job: held by \"\", never expires\nredlatch: the key has an empty value, .+\n")
+}
+
 func TestStatusOfPermits(t *testing.T) {
 	server := useServer(t)
 	setLock(server, "job:redlatch:{job}:permit:1023", valueOf("a/1"))

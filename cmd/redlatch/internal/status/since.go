@@ -21,7 +21,8 @@ type Age struct {
 // are 0 where they are unknown.
 //
 // Only redlatch run writes a time into its value: the time at which it began to wait. Run also draws a fencing token,
-// and a token is the server's time in µs. The token is therefore the better source, until its counter expires.
+// and a token is the server's time in µs. The token is therefore the better source. After a day, the counter expires,
+// and a renewal creates it again with the time of that renewal.
 func ageOf(l survey.Lock, tokens []int64, now time.Time) Age {
 	since := owner.Time(l.Value)
 	if since.IsZero() || owner.IsRetained(l.Value) || l.TTL > 0 && l.TTL <= pool.Reservation {
@@ -34,7 +35,7 @@ func ageOf(l survey.Lock, tokens []int64, now time.Time) Age {
 			granted = t
 		}
 	}
-	if !granted.IsZero() {
+	if !granted.IsZero() && granted.Sub(since) < pool.MaxCounterTTL-maxLead {
 		since = granted
 	}
 	held := max(0, now.Sub(since).Milliseconds())

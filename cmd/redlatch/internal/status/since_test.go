@@ -12,6 +12,7 @@ func TestAge(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	ago := func(d time.Duration) int64 { return now.Add(-d).UnixMicro() + 3 }
 	run := owner.NewSource(owner.WithTime("web-1/42", now.Add(-time.Hour)))
+	old := owner.NewSource(owner.WithTime("web-1/42", now.Add(-25*time.Hour)))
 	for _, test := range []struct {
 		name   string
 		value  string
@@ -25,6 +26,7 @@ func TestAge(t *testing.T) {
 		{"the server's clock is a little ahead", run.Next(), time.Minute, []int64{ago(-time.Second)}, 0},
 		{"the tokens are far ahead", run.Next(), time.Minute, []int64{ago(-time.Hour)}, time.Hour},
 		{"the token may be that of an earlier holder", holder, time.Minute, []int64{ago(time.Minute)}, -1},
+		{"a renewal has created the counter again", old.Next(), time.Minute, []int64{ago(time.Hour)}, 25 * time.Hour},
 		{"a reservation", run.Next(), 300 * time.Millisecond, []int64{ago(time.Minute)}, -1},
 		{"a retained lock", run.Retained(), time.Minute, []int64{ago(time.Minute)}, -1},
 	} {
