@@ -89,6 +89,7 @@ func TestWarningsGoToStderr(t *testing.T) {
 
 func TestArgumentErrorsContainNoPassword(t *testing.T) {
 	const url = "redis://:Sesame@a:1"
+	t.Setenv("REDLATCH_REDIS", miniredis.RunT(t).Addr())
 	for _, args := range [][]string{
 		{"status", "-aSesame", "job"}, {"status", "-p=Sesame", "job"}, {"status", "--password=Sesame", "job"}, {"status", "--password Sesame", "job"},
 		{"status", "-redis=" + url, "job"}, {"status", "--redis " + url, "job"}, {"status", "---password=Sesame", "job"},
