@@ -64,6 +64,12 @@ func TestNoOutputContainsPassword(t *testing.T) {
 		for _, c := range characters {
 			checkHidden(t, place, c)
 		}
+		const delimiters = "&=,@?#/: "
+		for _, a := range delimiters {
+			for _, b := range delimiters {
+				checkHidden(t, place, string(a), string(b))
+			}
+		}
 		for range 200 {
 			separators := make([]string, 1+random.IntN(3))
 			for i := range separators {
