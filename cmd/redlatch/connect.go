@@ -226,11 +226,15 @@ func (c *connection) open() (*servers.Configuration, error) {
 }
 
 // checkDefault returns an error if a list of servers is set but empty. With the default server, each machine would
-// have a lock of its own.
+// have a lock of its own. Templates often leave REDLATCH_FROM and REDLATCH_TO empty, so these cause only a warning.
 func (c *connection) checkDefault() error {
 	for _, flag := range serverFlags {
-		if _, set := os.LookupEnv(variable(flag)); c.flags.Changed(flag) || set && !c.hasServerFlag() {
+		switch _, set := os.LookupEnv(variable(flag)); {
+		case c.flags.Changed(flag), set && flag == "redis" && !c.hasServerFlag():
 			return usageErrorf("%s is empty: name the servers, or remove it to use %s", c.source(flag), defaultServer)
+		case set && !c.hasServerFlag():
+			c.warn(variable(flag) + " is empty, so redlatch uses " + defaultServer + ": name the servers in REDLATCH_REDIS")
+			return nil
 		}
 	}
 	return nil

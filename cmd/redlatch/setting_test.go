@@ -29,7 +29,7 @@ func TestSettings(t *testing.T) {
 
 		{"REDIS=", "", "REDLATCH_REDIS is empty: name the servers, or remove it to use " + local},
 		{"REDIS=\"\"\r", "", "REDLATCH_REDIS is empty: name the servers, or remove it to use " + local},
-		{"FROM= TO=", "", "REDLATCH_FROM is empty: name the servers, or remove it to use " + local},
+		{"FROM= TO=", "", warning + "REDLATCH_FROM is empty, so redlatch uses " + local + ": name the servers in REDLATCH_REDIS\n" + local},
 		{"REDIS=a:1", "--from= --to=", "--from is empty: name the servers, or remove it to use " + local},
 		{"REDIS=", "--redis a:1", "a:1"},
 		{"REDIS= FROM=a:1 TO=b:1 CACERT= PASSWORD= PASSWORD_FILE= NODE_TIMEOUT=", "", "a:1 b:1"},
