@@ -109,6 +109,7 @@ func TestCommandChecksEachCertificateInCluster(t *testing.T) {
 	masters := []*servers.Server{s.start("127.0.0.1", servers.Local{Cluster: true}), s.start("localhost", servers.Local{Cluster: true})}
 	s.must(servers.FormCluster(masters))
 	s.want("", "rediss://localhost:"+tlsPort(masters[1])+"?cluster=True", "--cacert="+s.trusted)
+	s.want("", "rediss://localhost:"+tlsPort(masters[1])+"?cluster=1&addr="+masters[1].TLSAddr(), "--cacert="+s.trusted)
 }
 
 func TestCommandNamesCauseOfWrongAddress(t *testing.T) {
@@ -127,7 +128,7 @@ func TestCommandNamesCauseOfWrongAddress(t *testing.T) {
 	s.want("no database 99", "redis://"+master.Addr()+"/99")
 	s.want("remove cluster=true", "redis://"+master.Addr()+"?cluster=1")
 	s.want("use rediss://", master.TLSAddr())
-	s.want("does not use TLS", "rediss://"+master.Addr())
+	s.want("answers without TLS", "rediss://"+master.Addr())
 	s.want("--cacert", "rediss://"+master.TLSAddr())
 
 	_, err = master.Do("CONFIG", "SET", "tls-ca-cert-file", "/tmp/tls.pem", "tls-auth-clients", "yes")

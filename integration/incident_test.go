@@ -33,7 +33,7 @@ func (o operator) command(args ...string) *exec.Cmd {
 func (o operator) until(text string, args ...string) []string {
 	o.t.Helper()
 	for ctx := testContext(o.t); ; time.Sleep(50 * time.Millisecond) {
-		out, err := o.command(args...).Output()
+		out, err := o.command(args...).CombinedOutput()
 		if strings.Contains(string(out), text) {
 			return strings.Split(strings.TrimSpace(string(out)), "\n")
 		}
@@ -94,11 +94,19 @@ func TestStuckLockOnThreeServers(t *testing.T) {
 
 func TestStuckLockOnACluster(t *testing.T) {
 	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
-		seed := g.Cluster(t, 3)[0].Addr()
+		nodes := g.Cluster(t, 3)
+		seed := nodes[0].Addr()
 		c := goredis9.NewClusterClient(&goredis9.ClusterOptions{Addrs: []string{seed}, ReadTimeout: time.Minute})
 		closeAfter(t, c)
-		operator{t, "redis://" + seed + "?cluster=true"}.findAndBreak(func(name, value string) error {
-			return c.Set(t.Context(), name, value, time.Hour).Err()
-		})
+		o := operator{t, "redis://" + seed + "?cluster=true"}
+		o.findAndBreak(func(name, value string) error { return c.Set(t.Context(), name, value, time.Hour).Err() })
+
+		// The lock "a" is on the last master, and "b" on the first one.
+		hung, err := c.MasterForKey(t.Context(), "a")
+		must(t, err)
+		must(t, nodes[2].Pause())
+		o.until("the master "+hung.Options().Addr+": no answer", "status", "a")
+		o.until("b: free", "status", "a", "b")
+		o.until(hung.Options().Addr, "list")
 	})
 }

@@ -53,7 +53,7 @@ func (r *Redis) Scan(ctx context.Context, req Request, page func([]Entry)) error
 		all.Wait()
 	}
 	if denied(err) {
-		return &unsupported{err, "to list locks, the user needs +scan and the right to all keys with this prefix; " + givePermissions}
+		return &unsupported{err, "to list locks, the user needs +scan and the right to all keys with this prefix; use a longer prefix, or " + givePermissions}
 	}
 	return err
 }

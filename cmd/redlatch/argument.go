@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/display"
 )
@@ -39,4 +41,21 @@ func withoutSecrets(message string, args []string) string {
 		}
 	}
 	return message
+}
+
+// serverURL matches the beginning of a server's URL.
+var serverURL = regexp.MustCompile(`(?i)^(?:redis|valkey)s?://`)
+
+// rejectServerAsName returns a *usageError if an argument that names a lock is the URL of a server with a password. The
+// user has then forgotten to name the server, and the password would appear wherever the name does.
+func rejectServerAsName(cmd *cobra.Command, args []string) error {
+	if cmd.Name() == "run" { // the other arguments are the command
+		args = args[:min(1, len(args))]
+	}
+	for _, arg := range args {
+		if scheme := serverURL.FindString(arg); scheme != "" && servers.MayContainPassword(arg[len(scheme):]) {
+			return usageErrorf("a server's URL with a password cannot be the name of a lock: put the URL into REDLATCH_REDIS")
+		}
+	}
+	return nil
 }

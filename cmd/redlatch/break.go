@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,7 +48,8 @@ again.
 ` + connectHelp + `
 
 The exit status is 0 if the lock was released or free, 1 if it was not released,
-69 if too few servers have answered, and 64 for invalid flags or arguments.`,
+69 if too few servers have answered, and 64 for invalid flags or arguments. It
+is 74 instead of 0 if the output could not be written.`,
 		Example: `  redlatch break nightly-report
   redlatch break --yes --now nightly-report   # without a question or a wait`,
 		Args: func(_ *cobra.Command, names []string) error {
@@ -100,6 +102,8 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	case lock.Matches != nil && (lock.Matches.Count > 0 || lock.Matches.Error != "" && strings.Contains(name, "*")):
 		err = errors.New("nothing was released, because break takes no pattern: pass the exact name of one lock")
 	case lock.Verdict == status.Free:
+	case lock.Verdict == status.Undecided && slices.ContainsFunc(lock.Nodes, func(n status.Node) bool { return n.TTL == status.NoExpiry }):
+		err = errors.New("no client has a majority, but a key never expires: run redlatch break --now with only its server in --redis")
 	case lock.Verdict == status.Undecided:
 		err = errors.New("no client holds the lock, so there is nothing to release")
 	case lock.Owner == "" && (f.now || lock.TTL == status.NoExpiry):

@@ -44,7 +44,7 @@ also be a pattern with *, ? or [a-z]. List changes no lock.
 
 The table has these columns:
 
-    HELD       for how long the holder has had the lock, if it is redlatch run
+    HELD       for how long the holder has held the lock; only for redlatch run
     LEFT       the time until the lock expires, unless it is renewed
     WAITING    the length of the wait queue
     HOLDER     the host and the process, or the owner that a program has set
@@ -59,7 +59,8 @@ and the right to all keys with the prefix.
 ` + connectHelp + `
 
 The exit status is 0 if enough servers have answered, even if no lock is held.
-It is 69 if too few have answered, and 64 for invalid flags or arguments.`,
+It is 69 if too few have answered, 64 for invalid flags or arguments, and 74 if
+the output could not be written.`,
 		Example: `  redlatch list app:
   redlatch list --sort held | head      # the oldest holders
   redlatch list --sort waiting | head   # the longest queues

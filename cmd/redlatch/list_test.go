@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -118,6 +119,33 @@ func TestPatternsAreNeverJustFree(t *testing.T) {
 	if outputOf(t, 0, "break", "--yes", "--now", "app:*"); server.Exists("app:*") || len(server.Keys()) != keys {
 		t.Errorf("got the keys %q, want all but app:*", server.Keys())
 	}
+}
+
+func TestServerAsName(t *testing.T) {
+	useServer(t)
+	for _, args := range []string{"list %s", "status job %s", "break --yes %s", "check %s", "help %s", "run -v %s true"} {
+		for _, url := range []string{"redis://:Sesame@host:1", "rediss://host?password=Sesame"} {
+			if got := outputOf(t, statusUsage, strings.Fields(fmt.Sprintf(args, url))...); strings.Contains(got, "Sesame") {
+				t.Errorf("%s: got the password: %s", args, got)
+			}
+		}
+	}
+	outputOf(t, 0, "run", "redis://host:1", "true", "redis://:Sesame@host:1")
+}
+
+// After an interrupted break, the old holder might still work, so the key must not look like that of a dead holder.
+func TestBreakNamesItself(t *testing.T) {
+	server := useServer(t)
+	setLock(server, "job", valueOf("web-1/7"))
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan int, 1)
+	go func() { done <- execute(ctx, []string{"break", "--yes", "job"}, io.Discard, io.Discard) }()
+	for value := valueOf("web-1/7"); value == valueOf("web-1/7") && len(done) == 0; value, _ = server.Get("job") {
+		time.Sleep(time.Millisecond)
+	}
+	cancel()
+	<-done
+	wantMatch(t, outputOf(t, 0, "status", "job"), "job: held by redlatch break on .+\n")
 }
 
 func TestBreakEmptyValue(t *testing.T) {

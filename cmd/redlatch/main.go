@@ -30,9 +30,10 @@ func execute(ctx context.Context, args []string, out, errOut io.Writer) int {
 	root.SetOut(out)
 	root.SetErr(errOut)
 	started := false
-	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		started = true
 		cmd.Flags().SetOutput(errOut) // for warnings about flags
+		return rejectServerAsName(cmd, args)
 	}
 
 	cmd, err := root.ExecuteContextC(ctx)

@@ -44,7 +44,8 @@ updates the output in place.
 ` + connectHelp + `
 
 The exit status is 0 if enough servers have answered, 69 if too few have
-answered, and 64 for invalid flags or arguments.`,
+answered, 64 for invalid flags or arguments, and 74 if the output could not be
+written.`,
 		Example: `  redlatch status nightly-report
   redlatch status --watch nightly-report backup
   redlatch status --json nightly-report | jq -r .verdict   # held, free, ...`,
@@ -97,7 +98,7 @@ func errorIfUnknown(locks []status.Lock) error {
 type printer struct {
 	out   io.Writer
 	json  bool
-	lines int // the number of lines in the latest output, so that the next output can replace them
+	lines int // the number of rows of the latest output on a terminal, so that the next output can replace them
 }
 
 // watch prints the state of the locks until ctx is cancelled or a write fails, and then returns the cause.
@@ -152,7 +153,7 @@ func (v *printer) print(locks []status.Lock) error {
 	for _, l := range locks {
 		b.WriteString(l.String())
 	}
-	v.lines = strings.Count(b.String(), "\n")
+	v.lines = terminal.Rows(v.out, b.String())
 	_, err := io.WriteString(v.out, b.String())
 	return err
 }

@@ -134,13 +134,12 @@ func TestSameServer(t *testing.T) {
 		"a:1,A.:01":                 "error: a:1 and A.:01 are the same server...",
 		"[::1]:1,[0::0:1]:1":        "error: [::1]:1 and [0::0:1]:1 are the same server...",
 		"unix:///s,unix:////s":      "error: /s and //s are the same server...",
-		"redis://a:1/1,redis://a:1": "a:1/1; a:1",
+		"redis://a:1/1,redis://a:1": "a:1/1; a:1; warning: a:1/1 and a:1 are on one server...",
 		"a:1 => A:1,b:1":            "a:1; b:1",
 
 		"redis://a:1?cluster=1&addr=b:1,redis://b:1?cluster=1":            "error: cluster a:1 and cluster b:1 are the same server...",
 		"redis://s:1?master_name=m,redis://t:1?master_name=m":             "error: m is listed twice: add further Sentinels with &addr=...",
 		"redis://s:1?master_name=m => redis://t:1?master_name=m&addr=s:1": "m [s:1 t:1]",
-		"redis://s:1?master_name=m => redis://t:1?master_name=m":          "m; m at t:1; warning: m counts as two masters...",
 
 		"a:1 => rediss://a:1":              "error: a:1 is listed with and without TLS...",
 		"redis://:p@a:1 => redis://:q@a:1": "a:1 :p; warning: a:1: the user, the password or the parameters in --to are ignored...",

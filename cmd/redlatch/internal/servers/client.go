@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redis/go-redis/v9/maintnotifications"
+
 	"github.com/redlatch/redlatch/internal/node"
 )
 
@@ -35,8 +36,8 @@ const sentinelMargin = 500 * time.Millisecond
 
 // newClient returns a client that has the timeouts of o. Without such timeouts, the client waits for an answer until
 // the deadline of the command's context. The given patience, but at least node.MaxPatience, limits the work that has no
-// deadline: connecting, asking Sentinels, and loading the slots of a Cluster.
-func newClient(o redis.UniversalOptions, t transport, patience time.Duration) redis.UniversalClient {
+// deadline: connecting, asking Sentinels, and loading the slots of a Cluster. For the function plain, see transport.dialer.
+func newClient(o redis.UniversalOptions, t transport, patience time.Duration, plain func(addr string)) redis.UniversalClient {
 	o.ContextTimeoutEnabled, o.DialerRetries, o.MaxRetries = true, 1, -1 // redlatch retries
 
 	// Each of these features would add a round trip to the first request.
@@ -55,7 +56,7 @@ func newClient(o redis.UniversalOptions, t transport, patience time.Duration) re
 	o.PoolTimeout = cmp.Or(o.PoolTimeout, time.Hour) // go-redis cannot turn this timeout off
 
 	if t.encrypted {
-		o.Dialer = t.dialer(o.Addrs, o.DialTimeout, patience)
+		o.Dialer = t.dialer(o.Addrs, o.DialTimeout, patience, plain)
 	}
 
 	// Go-redis passes its options on to the clients of the Sentinels, which have no hooks and must keep ReadTimeout.

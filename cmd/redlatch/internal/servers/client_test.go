@@ -58,7 +58,7 @@ func (n *network) open(t *testing.T, address string, nodeTimeout time.Duration) 
 		}
 		return client, nil
 	}
-	c.createClients()
+	c.createClients(Access{})
 	t.Cleanup(func() {
 		close(n.closed)
 		c.Close()

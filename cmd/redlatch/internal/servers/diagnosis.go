@@ -93,13 +93,15 @@ func (d *diagnosis) explainSentinels(err error) error {
 	return d.explainTransport(oneLine{err})
 }
 
+const useTLSPort = "use its TLS port, or redis://host:port?tls=false"
+
 // explainTransport explains the errors that a wrong setting of TLS causes.
 func (d *diagnosis) explainTransport(err error) error {
 	var invalid *tls.CertificateVerificationError
 	closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 	switch text := err.Error(); {
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return explain(err, "the server does not use TLS on this port", "use its TLS port, or redis:// without --cacert and --cert")
+		return explain(err, "the server does not use TLS on this port", useTLSPort)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return explain(err, "the TLS certificate of the server is signed by an unknown authority", "name the certificate of that authority with --cacert")
 	case errors.As(err, &invalid) && errors.As(err, new(x509.HostnameError)):
@@ -111,9 +113,9 @@ func (d *diagnosis) explainTransport(err error) error {
 	case d.answered.Load() || !closed:
 		return err
 	case d.encrypted:
-		return explain(err, "the server closed the TLS connection before its first reply", "if it requires a client certificate, see --cert and --key")
+		return explain(err, "the TLS connection ended before the first reply", "if it requires a client certificate, see --cert and --key")
 	}
-	return explain(err, "the server closed the connection before its first reply", "if it requires TLS, use rediss://")
+	return explain(err, "the connection ended before the first reply", "if it requires TLS, use rediss://")
 }
 
 // oneLine is the error of several Sentinels, with its text on one line.

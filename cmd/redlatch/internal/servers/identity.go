@@ -40,6 +40,8 @@ func (c *Configuration) place(s *Server, listed quorum.Set, access Access) (int,
 			return 0, fmt.Errorf("%s is listed twice: list each server once", name)
 		case other.isSame(s):
 			return 0, fmt.Errorf("%s and %s are the same server: list each server once", display.Text(other.Name), name)
+		case s.options.MasterName == other.options.MasterName && slices.ContainsFunc(s.options.Addrs, among(other.options.Addrs)):
+			access.warnf("%s and %s are on one server, and fail together: list independent servers", display.Text(other.Name), name)
 		}
 	}
 	if i := slices.IndexFunc(c.Servers, s.isSame); i >= 0 {
@@ -47,10 +49,6 @@ func (c *Configuration) place(s *Server, listed quorum.Set, access Access) (int,
 	}
 	if len(c.Servers) == quorum.MaxNodes {
 		return 0, fmt.Errorf("too many servers: list at most %d", quorum.MaxNodes)
-	}
-	if slices.ContainsFunc(c.Servers, func(other *Server) bool { return other.Name == s.Name }) {
-		access.warnf("%s counts as two masters, because --from and --to have no Sentinel in common: if it is one master, use the same URL in both", name)
-		s.Name += " at " + s.options.Addrs[0]
 	}
 	c.Servers = append(c.Servers, s)
 	return len(c.Servers) - 1, nil

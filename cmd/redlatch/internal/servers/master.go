@@ -2,6 +2,9 @@ package servers
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"sync"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -18,4 +21,29 @@ func (s *Server) Master(ctx context.Context, name string) (string, error) {
 		return "", err
 	}
 	return master.Options().Addr, nil
+}
+
+// PingMasters pings the masters of s until ctx is done, if s is a Redis Cluster. The returned function lists the
+// addresses of the masters that have not answered so far.
+func (s *Server) PingMasters(ctx context.Context) (silent func() []string) {
+	var mu sync.Mutex
+	waiting := make(map[string]bool)
+	if cluster, ok := s.client.(*redis.ClusterClient); ok {
+		go cluster.ForEachMaster(ctx, func(ctx context.Context, master *redis.Client) error {
+			mu.Lock()
+			waiting[master.Options().Addr] = true
+			mu.Unlock()
+			if err := master.Ping(ctx).Err(); err == nil || isReply(err) {
+				mu.Lock()
+				defer mu.Unlock()
+				delete(waiting, master.Options().Addr)
+			}
+			return nil
+		})
+	}
+	return func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Sorted(maps.Keys(waiting))
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/quorum"
@@ -50,7 +51,8 @@ func New(list string, access Access) (*Configuration, error) {
 }
 
 // NewJoint returns the configuration in which each lock needs a majority of the servers in each of the two lists. A
-// server may be in both lists. If its two addresses have different timeouts, the shorter ones apply.
+// server may be in both lists. If its two addresses have different timeouts, the shorter ones apply. NewJoint connects only
+// to the Sentinels of masters that have the same name.
 func NewJoint(from, to string, access Access) (*Configuration, error) {
 	c := &Configuration{nodeTimeout: access.NodeTimeout}
 	var err error
@@ -68,16 +70,24 @@ func (c *Configuration) open(access Access) error {
 	if err := c.configureTLS(access); err != nil {
 		return err
 	}
+	if err := c.mergeNamesakes(access); err != nil {
+		return err
+	}
 	if access.Password != "" && !slices.ContainsFunc(c.Servers, func(s *Server) bool { return s.options.Password == access.Password }) {
 		access.warnf("the password of --password-file or REDLATCH_PASSWORD is ignored, because each URL has another one")
 	}
-	c.createClients()
+	c.createClients(access)
 	return nil
 }
 
-func (c *Configuration) createClients() {
+func (c *Configuration) createClients(access Access) {
 	for _, s := range c.Servers {
-		s.client = newClient(*s.options, s.transport, c.Patience())
+		var warned sync.Once
+		s.client = newClient(*s.options, s.transport, c.Patience(), func(addr string) {
+			warned.Do(func() {
+				access.warnf("%s has not answered the TLS handshake, but answers without TLS: %s", display.Text(addr), useTLSPort)
+			})
+		})
 		s.Pool = goredis.NewPool(s.client)
 	}
 }

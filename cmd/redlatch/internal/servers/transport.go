@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"regexp"
-	"slices"
 	"time"
 )
 
@@ -27,7 +26,10 @@ var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 30 * time.Second, Interv
 
 // dialer returns a function that opens TLS connections. The addresses are those in the URL. The dialer of go-redis
 // would expect the same name in the certificates of all hosts.
-func (t transport) dialer(listed []string, timeout, patience time.Duration) func(context.Context, string, string) (net.Conn, error) {
+//
+// If a handshake is slow and the server answers without TLS, the dialer calls the function plain. The handshake
+// continues, because some ports accept both.
+func (t transport) dialer(listed []string, timeout, patience time.Duration, plain func(addr string)) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -35,20 +37,15 @@ func (t transport) dialer(listed []string, timeout, patience time.Duration) func
 		if err != nil {
 			return nil, err
 		}
-		ctx, abort := context.WithCancelCause(ctx)
-		defer abort(nil)
 		probe := time.AfterFunc(min(patience, timeout, SpareTimeout)/2, func() {
 			if answersWithoutTLS(ctx, network, addr) {
-				abort(errNoTLS)
+				plain(addr)
 			}
 		})
 		defer probe.Stop()
 		conn := tls.Client(raw, t.configFor(addr, listed))
 		if err := conn.HandshakeContext(ctx); err != nil {
 			raw.Close()
-			if context.Cause(ctx) == errNoTLS {
-				err = errNoTLS
-			}
 			return nil, err
 		}
 		return conn, nil
@@ -57,15 +54,15 @@ func (t transport) dialer(listed []string, timeout, patience time.Duration) func
 
 // configFor returns the configuration that checks the certificate of addr.
 //
-// Sentinels and Clusters announce IP addresses by default, whereas certificates usually contain names. An announced IP
-// address may therefore also present a certificate for the name in the URL. The owner of that certificate decides
+// Sentinels and Clusters announce IP addresses by default, whereas certificates usually contain names. An IP
+// address may therefore also present a certificate for the host name in the URL. The owner of that certificate decides
 // which addresses are announced, so it gains nothing by that.
 func (t transport) configFor(addr string, listed []string) *tls.Config {
 	host, _, _ := net.SplitHostPort(addr)
 	first, _, _ := net.SplitHostPort(listed[0])
 	config := t.config.Clone()
 	config.ServerName, config.InsecureSkipVerify = cmp.Or(t.serverName, host), t.skipVerify
-	if t.serverName != "" || !isIP(host) || isIP(first) || slices.Contains(listed, addr) {
+	if t.serverName != "" || !isIP(host) || isIP(first) {
 		return config
 	}
 	config.ServerName = first
@@ -92,9 +89,6 @@ func verify(chain []*x509.Certificate, roots *x509.CertPool, host, alias string)
 	}
 	return nil
 }
-
-// errNoTLS has the type that crypto/tls returns if a server answers in plain text.
-var errNoTLS error = tls.RecordHeaderError{Msg: "the server answers only without TLS"}
 
 var plainReply = regexp.MustCompile(`^(\+PONG|-NOAUTH|-NOPERM|-DENIED)\b`)
 

@@ -22,7 +22,7 @@ func extraTTL(c *servers.Configuration) time.Duration { return max(5*time.Second
 func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool, options ...redlatch.Option) error {
 	value := l.Owner
 	if !now {
-		value = owner.NewSource(owner.Process()).Next()
+		value = owner.NewSource("redlatch break on " + owner.Process()).Next()
 		ttl, err := forceRelease(ctx, c, l, value)
 		if err != nil {
 			return err

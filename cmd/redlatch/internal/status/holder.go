@@ -11,7 +11,7 @@ import (
 
 // oldValue matches the values that the command of release 0.1.0 writes: the host, the process ID and 26 random
 // characters. The host must be printable, because the value comes from another client.
-var oldValue = regexp.MustCompile(`^([^/\pC]{0,255})/(\d{1,10})/([A-Z2-7]{8})[A-Z2-7]{18}$`)
+var oldValue = regexp.MustCompile(`^([^/\pC]*)/(\d+)/([A-Z2-7]{8})[A-Z2-7]{18}$`)
 
 // randomValue matches the values of redsync, and those of redlatch without an owner.
 var randomValue = regexp.MustCompile(`^[A-Za-z0-9+/]{22}[A-Za-z0-9+/=]=(/retained)?$`)
@@ -20,7 +20,7 @@ var randomValue = regexp.MustCompile(`^[A-Za-z0-9+/]{22}[A-Za-z0-9+/=]=(/retaine
 // the command of release 0.1.0. A hand-written value usually names its holder in some way, so Describe shows that value.
 func Describe(value string) string {
 	switch {
-	case oldValue.MatchString(value):
+	case len(value) <= display.Limit && oldValue.MatchString(value):
 		return oldValue.ReplaceAllString(value, "$1, process $2 ($3...)")
 	case owner.Name(value) != "" || randomValue.MatchString(value):
 		return owner.Describe(value)
@@ -44,4 +44,10 @@ func holderOf(l survey.Lock) string {
 		return groups[1] + "/" + groups[2]
 	}
 	return ""
+}
+
+// isRetained is like [owner.IsRetained], but does not take other data for a retained lock.
+func isRetained(value string) bool {
+	_, retained := owner.Text(value)
+	return retained
 }

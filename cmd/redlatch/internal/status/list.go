@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
-	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -42,6 +41,7 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (survey.Scan, error) {
 		var mu sync.Mutex
 		entries := make(survey.Scan)
+		silent := s.PingMasters(ctx)
 		req := pool.Request{Op: pool.Check, Name: filter.prefix, Value: "scan", Timeout: timeout}
 		err := s.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
 			progress(len(page))
@@ -52,7 +52,7 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 			}
 		})
 		if err != nil {
-			return nil, err
+			return nil, blame(strings.Join(silent(), ", "), err)
 		}
 		return entries, nil
 	}
@@ -77,16 +77,10 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 			}
 		}
 		l.Rows = append(l.Rows, Row{
-			Name: name, Verdict: lock.Verdict, Owner: lock.Value, Holder: holderOf(lock), Retained: isRetained(lock),
+			Name: name, Verdict: lock.Verdict, Owner: lock.Value, Holder: holderOf(lock), Retained: isRetained(lock.Value),
 			TTL: ttlOf(lock.TTL), Age: ageOf(lock, tokens, now), Waiting: lock.Waiting,
 		})
 	}
 	slices.SortFunc(l.Rows, func(a, b Row) int { return strings.Compare(a.Name, b.Name) })
 	return l
-}
-
-// isRetained is like [owner.IsRetained], but does not take other data for a retained lock.
-func isRetained(l survey.Lock) bool {
-	_, retained := owner.Text(l.Value)
-	return retained
 }

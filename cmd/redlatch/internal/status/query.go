@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -83,10 +85,25 @@ func (s *silences) query(ctx context.Context, c *servers.Configuration, name str
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, r := range replies {
-		var failed net.Error
-		if errors.Is(r.Err, pool.ErrNoAnswer) || errors.As(r.Err, &failed) && failed.Timeout() {
-			s.errs[master{c.Servers[i], addresses[c.Servers[i]]}] = r.Err
+		address := addresses[c.Servers[i]]
+		if isSilence(r.Err) {
+			s.errs[master{c.Servers[i], address}] = r.Err
 		}
+		replies[i].Err = blame(address, r.Err)
 	}
 	return lockOf(c, name, replies)
+}
+
+// isSilence reports whether err means that a server has not answered in time.
+func isSilence(err error) bool {
+	var failed net.Error
+	return errors.Is(err, pool.ErrNoAnswer) || errors.As(err, &failed) && failed.Timeout()
+}
+
+// blame adds the addresses of a Cluster's silent masters, if any, to the error of a timeout.
+func blame(masters string, err error) error {
+	if masters == "" || !isSilence(err) {
+		return err
+	}
+	return message.Errorf("the master %s: %w", display.Text(masters), err)
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
-	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -88,7 +87,7 @@ func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.
 			l.Queue = append(l.Queue, Waiter{w.Value, w.Waited.Milliseconds()})
 		}
 	}
-	l.Verdict, l.Owner, l.TTL, l.Retained = judged.Verdict, judged.Value, ttlOf(judged.TTL), owner.IsRetained(judged.Value)
+	l.Verdict, l.Owner, l.TTL, l.Retained = judged.Verdict, judged.Value, ttlOf(judged.TTL), isRetained(judged.Value)
 	l.Line, l.Holder, l.Age = l.Queue, holderOf(judged), ageOf(judged, tokens, time.Now())
 	return l
 }

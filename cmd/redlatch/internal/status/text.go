@@ -7,7 +7,6 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
-	"github.com/redlatch/redlatch/internal/owner"
 )
 
 // maxShown is the maximum number of waiting clients that String lists.
@@ -66,7 +65,7 @@ func (n Node) answer() string {
 // of the lock's key. If the work is done but WithMinHold keeps the lock taken, the text names the last holder, as in
 // "retained after the work of web-1, process 42 (Pf2iQm3k...)".
 func Holder(value string) string {
-	if owner.IsRetained(value) {
+	if isRetained(value) {
 		return "retained after the work of " + Describe(value)
 	}
 	return "held by " + Describe(value)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/term"
 )
@@ -53,6 +54,25 @@ func Of(out io.Writer) *os.File {
 		return file
 	}
 	return nil
+}
+
+// Rows returns how many rows the lines of text take on the terminal behind out, where long lines wrap.
+func Rows(out io.Writer, text string) int {
+	width := 0
+	if screen := Of(out); screen != nil {
+		width, _, _ = term.GetSize(int(screen.Fd())) // 0 after an error
+	}
+	return rows(text, width)
+}
+
+// rows implements Rows. A width of 0 means that lines do not wrap.
+func rows(text string, width int) (n int) {
+	for line := range strings.Lines(text) {
+		if n++; width > 0 {
+			n += max(0, utf8.RuneCountInString(line)-2) / width // without the newline, a line can fill a row
+		}
+	}
+	return n
 }
 
 // Escape replaces each character that can control a terminal with its code, such as \u001b. Newlines and tabs remain.

@@ -19,3 +19,12 @@ func TestWriter(t *testing.T) {
 		}
 	}
 }
+
+func TestRows(t *testing.T) {
+	const text = "\nääää\n12345\n123456789\n"
+	for width, want := range map[int]int{0: 4, 4: 7, 9: 4} {
+		if got := rows(text, width); got != want {
+			t.Errorf("width %d: got %d rows, want %d", width, got, want)
+		}
+	}
+}
