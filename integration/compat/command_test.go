@@ -20,6 +20,7 @@ type state struct {
 	name    string
 	servers int
 	later   bool                  // 0.1.0 lacks this state, or conflicts with 0.2.0 in it
+	added   bool                  // no release has the subcommand or the behaviour
 	before  func(*site, version)  // optional
 	during  func(*site, *process) // optional
 }
@@ -40,6 +41,11 @@ var (
 	retained = state{name: "retained", servers: 1, later: true, before: func(s *site, v version) {
 		s.redlatch(v, "run --min-hold 300 job true").succeed()
 	}}
+	various = state{name: "various", servers: 1, added: true, before: func(s *site, v version) {
+		s.hold(v)
+		s.text(s.nodes[0], "MSET", "bad\xff", "script", "pool:redlatch:{pool}:permit:1", "script")
+	}}
+	blind   = state{name: "blind", servers: 1, added: true, before: func(s *site, _ version) { s.restrict("-scan") }}
 	endless = state{name: "endless", servers: 1, before: overwrite}
 	split   = state{name: "split", servers: 2, before: overwrite}
 	lost    = state{name: "lost", servers: 1, during: func(s *site, p *process) { p.receive(); overwrite(s, today) }}
@@ -79,6 +85,13 @@ var situations = []situation{
 	{degraded, "status --json job", 0},
 	{dead, "status --json job", 69},
 
+	{various, "status --json job j* pool bad\xff", 0},
+	{blind, "status --json j*", 0},
+
+	{various, "list --json", 0},
+	{blind, "list --json", 69},
+
+	{various, "break --json -y j*", 1},
 	{held, "break job", 64},
 	{free, "break --json -y job", 0},
 	{queued, "break --json -y --now job", 0},
@@ -126,6 +139,9 @@ func (c situation) compare(t *testing.T, printed map[version][]string) (problems
 	forEach(t, append([]version{today}, releases...), func(t *testing.T, v version) {
 		if c.state.later && v.first() {
 			t.Skip("the behaviour of 0.2.0 applies")
+		}
+		if c.state.added && v != today {
+			t.Skip("the release lacks this behaviour")
 		}
 		facts, status := c.observe(t, v)
 		printed[v] = append(printed[v], facts...)

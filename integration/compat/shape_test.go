@@ -51,8 +51,9 @@ func (s *site) generalize(value string) string {
 	for _, part := range []struct{ pattern, placeholder string }{
 		{info["run_id"], "<run_id>"},
 		{info["master_replid"], "<master_replid>"},
+		// The owner is any text for a release. The command adds a word or a time to it, and keeps the process ID last.
+		{`(redlatch break on )?` + regexp.QuoteMeta(host) + `/\d+(/since=[^/]+/\d+)?`, "<host>/<pid>"},
 		{`[A-Za-z0-9+/]{23}=`, "<random>"},
-		{regexp.QuoteMeta(host) + `/\d+`, "<host>/<pid>"},
 		{`\b[A-Z2-7]{26}\b`, "<inbox>"},
 		{`\b[a-z2-7]{12}\b`, "<node>"},
 	} {
