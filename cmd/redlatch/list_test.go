@@ -96,9 +96,9 @@ func TestListHidesData(t *testing.T) {
 
 func TestStatusShowsAgeAndHolder(t *testing.T) {
 	server := useIncident(t)
-	wantMatch(t, outputOf(t, 0, "status", "app:report"), "app:report: held by report-2456s, process 7 (ABCDEFGH...) for 2h.+ 1m left\n")
+	wantMatch(t, outputOf(t, 0, "status", "app:report"), "app:report: held by report-2456s, process 7 (ABCDEFGH...), 1m left, acquired 2h.+ago\n")
 	server.Del("app:report:redlatch:{app:report}:fence")
-	wantMatch(t, outputOf(t, 0, "status", "app:report"), "app:report: .+ for 3h.+ 1m left\n")
+	wantMatch(t, outputOf(t, 0, "status", "app:report"), "app:report: .+ acquired 3h.+ago\n")
 	setLock(server, "script", "worker-pod-17:4711")
 	setLock(server, "redsync", "Pf/iQm3kUuOe1mYxZ5xGwA==")
 	wantMatch(t, outputOf(t, 0, "status", "script", "redsync"), "script: held by worker-pod-17:4711, 1m left\nredsync: held by Pf/iQm3k..., 1m left\n")
