@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
+	miniserver "github.com/alicebob/miniredis/v2/server"
 
 	"github.com/redlatch/redlatch/internal/owner"
 )
@@ -138,13 +139,14 @@ func TestBreakNamesItself(t *testing.T) {
 	server := useServer(t)
 	setLock(server, "job", valueOf("web-1/7"))
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan int, 1)
-	go func() { done <- execute(ctx, []string{"break", "--yes", "job"}, io.Discard, io.Discard) }()
-	for value := valueOf("web-1/7"); value == valueOf("web-1/7") && len(done) == 0; value, _ = server.Get("job") {
-		time.Sleep(time.Millisecond)
-	}
-	cancel()
-	<-done
+	defer cancel()
+	server.Server().SetPreHook(func(_ *miniserver.Peer, command string, _ ...string) bool {
+		if command == "SET" { // the script replaces the value
+			cancel()
+		}
+		return false
+	})
+	execute(ctx, []string{"break", "--yes", "job"}, io.Discard, io.Discard)
 	wantMatch(t, outputOf(t, 0, "status", "job"), "job: held by redlatch break on .+\n")
 }
 
