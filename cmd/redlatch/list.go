@@ -135,14 +135,13 @@ func listWithProgress(ctx context.Context, c *servers.Configuration, filter stat
 	if screen == nil {
 		return <-done
 	}
-	const clearLine = "\r\x1b[K"
-	defer screen.WriteString(clearLine)
+	defer screen.WriteString(terminal.ClearLine)
 	for start := time.Now(); ; {
 		select {
 		case listing := <-done:
 			return listing
 		case <-time.After(progressInterval):
-			fmt.Fprintf(screen, "%sscanning for %s: %d keys", clearLine, wording.Duration(time.Since(start).Truncate(time.Second)), keys.Load())
+			fmt.Fprintf(screen, "%sscanning for %s: %d keys", terminal.ClearLine, wording.Duration(time.Since(start).Truncate(time.Second)), keys.Load())
 		}
 	}
 }

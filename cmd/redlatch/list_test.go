@@ -105,6 +105,19 @@ func TestStatusShowsAgeAndHolder(t *testing.T) {
 	wantMatch(t, outputOf(t, 0, "status", "script", "redsync"), "script: held by worker-pod-17:4711, 1m left\nredsync: held by Pf/iQm3k..., 1m left\n")
 }
 
+// A server without the holder's key has the token of an earlier holder.
+func TestAgeComesFromTheHoldersServers(t *testing.T) {
+	a, b, c := useIncident(t), useIncident(t), useIncident(t)
+	t.Setenv("REDLATCH_REDIS", a.Addr()+","+b.Addr()+","+c.Addr())
+	value, _ := a.Get("app:report")
+	setLock(b, "app:report", value)
+	c.Del("app:report")
+	c.Set("app:report:redlatch:{app:report}:fence", fmt.Sprint(time.Now().Add(-9*time.Hour).UnixMicro(), " abc"))
+	for _, command := range []string{"status", "list"} {
+		wantMatch(t, outputOf(t, 0, command, "--json", "app:report"), `.+"held_ms":7\d+.+`+"\n")
+	}
+}
+
 func TestPatternsAreNeverJustFree(t *testing.T) {
 	server := useIncident(t)
 	keys := len(server.Keys())

@@ -41,7 +41,7 @@ func (w *waiter) watchProgress() *progress {
 		holder, since, shown, reported := "", time.Now(), false, false
 		defer func() {
 			if shown {
-				io.WriteString(w.Terminal, clearLine)
+				io.WriteString(w.Terminal, terminal.ClearLine)
 			}
 		}()
 		for pause := w.pauseAfter(0); ; pause = w.pauseAfter(pause) {
@@ -88,16 +88,15 @@ func (w *waiter) pauseAfter(last time.Duration) time.Duration {
 
 // These escape sequences control the terminal.
 const (
-	clearLine = "\r\x1b[K"
-	wrapOff   = "\x1b[?7l"
-	wrapOn    = "\x1b[?7h"
+	wrapOff = "\x1b[?7l"
+	wrapOn  = "\x1b[?7h"
 )
 
 // showLine replaces the status line. The line must not wrap, even if some characters take two columns.
 func (w *waiter) showLine(line string) {
 	text := []rune(terminal.Escape(line))
 	width, _, _ := term.GetSize(int(w.Terminal.Fd())) // width is 0 after an error
-	io.WriteString(w.Terminal, clearLine+wrapOff+string(text[:min(len(text), max(0, width-1))])+wrapOn)
+	io.WriteString(w.Terminal, terminal.ClearLine+wrapOff+string(text[:min(len(text), max(0, width-1))])+wrapOn)
 }
 
 // subject returns the beginning of a message about the wait.

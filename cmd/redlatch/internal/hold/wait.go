@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/pool"
@@ -121,7 +122,7 @@ func (w *waiter) reportNoQuorum(timer *time.Timer) {
 // printf writes a line to Err. The caller holds mu.
 func (w *waiter) printf(format string, args ...any) {
 	if w.Terminal != nil && !w.ended {
-		io.WriteString(w.Terminal, clearLine)
+		io.WriteString(w.Terminal, terminal.ClearLine)
 	}
 	fmt.Fprintln(w.Err, "redlatch: "+strings.TrimPrefix(fmt.Sprintf(format, args...), "redlatch: "))
 }

@@ -13,6 +13,9 @@ import (
 	"golang.org/x/term"
 )
 
+// ClearLine is the escape sequence that clears the current line, and moves the cursor to its start.
+const ClearLine = "\r\x1b[K"
+
 // NewWriter returns a writer that escapes text with [Escape] and writes the result to out. A multi-byte character must
 // not be split across two calls of Write.
 //
