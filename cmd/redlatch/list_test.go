@@ -111,7 +111,7 @@ func TestAgeComesFromTheHoldersServers(t *testing.T) {
 	t.Setenv("REDLATCH_REDIS", a.Addr()+","+b.Addr()+","+c.Addr())
 	value, _ := a.Get("app:report")
 	setLock(b, "app:report", value)
-	c.Del("app:report")
+	setLock(c, "app:report", valueOf("earlier/1"))
 	c.Set("app:report:redlatch:{app:report}:fence", fmt.Sprint(time.Now().Add(-9*time.Hour).UnixMicro(), " abc"))
 	for _, command := range []string{"status", "list"} {
 		wantMatch(t, outputOf(t, 0, command, "--json", "app:report"), `.+"held_ms":7\d+.+`+"\n")
