@@ -111,7 +111,7 @@ sim: ## run random scenarios in virtual time; SIM_FOR=1h runs longer, SIM_SEED=1
 .PHONY: bench
 bench: ## compare redlatch with other locks, and update docs/bench; QUICK=1, ARGS='-only NAMES'; needs Docker
 	@go build -o bin/bench ./integration/bench
-	@bin/bench -out docs/bench $(if $(QUICK),-quick) $(ARGS)
+	@bin/bench -out docs/bench -readme README.md $(if $(QUICK),-quick) $(ARGS)
 
 .PHONY: parity
 parity: ## compare redlatch with redsync on many deployments and faults, and update the docs; ARGS=-help; needs Docker

@@ -18,16 +18,9 @@ const capacityConnections = 10
 var capacityLocks = []int{250, 500, 750, 1000}
 
 // capacity measures how many locks a pool without batching keeps on a distant server. The processes mostly wait for the
-// network, so they run at the same time. The measurement is long and hardly depends on the machine, so it is taken once.
+// network, so they run at the same time.
 func capacity(ctx context.Context, b *bench) error {
-	if len(b.results[capacityFigure(capacityLocks[0])]) > 0 {
-		return nil
-	}
-	network, err := process.Start(ctx)
-	if err != nil {
-		return err
-	}
-	proxies, err := process.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(1), RoundTrip: 100 * time.Millisecond})
+	proxies, err := delayed(ctx, b.addresses(1), 100*time.Millisecond)
 	if err != nil {
 		return err
 	}
@@ -49,7 +42,7 @@ func keep(ctx context.Context, servers []string, locks int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	config := peer.Config{Peer: peer.RedlatchGoRedis, Servers: servers, Expiry: expiry, Connections: capacityConnections}
+	config := peer.Config{Peer: ours, Servers: servers, Expiry: expiry, Connections: capacityConnections}
 	if _, err := process.Call[worker.None](p, "Open", config); err != nil {
 		return 0, err
 	}

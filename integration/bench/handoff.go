@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,8 +23,8 @@ const hold = 2 * time.Millisecond
 type contention struct {
 	lock string
 	mu   sync.Mutex
-	// handoffs contains the duration of each handoff: the time from one process calling Unlock until Lock returns in
-	// the next process. It is guarded by mu.
+	// handoffs contains the duration of each handoff: the time from the end of the work in one process to the
+	// beginning of the work in the next process. It is guarded by mu.
 	handoffs []time.Duration
 	longest  time.Duration // the longest wait; guarded by mu
 	served   []int         // the number of turns of each process; each goroutine writes only its own entry
@@ -34,7 +33,7 @@ type contention struct {
 // contend makes n processes contend for a lock for the given duration. A process that has released the lock waits until
 // another process has acquired it, and then requests the lock again. Without this pause, a process whose library polls
 // would usually acquire the lock again at once, and there would be few handoffs.
-func contend(ctx context.Context, name string, n int, servers []string, lasts time.Duration) (*contention, error) {
+func contend(ctx context.Context, name peer.Peer, n int, servers []string, lasts time.Duration) (*contention, error) {
 	ctx, end := context.WithCancel(ctx) // kills the processes
 	defer end()
 	processes := make([]*process.Process, n)
@@ -44,7 +43,7 @@ func contend(ctx context.Context, name string, n int, servers []string, lasts ti
 		starts.Go(func() (err error) {
 			if processes[i], err = open(ctx, name, servers, expiry); err == nil {
 				// The first call opens the connections.
-				_, err = process.Call[worker.Times](processes[i], "Pairs", worker.Pairs{Goroutines: 1, Each: 1})
+				_, err = process.Call[[]time.Duration](processes[i], "Pairs", worker.Pairs{Peer: name, Number: 1})
 			}
 			return err
 		})
@@ -60,21 +59,23 @@ func contend(ctx context.Context, name string, n int, servers []string, lasts ti
 		turnLoops.Go(func() error {
 			for {
 				if err := c.turn(ctx, p, i, turns); err != nil || ctx.Err() != nil {
+					end()
 					return err
 				}
 			}
 		})
 	}
-	select {
-	case <-time.After(lasts):
-	case <-ctx.Done():
+	for measured := false; !measured && ctx.Err() == nil; { // a busy machine can need longer for the first handoff
+		select {
+		case <-time.After(lasts):
+		case <-ctx.Done():
+		}
+		c.mu.Lock()
+		measured = len(c.handoffs) > 0
+		c.mu.Unlock()
 	}
 	end()
-	err := turnLoops.Wait()
-	if err == nil && len(c.handoffs) == 0 {
-		err = fmt.Errorf("%s: no process has received the lock from another one", name)
-	}
-	return c, err
+	return c, turnLoops.Wait()
 }
 
 // turn makes process i acquire and release the lock once. It returns when another process has acquired the lock, or ctx
@@ -120,23 +121,11 @@ func (c *contention) add(handoff, wait time.Duration) {
 	c.longest = max(c.longest, wait)
 }
 
-// away measures the speed of locking when each round trip to the servers takes one millisecond.
-func away(ctx context.Context, b *bench) error {
-	network, err := process.Start(ctx)
+// awayHandoff measures handoffs between two processes when each round trip to the server takes one millisecond.
+func awayHandoff(ctx context.Context, b *bench) error {
+	proxies, err := delayed(ctx, b.addresses(1), time.Millisecond)
 	if err != nil {
 		return err
-	}
-	proxies, err := process.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(3), RoundTrip: time.Millisecond})
-	if err != nil {
-		return err
-	}
-	for _, n := range []int{1, 3} {
-		cmp := comparison{servers: proxies[:n], pairs: worker.Pairs{Goroutines: 1, Each: 25}, rounds: 12}
-		t, err := cmp.run(ctx, peer.RedlatchRedigo, peer.RawRedigo)
-		if err != nil {
-			return err
-		}
-		b.results.Add(fmt.Sprint("away ", n), ratio(t[peer.RedlatchRedigo], t[peer.RawRedigo]))
 	}
 	client, err := process.Start(ctx)
 	if err != nil {
@@ -148,73 +137,98 @@ func away(ctx context.Context, b *bench) error {
 	}
 	roundTrip := report.Quantile(pings, 0.5)
 	b.results.Add("round trip", float64(roundTrip))
-	contests := make(map[string]*contention)
-	for _, name := range shuffled(peer.RedlatchRedigo, peer.RedsyncRedigo) {
-		if contests[name], err = contend(ctx, name, 2, proxies[:1], 1500*time.Millisecond); err != nil {
+	handoffs, waits := make(samples), make(samples)
+	for _, name := range shuffled(awayHandoffDuel.all()) {
+		c, err := contend(ctx, name, 2, proxies, 1500*time.Millisecond)
+		if err != nil {
 			return err
 		}
+		handoffs.add(name, float64(report.Quantile(c.handoffs, 0.5)))
+		waits.add(name, float64(c.longest))
 	}
-	ours := contests[peer.RedlatchRedigo]
-	b.results.Add("away handoff", float64(report.Quantile(ours.handoffs, 0.5))/float64(roundTrip))
-	b.results.Add("away wait", float64(ours.longest)/float64(contests[peer.RedsyncRedigo].longest))
+	b.record(awayHandoffDuel.figure, handoffs)
+	b.record(awayWaitDuel.figure, waits)
+	b.results.Add("away handoff in round trips", handoffs[oursOnRedigo][0]/float64(roundTrip))
 	return nil
 }
+
+var (
+	awayHandoffDuel = duel{
+		what: "handoff, 1 ms away", anchor: "contention", figure: "away handoff",
+		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, format: duration, cause: keepsOrder,
+	}
+	awayWaitDuel = duel{
+		what: "longest wait, 1 ms away", anchor: "contention", figure: "away wait",
+		ours: oursOnRedigo, peers: awayHandoffDuel.peers, format: duration, cause: keepsOrder,
+	}
+)
 
 // The handoff measurement runs once for every combination of these process counts and peers.
 var (
 	processCounts = []int{2, 16, 64}
-	handoffPeers  = []string{peer.RedlatchGoRedis, peer.RedsyncGoRedis, peer.Redislock, peer.RedlatchRueidis, peer.Rueidislock}
+	handoffRivals = []peer.Peer{redsync, redislock, rueidislock}
+	handoffPeers  = append([]peer.Peer{ours, peer.Default.On(peer.Rueidis)}, handoffRivals...)
 )
 
 func handoff(ctx context.Context, b *bench) error {
 	for _, n := range processCounts {
-		for _, name := range shuffled(handoffPeers...) {
+		handoffs, waits := make(samples), make(samples)
+		for _, name := range shuffled(handoffPeers) {
 			c, err := contend(ctx, name, n, b.addresses(1), time.Second+time.Duration(n)*10*time.Millisecond)
 			if err != nil {
 				return err
 			}
-			figure := func(what string, v float64) { b.results.Add(fmt.Sprintf("%s %d %s", what, n, name), v) }
-			figure("handoff", float64(report.Quantile(c.handoffs, 0.5)))
-			figure("longest", float64(c.longest))
-			figure("least", float64(slices.Min(c.served)))
-			figure("most", float64(slices.Max(c.served)))
+			handoffs.add(name, float64(report.Quantile(c.handoffs, 0.5)))
+			waits.add(name, float64(c.longest))
+			b.results.Add(key(fmt.Sprint("least ", n), name), float64(slices.Min(c.served)))
+			b.results.Add(key(fmt.Sprint("most ", n), name), float64(slices.Max(c.served)))
 		}
+		b.record(fmt.Sprint("handoff ", n), handoffs)
+		b.record(fmt.Sprint("longest ", n), waits)
 	}
 	return nil
+}
+
+// handoffDuels returns the comparisons in the table of handoffTable.
+func handoffDuels() (all []duel) {
+	for _, n := range processCounts {
+		d := duel{anchor: "contention", ours: ours, peers: handoffRivals, cause: keepsOrder}
+		d.what, d.figure = fmt.Sprintf("handoff, %d processes", n), fmt.Sprint("handoff ", n)
+		all = append(all, d)
+		d.what, d.figure = fmt.Sprintf("longest wait, %d processes", n), fmt.Sprint("longest ", n)
+		all = append(all, d)
+	}
+	return all
 }
 
 // handoffTable returns a table with the results of the function handoff.
 func handoffTable(r report.Results) string {
 	rows := [][]string{{"processes", "library", "handoff", "fewest and most turns", "longest wait"}}
 	for _, n := range processCounts {
+		fastest := best(r, fmt.Sprint("handoff ", n), handoffRivals, lower)
 		for _, name := range handoffPeers {
-			figure := func(what string) float64 { return r.Median(fmt.Sprintf("%s %d %s", what, n, name)) }
+			figure := func(what string) float64 { return r.Median(key(fmt.Sprint(what, " ", n), name)) }
 			rows = append(rows, []string{
-				fmt.Sprint(n), name, report.Duration(time.Duration(figure("handoff"))),
-				report.Number(figure("least")) + " and " + report.Number(figure("most")), report.Duration(time.Duration(figure("longest"))),
+				fmt.Sprint(n), label(name, fastest), duration(figure("handoff")),
+				report.Number(figure("least")) + " and " + report.Number(figure("most")), duration(figure("longest")),
 			})
 		}
 	}
 	return report.Table(rows)
 }
 
-const handoffTitle = "How long a released lock lies idle while other processes wait for it"
+const handoffTitle = "How long a released lock lies idle, relative to redlatch on go-redis"
 
 func handoffPicture(r report.Results) string {
 	picture := report.Bars{Title: handoffTitle, Better: "Shorter bars are better."}
 	for _, n := range processCounts {
 		group := report.Group{Heading: fmt.Sprintf("%d processes", n)}
-		for _, name := range []string{peer.RedlatchGoRedis, peer.RedsyncGoRedis, peer.Redislock, peer.Rueidislock} {
-			v := r.Median(fmt.Sprintf("handoff %d %s", n, name))
-			group.Bars = append(group.Bars, bar(name, v, report.Number(v/1e6)+" ms"))
+		figure := fmt.Sprint("handoff ", n)
+		for _, name := range append([]peer.Peer{ours}, handoffRivals...) {
+			v := r.Median(ratioKey(figure, name, ours))
+			group.Bars = append(group.Bars, report.Bar{Name: string(name.Library()), Value: v, Text: report.Number(v) + " ×", Ours: name.Ours()})
 		}
 		picture.Groups = append(picture.Groups, group)
 	}
 	return picture.SVG()
-}
-
-// bar returns the bar that represents a peer in a chart. Its label is the name of the peer's lock library.
-func bar(name string, value float64, text string) report.Bar {
-	library, _, _ := strings.Cut(name, "/")
-	return report.Bar{Name: library, Value: value, Text: text, Ours: library == "redlatch" || library == peer.Batching}
 }

@@ -1,7 +1,7 @@
 // Command bench compares the speed of redlatch with the speed of other lock libraries for Redis. See --help.
 //
-// The file targets.go lists the measurements. The file document.go writes the results. The other files contain the
-// measurements.
+// The file sections.go lists the measurements. The files document.go, losses.go and readme.go write the results for
+// users, and goals.go lists the goals that the command prints. The other files contain the measurements.
 package main
 
 import (
@@ -38,16 +38,19 @@ const (
 
 // A bench contains the servers and the results. The sections of the benchmark use it one at a time.
 type bench struct {
-	servers []*servers.Server
+	engine  *servers.Engine
+	servers []*servers.Server // independent servers
+	cluster []*servers.Server // the masters of a Redis Cluster; nil until a section needs them
 	quick   bool
 	results report.Results
 }
 
 // settings contains the values of the flags.
 type settings struct {
-	quick bool
-	only  []string // the names of the sections to measure; all sections if empty
-	out   string
+	quick  bool
+	only   []string // the names of the sections to measure; all sections if empty
+	out    string
+	readme string
 }
 
 func main() {
@@ -80,9 +83,10 @@ func parse(args []string, w io.Writer) (settings, error) {
 	var s settings
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(w)
-	flags.BoolVar(&s.quick, "quick", false, "measure everything once instead of five times")
-	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and the pictures; without it, no files are written")
-	flags.Func("only", "measure only these `sections`, separated by commas, and write no files; permits alone rewrites its part of results.md", func(names string) error {
+	flags.BoolVar(&s.quick, "quick", false, "measure everything only once")
+	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and its picture; without it, no files are written")
+	flags.StringVar(&s.readme, "readme", "", "the `file` whose headline figures are rewritten together with results.md")
+	flags.Func("only", "measure only these `sections`, separated by commas, and write no files", func(names string) error {
 		s.only = strings.Split(names, ",")
 		for _, name := range s.only {
 			if !slices.ContainsFunc(sections, func(s section) bool { return s.name == name }) {
@@ -125,7 +129,7 @@ func run(ctx context.Context, s settings) (err error) {
 		_, _, closeErr := engine.Close()
 		err = errors.Join(err, closeErr, stopGuard())
 	}()
-	b := &bench{quick: s.quick, results: make(report.Results)}
+	b := &bench{engine: engine, quick: s.quick, results: make(report.Results)}
 	for range 3 {
 		server, err := engine.StartLocal(image)
 		if err != nil {
@@ -141,34 +145,26 @@ func run(ctx context.Context, s settings) (err error) {
 		return err
 	}
 	text := document(b.results, about(info, s.quick))
-	fmt.Print(text)
-	if s.out != "" && slices.Equal(s.only, []string{"permits"}) {
-		path := filepath.Join(s.out, "results.md")
-		old, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(path, []byte(withPermits(string(old), b.results, s.quick)), 0o644)
-	}
+	fmt.Print(text, "\n", report.Targets(goals(), b.results))
 	if s.out == "" || s.only != nil {
 		return nil
 	}
 	return errors.Join(
 		os.WriteFile(filepath.Join(s.out, "results.md"), []byte(text), 0o644),
 		os.WriteFile(filepath.Join(s.out, "handoff.svg"), []byte(handoffPicture(b.results)), 0o644),
-		os.WriteFile(filepath.Join(s.out, "names.svg"), []byte(namesPicture(b.results)), 0o644),
+		rewriteReadme(s.readme, b.results),
 	)
 }
 
 // measure runs the sections with the given names. Without names, it runs all sections.
 func (b *bench) measure(ctx context.Context, only []string) error {
-	runs := 5
-	if b.quick {
-		runs = 1
-	}
 	for _, s := range sections {
 		if only != nil && !slices.Contains(only, s.name) {
 			continue
+		}
+		runs := s.runs
+		if b.quick {
+			runs = 1
 		}
 		for i := range runs {
 			start := time.Now()

@@ -7,10 +7,11 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 func free(ctx context.Context, b *bench) error {
-	p, err := open(ctx, peer.RedlatchRedigo, b.addresses(1), expiry)
+	p, err := open(ctx, oursOnRedigo, b.addresses(1), expiry)
 	if err != nil {
 		return err
 	}
@@ -19,16 +20,18 @@ func free(ctx context.Context, b *bench) error {
 	return err
 }
 
+// heldLocks is the number of locks that each of the heldPeers holds on a distant server.
+const heldLocks = 10_000
+
+var heldPeers = []peer.Peer{peer.Default.On(peer.Rueidis), batching}
+
+// held measures how many of their locks the heldPeers lose.
 func held(ctx context.Context, b *bench) error {
-	network, err := process.Start(ctx)
+	proxies, err := delayed(ctx, b.addresses(1), 100*time.Millisecond)
 	if err != nil {
 		return err
 	}
-	proxies, err := process.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(1), RoundTrip: 100 * time.Millisecond})
-	if err != nil {
-		return err
-	}
-	for _, name := range []string{peer.RedlatchRueidis, peer.Batching + "/go-redis"} {
+	for _, name := range heldPeers {
 		if err := b.holdMany(ctx, name, proxies); err != nil {
 			return err
 		}
@@ -36,15 +39,23 @@ func held(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// holdMany starts a process that holds 10,000 locks, and measures how many of them it loses.
-func (b *bench) holdMany(ctx context.Context, name string, servers []string) error {
+// holdMany starts a process that holds many locks, and measures how many of them it loses.
+func (b *bench) holdMany(ctx context.Context, name peer.Peer, servers []string) error {
 	ctx, end := context.WithCancel(ctx) // kills the process
 	defer end()
 	p, err := open(ctx, name, servers, expiry)
 	if err != nil {
 		return err
 	}
-	lost, err := process.Call[int](p, "Hold", worker.HoldArgs{Prefix: name, Number: 10_000})
-	b.results.Add("held "+name, float64(lost))
+	lost, err := process.Call[int](p, "Hold", worker.HoldArgs{Prefix: string(name), Number: heldLocks})
+	b.results.Add(key("held lost", name), float64(lost))
 	return err
+}
+
+func heldTable(r report.Results) string {
+	rows := [][]string{{"library", "locks lost, of " + report.Number(heldLocks)}}
+	for _, name := range heldPeers {
+		rows = append(rows, []string{string(name), report.Number(r.Median(key("held lost", name)))})
+	}
+	return report.Table(rows)
 }

@@ -13,12 +13,11 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
-// permitsHeading begins the part of results.md that the section "permits" can rewrite on its own.
-const permitsHeading = "\n## Permits and several names\n"
+var permitCounts = []int{3, 20, 200}
 
 // permits measures WithPermits and DoAll.
 func permits(ctx context.Context, b *bench) error {
-	for _, k := range []int{3, 20, 200} {
+	for _, k := range permitCounts {
 		if err := b.share(ctx, k); err != nil {
 			return err
 		}
@@ -61,17 +60,13 @@ func (b *bench) share(ctx context.Context, k int) error {
 	return nil
 }
 
-// several compares DoAll of 100 free names with nested calls of Do, on a server that is 1 ms away.
+// several compares DoAll of 100 free names with nested calls of Do and with redislock, on a server that is 1 ms away.
 func (b *bench) several(ctx context.Context) error {
-	network, err := process.Start(ctx)
+	proxies, err := delayed(ctx, b.addresses(1), time.Millisecond)
 	if err != nil {
 		return err
 	}
-	proxies, err := process.Call[[]string](network, "Delay", worker.Distance{Servers: b.addresses(1), RoundTrip: time.Millisecond})
-	if err != nil {
-		return err
-	}
-	p, err := open(ctx, peer.RedlatchGoRedis, proxies, expiry)
+	p, err := open(ctx, ours, proxies, expiry)
 	if err != nil {
 		return err
 	}
@@ -79,25 +74,35 @@ func (b *bench) several(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, nested := float64(report.Quantile(t.DoAll, 0.5)), float64(report.Quantile(t.Nested, 0.5))
-	b.results.Add("several", all/nested)
-	b.results.Add("several DoAll", all)
-	b.results.Add("several nested", nested)
+	b.results.Add("several nested", float64(report.Quantile(t.Nested, 0.5)))
+	b.results.Add("several / nested", float64(report.Quantile(t.DoAll, 0.5))/float64(report.Quantile(t.Nested, 0.5)))
+	b.record(severalDuel.figure, samples{
+		ours:      {float64(report.Quantile(t.DoAll, 0.5))},
+		redislock: {float64(report.Quantile(t.ObtainMulti, 0.5))},
+	})
 	return nil
 }
 
-// permitsText returns the last part of results.md, or "" if the section "permits" has not run.
-func permitsText(r report.Results) string {
-	if len(r["several"]) == 0 {
-		return ""
+var severalDuel = duel{
+	what: "time for 100 names", anchor: "several-names", figure: "several", ours: ours, peers: []peer.Peer{redislock}, format: duration,
+	cause: "redislock sets all keys in one script, so on a Cluster its names must share a slot. `DoAll` sends one command for each name.",
+}
+
+func permitsTable(r report.Results) string {
+	rows := [][]string{{"permits", "share of the time for which they are busy", "commands for each turn"}}
+	for _, k := range permitCounts {
+		rows = append(rows, []string{
+			fmt.Sprint(k), report.Number(r.Median(fmt.Sprint("permits busy ", k))) + " %", report.Number(r.Median(fmt.Sprint("permits commands ", k))),
+		})
 	}
-	return permitsHeading + fmt.Sprintf(`
-`+"`make bench ARGS='-only permits'`"+` rewrites this section alone. The clients use go-redis and one server.
+	return report.Table(rows)
+}
 
-Three processes with k goroutines each compete for k permits, and hold each permit for 50 ms. A permit is busy while its
-holder's function runs. A hook of go-redis counts the commands, and a script counts as one command.
-
-%s
-Acquiring and releasing the 100 names takes %s with `+"`DoAll`"+`, and %s with nested calls.
-`, report.Targets(permitsTargets, r), report.Duration(time.Duration(r.Median("several DoAll"))), report.Duration(time.Duration(r.Median("several nested"))))
+func severalTable(r report.Results) string {
+	return report.Table([][]string{
+		{"call", "time"},
+		{"`DoAll`", duration(r.Median(key(severalDuel.figure, ours)))},
+		{"nested calls of `Do`", duration(r.Median("several nested"))},
+		{"`ObtainMulti` and `Release` of redislock, the only peer with such a call", duration(r.Median(key(severalDuel.figure, redislock)))},
+	})
 }

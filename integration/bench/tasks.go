@@ -57,7 +57,7 @@ func tasks(ctx context.Context, b *bench) error {
 }
 
 // taskLasts is how long the processes repeat a task in each measurement.
-const taskLasts = 500 * time.Millisecond
+const taskLasts = 300 * time.Millisecond
 
 // doAll makes all processes do the job at the same time. It returns the number of calls.
 func doAll(processes []*process.Process, j worker.Job) (calls int, err error) {

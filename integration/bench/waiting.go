@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
@@ -14,39 +13,50 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
+var (
+	waitingCommands = duel{
+		what: "commands per second of 2,000 waiters", anchor: "waiting-goroutines", figure: "waiting commands",
+		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, format: report.Number,
+		cause: "The first waiter of redlatch polls even if the server notifies it, because the holder may use a library without wait queues.",
+	}
+	waitingMemory = duel{
+		what: "process memory for each of 2,000 waiters", anchor: "waiting-goroutines", figure: "waiting memory",
+		ours: oursOnRedigo, peers: waitingCommands.peers, format: size, cause: keepsOrder,
+	}
+)
+
 // The function waiting makes 2,000 goroutines in one process wait for a lock. It measures how much memory they use and
 // how many commands they send per second.
 func waiting(ctx context.Context, b *bench) error {
-	bytes := make(map[string]float64)
-	for _, name := range shuffled(peer.RedlatchRedigo, peer.RedsyncRedigo) {
+	memory, commands := make(samples), make(samples)
+	for _, name := range shuffled(waitingMemory.all()) {
 		ctx, end := context.WithCancel(ctx) // kills the processes
 		defer end()
 		holder, err := open(ctx, name, b.addresses(1), time.Minute)
 		if err != nil {
 			return err
 		}
-		if _, err := process.Call[worker.Turn](holder, "Lock", name); err != nil {
+		if _, err := process.Call[worker.Turn](holder, "Lock", string(name)); err != nil {
 			return err
 		}
 		p, err := open(ctx, name, b.addresses(1), expiry)
 		if err != nil {
 			return err
 		}
-		n, err := process.Call[int64](p, "Wait", worker.WaitArgs{Lock: name, Goroutines: 2000})
+		n, err := process.Call[int64](p, "Wait", worker.WaitArgs{Lock: string(name), Goroutines: 2000})
 		if err != nil {
 			return err
 		}
-		bytes[name] = float64(n)
-		if name == peer.RedlatchRedigo {
-			commands, err := countCommands(b.addresses(1)[0], 2*time.Second)
-			if err != nil {
-				return err
-			}
-			b.results.Add("waiting commands", commands)
+		perSecond, err := countCommands(b.addresses(1)[0], time.Second)
+		if err != nil {
+			return err
 		}
+		memory.add(name, float64(n))
+		commands.add(name, perSecond)
 		end()
 	}
-	b.results.Add("waiting memory", bytes[peer.RedlatchRedigo]/bytes[peer.RedsyncRedigo])
+	b.record(waitingMemory.figure, memory)
+	b.record(waitingCommands.figure, commands)
 	return nil
 }
 
@@ -74,54 +84,4 @@ func countCommands(server string, during time.Duration) (perSecond float64, err 
 			n++
 		}
 	}
-}
-
-// The function crash kills a process that holds locks. It measures how soon after each lock expires another process
-// acquires it.
-func crash(ctx context.Context, b *bench) error {
-	const (
-		locks  = 10
-		expiry = time.Second
-	)
-	next, err := open(ctx, peer.RedlatchRedigo, b.addresses(1), expiry)
-	if err != nil {
-		return err
-	}
-	holderCtx, kill := context.WithCancel(ctx)
-	defer kill()
-	holder, err := open(holderCtx, peer.RedlatchRedigo, b.addresses(1), expiry)
-	if err != nil {
-		return err
-	}
-	type outcome struct {
-		late time.Duration
-		err  error
-	}
-	outcomes := make(chan outcome, locks) // one for each lock
-	for i := range locks {
-		name := fmt.Sprint("crash-", i)
-		if _, err := process.Call[worker.Turn](holder, "Lock", name); err != nil {
-			return err
-		}
-		end, err := redis.Int64(b.servers[0].Do("PEXPIRETIME", name))
-		if err != nil {
-			return err
-		}
-		go func() {
-			turn, err := process.Call[worker.Turn](next, "Lock", name)
-			outcomes <- outcome{turn.Acquired.Sub(time.UnixMilli(end)), err}
-		}()
-		time.Sleep(20 * time.Millisecond) // so that the keys do not expire at the same time
-	}
-	kill()
-	var times []time.Duration
-	for range locks {
-		o := <-outcomes
-		if o.err != nil {
-			return o.err
-		}
-		times = append(times, o.late)
-	}
-	b.results.Add("crash", report.Quantile(times, 0.5).Seconds()*1000)
-	return nil
 }

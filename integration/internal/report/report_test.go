@@ -27,15 +27,15 @@ func TestQuantile(t *testing.T) {
 func TestTargets(t *testing.T) {
 	r := Results{"one": {1, 3, 2}, "other": {5}, "rate": {0.5}}
 	got := Targets([]Target{
-		{Number: 1, What: "low", Figure: "one", Goal: 2, Unit: " ms"},
-		{Number: 2, What: "low", Figure: "one", Goal: 2},
-		{Number: 2, What: "high", Figure: "rate", Goal: 1, AtLeast: true},
-		{Number: 3, What: "not measured", Figure: "none"},
+		{What: "low", Figure: "one", Goal: 2, Unit: " ms"},
+		{What: "low", Figure: "one", Goal: 2},
+		{What: "high", Figure: "rate", Goal: 1, AtLeast: true},
+		{What: "not measured", Figure: "none"},
 	}, r)
 	for _, want := range []string{
-		"1 of 2 targets are met.",
-		"| 1 | low  | ≤ 2 ms | 2 ms   | 1 to 3            | yes    |",
-		"| 2 | high | ≥ 1    | 0.500  | 0.500 to 0.500    | **no** |",
+		"2 of 3 goals are met.",
+		"| low  | ≤ 2 ms | 2 ms   | 1 to 3            | yes |",
+		"| high | ≥ 1    | 0.500  | 0.500 to 0.500    | NO  |",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the table lacks %q:\n%s", want, got)
@@ -55,6 +55,14 @@ func TestNumbers(t *testing.T) {
 	for d, want := range map[time.Duration]string{0: "0 s", 577123: "577 µs", 128712345: "129 ms", 1234567890: "1.23 s"} {
 		if got := Duration(d); got != want {
 			t.Errorf("%d: got %q, want %q", d, got, want)
+		}
+	}
+}
+
+func TestSpread(t *testing.T) {
+	for want, ratios := range map[string][]float64{"0.95": {0.951}, "2.00 (1.00 to 3.50)": {3.5, 1, 2}} {
+		if got := Spread(ratios); got != want {
+			t.Errorf("%v: got %q, want %q", ratios, got, want)
 		}
 	}
 }

@@ -34,7 +34,6 @@ func Quantile[T ~int64 | ~float64](values []T, q float64) T {
 
 // A Target is a performance goal for one measurement.
 type Target struct {
-	Number  int
 	What    string
 	Figure  string // the key of the measurement in Results
 	Goal    float64
@@ -50,39 +49,28 @@ func (t Target) Met(figure float64) bool {
 	return figure <= t.Goal
 }
 
-// Targets returns a line that says how many targets are met, followed by a table of all targets that were measured.
-// Targets that have the same Number field count as one.
+// Targets returns a table of all targets that were measured, followed by a line that says how many of them are met.
 func Targets(targets []Target, r Results) string {
-	rows := [][]string{{"#", "what", "goal", "median", "lowest to highest", "met"}}
-	numbers := make(map[int]bool) // whether all targets with this number are met
+	rows := [][]string{{"what", "goal", "median", "lowest to highest", "met"}}
+	met := 0
 	for _, t := range targets {
 		runs := r[t.Figure]
 		if len(runs) == 0 {
 			continue
 		}
-		sign, verdict := "≤", "yes"
+		sign, verdict := "≤", "NO"
 		if t.AtLeast {
 			sign = "≥"
 		}
-		met := t.Met(r.Median(t.Figure))
-		if !met {
-			verdict = "**no**"
-		}
-		if before, seen := numbers[t.Number]; !seen || before {
-			numbers[t.Number] = met
+		if t.Met(r.Median(t.Figure)) {
+			met, verdict = met+1, "yes"
 		}
 		rows = append(rows, []string{
-			fmt.Sprint(t.Number), t.What, fmt.Sprint(sign, " ", t.Goal, t.Unit), Number(r.Median(t.Figure)) + t.Unit,
+			t.What, fmt.Sprint(sign, " ", t.Goal, t.Unit), Number(r.Median(t.Figure)) + t.Unit,
 			Number(slices.Min(runs)) + " to " + Number(slices.Max(runs)), verdict,
 		})
 	}
-	met := 0
-	for _, ok := range numbers {
-		if ok {
-			met++
-		}
-	}
-	return fmt.Sprintf("%d of %d targets are met.\n\n%s", met, len(numbers), Table(rows))
+	return fmt.Sprintf("%s\n%d of %d goals are met.\n", Table(rows), met, len(rows)-1)
 }
 
 // Number formats a number that is less than a million. It rounds small numbers to three significant digits, and large
@@ -96,6 +84,15 @@ func Number(v float64) string {
 		digits = max(0, 2-int(math.Floor(math.Log10(math.Abs(v)))))
 	}
 	return fmt.Sprintf("%.*f", min(digits, 3), v)
+}
+
+// Spread formats the median of some ratios, followed by the lowest and the highest ratio if there are several.
+func Spread(ratios []float64) string {
+	text := fmt.Sprintf("%.2f", Quantile(ratios, 0.5))
+	if len(ratios) > 1 {
+		text += fmt.Sprintf(" (%.2f to %.2f)", slices.Min(ratios), slices.Max(ratios))
+	}
+	return text
 }
 
 // Duration formats a duration with three significant digits.

@@ -1,12 +1,10 @@
 package peer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/bsm/redislock"
@@ -25,87 +23,104 @@ import (
 	"github.com/redlatch/redlatch/pool/rueidis"
 )
 
-// Redlatch returns a Locker for the servers in c. The peer that c names must be one of the redlatch peers.
-func Redlatch(c Config) (*redlatch.Locker, error) {
-	pools, err := each(c.Servers, func(server string) (pool.Pool, error) { return redlatchPool(c, server) })
+// Redlatch returns a Locker with clients of its own. The peer that c names must be one of the redlatch peers.
+func Redlatch(c Config) (*redlatch.Locker, error) { return new(Clients).locker(c) }
+
+// guardTime is the expiry and the restart guard of the library Guarded. The guard's duration does not change the
+// commands, and a short one spares the benchmark a long wait.
+const guardTime = 2 * time.Second
+
+func (cs *Clients) locker(c Config) (*redlatch.Locker, error) {
+	pools, err := each(c.Servers, func(server string) (pool.Pool, error) { return cs.redlatchPool(c, server) })
 	if err != nil {
 		return nil, err
 	}
-	return redlatch.New(pools...).With(redlatch.WithExpiry(c.Expiry)), nil
-}
-
-func openRedlatch(c Config) (Lock, error) {
-	locker, err := Redlatch(c)
-	if err != nil {
-		return nil, err
+	locker := redlatch.New(pools...)
+	if c.Peer.Library() == Guarded {
+		return locker.With(redlatch.WithFence(), redlatch.WithExpiry(guardTime), redlatch.WithRestartGuard(guardTime)), nil
 	}
-	return func(ctx context.Context, name string) (func(context.Context) error, error) {
-		m := locker.NewMutex(name)
-		return m.Unlock, m.Lock(ctx)
-	}, nil
+	return locker.With(redlatch.WithExpiry(c.Expiry)), nil
 }
 
-func redlatchPool(c Config, server string) (pool.Pool, error) {
-	library, client, _ := strings.Cut(c.Peer, "/")
+func (cs *Clients) openRedlatch(c Config) (Do, error) {
+	locker, err := cs.locker(c)
+	return func(ctx context.Context, name string, fn func(context.Context) error) error {
+		return locker.Do(ctx, name, fn)
+	}, err
+}
+
+func (cs *Clients) redlatchPool(c Config, server string) (pool.Pool, error) {
 	ofRedigo, ofGoRedis, ofRueidis := redigo.NewPool, goredis.NewPool, rueidis.NewPool
-	if library == Batching {
+	if c.Peer.Library() == Batching {
 		ofRedigo, ofGoRedis, ofRueidis = redigo.NewBatchingPool, goredis.NewBatchingPool, rueidis.NewBatchingPool
 	}
-	switch client {
-	case "redigo":
-		return ofRedigo(redigoClient(server)), nil
-	case "go-redis":
-		return ofGoRedis(goredisClient(server, cmp.Or(c.Connections, connections))), nil
-	case "rueidis":
-		c, err := rueidisClient(server)
-		return ofRueidis(c), err
+	switch c.Peer.Client() {
+	case Redigo:
+		client, err := cs.redigo(server)
+		return ofRedigo(client), err
+	case GoRedis, AutoPipeline:
+		client, err := cs.goRedis(c, server)
+		return ofGoRedis(client), err
+	case Rueidis:
+		client, err := cs.rueidis(server)
+		return ofRueidis(client), err
 	}
-	return nil, fmt.Errorf("unknown client library %q", client)
+	return nil, fmt.Errorf("unknown client library %q", c.Peer.Client())
 }
 
-func openRedsync(client string, c Config) (Lock, error) {
-	pools, err := each(c.Servers, func(server string) (redsyncredis.Pool, error) { return redsyncPool(client, server) })
+func (cs *Clients) openRedsync(c Config) (Do, error) {
+	pools, err := each(c.Servers, func(server string) (redsyncredis.Pool, error) { return cs.redsyncPool(c, server) })
 	if err != nil {
 		return nil, err
 	}
 	locker := redsync.New(pools...)
-	options := []redsync.Option{redsync.WithExpiry(c.Expiry), redsync.WithTries(math.MaxInt)}
-	return func(ctx context.Context, name string) (func(context.Context) error, error) {
+	options := []redsync.Option{redsync.WithExpiry(c.Expiry), redsync.WithTries(math.MaxInt), redsync.WithFailFast(c.Peer.Library() == FailFast)}
+	return func(ctx context.Context, name string, fn func(context.Context) error) error {
 		m := locker.NewMutex(name, options...)
-		return func(ctx context.Context) error {
-			ok, err := m.UnlockContext(ctx)
-			if err == nil && !ok {
-				err = errors.New("the lock was lost")
-			}
+		if err := m.LockContext(ctx); err != nil {
 			return err
-		}, m.LockContext(ctx)
+		}
+		result := fn(ctx)
+		if ok, err := m.UnlockContext(ctx); !ok {
+			return errors.Join(result, errTaken, err)
+		}
+		return result
 	}, nil
 }
 
-func redsyncPool(client, server string) (redsyncredis.Pool, error) {
-	switch client {
-	case "redigo":
-		return redsyncredigo.NewPool(redigoClient(server)), nil
-	case "go-redis":
-		return redsyncgoredis.NewPool(goredisClient(server, connections)), nil
-	case "rueidis":
-		c, err := rueidisClient(server)
-		return redsyncrueidis.NewPool(rueidiscompat.NewAdapter(c)), err
+func (cs *Clients) redsyncPool(c Config, server string) (redsyncredis.Pool, error) {
+	switch c.Peer.Client() {
+	case Redigo:
+		client, err := cs.redigo(server)
+		return redsyncredigo.NewPool(client), err
+	case GoRedis, AutoPipeline:
+		client, err := cs.goRedis(c, server)
+		return redsyncgoredis.NewPool(client), err
+	case Rueidis:
+		client, err := cs.rueidis(server)
+		if err != nil {
+			return nil, err
+		}
+		return redsyncrueidis.NewPool(rueidiscompat.NewAdapter(client)), nil
 	}
-	return nil, fmt.Errorf("unknown client library %q", client)
+	return nil, fmt.Errorf("unknown client library %q", c.Peer.Client())
 }
 
 // redislockRetry is the retry delay in the example of redislock's README. By default, redislock does not wait for a
 // lock.
 const redislockRetry = 100 * time.Millisecond
 
-func openRedislock(c Config) (Lock, error) {
-	locker := redislock.New(goredisClient(c.Servers[0], connections))
+func (cs *Clients) openRedislock(c Config) (Do, error) {
+	client, err := cs.goRedis(c, c.Servers[0])
+	if err != nil {
+		return nil, err
+	}
+	locker := redislock.New(client)
 	options := &redislock.Options{RetryStrategy: redislock.LinearBackoff(redislockRetry)}
-	return func(ctx context.Context, name string) (func(context.Context) error, error) {
+	return locked(func(ctx context.Context, name string) (func(context.Context) error, error) {
 		l, err := locker.Obtain(ctx, name, c.Expiry, options)
 		return l.Release, err
-	}, nil
+	}), nil
 }
 
 // rueidislockTimeout is how long rueidislock waits for a server's reply. With the default of 20 ms, rueidislock stops
@@ -114,7 +129,7 @@ const rueidislockTimeout = time.Second
 
 // openRueidislock uses the settings that rueidislock's documentation recommends for a single server with Redis 7.0.5 or
 // later.
-func openRueidislock(c Config) (Lock, error) {
+func openRueidislock(c Config) (Do, error) {
 	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
 		ClientOption:   rueidisOption(c.Servers[0]),
 		KeyMajority:    1,
@@ -125,8 +140,8 @@ func openRueidislock(c Config) (Lock, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context, name string) (func(context.Context) error, error) {
+	return locked(func(ctx context.Context, name string) (func(context.Context) error, error) {
 		_, cancel, err := locker.WithContext(ctx, name)
 		return func(context.Context) error { cancel(); return nil }, err
-	}, nil
+	}), nil
 }

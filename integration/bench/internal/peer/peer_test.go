@@ -1,7 +1,7 @@
 package peer
 
 import (
-	"strings"
+	"context"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -9,41 +9,39 @@ import (
 	"github.com/alicebob/miniredis/v2"
 )
 
-// TestLock omits rueidislock, because the test server does not support the CLIENT TRACKING command.
-func TestLock(t *testing.T) {
-	for _, name := range []string{
-		RedlatchRedigo, RedlatchGoRedis, RedlatchRueidis, RedsyncRedigo, RedsyncGoRedis, RedsyncRueidis, RawRedigo, RawRueidis, Redislock,
-	} {
-		t.Run(name, func(t *testing.T) {
-			lock, err := Open(Config{Peer: name, Servers: []string{miniredis.RunT(t).Addr()}, Expiry: time.Minute})
+// TestDo omits rueidislock and the restart guard, because the test server lacks CLIENT TRACKING and a run ID.
+func TestDo(t *testing.T) {
+	peers := []Peer{Raw.On(Redigo), Raw.On(Rueidis), Redislock.On(GoRedis), FailFast.On(Redigo)}
+	for _, client := range []Client{Redigo, GoRedis, AutoPipeline, Rueidis} {
+		peers = append(peers, Default.On(client), Batching.On(client), Redsync.On(client))
+	}
+	for _, name := range peers {
+		t.Run(string(name), func(t *testing.T) {
+			t.Parallel()
+			do, err := new(Clients).Open(Config{Peer: name, Servers: []string{miniredis.RunT(t).Addr()}, Expiry: time.Minute})
 			if err != nil {
 				t.Fatal(err)
 			}
-			unlock, err := lock(t.Context(), "name")
-			if err != nil {
-				t.Fatal(err)
-			}
+			raw := name.Library() == Raw
 			var released atomic.Bool
 			second := make(chan error, 1) // buffered, so that the goroutine can end when the test has failed
-			go func() {
-				unlock, err := lock(t.Context(), "name")
-				if err == nil && !released.Load() {
-					t.Error("two goroutines held the lock")
-				}
-				if err == nil {
-					err = unlock(t.Context())
-				}
-				second <- err
-			}()
-			raw := strings.HasPrefix(name, "raw/")
-			if raw { // raw clients do not wait
-				if err := <-second; err == nil {
+			err = do(t.Context(), "name", func(context.Context) error {
+				go func() {
+					second <- do(t.Context(), "name", func(context.Context) error {
+						if !released.Load() {
+							t.Error("two goroutines held the lock")
+						}
+						return nil
+					})
+				}()
+				if raw && <-second == nil { // raw clients do not wait
 					t.Error("acquired a lock that another goroutine holds")
 				}
-			}
-			released.Store(true)
-			if err := unlock(t.Context()); err != nil {
-				t.Errorf("unlock: %v", err)
+				released.Store(true)
+				return nil
+			})
+			if err != nil {
+				t.Fatal(err)
 			}
 			if !raw {
 				if err := <-second; err != nil {
@@ -51,5 +49,19 @@ func TestLock(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestPeersShareAClient(t *testing.T) {
+	server := miniredis.RunT(t).Addr()
+	var clients Clients
+	for _, client := range []Client{GoRedis, AutoPipeline} {
+		one, err := clients.goRedis(Config{Peer: Default.On(client)}, server)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if other, err := clients.goRedis(Config{Peer: Redsync.On(client)}, server); err != nil || other != one {
+			t.Errorf("%s: got another client or the error %v, want the same client", client, err)
+		}
 	}
 }

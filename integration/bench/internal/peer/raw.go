@@ -17,11 +17,14 @@ var rawRelease = redis.NewScript(1, rawReleaseText)
 
 var errTaken = errors.New("the lock is taken or was lost")
 
-// openRawRedigo returns a Lock that uses only redigo. Each call writes a command to all servers, and then reads all
+// openRawRedigo returns a Do that uses only redigo. Each call writes a command to all servers, and then reads all
 // replies.
-func openRawRedigo(c Config) (Lock, error) {
+func (cs *Clients) openRawRedigo(c Config) (Do, error) {
 	pools, err := each(c.Servers, func(server string) (*redis.Pool, error) {
-		client := redigoClient(server)
+		client, err := cs.redigo(server)
+		if err != nil {
+			return nil, err
+		}
 		conn := client.Get()
 		defer conn.Close()
 		return client, rawRelease.Load(conn)
@@ -29,11 +32,11 @@ func openRawRedigo(c Config) (Lock, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context, name string) (func(context.Context) error, error) {
+	return locked(func(ctx context.Context, name string) (func(context.Context) error, error) {
 		return func(ctx context.Context) error {
 			return askAll(ctx, pools, int64(1), "EVALSHA", rawRelease.Hash(), 1, name, rawValue)
 		}, askAll(ctx, pools, "OK", "SET", name, rawValue, "NX", "PX", c.Expiry.Milliseconds())
-	}, nil
+	}), nil
 }
 
 // askAll sends a command to all servers. It returns nil if every reply equals the argument want.
@@ -61,14 +64,14 @@ func askAll(ctx context.Context, pools []*redis.Pool, want any, command string, 
 	return nil
 }
 
-// openRawRueidis returns a Lock that calls rueidis directly, without a lock library. It uses only the first server.
-func openRawRueidis(c Config) (Lock, error) {
-	client, err := rueidisClient(c.Servers[0])
+// openRawRueidis returns a Do that calls rueidis directly, without a lock library. It uses only the first server.
+func (cs *Clients) openRawRueidis(c Config) (Do, error) {
+	client, err := cs.rueidis(c.Servers[0])
 	if err != nil {
 		return nil, err
 	}
 	load := client.B().ScriptLoad().Script(rawReleaseText).Build()
-	return func(ctx context.Context, name string) (func(context.Context) error, error) {
+	return locked(func(ctx context.Context, name string) (func(context.Context) error, error) {
 		set := client.B().Set().Key(name).Value(rawValue).Nx().PxMilliseconds(c.Expiry.Milliseconds()).Build()
 		return func(ctx context.Context) error {
 			release := client.B().Evalsha().Sha1(rawRelease.Hash()).Numkeys(1).Key(name).Arg(rawValue).Build()
@@ -78,5 +81,5 @@ func openRawRueidis(c Config) (Lock, error) {
 			}
 			return err
 		}, client.Do(ctx, set).Error()
-	}, client.Do(context.Background(), load).Error()
+	}), client.Do(context.Background(), load).Error()
 }

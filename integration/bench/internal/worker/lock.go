@@ -4,13 +4,9 @@ package worker
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"runtime"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 )
@@ -20,69 +16,30 @@ type None struct{}
 
 // A Worker has the methods that the benchmark calls in a worker process. Several methods can run at the same time.
 type Worker struct {
-	config peer.Config // set by Open
-	lock   peer.Lock   // set by Open
+	// Open sets these fields.
+	clients peer.Clients
+	peers   map[peer.Peer]peer.Do
+	config  peer.Config // the argument of the latest call
 
 	mu   sync.Mutex
-	held map[string]func() error // the unlock function of each held lock, by name; guarded by mu
+	held map[string]func() (time.Time, error) // the function that releases each held lock, by name; guarded by mu
 }
 
 // maxWait is the maximum time that a call waits for a lock.
 const maxWait = time.Minute
 
-// Open connects to the servers with the libraries that c names. The other methods then use these libraries.
-func (w *Worker) Open(c peer.Config, _ *None) (err error) {
-	w.config, w.held = c, make(map[string]func() error)
-	w.lock, err = peer.Open(c)
-	return err
-}
-
-// Pairs describes a measurement in which several goroutines acquire and release locks. The field Each is the number of
-// acquisitions per goroutine.
-type Pairs struct{ Goroutines, Each int }
-
-// Times contains the duration of the whole measurement. For each acquisition of a lock, it also contains the time from
-// Lock to the end of Unlock.
-type Times struct {
-	All  time.Duration
-	Each []time.Duration
-}
-
-// Pairs acquires and releases locks in several goroutines. Each goroutine uses its own lock, which no other goroutine
-// of any process uses.
-func (w *Worker) Pairs(p Pairs, t *Times) error {
-	t.Each = make([]time.Duration, p.Goroutines*p.Each)
-	var all errgroup.Group
-	start := time.Now()
-	for i := range p.Goroutines {
-		all.Go(func() error { return w.pairs(fmt.Sprintf("pair-%d-%d", os.Getpid(), i), t.Each[i*p.Each:(i+1)*p.Each]) })
-	}
-	err := all.Wait()
-	t.All = time.Since(start)
-	return err
-}
-
-func (w *Worker) pairs(name string, times []time.Duration) error {
-	last := time.Now()
-	for i := range times {
-		if err := w.pair(name); err != nil {
-			return err
-		}
-		now := time.Now()
-		times[i], last = now.Sub(last), now
-	}
-	return nil
-}
-
-// pair acquires and releases the lock once. Each call has a new context, as in the handler of an HTTP request.
-func (w *Worker) pair(name string) error {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	unlock, err := w.lock(ctx, name)
+// Open connects to the servers with the libraries that c names. All peers of a Worker share their clients. A method
+// whose arguments name no peer uses the peer that was opened last.
+func (w *Worker) Open(c peer.Config, _ *None) error {
+	do, err := w.clients.Open(c)
 	if err != nil {
 		return err
 	}
-	return unlock(ctx)
+	if w.peers == nil {
+		w.peers, w.held = make(map[peer.Peer]peer.Do), make(map[string]func() (time.Time, error))
+	}
+	w.config, w.peers[c.Peer] = c, do
+	return nil
 }
 
 // A Turn records when Lock was called and when it acquired the lock. Times from different processes are comparable,
@@ -91,30 +48,42 @@ type Turn struct{ Called, Acquired time.Time }
 
 // Lock acquires a lock and holds it until Unlock is called.
 func (w *Worker) Lock(name string, t *Turn) error {
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
-	t.Called = time.Now()
-	unlock, err := w.lock(ctx, name)
-	t.Acquired = time.Now()
-	if err != nil {
-		cancel()
+	acquired, release, done := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	var released time.Time
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+		defer cancel()
+		t.Called = time.Now()
+		done <- w.peers[w.config.Peer](ctx, name, func(context.Context) error {
+			t.Acquired = time.Now()
+			close(acquired)
+			<-release
+			released = time.Now()
+			return nil
+		})
+	}()
+	select {
+	case err := <-done:
 		return err
+	case <-acquired:
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.held[name] = func() error {
-		defer cancel()
-		return unlock(ctx)
+	w.held[name] = func() (time.Time, error) {
+		close(release)
+		err := <-done
+		return released, err
 	}
 	return nil
 }
 
 // Unlock releases a lock and returns the time at which the release began.
-func (w *Worker) Unlock(name string, began *time.Time) error {
+func (w *Worker) Unlock(name string, began *time.Time) (err error) {
 	w.mu.Lock()
 	unlock := w.held[name]
 	w.mu.Unlock()
-	*began = time.Now()
-	return unlock()
+	*began, err = unlock()
+	return err
 }
 
 // WaitArgs contains the arguments of [Worker.Wait].
@@ -133,7 +102,7 @@ func (w *Worker) Wait(c WaitArgs, bytes *int64) error {
 		go func() {
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
-			_, err := w.lock(ctx, c.Lock)
+			err := w.peers[w.config.Peer](ctx, c.Lock, nothing)
 			failed <- errors.Join(errors.New("a goroutine stopped waiting"), err)
 		}()
 	}

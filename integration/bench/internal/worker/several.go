@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bsm/redislock"
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 )
 
@@ -12,9 +15,10 @@ import (
 type SeveralArgs struct{ Names, Rounds int }
 
 // SeveralTimes contains the duration of each round, from the first call to the end of the last release.
-type SeveralTimes struct{ DoAll, Nested []time.Duration }
+type SeveralTimes struct{ DoAll, Nested, ObtainMulti []time.Duration }
 
-// Several acquires and releases free locks, in turn with one call of DoAll and with nested calls of Do.
+// Several acquires and releases free locks, in turn with one call of DoAll, with nested calls of Do, and with
+// ObtainMulti of redislock.
 func (w *Worker) Several(a SeveralArgs, t *SeveralTimes) error {
 	locker, err := peer.Redlatch(w.config)
 	if err != nil {
@@ -23,7 +27,7 @@ func (w *Worker) Several(a SeveralArgs, t *SeveralTimes) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var names []string
-	nothing := func(context.Context) error { return nil }
+	other := redislock.New(redis.NewClient(&redis.Options{Addr: w.config.Servers[0]}))
 	nested := nothing
 	for i := range a.Names {
 		name, inner := fmt.Sprint("several-", i), nested
@@ -39,8 +43,17 @@ func (w *Worker) Several(a SeveralArgs, t *SeveralTimes) error {
 		if err := nested(ctx); err != nil {
 			return err
 		}
+		end := time.Now()
+		lock, err := other.ObtainMulti(ctx, names, w.config.Expiry, nil)
+		if err != nil {
+			return err
+		}
+		if err := lock.Release(ctx); err != nil {
+			return err
+		}
 		if round > 0 { // skip the first round, in which the client is still opening connections
-			t.DoAll, t.Nested = append(t.DoAll, middle.Sub(start)), append(t.Nested, time.Since(middle))
+			t.DoAll, t.Nested = append(t.DoAll, middle.Sub(start)), append(t.Nested, end.Sub(middle))
+			t.ObtainMulti = append(t.ObtainMulti, time.Since(end))
 		}
 	}
 	return locker.Close(ctx)

@@ -12,6 +12,8 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/process"
 )
 
+var ours = peer.Default.On(peer.GoRedis)
+
 func TestMain(m *testing.M) {
 	process.ServeIfWorker(new(Worker))
 	os.Exit(m.Run())
@@ -30,12 +32,15 @@ func TestWorker(t *testing.T) {
 	if err != nil || len(pings) != 3 || pings[0] < time.Millisecond {
 		t.Errorf("got round trips of %v and %v, want 3 of 1 ms or more", pings, err)
 	}
-	if _, err := process.Call[None](p, "Open", peer.Config{Peer: peer.RedlatchGoRedis, Servers: proxies, Expiry: time.Minute}); err != nil {
+	if _, err := process.Call[None](p, "Open", peer.Config{Peer: ours, Servers: proxies, Expiry: time.Minute}); err != nil {
 		t.Fatal(err)
 	}
-	times, err := process.Call[Times](p, "Pairs", Pairs{Goroutines: 2, Each: 3})
-	if err != nil || len(times.Each) != 6 || times.Each[5] == 0 {
+	times, err := process.Call[[]time.Duration](p, "Pairs", Pairs{Peer: ours, Number: 6})
+	if err != nil || len(times) != 6 || times[5] == 0 {
 		t.Errorf("got %v, %v, want 6 times", times, err)
+	}
+	if rate, err := process.Call[float64](p, "Rate", RateArgs{Peer: ours, Goroutines: 2, Names: 2, Lasts: time.Millisecond}); err != nil || rate <= 0 {
+		t.Errorf("got %v calls per second, %v, want more than 0", rate, err)
 	}
 	turn, err := process.Call[Turn](p, "Lock", "name")
 	if err != nil {
@@ -55,7 +60,7 @@ func TestFree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := process.Call[None](p, "Open", peer.Config{Peer: peer.RedlatchRedigo, Servers: []string{miniredis.RunT(t).Addr()}, Expiry: time.Minute}); err != nil {
+	if _, err := process.Call[None](p, "Open", peer.Config{Peer: peer.Default.On(peer.Redigo), Servers: []string{miniredis.RunT(t).Addr()}, Expiry: time.Minute}); err != nil {
 		t.Fatal(err)
 	}
 	if waited, err := process.Call[int](p, "Free", FreeArgs{All: 10, Contended: 0}); err != nil || waited != 0 {
@@ -101,12 +106,40 @@ func TestShare(t *testing.T) {
 
 func TestSeveral(t *testing.T) {
 	server := miniredis.RunT(t)
-	w := &Worker{config: peer.Config{Peer: peer.RedlatchGoRedis, Servers: []string{server.Addr()}, Expiry: time.Minute}}
+	w := &Worker{config: peer.Config{Peer: ours, Servers: []string{server.Addr()}, Expiry: time.Minute}}
 	var times SeveralTimes
-	if err := w.Several(SeveralArgs{Names: 3, Rounds: 2}, &times); err != nil || len(times.DoAll) != 2 || len(times.Nested) != 2 {
+	if err := w.Several(SeveralArgs{Names: 3, Rounds: 2}, &times); err != nil || len(times.DoAll) != 2 || len(times.Nested) != 2 || len(times.ObtainMulti) != 2 {
 		t.Errorf("got %v, %v, want two times of each kind", times, err)
 	}
 	if keys := server.Keys(); len(keys) > 0 {
 		t.Errorf("got the keys %q, want none", keys)
+	}
+}
+
+func TestCosts(t *testing.T) {
+	for method, want := range map[string][]string{"HoldCosts": {Acquire, Renew, Memory}, "WaitCosts": {Join, Serve, Cancel, Memory}} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			var costs Costs
+			for expiry := 2 * time.Second; ; expiry *= 2 { // a busy machine needs a longer expiry
+				p, err := process.Start(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				if _, err := process.Call[None](p, "Open", peer.Config{Peer: ours, Servers: []string{miniredis.RunT(t).Addr()}, Expiry: expiry}); err != nil {
+					t.Fatal(err)
+				}
+				if costs, err = process.Call[Costs](p, method, 20); err == nil {
+					break
+				} else if expiry > time.Minute {
+					t.Fatal(err)
+				}
+			}
+			for _, name := range want {
+				if _, ok := costs[name]; !ok {
+					t.Errorf("got %v, want the cost %q", costs, name)
+				}
+			}
+		})
 	}
 }

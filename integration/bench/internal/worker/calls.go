@@ -1,0 +1,80 @@
+package worker
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+)
+
+func nothing(context.Context) error { return nil }
+
+// call acquires and releases a lock once. Each call has a new context, as in the handler of an HTTP request.
+func call(do peer.Do, name string) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	return do(ctx, name, nothing)
+}
+
+// Pairs contains the arguments of [Worker.Pairs].
+type Pairs struct {
+	Peer   peer.Peer
+	Number int
+}
+
+// Pairs acquires and releases a free lock again and again. It returns the time of each acquisition and its release.
+func (w *Worker) Pairs(p Pairs, times *[]time.Duration) error {
+	*times = make([]time.Duration, p.Number)
+	do, name := w.peers[p.Peer], ownName("pair", 0)
+	for i := range *times {
+		start := time.Now()
+		if err := call(do, name); err != nil {
+			return err
+		}
+		(*times)[i] = time.Since(start)
+	}
+	return nil
+}
+
+// RateArgs contains the arguments of [Worker.Rate].
+type RateArgs struct {
+	Peer              peer.Peer
+	Goroutines, Names int
+	Lasts             time.Duration
+}
+
+// Rate makes goroutines acquire and release locks without a pause, and returns the number of calls per second. No call
+// begins after the duration a.Lasts.
+//
+// If goroutines share a name, only the calls that end within a.Lasts count. After that time, a polling library would
+// leave the lock idle until its last waiters wake up, which does not happen under a steady load.
+func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
+	var calls atomic.Int64
+	var all errgroup.Group
+	do, shared, start := w.peers[a.Peer], a.Names < a.Goroutines, time.Now()
+	for i := range a.Goroutines {
+		all.Go(func() error {
+			n, name := int64(0), ownName("rate", i%a.Names)
+			for inTime := true; inTime; {
+				if err := call(do, name); err != nil {
+					return err
+				}
+				if inTime = time.Since(start) < a.Lasts; inTime || !shared {
+					n++
+				}
+			}
+			calls.Add(n)
+			return nil
+		})
+	}
+	err := all.Wait()
+	took := time.Since(start)
+	if shared {
+		took = a.Lasts
+	}
+	*perSecond = float64(calls.Load()) / took.Seconds()
+	return err
+}

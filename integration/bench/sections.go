@@ -1,0 +1,30 @@
+package main
+
+import "context"
+
+// A section is a group of related measurements.
+type section struct {
+	name  string
+	about string
+	runs  int                                 // 5, unless a run is long and its results hardly vary
+	run   func(context.Context, *bench) error // takes each measurement once
+}
+
+var sections = []section{
+	{"throughput", "locks per second with 1 to 640 goroutines, on one server and on a Cluster", 5, throughput},
+	{"single", "one lock that only one client wants", 5, single},
+	{"away", "servers behind a network with a round trip of 1 ms", 5, away},
+	{"hung", "three servers, one of which hangs", 5, hung},
+	{"busy", "a server that is busy with other clients", 5, busy},
+	{"handoff", "2, 16 and 64 processes that contend for one lock", 5, handoff},
+	{"awayhandoff", "two processes that contend for a lock 1 ms away", 5, awayHandoff},
+	{"waiting", "2,000 goroutines that wait for one lock", 5, waiting},
+	{"crash", "holders that crash", 3, crash},
+	{"locks", "time and memory for each of 1,000 to 100,000 held locks", 3, lockScaling.run},
+	{"waiters", "time and memory for each of 200 to 20,000 waiters", 3, waiterScaling.run},
+	{"capacity", "how many locks 10 connections keep on a server 100 ms away", 1, capacity},
+	{"held", "processes that hold 10,000 locks on a server 100 ms away", 1, held},
+	{"permits", "contended permits, and DoAll of 100 names", 5, permits},
+	{"tasks", "tasks that need no lock, with and without one", 5, tasks},
+	{"free", "free locks, some of which were contended before", 1, free},
+}

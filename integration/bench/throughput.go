@@ -1,0 +1,174 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/servers"
+)
+
+// A load is a number of goroutines in one process that acquire and release locks without a pause.
+type load struct {
+	title             string // also the name of the figure
+	goroutines, names int
+	cluster           bool
+	turn              time.Duration // long enough for several calls of each goroutine
+	rounds            int
+	peers             []peer.Peer
+}
+
+var (
+	guarded    = peer.Guarded.On(peer.GoRedis)
+	rawRueidis = peer.Raw.On(peer.Rueidis)
+
+	oneGoroutine = load{title: "One goroutine", goroutines: 1, names: 1, turn: 25 * time.Millisecond, rounds: 12, peers: []peer.Peer{
+		ours, batching, redsync, redislock, oursPiped, redsyncPiped,
+		peer.Default.On(peer.Rueidis), peer.Redsync.On(peer.Rueidis), oursOnRedigo, redsyncOnRedigo,
+	}}
+	names64 = load{title: "64 goroutines with 64 names", goroutines: 64, names: 64, turn: 100 * time.Millisecond, rounds: 3, peers: []peer.Peer{
+		ours, batching, guarded, redsync, redislock,
+		oursPiped, redsyncPiped, peer.Redislock.On(peer.AutoPipeline),
+		peer.Default.On(peer.Rueidis), peer.Batching.On(peer.Rueidis), peer.Redsync.On(peer.Rueidis), rueidislock, rawRueidis,
+		oursOnRedigo, peer.Batching.On(peer.Redigo), redsyncOnRedigo,
+	}}
+	names640 = load{title: "640 goroutines with 640 names", goroutines: 640, names: 640, turn: 250 * time.Millisecond, rounds: 3, peers: []peer.Peer{
+		ours, batching, redsync, oursPiped, redsyncPiped,
+	}}
+	oneName = load{title: "64 goroutines with one name", goroutines: 64, names: 1, turn: 150 * time.Millisecond, rounds: 3, peers: []peer.Peer{
+		ours, redsync, redsyncPiped, rueidislock,
+	}}
+	onCluster = load{title: "64 names on a Cluster", goroutines: 64, names: 64, cluster: true, turn: 100 * time.Millisecond, rounds: 3, peers: []peer.Peer{
+		ours, batching, redsync, oursPiped, redsyncPiped,
+	}}
+
+	loads = []load{oneGoroutine, names64, names640, oneName, onCluster}
+)
+
+func throughput(ctx context.Context, b *bench) error {
+	for _, l := range loads {
+		if err := l.measure(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l load) measure(ctx context.Context, b *bench) error {
+	ctx, end := context.WithCancel(ctx) // kills the process
+	defer end()
+	config := peer.Config{Servers: b.addresses(1), Expiry: expiry, Cluster: l.cluster}
+	if l.cluster {
+		if err := b.startCluster(); err != nil {
+			return err
+		}
+		config.Servers = []string{b.cluster[0].Addr()}
+	}
+	p, err := openAll(ctx, config, l.peers)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(l.peers, guarded) { // wait until the restart guard grants locks
+		if _, err := process.Call[[]time.Duration](p, "Pairs", worker.Pairs{Peer: guarded, Number: 1}); err != nil {
+			return err
+		}
+	}
+	rates, err := inTurns(l.peers, l.rounds, func(name peer.Peer) (float64, error) {
+		return process.Call[float64](p, "Rate", worker.RateArgs{Peer: name, Goroutines: l.goroutines, Names: l.names, Lasts: l.turn})
+	})
+	b.record(l.title, rates)
+	return err
+}
+
+// startCluster starts a Redis Cluster with three masters, unless it is already running.
+func (b *bench) startCluster() error {
+	if b.cluster != nil {
+		return nil
+	}
+	for range 3 {
+		server, err := b.engine.StartLocalWith(image, servers.Local{Cluster: true})
+		if err != nil {
+			return err
+		}
+		b.cluster = append(b.cluster, server)
+	}
+	return servers.FormCluster(b.cluster)
+}
+
+// sides returns the peers that use redlatch, and those that use another lock library.
+func (l load) sides() (own, rivals []peer.Peer) {
+	for _, name := range l.peers {
+		if name.Ours() {
+			own = append(own, name)
+		} else if name.Library() != peer.Raw {
+			rivals = append(rivals, name)
+		}
+	}
+	return own, rivals
+}
+
+// fastestPeer returns the other lock library and client with the highest throughput.
+func (l load) fastestPeer(r report.Results) peer.Peer {
+	_, rivals := l.sides()
+	return best(r, l.title, rivals, higher)
+}
+
+func (l load) anchor() string { return strings.ToLower(strings.ReplaceAll(l.title, " ", "-")) }
+
+func (l load) table(r report.Results) string {
+	fastest := l.fastestPeer(r)
+	rows := [][]string{{"library", "locks per second", "relative to redsync on the same client", "relative to the fastest peer"}}
+	for _, name := range l.peers {
+		row := []string{label(name, fastest), report.Number(r.Median(key(l.title, name))), "", ""}
+		if name.Ours() {
+			same := peer.Redsync.On(name.Client())
+			row[2], row[3] = report.Spread(r[ratioKey(l.title, name, same)]), report.Spread(r[ratioKey(l.title, name, fastest)])
+			if same == fastest {
+				row[3] = "the same"
+			}
+		}
+		rows = append(rows, row)
+	}
+	return report.Table(rows)
+}
+
+// duels compares each use of redlatch with redsync on the same client. It also compares the fastest peer with the
+// default use of redlatch, and with the fastest use.
+func (l load) duels(r report.Results) (all []duel) {
+	own, _ := l.sides()
+	fastest, ownFastest := l.fastestPeer(r), best(r, l.title, own, higher)
+	for _, name := range own {
+		rivals := []peer.Peer{peer.Redsync.On(name.Client())}
+		if (name == ours || name == ownFastest) && fastest != rivals[0] {
+			rivals = append(rivals, fastest)
+		}
+		for _, rival := range rivals {
+			all = append(all, duel{
+				what: "throughput, " + strings.ToLower(l.title[:1]) + l.title[1:], anchor: l.anchor(), figure: l.title,
+				ours: name, peers: []peer.Peer{rival}, better: higher, cause: l.cause(name, rival),
+			})
+		}
+	}
+	return all
+}
+
+// cause returns the main difference between a use of redlatch and a rival under this load.
+func (l load) cause(own, rival peer.Peer) string {
+	pipelines := rival.Client() == peer.AutoPipeline || rival.Client() == peer.Rueidis
+	switch {
+	case l.names < l.goroutines:
+		return keepsOrder
+	case own == guarded:
+		return usesScript
+	case own == ours && pipelines && l.goroutines > 1:
+		return sendsSingly
+	case own.Client() != rival.Client(), rival == rueidislock:
+		return otherClient
+	}
+	return preparesRenewal
+}
