@@ -53,8 +53,8 @@ type Engine struct {
 	ports    sync.Map // the ports that have been assigned to servers
 
 	mu   sync.Mutex
-	free map[string][]*Group // the groups that no test uses, keyed by image; guarded by mu
-	used int                 // how many containers have been started; guarded by mu
+	free map[kind][]*Server // the servers that no test uses; guarded by mu
+	used int                // how many containers have been started; guarded by mu
 }
 
 // Find returns the Docker engine at the address in the environment variable DOCKER_HOST, or at the default address. The
@@ -82,7 +82,7 @@ func Find(lifetime time.Duration) (*Engine, error) {
 		docker:   docker,
 		run:      strings.ToLower(rand.Text()[:12]),
 		lifetime: lifetime,
-		free:     make(map[string][]*Group),
+		free:     make(map[kind][]*Server),
 	}
 	return e, e.sweep()
 }
@@ -154,23 +154,37 @@ func split(image string) (repository, tag string) {
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
-// Lease returns a group of servers for the exclusive use of the test t. When t ends, another test can use the group.
-// Lease never waits for another test to return a group, because that could deadlock: the other test might be waiting
+// Lease returns a group of servers for the exclusive use of the test t. When t ends, other tests can use the servers.
+// A group never waits for another test to return servers, because that could deadlock: the other test might be waiting
 // for subtests, which cannot start while too many tests run in parallel.
 func (e *Engine) Lease(t TB, image string) *Group {
 	t.Helper()
+	g := &Group{engine: e, image: image}
+	t.Cleanup(g.end)
+	return g
+}
+
+// A kind describes servers that can replace each other.
+type kind struct {
+	image   string
+	durable bool
+}
+
+// takeFree returns a server that no test uses, or nil.
+func (e *Engine) takeFree(k kind) (s *Server) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	g := &Group{engine: e, image: image}
-	if free := e.free[image]; len(free) > 0 {
-		g, e.free[image] = free[len(free)-1], free[:len(free)-1]
+	if free := e.free[k]; len(free) > 0 {
+		s, e.free[k] = free[len(free)-1], free[:len(free)-1]
 	}
-	t.Cleanup(func() {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		e.free[image] = append(e.free[image], g)
-	})
-	return g
+	return s
+}
+
+// addFree makes a server available to other tests.
+func (e *Engine) addFree(k kind, s *Server) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.free[k] = append(e.free[k], s)
 }
 
 // Close removes all containers of this run. It returns how many containers were started, and how many could not be

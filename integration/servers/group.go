@@ -74,9 +74,14 @@ func (g *Group) take(t TB, places []int) []*Server {
 	return slices.Clone(servers)
 }
 
-// ready returns a running, empty server. It reuses s if possible, and starts a new server otherwise.
+// ready returns a running, empty server. It reuses s or a server of an earlier test if possible, and starts a new server
+// otherwise.
 func (g *Group) ready(s *Server, durable bool) (*Server, error) {
-	if s != nil {
+	k := kind{g.image, durable}
+	if s == nil {
+		s = g.engine.takeFree(k)
+	}
+	for ; s != nil; s = g.engine.takeFree(k) {
 		if !s.interrupted && s.reset() == nil {
 			return s, nil
 		}
@@ -93,4 +98,17 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 		return nil, err
 	}
 	return s, s.reset() // clears the command statistics collected during startup
+}
+
+// end removes the servers that were interrupted, and makes the other servers available to other tests.
+func (g *Group) end() {
+	for place, s := range g.servers {
+		switch {
+		case s == nil:
+		case s.interrupted:
+			g.engine.retire(s) // after an error, Engine.Close tries again, and reports the container
+		default:
+			g.engine.addFree(kind{g.image, place == durable}, s)
+		}
+	}
 }

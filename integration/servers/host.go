@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ory/dockertest/v3"
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
@@ -30,7 +29,18 @@ func (s *Server) Install(file string) error {
 
 // Run runs a shell script in the server's container. It returns the output and the exit status.
 func (s *Server) Run(script string) (output string, status int, err error) {
+	client := s.engine.docker.Client
+	exec, err := client.CreateExec(dc.CreateExecOptions{Container: s.id(), Cmd: []string{"sh", "-c", script}, AttachStdout: true, AttachStderr: true})
+	if err != nil {
+		return "", -1, err
+	}
 	var out bytes.Buffer
-	status, err = s.resource.Exec([]string{"sh", "-c", script}, dockertest.ExecOptions{StdOut: &out, StdErr: &out})
-	return out.String(), status, err
+	if err := client.StartExec(exec.ID, dc.StartExecOptions{OutputStream: &out, ErrorStream: &out}); err != nil {
+		return out.String(), -1, err
+	}
+	result, err := client.InspectExec(exec.ID)
+	if err != nil {
+		return out.String(), -1, err
+	}
+	return out.String(), result.ExitCode, nil
 }

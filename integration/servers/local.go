@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"strconv"
 
-	"github.com/ory/dockertest/v3"
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
@@ -32,7 +31,7 @@ const clusterBus = 10000
 
 // StartLocalWith is like [Engine.StartLocal], but starts the server with the given settings.
 func (e *Engine) StartLocalWith(image string, l Local) (*Server, error) {
-	s := &Server{engine: e, local: true}
+	s := &Server{engine: e, image: image, local: true}
 	var err error
 	if s.port, err = e.reservePort(); err != nil {
 		return nil, err
@@ -54,8 +53,8 @@ func (e *Engine) StartLocalWith(image string, l Local) (*Server, error) {
 		}
 		config += "tls-port " + s.tlsPort + "\ntls-auth-clients no\ntls-cert-file /tmp/tls.pem\ntls-key-file /tmp/tls.pem\n"
 	}
-	s.resource, err = e.launch(image, &dockertest.RunOptions{Cmd: []string{"sh", "-c", command, config + l.Config, string(l.TLS)}},
-		func(config *dc.HostConfig) { config.NetworkMode = "host" })
+	s.container, err = e.launch(dc.Config{Image: image, Cmd: []string{"sh", "-c", command, config + l.Config, string(l.TLS)}},
+		dc.HostConfig{NetworkMode: "host"})
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
-	"github.com/ory/dockertest/v3"
 	dc "github.com/ory/dockertest/v3/docker"
 )
 
@@ -32,12 +31,13 @@ const (
 
 // A Server is a Redis or Valkey server in its own container. It is not safe for concurrent use.
 type Server struct {
-	engine   *Engine
-	resource *dockertest.Resource
-	port     string
-	tlsPort  string            // empty if the server has no certificate
-	local    bool              // the server uses the host network
-	settings map[string]string // the original settings; the keys are the parameters of CONFIG
+	engine    *Engine
+	container string // the ID
+	image     string
+	port      string
+	tlsPort   string            // empty if the server has no certificate
+	local     bool              // the server uses the host network
+	settings  map[string]string // the original settings; the keys are the parameters of CONFIG
 
 	// interrupted is true after a call of Pause, Kill or Disconnect. The server can then receive requests late, even on
 	// connections that their clients have closed, so no other test may use the server.
@@ -78,46 +78,47 @@ func (e *Engine) create(image string, options []string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	exposed := port + "/tcp"
-	resource, err := e.launch(image, &dockertest.RunOptions{
+	exposed := dc.Port(port + "/tcp")
+	container, err := e.launch(dc.Config{
+		Image:        image,
 		Cmd:          append([]string{"--port", port, "--repl-diskless-sync-delay", "0"}, options...), // do not wait for more replicas
-		ExposedPorts: []string{exposed},
-		PortBindings: map[dc.Port][]dc.PortBinding{
-			dc.Port(exposed): {{HostIP: "127.0.0.1", HostPort: port}},
-			"6379/tcp":       {{HostIP: "127.0.0.1"}}, // dockertest waits a second for a port of the image that has no binding
-		},
-	}, nil)
+		ExposedPorts: map[dc.Port]struct{}{exposed: {}},
+	}, dc.HostConfig{PortBindings: map[dc.Port][]dc.PortBinding{exposed: {{HostIP: "127.0.0.1", HostPort: port}}}})
 	if err != nil {
 		return nil, err
 	}
-	return &Server{engine: e, resource: resource, port: port}, nil
+	return &Server{engine: e, container: container, image: image, port: port}, nil
 }
 
-// launch creates and starts a container of the image, with the labels of this run. The callback, if not nil, can change
-// the container's host configuration.
-func (e *Engine) launch(image string, options *dockertest.RunOptions, host func(*dc.HostConfig)) (*dockertest.Resource, error) {
-	options.Name = fmt.Sprintf("redlatch-%s-%x", e.run, rand.Uint64()) // random, so that names are unique
-	options.Repository, options.Tag = split(image)
-	options.Labels = map[string]string{
+// launch creates and starts a container with the labels of this run, and returns the container's ID. The container
+// remains after a kill, so that it can be started again.
+//
+// launch avoids dockertest's RunWithOptions, which waits for a second unless the image's port 6379 is published too.
+// Each published port costs a proxy process and several calls of iptables.
+func (e *Engine) launch(config dc.Config, host dc.HostConfig) (id string, err error) {
+	name := fmt.Sprintf("redlatch-%s-%x", e.run, rand.Uint64()) // random, so that names are unique
+	config.Labels = map[string]string{
 		runLabel:      e.run,
 		deadlineLabel: strconv.FormatInt(time.Now().Add(e.lifetime).Unix(), 10),
 	}
-	resource, err := e.docker.RunWithOptions(options, func(config *dc.HostConfig) {
-		config.PublishAllPorts = false // a random port would change at each start
-		config.AutoRemove = false      // the container must remain after a kill, so that it can be started again
-		config.RestartPolicy = dc.NeverRestart()
-		if host != nil {
-			host(config)
+	options := dc.CreateContainerOptions{Name: name, Config: &config, HostConfig: &host}
+	container, err := e.docker.Client.CreateContainer(options)
+	if errors.Is(err, dc.ErrNoSuchImage) {
+		if err = e.pull(config.Image); err == nil {
+			container, err = e.docker.Client.CreateContainer(options)
 		}
-	})
+	}
+	if err == nil {
+		err = e.docker.Client.StartContainer(container.ID, nil)
+	}
 	if err != nil {
-		e.remove(context.Background(), options.Name)
-		return nil, fmt.Errorf("starting a container: %w", err)
+		e.remove(context.Background(), name)
+		return "", fmt.Errorf("starting a container: %w", err)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.used++
-	return resource, nil
+	return container.ID, nil
 }
 
 // retire removes a server. Its port can be assigned again after portQuarantine, so that long runs do not use up the
@@ -173,16 +174,17 @@ func (s *Server) await() error {
 	})
 }
 
-// retry calls f repeatedly, until f returns nil or startTimeout has passed. It returns the last error of f.
+// retry calls f repeatedly, until f returns nil or startTimeout has passed. It returns the last error of f. The
+// intervals grow, because each call opens a connection through Docker's proxy, which slows down the other tests.
 func retry(f func() error) error {
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(pollInterval) { // polls: there is no notification
-		if err := f(); err == nil || time.Now().After(deadline) {
+	for start := time.Now(); ; time.Sleep(pollInterval + min(time.Since(start)/8, 10*pollInterval)) { // polls: there is no notification
+		if err := f(); err == nil || time.Since(start) > startTimeout {
 			return err
 		}
 	}
 }
 
-func (s *Server) id() string { return s.resource.Container.ID }
+func (s *Server) id() string { return s.container }
 
 // Addr returns the address of the server. The address does not change when the server restarts.
 func (s *Server) Addr() string { return net.JoinHostPort("127.0.0.1", s.port) }
