@@ -186,6 +186,7 @@ func TestCheckOfLimitedUsers(t *testing.T) {
 
 // A client without Redis Cluster support can use only locks whose keys are on the server it connects to.
 func TestCheckOfPlainClientOfCluster(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		a := g.Cluster(t, 2)[0]
 		const here, there = "b", "a" // the hash slots of these names are 3300 and 15495
@@ -234,6 +235,7 @@ func TestCheckOfInvalidConfigurations(t *testing.T) {
 // Check reports a problem for each of these servers: a replica whose master is also in the configuration, a server of a
 // Redis Cluster, and a server that hangs.
 func TestCheckOfDependentServers(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, images[len(images)-1:], func(t *testing.T, g *servers.Group) {
 		nodes := append(g.Spare(t, 3), g.Cluster(t, 1)...)
 		must(t, nodes[1].Follow(nodes[0]))

@@ -12,6 +12,7 @@ import (
 // The drivers for rueidis and valkey-go close the extra connection of a detour. These libraries panic if a batch of
 // blocking commands is redirected, so the driver must not use such a batch while a slot moves.
 func TestDetourWhileASlotMoves(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		masters := g.Cluster(t, 3)
 		setUserInGuide(t, masters...)

@@ -82,6 +82,7 @@ func (s tlsSite) want(cause, list string, flags ...string) {
 func tlsPort(s *servers.Server) string { return strings.TrimPrefix(s.TLSAddr(), "127.0.0.1:") }
 
 func TestCommandChecksEachCertificateBehindSentinel(t *testing.T) {
+	skipIfShort(t)
 	s := newTLSSite(t)
 	byIP, byName, other := s.start("127.0.0.1", servers.Local{}), s.start("localhost", servers.Local{}), s.start("other.test", servers.Local{})
 	monitors := servers.Local{Monitor: byIP, Config: "sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\n" +

@@ -58,6 +58,12 @@ func dropinOn(t testing.TB, nodes []*servers.Server, replacement string) (*dropi
 // both rootReplaced and allReplaced.
 func onDropin(t *testing.T, numbers []int, test func(t *testing.T, nodes []*servers.Server, replacement string)) {
 	t.Helper()
+	onDropinAs(t, replacements, numbers, test)
+}
+
+// onDropinAs is like onDropin, but runs the test only for the given replacements.
+func onDropinAs(t *testing.T, replacements []string, numbers []int, test func(t *testing.T, nodes []*servers.Server, replacement string)) {
+	t.Helper()
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {
 			for _, replacement := range replacements {
@@ -105,7 +111,7 @@ func TestDropinWithConnectionsClosedByTheServer(t *testing.T) {
 // Calls do not wait for a node that hangs, although redsync's pool ignores contexts and dials without a timeout.
 // Goroutines and connections do not accumulate. When the node works again, all keys on this node are deleted.
 func TestDropinManyTimesWithOneNodePaused(t *testing.T) {
-	for _, replacement := range replacements {
+	for _, replacement := range unlessShort(replacements, rootReplaced) {
 		t.Run(replacement, func(t *testing.T) {
 			onNodesSequentially(t, []int{3}, func(t *testing.T, nodes []*servers.Server) {
 				rs, _ := dropinOn(t, nodes, replacement)
@@ -177,7 +183,7 @@ func locking(m *dropin.Mutex) func(context.Context) (bool, error) {
 }
 
 func TestDropinLockContextOnOneNodePaused(t *testing.T) {
-	onDropin(t, []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
+	onDropinAs(t, oneIfShort(t, replacements), []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		rs, _ := dropinOn(t, nodes, replacement)
 		for _, connections := range []string{"new", "open"} { // the first Lock has to open a connection
 			whilePaused(t, nodes[0], func() {
@@ -199,7 +205,7 @@ func TestDropinLockContextOnOneNodePaused(t *testing.T) {
 // The context of LockContext is cancelled before enough nodes have answered to decide the attempt. One node has granted
 // the lock, another client has the lock on the second node, and the third node hangs.
 func TestDropinLockCancelledWithOneNodePaused(t *testing.T) {
-	onDropin(t, []int{3}, func(t *testing.T, nodes []*servers.Server, replacement string) {
+	onDropinAs(t, oneIfShort(t, replacements), []int{3}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		free, taken, hung := nodes[:1], nodes[1:2], nodes[2:]
 		all(t, taken, command("SET", "lock", "another's"))
 		all(t, hung, paused.begin)
@@ -374,7 +380,7 @@ var oneValue = dropin.WithGenValueFunc(func() (string, error) { return "the same
 // the release that cleans up after the timed-out attempt finds nothing to delete, so the client sends the release again
 // after the node timeout.
 func onDropinWithOneValue(t *testing.T, test func(t *testing.T, rs *dropin.Redsync, resume func()) *dropin.Mutex) {
-	onDropin(t, []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
+	onDropinAs(t, oneIfShort(t, replacements), []int{1}, func(t *testing.T, nodes []*servers.Server, replacement string) {
 		for _, taken := range []bool{false, true} {
 			rs, _ := dropinOn(t, nodes, replacement)
 			if taken {

@@ -24,7 +24,7 @@ func TestManyCallsOnAHungServer(t *testing.T) {
 		callers = 200
 		patient = 20 // these callers wait until redlatch gives up, and the other callers have a short context
 	)
-	libraries := subscribingDrivers
+	libraries := unlessShort(subscribingDrivers, "redigo", "go-redis 9")
 	onNodesSequentially(t, []int{len(libraries)}, func(t *testing.T, nodes []*servers.Server) {
 		var lockers []*redlatch.Locker
 		for i, name := range libraries {

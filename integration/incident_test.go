@@ -93,6 +93,7 @@ func TestStuckLockOnThreeServers(t *testing.T) {
 }
 
 func TestStuckLockOnACluster(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		nodes := g.Cluster(t, 3)
 		seed := nodes[0].Addr()

@@ -32,7 +32,7 @@ func onNodesSequentially(t *testing.T, numbers []int, test func(t *testing.T, no
 // One Mutex is used many times while a node hangs. The test ends before the node timeout has passed, so the commands
 // for this node wait in a queue. Goroutines and connections do not accumulate.
 func TestOneMutexManyTimesWithOneNodePaused(t *testing.T) {
-	onNodesSequentially(t, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
+	onNodesSequentially(t, unlessShort(threeAndFive, 3), func(t *testing.T, nodes []*servers.Server) {
 		m := locker(t, nodes).NewMutex("lock", longTimeout)
 		lock(t, m)
 		unlock(t, m)
@@ -58,7 +58,7 @@ func TestOneMutexManyTimesWithOneNodePaused(t *testing.T) {
 // Locker treats the node as unresponsive for all of its mutexes. From then on, goroutines and connections do not
 // accumulate.
 func TestManyMutexesWithOneNodePaused(t *testing.T) {
-	onNodesSequentially(t, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
+	onNodesSequentially(t, unlessShort(threeAndFive, 3), func(t *testing.T, nodes []*servers.Server) {
 		l := locker(t, nodes)
 		cycle := func() {
 			m := l.NewMutex("lock", shortTimeout)

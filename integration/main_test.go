@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -63,7 +64,7 @@ func run(m *testing.M) int {
 	found, err := servers.Find(lifetime())
 	if errors.Is(err, servers.ErrNoEngine) {
 		if os.Getenv("REDLATCH_DOCKER") != "require" {
-			code := m.Run()
+			code := runQuietly(m)
 			fmt.Printf("integration: %s\n", skipped.summary(err))
 			return code
 		}
@@ -83,7 +84,8 @@ func run(m *testing.M) int {
 	}
 	engine = found
 	setParallel()
-	code := m.Run()
+	code := runQuietly(m)
+	printLongTests()
 	used, left, err := engine.Close()
 	fmt.Printf("integration: %d containers used, %d not removed\n", used, left)
 	if err = errors.Join(err, stop()); err != nil {
@@ -234,8 +236,10 @@ func TestServersAreReplacedAfterAnOutage(t *testing.T) {
 		if first := g.Nodes(t, 1)[0]; g.Nodes(t, 1)[0] != first {
 			t.Error("a server without an outage was replaced")
 		}
-		for name, f := range map[string]fault{"paused": paused, "killed": killed, "disconnected": disconnected} {
-			for _, ended := range []bool{false, true} {
+		faults := map[string]fault{"paused": paused, "killed": killed, "disconnected": disconnected}
+		for _, name := range unlessShort(slices.Sorted(maps.Keys(faults)), "paused") {
+			f := faults[name]
+			for _, ended := range unlessShort([]bool{false, true}, true) {
 				before := g.Nodes(t, 1)[0]
 				must(t, f.begin(before))
 				if ended {

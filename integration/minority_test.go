@@ -35,7 +35,7 @@ func restart(s *servers.Server) error {
 }
 
 func TestMinorityPaused(t *testing.T) {
-	testMinority(t, threeAndFive, paused, redigoPool)
+	testMinority(t, unlessShort(threeAndFive, 3), paused, redigoPool)
 }
 
 func TestMinorityKilled(t *testing.T) {
@@ -53,7 +53,7 @@ func TestMinorityDisconnected(t *testing.T) {
 // In this test, an attempt to connect ends when the context is cancelled. In the tests above, such an attempt ignores
 // the context.
 func TestMinorityPausedWithDialContext(t *testing.T) {
-	testMinority(t, threeAndFive, paused, redigoContextPool)
+	testMinority(t, unlessShort(threeAndFive, 3), paused, redigoContextPool)
 }
 
 func TestMinorityDisconnectedWithDialContext(t *testing.T) {
@@ -66,7 +66,7 @@ func TestMinorityDisconnectedWithDialContext(t *testing.T) {
 func testMinority(t *testing.T, numbers []int, f fault, newPool func(testing.TB, *servers.Server) *redis.Pool) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		for _, n := range numbers {
-			for _, call := range []string{"Lock", "Extend", "Unlock"} {
+			for _, call := range oneIfShort(t, []string{"Lock", "Extend", "Unlock"}) {
 				t.Run(caseName(n, call), func(t *testing.T) {
 					nodes := g.Nodes(t, n)
 					var pools []pool.Pool
@@ -136,7 +136,9 @@ func TestMajorityKilled(t *testing.T)       { testMajority(t, []int{3}, killed, 
 func TestMajorityDisconnected(t *testing.T) { testMajority(t, []int{3}, disconnected, longTimeout) }
 
 // If a majority of the nodes hangs, calls return after the node timeout.
-func TestMajorityPaused(t *testing.T) { testMajority(t, threeAndFive, paused, shortTimeout) }
+func TestMajorityPaused(t *testing.T) {
+	testMajority(t, unlessShort(threeAndFive, 3), paused, shortTimeout)
+}
 
 func testMajority(t *testing.T, numbers []int, f fault, option redlatch.Option) {
 	onNodesOf(t, oldestAndNewest, numbers, func(t *testing.T, nodes []*servers.Server) {

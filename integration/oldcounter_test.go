@@ -30,7 +30,11 @@ func acquireWithToken(t *testing.T, p pool.Pool, name string) uint64 {
 // receive tokens, and must not change how the covered names are served.
 func TestOldCounterWithDocumentedPermissions(t *testing.T) {
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
-		for _, nodes := range [][]*servers.Server{g.Nodes(t, 1), g.Cluster(t, 3)} {
+		sites := [][]*servers.Server{g.Nodes(t, 1)}
+		if !testing.Short() {
+			sites = append(sites, g.Cluster(t, 3))
+		}
+		for _, nodes := range sites {
 			s := nodes[0] // has slot 0, which is that of the tag {06S}
 			setUserInGuide(t, nodes...)
 			p := poolsOfUser(t, []string{s.Addr()}, "")["rueidis"]

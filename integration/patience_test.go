@@ -72,7 +72,7 @@ func goredis9At(t testing.TB, addr string) *goredis9.Client {
 // A newLocker returns a Locker that has its own connections to the server at addr.
 type newLocker func(t testing.TB, addr string) *redlatch.Locker
 
-// allLockers returns a newLocker for each driver, and for each of the dropinClients.
+// allLockers returns a newLocker for each driver, and for each of the dropinClients. With -short, it returns only four.
 func allLockers() map[string]newLocker {
 	all := make(map[string]newLocker)
 	for name, newPool := range drivers {
@@ -80,6 +80,10 @@ func allLockers() map[string]newLocker {
 	}
 	for name, newPool := range dropinClients {
 		all["drop-in with "+name] = func(t testing.TB, addr string) *redlatch.Locker { return dropin.New(newPool(t, addr)).Redlatch() }
+	}
+	if testing.Short() {
+		few := []string{"redigo", "go-redis 9", "rueidis", "drop-in with redsync's go-redis 9"}
+		maps.DeleteFunc(all, func(name string, _ newLocker) bool { return !slices.Contains(few, name) })
 	}
 	return all
 }

@@ -102,7 +102,7 @@ func wantNoAnswer(t *testing.T, call string, err, target error) {
 // have granted the lock, another client has the lock on one node, and the remaining nodes hang. Lock deletes its own
 // keys, and does not change the key of the other client.
 func TestLockCancelledWithMinorityPaused(t *testing.T) {
-	onNodes(t, threeAndFive, func(t *testing.T, nodes []*servers.Server) {
+	onNodes(t, unlessShort(threeAndFive, 3), func(t *testing.T, nodes []*servers.Server) {
 		few := len(nodes) / 2
 		free, taken, hung := nodes[:few], nodes[few], nodes[few+1:]
 		do(t, taken, "SET", "lock", "another's")

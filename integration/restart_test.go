@@ -72,6 +72,7 @@ func awaitSingleReplicationID(t *testing.T, s *servers.Server) {
 	})
 }
 
+// dataLosses lists the ways in which a server loses data. With -short, only the first four are tested.
 var dataLosses = []dataLoss{
 	{"restarted without data", noop, killAndStart},
 	{"emptied", noop, func(t *testing.T, p *pair) { do(t, p.primary, "FLUSHALL") }},
@@ -114,7 +115,7 @@ var dataLosses = []dataLoss{
 // data loss.
 func TestRestartGuard(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
-		for _, loss := range dataLosses {
+		for _, loss := range unlessShort(dataLosses, dataLosses[:4]...) {
 			t.Run(loss.name, func(t *testing.T) {
 				t.Parallel()
 				testRestart(t, g, loss)
@@ -269,6 +270,7 @@ func TestRestartGuardOfAReplacedServer(t *testing.T) {
 // The replication id of a server changes when its first replica connects, and some time after its last replica has
 // disconnected. The server loses no data in these cases, so it still grants locks to clients with the restart guard.
 func TestRestartGuardIgnoresBacklogChanges(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s := g.Spare(t, 2)
 		must(t, awaitVote(t, s[0], "before", 2*time.Second))

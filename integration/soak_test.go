@@ -29,14 +29,17 @@ const (
 // determines the image and the number of servers. To repeat a failed round, set the environment variable SOAK_SEED to
 // the seed of this round.
 //
-// By default, there are three short rounds, on 1, 3 and 5 servers of one image. If the environment variable SOAK_FOR
-// contains a duration, the test starts new rounds until this duration has passed. SOAK_SEED sets the seed of the first
-// round.
+// By default, there are three short rounds, on 1, 3 and 5 servers of one image. With -short, only the round on 3
+// servers runs. If the environment variable SOAK_FOR contains a duration, the test starts new rounds until this duration
+// has passed. SOAK_SEED sets the seed of the first round.
 func TestSoak(t *testing.T) {
 	needServers(t)
 	c := &campaign{length: briefLength}
 	first := 3 * rand.Uint64N(1<<20) // a multiple of 3, so that three rounds use one image
 	rounds := 3
+	if testing.Short() {
+		first, rounds = first+1, 1 // the round on 3 servers
+	}
 	if text := os.Getenv("SOAK_SEED"); text != "" {
 		var err error
 		if first, err = strconv.ParseUint(text, 10, 64); err != nil {

@@ -222,6 +222,7 @@ func TestListOnACluster(t *testing.T) {
 
 // A dead replica does not matter to List, but a dead master does.
 func TestListOnAClusterWithDeadServers(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		var nodes []*servers.Server
 		for range 3 {

@@ -41,6 +41,7 @@ func (a prefixingAdapter) EvalSha(ctx context.Context, hash string, keys []strin
 // In a Redis Cluster, a key prefix separates a lock from the slot of its wait queue, and rueidis panics if a command has
 // both keys. The lock works without the queue, and excludes a client of redsync that uses the same wrapper.
 func TestPrefixingAdapterOnCluster(t *testing.T) {
+	skipIfShort(t)
 	onEachImage(t, func(t *testing.T, g *servers.Group) {
 		adapter := prefixingAdapter{rueidiscompat.NewAdapter(rueidisOf(t, g.Cluster(t, 3)[0].Addr()))}
 		node := nodeOf(dropinrueidis.NewPool(adapter))
