@@ -15,6 +15,15 @@ PUBLISHED := . cmd/redlatch redsync $(ADAPTERS)
 # makes tests 7 to 8 times as slow. With CI=true, all tests use the race detector.
 CONCURRENT := . pool/goredis pool/rueidis redsync
 
+# These tests of the root module compute for many seconds with the race detector. `make test` runs them in full, but
+# without the detector. With CI=true, they use the detector too. HEAVY_PACKAGES must contain the package of each test.
+HEAVY := TestTemporaryRefusal TestSaturatedPermits TestErrorsAndLogsKeepText TestInvalidCallsSendNothing \
+	TestBrokenSubscriptionIsRenewed TestPollingClientsAcquireTheLock TestQueueReturnsAfterPollingClients \
+	TestDefaultCallsShareWithRedsync TestCallsOnAHungNodeLeaveNothing TestNewLockersAddNoWorkForAHungNode \
+	TestRenewalsOnDistantServers TestScenarios TestReplaysExactly TestErrorsOfTheModel
+HEAVY_PACKAGES := . $(addprefix ./internal/,line node renewer proof/model proof/sim)
+heavy = '^($(subst $() ,|,$(HEAVY)))$$'
+
 # All other packages whose tests need only Go.
 OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench internal metrics parity recipes scripts servers soak sqltest))
 
@@ -63,19 +72,20 @@ quick: ## run the tests of the root module in seconds, without race detector and
 
 # The tests of the drivers wait most of the time, so `make test` runs more packages at once than there are processors.
 # The container tests run last. At their end, they print which tests were skipped. go test shows this output of
-# successful tests only if it has no package argument.
+# successful tests only if it has no package argument. The target lint has already run vet.
 .PHONY: test
 test: lint ## run lint and most tests, in minutes; CI=true runs all tests
-	.ci/race go test $(race) -p 4 $(call packages,$(CONCURRENT))
-	.ci/race go test $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
+	.ci/race go test -vet=off $(race) $(if $(CI),,-skip $(heavy)) -p 4 $(call packages,$(CONCURRENT))
+	$(if $(CI),,go test -vet=off -run $(heavy) $(HEAVY_PACKAGES))
+	.ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
 	$(if $(CI),@$(MAKE) --no-print-directory model)
 	$(if $(CI),@$(MAKE) --no-print-directory compat)
-	cd integration && go test $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 30m
+	cd integration && go test -vet=off $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 30m
 	@$(if $(race),,echo "Left out: the race detector, which needs a C compiler. Install gcc or clang to use it.")
 	@$(if $(CI),,echo "Left to CI: $(LONG). Run them with: make test CI=true")
 
-LONG := the comparison with earlier releases, the comparison of the drop-in with redsync call by call, all but one server for each container test, the oldest client libraries, the large worlds of the model, and the race detector for all modules
+LONG := the comparison with earlier releases, the comparison of the drop-in with redsync call by call, all but one server for each container test, the tests and variants that need the most containers, the oldest client libraries, the large worlds of the model, and the race detector for all modules and for the heaviest tests
 
 .PHONY: oldest
 oldest: ## test the drivers with the oldest version of each client library that they work with
