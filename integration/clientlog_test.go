@@ -33,7 +33,7 @@ func runQuietly(m *testing.M) int {
 
 // logClientsTo redirects the log of each version of go-redis.
 func logClientsTo(w io.Writer) {
-	logger := log.New(w, "redis: ", log.LstdFlags|log.Lshortfile)
+	logger := log.New(w, "redis: ", log.LstdFlags)
 	goredis6.SetLogger(logger)
 	goredis7.SetLogger(logger)
 	goredis8.SetLogger(contextLogger{logger})
@@ -44,7 +44,7 @@ func logClientsTo(w io.Writer) {
 type contextLogger struct{ logger *log.Logger }
 
 func (l contextLogger) Printf(_ context.Context, format string, args ...any) {
-	l.logger.Output(2, fmt.Sprintf(format, args...))
+	l.logger.Printf(format, args...)
 }
 
 // A clientLog stores log lines. It is safe for concurrent use, because clients can log after their test has ended.
