@@ -1,6 +1,7 @@
 package line
 
 import (
+	"container/list"
 	"context"
 	"slices"
 	"sync"
@@ -39,10 +40,13 @@ type members struct {
 
 // A lockQueue contains goroutines that wait for the same lock. The mu of the processQueue guards its fields.
 type lockQueue struct {
-	places  []*place
-	failure error    // the error of the latest attempt
-	values  []string // the latest unique values that were stored in the lock's key, or are about to be
+	places  list.List // of *place
+	failure error     // the error of the latest attempt
+	values  []string  // the latest unique values that were stored in the lock's key, or are about to be
 }
+
+// front returns the first place. The queue must not be empty.
+func (l *lockQueue) front() *place { return l.places.Front().Value.(*place) }
 
 // maxValues is enough for the current holder, the first waiting goroutine, and the predecessors of both.
 const maxValues = 4
@@ -56,6 +60,7 @@ type place struct {
 	// The mu of the processQueue guards these fields.
 	scopedName
 	queue *lockQueue
+	entry *list.Element // in queue.places; nil after the place was removed
 }
 
 // has reports whether goroutines wait for a lock with this name.
@@ -70,7 +75,7 @@ func (q *processQueue) released(value string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if l := q.byValue[value]; l != nil {
-		signal(l.places[0].try)
+		signal(l.front().try)
 	}
 }
 
@@ -101,7 +106,7 @@ func (q *processQueue) enter(ctx context.Context, name, holder string) *place {
 	p := &place{ctx: ctx, first: make(chan struct{}), try: make(chan struct{}, 1), scopedName: scopedName{name, q.scopes.Of(ctx)}}
 	q.add(p, holder)
 	q.remember(p.queue, holder)
-	if first := p.queue.places[0]; first != p {
+	if first := p.queue.front(); first != p {
 		signal(first.try) // the lock may be free, and p must not wait for the next poll of another goroutine
 	}
 	return p
@@ -112,7 +117,7 @@ func (q *processQueue) add(p *place, holder string) {
 	m := q.byScope[p.scopedName]
 	switch same := q.byValue[holder]; {
 	case m.queue != nil:
-	case same != nil && same.places[0].name == p.name:
+	case same != nil && same.front().name == p.name:
 		m.queue = same
 	default:
 		m.queue = new(lockQueue)
@@ -120,8 +125,8 @@ func (q *processQueue) add(p *place, holder string) {
 	m.count++
 	q.byScope[p.scopedName] = m
 	q.byName[p.name]++
-	p.queue, m.queue.places = m.queue, append(m.queue.places, p)
-	m.queue.places[0].promote()
+	p.queue, p.entry = m.queue, m.queue.places.PushBack(p)
+	m.queue.front().promote()
 }
 
 // regroup moves goroutines to other queues if the client has begun to read further context values. A circuit breaker,
@@ -134,11 +139,11 @@ func (q *processQueue) regroup() {
 	q.keys = keys
 	var moved []*place
 	for name, m := range q.byScope {
-		if m.queue.places[0].scopedName != name { // visit each queue once
+		if m.queue.front().scopedName != name { // visit each queue once
 			continue
 		}
-		for _, p := range m.queue.places {
-			if q.scopes.Of(p.ctx) != p.scope {
+		for e := m.queue.places.Front(); e != nil; e = e.Next() {
+			if p := e.Value.(*place); q.scopes.Of(p.ctx) != p.scope {
 				moved = append(moved, p)
 			}
 		}
@@ -231,12 +236,12 @@ func (q *processQueue) leave(p *place) {
 // remove implements leave. The caller holds mu.
 func (q *processQueue) remove(p *place) {
 	l := p.queue
-	i := slices.Index(l.places, p)
-	if i < 0 {
+	if p.entry == nil {
 		return
 	}
-	if l.places = slices.Delete(l.places, i, i+1); len(l.places) > 0 {
-		l.places[0].promote()
+	l.places.Remove(p.entry)
+	if p.entry = nil; l.places.Len() > 0 {
+		l.front().promote()
 	} else {
 		q.forget(l, 0)
 	}
