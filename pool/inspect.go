@@ -107,7 +107,7 @@ const clockReadings = 3
 //go:embed scripts/inspect.lua
 var inspectText string
 
-var inspectScript = script("795d5f53d0714ff97f7a32630b0b3e5ee00eda02", guardText+inspectText)
+var inspectScript = script("822ae3a3c7b8d425a620d12b2bdf936e415d5efb", infoFieldText+guardText+inspectText)
 
 // Inspect implements [Inspector].
 func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection, error) {

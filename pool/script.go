@@ -34,11 +34,17 @@ var deadlineText string
 //go:embed scripts/wait.lua
 var waitText string
 
+//go:embed scripts/unawaited.lua
+var unawaitedText string
+
 //go:embed scripts/handover.lua
 var handoverText string
 
 //go:embed scripts/retain.lua
 var retainText string
+
+//go:embed scripts/info.lua
+var infoFieldText string
 
 //go:embed scripts/oldfence.lua
 var oldFenceText string
@@ -62,27 +68,27 @@ var counterTTLText string
 var permitText string
 
 // tokensText contains the functions that each script with fencing tokens needs.
-var tokensText = replicaText + oldFenceText + fenceText
+var tokensText = replicaText + infoFieldText + oldFenceText + fenceText
 
 var (
-	acquireScript  = script("014d6a160b2675791814f7025bac51caef87bf9d", acquireText)
+	acquireScript  = script("3a0ad2ea6e03b6902a6a257412f063e543f157b7", acquireText)
 	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
-	waitScript     = script("e9b8399e5697fe5f93c9b8a79bac7a723e17bf0b", replicaText+deadlineText+waitText)
-	handoverScript = script("b250b702f1dd8975c39f8acae82c962e51400f81", replicaText+deadlineText+handoverText)
+	waitScript     = script("527b0380f6cdde527c0d703518dafd1241b5be1a", replicaText+deadlineText+waitText)
+	handoverScript = script("7f841cc3abecf64aadbcac6b472332d0f854c674", unawaitedText+replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 	permitScript   = script("785b57b3842ea66ae3f1655cf53ac1388232279e", replicaText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script("5e28baf543582b768d53eee09214254301b58041", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("ac1f92e324dcb81cd4c6bafbf834ac4ae0987adb", around(deadlineText+waitText, tokensText+guardText, voteText))
-	raiseExtendScript = script("e2f97339e835ee8e66191a5260264fd99335dc2f", around(extendText, tokensText, raiseText))
+	voteAcquireScript = script("476c39f65a9b28af79780565be495f8f8dff0a37", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script("2ca9578dc61578dbeb48e70abb05e4b2b932d173", around(deadlineText+waitText, tokensText+guardText, voteText))
+	raiseExtendScript = script("431cff3303df53e1b84669ec8fafd1019e562b73", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script("eab7d73e0c35d494abf460e36d126798b16fa5b2", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script("3c8484d25301f18d0c56ac48f60007600ad2405a", around(voteWaitScript.Text, "", counterTTLText))
-	shortExtendScript  = script("934593a29c72226afeb19bbad3831ee86dca24fb", around(raiseExtendScript.Text, "", counterTTLText))
+	shortAcquireScript = script("d03d3340579736974b4e042217efa5ddf46a6c10", around(voteAcquireScript.Text, "", counterTTLText))
+	shortWaitScript    = script("233cfb60b39610117eb28f224c686c7261830021", around(voteWaitScript.Text, "", counterTTLText))
+	shortExtendScript  = script("5ca3204a37f614ed770b9514a90fa4bf67940692", around(raiseExtendScript.Text, "", counterTTLText))
 )
 
 // around wraps script in a Lua function named "ask", and places that function between the other two

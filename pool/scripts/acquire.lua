@@ -12,6 +12,9 @@
 --           this request was sent before, and its reply was lost.
 -- If the key is not a string, the reply is the server's own error.
 
+if ARGV[1] == '' then -- the client has withdrawn the command from a pipeline
+	return redis.error_reply('WITHDRAWN the value of the lock is empty')
+end
 if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then
 	return { 1, 0, '' }
 end

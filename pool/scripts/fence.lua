@@ -23,8 +23,8 @@ local function latest(counter)
 			return nil, redis.error_reply('BADFENCE the key ' .. counter .. ' does not hold the fencing tokens of a lock')
 		end
 	end
-	local info = redis.pcall('INFO', 'replication')
-	local id = type(info) == 'string' and string.match(info, 'master_replid:(%x+)') or ''
+	local info = replicationText or redis.pcall('INFO', 'replication')
+	local id = type(info) == 'string' and field(info, 'master_replid:', '^%x+') or ''
 	local time = redis.call('TIME')
 	local clock = time[1] * 1000000
 	if id == '' or id ~= of then
@@ -37,6 +37,6 @@ end
 -- that token to the counter, which expires after a day.
 local function store(counter, token, new, id)
 	token = raiseOld(counter, token, new)
-	redis.call('SET', counter, string.format('%.0f ', token) .. id, 'PX', 86400000)
+	redis.call('SET', counter, string.format('%.0f ', token) .. id, 'PX', '86400000')
 	return token
 end

@@ -25,9 +25,9 @@ end
 -- ids returns the server's run id, its replication id and the offset of its second replication id. It
 -- returns nothing unless the server reports all three.
 local function ids()
-	local server, replication = redis.call('INFO', 'server'), redis.call('INFO', 'replication')
-	local run = string.match(server, 'run_id:(%x+)')
-	local id, second = string.match(replication, 'master_replid:(%x+)'), string.match(replication, 'second_repl_offset:(%-?%d+)')
+	local run = field(redis.call('INFO', 'server'), 'run_id:', '^%x+')
+	replicationText = redis.call('INFO', 'replication')
+	local id, second = field(replicationText, 'master_replid:', '^%x+'), field(replicationText, 'second_repl_offset:', '^%-?%d+')
 	if run and id and second then
 		return run, id, second
 	end
@@ -73,6 +73,9 @@ local function young(key, milliseconds)
 		if was ~= run or second ~= '-1' or moved ~= before then
 			since = now
 		end
+	end
+	if was == run and of == id and moved and since <= now then
+		return since + milliseconds - now -- the record is unchanged
 	end
 	since = math.min(since, now) -- the clock may have been set back
 	local new = string.format('%s %s %s %.0f', run, id, moved or moves(), since)

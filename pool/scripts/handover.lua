@@ -15,8 +15,8 @@
 -- The key is reserved only for a client that is about to ask for it: for a client that has received the
 -- notification, or for one that has announced its next poll. If the first client in the queue leaves,
 -- the script notifies the next one.
-
-local queue = KEYS[2]
+--
+-- unawaited.lua comes before this file, and sets queue and owner. It also sets front if it has read the queue.
 
 local function polls(member)
 	return string.sub(member, 1, 1) == ' '
@@ -28,7 +28,6 @@ local function notify(member)
 	return type(heard) == 'number' and heard or nil
 end
 
-local owner = redis.call('GET', KEYS[1])
 if string.find(ARGV[2], 'leave') then
 	local was = redis.pcall('ZRANGE', queue, 0, 0)[1]
 	redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. ARGV[1], ' ' .. ARGV[1])
@@ -91,7 +90,8 @@ local function toNext()
 		return reserve(ARGV[4])
 	end
 	repeat
-		local front, shorter = redis.pcall('ZRANGE', queue, 0, 15, 'WITHSCORES'), false
+		local shorter = false
+		front = front or redis.pcall('ZRANGE', queue, 0, 15, 'WITHSCORES')
 		if front[1] and polls(front[1]) and toPoller(front[1], tonumber(front[2])) then
 			return true
 		end
@@ -106,6 +106,7 @@ local function toNext()
 				shorter = true -- its subscription has ended
 			end
 		end
+		front = nil
 	until not shorter
 	return false
 end
