@@ -30,7 +30,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 	if q.Decides = tries == 1; !q.Decides {
 		m.expectRetry(&q, m.maxWait)
 	}
-	o := m.ask(ctx, l, q)
+	o := m.ask(ctx, l, &q)
 	switch {
 	case o.Won:
 		return l, false, nil
@@ -60,15 +60,15 @@ func (m *Mutex) admit(ctx context.Context) error {
 
 // ask requests the lock from the nodes, and evaluates their answers. If the request has failed, some nodes may still
 // have set the key, so the caller must release the lock.
-func (m *Mutex) ask(ctx context.Context, l *lease, q round.Request) line.Outcome {
+func (m *Mutex) ask(ctx context.Context, l *lease, q *round.Request) (o line.Outcome) {
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until := m.validUntil(start)
-	t, r := m.locker.nodes.Ask(ctx, &l.Claim, q)
-	now := m.machine.Now()
-	o := line.Outcome{Tally: t, Round: r, Elapsed: now.Sub(start)}
+	o.Tally, o.Round = m.locker.nodes.Ask(ctx, &l.Claim, *q)
+	t, now := &o.Tally, m.machine.Now()
+	o.Elapsed = now.Sub(start)
 	switch {
 	case t.Verdict != quorum.Won:
-		o.Err, o.Permanent = m.acquireError(ctx, &t), m.locker.nodes.Permanent(&t)
+		o.Err, o.Permanent = m.acquireError(ctx, t), m.locker.nodes.Permanent(t)
 	case until.Passed(now): // a majority has granted the lock, but its validity is over (S6)
 		o.Err = m.failed(ErrNoQuorum, errTooLate)
 	default:

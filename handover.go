@@ -90,7 +90,7 @@ func (m *Mutex) takeOver(ctx context.Context, value string) (*lease, error) {
 		l.takenOver = true
 		q := m.request(pool.Acquire, l)
 		q.Op = pool.Extend
-		switch o := m.ask(ctx, l, q); {
+		switch o := m.ask(ctx, l, &q); {
 		case o.Won:
 			return l, nil
 		case o.Gone():

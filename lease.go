@@ -106,12 +106,10 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 }
 
 // request returns the request that acquires, extends, releases or checks l.
-func (m *Mutex) request(op pool.Op, l *lease) round.Request {
-	q := round.Request{
-		Request: pool.Request{Op: op, Name: l.key(), Value: l.Value, Expiry: m.keyExpiry(), Timeout: m.timeout()},
-		Restore: m.countsRestoredKeys(), RestoreGuard: m.guard,
-		Patience: m.patience(node.MaxPatience), Shared: m.reusesValues(), First: m.firstNode(len(m.locker.nodes.All)),
-	}
+func (m *Mutex) request(op pool.Op, l *lease) (q round.Request) {
+	q.Op, q.Name, q.Value, q.Expiry, q.Timeout = op, l.key(), l.Value, m.keyExpiry(), m.timeout()
+	q.Restore, q.RestoreGuard = m.countsRestoredKeys(), m.guard
+	q.Patience, q.Shared, q.First = m.patience(node.MaxPatience), m.reusesValues(), m.firstNode(len(m.locker.nodes.All))
 	switch op {
 	case pool.Acquire:
 		q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))

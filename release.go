@@ -55,7 +55,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	if t.Verdict != quorum.Won {
 		// A driver can return context.DeadlineExceeded slightly before waitCtx ends.
 		t.Ended = t.Ended || waitCtx != ctx && t.Unknown != 0 && !t.Taken()
-		return m.releaseError(ctx, &t, l, q, repeated, retain)
+		return m.releaseError(ctx, &t, l, &q, repeated, retain)
 	}
 	retained := retain.duration == 0 || l.Valid()
 	if r != nil { // wait briefly for slightly slower nodes, because the program may exit when this call returns
@@ -75,7 +75,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 
 // releaseError returns an error that tells why the nodes have not confirmed the release request q. The "repeated"
 // argument is true if l was released before.
-func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q round.Request, repeated bool, retain retention) error {
+func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q *round.Request, repeated bool, retain retention) error {
 	switch {
 	case t.Gone() && repeated:
 		return m.tallyError(ctx, t, ErrNotHeld)
@@ -85,7 +85,7 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q ro
 		// keep the lock, and therefore cannot overtake that request.
 		c := round.Claim{Owner: l, Value: q.RetainAs, Lanes: l.Lanes}
 		q.Value, q.RetainAs = q.RetainAs, ""
-		m.locker.nodes.Abort(ctx, &c, q, t, time.Now(), true)
+		m.locker.nodes.Abort(ctx, &c, *q, t, time.Now(), true)
 		if retain.successor != "" {
 			return m.tallyError(ctx, t, ErrLost)
 		}

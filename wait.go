@@ -82,7 +82,7 @@ func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request
 func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
 	q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))
 	w.mutex.expectRetry(&q, time.Until(w.end))
-	o := w.mutex.ask(ctx, w.lease, q)
+	o := w.mutex.ask(ctx, w.lease, &q)
 	w.record(&o)
 	return o
 }

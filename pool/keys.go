@@ -75,6 +75,9 @@ func IsHelperKey(name string) bool {
 	if strings.HasPrefix(name, serverKeys) {
 		return true
 	}
+	if !strings.Contains(name, ":redlatch:") {
+		return false
+	}
 	for _, kind := range []string{queueKind, fenceKind, permitsKind, offersKind} {
 		before, found := strings.CutSuffix(name, ":"+kind)
 		if !found {

@@ -72,6 +72,7 @@ type Subscriber interface {
 // tokens. If the server refuses access to the wait queue, the lock works without a queue.
 type Redis struct {
 	commander Commander
+	starter   Starter // the commander, or nil if it is not a Starter
 	keys      keyCache
 	refusals  *Refusals
 }
@@ -83,7 +84,10 @@ func NewRedis(c Commander) *Redis { return NewRedisWithRefusals(c, new(Refusals)
 
 // NewRedisWithRefusals is like [NewRedis], for nodes that use the same client. These nodes share r,
 // so a new node does not repeat a request that the server has just refused.
-func NewRedisWithRefusals(c Commander, r *Refusals) *Redis { return &Redis{commander: c, refusals: r} }
+func NewRedisWithRefusals(c Commander, r *Refusals) *Redis {
+	starter, _ := c.(Starter)
+	return &Redis{commander: c, starter: starter, refusals: r}
+}
 
 // Commander returns the Commander of the node. Use it to send other commands to the server.
 func (r *Redis) Commander() Commander { return r.commander }
@@ -94,13 +98,18 @@ func (r *Redis) Commander() Commander { return r.commander }
 // the command. If an Acquire was sent more than once and the key exists, Ask reads the key to find
 // out whether an earlier attempt set it.
 func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
-	if err := req.Validate(); err != nil {
+	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req, resent: !req.FirstSent.IsZero()}
+	return c.answer()
+}
+
+// answer implements Ask.
+func (c *call) answer() (Answer, error) {
+	if err := c.validate(); err != nil {
 		return Answer{}, err
 	}
-	if req.required()&withGuard != 0 && r.Rehashes() {
+	if c.required()&withGuard != 0 && c.redis.Rehashes() {
 		return Answer{}, errGuardOnRing
 	}
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req, resent: !req.FirstSent.IsZero()}
 	a, err := c.ask()
 	a.Resent = c.resent
 	if c.sent && errors.Is(err, ErrNotSent) || c.resentByClient && refusedWith(err, "") {
@@ -135,6 +144,10 @@ type call struct {
 
 	resentByClient bool // the client library may have sent a command again, for an unknown reason
 
+	wait   time.Duration // see Starter.Start; 0 if the call waits for its end
+	finish Finish        // waits for the command that Start has sent; nil if there is no such command
+
+	noQueue      bool // the request avoids the wait queue
 	queueRefused bool // the server temporarily denies access to the wait queue
 	Request
 }
@@ -188,8 +201,10 @@ func (c *call) set() (Answer, error) {
 func (c *call) run() (reply any, used helpers, err error) {
 	k := c.redis.keys.of(c.Name)
 	wanted, required := c.helpers(), c.required()
-	if k.queue == nil || c.redis.refusals.Recent(c.Name) {
-		c.queueRefused = k.queue != nil && c.redis.refusals.Moving(c.Name)
+	if c.finish == nil && (k.queue == nil || c.redis.refusals.Recent(c.Name)) { // a started command keeps its keys
+		c.noQueue, c.queueRefused = true, k.queue != nil && c.redis.refusals.Moving(c.Name)
+	}
+	if c.noQueue {
 		wanted &^= withQueue
 	}
 	reply, err = c.eval(c.command(k, wanted))
@@ -322,7 +337,7 @@ func (c *call) do(args ...any) (any, error) {
 	var broken error // the error of an earlier attempt, which may have had an effect
 	for {
 		left, ok := c.left()
-		if !ok {
+		if !ok && c.finish == nil {
 			return nil, NotSent(NoAnswer(c.Timeout))
 		}
 		if c.RetainAs != "" {
@@ -330,7 +345,7 @@ func (c *call) do(args ...any) (any, error) {
 				return nil, errNotRetained
 			}
 		}
-		reply, resent, err := commander.Do(c.ctx, left, args...)
+		reply, resent, err := c.send(commander, left, args)
 		c.resent, c.resentByClient = c.resent || resent, c.resentByClient || resent
 		c.sent = c.sent || resent || err == nil
 		switch {

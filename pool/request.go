@@ -225,7 +225,9 @@ const (
 
 // Validate returns an error if the request is invalid. The error matches [ErrNotSent]. For an
 // invalid request, Ask returns the same error as Validate.
-func (req Request) Validate() error {
+func (req Request) Validate() error { return req.validate() }
+
+func (req *Request) validate() error {
 	var problem string
 	switch {
 	case req.Op == Acquire && req.Guard != 0 && req.Guard < time.Millisecond:

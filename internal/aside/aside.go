@@ -53,6 +53,13 @@ func (g *Group) enter(ctx context.Context, limit int) (returns uint64, err error
 	}
 }
 
+// tryEnter is like enter, but returns false instead of waiting.
+func (g *Group) tryEnter(limit int) (returns uint64, ok bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.returns, g.overdue < limit
+}
+
 // leave records that a call has returned.
 func (g *Group) leave() {
 	g.mu.Lock()
@@ -93,66 +100,24 @@ func RunUrgent[T any](ctx context.Context, g *Group, extraWait func() time.Durat
 
 func run[T any](ctx context.Context, g *Group, limit int, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
 	var none T
-	returns, err := g.enter(ctx, limit)
-	if err != nil {
+	f := &function[T]{call: call, late: late}
+	if err := f.Start(ctx, g, limit, f); err != nil {
 		return none, err
 	}
-	r := &result[T]{done: make(chan struct{})}
-	go func() {
-		value, err := call()
-		g.leave()
-		if !r.set(value, err) {
-			late(value)
-		}
-	}()
-	select {
-	case <-r.done:
-		return r.value, r.err
-	case <-ctx.Done():
+	if err := f.Wait(ctx, extraWait); err != nil {
+		return none, err
 	}
-	if extraWait != nil && ctx.Err() == context.DeadlineExceeded {
-		select {
-		case <-r.done:
-		case <-time.After(extraWait()):
-		}
-	}
-	switch {
-	case !r.abandon():
-		return r.value, r.err // the result has arrived just in time
-	case ctx.Err() == context.Canceled:
-		time.AfterFunc(grace, func() { g.count(returns) })
-	default:
-		g.count(returns)
-	}
-	return none, ctx.Err()
+	return f.value, f.err
 }
 
-type result[T any] struct {
-	mu        sync.Mutex
-	abandoned bool // Run has returned without the result; guarded by mu
-	returned  bool // the call has returned; guarded by mu
-	done      chan struct{}
-	value     T // written before done is closed
-	err       error
+// A function is the Task of [Run].
+type function[T any] struct {
+	Call
+	call  func() (T, error)
+	late  func(T)
+	value T
+	err   error
 }
 
-// set stores the result. It returns false if Run has already returned.
-func (r *result[T]) set(value T, err error) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.returned = true
-	if r.abandoned {
-		return false
-	}
-	r.value, r.err = value, err
-	close(r.done)
-	return true
-}
-
-// abandon records that Run has stopped waiting for the result. It returns false if the result has already arrived.
-func (r *result[T]) abandon() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.abandoned = !r.returned
-	return r.abandoned
-}
+func (f *function[T]) Run()  { f.value, f.err = f.call() }
+func (f *function[T]) Late() { f.late(f.value) }

@@ -44,20 +44,27 @@ const maxBatches = 16
 // window, because later calls with the same timeout cannot join.
 func window(timeout time.Duration) time.Duration { return timeout / 128 }
 
+// briefWait is how long [batching.Start] waits for a batch. All calls of a batch share the timer.
+const briefWait = 50 * time.Millisecond
+
 type batching struct {
 	Batcher
-	calls atomic.Int32  // the number of calls of Do in progress
-	slots chan struct{} // one element for each of the first maxBatches batches in progress
-	aside *aside.Group
+	starter pool.Starter  // the Batcher, or nil if it is not a Starter
+	calls   atomic.Int32  // the number of commands in progress
+	slots   chan struct{} // one element for each of the first maxBatches batches in progress
+	aside   *aside.Group
 
 	mu   sync.Mutex
 	next *batch // the batch that further calls join, or nil; guarded by mu
 }
 
+var _ pool.Starter = (*batching)(nil)
+
 // Batching returns a Commander that sends the commands of concurrent calls in batches. A call that is the only one in
 // progress goes directly to b.Do.
 func Batching(b Batcher) pool.Subscriber {
-	return &batching{Batcher: b, slots: make(chan struct{}, maxBatches), aside: new(aside.Group)}
+	starter, _ := b.(pool.Starter)
+	return &batching{Batcher: b, starter: starter, slots: make(chan struct{}, maxBatches), aside: new(aside.Group)}
 }
 
 // A batch contains the commands of several calls.
@@ -69,6 +76,7 @@ type batch struct {
 	commands []*Batched
 	full     chan struct{} // closed when no further call can join
 
+	brief   chan struct{} // closed after done, or when the batch is as old as briefWait
 	done    chan struct{}
 	results []Result // the results of the commands; written before done is closed
 }
@@ -94,53 +102,110 @@ func (t *batching) Do(ctx context.Context, timeout time.Duration, args ...any) (
 	if t.calls.Add(1) == 1 || timeout == 0 || ctx.Err() != nil || !batchable(args) {
 		return t.Batcher.Do(ctx, timeout, args...)
 	}
-	deadline := time.Now().Add(timeout)
-	command := &Batched{Args: args}
-	b, i := t.join(ctx, deadline, timeout, command)
+	return t.wait(ctx, t.join(ctx, timeout, args))
+}
+
+// Start implements [pool.Starter].
+func (t *batching) Start(ctx context.Context, timeout, wait time.Duration, args []any) (reply any, finish pool.Finish) {
+	if wait < briefWait || ctx.Err() != nil {
+		return nil, Postpone(t, timeout, args)
+	}
+	switch {
+	case t.calls.Add(1) > 1 && batchable(args):
+		reply, finish = t.startInBatch(ctx, timeout, args)
+	case t.starter != nil:
+		reply, finish = t.starter.Start(ctx, timeout, wait, args)
+	default:
+		finish = Postpone(t.Batcher, timeout, args)
+	}
+	if finish == nil {
+		t.calls.Add(-1)
+		return reply, nil
+	}
+	rest := finish
+	return nil, func(ctx context.Context) (any, bool, error) {
+		defer t.calls.Add(-1)
+		return rest(ctx)
+	}
+}
+
+// startInBatch implements Start for a command that joins a batch.
+func (t *batching) startInBatch(ctx context.Context, timeout time.Duration, args []any) (any, pool.Finish) {
+	m := t.join(ctx, timeout, args)
+	if done := ctx.Done(); done == nil {
+		<-m.batch.brief
+	} else {
+		select {
+		case <-m.batch.brief:
+		case <-done:
+		}
+	}
+	select {
+	case <-m.batch.done:
+		if r := &m.batch.results[m.index]; r.Err == nil && !r.Resent {
+			return r.Reply, nil
+		}
+	default:
+	}
+	return nil, func(ctx context.Context) (any, bool, error) { return t.wait(ctx, m) }
+}
+
+// A member is a command that has joined a batch.
+type member struct {
+	Batched
+	batch    *batch
+	index    int
+	deadline time.Time
+}
+
+// wait returns the results of Do for a command in a batch.
+func (t *batching) wait(ctx context.Context, command *member) (reply any, resent bool, err error) {
+	b := command.batch
 	select {
 	case <-b.done:
 	case <-ctx.Done():
 		return nil, false, command.GiveUp(ctx.Err())
 	}
-	r := b.results[i]
+	r := b.results[command.index]
 	if r.Err == nil {
 		return r.Reply, r.Resent, nil
 	}
 	err = command.GiveUp(r.Err)
-	left := time.Until(deadline)
+	left := time.Until(command.deadline)
 	if left <= 0 || !errors.Is(err, pool.ErrClosed) {
 		return nil, r.Resent, err
 	}
 	executed := r.Resent || !errors.Is(err, pool.ErrNotSent) && !ReadOnly(err)
-	reply, resent, err = t.Batcher.Do(ctx, left, args...)
+	reply, resent, err = t.Batcher.Do(ctx, left, command.Args...)
 	return reply, resent || executed, err
 }
 
 // batchable reports whether a command is small, and is a SET NX or a script. Other commands are rare, and some drivers
 // cannot withdraw them from a batch.
-func batchable(args []any) bool {
-	_, set := SetNX(args)
-	_, script := Script(args)
-	return (set || script) && Size(args) <= maxBatch/4
-}
+func batchable(args []any) bool { return SetNXOrScript(args) && Size(args) <= maxBatch/4 }
 
-// join adds a command to the next batch, and returns the batch and the index of the command.
-func (t *batching) join(ctx context.Context, deadline time.Time, timeout time.Duration, command *Batched) (*batch, int) {
-	size := Size(command.Args)
+// join adds a command to the next batch.
+func (t *batching) join(ctx context.Context, timeout time.Duration, args []any) *member {
+	m, size := &member{Batched: Batched{Args: args}, deadline: time.Now().Add(timeout)}, Size(args)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b := t.next
-	if b == nil || !b.fits(deadline, timeout, size) {
+	if b == nil || !b.fits(m.deadline, timeout, size) {
 		if b != nil {
 			close(b.full)
 		}
-		b = &batch{ctx: context.WithoutCancel(ctx), deadline: deadline, timeout: timeout, full: make(chan struct{}), done: make(chan struct{})}
+		b = &batch{
+			ctx: context.WithoutCancel(ctx), deadline: m.deadline, timeout: timeout,
+			commands: make([]*Batched, 0, min(t.calls.Load(), 64)),
+			full:     make(chan struct{}), brief: make(chan struct{}), done: make(chan struct{}),
+		}
 		t.next = b
 		go t.run(b)
 	}
+	m.batch, m.index = b, len(b.commands)
 	b.size += size
-	b.commands = append(b.commands, command)
-	return b, len(b.commands) - 1
+	b.commands = append(b.commands, &m.Batched)
+	return m
 }
 
 // fits reports whether another call can join the batch. The call's command must fit within maxBatch, and its deadline
@@ -149,11 +214,26 @@ func (b *batch) fits(deadline time.Time, timeout time.Duration, size int) bool {
 	return b.size+size <= maxBatch && deadline.Sub(b.deadline).Abs() <= window(timeout)
 }
 
+// gather lets other goroutines run for as long as they join b.
+func (t *batching) gather(b *batch) {
+	for joined := 0; ; {
+		runtime.Gosched()
+		t.mu.Lock()
+		before, closed := joined, t.next != b
+		joined = len(b.commands)
+		t.mu.Unlock()
+		if closed || joined == before {
+			return
+		}
+	}
+}
+
 // run sends a batch.
 func (t *batching) run(b *batch) {
 	ctx, cancel := context.WithDeadline(b.ctx, b.deadline)
 	defer cancel()
-	runtime.Gosched() // lets other goroutines join the batch first
+	late := time.AfterFunc(briefWait, func() { close(b.brief) })
+	t.gather(b)
 	select {
 	case t.slots <- struct{}{}:
 		defer func() { <-t.slots }()
@@ -174,4 +254,7 @@ func (t *batching) run(b *batch) {
 	}
 	b.results = results
 	close(b.done)
+	if late.Stop() {
+		close(b.brief)
+	}
 }

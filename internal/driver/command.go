@@ -35,8 +35,25 @@ func Script(args []any) (keys int, ok bool) {
 	if len(args) < 3 || !is(args[0], "EVALSHA") && !is(args[0], "EVAL") {
 		return 0, false
 	}
-	keys, err := strconv.Atoi(Text(args[2]))
-	return keys, err == nil && keys >= 0 && keys <= len(args)-3
+	switch n := args[2].(type) {
+	case int:
+		keys = n
+	case int64:
+		keys = int(n)
+	default:
+		var err error
+		if keys, err = strconv.Atoi(Text(n)); err != nil {
+			return 0, false
+		}
+	}
+	return keys, keys >= 0 && keys <= len(args)-3
+}
+
+// SetNXOrScript reports whether [SetNX] or [Script] accepts a command.
+func SetNXOrScript(args []any) bool {
+	_, set := SetNX(args)
+	_, script := Script(args)
+	return set || script
 }
 
 // Text returns an argument as the server receives it.
@@ -55,5 +72,5 @@ func Text(arg any) string {
 // is reports whether arg is the given word, in upper or lower case.
 func is(arg any, word string) bool {
 	s, _ := arg.(string)
-	return strings.EqualFold(s, word)
+	return len(s) == len(word) && (s == word || strings.EqualFold(s, word))
 }

@@ -60,7 +60,7 @@ func (n *Node) SharedClient() any { return n.shared }
 
 // Ask implements [pool.Pool].
 func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if req.Op == pool.Acquire && n.Refused != nil && req.Timeout > refusalDelay {
+	if n.checksRefusal(&req) {
 		return n.Recovery.Ask(ctx, req, n.askUnlessRefused)
 	}
 	return n.Recovery.Ask(ctx, req, n.Redis.Ask)
@@ -76,11 +76,21 @@ func (n *Node) PoolSize() int { return n.Recovery.PoolSize }
 // all retries of the client, as they do with redsync.
 const refusalDelay = 300 * time.Millisecond
 
+// checksRefusal reports whether req gives up early if the server refuses connections.
+func (n *Node) checksRefusal(req *pool.Request) bool {
+	return req.Op == pool.Acquire && n.Refused != nil && req.Timeout > refusalDelay
+}
+
 // askUnlessRefused sends req, but gives up early if the server refuses connections.
-func (n *Node) askUnlessRefused(caller context.Context, req pool.Request) (pool.Answer, error) {
+func (n *Node) askUnlessRefused(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	return n.unlessRefused(ctx, refusalDelay, func(ctx context.Context) (pool.Answer, error) { return n.Redis.Ask(ctx, req) })
+}
+
+// unlessRefused calls ask, and cancels it if the server refuses connections. The first check follows the given delay.
+func (n *Node) unlessRefused(caller context.Context, delay time.Duration, ask func(context.Context) (pool.Answer, error)) (pool.Answer, error) {
 	ctx, cancel := context.WithCancelCause(caller)
 	defer cancel(nil)
-	silent := time.AfterFunc(refusalDelay, func() {
+	silent := time.AfterFunc(delay, func() {
 		for ctx.Err() == nil {
 			if err := n.Refused(ctx); err != nil {
 				cancel(err)
@@ -92,7 +102,7 @@ func (n *Node) askUnlessRefused(caller context.Context, req pool.Request) (pool.
 		}
 	})
 	defer silent.Stop()
-	a, err := n.Redis.Ask(ctx, req)
+	a, err := ask(ctx)
 	switch {
 	case err == nil || ctx.Err() == nil || caller.Err() != nil:
 		return a, err

@@ -73,9 +73,15 @@ func (r *Recovery) Ask(ctx context.Context, req pool.Request, ask func(context.C
 		defer silent.Stop()
 	}
 	a, err := ask(ctx, req)
-	if err == nil {
-		return a, nil
+	if err != nil {
+		r.failed(ctx, &req, err, ask)
 	}
+	return a, err
+}
+
+// failed starts the tasks that help after req has failed with err. The last argument is the Ask method of a pool.
+func (r *Recovery) failed(ctx context.Context, req *pool.Request, err error, ask func(context.Context, pool.Request) (pool.Answer, error)) {
+	s := cmp.Or(r.shared, &r.own)
 	if masterMayBeGone(err) {
 		s.reloads.run(ctx, r.Reload, reloadPause) // go-redis up to v9.23 keeps dialling a dead master for a minute
 	}
@@ -88,7 +94,6 @@ func (r *Recovery) Ask(ctx context.Context, req pool.Request, ask func(context.C
 			ask(ctx, check)
 		}()
 	}
-	return a, err
 }
 
 // shouldConnect reports whether a request might have given up while the client was connecting. The client's only

@@ -7,6 +7,9 @@ import (
 	"github.com/redlatch/redlatch/internal/driver"
 )
 
+// timeToLive is the index of the time to live in a conventional SET NX.
+const timeToLive = 4
+
 // conventional returns a copy of a command in the form that the methods of go-redis produce. Hooks rely on this form to
 // find the keys: the name is in lower case, and the number of a script's keys is an int. Hooks may edit the copy.
 func conventional(args []any) []any {

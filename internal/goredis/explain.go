@@ -13,7 +13,7 @@ import (
 )
 
 // refusal returns the server's error reply if err wraps one, or else nil.
-func (c Client) refusal(err error) error {
+func (c *Client) refusal(err error) error {
 	var coded interface {
 		error
 		RedisError()

@@ -33,6 +33,10 @@ type Client struct {
 	// that the server may have executed every attempt.
 	Command func(ctx context.Context, args []any) (cmd Command, send func() (any, error))
 
+	// Pipelined is like Command, for a client that sends the commands of all its users in shared pipelines. It receives
+	// each SET NX and each script, except those of a [detour]. It is nil for other clients.
+	Pipelined func(ctx context.Context, args []any) (send func() (any, error))
+
 	// Pipeline creates a pipeline. Of the two returned functions, the first appends a command and the second sends the
 	// pipeline. Pipeline is nil if the client might use several servers.
 	Pipeline func(ctx context.Context) (add func(args []any) Result, exec func() error)
@@ -126,6 +130,7 @@ var (
 	_ pool.Rehasher  = (*commander)(nil)
 	_ pool.Limited   = (*commander)(nil)
 	_ pool.Detourer  = (*commander)(nil)
+	_ pool.Starter   = (*commander)(nil)
 )
 
 // Rehashes implements [pool.Rehasher].
@@ -144,49 +149,6 @@ func (c *commander) Idle() int {
 }
 
 const assumedIdle = 16
-
-// Do implements [pool.Commander]. Where possible, it puts a [mark] in the command, which stops go-redis from resending
-// the command after Do has returned.
-func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
-	return c.do(ctx, timeout, args, false)
-}
-
-// do implements Do for the commander and for its [detour].
-func (c *commander) do(ctx context.Context, timeout time.Duration, args []any, detour bool) (reply any, resent bool, err error) {
-	if err := ctx.Err(); err != nil {
-		return nil, false, pool.NotSent(err)
-	}
-	run := aside.Run[any]
-	if detour {
-		run = aside.RunUrgent[any]
-	}
-	reserved := c.reservedTime(ctx, timeout)
-	bounded, cancel := driver.WithTimeout(ctx, timeout-reserved)
-	defer cancel()
-	own, m := marked(args)
-	cmd, send := c.client.Command(bounded, own)
-	m.watch(cmd, c.client.refusal)
-	reply, err = run(bounded, &c.state.Aside, func() time.Duration { return m.extraWait(reserved) }, func() (any, error) {
-		reply, err := send()
-		c.client.leaveReplica(bounded, args, err)
-		return reply, err
-	}, func(any) {})
-	sent := m.close()
-	if err == aside.ErrFull {
-		return nil, false, pool.NotSent(driver.EndError(ctx, timeout))
-	}
-	null := errors.Is(err, c.client.Nil)
-	switch {
-	case reply == nil && err == nil, null && sent == 0 && cmd != nil:
-		err = errNoAttempt // go-redis v8 sends nothing if MaxRetries is less than -1
-	case err == nil, null:
-		c.state.Replied.Store(true)
-		return reply, repeated(sent, nil), nil
-	case unwritten(sent):
-		err = c.whyNotSent(ctx, reserved, err)
-	}
-	return nil, repeated(sent, err), c.explain(ctx, bounded, timeout, sent, err)
-}
 
 // reservedTime returns how much of the timeout to set aside, so that [commander.whyNotSent] has time to diagnose a
 // connection failure. It returns 0 if Dial is nil, or if ctx will expire before the timeout does.

@@ -150,7 +150,8 @@ func TestMarkIsNotAKey(t *testing.T) {
 		{[]any{"PING"}, -1},
 		{[]any{"SCRIPT", "LOAD", "text"}, -1},
 	} {
-		args, _ := marked(c.args)
+		args := conventional(c.args)
+		new(mark).insert(args, markable(args))
 		for i, arg := range args {
 			if _, ok := arg.(argument); ok != (i == c.want) {
 				t.Errorf("%v: argument %d is marked: %v", c.args, i, ok)

@@ -2,31 +2,40 @@ package goredis
 
 import (
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // A mark is a command argument that counts how often the command is sent. Counting works because every version of
 // go-redis calls the argument's MarshalBinary method each time it writes the command to a connection's buffer.
 type mark struct {
-	text string
+	text   []byte // never modified
+	shared bool   // see mark.share
 
 	mu      sync.Mutex
-	cmd     Command           // nil if the command must not be accessed; guarded by mu
-	refusal func(error) error // returns the error reply that an error wraps, or nil
-	sent    int               // the number of attempts that may have had an effect, or unknown; guarded by mu
-	printed bool              // a hook has read the text; guarded by mu
-	closed  bool              // guarded by mu
+	cmd     Command // nil if the command must not be accessed; guarded by mu
+	client  *Client // the client of cmd; guarded by mu
+	sent    int     // the number of attempts that may have had an effect, or unknown; guarded by mu
+	printed bool    // a hook has read the text; guarded by mu
+	closed  bool    // guarded by mu
 }
 
 // An argument is the form in which go-redis receives a mark. It is not a struct, because go-redis v9.0 replaces a struct
 // by its fields if it is the only argument of a script.
 type argument [1]*mark
 
-func (a argument) MarshalBinary() ([]byte, error) { return a[0].MarshalBinary() }
-func (a argument) String() string                 { return a[0].String() }
+func (a argument) String() string { return a[0].String() }
+
+func (a argument) MarshalBinary() ([]byte, error) {
+	if m := a[0]; m.shared && measuring() {
+		return m.text, nil
+	}
+	return a[0].MarshalBinary()
+}
 
 // These values stand for a number of attempts that cannot be counted.
 const (
@@ -47,17 +56,43 @@ func repeated(sent int, err error) bool {
 	return sent > 1 || sent == unknown || sent == unseen && err == nil
 }
 
-// marked returns the [conventional] copy of args, in which a mark replaces one of the arguments if possible.
-func marked(args []any) ([]any, *mark) {
-	args = conventional(args)
-	i := markable(args)
+// insert replaces the argument with the index i by m. If i is 0, the attempts cannot be counted.
+func (m *mark) insert(args []any, i int) {
 	if i == 0 {
-		return args, &mark{sent: unknown}
+		m.sent = unknown
+		return
 	}
-	m := &mark{text: driver.Text(args[i])}
-	args[i] = argument{m}
-	return args, m
+	m.text, args[i] = []byte(driver.Text(args[i])), argument{m}
 }
+
+// share is like insert, for a SET NX or a script that shares its pipeline with other commands of the program. An error
+// of the mark would fail all of them. Like a [gate], the closed mark becomes an empty string instead, in a place where
+// that takes the effect from the command. Other commands receive no mark.
+func (m *mark) share(args []any) {
+	m.shared = true
+	keys, script := driver.Script(args)
+	switch text, _ := args[1].(string); {
+	case !script:
+		m.insert(args, timeToLive)
+	case len(args) > 3+keys && lockScripts()[text]:
+		m.insert(args, 3+keys)
+	default:
+		m.insert(args, 0)
+	}
+}
+
+// lockScripts contains the hash and the text of each script whose first argument is the value of a lock. With an empty
+// value, these scripts change no lock. The mark cannot replace the hash, because hooks expect a string there.
+var lockScripts = sync.OnceValue(func() map[string]bool {
+	found := make(map[string]bool)
+	for name, s := range pool.Scripts() {
+		switch name[strings.LastIndex(name, "+")+1:] {
+		case "acquire", "wait", "extend", "check", "release", "handover", "retain":
+			found[s.Hash], found[s.Text] = true, true
+		}
+	}
+	return found
+})
 
 // markable returns the index of the argument that a mark can replace, or 0 if there is no such argument. The value of a
 // SET and the arguments of a script can have any type in go-redis, so hooks cannot rely on their types.
@@ -87,10 +122,10 @@ func Unmark(args []any) {
 }
 
 // watch lets the mark read the error of cmd, so that attempts that the server refused are not counted.
-func (m *mark) watch(cmd Command, refusal func(error) error) {
+func (m *mark) watch(cmd Command, client *Client) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.cmd, m.refusal = cmd, refusal
+	m.cmd, m.client = cmd, client
 }
 
 var errClosed = errors.New("go-redis: the call was cancelled, so the command is not sent")
@@ -101,6 +136,9 @@ var errClosed = errors.New("go-redis: the call was cancelled, so the command is 
 func (m *mark) MarshalBinary() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.closed && m.shared {
+		return nil, nil
+	}
 	if m.closed {
 		return nil, errClosed
 	}
@@ -108,7 +146,7 @@ func (m *mark) MarshalBinary() ([]byte, error) {
 		m.sent--
 	}
 	m.sent++
-	return []byte(m.text), nil
+	return m.text, nil
 }
 
 // refused reports whether the server has refused the previous attempt. It also clears the error of the command, so that
@@ -119,7 +157,7 @@ func (m *mark) refused() bool {
 	}
 	err := m.cmd.Err()
 	m.cmd.SetErr(nil)
-	return m.refusal(err) != nil
+	return err != nil && m.client.refusal(err) != nil
 }
 
 // extraWait returns how long to wait for the reply after the deadline. It returns its argument if
@@ -137,8 +175,11 @@ func (m *mark) extraWait(reserved time.Duration) time.Duration {
 func (m *mark) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.closed && m.shared { // a hook might send the text in place of the mark
+		return ""
+	}
 	m.printed = true
-	return m.text
+	return string(m.text)
 }
 
 // close prevents further attempts to send the command. It returns the number of times that the server may have executed

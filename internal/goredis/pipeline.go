@@ -61,7 +61,7 @@ type gate struct {
 func (g *gate) insert(command *driver.Batched) []any {
 	args, i := conventional(command.Args), 1
 	if args[0] == "set" {
-		i = 4
+		i = timeToLive
 	}
 	g.command, g.text = command, driver.Text(args[i])
 	args[i] = g

@@ -17,7 +17,7 @@ func (c Client) dropsConnection(err error) bool {
 
 // leaveReplica makes go-redis close its connection to a replica, if the command args has failed with a READONLY error
 // that go-redis might have missed.
-func (c Client) leaveReplica(ctx context.Context, args []any, err error) {
+func (c *Client) leaveReplica(ctx context.Context, args []any, err error) {
 	if err != nil && driver.ReadOnly(c.refusal(err)) && !c.dropsConnection(err) {
 		_, send := c.Command(ctx, probe(args))
 		send()

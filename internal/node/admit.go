@@ -23,7 +23,7 @@ func (n *Node) admit(ctx context.Context, req *Request) error {
 	}
 	start, check := time.Now(), *req
 	check.Request = pool.Request{Op: pool.Check, Name: req.Name, Value: req.Value, Timeout: req.Timeout}
-	if _, err := n.send(ctx, check); err != nil && !Refused(err) {
+	if _, err := n.send(ctx, &check); err != nil && !Refused(err) {
 		return pool.NotSent(err)
 	}
 	limit := &req.Patience

@@ -4,9 +4,9 @@
 package node
 
 import (
+	"container/list"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,6 +49,7 @@ type Node struct {
 	kind
 
 	pool        pool.Pool
+	starter     starter      // the pool, or nil if it is not a starter
 	connections int          // see pool.Limited and pool.Sized
 	queue       atomic.Int32 // a QueueState
 
@@ -85,12 +86,18 @@ type activeRequest struct {
 	req  pool.Request
 }
 
+// activeAt returns the request in an element of server.active.
+func activeAt(e *list.Element) *activeRequest { return e.Value.(*activeRequest) }
+
 // New returns the Node for p. The flag tells whether this is the Locker's only node. Background work runs in the given
 // group.
 func New(p pool.Pool, only bool, background *tasks.Group) *Node {
 	n := &Node{pool: p, kind: kind{only: only}, Scopes: new(scope.Keys), background: background}
 	if b, ok := p.(pool.Bounded); ok {
 		n.bounded = b.Bounded()
+	}
+	if s, ok := p.(starter); ok && n.bounded && s.CanStart() {
+		n.starter = s
 	}
 	if limited, ok := p.(pool.Limited); ok {
 		n.connections = limited.Connections()
@@ -135,7 +142,7 @@ func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
 	n.address(&req.Request)
 	if !n.pending.Load() {
-		return n.send(ctx, req)
+		return n.send(ctx, &req)
 	}
 	if err := n.admit(ctx, &req); err != nil {
 		return pool.Answer{}, err
@@ -143,7 +150,7 @@ func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
 	if req.Op == pool.Acquire && !n.suspend(req.Request) {
 		return pool.Answer{}, ErrReleasing
 	}
-	a, err := n.send(ctx, req)
+	a, err := n.send(ctx, &req)
 	won := req.Op == pool.Acquire && err == nil && a.State == pool.Yes
 	if req.Op == pool.Release || req.Op == pool.Acquire && !won {
 		n.resume(ctx, req.Request) // no lock with this value is held now, so its releases are safe to retry
@@ -152,7 +159,7 @@ func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
 }
 
 // send sends req, and records whether the node supports wait queues.
-func (n *Node) send(ctx context.Context, req Request) (pool.Answer, error) {
+func (n *Node) send(ctx context.Context, req *Request) (pool.Answer, error) {
 	if req.Op == pool.Acquire || req.Permits != nil || req.Guard > 0 {
 		ctx = n.Scopes.Watch(ctx)
 	}
@@ -162,10 +169,10 @@ func (n *Node) send(ctx context.Context, req Request) (pool.Answer, error) {
 		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
 	}
 	n.recordTest(&req.Request, a)
-	if a.Guarded || errors.Is(err, pool.ErrQuarantined) {
+	if !n.guarded.Load() && (a.Guarded || errors.Is(err, pool.ErrQuarantined)) {
 		n.guarded.Store(true)
 	}
-	if a.Fence > 0 {
+	if a.Fence > 0 && !n.fenced.Load() {
 		n.fenced.Store(true)
 	}
 	switch {
@@ -179,29 +186,27 @@ func (n *Node) send(ctx context.Context, req Request) (pool.Answer, error) {
 }
 
 // observe sends req, and records whether the node answers in time.
-func (n *Node) observe(ctx context.Context, req Request) (pool.Answer, error) {
+func (n *Node) observe(ctx context.Context, req *Request) (pool.Answer, error) {
 	if n.only && n.bounded { // nothing to record: calls use this node whether it is healthy or not
 		return n.await(ctx, req)
 	}
-	start := n.begin(ctx, req.Request)
+	active := n.begin(ctx, &req.Request)
 	a, err := n.await(ctx, req)
-	n.end(ctx, start, req.Request, err)
+	n.end(active, err)
 	if err == nil && req.Patience > 0 && req.Caller.Needs() {
 		n.responds()
 	}
 	return a, err
 }
 
-// begin records that req is being sent, and returns the time.
-func (n *Node) begin(ctx context.Context, req pool.Request) time.Time {
+// begin records that req is being sent, and returns its element of n.active.
+func (n *Node) begin(ctx context.Context, req *pool.Request) *list.Element {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	now := time.Now()
-	n.active = append(n.active, activeRequest{n, ctx, now, req})
 	if !n.bounded && !n.watched {
 		n.watch(req.Timeout)
 	}
-	return now
+	return n.active.PushBack(&activeRequest{n, ctx, time.Now(), *req})
 }
 
 // watch checks for overdue requests after the given time. It repeats the check as long as requests are under way. All
@@ -214,26 +219,25 @@ func (n *Node) watch(after time.Duration) {
 		n.watched = false
 		now := time.Now()
 		n.expire(now)
-		if len(n.active) > 0 {
-			n.watch(max(0, n.active[0].req.Timeout-now.Sub(n.active[0].sent)))
+		if n.active.Len() > 0 {
+			oldest := activeAt(n.active.Front())
+			n.watch(max(0, oldest.req.Timeout-now.Sub(oldest.sent)))
 		}
 	})
 }
 
-// end records the result of req, which was sent at start.
-func (n *Node) end(ctx context.Context, start time.Time, req pool.Request, err error) {
+// end records the result of a request. The first argument comes from begin.
+func (n *Node) end(active *list.Element, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if i := slices.IndexFunc(n.active, func(r activeRequest) bool { return r.sent.Equal(start) && r.req == req }); i >= 0 {
-		n.active = slices.Delete(n.active, i, i+1)
-	}
-	now := time.Now()
+	n.active.Remove(active) // does nothing if expire has removed the element
+	r, now := activeAt(active), time.Now()
 	if err == nil {
 		n.overdue = 0
-		n.latency += (now.Sub(start) - n.latency) / slowFactor
+		n.latency += (now.Sub(r.sent) - n.latency) / slowFactor
 	}
 	if Unanswered(err) {
-		n.noAnswer(ctx, now, req)
+		n.noAnswer(r.ctx, now, r.req)
 	}
 }
 
@@ -242,7 +246,7 @@ func (n *Node) Condition(now time.Time) (unresponsive, slow bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.expire(now)
-	slow = len(n.active) >= minAsked && now.Sub(n.active[0].sent) > max(minSlow, slowFactor*n.latency)
+	slow = n.active.Len() >= minAsked && now.Sub(activeAt(n.active.Front()).sent) > max(minSlow, slowFactor*n.latency)
 	return !n.unresponsive.IsZero(), slow
 }
 
@@ -252,14 +256,15 @@ func (n *Node) expire(now time.Time) {
 	if n.bounded {
 		return
 	}
-	n.active = slices.DeleteFunc(n.active, func(r activeRequest) bool {
-		over := now.Sub(r.sent) >= r.req.Timeout
-		if over {
+	for e := n.active.Front(); e != nil; {
+		r, next := activeAt(e), e.Next()
+		if now.Sub(r.sent) >= r.req.Timeout {
+			n.active.Remove(e)
 			n.overdue++
 			r.node.noAnswer(r.ctx, now, r.req)
 		}
-		return over
-	})
+		e = next
+	}
 }
 
 // noAnswer records that the node has not answered req in time. The caller holds mu.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/stack"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -40,6 +41,13 @@ type Caller interface {
 	Stray(n *Node, anew bool)
 }
 
+// A starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start]. Only a
+// request that has no prompt answer then needs an [exchange].
+type starter interface {
+	CanStart() bool
+	Start(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
+}
+
 // An exchange waits for the answer to a request with Patience.
 //
 // Silence can mean a slow server or a dead connection. The exchange keeps waiting in both cases, and sends probes to
@@ -49,6 +57,8 @@ type exchange struct {
 	Request
 	node  *Node
 	start time.Time
+
+	started func(context.Context) (pool.Answer, error) // completes the first copy, if a starter has already sent it
 
 	ctx     context.Context // of all copies; has the values of the caller's context
 	cancel  context.CancelFunc
@@ -73,16 +83,31 @@ type result struct {
 
 // await sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
 // pool is not bounded, so that later commands do not overtake a request that has failed.
-func (n *Node) await(ctx context.Context, req Request) (pool.Answer, error) {
+func (n *Node) await(ctx context.Context, req *Request) (a pool.Answer, err error) {
 	if req.Patience == 0 {
 		return n.pool.Ask(ctx, req.Request)
 	}
-	e := &exchange{Request: req, node: n, start: time.Now(), results: make(chan result)}
-	e.spareEnd = e.start.Add(n.usualTimeout(req.Timeout))
-	e.hurried = n.crowded(req.Op, int(n.awaited.Add(1))) && !req.Single && req.Caller.Needs()
+	start := time.Now()
+	hurried := n.crowded(req.Op, int(n.awaited.Add(1))) && !req.Single && req.Caller.Needs()
 	defer n.awaited.Add(-1)
+	var finish func(context.Context) (pool.Answer, error)
+	if n.starter != nil && !hurried {
+		first := req.Request
+		first.Timeout = req.Patience
+		if a, finish = n.starter.Start(ctx, first, req.interval()); finish == nil {
+			n.took.Store(int64(time.Since(start)))
+			return a, nil
+		}
+	}
+	e := &exchange{Request: *req, node: n, start: start, hurried: hurried, started: finish, results: make(chan result)}
+	e.spareEnd = e.start.Add(n.usualTimeout(req.Timeout))
+	return e.await(ctx)
+}
+
+// await returns the answer to the request, or the reason why there is none.
+func (e *exchange) await(ctx context.Context) (pool.Answer, error) {
 	var r result
-	if n.bounded && req.Op != pool.Acquire && !e.hurried {
+	if e.node.bounded && e.Op != pool.Acquire && !e.hurried {
 		r = e.runInline(ctx)
 	} else {
 		r = e.run(ctx)
@@ -106,7 +131,7 @@ func (e *exchange) run(ctx context.Context) result {
 	if !e.node.clogged() {
 		e.send()
 	}
-	return e.wait(ctx, e.interval())
+	return e.wait(ctx, e.interval()-time.Since(e.start))
 }
 
 // runInline is like run, but faster: it needs a goroutine only if the node is silent. The first copy must return when
@@ -120,7 +145,7 @@ func (e *exchange) runInline(ctx context.Context) result {
 		result
 	}
 	outcome.Add(1)
-	silent := time.AfterFunc(e.interval(), func() {
+	silent := time.AfterFunc(e.interval()-time.Since(e.start), func() {
 		defer outcome.Done()
 		if next, err := e.step(); err != nil {
 			outcome.result = e.giveUp(err)
@@ -148,12 +173,18 @@ func detach(ctx context.Context, before time.Time) (context.Context, context.Can
 // send sends a copy of the request.
 func (e *exchange) send() {
 	req := e.nextCopy()
-	go func() { e.results <- e.ask(&req) }()
+	go func() {
+		stack.Reserve()
+		e.results <- e.ask(&req)
+	}()
 }
 
 // nextCopy returns a copy of the request, and records that the copy is under way.
 func (e *exchange) nextCopy() pool.Request {
 	req, first, now := e.Request.Request, e.copies == 0, time.Now()
+	if first && e.started != nil {
+		now = e.start
+	}
 	req.Timeout = max(e.Patience-now.Sub(e.start), 1)
 	switch {
 	case !first:
@@ -168,8 +199,11 @@ func (e *exchange) nextCopy() pool.Request {
 
 // ask passes a copy to the pool. Any goroutine may call it.
 func (e *exchange) ask(req *pool.Request) result {
-	start := time.Now()
-	a, err := e.node.askWhenFree(e.ctx, *req)
+	start, started := e.start, e.started
+	if started == nil || !req.FirstSent.IsZero() {
+		start, started = time.Now(), nil
+	}
+	a, err := e.node.askWhenFree(e.ctx, *req, started)
 	if err == nil {
 		e.node.took.Store(int64(time.Since(start)))
 	}

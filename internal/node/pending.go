@@ -252,7 +252,7 @@ func (n *Node) resume(ctx context.Context, req pool.Request) {
 func (n *Node) retry(r *release) {
 	req := Request{Request: r.req}
 	req.Timeout = n.usualTimeout(req.Timeout)
-	a, err := n.send(r.ctx, req)
+	a, err := n.send(r.ctx, &req)
 	now := time.Now()
 	complete := r.recordAnswer(a, err, now) || n.Permanent(&r.req, err)
 	n.mu.Lock()

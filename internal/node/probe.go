@@ -57,11 +57,16 @@ func (p *probes) recent() bool {
 }
 
 // askWhenFree passes req to the pool. While the node is being probed, or connections are borrowed, it waits if the client
-// has no free connection. The client might otherwise have had one.
-func (n *Node) askWhenFree(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	for {
+// has no free connection. The client might otherwise have had one. If a starter has already sent req, the last argument
+// completes that attempt.
+func (n *Node) askWhenFree(ctx context.Context, req pool.Request, started func(context.Context) (pool.Answer, error)) (a pool.Answer, err error) {
+	for ; ; started = nil {
 		borrowed := n.Borrowed.Load() > 0
-		a, err := n.pool.Ask(ctx, req)
+		if started != nil {
+			a, err = started(ctx)
+		} else {
+			a, err = n.pool.Ask(ctx, req)
+		}
 		if !exhausted(err) || req.Timeout <= connectionPoll || !n.probes.recent() && !borrowed && n.Borrowed.Load() == 0 {
 			return a, err
 		}
@@ -135,7 +140,7 @@ func (n *Node) tryConnection(ctx context.Context, req pool.Request, sent time.Ti
 }
 
 // interval returns the time between two probes on new connections.
-func (e *exchange) interval() time.Duration { return min(e.Timeout, e.Patience, maxInterval) }
+func (r *Request) interval() time.Duration { return min(r.Timeout, r.Patience, maxInterval) }
 
 // pace returns the time between two steps while the node is silent.
 func (e *exchange) pace() time.Duration { return max(e.interval()/4, time.Millisecond) }

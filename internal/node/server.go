@@ -1,6 +1,7 @@
 package node
 
 import (
+	"container/list"
 	"context"
 	"slices"
 	"sync"
@@ -24,7 +25,7 @@ type server struct {
 	fenced   atomic.Bool // the node has issued a fencing token
 
 	mu           sync.Mutex
-	active       []activeRequest // requests under way, the earliest first; guarded by mu
+	active       list.List       // each *activeRequest under way, the earliest first; guarded by mu
 	overdue      int             // how many requests have timed out since the last answer; guarded by mu
 	watched      bool            // a timer is set that will check for overdue requests; guarded by mu
 	latency      time.Duration   // a moving average of how long an answer takes; guarded by mu

@@ -63,12 +63,8 @@ func (r *Renewer) Remove(l *Lock) {
 	}
 	heap.Remove(&r.locks, l.index)
 	c := r.clock(l.machine)
-	if c.locks--; c.locks == 0 {
+	if c.locks--; c.locks == 0 { // the timer keeps running, because another lock is likely to follow
 		r.clocks = slices.DeleteFunc(r.clocks, func(other *clock) bool { return other == c })
-	}
-	if len(r.locks) == 0 {
-		r.timer.Stop()
-		r.at = time.Time{}
 	}
 }
 

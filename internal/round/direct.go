@@ -9,7 +9,7 @@ import (
 )
 
 // askDirectly implements Ask for a single node. It needs no lane and no Round.
-func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
+func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *Request) Tally {
 	n := ns.All[0]
 	var start time.Time
 	if q.Restore {
@@ -22,32 +22,17 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	} else {
 		err = pool.NotSent(err)
 	}
+	if a.Resent {
+		c.strays.possible.Store(true)
+	}
 	switch {
 	case q.Op == pool.Acquire && a.Resent:
 		c.resent = true
 	case q.Op == pool.Release:
-		a = c.correctRelease(a)
-		if q.Final { // an entry in the wait queue is not worth the risk of a repetition: see Request.Final
-			q.Again, a.Queued = false, false
-		}
-		switch {
-		case q.Final && err == nil && a.State == pool.Yes:
-		case c.Unanswered:
-			n.Release(ctx, q.pending(), node.Thrice, 0)
-		case err != nil || a.Queued:
-			n.Release(ctx, q.pending(), node.Once, 0)
-		}
+		c.afterRelease(ctx, n, q, &a, err)
 	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
 	case q.Op == pool.Extend && q.Restore && err == nil && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid():
-		again := q.restoreRequest()
-		if q.Spend(time.Since(start)); q.Patience == 0 {
-			again.Timeout = max(1, q.Timeout-time.Since(start))
-		}
-		a, err = n.Ask(ctx, q.forNode(again, c))
-		if !c.Owner.Holds() { // Unlock was called meanwhile, and its release may have arrived before the key was set
-			again.Op, again.Timeout = pool.Release, q.Timeout
-			n.Release(ctx, node.Pending{Request: again}, node.Thrice, 0)
-		}
+		a, err = c.restore(ctx, n, q, start)
 	}
 	t := ns.newTally(&q.Request)
 	t.Ended = err != nil && ctx.Err() != nil
@@ -59,6 +44,35 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q Request) Tally {
 	}
 	t.count(0, a, err)
 	return t
+}
+
+// afterRelease corrects the answer to the release q, and makes n repeat the release if necessary.
+func (c *Claim) afterRelease(ctx context.Context, n *node.Node, q *Request, a *pool.Answer, err error) {
+	*a = c.correctRelease(*a)
+	if q.Final { // an entry in the wait queue is not worth the risk of a repetition: see Request.Final
+		q.Again, a.Queued = false, false
+	}
+	switch {
+	case q.Final && err == nil && a.State == pool.Yes:
+	case c.Unanswered:
+		n.Release(ctx, q.pending(), node.Thrice, 0)
+	case err != nil || a.Queued:
+		n.Release(ctx, q.pending(), node.Once, 0)
+	}
+}
+
+// restore sets the key again after the extension q, which began at the given time, has not found it.
+func (c *Claim) restore(ctx context.Context, n *node.Node, q *Request, start time.Time) (pool.Answer, error) {
+	again := q.restoreRequest()
+	if q.Spend(time.Since(start)); q.Patience == 0 {
+		again.Timeout = max(1, q.Timeout-time.Since(start))
+	}
+	a, err := n.Ask(ctx, q.forNode(again, c))
+	if !c.Owner.Holds() { // Unlock was called meanwhile, and its release may have arrived before the key was set
+		again.Op, again.Timeout = pool.Release, q.Timeout
+		n.Release(ctx, node.Pending{Request: again}, node.Thrice, 0)
+	}
+	return a, err
 }
 
 // correctRelease corrects the answer to a release that was sent more than once. If the client's key is gone although

@@ -131,9 +131,11 @@ type Request struct {
 // forNode returns req, which serves q, in the form in which a node sends it.
 func (q *Request) forNode(req pool.Request, caller node.Caller) node.Request {
 	restores := req.Op != q.Op
-	single := restores || q.Shared && (req.Op == pool.Acquire || req.Op == pool.Release)
-	return node.Request{Request: req, Patience: q.Patience, Caller: caller, Single: single, Retries: q.Retries}
+	return node.Request{Request: req, Patience: q.Patience, Caller: caller, Single: restores || q.single(), Retries: q.Retries}
 }
+
+// single returns [node.Request.Single] for q itself.
+func (q *Request) single() bool { return q.Shared && (q.Op == pool.Acquire || q.Op == pool.Release) }
 
 // Spend deducts time from the Patience of q, but leaves the node timeout.
 func (q *Request) Spend(d time.Duration) {

@@ -62,13 +62,18 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 	if q.Final {
 		c.forgetStrays()
 	}
-	if q.Op == pool.Release && q.Patience > 0 {
+	if q.Op == pool.Release && q.Patience > 0 && (!ns.Direct || c.strays.possible.Load()) {
 		defer c.releaseStrays(ctx, q.pending())
 	}
 	if ns.Direct {
-		return ns.askDirectly(ctx, c, q), nil
+		return ns.askDirectly(ctx, c, &q), nil
 	}
-	r := ns.newRound(ctx, c, q)
+	return ns.askAll(ctx, c, &q)
+}
+
+// askAll implements Ask with a Round.
+func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *Request) (Tally, *Round) {
+	r := ns.newRound(ctx, c, *q)
 	defer r.timer.Stop()
 	r.needs.Store(q.Patience > 0)
 	t := r.send(ctx, quorum.First(len(ns.All)))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/node"
 )
@@ -11,6 +12,8 @@ import (
 // strays cleans up after acquires that were sent more than once. A copy that another copy has overtaken is a stray: it
 // can set the key at any time, even after the release.
 type strays struct {
+	possible atomic.Bool // a request to a Locker's only node was sent more than once
+
 	mu      sync.Mutex
 	ended   []stray     // the strays that have ended before the claim; guarded by mu
 	release func(stray) // nil until the claim has ended; guarded by mu

@@ -15,8 +15,13 @@ import (
 // key, and then grants the lock like a reserved one. A node that the guard refuses does not prolong the key.
 func (q *Request) send(ctx context.Context, n *node.Node, caller node.Caller) (pool.Answer, error) {
 	if q.Op != pool.Extend || q.Guard == 0 && !q.Fenced {
-		return n.Ask(ctx, q.forNode(q.Request, caller))
+		return n.Ask(ctx, node.Request{Request: q.Request, Patience: q.Patience, Caller: caller, Single: q.single(), Retries: q.Retries})
 	}
+	return q.takeOver(ctx, n, caller)
+}
+
+// takeOver implements send for the first extension of a lock that another process has acquired.
+func (q *Request) takeOver(ctx context.Context, n *node.Node, caller node.Caller) (pool.Answer, error) {
 	step, start := *q, time.Now()
 	step.Op = pool.Check
 	a, err := n.Ask(ctx, step.forNode(step.Request, caller))

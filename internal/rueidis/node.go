@@ -79,6 +79,7 @@ type commander struct {
 var (
 	_ driver.Batcher = (*commander)(nil)
 	_ pool.Detourer  = (*commander)(nil)
+	_ pool.Starter   = (*commander)(nil)
 )
 
 func newCommander(c Client) *commander {
@@ -104,9 +105,16 @@ func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) 
 	}
 	bounded, cancel := driver.WithTimeout(ctx, timeout)
 	defer cancel()
+	s := &sending{Context: bounded}
+	reply, err = c.send(s, args, false)
+	return c.conclude(ctx, timeout, args, s, reply, err)
+}
+
+// conclude returns the results of Do, whose first attempt s has returned the last two arguments. It repeats a command
+// that a replica has refused.
+func (c *commander) conclude(ctx context.Context, timeout time.Duration, args []any, s *sending, reply any, err error) (_ any, resent bool, _ error) {
+	bounded := s.Context
 	for try := 1; ; try++ {
-		s := &sending{Context: bounded}
-		reply, err = c.send(s, args, false)
 		times := s.times.Load()
 		resent = resent || times > 1
 		if err == nil {
@@ -117,6 +125,8 @@ func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) 
 			return nil, resent, err
 		}
 		c.send(&sending{Context: bounded}, probe(args), true)
+		s = &sending{Context: bounded}
+		reply, err = c.send(s, args, false)
 	}
 }
 

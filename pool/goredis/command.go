@@ -3,7 +3,6 @@ package goredis
 import (
 	"cmp"
 	"context"
-	"reflect"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -21,24 +20,13 @@ func command(client redis.UniversalClient, own []any) func(context.Context, []an
 	case *redis.Client, *redis.ClusterClient, *redis.Ring:
 		direct = true // no method is overridden, so the driver can create the command and watch its attempts
 	}
-	pipelines := slices.ContainsFunc(own, isAutoPipeliner)
-	if pipelines && own[0] == any(client) {
-		methods = nil // only its Do method sends a command on its own
-	}
+	pipelines, bare := slices.ContainsFunc(own, isAutoPipeliner), isBarePipeliner(client, own)
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
-		if _, ok := driver.SetNX(args); ok && direct {
-			cmd := redis.NewBoolCmd(ctx, args...)
-			return cmd, func() (any, error) {
-				err := client.Process(ctx, cmd)
-				return driver.SetReply(cmd.Val(), cmp.Or(err, cmd.Err()), redis.Nil)
-			}
+		if bare { // Do bypasses the pipelines, and hooks must not see values that the pipelines hide
+			return nil, func() (any, error) { return client.Do(valueless{ctx}, args...).Result() }
 		}
-		if _, ok := driver.Script(args); ok && direct {
-			cmd := redis.NewCmd(ctx, args...)
-			return cmd, func() (any, error) {
-				err := client.Process(ctx, cmd)
-				return cmd.Val(), cmp.Or(err, cmd.Err())
-			}
+		if direct && driver.SetNXOrScript(args) {
+			return process(ctx, client, args)
 		}
 		if send := methods.Prepare(ctx, args, redis.Nil); send != nil {
 			if pipelines {
@@ -55,5 +43,18 @@ func command(client redis.UniversalClient, own []any) func(context.Context, []an
 	}
 }
 
-// isAutoPipeliner reports whether a client of go-redis is a *redis.AutoPipeliner. Older versions lack that type.
-func isAutoPipeliner(client any) bool { return reflect.TypeOf(client).Elem().Name() == "AutoPipeliner" }
+// process returns the command for a SET NX or a script, and a function that passes it to client.Process.
+func process(ctx context.Context, client redis.UniversalClient, args []any) (goredis.Command, func() (any, error)) {
+	if args[0] == "set" {
+		cmd := redis.NewBoolCmd(ctx, args...)
+		return cmd, func() (any, error) {
+			err := client.Process(ctx, cmd)
+			return driver.SetReply(cmd.Val(), cmp.Or(err, cmd.Err()), redis.Nil)
+		}
+	}
+	cmd := redis.NewCmd(ctx, args...)
+	return cmd, func() (any, error) {
+		err := client.Process(ctx, cmd)
+		return cmd.Val(), cmp.Or(err, cmd.Err())
+	}
+}

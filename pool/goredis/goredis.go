@@ -25,6 +25,12 @@ import (
 // value of a SET and the last argument of a script are not strings. They implement
 // encoding.BinaryMarshaler and fmt.Stringer, which lets the pool count the client's retries.
 //
+// If client is a *redis.AutoPipeliner, the commands go through its pipelines, which pass no context
+// values to hooks. The time to live of a SET and the first argument of a script are then of the type
+// described above. If a call is cancelled, that argument is sent as an empty string, so that the
+// command has no effect and the other commands of the pipeline succeed. If a pipeline hangs, the
+// pool sends the command again outside the pipelines.
+//
 // Each call returns by its deadline, even without ContextTimeoutEnabled, because a separate
 // goroutine sends the command. With ContextTimeoutEnabled, this goroutine ends at the call's
 // deadline. Without that option, it ends after the client's ReadTimeout. If ReadTimeout is disabled
@@ -80,6 +86,7 @@ func describe(client redis.UniversalClient) goredis.Client {
 		Command:  command(client, own),
 		Pipeline: pipeline(client),
 
+		Pipelined:   pipelined(client, own),
 		Subscribe:   subscribe(client, own),
 		Masters:     masters(own),
 		Shards:      shards(own),

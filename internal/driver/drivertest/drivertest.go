@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -114,7 +115,7 @@ func timed(t *testing.T, open Open) {
 		return err
 	})
 	each(ctx, func(ctx context.Context, name string) {
-		_, err := node.Ask(ctx, request(pool.Acquire, name, "v"))
+		_, err := ask(ctx, node, request(pool.Acquire, name, "v"))
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: got %v, want context.Canceled", name, err)
 		}
@@ -136,7 +137,7 @@ func rejected(t *testing.T, open Open) {
 	})
 	each(t.Context(), func(ctx context.Context, name string) {
 		for _, op := range []pool.Op{pool.Acquire, pool.Extend} {
-			if a, err := node.Ask(ctx, request(op, name, "v")); !errors.Is(err, errOpen) {
+			if a, err := ask(ctx, node, request(op, name, "v")); !errors.Is(err, errOpen) {
 				t.Errorf("%v %s: got %v, %v, want the breaker's error", op, name, a.State, err)
 			}
 		}
@@ -161,12 +162,25 @@ func request(op pool.Op, name, value string) pool.Request {
 	return pool.Request{Op: op, Name: name, Value: value, Expiry: time.Hour, Timeout: testTimeout}
 }
 
+// ask sends a request. For half of the names, it uses the method Start instead of Ask, as a Locker does.
+func ask(ctx context.Context, node pool.Pool, req pool.Request) (pool.Answer, error) {
+	starter, ok := node.(*driver.Node)
+	if !ok || req.Name[len(req.Name)-1]%2 == 0 {
+		return node.Ask(ctx, req)
+	}
+	a, finish := starter.Start(ctx, req, time.Second)
+	if finish != nil {
+		return finish(ctx)
+	}
+	return a, nil
+}
+
 // want tests the answer to a request. It repeats the request if the node has found only stale connections.
 func want(ctx context.Context, t *testing.T, node pool.Pool, req pool.Request, state pool.State) {
 	t.Helper()
-	a, err := node.Ask(ctx, req)
+	a, err := ask(ctx, node, req)
 	for end := time.Now().Add(testTimeout); errors.Is(err, pool.ErrClosed) && time.Now().Before(end); {
-		a, err = node.Ask(ctx, req)
+		a, err = ask(ctx, node, req)
 	}
 	if a.State != state || err != nil {
 		t.Errorf("%v %s by %s: got %v, %v, want %v", req.Op, req.Name, req.Value, a.State, err, state)

@@ -4,7 +4,7 @@ package main
 var clientMutants = []mutant{
 	{
 		"release without values", "a pending release lacks the context values of its caller",
-		[]edit{{"internal/node/pending.go", "n.send(r.ctx, req)", "n.send(context.Background(), req)"}}, 1000,
+		[]edit{{"internal/node/pending.go", "n.send(r.ctx, &req)", "n.send(context.Background(), &req)"}}, 1000,
 	},
 	{
 		"probe without values", "a probe lacks the context values of the call whose lock it names",

@@ -13,7 +13,7 @@ type mutant struct {
 
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, featureMutants, counterMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, featureMutants, counterMutants, startMutants)
 
 var lockMutants = []mutant{
 	{
@@ -30,7 +30,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from reply", "after Lock, Until counts from the time of the replies, not of the request",
-		[]edit{{"acquire.go", "now := m.machine.Now()\n\to := line.Outcome", "now := m.machine.Now()\n\tstart, until = now, m.validUntil(now)\n\to := line.Outcome"}}, 10000,
+		[]edit{{"acquire.go", "\to.Elapsed = now", "\tstart, until = now, m.validUntil(now)\n\to.Elapsed = now"}}, 10000,
 	},
 	{
 		"Until from Extend reply", "after Extend, Until counts from the time of the replies",

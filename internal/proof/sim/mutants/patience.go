@@ -47,7 +47,7 @@ var patienceMutants = []mutant{
 			{"internal/node/patience.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
 			{"internal/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
 			{"internal/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
-			{"acquire.go", "\to := line.Outcome{Tally: t,", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to := line.Outcome{Tally: t,"},
+			{"acquire.go", "\to.Elapsed = now", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to.Elapsed = now"},
 		}, 5000,
 	},
 	{

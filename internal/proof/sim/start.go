@@ -1,0 +1,43 @@
+package sim
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// CanStart reports whether the link imitates a driver with a [pool.Starter]. Half of the scenarios do.
+func (l *link) CanStart() bool { return l.world.s.seed%2 == 1 }
+
+// Start imitates [pool.Redis.Start].
+func (l *link) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	if end, ok := ctx.Deadline(); ok {
+		cancel()
+		own, cancel = context.WithDeadline(context.WithoutCancel(ctx), end)
+	}
+	var a pool.Answer
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer cancel()
+		a, err = l.Ask(own, req)
+	}()
+	timer := time.NewTimer(wait / 2)
+	defer timer.Stop()
+	select {
+	case <-done:
+		if err == nil && !a.Resent {
+			return a, nil
+		}
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+	return pool.Answer{}, func(ctx context.Context) (pool.Answer, error) {
+		defer context.AfterFunc(ctx, cancel)()
+		<-done
+		return a, err
+	}
+}

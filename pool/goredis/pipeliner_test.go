@@ -1,0 +1,208 @@
+package goredis_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"runtime/pprof"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/goredis"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+// pipeliner calls a method such as AutoPipeline. It skips the test if this version of go-redis lacks the method.
+func pipeliner(t testing.TB, client redis.UniversalClient, name string) redis.UniversalClient {
+	method := reflect.ValueOf(client).MethodByName(name)
+	if !method.IsValid() {
+		t.Skip("this version of go-redis has no AutoPipeliner")
+	}
+	return method.Call(nil)[0].Interface().(redis.UniversalClient)
+}
+
+// eachPipeliner runs f with each kind of AutoPipeliner. The function connect returns one for an address.
+func eachPipeliner(t *testing.T, f func(t *testing.T, connect func(addr string, hooks ...redis.Hook) redis.UniversalClient)) {
+	for _, kind := range []string{"AutoPipeline", "AsyncAutoPipeline", "AutoPipeline of a cluster"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			f(t, func(addr string, hooks ...redis.Hook) redis.UniversalClient {
+				method, _, clustered := strings.Cut(kind, " ")
+				var client redis.UniversalClient = newClient(t, addr)
+				if clustered {
+					client = newCluster(t, addr)
+				}
+				for _, h := range hooks {
+					client.AddHook(h)
+				}
+				return pipeliner(t, client, method)
+			})
+		})
+	}
+}
+
+// A turnstile is a hook that holds back the command "get stall" until the turnstile is opened.
+type turnstile struct {
+	hook
+	stalled, open chan struct{}
+}
+
+func newTurnstile() turnstile {
+	return turnstile{stalled: make(chan struct{}), open: make(chan struct{})}
+}
+
+func (s turnstile) pass(cmd redis.Cmder) {
+	if slices.Equal(cmd.Args(), []any{"get", "stall"}) {
+		close(s.stalled)
+		<-s.open
+	}
+}
+
+func (s turnstile) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		s.pass(cmd)
+		return next(ctx, cmd)
+	}
+}
+
+// waitForCalls waits until n goroutines of the driver, and of the calling test, wait for an AutoPipeliner.
+func waitForCalls(t *testing.T, n int) {
+	drivertest.Eventually(t, func(context.Context) error {
+		var profile strings.Builder
+		pprof.Lookup("goroutine").WriteTo(&profile, 1)
+		found := 0
+		for group := range strings.SplitSeq(profile.String(), "\n\n") {
+			if strings.Contains(group, strconv.Quote(t.Name())) && strings.Contains(group, "(*transfer).Run") && awaitsBatch.MatchString(group) {
+				count, _ := strconv.Atoi(groupSize.FindStringSubmatch(group)[1])
+				found += count
+			}
+		}
+		if found < n {
+			return fmt.Errorf("%d commands wait for a pipeline, want %d", found, n)
+		}
+		return nil
+	})
+}
+
+var (
+	awaitsBatch = regexp.MustCompile(`AutoFuture\.Wait|\)\.await`)
+	groupSize   = regexp.MustCompile(`(\d+) @`)
+)
+
+func lockRequest(op pool.Op, name string) pool.Request {
+	return pool.Request{Op: op, Name: name, Value: "v", Expiry: time.Hour, Timeout: time.Hour}
+}
+
+// The commands wait in the client's queue, so the client pipelines them. Half of the calls are cancelled there.
+func TestCancelledCallsInAutoPipeline(t *testing.T) {
+	eachPipeliner(t, func(t *testing.T, connect func(string, ...redis.Hook) redis.UniversalClient) {
+		const calls = 16
+		pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", t.Name())))
+		addr, gate := pooltest.NewServer(t).Addr(), newTurnstile()
+		client := connect(addr, gate)
+		node := goredis.NewPool(client)
+		acquire := func(i int) pool.Request {
+			req := lockRequest(pool.Acquire, fmt.Sprint("{stall}", i)) // in one slot, and thus in one queue
+			req.Explain = i%4 < 2
+			return req
+		}
+		node.Ask(t.Context(), acquire(4*calls)) // loads the script
+		var stays, leaves sync.WaitGroup
+		stays.Go(func() { client.Get(t.Context(), "stall").Err() })
+		<-gate.stalled
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		for i := 0; i < calls; i += 2 {
+			stays.Go(func() {
+				if a, err := node.Ask(t.Context(), acquire(i)); a.State != pool.Yes || a.Resent || err != nil {
+					t.Errorf("neighbour %d: got %+v, %v, want the lock from a command that was sent once", i, a, err)
+				}
+			})
+			leaves.Go(func() {
+				if _, err := node.Ask(ctx, acquire(i+1)); !errors.Is(err, context.Canceled) || !errors.Is(err, pool.ErrNotSent) {
+					t.Errorf("cancelled call %d: got %v, want context.Canceled and ErrNotSent", i+1, err)
+				}
+			})
+		}
+		waitForCalls(t, calls)
+		cancel()
+		leaves.Wait()
+		close(gate.open)
+		stays.Wait()
+		for i := range calls {
+			if a, err := node.Ask(t.Context(), lockRequest(pool.Check, acquire(i).Name)); a.State != []pool.State{pool.Yes, pool.Absent}[i%2] || err != nil {
+				t.Errorf("lock %d: got %v, %v", i, a.State, err)
+			}
+		}
+	})
+}
+
+// While a pipeline hangs, a lock goes past it. A hook that reads a tenant sees none in pipelines, so it must see none
+// there either. Otherwise, the two paths would use different keys.
+func TestLockPassesAHungPipeline(t *testing.T) {
+	eachPipeliner(t, func(t *testing.T, connect func(string, ...redis.Hook) redis.UniversalClient) {
+		type tenant struct{}
+		gate := newTurnstile()
+		client := connect(pooltest.NewServer(t).Addr(), gate, hook{Hook: func(ctx context.Context, _ []string, next func(context.Context) error) error {
+			if ctx.Value(tenant{}) != nil {
+				t.Error("a hook has seen the tenant")
+			}
+			return next(ctx)
+		}})
+		var stalled sync.WaitGroup
+		defer stalled.Wait()
+		defer close(gate.open)
+		stalled.Go(func() { client.Get(t.Context(), "stall").Err() })
+		<-gate.stalled
+		m := redlatch.New(goredis.NewPool(client)).NewMutex("{stall}")
+		drivertest.Eventually(t, func(context.Context) error { return m.Lock(context.WithValue(t.Context(), tenant{}, "a")) })
+	})
+}
+
+func TestAutoPipelineWithHooks(t *testing.T) {
+	for name, texts := range map[string]bool{"arguments": false, "texts": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			drivertest.RunPrefix(t, func(t testing.TB, addr string, h drivertest.Hook) pool.Pool {
+				return goredis.NewPool(pipeliner(t, newClient(t, addr, hook{h, true, texts}), "AutoPipeline"))
+			})
+		})
+	}
+}
+
+// The client repeats a whole pipeline whose replies were lost. The second SET then finds the key of the first.
+func TestAutoPipelineResends(t *testing.T) {
+	eachPipeliner(t, func(t *testing.T, connect func(string, ...redis.Hook) redis.UniversalClient) {
+		server := pooltest.NewServer(t)
+		proxy := pooltest.NewProxy(t, server.Addr())
+		node := goredis.NewPool(connect(proxy.Addr()))
+		node.Ask(t.Context(), lockRequest(pool.Acquire, "connects"))
+		proxy.DropReplies(true)
+		var call sync.WaitGroup
+		defer call.Wait()
+		call.Go(func() {
+			if a, err := node.Ask(t.Context(), lockRequest(pool.Acquire, "lock")); a.State != pool.Yes || err != nil {
+				t.Errorf("got %v, %v, want the lock", a.State, err)
+			}
+		})
+		drivertest.Eventually(t, func(context.Context) error {
+			if server.Count("SET") < 2 {
+				return errors.New("the server has not received the SET")
+			}
+			return nil
+		})
+		proxy.Cut()
+		proxy.DropReplies(false)
+	})
+}
