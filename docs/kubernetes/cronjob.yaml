@@ -5,7 +5,7 @@
 #
 # The image must contain the command redlatch. To copy it into the image, add this line to the Dockerfile:
 #
-#     COPY --from=registry.example.com/redlatch:0.2.0 /redlatch /usr/local/bin/
+#     COPY --from=registry.example.com/redlatch:0.3.0 /redlatch /usr/local/bin/
 apiVersion: batch/v1
 kind: CronJob
 metadata:

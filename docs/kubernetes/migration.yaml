@@ -4,7 +4,7 @@
 #
 # The image must contain the command redlatch. To copy it into the image, add this line to the Dockerfile:
 #
-#     COPY --from=registry.example.com/redlatch:0.2.0 /redlatch /usr/local/bin/
+#     COPY --from=registry.example.com/redlatch:0.3.0 /redlatch /usr/local/bin/
 apiVersion: apps/v1
 kind: Deployment
 metadata:
