@@ -28,7 +28,7 @@ var failoverMutants = []mutant{
 	},
 	{
 		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",
-		[]edit{{"pool/redis.go", "a, err := c.ask()\n", "a, err := c.ask()\n\tif req.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
+		[]edit{{"pool/redis.go", "a, err := c.ask()\n", "a, err := c.ask()\n\tif c.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
 	},
 	{
 		"guard omits old master", "the restart guard covers the expiry, but not the time for which an old master serves",
