@@ -71,23 +71,23 @@ var permitText string
 var tokensText = replicaText + infoFieldText + oldFenceText + fenceText
 
 var (
-	acquireScript  = script("3a0ad2ea6e03b6902a6a257412f063e543f157b7", acquireText)
+	acquireScript  = script("81cd7f90b230d627b17309b41cd4d2d87bc476f9", acquireText)
 	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
-	waitScript     = script("527b0380f6cdde527c0d703518dafd1241b5be1a", replicaText+deadlineText+waitText)
+	waitScript     = script("17004fd991c9912ca64083468a47ba182552294f", replicaText+deadlineText+waitText)
 	handoverScript = script("7f841cc3abecf64aadbcac6b472332d0f854c674", unawaitedText+replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 	permitScript   = script("785b57b3842ea66ae3f1655cf53ac1388232279e", replicaText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script("476c39f65a9b28af79780565be495f8f8dff0a37", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("2ca9578dc61578dbeb48e70abb05e4b2b932d173", around(deadlineText+waitText, tokensText+guardText, voteText))
+	voteAcquireScript = script("2d8cfb19374ef1a5d7bf523fa4611cc85be55b47", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script("49a474b582c18bba9e07eff60b670c1d0ca03dc5", around(deadlineText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script("431cff3303df53e1b84669ec8fafd1019e562b73", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script("d03d3340579736974b4e042217efa5ddf46a6c10", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script("233cfb60b39610117eb28f224c686c7261830021", around(voteWaitScript.Text, "", counterTTLText))
+	shortAcquireScript = script("d212bc37cc9159f5139de1c01a8ecc6b49c4b64b", around(voteAcquireScript.Text, "", counterTTLText))
+	shortWaitScript    = script("77b29e85a5fc7a2f05b78ccc490218a10ad4f00c", around(voteWaitScript.Text, "", counterTTLText))
 	shortExtendScript  = script("5ca3204a37f614ed770b9514a90fa4bf67940692", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

@@ -6,15 +6,17 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// The driver for go-redis withdraws a script from a shared pipeline by sending an empty value for the lock.
-func TestEmptyValueChangesNothing(t *testing.T) {
+// The driver for go-redis withdraws a script from a shared pipeline by sending this value for the lock.
+const withdrawn = "redlatch:withdrawn"
+
+func TestWithdrawnScriptChangesNothing(t *testing.T) {
 	for name, args := range map[string][]any{
-		"acquire":  {int64(1), "k", "", "1000"},
-		"wait":     {int64(2), "k", "k:redlatch:{k}:queue", "", "1000", "inbox", "0", "89700", "queue"},
-		"extend":   {int64(1), "k", "", "1"},
-		"release":  {int64(1), "k", ""},
-		"handover": {int64(2), "k", "k:redlatch:{k}:queue", "", "hand", "", ""},
-		"retain":   {int64(2), "k", "k:redlatch:{k}:queue", "", "kept", "1000"},
+		"acquire":  {int64(1), "k", withdrawn, "1000"},
+		"wait":     {int64(2), "k", "k:redlatch:{k}:queue", withdrawn, "1000", "inbox", "0", "89700", "queue"},
+		"extend":   {int64(1), "k", withdrawn, "1"},
+		"release":  {int64(1), "k", withdrawn},
+		"handover": {int64(2), "k", "k:redlatch:{k}:queue", withdrawn, "hand", "", ""},
+		"retain":   {int64(2), "k", "k:redlatch:{k}:queue", withdrawn, "kept", "1000"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(w *world) {
@@ -24,6 +26,9 @@ func TestEmptyValueChangesNothing(t *testing.T) {
 				w.wants(pool.Answer{State: pool.Yes}, request(pool.Acquire, "holder"))
 				w.node.Commander().Do(w.Context(), 0, command...)
 				w.wantsKeys("k = holder, 1.5s")
+				w.node.Commander().Do(w.Context(), 0, "SET", "k", "", "PX", "1000") // the key of another program
+				w.node.Commander().Do(w.Context(), 0, command...)
+				w.wantsKeys("k = , 1s")
 			})
 		})
 	}

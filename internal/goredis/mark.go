@@ -22,6 +22,7 @@ type mark struct {
 	sent    int     // the number of attempts that may have had an effect, or unknown; guarded by mu
 	printed bool    // a hook has read the text; guarded by mu
 	closed  bool    // guarded by mu
+	done    bool    // go-redis has returned the command before the mark was closed; guarded by mu
 }
 
 // An argument is the form in which go-redis receives a mark. It is not a struct, because go-redis v9.0 replaces a struct
@@ -66,8 +67,8 @@ func (m *mark) insert(args []any, i int) {
 }
 
 // share is like insert, for a SET NX or a script that shares its pipeline with other commands of the program. An error
-// of the mark would fail all of them. Like a [gate], the closed mark becomes an empty string instead, in a place where
-// that takes the effect from the command. Other commands receive no mark.
+// of the mark would fail all of them. The closed mark becomes the text [withdrawn] instead, in a place where that
+// takes the effect from the command. Other commands receive no mark.
 func (m *mark) share(args []any) {
 	m.shared = true
 	keys, script := driver.Script(args)
@@ -81,8 +82,19 @@ func (m *mark) share(args []any) {
 	}
 }
 
-// lockScripts contains the hash and the text of each script whose first argument is the value of a lock. With an empty
-// value, these scripts change no lock. The mark cannot replace the hash, because hooks expect a string there.
+// withdrawn is not a valid time to live, and no lock has this value: see acquire.lua and wait.lua. An empty string would
+// not do, because a key of another program can be empty.
+const withdrawn = "redlatch:withdrawn"
+
+// finish records that go-redis has returned the command, so that a hook can still print it.
+func (m *mark) finish() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.done = !m.closed
+}
+
+// lockScripts contains the hash and the text of each script whose first argument is the value of a lock. With the value
+// [withdrawn], these scripts change no lock. The mark cannot replace the hash, because hooks expect a string there.
 var lockScripts = sync.OnceValue(func() map[string]bool {
 	found := make(map[string]bool)
 	for name, s := range pool.Scripts() {
@@ -137,7 +149,7 @@ func (m *mark) MarshalBinary() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed && m.shared {
-		return nil, nil
+		return []byte(withdrawn), nil
 	}
 	if m.closed {
 		return nil, errClosed
@@ -175,8 +187,8 @@ func (m *mark) extraWait(reserved time.Duration) time.Duration {
 func (m *mark) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed && m.shared { // a hook might send the text in place of the mark
-		return ""
+	if m.closed && m.shared && !m.done { // a hook might send the text in place of the mark
+		return withdrawn
 	}
 	m.printed = true
 	return string(m.text)

@@ -96,7 +96,10 @@ func (c *transfer) prepare(bounded context.Context, detour bool) {
 
 // Run implements [aside.Task].
 func (c *transfer) Run() {
-	if c.reply, c.err = c.send(); c.err != nil {
+	if c.reply, c.err = c.send(); c.mark.shared {
+		c.mark.finish()
+	}
+	if c.err != nil {
 		c.commander.client.leaveReplica(c.bounded, c.args, c.err)
 	}
 }

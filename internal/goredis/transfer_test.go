@@ -123,6 +123,14 @@ func TestSharedPipelineCountsOnlyWrites(t *testing.T) {
 	}
 }
 
+func TestFinishedCommandOfSharedPipelineCanBePrinted(t *testing.T) {
+	var kept []any
+	sharing(func(args []any) { kept = args }).Do(t.Context(), 0, set...)
+	if got, want := fmt.Sprint(kept), "[set name value px 1000 nx]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestCancelledCommandInSharedPipeline(t *testing.T) {
 	wait := pool.Scripts()["vote+wait"].Hash
 	for _, c := range []struct {
@@ -130,8 +138,8 @@ func TestCancelledCommandInSharedPipeline(t *testing.T) {
 		want      string
 		withdrawn bool
 	}{
-		{set, "set name value px  nx", true},
-		{[]any{"EVALSHA", wait, int64(2), "name", "queue", "value", "1000"}, "evalsha " + wait + " 2 name queue  1000", true},
+		{set, "set name value px redlatch:withdrawn nx", true},
+		{[]any{"EVALSHA", wait, int64(2), "name", "queue", "value", "1000"}, "evalsha " + wait + " 2 name queue redlatch:withdrawn 1000", true},
 		{[]any{"EVAL", "a script of the user", int64(1), "name", "value"}, "eval a script of the user 1 name value", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {

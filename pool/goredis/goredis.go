@@ -25,11 +25,13 @@ import (
 // value of a SET and the last argument of a script are not strings. They implement
 // encoding.BinaryMarshaler and fmt.Stringer, which lets the pool count the client's retries.
 //
-// If client is a *redis.AutoPipeliner, the commands go through its pipelines, which pass no context
-// values to hooks. The time to live of a SET and the first argument of a script are then of the type
-// described above. If a call is cancelled, that argument is sent as an empty string, so that the
-// command has no effect and the other commands of the pipeline succeed. If a pipeline hangs, the
-// pool sends the command again outside the pipelines.
+// If client is a *redis.AutoPipeliner, each SET NX and each script goes through its pipelines, and
+// hooks receive no context values. The time to live of a SET and the lock's value in a script are
+// then of the type described above. If a call is cancelled, that argument is sent as
+// "redlatch:withdrawn", so that the command changes no lock and the other commands of the pipeline
+// succeed. If a pipeline hangs, the pool sends the command again as a single command. A wrapper
+// around an AutoPipeliner uses the pipelines too, but the pool cannot withdraw its commands. It
+// releases their keys afterwards.
 //
 // Each call returns by its deadline, even without ContextTimeoutEnabled, because a separate
 // goroutine sends the command. With ContextTimeoutEnabled, this goroutine ends at the call's
@@ -57,7 +59,8 @@ func NewPool(client redis.UniversalClient) pool.Pool {
 
 // NewBatchingPool is like [NewPool], but sends the commands of concurrent calls in one pipeline.
 // Pipelines raise the throughput of a process that uses many locks at a time, and need fewer
-// connections. Unless client is a *redis.Client, NewBatchingPool is the same as NewPool.
+// connections. Unless client is a *redis.Client, NewBatchingPool is the same as NewPool. For pipelines
+// on a Redis Cluster, pass the result of the client's method AutoPipeline to either function.
 //
 // NewBatchingPool is safe if the client has no hooks, or hooks that only observe commands. A pipeline
 // bypasses the hooks for single commands, and its context has the values of only one of its calls.

@@ -31,8 +31,8 @@
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
-if ARGV[1] == '' then -- the client has withdrawn the command from a pipeline
-	return redis.error_reply('WITHDRAWN the value of the lock is empty')
+if ARGV[1] == 'redlatch:withdrawn' then -- the client has withdrawn the command from a pipeline
+	return redis.error_reply('WITHDRAWN the call was cancelled')
 end
 
 local value = ARGV[1]

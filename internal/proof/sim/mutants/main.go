@@ -87,7 +87,7 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	}
 	switch m.limit {
 	case byScriptTests: // other tests count commands, and the new hash of an edited script costs one more command
-		return findInTests(root, overlay, "^Test(Old|ShortCounter|EmptyValue)", "./integration/scripts")
+		return findInTests(root, overlay, "^Test(Old|ShortCounter|Withdrawn)", "./integration/scripts")
 	case byQueueTests:
 		return findInTests(root, overlay, "Reserved|Dead|RollCall|Starve", "./integration/scripts")
 	case byLineTests:

@@ -20,11 +20,11 @@ var startMutants = []mutant{
 	},
 	{
 		"withdrawn acquire", "an acquire that was withdrawn from a pipeline sets the key",
-		[]edit{{"pool/scripts/acquire.lua", "if ARGV[1] == '' then", "if false then"}}, byScriptTests,
+		[]edit{{"pool/scripts/acquire.lua", "if ARGV[1] == 'redlatch:withdrawn' then", "if false then"}}, byScriptTests,
 	},
 	{
 		"withdrawn wait", "a client that was withdrawn from a pipeline acquires the lock or joins its queue",
-		[]edit{{"pool/scripts/wait.lua", "if ARGV[1] == '' then", "if false then"}}, byScriptTests,
+		[]edit{{"pool/scripts/wait.lua", "if ARGV[1] == 'redlatch:withdrawn' then", "if false then"}}, byScriptTests,
 	},
 	{
 		"waiting client overlooked", "a release deletes the key although a client waits",
