@@ -76,7 +76,7 @@ var (
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
 	waitScript     = script("17004fd991c9912ca64083468a47ba182552294f", replicaText+deadlineText+waitText)
-	handoverScript = script("7f841cc3abecf64aadbcac6b472332d0f854c674", unawaitedText+replicaText+deadlineText+handoverText)
+	handoverScript = script("6e6a53af713afad794ff6719e664f1b294023b7d", unawaitedText+replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 	permitScript   = script("785b57b3842ea66ae3f1655cf53ac1388232279e", replicaText+permitText)
 

@@ -6,6 +6,23 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
+// In the shared pipelines of a Redis Cluster, the driver for go-redis sends a release with a single key.
+func TestHandOverWithOneKey(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		in := w.listen("in")
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", "in"))
+		for _, step := range [][]string{{"holder", "k = a, 300ms"}, {"a"}} {
+			reply, _, err := w.node.Commander().Do(w.Context(), 0, "EVAL", pool.Scripts()["handover"].Text, int64(1), "k", step[0], "hand", "", "", queueKey[1:])
+			if reply != int64(1) || err != nil {
+				t.Errorf("release by %s: got %v, %v, want 1", step[0], reply, err)
+			}
+			w.wantsKeys(step[1:]...)
+		}
+		in.wants("a")
+	})
+}
+
 // The driver for go-redis withdraws a script from a shared pipeline by sending this value for the lock.
 const withdrawn = "redlatch:withdrawn"
 

@@ -37,6 +37,9 @@ type Client struct {
 	// each SET NX and each script, except those of a [detour]. It is nil for other clients.
 	Pipelined func(ctx context.Context, args []any) (send func() (any, error))
 
+	// ClusterPipelines means that the client has such pipelines, even behind a wrapper, and uses a Redis Cluster.
+	ClusterPipelines bool
+
 	// Pipeline creates a pipeline. Of the two returned functions, the first appends a command and the second sends the
 	// pipeline. Pipeline is nil if the client might use several servers.
 	Pipeline func(ctx context.Context) (add func(args []any) Result, exec func() error)

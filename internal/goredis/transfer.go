@@ -82,7 +82,10 @@ func (c *transfer) prepare(bounded context.Context, detour bool) {
 	client := &c.commander.client
 	args := conventional(c.args)
 	c.bounded = bounded
-	if client.Pipelined != nil && !detour && driver.SetNXOrScript(args) {
+	if client.ClusterPipelines {
+		args = withOneKey(args)
+	}
+	if client.Pipelined != nil && !detour && driver.SetNXOrScript(args) && !(client.ClusterPipelines && severalKeys(args)) {
 		c.mark.share(args)
 		c.send = client.Pipelined(bounded, args)
 		return

@@ -21,9 +21,13 @@ func command(client redis.UniversalClient, own []any) func(context.Context, []an
 		direct = true // no method is overridden, so the driver can create the command and watch its attempts
 	}
 	pipelines, bare := slices.ContainsFunc(own, isAutoPipeliner), isBarePipeliner(client, own)
+	hides := bare && hidesValues(client)
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
-		if bare { // Do bypasses the pipelines, and hooks must not see values that the pipelines hide
-			return nil, func() (any, error) { return client.Do(valueless{ctx}, args...).Result() }
+		if hides {
+			ctx = valueless{ctx}
+		}
+		if bare { // Do bypasses the pipelines
+			return nil, func() (any, error) { return client.Do(ctx, args...).Result() }
 		}
 		if direct && driver.SetNXOrScript(args) {
 			return process(ctx, client, args)

@@ -4,6 +4,7 @@ package goredis
 import (
 	"context"
 	"reflect"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -25,13 +26,16 @@ import (
 // value of a SET and the last argument of a script are not strings. They implement
 // encoding.BinaryMarshaler and fmt.Stringer, which lets the pool count the client's retries.
 //
-// If client is a *redis.AutoPipeliner, each SET NX and each script goes through its pipelines, and
-// hooks receive no context values. The time to live of a SET and the lock's value in a script are
-// then of the type described above. If a call is cancelled, that argument is sent as
-// "redlatch:withdrawn", so that the command changes no lock and the other commands of the pipeline
-// succeed. If a pipeline hangs, the pool sends the command again as a single command. A wrapper
-// around an AutoPipeliner uses the pipelines too, but the pool cannot withdraw its commands. It
-// releases their keys afterwards.
+// If client is a *redis.AutoPipeliner, each SET NX and each script goes through its pipelines. Hooks
+// then receive no context values, except with FullDuplex. The time to live of a SET and the lock's
+// value in a script are of the type described above. If a call is cancelled, that argument is sent
+// as "redlatch:withdrawn", so that the command changes no lock and the other commands of the pipeline
+// succeed. If a pipeline hangs, the pool sends the command again as a single command. On a Redis
+// Cluster, scripts with several keys are always single commands, as for waiting or for a fencing
+// token. During a slot move, they would make go-redis repeat the other commands of their pipeline.
+//
+// Pass an AutoPipeliner without a wrapper if you can. Behind a wrapper, all commands use the
+// pipelines, and the keys of cancelled calls are released afterwards.
 //
 // Each call returns by its deadline, even without ContextTimeoutEnabled, because a separate
 // goroutine sends the command. With ContextTimeoutEnabled, this goroutine ends at the call's
@@ -89,7 +93,9 @@ func describe(client redis.UniversalClient) goredis.Client {
 		Command:  command(client, own),
 		Pipeline: pipeline(client),
 
-		Pipelined:   pipelined(client, own),
+		Pipelined:        pipelined(client, own),
+		ClusterPipelines: slices.ContainsFunc(own, isClusterPipeliner),
+
 		Subscribe:   subscribe(client, own),
 		Masters:     masters(own),
 		Shards:      shards(own),

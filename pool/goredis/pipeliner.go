@@ -3,8 +3,11 @@ package goredis
 import (
 	"context"
 	"reflect"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch/internal/driver"
 )
 
 // isAutoPipeliner reports whether a client of go-redis is a *redis.AutoPipeliner. Older versions lack that type.
@@ -14,6 +17,21 @@ func isAutoPipeliner(client any) bool { return reflect.TypeOf(client).Elem().Nam
 // of driver.Unwrap.
 func isBarePipeliner(client redis.UniversalClient, own []any) bool {
 	return len(own) == 1 && isAutoPipeliner(own[0]) && own[0] == any(client)
+}
+
+// isClusterPipeliner reports whether a client of go-redis is the AutoPipeliner of a cluster client.
+func isClusterPipeliner(client any) bool {
+	_, cluster := driver.Pipelined(client).(*redis.ClusterClient)
+	return cluster && isAutoPipeliner(client)
+}
+
+// hidesValues reports whether an AutoPipeliner hides the context values of its callers from hooks. Only its engines for
+// FullDuplex pass them on. The option does not tell whether such an engine is in use, so hidesValues reads their fields.
+func hidesValues(pipeliner redis.UniversalClient) bool {
+	return !slices.ContainsFunc([]string{"fd", "clusterFD", "mdbFD"}, func(name string) bool {
+		engine := reflect.ValueOf(pipeliner).Elem().FieldByName(name)
+		return engine.Kind() == reflect.Pointer && !engine.IsNil()
+	})
 }
 
 // pipelined returns the Pipelined function of a goredis.Client, or nil.
@@ -27,8 +45,8 @@ func pipelined(client redis.UniversalClient, own []any) func(context.Context, []
 	}
 }
 
-// A valueless is a context without its values. An AutoPipeliner passes no values to the hooks of its client. If a command
-// that bypasses the pipelines had values, a hook could derive another key from them.
+// A valueless is a context without its values. If the pipelines hide the values, and a command that
+// bypasses them had values, a hook could derive another key from them.
 type valueless struct{ context.Context }
 
 func (valueless) Value(any) any { return nil }

@@ -170,6 +170,49 @@ func TestLockPassesAHungPipeline(t *testing.T) {
 	})
 }
 
+// A cluster must not receive a release with two keys in a pipeline. The server refuses such commands, as in a slot move.
+func TestReleaseInAutoPipelineOfCluster(t *testing.T) {
+	server := pooltest.NewServer(t)
+	server.RefuseHelperKeys("ERR several keys")
+	client := pipeliner(t, newCluster(t, server.Addr()), "AutoPipeline")
+	release := lockRequest(pool.Release, "lock")
+	release.HandOver = true
+	for _, node := range []pool.Pool{goredis.NewPool(client), goredis.NewPool(wrapped{client})} {
+		node.Ask(t.Context(), lockRequest(pool.Acquire, "lock"))
+		before := server.Count("EVALSHA")
+		if a, err := node.Ask(t.Context(), release); a.State != pool.Yes || err != nil || server.Count("EVALSHA") != before+1 {
+			t.Errorf("got %v, %v after %d scripts, want a release by one script", a.State, err, server.Count("EVALSHA")-before)
+		}
+	}
+}
+
+// With FullDuplex, hooks see the values of each command, so commands that bypass the pipeline need them too.
+func TestFullDuplexKeepsValues(t *testing.T) {
+	type tenant struct{}
+	client := newClient(t, pooltest.NewServer(t).Addr(), hook{Hook: func(ctx context.Context, _ []string, next func(context.Context) error) error {
+		if ctx.Value(tenant{}) != "a" {
+			t.Error("a hook has not seen the tenant")
+		}
+		return next(ctx)
+	}})
+	method := reflect.ValueOf(client).MethodByName("AutoPipelineWithOptions")
+	if !method.IsValid() {
+		t.Skip("this version of go-redis has no AutoPipeliner")
+	}
+	options := reflect.New(method.Type().In(0).Elem())
+	if !options.Elem().FieldByName("FullDuplex").IsValid() {
+		t.Skip("this version of go-redis has no FullDuplex")
+	}
+	options.Elem().FieldByName("FullDuplex").SetBool(true)
+	node := goredis.NewPool(method.Call([]reflect.Value{options})[0].Interface().(redis.UniversalClient))
+	req := lockRequest(pool.Check, "lock")
+	for _, req.Detour = range []bool{false, true} {
+		if a, err := node.Ask(context.WithValue(t.Context(), tenant{}, "a"), req); a.State != pool.Absent || err != nil {
+			t.Errorf("detour %v: got %v, %v", req.Detour, a.State, err)
+		}
+	}
+}
+
 func TestAutoPipelineWithHooks(t *testing.T) {
 	for name, texts := range map[string]bool{"arguments": false, "texts": true} {
 		t.Run(name, func(t *testing.T) {
