@@ -33,6 +33,10 @@ const (
 	// maxSenders. Otherwise, the keys of many calls would outlast an outage by a round trip each.
 	perSender  = 64
 	maxSenders = 32
+
+	// A release that removes a client from a wait queue counts as queueWeight releases. Until it arrives, the lock can be
+	// reserved for that client. If clients gave up faster than they left the queue, the lock would stay idle.
+	queueWeight = 16
 )
 
 // Confirmations is how many times a node must confirm that a key is gone before the key counts as released.
@@ -183,7 +187,7 @@ func (n *Node) sameRelease(r *release) int {
 func (n *Node) takeDue(now time.Time) (due []*release, wait time.Duration) {
 	room := 1
 	if n.confirming {
-		room = min(1+len(n.releases)/perSender, maxSenders)
+		room = min(1+n.backlog()/perSender, maxSenders)
 	}
 	if n.connections > 0 { // leave half of the connections to the program
 		room = min(room, max(1, n.connections/2))
@@ -204,6 +208,16 @@ func (n *Node) takeDue(now time.Time) (due []*release, wait time.Duration) {
 	}
 	n.sending = slices.Clone(due)
 	return due, 0
+}
+
+// backlog returns the number of pending releases, weighted by their urgency. The caller holds mu.
+func (n *Node) backlog() (sum int) {
+	for _, r := range n.releases {
+		if sum++; r.req.Again {
+			sum += queueWeight - 1
+		}
+	}
+	return sum
 }
 
 // dropExpired removes the releases that are no longer needed, or have failed for too long. The caller holds mu.

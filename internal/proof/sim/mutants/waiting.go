@@ -5,6 +5,10 @@ const handoverScript = "pool/scripts/handover.lua"
 // waitingMutants contains bugs that leave a lock idle, let a waiting client starve, or waste connections.
 var waitingMutants = []mutant{
 	{
+		"queue left slowly", "calls give up faster than they leave the wait queue, and the lock stays reserved for them",
+		[]edit{{"internal/node/pending.go", "queueWeight = 16", "queueWeight = 1"}}, byLineTests,
+	},
+	{
 		"reserved for a poller", "a release reserves the lock for a client that is not notified",
 		[]edit{{handoverScript, "toPoller(front[1], tonumber(front[2]))", "remove(front[1]) and reserve(front[1])"}}, byQueueTests,
 	},
