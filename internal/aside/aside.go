@@ -14,7 +14,7 @@ import (
 // hang on several dead connections before it dials a new one.
 const Max = 16
 
-// MaxUrgent is the limit of [RunUrgent].
+// MaxUrgent is the limit for a call that looks for a working connection while the overdue calls hang on dead ones.
 const MaxUrgent = 16 * Max
 
 // grace is how long a cancelled call can keep running before it is overdue. A program can cancel many calls at once
@@ -90,18 +90,9 @@ func (g *Group) count(returns uint64) {
 // If too many calls are overdue, Run first waits until one of them returns. If ctx is done before that, Run returns
 // [ErrFull] without running the function.
 func Run[T any](ctx context.Context, g *Group, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
-	return run(ctx, g, Max, extraWait, call, late)
-}
-
-// RunUrgent is like [Run], for a call that looks for a working connection while the overdue calls hang on dead ones.
-func RunUrgent[T any](ctx context.Context, g *Group, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
-	return run(ctx, g, MaxUrgent, extraWait, call, late)
-}
-
-func run[T any](ctx context.Context, g *Group, limit int, extraWait func() time.Duration, call func() (T, error), late func(T)) (T, error) {
 	var none T
 	f := &function[T]{call: call, late: late}
-	if err := f.Start(ctx, g, limit, f); err != nil {
+	if err := f.Start(ctx, g, Max, f); err != nil {
 		return none, err
 	}
 	if err := f.Wait(ctx, extraWait); err != nil {
