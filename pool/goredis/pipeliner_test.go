@@ -186,14 +186,29 @@ func TestReleaseInAutoPipelineOfCluster(t *testing.T) {
 	}
 }
 
+// An observer is a hook that receives the context of each script. Unlike [hook], it edits no arguments, which FullDuplex
+// forbids.
+type observer struct {
+	hook
+	see func(context.Context)
+}
+
+func (o observer) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if strings.HasPrefix(cmd.Name(), "eval") {
+			o.see(ctx)
+		}
+		return next(ctx, cmd)
+	}
+}
+
 // With FullDuplex, hooks see the values of each command, so commands that bypass the pipeline need them too.
 func TestFullDuplexKeepsValues(t *testing.T) {
 	type tenant struct{}
-	client := newClient(t, pooltest.NewServer(t).Addr(), hook{Hook: func(ctx context.Context, _ []string, next func(context.Context) error) error {
+	client := newClient(t, pooltest.NewServer(t).Addr(), observer{see: func(ctx context.Context) {
 		if ctx.Value(tenant{}) != "a" {
 			t.Error("a hook has not seen the tenant")
 		}
-		return next(ctx)
 	}})
 	method := reflect.ValueOf(client).MethodByName("AutoPipelineWithOptions")
 	if !method.IsValid() {
