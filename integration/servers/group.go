@@ -97,7 +97,7 @@ func (g *Group) ready(s *Server, durable bool) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s, s.reset() // clears the command statistics collected during startup
+	return s, retry(s.reset) // clears the command statistics of the startup; on a busy machine, a reply can time out
 }
 
 // end removes the servers that were interrupted, and makes the other servers available to other tests.
