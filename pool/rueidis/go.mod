@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20261226105831-2f7078646bfa
+	github.com/redlatch/redlatch v0.3.0
 )
 
 require golang.org/x/sys v0.31.0 // indirect
