@@ -74,16 +74,17 @@ quick: ## run the tests of the root module in seconds, without race detector and
 # The container tests run last. At their end, they print which tests were skipped. go test shows this output of
 # successful tests only if it has no package argument. The target lint has already run vet.
 .PHONY: test
-test: lint ## run lint and most tests, in minutes; CI=true runs all tests
+test: try-images lint ## run lint and most tests, in minutes; CI=true runs all tests
 	.ci/race go test -vet=off $(race) $(if $(CI),,-skip $(heavy)) -p 4 $(call packages,$(CONCURRENT))
 	$(if $(CI),,go test -vet=off -run $(heavy) $(HEAVY_PACKAGES))
 	.ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
 	$(if $(CI),@$(MAKE) --no-print-directory model)
 	$(if $(CI),@$(MAKE) --no-print-directory compat)
-	cd integration && go test -vet=off $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 30m
+	cd integration && $(if $(no_images),REDLATCH_DOCKER=skip )go test -vet=off $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 30m
 	@$(if $(race),,echo "Left out: the race detector, which needs a C compiler. Install gcc or clang to use it.")
 	@$(if $(CI),,echo "Left to CI: $(LONG). Run them with: make test CI=true")
+	@$(if $(no_images),echo "Left out: the container tests. $$(tail -n 1 $(NO_IMAGES))")
 
 LONG := the comparison with earlier releases, the comparison of the drop-in with redsync call by call, all but one server for each container test, the tests and variants that need the most containers, the oldest client libraries, the large worlds of the model, and the race detector for all modules and for the heaviest tests
 
@@ -92,7 +93,7 @@ oldest: ## test the drivers with the oldest version of each client library that 
 	@printf '%s\n' $(filter-out $(FROZEN),$(ADAPTERS)) | xargs -P 6 -I MODULE sh -c 'cd MODULE && GOWORK=off go test ./...'
 
 .PHONY: compat
-compat: ## compare the API, the command and the stored data with each release; needs the git history and Docker
+compat: try-images ## compare the API, the command and the stored data with each release; needs the git history and Docker
 	cd integration/compat && go test -timeout 20m
 
 .PHONY: floor
@@ -119,12 +120,12 @@ sim: ## run random scenarios in virtual time; SIM_FOR=1h runs longer, SIM_SEED=1
 # The benchmark starts three servers and up to 64 processes at a time. Its results vary less if no other programs run on
 # the machine.
 .PHONY: bench
-bench: ## compare redlatch with other locks, and update docs/bench; QUICK=1, ARGS='-only NAMES'; needs Docker
+bench: try-images ## compare redlatch with other locks, and update docs/bench; QUICK=1, ARGS='-only NAMES'; needs Docker
 	@go build -o bin/bench ./integration/bench
 	@bin/bench -out docs/bench -readme README.md $(if $(QUICK),-quick) $(ARGS)
 
 .PHONY: parity
-parity: ## compare redlatch with redsync on many deployments and faults, and update the docs; ARGS=-help; needs Docker
+parity: try-images ## compare redlatch with redsync on many deployments and faults, and update the docs; ARGS=-help; needs Docker
 	@go build -o bin/parity ./integration/parity
 	@bin/parity -docs docs $(ARGS)
 
@@ -135,14 +136,14 @@ mutants: ## check that the simulator finds known bugs, which are added to the co
 # `make test` runs this test for only a few seconds.
 SOAK_FOR ?= 5m
 .PHONY: soak
-soak: ## test locks on real servers with random faults; SOAK_FOR=1h runs longer, SOAK_SEED=1 repeats a run; needs Docker
+soak: images ## test locks on real servers with random faults; SOAK_FOR=1h runs longer, SOAK_SEED=1 repeats a run; needs Docker
 	@cd integration && SOAK_FOR=$(SOAK_FOR) SOAK_SEED=$(SOAK_SEED) REDLATCH_DOCKER=require \
 		go test $(race) -count=1 -timeout 0 -run '^TestSoak$$'
 
 # `make test` runs this test for only a few seconds.
 FENCES_FOR ?= 5m
 .PHONY: fences
-fences: ## check that fencing tokens rise while real servers are killed and restarted; FENCES_FOR=1h; needs Docker
+fences: images ## check that fencing tokens rise while real servers are killed and restarted; FENCES_FOR=1h; needs Docker
 	@cd integration && FENCES_FOR=$(FENCES_FOR) REDLATCH_DOCKER=require \
 		go test $(race) -count=1 -timeout 0 -v -run '^TestFencingTokensRise$$'
 
@@ -174,6 +175,17 @@ imports: ## check the dependencies between the packages
 .PHONY: images
 images: ## pull the Docker images of the test servers, or build them if no registry can be reached
 	@integration/images.sh
+
+# If try-images has failed to get the images, this file exists, and its last line gives the reason.
+NO_IMAGES := bin/no-images
+no_images = $(shell [ ! -e $(NO_IMAGES) ] || echo yes)
+
+# This target is for targets that can work without some of the images. It fails only if the container tests are required.
+.PHONY: try-images
+try-images:
+	@mkdir -p bin
+	@if integration/images.sh 2>$(NO_IMAGES); then rm -f $(NO_IMAGES); else \
+		cat $(NO_IMAGES) >&2; $(if $(CI)$(filter require,$(REDLATCH_DOCKER)),exit 1;) fi
 
 .PHONY: tidy
 tidy: ## update go.mod and go.sum of every module

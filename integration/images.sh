@@ -7,6 +7,8 @@
 #
 # The script needs a running Docker engine. To build images, it also needs Debian, root, and the package
 # debian-archive-keyring. It does not change the packages of this machine.
+#
+# If the script fails, the last line of its standard error gives the reason. `make test` repeats that line at its end.
 set -eu
 
 say() { echo "images.sh: $*"; }
@@ -21,7 +23,8 @@ trap '[ -z "$tmp" ] || rm -rf "$tmp"' EXIT
 trap 'exit 1' HUP INT TERM
 
 command -v docker >/dev/null || fail "the docker command is missing"
-docker version >/dev/null 2>&1 || fail "the Docker engine does not answer: start it, or ask for access"
+limit=$(command -v timeout || true) # macOS lacks this command
+${limit:+"$limit" 60} docker version >/dev/null 2>&1 || fail "the Docker engine does not answer: start it, or ask for access"
 
 # pull IMAGE: pulls the image. After the first failure, it does not try to pull any other image.
 pull() {
@@ -32,17 +35,31 @@ pull() {
     return 1
 }
 
-# prepare IMAGE: ends the script if this machine cannot build IMAGE. After the first success, it does nothing.
+# unbuildable REASON: ends the script, because the image $wanted can be neither pulled nor built.
+unbuildable() { fail "$wanted can be neither pulled nor built: $*"; }
+
+# debian_mirror: prints the address of this machine's Debian mirror, or nothing.
+debian_mirror() {
+    {
+        apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian'
+        # Before the first `apt-get update`, the sources have no labels.
+        if [ -r /etc/os-release ] && . /etc/os-release && [ "${ID-}" = debian ]; then
+            apt-get indextargets --no-release-info --format '$(REPO_URI)' \
+                'Created-By: Packages' "Release: ${VERSION_CODENAME-}" 'Component: main'
+        fi
+    } | sed -n 1p
+}
+
+# prepare: ends the script if this machine cannot build images. After the first success, it does nothing.
 prepare() {
     [ -z "$mirror" ] || return 0
     for tool in apt-get dpkg-deb tar; do
-        command -v "$tool" >/dev/null || fail "$1 can only be built on Debian: $tool is missing"
+        command -v "$tool" >/dev/null || unbuildable "the build needs Debian, and $tool is missing"
     done
-    [ "$(id -u)" = 0 ] || fail "only root can build $1"
-    [ -r "$keyring" ] || fail "$keyring is missing: install debian-archive-keyring"
-    mirror=$(apt-get indextargets --format '$(REPO_URI)' \
-        'Created-By: Packages' 'Label: Debian' | head -n 1)
-    [ -n "$mirror" ] || fail "apt has no Debian source: run apt-get update"
+    [ "$(id -u)" = 0 ] || unbuildable "the build needs root"
+    [ -r "$keyring" ] || unbuildable "the build needs the package debian-archive-keyring"
+    mirror=$(debian_mirror)
+    [ -n "$mirror" ] || unbuildable "apt has no Debian source"
     tmp=$(mktemp -d)
 }
 
@@ -64,7 +81,8 @@ suite_apt() {
         -o Dir::State::Lists="$dir/lists" -o Dir::State::status="$dir/status" \
         -o Dir::Cache="$dir/cache" -o APT::Sandbox::User=root \
         -o APT::Install-Recommends=false -o Acquire::Retries=3 \
-        -o Acquire::Check-Valid-Until=false "$@"
+        -o Acquire::Check-Valid-Until=false "$@" ||
+        unbuildable "apt cannot download the packages of Debian ${dir##*/}"
 }
 
 # unpack SUITE NAME: unpacks the server NAME of the Debian release SUITE into $tmp/root.
@@ -107,18 +125,22 @@ image() {
         say "$1 was pulled"
         return
     fi
-    prepare "$1"
+    wanted=$1
+    prepare
     say "$1 is being built from the packages of Debian $2"
     unpack "$2" "$3"
     tar -C "$tmp/root" -c . >"$tmp/root.tar"
     id=$(docker import -c 'ENTRYPOINT ["docker-entrypoint.sh"]' -c "CMD [\"$3-server\"]" \
-        -c 'EXPOSE 6379' -c 'VOLUME /data' -c 'WORKDIR /data' "$tmp/root.tar")
-    version=$(docker run --rm "$id" --version)
+        -c 'EXPOSE 6379' -c 'VOLUME /data' -c 'WORKDIR /data' "$tmp/root.tar") || unbuildable "docker import has failed"
+    version=$(docker run --rm "$id" --version) || {
+        docker rmi "$id" >/dev/null 2>&1 || true
+        unbuildable "Docker cannot run the new image"
+    }
     case $version in
     *" v=${1##*:}."*) docker tag "$id" "$1" ;;
     *)
         docker rmi "$id" >/dev/null
-        fail "$1 cannot be built: Debian $2 has another version: $version"
+        unbuildable "Debian $2 has another version: $version"
         ;;
     esac
     say "$1 was built: $version"

@@ -25,7 +25,7 @@ var images = []string{"redis:6.0", "redis:7.0", "redis:8.0", "valkey/valkey:8.1"
 // covers the differences between the versions.
 var oldestAndNewest = []string{images[0], images[len(images)-1]}
 
-// engine runs the servers. It is nil if there is no Docker engine.
+// engine runs the servers. It is nil if the tests that need servers are skipped.
 var engine *servers.Engine
 
 // roleVariable is the name of an environment variable. The test binary starts copies of itself as child processes, and
@@ -58,20 +58,17 @@ func exitIf(err error) {
 	os.Exit(0)
 }
 
-// run runs the tests, and then removes all containers. Without a Docker engine, the tests that need servers are
-// skipped. run returns the exit code of the program.
+// run runs the tests, and then removes all containers. Without a Docker engine or its images, the tests that need
+// servers are skipped. run returns the exit code of the program.
 func run(m *testing.M) int {
-	found, err := servers.Find(lifetime())
-	if errors.Is(err, servers.ErrNoEngine) {
+	found, err := findEngine()
+	if errors.Is(err, errSkipRequested) || errors.Is(err, servers.ErrNoEngine) || errors.Is(err, servers.ErrNoImage) {
 		if os.Getenv("REDLATCH_DOCKER") != "require" {
 			code := runQuietly(m)
 			fmt.Printf("integration: %s\n", skipped.summary(err))
 			return code
 		}
-		err = fmt.Errorf("%w, but REDLATCH_DOCKER=require is set", err)
-	}
-	if err == nil {
-		err = found.Need(images...)
+		err = fmt.Errorf("REDLATCH_DOCKER=require is set: %w", err)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "integration:", err)
@@ -97,6 +94,22 @@ func run(m *testing.M) int {
 	return code
 }
 
+// errSkipRequested is returned by findEngine if the environment turns the containers off, as `make test` does after it
+// has failed to get the images.
+var errSkipRequested = errors.New("REDLATCH_DOCKER=skip is set")
+
+// findEngine returns a Docker engine that has all images.
+func findEngine() (*servers.Engine, error) {
+	if os.Getenv("REDLATCH_DOCKER") == "skip" {
+		return nil, errSkipRequested
+	}
+	found, err := servers.Find(lifetime())
+	if err != nil {
+		return nil, err
+	}
+	return found, found.Need(images...)
+}
+
 const parallelTests = 8
 
 // setParallel sets the number of tests that run in parallel, unless the command line contains the flag -parallel. The
@@ -119,7 +132,7 @@ func lifetime() time.Duration {
 	return 24 * time.Hour
 }
 
-// skipped lists the tests that were skipped because there is no Docker engine.
+// skipped lists the tests that were skipped because they need servers.
 var skipped testList
 
 type testList struct {
@@ -135,18 +148,18 @@ func (l *testList) add(name string) {
 	}
 }
 
-// summary returns a sentence that says how many tests were skipped, why, and how to run them.
+// summary returns a sentence that says how many tests were skipped, and why.
 func (l *testList) summary(err error) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.names) == 0 {
 		return "no test was skipped"
 	}
-	return fmt.Sprintf("skipped %d tests that need Docker: %v. To run them, start Docker. "+
-		"With REDLATCH_DOCKER=require, they fail instead.", len(l.names), err)
+	return fmt.Sprintf("skipped %d tests that need Docker: %v. With REDLATCH_DOCKER=require, they fail instead.",
+		len(l.names), err)
 }
 
-// needServers skips the test if there is no Docker engine.
+// needServers skips the test if no servers can be started.
 func needServers(t testing.TB) {
 	t.Helper()
 	if engine == nil {

@@ -21,7 +21,7 @@ var (
 	today    version         // the working tree
 	releases []version       // the lines of .ci/releases
 	programs string          // a temporary directory for the programs that the tests build
-	engine   *servers.Engine // nil without Docker
+	engine   *servers.Engine // nil without Docker or the image
 )
 
 func TestMain(m *testing.M) {
@@ -46,16 +46,18 @@ func run(m *testing.M) (err error) {
 	}
 	defer os.RemoveAll(programs)
 
-	engine, err = servers.Find(time.Hour)
-	if errors.Is(err, servers.ErrNoEngine) && os.Getenv("REDLATCH_DOCKER") != "require" {
+	found, err := servers.Find(time.Hour)
+	if err == nil {
+		err = found.Need(image)
+	}
+	absent := errors.Is(err, servers.ErrNoEngine) || errors.Is(err, servers.ErrNoImage)
+	if absent && os.Getenv("REDLATCH_DOCKER") != "require" {
 		m.Run()
-		return leaveOut("the comparisons that need servers", fmt.Errorf("%w: start Docker", err))
+		return leaveOut("the comparisons that need servers", err)
 	} else if err != nil {
 		return err
 	}
-	if err := engine.Need(image); err != nil {
-		return err
-	}
+	engine = found
 	stop, err := engine.Guard(guardVariable + "=1")
 	if err != nil {
 		return err

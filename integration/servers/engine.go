@@ -32,6 +32,9 @@ import (
 // another address. Use errors.Is to check whether [Find] failed for this reason.
 var ErrNoEngine = errors.New("no Docker engine")
 
+// ErrNoImage is matched by the error of [Engine.Need] if an image is missing and cannot be pulled.
+var ErrNoImage = errors.New("missing Docker image")
+
 const (
 	// Each container has two labels. One identifies the program run that started the container. The other gives the
 	// Unix time, in seconds, after which other runs are allowed to remove the container.
@@ -74,7 +77,7 @@ func Find(lifetime time.Duration) (*Engine, error) {
 	if err := docker.Client.PingWithContext(ctx); err != nil {
 		endpoint := docker.Client.Endpoint()
 		if !named() && (errors.Is(err, dc.ErrConnectionRefused) || errors.Is(err, syscall.ENOENT)) {
-			return nil, fmt.Errorf("%w at %s", ErrNoEngine, endpoint)
+			return nil, fmt.Errorf("%w at %s: start Docker", ErrNoEngine, endpoint)
 		}
 		return nil, fmt.Errorf("the Docker engine at %s does not work: %w", endpoint, err)
 	}
@@ -121,7 +124,8 @@ func named() bool {
 	return false
 }
 
-// Need pulls the images that the engine does not have. The error names the first image that cannot be pulled.
+// Need pulls the images that the engine does not have. If an image cannot be pulled, the error names that image
+// and matches [ErrNoImage].
 func (e *Engine) Need(images ...string) error {
 	for _, image := range images {
 		_, err := e.docker.Client.InspectImage(image)
@@ -141,7 +145,7 @@ func (e *Engine) pull(image string) error {
 	repository, tag := split(image)
 	err := e.docker.Client.PullImage(dc.PullImageOptions{Repository: repository, Tag: tag, Context: ctx}, dc.AuthConfiguration{})
 	if err != nil {
-		return fmt.Errorf("the image %s is missing and cannot be pulled: run `make images` (%s)", image, oneLine(err))
+		return fmt.Errorf("%w %s, which cannot be pulled: run `make images` (%s)", ErrNoImage, image, oneLine(err))
 	}
 	return nil
 }

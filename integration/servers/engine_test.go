@@ -2,6 +2,7 @@ package servers
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -39,6 +40,24 @@ func TestFindRemovesOnlyExpiredContainers(t *testing.T) {
 	}
 	if !slices.Equal(removed, []string{"expired"}) {
 		t.Errorf("Find removed the containers %q, want only the expired one", removed)
+	}
+}
+
+// The tests are skipped if an image cannot be pulled, but they fail if the engine is broken.
+func TestNeedTellsMissingImageFromBrokenEngine(t *testing.T) {
+	for status, want := range map[int]bool{http.StatusNotFound: true, http.StatusInternalServerError: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		defer server.Close()
+		t.Setenv("DOCKER_HOST", "tcp://"+server.Listener.Addr().String())
+		docker, err := connect(answerTimeout)
+		if err != nil {
+			t.Fatal(err)
+		}
+		e := &Engine{docker: docker}
+
+		if err := e.Need("redis:7.0"); err == nil || errors.Is(err, ErrNoImage) != want {
+			t.Errorf("status %d: got %v, want an error for which errors.Is(err, ErrNoImage) is %v", status, err, want)
+		}
 	}
 }
 
