@@ -35,7 +35,7 @@ func TestAPI(t *testing.T) {
 	_, err := output(programs, []string{"GOBIN=" + programs}, "go", "install", tool)
 	must(t, err)
 	forEach(t, releases, func(t *testing.T, release version) {
-		allowed := entries(corrections)
+		allowed := correctedAfter(release)
 		if release.first() {
 			allowed = slices.Concat(allowed, entries(exceptions), entries(aliases))
 		}
@@ -47,6 +47,16 @@ func TestAPI(t *testing.T) {
 			t.Errorf("stale exception, remove it from testdata: %s", stale)
 		}
 	})
+}
+
+// correctedAfter returns the messages of apidiff for the constants that are still wrong in a release.
+func correctedAfter(release version) (messages []string) {
+	for _, entry := range entries(corrections) {
+		if corrected, message, _ := strings.Cut(entry, " "); release.before(corrected) {
+			messages = append(messages, message)
+		}
+	}
+	return messages
 }
 
 // apidiff does not compare the members of a type that it reports as changed. The comparison with 0.2.0 covers all

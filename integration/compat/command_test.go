@@ -20,7 +20,7 @@ type state struct {
 	name    string
 	servers int
 	later   bool                  // 0.1.0 lacks this state, or conflicts with 0.2.0 in it
-	added   bool                  // no release has the subcommand or the behaviour
+	since   string                // the first release with the subcommand or the behaviour; optional
 	before  func(*site, version)  // optional
 	during  func(*site, *process) // optional
 }
@@ -41,11 +41,11 @@ var (
 	retained = state{name: "retained", servers: 1, later: true, before: func(s *site, v version) {
 		s.redlatch(v, "run --min-hold 300 job true").succeed()
 	}}
-	various = state{name: "various", servers: 1, added: true, before: func(s *site, v version) {
+	various = state{name: "various", servers: 1, since: "0.3.0", before: func(s *site, v version) {
 		s.hold(v)
 		s.text(s.nodes[0], "MSET", "bad\xff", "script", "pool:redlatch:{pool}:permit:1", "script")
 	}}
-	blind   = state{name: "blind", servers: 1, added: true, before: func(s *site, _ version) { s.restrict("-scan") }}
+	blind   = state{name: "blind", servers: 1, since: "0.3.0", before: func(s *site, _ version) { s.restrict("-scan") }}
 	endless = state{name: "endless", servers: 1, before: overwrite}
 	split   = state{name: "split", servers: 2, before: overwrite}
 	lost    = state{name: "lost", servers: 1, during: func(s *site, p *process) { p.receive(); overwrite(s, today) }}
@@ -140,7 +140,7 @@ func (c situation) compare(t *testing.T, printed map[version][]string) (problems
 		if c.state.later && v.first() {
 			t.Skip("the behaviour of 0.2.0 applies")
 		}
-		if c.state.added && v != today {
+		if v.before(c.state.since) {
 			t.Skip("the release lacks this behaviour")
 		}
 		facts, status := c.observe(t, v)

@@ -18,7 +18,11 @@ func TestReleasesUnderstandOwnerWithTime(t *testing.T) {
 		waiter := s.redlatch(release, "run job true")
 		s.until("a waiting client", func() bool { return len(s.queue(s.nodes[0])) > 0 })
 		got := s.redlatch(release, "status job").succeed()
-		if want := fmt.Sprint("/", holder.cmd.Process.Pid); !strings.HasPrefix(got, "job: held by ") || !strings.Contains(got, want) {
+		want := fmt.Sprint("process ", holder.cmd.Process.Pid)
+		if release.before("0.3.0") {
+			want = fmt.Sprint("/", holder.cmd.Process.Pid)
+		}
+		if !strings.HasPrefix(got, "job: held by ") || !strings.Contains(got, want) {
 			t.Errorf("got %q, want a holder with %s", got, want)
 		}
 		s.redlatch(release, "break -y --now job").succeed()

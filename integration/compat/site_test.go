@@ -69,6 +69,13 @@ func (s *site) hold(v version) *process {
 	return p
 }
 
+// holdPermits starts two processes that hold both permits of the lock.
+func (s *site) holdPermits(v version) {
+	for range 2 {
+		s.redlatch(v, "run --permits 2 --expiry 300 job -c echo; cat").receive()
+	}
+}
+
 // enqueue adds a client to the empty wait queue, and returns when the client listens for notifications.
 func (s *site) enqueue(v version) {
 	s.redlatch(v, "run job true")

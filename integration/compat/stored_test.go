@@ -14,38 +14,47 @@ import (
 var records = []struct {
 	name    string
 	servers int
-	first   bool   // 0.1.0 has this format too
+	since   string // the first release with this format
 	keys    string // a pattern for the keys of the records
 	read    string // the arguments with which the command prints the records; optional
 	write   func(*site, version)
 }{
-	{"guard", 1, false, "*", "", func(s *site, v version) {
+	{"guard", 1, "0.2.0", "*", "", func(s *site, v version) {
 		s.text(s.nodes[0], "REPLICAOF", "NO", "ONE") // the record counts this command
 		s.until("the record of the guard", func() bool {
 			s.redlatch(v, "check --restart-guard 3600").finish()
 			return len(s.list(s.nodes[0], "KEYS", guardKey)) > 0
 		})
 	}},
-	{"counter", 1, false, "*:*", "", func(s *site, v version) {
+	{"counter", 1, "0.2.0", "*:*", "", func(s *site, v version) {
 		s.redlatch(v, "run job true").succeed()
 		s.redlatch(v, "run {tagged}job true").succeed()
 	}},
-	{"held", 1, false, "*", "status --json job", held.before},
-	{"retained", 1, false, "*", "status --json job", retained.before},
-	{"broken", 1, false, "*", "status --json job", func(s *site, v version) {
+	{"held", 1, "0.2.0", "*", "status --json job", held.before},
+	{"retained", 1, "0.2.0", "*", "status --json job", retained.before},
+	{"broken", 1, "0.2.0", "*", "status --json job", func(s *site, v version) {
 		s.text(s.nodes[0], "SET", "job", "script", "EX", 300)
 		s.redlatch(v, "break -y job")
 		s.until("another value", func() bool { return s.text(s.nodes[0], "GET", "job") != "script" })
 	}},
-	{"listening waiter", 1, false, "*", "status --json job", queued.before},
-	{"polling waiter", 1, false, "*", "status --json job", func(s *site, v version) {
+	{"listening waiter", 1, "0.2.0", "*", "status --json job", queued.before},
+	{"polling waiter", 1, "0.2.0", "*", "status --json job", func(s *site, v version) {
 		s.hold(v)
 		s.restrict("resetchannels")
 		s.redlatch(v, "run job true")
 		s.until("a waiting client", func() bool { return len(s.queue(s.nodes[0])) > 0 })
 	}},
-	{"registrations", 3, true, "{redlatch}:*", "check --json", (*site).register},
-	{"fence", 1, true, "*", "", func(s *site, v version) { s.worker(v).expect("redis 42 highest", "accepted") }},
+	{"permits", 1, "0.3.0", "*", "", (*site).holdPermits},
+	{"waiter for a permit", 1, "0.3.0", "*:permits", "", func(s *site, v version) {
+		s.holdPermits(v)
+		s.redlatch(v, "run --permits 2 job true")
+		s.until("a client that listens", func() bool {
+			members := s.list(s.nodes[0], "ZRANGE", "job:redlatch:{job}:permits", 0, -1)
+			return len(members) == 1 && !strings.HasPrefix(members[0], " ")
+		})
+	}},
+	{"registrations", 3, "0.1.0", "{redlatch}:*", "check --json", (*site).register},
+	{"fence", 1, "0.1.0", "*", "", func(s *site, v version) { s.worker(v).expect("redis 42 highest", "accepted") }},
 }
 
 // Today's code stores each record in the same shape as the release. Both versions read the same from the records of
@@ -54,7 +63,7 @@ func TestStoredRecords(t *testing.T) {
 	needServers(t)
 	forEach(t, releases, func(t *testing.T, release version) {
 		for _, record := range records {
-			if release.first() && !record.first {
+			if release.before(record.since) {
 				continue
 			}
 			t.Run(record.name, func(t *testing.T) {

@@ -19,6 +19,13 @@ type version struct{ name, dir string }
 // first reports whether v is 0.1.0. Where that release conflicts with 0.2.0, the working tree follows 0.2.0.
 func (v version) first() bool { return v.name == "0.1.0" }
 
+// before reports whether v is a release that precedes the named one in .ci/releases. All releases precede a version
+// that is not listed yet. No version precedes the empty name.
+func (v version) before(name string) bool {
+	i := slices.Index(releases, v)
+	return name != "" && i >= 0 && !slices.ContainsFunc(releases[:i+1], func(r version) bool { return r.name == name })
+}
+
 // laterReleases returns the releases after 0.1.0.
 func laterReleases() []version { return slices.DeleteFunc(slices.Clone(releases), version.first) }
 
