@@ -130,8 +130,8 @@ parity: try-images ## compare redlatch with redsync on many deployments and faul
 	@bin/parity -docs docs $(ARGS)
 
 .PHONY: mutants
-mutants: ## check that the simulator finds known bugs, which are added to the code one at a time
-	@go run ./internal/proof/sim/mutants
+mutants: ## check that the simulator finds known bugs, which are added one at a time; ARGS='-run REGEXP' selects some
+	@go run ./internal/proof/sim/mutants $(ARGS)
 
 # `make test` runs this test for only a few seconds.
 SOAK_FOR ?= 5m

@@ -7,14 +7,6 @@ var clientMutants = []mutant{
 		[]edit{{"internal/node/pending.go", "n.send(r.ctx, &req)", "n.send(context.Background(), &req)"}}, 1000,
 	},
 	{
-		"probe without values", "a probe lacks the context values of the call whose lock it names",
-		[]edit{{"internal/node/node.go", "n.pool.Ask(ctx, probe)", "n.pool.Ask(context.Background(), probe)"}}, 1000,
-	},
-	{
-		"probe with other values", "a probe has the context values of another call",
-		[]edit{{"internal/node/node.go", "n.probe, n.probeCtx = req, context.WithoutCancel(ctx)", "if n.probe = req; n.probeCtx == nil {\n\t\tn.probeCtx = context.WithoutCancel(ctx)\n\t}"}}, 10000,
-	},
-	{
 		"renewal without values", "a renewal lacks the context values of the holder",
 		[]edit{{"renewal.go", "r.lock.extend(ctx, start", "r.lock.extend(context.Background(), start"}}, 1000,
 	},

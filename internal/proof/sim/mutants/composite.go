@@ -19,7 +19,7 @@ var compositeMutants = []mutant{
 	},
 	{
 		"permit without quorum", "a call keeps a permit that a single node has granted",
-		[]edit{{"acquire.go", "case t.Verdict != quorum.Won:\n\t\to.Err,", "case t.Verdict != quorum.Won && (l.permit == nil || t.Votes.Yes == 0):\n\t\to.Err,"}}, 2000,
+		[]edit{{"acquire.go", "t.Verdict != quorum.Won:", "t.Verdict != quorum.Won && (l.permit == nil || t.Votes.Yes == 0):"}}, 2000,
 	},
 	{
 		"last permit unused", "a call waits although its last permit is free",

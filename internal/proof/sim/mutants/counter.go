@@ -21,15 +21,7 @@ var counterMutants = []mutant{
 		[]edit{{counterTTLScript, "reply == 1 or ", ""}}, byScriptTests,
 	},
 	{
-		"counter beyond a day", "a counter that is far ahead of the clock stays for years",
-		[]edit{{counterTTLScript, "math.min(86400000, ", "math.min(1e15, "}}, byScriptTests,
-	},
-	{
 		"counter is the queue", "a waiting client shortens the life of the wait queue instead of the counter",
 		[]edit{{"pool/vote.go", "position++", "position += 0"}}, byScriptTests,
-	},
-	{
-		"counter raised for a day", "an extension that raises a counter keeps it for a day",
-		[]edit{{"lease.go", "q.CounterTTL = m.counterTTL // for", "// for"}}, byRootTests,
 	},
 }

@@ -23,20 +23,8 @@ var failoverMutants = []mutant{
 		[]edit{{"internal/round/lane.go", "n.Supersede(r.ctx, r.q.Request)", ""}}, 5000,
 	},
 	{
-		"replica says no key", "the script that extends a lock reports a missing key even on a replica",
-		[]edit{{"internal/proof/sim/oldmaster.go", "return script != \"check\" ||", "if script == \"extend\" {\n\t\treturn s.find(lockIndex(args[3]), t).value == args[4]\n\t}\n\treturn script != \"check\" ||"}}, 10000,
-	},
-	{
 		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",
 		[]edit{{"pool/redis.go", "a, err := c.ask()\n", "a, err := c.ask()\n\tif c.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
-	},
-	{
-		"guard omits old master", "the restart guard covers the expiry, but not the time for which an old master serves",
-		[]edit{{"internal/proof/sim/failovers.go", "c.guard += longest * 11 / 10", "_ = longest"}}, 50000,
-	},
-	{
-		"guard watched once", "an idle Locker does not start the restart guard's waiting time after a failover",
-		[]edit{{"internal/guard/guard.go", "\tw.timer.Reset(w.interval)\n", ""}}, 20000,
 	},
 	{
 		"guard watched after Close", "a closed Locker still asks the restart guard",

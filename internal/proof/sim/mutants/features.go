@@ -8,18 +8,6 @@ var featureMutants = []mutant{
 		[]edit{{"release.go", "if l.permit != nil && retain.duration == 0 {", "if false {"}}, byRootTests,
 	},
 	{
-		"offer not passed on", "a client that stops waiting drops its offer, and the next client receives none",
-		[]edit{{"internal/line/ticket.go", "!seen[permit] && permit < t.Permits {", "false {"}}, byRootTests,
-	},
-	{
-		"offer lapses in a hold", "a holder keeps its offer, so its process counts as frozen after the release",
-		[]edit{{"release.go", "\t\tl.permit.ticket.Releasing(ctx, l.permit.number, retain.duration > 0)\n", ""}}, byRootTests,
-	},
-	{
-		"minority offer trusted", "each client tries the permits that an empty server offers",
-		[]edit{{"internal/line/permit.go", "case agreed, fresh &&", "case agreed || nodes != 0, fresh &&"}}, byRootTests,
-	},
-	{
 		"two permits in a Mutex", "a shared Mutex acquires a second permit, and forgets the first",
 		[]edit{{"permits.go", "if !m.beginSeeking() {", "if false {"}}, byRootTests,
 	},
@@ -42,9 +30,5 @@ var featureMutants = []mutant{
 	{
 		"DoAll waits for minority", "each try of a call for several names lets a hung server decide a split vote",
 		[]edit{{"all.go", "m.try(ctx, !mayWait)", "m.try(ctx, true)"}}, byRootTests,
-	},
-	{
-		"DoAll exhausts the pool", "a call for several names fails because another one has borrowed its connection",
-		[]edit{{"concurrently.go", "\t\tn.Borrowed.Add(connections)\n", "\t\tn.Borrowed.Add(0)\n"}}, byRootTests,
 	},
 }

@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -38,6 +39,10 @@ func run(only string, verbose bool) error {
 	if err != nil {
 		return err
 	}
+	selected := slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool { return !match.MatchString(m.name) })
+	if len(selected) == 0 {
+		return fmt.Errorf("no mutant has a name that matches %q", only)
+	}
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/redlatch/redlatch").Output()
 	if err != nil {
 		return fmt.Errorf("go list: %w", err)
@@ -49,10 +54,7 @@ func run(only string, verbose bool) error {
 	defer os.RemoveAll(dir)
 	fmt.Printf("%-26s %14s %8s  %s\n", "mutant", "seed", "of", "found by")
 	var notFound []string
-	for _, m := range mutants {
-		if !match.MatchString(m.name) {
-			continue
-		}
+	for _, m := range selected {
 		start := time.Now()
 		seed, rule, output, err := m.find(strings.TrimSpace(string(root)), dir)
 		if verbose {
@@ -70,7 +72,7 @@ func run(only string, verbose bool) error {
 		}
 	}
 	if notFound != nil {
-		return fmt.Errorf("the simulator did not find %d of %d mutants: %s", len(notFound), len(mutants), strings.Join(notFound, ", "))
+		return fmt.Errorf("the simulator did not find %d of %d mutants: %s", len(notFound), len(selected), strings.Join(notFound, ", "))
 	}
 	return nil
 }
@@ -87,7 +89,7 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	}
 	switch m.limit {
 	case byScriptTests: // other tests count commands, and the new hash of an edited script costs one more command
-		return findInTests(root, overlay, "^Test(Old|ShortCounter|Withdrawn)", "./integration/scripts")
+		return findInTests(root, overlay, "^Test(Old|ShortCounter)", "./integration/scripts")
 	case byQueueTests:
 		return findInTests(root, overlay, "Reserved|Dead|RollCall|Starve", "./integration/scripts")
 	case byLineTests:

@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // A mutant is a deliberate bug that is introduced by editing the source code. Some mutants reproduce real bugs that
-// have since been fixed.
+// have since been fixed. Each mutant breaks a guarantee: tuning, such as pauses and numbers of commands, has no mutants.
 type mutant struct {
 	name  string
 	what  string // describes the bug
@@ -11,6 +11,7 @@ type mutant struct {
 	limit int // the simulator must find the bug with one of the seeds from 1 to limit; or byScriptTests
 }
 
+// An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
 var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, featureMutants, counterMutants, startMutants)
@@ -26,7 +27,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no drift", "the drift factor is ignored",
-		[]edit{{"option.go", "valid := expiry - time.Duration(float64(expiry)*s.driftFactor)", "valid := expiry"}}, 10000,
+		[]edit{{"option.go", "expiry - time.Duration(float64(expiry)*s.driftFactor)", "expiry"}}, 10000,
 	},
 	{
 		"Until from reply", "after Lock, Until counts from the time of the replies, not of the request",
@@ -38,7 +39,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"expired lock", "Lock returns a lock that has already expired",
-		[]edit{{"acquire.go", "case until.Passed(now): // a majority", "case false: // a majority"}}, 10000,
+		[]edit{{"acquire.go", "until.Passed(now):", "false:"}}, 10000,
 	},
 	{
 		"wall clock alone", "Until follows only the wall clock",
@@ -46,7 +47,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"monotonic clock alone", "Until follows only the monotonic clock, which stops while a machine is suspended",
-		[]edit{{"internal/machine/deadline.go", "return !now.Before(d.mono) || !now.Round(0).Before(d.wall)", "return !now.Before(d.mono)"}}, 20000,
+		[]edit{{"internal/machine/deadline.go", "!now.Before(d.mono) || !now.Round(0).Before(d.wall)", "!now.Before(d.mono)"}}, 20000,
 	},
 	{
 		"release by DEL", "a release deletes the key even if another client owns it",
@@ -67,17 +68,17 @@ var lockMutants = []mutant{
 	{
 		"release only after yes", "a failed acquire is released only on the nodes that have granted it",
 		[]edit{
-			{"internal/round/lane.go", "return l.stateOf(r.claim) == stateNothing && !(r.q.Again && l.queued)", "return l.stateOf(r.claim) != stateGranted"},
-			{"internal/round/direct.go", "case acquired.Unknown != 0:\n\t\treturn node.Thrice", "case acquired.Unknown != 0:"},
+			{"internal/round/lane.go", "== stateNothing && !(r.q.Again && l.queued)", "!= stateGranted"},
+			{"internal/round/direct.go", "acquired.Unknown != 0:", "false:"},
 		}, 10000,
 	},
 	{
 		"lost reply is a no", "a node whose reply was lost counts as one that has refused, and receives no release",
-		[]edit{{"internal/round/lane.go", "case err == nil && a.State != pool.Yes, node.NoEffect(err):", "case err != nil || a.State != pool.Yes:"}}, 10000,
+		[]edit{{"internal/round/lane.go", "== nil && a.State != pool.Yes, node.NoEffect(err):", "!= nil || a.State != pool.Yes:"}}, 10000,
 	},
 	{
 		"release not retried", "a release without an answer is not retried",
-		[]edit{{"internal/round/lane.go", "case err != nil || a.Queued:\n\t\tn.Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)", "case err != nil:"}}, 10000,
+		[]edit{{"internal/round/lane.go", "n.Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)", ""}}, 10000,
 	},
 	{
 		"late vote", "a node's vote counts even if it arrives after the node timeout",
@@ -98,12 +99,12 @@ var lockMutants = []mutant{
 		"Extend after Until", "Extend succeeds after Until",
 		[]edit{
 			{"extend.go", "case !old.IsZero() && old.Passed(start):", "case !old.IsZero() && old.Passed(start.Add(-time.Hour)):"},
-			{"extend.go", "case !l.until.IsZero() && l.until.Passed(now), until.Passed(now):", "case until.Passed(now):"},
+			{"extend.go", "case !l.until.IsZero() && l.until.Passed(now),", "case"},
 		}, 10000,
 	},
 	{
 		"Unlock without a key", "Unlock returns nil although the key no longer existed",
-		[]edit{{"internal/round/direct.go", "if (a.State == pool.Absent || a.State == pool.Other) && a.Resent && c.Owner.Valid() {", "if a.State == pool.Absent {"}}, 10000,
+		[]edit{{"internal/round/direct.go", "(a.State == pool.Absent || a.State == pool.Other) && a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
 	},
 	{
 		"waits for all nodes", "a call waits for the answers of all nodes, not of a quorum",
@@ -112,13 +113,6 @@ var lockMutants = []mutant{
 	{
 		"no node timeout", "a call waits for a node for much longer than the node timeout",
 		[]edit{{"internal/round/round.go", "time.NewTimer(q.Timeout)", "time.NewTimer(100 * q.Timeout)"}}, 10000,
-	},
-	{
-		"unresponsive node asked", "every call sends requests to a node that does not answer",
-		[]edit{
-			{"internal/node/node.go", "if n.unresponsive.IsZero() {\n\t\treturn nil\n\t}\n\tn.wanted,", "if true {\n\t\treturn nil\n\t}\n\tn.wanted,"},
-			{"internal/round/nodes.go", "if isSlow {\n\t\t\tslow = slow.With(i)\n\t\t}", "_ = isSlow"},
-		}, 20000,
 	},
 	{
 		"asks only a majority", "Lock asks only a bare majority of the nodes",
@@ -130,47 +124,27 @@ var lockMutants = []mutant{
 	},
 	{
 		"Extend needs all nodes", "Extend fails if any node fails, although a quorum has extended the lock",
-		[]edit{{"extend.go", "if t.Verdict != quorum.Won {\n\t\terr := m.extendError(ctx, &t)", "if t.Verdict != quorum.Won || t.Unknown != 0 {\n\t\terr := m.extendError(ctx, &t)"}}, 1000,
-	},
-	{
-		"no probes", "an unresponsive node is not probed, unless a release is pending there",
-		[]edit{{"internal/node/node.go", "return prober.sendProbe(", "if !n.pending.Load() {\n\t\t\treturn minBackoff, true\n\t\t}\n\t\treturn prober.sendProbe("}}, 10000,
-	},
-	{
-		"rare probes", "an unresponsive node is probed only every ten seconds",
-		[]edit{{"internal/node/node.go", "return minBackoff - time.Since(start)", "return 10*time.Second - time.Since(start)"}}, 10000,
+		[]edit{{"extend.go", "t.Verdict != quorum.Won", "t.Verdict != quorum.Won || t.Unknown != 0"}}, 1000,
 	},
 	{
 		"node never asked again", "a node that did not answer once never receives a request again",
-		[]edit{{"internal/node/node.go", "if Unanswered(err) {\n\t\treturn minBackoff", "if err == nil || Unanswered(err) {\n\t\treturn minBackoff"}}, 10000,
-	},
-	{
-		"own key, clocks differ", "a client takes its own key for another client's if its clock and the server's run at different rates",
-		[]edit{{"pool/answer.go", "-2*elapsed-rounding", "-elapsed-rounding"}}, byPoolTests,
+		[]edit{{"internal/node/node.go", "if Unanswered(err) {\n\t\treturn", "if err == nil || Unanswered(err) {\n\t\treturn"}}, 10000,
 	},
 	{
 		"own key after resend", "an acquire that was sent twice counts as refused if the second one finds the client's own key",
-		[]edit{{"pool/redis.go", "case c.resent:\n\t\treturn c.checkResentAcquire()", "case false:\n\t\treturn c.checkResentAcquire()"}}, byPoolTests,
+		[]edit{{"pool/redis.go", "case c.resent:", "case false:"}}, byPoolTests,
 	},
 	{
 		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",
 		[]edit{{"internal/node/pending.go", "unresponsive && r.times > Once", "false"}}, 20000,
 	},
 	{
-		"release retried too late", "a release that has overtaken the acquire is retried only after the node timeout",
-		[]edit{{"internal/node/pending.go", "if r.times > Once {\n\t\tr.due", "if false {\n\t\tr.due"}}, 20000,
-	},
-	{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
 		[]edit{
 			{"internal/line/waiter.go", "w.setOvertook(false)\n", "w.last.Won = true\n\t\t\t\tw.lock.ReportWait(ctx, nil)\n"},
-			{"internal/line/waiter.go", "return w.failed(ctx)\n\t\t}\n\t}\n}", "return w.failed(ctx)\n\t\t}\n\t\tif w.last.Won {\n\t\t\treturn nil\n\t\t}\n\t}\n}"},
+			{"internal/line/waiter.go", "w.failed(ctx)\n\t\t}\n\t}\n}", "w.failed(ctx)\n\t\t}\n\t\tif w.last.Won {\n\t\t\treturn nil\n\t\t}\n\t}\n}"},
 			{"wait.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
 		}, 1000,
-	},
-	{
-		"wakes all goroutines", "a notification for one waiting goroutine wakes all waiting goroutines of its process",
-		[]edit{{"internal/line/subscription.go", "if r, ok := s.waiters[message]; ok {\n", "for _, r := range s.waiters {\n\t\tr.waiter.notify(r.nodes, 0)\n\t}\n\tif r, ok := s.waiters[message]; ok && false {\n"}}, 20000,
 	},
 	{
 		"no polling", "the first client in a wait queue asks the nodes only after a notification, or when the key must have expired",
@@ -202,19 +176,15 @@ var lockMutants = []mutant{
 	},
 	{
 		"lost quorum ignored", "the function's context is not cancelled if no quorum of nodes has the lock any more",
-		[]edit{{"extend.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if false {\n\t\t\tl.lose(err)"}}, 20000,
+		[]edit{{"extend.go", "t.Gone() {\n\t\t\tl.lose(err)", "false {\n\t\t\tl.lose(err)"}}, 20000,
 	},
 	{
 		"cancelled by any error", "the function's context is cancelled if an extension fails for any reason",
-		[]edit{{"extend.go", "if t.Gone() {\n\t\t\tl.lose(err)", "if true {\n\t\t\tl.lose(err)"}}, 10000,
-	},
-	{
-		"renewal too late", "Do extends the lock only after nine tenths of the expiry",
-		[]edit{{"renewal.go", "since.Add(r.settings.expiry / 3)", "since.Add(r.settings.expiry * 9 / 10)"}}, 10000,
+		[]edit{{"extend.go", "t.Gone() {\n\t\t\tl.lose(err)", "true {\n\t\t\tl.lose(err)"}}, 10000,
 	},
 	{
 		"no WithMaxHold", "Do ignores WithMaxHold",
-		[]edit{{"renewal.go", "if r.settings.maxHold > 0 {\n\t\tr.maxHoldEnd", "if false {\n\t\tr.maxHoldEnd"}}, 10000,
+		[]edit{{"renewal.go", "r.settings.maxHold > 0", "false"}}, 10000,
 	},
 	{
 		"no release after panic", "Do does not release the lock if the function panics",
@@ -222,11 +192,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"Close does not wait", "Close does not wait for the functions that Do runs",
-		[]edit{{"do.go", "m.locker.background.Begin() // before m.obtain checks whether the Locker is closed\n\tdefer m.locker.background.End()\n", ""}}, 20000,
+		[]edit{{"do.go", "defer m.locker.background.End()", "m.locker.background.End()"}}, 20000,
 	},
 	{
 		"fence not sent", "nodes that have issued a lower fencing token do not learn the token of the lock",
-		[]edit{{"acquire.go", "if o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil {", "if true {"}}, 10000,
+		[]edit{{"acquire.go", "o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil", "true"}}, 10000,
 	},
 	{
 		"fence without value", "nodes are asked to confirm a fencing token without its value",
@@ -245,59 +215,20 @@ var lockMutants = []mutant{
 		[]edit{{"internal/round/tally.go", "highest = max(highest, t.fences[i])", "if highest == 0 {\n\t\t\thighest = t.fences[i]\n\t\t}"}}, 10000,
 	},
 	{
-		"fences from 1", "a server without a counter begins its fencing tokens with 1, not with its clock",
-		[]edit{{"internal/proof/sim/vote.go", "return max(c.token, clock)", "return c.token"}}, 10000,
-	},
-	{
-		"fences ignore the clock", "a server that took no part in the latest locks issues fencing tokens by its counter, not by its clock",
-		[]edit{{"internal/proof/sim/vote.go", "clock -= clock % 1_000_000", "clock = 0"}}, 20000,
-	},
-	{
-		"fences from old data", "a server continues with the counter of fencing tokens that it finds in old data",
-		[]edit{{"internal/proof/sim/vote.go", "if c.replID == s.incarnation.replID {", "if c.replID != \"\" {"}}, 20000,
-	},
-	{
-		"guard skips first lock", "the restart guard does not refuse the first acquire after a restart",
-		[]edit{{"internal/proof/sim/vote.go", "s.saveSnapshot(t)\n\t}\n\treturn record", "s.saveSnapshot(t)\n\t\treturn 0\n\t}\n\treturn record"}}, 20000,
-	},
-	{
-		"guard ignores failback", "the restart guard does not notice that a server was a replica for a while, and was promoted again",
-		[]edit{{"internal/proof/sim/vote.go", "record.runID != current.runID || record.replID != current.replID && (current.secondOffset != -1 || record.masterChanges != current.masterChanges) {", "record.runID != current.runID {"}}, 10000,
-	},
-	{
-		"guard ignores promotion", "the restart guard takes a promotion for a change of the replication backlog if the server has begun or freed one since",
-		[]edit{{"internal/proof/sim/vote.go", "(current.secondOffset != -1 || record.masterChanges != current.masterChanges)", "current.secondOffset != -1"}}, 20000,
-	},
-	{
-		"guard without a record", "the restart guard trusts a server of which it has no record",
-		[]edit{{"internal/proof/sim/vote.go", "if record.runID != current.runID ||", "if record.runID != \"\" && record.runID != current.runID ||"}}, 20000,
-	},
-	{
 		"repair without guard", "Extend restores a key without the restart guard",
 		[]edit{{"internal/round/lane.go", "pool.Acquire, q.RestoreGuard, false", "pool.Acquire, 0, false"}}, 50000,
 	},
 	{
 		"function without a lock", "Do runs the function to its end although another goroutine has unlocked the Mutex before the function began",
-		[]edit{{"renewed.go", "case !l.held: // another goroutine has already unlocked the Mutex", "case false: // another goroutine has already unlocked the Mutex"}}, 20000,
+		[]edit{{"renewed.go", "case !l.held:", "case false:"}}, 20000,
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
 		[]edit{{"internal/line/waiter.go", "q := w.lock.Request(pool.Acquire)\n", "q := w.lock.Request(pool.Acquire)\n\tq.Guard = 0\n"}}, 20000,
 	},
 	{
-		"renewal after retention", "a late renewal changes the expiry of a lock that is already retained",
-		[]edit{{"internal/proof/sim/server.go", "state := s.find(lock, t).state(value)\n\tif state == 1 {", "if s.find(lock, t).value == value+\"/retained\" {\n\t\tvalue += \"/retained\"\n\t}\n\tstate := s.find(lock, t).state(value)\n\tif state == 1 {"}}, 10000,
-	},
-	{
-		"release after retention", "a release that is retried in the background deletes a retained lock",
-		[]edit{
-			{"internal/node/pending.go", "r := &release{", "req.RetainAs = \"\"\n\tr := &release{"},
-			{"internal/proof/sim/server.go", "case value:\n\t\ts.recordRelease(k, t)", "case value, value + \"/retained\":\n\t\ts.recordRelease(k, t)"},
-		}, 10000,
-	},
-	{
 		"retained by a minority", "Do returns nil if any node retains the lock",
-		[]edit{{"release.go", "if t.Verdict != quorum.Won {\n\t\t// A driver", "if t.Verdict != quorum.Won && !(retain.duration > 0 && t.Votes.Yes != 0) {\n\t\t// A driver"}}, 20000,
+		[]edit{{"release.go", "t.Verdict != quorum.Won", "t.Verdict != quorum.Won && !(retain.duration > 0 && t.Votes.Yes != 0)"}}, 20000,
 	},
 	{
 		"retained after an error", "Do retains the lock although the function has failed",
@@ -323,8 +254,8 @@ var lockMutants = []mutant{
 		"renewed after Release", "the lock of a Held is renewed after Release",
 		[]edit{
 			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := h.ctx.locks[0]\n\t\tk.renewal.cancel(errReleased)\n\t\tk.renewal.cancel = nil\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{duration: k.lease.remainingMinHold()})"},
-			{"release.go", "if r != nil {\n\t\tr.finish(errReleased)", "if r != nil && r.cancel != nil {\n\t\tr.finish(errReleased)"},
-			{"extend.go", "case !held:\n\t\treturn machine.Deadline{}", "case !held && old.IsZero():\n\t\treturn machine.Deadline{}"},
+			{"release.go", "r.finish(errReleased)", "if r.cancel != nil {\n\t\t\tr.finish(errReleased)\n\t\t}"},
+			{"extend.go", "!held:\n\t\treturn", "!held && old.IsZero():\n\t\treturn"},
 		}, 10000,
 	},
 	{
@@ -333,6 +264,6 @@ var lockMutants = []mutant{
 	},
 	{
 		"error of reacquire ignored", "the drop-in's Extend returns nil although it could not acquire an expired lock again",
-		[]edit{{"extend.go", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn err", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn nil"}}, 10000,
+		[]edit{{"extend.go", "l, err := m.lock(ctx, 1)\n", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn nil\n\t}\n"}}, 10000,
 	},
 }

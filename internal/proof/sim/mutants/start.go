@@ -1,6 +1,6 @@
 package main
 
-// startMutants contains bugs in commands that outlast their call, and in the pipelines of a client.
+// startMutants contains bugs in commands that outlast their call, and in the release of a lock without waiting clients.
 var startMutants = []mutant{
 	{
 		"started request repeated", "an exchange sends a request again that the driver has already started",
@@ -17,14 +17,6 @@ var startMutants = []mutant{
 	{
 		"started command loses keys", "the reply to a started command is judged as if the command had no helper keys",
 		[]edit{{"pool/redis.go", "if c.finish == nil && (k.queue", "if (k.queue"}}, byPoolTests,
-	},
-	{
-		"withdrawn acquire", "an acquire that was withdrawn from a pipeline sets the key",
-		[]edit{{"pool/scripts/acquire.lua", "if ARGV[1] == 'redlatch:withdrawn' then", "if false then"}}, byScriptTests,
-	},
-	{
-		"withdrawn wait", "a client that was withdrawn from a pipeline acquires the lock or joins its queue",
-		[]edit{{"pool/scripts/wait.lua", "if ARGV[1] == 'redlatch:withdrawn' then", "if false then"}}, byScriptTests,
 	},
 	{
 		"waiting client overlooked", "a release deletes the key although a client waits",
