@@ -162,7 +162,7 @@ fuzz: ## run all fuzz targets, one after the other; FUZZ_FOR=1m runs each for a 
 	done
 
 .PHONY: lint
-lint: imports ## run gofmt, vet, staticcheck and a spell checker, and check the imports and the language
+lint: imports linker ## run gofmt, vet, staticcheck and a spell checker, and check the imports, the linking and the language
 	@./.ci/language
 	@unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt would change: $$unformatted"; exit 1; }
 	go vet $(call packages,$(PUBLISHED) integration)
@@ -171,6 +171,10 @@ lint: imports ## run gofmt, vet, staticcheck and a spell checker, and check the 
 .PHONY: imports
 imports: ## check the dependencies between the packages
 	@./.ci/imports
+
+.PHONY: linker
+linker: ## check that the linker can drop the unused methods of a program that uses redlatch
+	@./.ci/linker
 
 .PHONY: images
 images: ## pull the Docker images of the test servers, or build them if no registry can be reached
