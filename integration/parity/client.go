@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -31,10 +32,11 @@ import (
 	dropinvalkey "github.com/redlatch/redlatch/redsync/redis/valkeygo"
 )
 
-// A source creates new pools for one client object.
+// A source creates new pools for one client object, and sends ordinary commands through the same object.
 type source struct {
 	redsync, dropIn func() syncredis.Pool
 	native          func() pool.Pool // nil if only the drop-in supports the client
+	get             getter
 }
 
 // connect returns a source for each independent server. The client libraries keep their default settings.
@@ -68,6 +70,7 @@ func connectOne(c client, a Access, d *dialer) (source, error) {
 		return source{
 			redsync: func() syncredis.Pool { return sync8.NewPool(v8) },
 			dropIn:  func() syncredis.Pool { return dropin8.NewPool(v8) },
+			get:     func(ctx context.Context, key string) error { return ignore(v8.Get(ctx, key).Err(), redis8.Nil) },
 		}, nil
 	case redigoPool:
 		p := &redigo.Pool{MaxIdle: 10, DialContext: func(ctx context.Context) (redigo.Conn, error) { return dialRedigo(ctx, a, d) }}
@@ -75,6 +78,7 @@ func connectOne(c client, a Access, d *dialer) (source, error) {
 			func() syncredis.Pool { return syncredigo.NewPool(p) },
 			func() syncredis.Pool { return dropinredigo.NewPool(p) },
 			func() pool.Pool { return poolredigo.NewPool(p) },
+			func(ctx context.Context, key string) error { return getRedigo(ctx, p, key) },
 		}, nil
 	case rueidisLib:
 		r, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: a.Addrs, Sentinel: rueidis.SentinelOption{MasterSet: master}, Username: a.User, Password: a.Password, DialCtxFn: dial})
@@ -82,6 +86,9 @@ func connectOne(c client, a Access, d *dialer) (source, error) {
 			func() syncredis.Pool { return syncrueidis.NewPool(rueidiscompat.NewAdapter(r)) },
 			func() syncredis.Pool { return dropinrueidis.NewPool(rueidiscompat.NewAdapter(r)) },
 			func() pool.Pool { return poolrueidis.NewPool(r) },
+			func(ctx context.Context, key string) error {
+				return ignore(r.Do(ctx, r.B().Get().Key(key).Build()).Error(), rueidis.Nil)
+			},
 		}, err
 	case valkeyGo:
 		v, err := valkey.NewClient(valkey.ClientOption{InitAddress: a.Addrs, Sentinel: valkey.SentinelOption{MasterSet: master}, Username: a.User, Password: a.Password, DialCtxFn: dial})
@@ -89,6 +96,9 @@ func connectOne(c client, a Access, d *dialer) (source, error) {
 			func() syncredis.Pool { return &valkeyAdapter{v} },
 			func() syncredis.Pool { return dropinvalkey.NewPool(&valkeyAdapter{v}) },
 			func() pool.Pool { return poolvalkey.NewPool(v) },
+			func(ctx context.Context, key string) error {
+				return ignore(v.Do(ctx, v.B().Get().Key(key).Build()).Error(), valkey.Nil)
+			},
 		}, err
 	}
 	v9 := redis9.NewUniversalClient(&redis9.UniversalOptions{Addrs: a.Addrs, MasterName: master, Username: a.User, Password: a.Password, Dialer: d.dial})
@@ -102,11 +112,30 @@ func connectOne(c client, a Access, d *dialer) (source, error) {
 		func() syncredis.Pool { return sync9.NewPool(v9) },
 		func() syncredis.Pool { return dropin9.NewPool(v9) },
 		func() pool.Pool { return pool9.NewPool(v9) },
+		func(ctx context.Context, key string) error { return ignore(v9.Get(ctx, key).Err(), redis9.Nil) },
 	}
 	if c == keptPool {
 		s.dropIn, s.native = s.redsync, nil
 	}
 	return s, nil
+}
+
+// ignore returns err, or nil if err matches harmless.
+func ignore(err, harmless error) error {
+	if errors.Is(err, harmless) {
+		return nil
+	}
+	return err
+}
+
+func getRedigo(ctx context.Context, p *redigo.Pool, key string) error {
+	conn, err := p.GetContext(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = redigo.DoContext(conn, ctx, "GET", key)
+	return err
 }
 
 // dialRedigo connects to the master. redigo leaves it to the program to ask the Sentinel.

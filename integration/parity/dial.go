@@ -21,8 +21,15 @@ type Access struct {
 type dialer struct {
 	tls *tls.Config // nil without TLS
 
-	mu         sync.Mutex
-	open, peak int // guarded by mu
+	mu     sync.Mutex
+	open   int         // guarded by mu
+	counts Connections // guarded by mu
+}
+
+// Connections contains the counts of a dialer.
+type Connections struct {
+	Peak           int // the greatest number that were open at the same time
+	Opened, Closed int // since the last call of resetChanges
 }
 
 func newDialer(a Access) *dialer {
@@ -41,8 +48,8 @@ func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	d.count(1)
-	conn := &countedConn{plain.(*net.TCPConn), sync.OnceFunc(func() { d.count(-1) })}
+	d.countOpened()
+	conn := &countedConn{plain.(*net.TCPConn), sync.OnceFunc(d.countClosed)}
 	if d.tls == nil {
 		return conn, nil
 	}
@@ -54,18 +61,32 @@ func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, erro
 	return secure, nil
 }
 
-func (d *dialer) count(n int) {
+func (d *dialer) countOpened() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.open += n
-	d.peak = max(d.peak, d.open)
+	d.open++
+	d.counts.Opened++
+	d.counts.Peak = max(d.counts.Peak, d.open)
 }
 
-// mostConnections returns the greatest number of connections that were open at the same time.
-func (d *dialer) mostConnections() int {
+func (d *dialer) countClosed() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.peak
+	d.open--
+	d.counts.Closed++
+}
+
+// resetChanges sets the numbers of opened and closed connections to 0, and keeps the peak.
+func (d *dialer) resetChanges() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.counts = Connections{Peak: d.counts.Peak}
+}
+
+func (d *dialer) connections() Connections {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.counts
 }
 
 // A countedConn keeps all methods of a TCP connection, because go-redis uses them to check idle connections.

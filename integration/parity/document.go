@@ -27,9 +27,17 @@ var columns = []struct {
 	{"second holders", func(f figures) string { return fmt.Sprint(f.secondHolders) }},
 	{"failed calls", func(f figures) string { return fmt.Sprint(f.failed) }},
 	{"lost locks", func(f figures) string { return fmt.Sprint(f.lost) }},
-	{"p99 wait in ms", func(f figures) string { return fmt.Sprint(f.p99().Round(time.Millisecond).Milliseconds()) }},
+	{"p99 wait in ms", func(f figures) string { return milliseconds(f.p99()) }},
 	{"connections", func(f figures) string { return fmt.Sprint(f.connections) }},
 	{"turns", func(f figures) string { return fmt.Sprint(f.turns) }},
+	{"failed GETs", func(f figures) string { return fmt.Sprint(len(f.getErrors)) }},
+	{"p99 GET in ms", func(f figures) string { return milliseconds(f.getP99()) }},
+	{"opened", func(f figures) string { return fmt.Sprint(f.opened) }},
+	{"closed", func(f figures) string { return fmt.Sprint(f.closed) }},
+}
+
+func milliseconds(d time.Duration) string {
+	return fmt.Sprint(d.Round(time.Millisecond).Milliseconds())
 }
 
 // cells returns one cell for each column. A cell contains the figures of all contenders.
@@ -71,10 +79,11 @@ func summary(rows []row) string {
 		all.runs = append(all.runs, r.runs[:min(1, len(r.runs))]...)
 		count[r.verdict()]++
 	}
-	totals := [][]string{{"first run of all situations", "calls", "second holders", "failed calls", "lost locks"}}
+	totals := [][]string{{"first run of all situations", "calls", "second holders", "failed calls", "lost locks", "GETs", "failed GETs"}}
 	for c, f := range all.sum().figures {
 		totals = append(totals, []string{[...]string{"redsync", "the drop-in", "`Do`"}[c],
-			fmt.Sprint(f.calls), fmt.Sprint(f.secondHolders), fmt.Sprint(f.failed), fmt.Sprint(f.lost)})
+			fmt.Sprint(f.calls), fmt.Sprint(f.secondHolders), fmt.Sprint(f.failed), fmt.Sprint(f.lost),
+			fmt.Sprint(len(f.getLatencies)), fmt.Sprint(len(f.getErrors))})
 	}
 	text := fmt.Sprintf("Situations: %d. Worse than redsync: %d. Worse within the noise: %d. Worse in one of two runs, but not in their sum: %d.\n\n%s",
 		len(rows), count[worse], count[withinNoise], count[worseOnce], report.Table(totals))
@@ -137,20 +146,29 @@ func (r run) details(verbose bool) string {
 	if !verbose {
 		return b.String()
 	}
-	digits := regexp.MustCompile(`\d+`)
 	for c, f := range r.figures {
 		fmt.Fprintf(&b, "  %s: %d calls, median wait %s, longest wait %s, median handoff %s\n", contender(c), f.calls,
 			report.Duration(report.Quantile(f.waits, 0.5)), report.Duration(report.Quantile(f.waits, 1)), report.Duration(report.Quantile(f.handoffs, 0.5)))
-		count, example := make(map[string]int), make(map[string]string)
-		for _, text := range f.errors {
-			kind := digits.ReplaceAllString(text, "")
-			count[kind]++
-			example[kind] = text
-		}
-		kinds := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], strings.Compare(a, b)) })
-		for _, kind := range kinds[:min(3, len(kinds))] {
-			fmt.Fprintf(&b, "    %d × %q\n", count[kind], example[kind])
-		}
+		b.WriteString(frequentErrors("call", f.errors))
+		b.WriteString(frequentErrors("GET", f.getErrors))
+	}
+	return b.String()
+}
+
+// frequentErrors returns a line for each of the three most frequent errors. Errors that differ only in numbers count as
+// the same error.
+func frequentErrors(label string, texts []string) string {
+	digits := regexp.MustCompile(`\d+`)
+	count, example := make(map[string]int), make(map[string]string)
+	for _, text := range texts {
+		kind := digits.ReplaceAllString(text, "")
+		count[kind]++
+		example[kind] = text
+	}
+	kinds := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], strings.Compare(a, b)) })
+	var b strings.Builder
+	for _, kind := range kinds[:min(3, len(kinds))] {
+		fmt.Fprintf(&b, "    %d × %s: %q\n", count[kind], label, example[kind])
 	}
 	return b.String()
 }

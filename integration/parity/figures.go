@@ -20,12 +20,18 @@ type figures struct {
 	lost          int
 	turns         int
 	connections   int // the sum of the peaks of all processes
+	opened        int // connections, since the start of the load
+	closed        int
 	waits         []time.Duration
 	handoffs      []time.Duration
 	errors        []string // of failed calls and lost locks
+	getLatencies  []time.Duration
+	getErrors     []string // one for each failed GET
 }
 
 func (f figures) p99() time.Duration { return report.Quantile(f.waits, 0.99) }
+
+func (f figures) getP99() time.Duration { return report.Quantile(f.getLatencies, 0.99) }
 
 // evaluate returns the figures of a team. It counts the turns that began in the given span. A call without an answer has
 // waited until the deadline.
@@ -33,7 +39,10 @@ func evaluate(logs []Log, counted span, deadline time.Duration) figures {
 	var f figures
 	holds := make(map[int][]Call)
 	for _, log := range logs {
-		f.connections += log.Connections
+		f.connections += log.Connections.Peak
+		f.opened += log.Connections.Opened
+		f.closed += log.Connections.Closed
+		f.addGets(log.Gets)
 		if log.Crashed {
 			f.crashes++
 		}
@@ -67,6 +76,15 @@ func evaluate(logs []Log, counted span, deadline time.Duration) figures {
 	return f
 }
 
+func (f *figures) addGets(gets []Get) {
+	for _, g := range gets {
+		f.getLatencies = append(f.getLatencies, g.Latency)
+		if g.Error != "" {
+			f.getErrors = append(f.getErrors, g.Error)
+		}
+	}
+}
+
 // secondHolders returns how many holds of one lock began during an earlier, valid hold. The holds are sorted by their
 // start.
 func secondHolders(holds []Call) (n int) {
@@ -98,8 +116,19 @@ func handoffTimes(holds []Call) (times []time.Duration) {
 // plus returns the figures of two runs together.
 func (f figures) plus(g figures) figures {
 	return figures{
-		f.crashes + g.crashes, f.secondHolders + g.secondHolders, f.calls + g.calls, f.failed + g.failed, f.lost + g.lost,
-		f.turns + g.turns, f.connections + g.connections, slices.Concat(f.waits, g.waits), slices.Concat(f.handoffs, g.handoffs),
-		slices.Concat(f.errors, g.errors),
+		crashes:       f.crashes + g.crashes,
+		secondHolders: f.secondHolders + g.secondHolders,
+		calls:         f.calls + g.calls,
+		failed:        f.failed + g.failed,
+		lost:          f.lost + g.lost,
+		turns:         f.turns + g.turns,
+		connections:   f.connections + g.connections,
+		opened:        f.opened + g.opened,
+		closed:        f.closed + g.closed,
+		waits:         slices.Concat(f.waits, g.waits),
+		handoffs:      slices.Concat(f.handoffs, g.handoffs),
+		errors:        slices.Concat(f.errors, g.errors),
+		getLatencies:  slices.Concat(f.getLatencies, g.getLatencies),
+		getErrors:     slices.Concat(f.getErrors, g.getErrors),
 	}
 }

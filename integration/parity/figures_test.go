@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -39,8 +40,8 @@ func TestEvaluate(t *testing.T) {
 	lost, staged := held(0, 30, 60, 70), held(0, 70, 80, 90)
 	lost.Lost, lost.Error, staged.Staged = true, "expired", true
 	f := evaluate([]Log{
-		{Calls: []Call{held(0, 1, 10, 20), held(0, 21, 22, 40), held(0, 41, 42, 50), staged}, Connections: 2},
-		{Calls: []Call{lost, {Called: 5, Answered: 12, Error: "taken"}, {Called: 50, Error: "no answer"}}, Connections: 3},
+		{Calls: []Call{held(0, 1, 10, 20), held(0, 21, 22, 40), held(0, 41, 42, 50), staged}, Connections: Connections{Peak: 2}},
+		{Calls: []Call{lost, {Called: 5, Answered: 12, Error: "taken"}, {Called: 50, Error: "no answer"}}, Connections: Connections{Peak: 3}},
 		{Crashed: true},
 	}, span{15, 100}, 200)
 	got, want := []int{f.calls, f.failed, f.lost, f.turns, f.connections, f.crashes}, []int{6, 2, 1, 3, 5, 1}
@@ -49,6 +50,23 @@ func TestEvaluate(t *testing.T) {
 	}
 	if !slices.Equal(f.handoffs, []time.Duration{20}) { // the call from 30 was overtaken after the release at 40
 		t.Errorf("got the handoffs %d, want one of 20", f.handoffs)
+	}
+}
+
+// Ordinary commands have their own figures, and change none of the figures of the locks.
+func TestEvaluateTheRestOfTheProgram(t *testing.T) {
+	logs := []Log{
+		{Gets: []Get{{Latency: 3}, {Latency: 1, Error: "EOF"}}, Connections: Connections{Opened: 4, Closed: 1}},
+		{Gets: []Get{{Latency: 7}}, Connections: Connections{Opened: 2, Closed: 3}},
+	}
+	got := evaluate(logs, span{0, 100}, 100)
+	want := figures{opened: 6, closed: 4, getLatencies: []time.Duration{3, 1, 7}, getErrors: []string{"EOF"}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	want = figures{opened: 12, closed: 8, getLatencies: []time.Duration{3, 1, 7, 3, 1, 7}, getErrors: []string{"EOF", "EOF"}}
+	if sum := got.plus(got); !reflect.DeepEqual(sum, want) {
+		t.Errorf("got the sum %+v, want %+v", sum, want)
 	}
 }
 

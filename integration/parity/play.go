@@ -44,8 +44,9 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 	var group errgroup.Group
 	for _, t := range teams {
 		for i, p := range t.members {
+			firstGet := start + getInterval*time.Duration(i)/time.Duration(len(plans)) // the processes of a team take turns
 			group.Go(func() error {
-				process.Call[None](p, "Run", Schedule{plans[i], whole.from, whole.to, deadline}) // if it fails, so does Log
+				process.Call[None](p, "Run", Schedule{plans[i], whole.from, whole.to, deadline, firstGet}) // if it fails, so does Log
 				return nil
 			})
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
@@ -16,8 +17,14 @@ const (
 	maxHandoff     = 1.5
 )
 
-// noise is the share of redsync's p99 wait or connections that chance can explain.
-const noise = 0.1
+// maxChanges is the goal for the connections that a client opens or closes, as a ratio.
+const maxChanges = 2
+
+// The shares of redsync's figures that chance can explain.
+const (
+	noise    = 0.1 // of the p99 wait and the connections
+	getNoise = 0.5 // of the p99 of the GETs, which depends on the slowest few of them
+)
 
 // A run contains the results of playing a situation once, or the sum of several such results.
 type run struct {
@@ -64,6 +71,11 @@ func (r run) faults(s situation) (faults []fault) {
 				add(theirs > 0 && more*more <= ours+theirs, "%s %d against %d", what, ours, theirs)
 			}
 		}
+		changes := func(what string, ours, theirs int) {
+			if more := ours - maxChanges*theirs - r.allowance; more > 0 {
+				add(float64(more) <= noise*float64(theirs), "connections %s %d against %d × %d + %d", what, ours, maxChanges, theirs, r.allowance)
+			}
+		}
 		if ours.crashes > 0 {
 			add(false, "crashed processes %d", ours.crashes)
 		}
@@ -79,6 +91,12 @@ func (r run) faults(s situation) (faults []fault) {
 		if float64(ours.turns) < s.minTurns()*float64(theirs.turns) {
 			add(false, "turns %d against %d", ours.turns, theirs.turns)
 		}
+		count("failed GETs", len(ours.getErrors), len(theirs.getErrors))
+		if more := ours.getP99() - theirs.getP99() - s.Deployment.getAllowance(); more > 0 {
+			add(float64(more) <= getNoise*float64(theirs.getP99()), "p99 GET %s against %s", report.Duration(ours.getP99()), report.Duration(theirs.getP99()))
+		}
+		changes("opened", ours.opened, theirs.opened)
+		changes("closed", ours.closed, theirs.closed)
 	}
 	return faults
 }
@@ -110,6 +128,10 @@ func (s situation) minTurns() float64 {
 	}
 	return 0
 }
+
+// getAllowance returns the time by which the p99 of the GETs may exceed redsync's. With any contender, a GET can wait for
+// a processor, and for the round trips that set up a connection.
+func (d deployment) getAllowance() time.Duration { return 25*time.Millisecond + 5*d.roundTrip() }
 
 // A verdict is the result of a row.
 type verdict string

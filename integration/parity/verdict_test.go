@@ -13,7 +13,10 @@ import (
 func runWith(change func(*figures)) run {
 	r := run{allowance: 8}
 	for c := range r.figures {
-		r.figures[c] = figures{secondHolders: 1, calls: 200, failed: 5, lost: 1, turns: 100, connections: 8, waits: []time.Duration{time.Second}}
+		r.figures[c] = figures{
+			secondHolders: 1, calls: 200, failed: 5, lost: 1, turns: 100, connections: 8, waits: []time.Duration{time.Second},
+			opened: 20, getLatencies: slices.Repeat([]time.Duration{100 * time.Millisecond}, 40), getErrors: make([]string, 4),
+		}
 	}
 	change(&r.figures[do])
 	return r
@@ -43,6 +46,53 @@ func TestFaults(t *testing.T) {
 	} {
 		if got := describe(runWith(c.change).faults(situation{Load: c.load, Event: c.event})); got != c.want {
 			t.Errorf("%s, %s: got %q, want %q", c.load, c.event, got, c.want)
+		}
+	}
+}
+
+func TestVerdictOnTheRestOfTheProgram(t *testing.T) {
+	failing := func(n int) func(*figures) { return func(f *figures) { f.getErrors = make([]string, n) } }
+	slow := func(ms time.Duration) func(*figures) {
+		return func(f *figures) { f.getLatencies = []time.Duration{ms * time.Millisecond} }
+	}
+	for _, c := range []struct {
+		deployment deployment
+		change     func(*figures)
+		want       verdict
+		reason     string
+	}{
+		{oneServer, failing(4), notWorse, ""},
+		{oneServer, failing(7), withinNoise, "Do: failed GETs 7 against 4"},
+		{oneServer, failing(8), worse, "Do: failed GETs 8 against 4"},
+		{oneServer, slow(127), notWorse, ""},
+		{oneServer, slow(177), withinNoise, "Do: p99 GET 177 ms against 100 ms"},
+		{oneServer, slow(178), worse, "Do: p99 GET 178 ms against 100 ms"},
+		{distantTLS, slow(625), notWorse, ""},
+		{distantTLS, slow(676), worse, "Do: p99 GET 676 ms against 100 ms"},
+		{oneServer, func(f *figures) { f.opened = 48 }, notWorse, ""},
+		{oneServer, func(f *figures) { f.opened = 50 }, withinNoise, "Do: connections opened 50 against 2 × 20 + 8"},
+		{oneServer, func(f *figures) { f.opened = 51 }, worse, "Do: connections opened 51 against 2 × 20 + 8"},
+		{oneServer, func(f *figures) { f.closed = 8 }, notWorse, ""},
+		{oneServer, func(f *figures) { f.closed = 9 }, worse, "Do: connections closed 9 against 2 × 0 + 8"},
+	} {
+		r := row{situation: situation{Deployment: c.deployment}, runs: []run{runWith(c.change)}}
+		if r.verdict() != c.want || r.reason() != c.reason {
+			t.Errorf("%s: got %q, %q, want %q, %q", c.deployment, r.verdict(), r.reason(), c.want, c.reason)
+		}
+	}
+}
+
+func TestTableShowsTheRestOfTheProgram(t *testing.T) {
+	r := runWith(func(f *figures) {
+		f.getErrors, f.getLatencies, f.opened, f.closed = nil, []time.Duration{time.Second}, 21, 3
+	})
+	table := strings.Join(lines(rowsTable([]row{{situation: sixRow, runs: []run{r}}})), "\n")
+	for _, want := range []string{
+		"| failed GETs | p99 GET in ms | opened | closed |",
+		"| 4 / 4 / 0 | 100 / 100 / 1000 | 20 / 20 / 21 | 0 / 0 / 3 |",
+	} {
+		if !strings.Contains(table, want) {
+			t.Errorf("the table lacks %q:\n%s", want, table)
 		}
 	}
 }
@@ -106,8 +156,8 @@ func TestSummary(t *testing.T) {
 	text := summary(rows)
 	for _, want := range []string{
 		"Situations: 6. Worse than redsync: 1. Worse within the noise: 1. Worse in one of two runs, but not in their sum: 1.",
-		"| redsync | 1000 | 5 | 25 | 5 |",
-		"| `Do` | 1000 | 5 | 28 | 5 |",
+		"| redsync | 1000 | 5 | 25 | 5 | 200 | 20 |",
+		"| `Do` | 1000 | 5 | 28 | 5 | 200 | 20 |",
 		"| median handoff on a Cluster / on one server | ≤ 1.5 | 1 | 1 | 2 | **no** |",
 		"| saturated lock while a large slot moves: turns / redsync's | ≥ 0.5 | 1 | 1 | 0.110 | **no** |",
 		"| six redsync processes and two of the contender, saturated: failed calls | no more | 10 | 10 | 9 | yes |",

@@ -20,6 +20,7 @@ type Worker struct {
 	config  Config
 	dialer  *dialer
 	guard   guard
+	traffic *traffic
 	unblock chan struct{}
 
 	mu    sync.Mutex
@@ -56,6 +57,7 @@ func (w *Worker) Open(c Config, _ *None) error {
 		return err
 	}
 	w.guard = newGuard(c.Library, c.Situation, sources)
+	w.traffic = &traffic{get: sources[0].get, key: "ordinary{" + c.Tags[0] + "}"}
 	for try := range 3 { // many processes start at once, which can cause timeouts
 		name := fmt.Sprintf("first-%d-%d{%s}", os.Getpid(), try, c.Tags[0])
 		if _, err = w.guard(context.Background(), name, func(context.Context, func() time.Time) {}); err == nil {
@@ -70,13 +72,16 @@ type Schedule struct {
 	Plan       Plan
 	Start, End time.Duration // calls begin between these times
 	Deadline   time.Duration // a call that has not returned by this time has failed
+	FirstGet   time.Duration // when the first ordinary command is due
 }
 
-// Run makes the calls of a plan.
+// Run makes the calls of a plan, and sends ordinary commands meanwhile.
 func (w *Worker) Run(s Schedule, _ *None) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	w.dialer.resetChanges()
 	var group sync.WaitGroup
+	group.Go(func() { w.traffic.run(ctx, timeOf(s.FirstGet), timeOf(s.End)) })
 	group.Go(func() {
 		for _, a := range s.Plan.Arrivals {
 			sleepUntil(s.Start + a.At)
@@ -101,6 +106,9 @@ func (w *Worker) Run(s Schedule, _ *None) error {
 }
 
 func sleepUntil(t time.Duration) { time.Sleep(t - soak.Clock()) }
+
+// timeOf converts a time of soak.Clock.
+func timeOf(t time.Duration) time.Time { return time.Now().Add(t - soak.Clock()) }
 
 // working returns work that lasts for the duration d, or until its context ends.
 func working(d time.Duration) func(context.Context) {
@@ -169,7 +177,8 @@ func (w *Worker) Unblock(None, *None) error {
 // A Log contains the records of one process.
 type Log struct {
 	Calls       []Call
-	Connections int  // the peak
+	Gets        []Get
+	Connections Connections
 	Crashed     bool // the process has ended by itself, and its records are lost
 }
 
@@ -177,6 +186,6 @@ type Log struct {
 func (w *Worker) Log(_ None, l *Log) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	*l = Log{Calls: slices.Clone(w.calls), Connections: w.dialer.mostConnections()}
+	*l = Log{Calls: slices.Clone(w.calls), Gets: w.traffic.records(), Connections: w.dialer.connections()}
 	return nil
 }
