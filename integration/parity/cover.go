@@ -63,8 +63,9 @@ func allRows() []situation {
 		}
 		add(s)
 	}
+	rows = append(rows, stallRows...)
 	slices.SortFunc(rows, func(a, b situation) int {
-		return cmp.Or(order(deployments, a.Deployment, b.Deployment), order(events, a.Event, b.Event),
+		return cmp.Or(order(deployments, a.Deployment, b.Deployment), order(allEvents, a.Event, b.Event),
 			order(allLoads, a.Load, b.Load), order(clients, a.Client, b.Client))
 	})
 	return rows

@@ -54,7 +54,7 @@ func TestRowsAreFewPossibleAndFixed(t *testing.T) {
 
 func TestRowsContainTheTargets(t *testing.T) {
 	rows := allRows()
-	for _, s := range targetRows {
+	for _, s := range slices.Concat(targetRows, stallRows) {
 		if !slices.Contains(rows, s) {
 			t.Errorf("%s is missing", s)
 		}

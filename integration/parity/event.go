@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	eventAt   = 1500 * time.Millisecond // after the start of the load
-	stallTime = time.Second
+	eventAt       = 1500 * time.Millisecond // after the start of the load
+	stallTime     = time.Second
+	longStallTime = 5 * time.Second
 
 	// The moving slot has this many other keys. It moves in batches, with a pause after each batch.
 	slotKeys, slotBatch, slotPause = 20_000, 100, 10 * time.Millisecond
@@ -38,11 +39,9 @@ func (s *site) cause(ctx context.Context, teams []*team) error {
 	first := s.masters[0]
 	switch s.situation.Event {
 	case stall:
-		if err := first.Pause(); err != nil {
-			return err
-		}
-		time.Sleep(stallTime)
-		return first.Unpause()
+		return freeze(first, stallTime)
+	case longStall:
+		return freeze(first, longStallTime)
 	case dropped:
 		return s.dropConnections()
 	case scriptFlush:
@@ -74,6 +73,15 @@ func (s *site) cause(ctx context.Context, teams []*team) error {
 		return group.Wait()
 	}
 	return nil
+}
+
+// freeze suspends a server for the duration d.
+func freeze(s *servers.Server, d time.Duration) error {
+	if err := s.Pause(); err != nil {
+		return err
+	}
+	time.Sleep(d)
+	return s.Unpause()
 }
 
 // dropConnections makes all masters close the connections of all clients.

@@ -56,7 +56,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.BoolVar(&s.verbose, "v", false, "also print medians and the most frequent errors")
 	flags.StringVar(&s.docs, "docs", "", "the `directory` of the docs, which only a full run with the default settings updates")
 	flags.Usage = func() {
-		fmt.Fprintf(w, usage, join(deployments), join(clients), join(allLoads), join(events))
+		fmt.Fprintf(w, usage, join(deployments), join(clients), join(allLoads), join(allEvents))
 		flags.PrintDefaults()
 	}
 	if err := flags.Parse(args); err != nil {
@@ -87,7 +87,7 @@ func choose(args []string, only *regexp.Regexp) ([]situation, error) {
 		d, errD := pick(deployments, parts[0])
 		c, errC := pick(clients, parts[1])
 		l, errL := pick(allLoads, parts[2])
-		e, errE := pick(events, parts[3])
+		e, errE := pick(allEvents, parts[3])
 		if err := errors.Join(errD, errC, errL, errE); err != nil {
 			return nil, err
 		}

@@ -20,6 +20,14 @@ const (
 	// The load handoffs. The other process waits at each release, and has time to acquire the lock during the pause.
 	handoffHold  = 20 * time.Millisecond
 	handoffPause = 10 * time.Millisecond
+
+	// The load free-names. In a stall, its one process has many more waiting calls than pooled connections.
+	freeInterval = 5 * time.Millisecond
+	freeHold     = time.Millisecond
+
+	// The load idle-pool. Its one process has more pooled connections than waiting calls, even in a stall of 1 s.
+	idleInterval    = 150 * time.Millisecond
+	idleConnections = 16
 )
 
 // steadyShares contains the share of the lock's capacity that each steady load uses.
@@ -77,6 +85,10 @@ func (l load) plans(d deployment, duration time.Duration) []Plan {
 			}
 			return Arrival{At: at, Hold: d.hold()}
 		})
+	case freeNames:
+		return []Plan{freePlan(freeInterval, duration)}
+	case idlePool:
+		return []Plan{freePlan(idleInterval, duration)}
 	case handoffs:
 		return []Plan{{Hold: handoffHold, Pause: handoffPause}, {Hold: handoffHold, Pause: handoffPause}}
 	case saturated, halfRedsync, sixRedsync:
@@ -85,6 +97,15 @@ func (l load) plans(d deployment, duration time.Duration) []Plan {
 		}
 	}
 	return plans
+}
+
+// freePlan returns a plan with one call for each interval. Each call has its own lock.
+func freePlan(interval, duration time.Duration) Plan {
+	var p Plan
+	for i := range int(duration / interval) {
+		p.Arrivals = append(p.Arrivals, Arrival{At: time.Duration(i) * interval, Hold: freeHold, Lock: i})
+	}
+	return p
 }
 
 // onRedsync returns how many processes of each contender use redsync instead.
@@ -98,6 +119,8 @@ func (s situation) duration() time.Duration {
 	case s.Deployment == distantTLS && steadyShares[s.Load] > 0 && s.Event == noEvent: // the p99 wait needs more calls
 		return 30 * time.Second
 	case s.Deployment == distantTLS: // the lock allows only five turns a second
+		return 8 * time.Second
+	case s.Event == longStall: // the load continues after the stall
 		return 8 * time.Second
 	case s.Event == crash && (s.Deployment == sentinel || s.Deployment == cluster): // the failover takes over 3 s
 		return 7 * time.Second

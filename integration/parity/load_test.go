@@ -7,6 +7,20 @@ import (
 	"time"
 )
 
+func TestFreeNamesAreNeverContended(t *testing.T) {
+	plans := freeNames.plans(oneServer, time.Second)
+	if len(plans) != 1 {
+		t.Fatalf("got %d processes, want 1", len(plans))
+	}
+	locks := make(map[int]bool)
+	for _, a := range plans[0].Arrivals {
+		locks[a.Lock] = true
+	}
+	if calls := len(plans[0].Arrivals); calls != 200 || len(locks) != 200 {
+		t.Errorf("got %d calls on %d locks, want 200 on 200", calls, len(locks))
+	}
+}
+
 func TestSteadyLoadsUseTheirShare(t *testing.T) {
 	const duration = 100 * time.Second
 	for l, share := range steadyShares {

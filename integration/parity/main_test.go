@@ -15,13 +15,14 @@ func TestParse(t *testing.T) {
 		situations int
 		full       bool
 	}{
-		"-v":                              {len(allRows()), true},
-		"-once":                           {len(allRows()), false},
-		"-for 1s":                         {len(allRows()), false},
-		"-only handoffs":                  {2, false},
-		"cluster/all/saturated/none":      {len(clients) - 1, false},
-		"acl,cluster/hooked/all/crash":    {2 * len(allLoads), false},
-		"all/hooked/handoffs/moving-slot": {1, false},
+		"-v":                               {len(allRows()), true},
+		"-once":                            {len(allRows()), false},
+		"-for 1s":                          {len(allRows()), false},
+		"-only handoffs":                   {2, false},
+		"cluster/all/saturated/none":       {len(clients) - 1, false},
+		"acl,cluster/hooked/all/crash":     {2 * len(allLoads), false},
+		"acl/hooked/free-names/long-stall": {1, false},
+		"all/hooked/handoffs/moving-slot":  {1, false},
 	} {
 		s, err := parse(strings.Fields(args), io.Discard)
 		if err != nil || len(s.situations) != want.situations || s.full != want.full {

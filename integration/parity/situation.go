@@ -47,6 +47,8 @@ const (
 	// Only the targets use these loads.
 	sixRedsync load = "six-redsync"
 	handoffs   load = "handoffs"
+	freeNames  load = "free-names"
+	idlePool   load = "idle-pool"
 )
 
 // An event is a fault or an operation that occurs during the load.
@@ -61,6 +63,9 @@ const (
 	crash         event = "crash"
 	movingSlot    event = "moving-slot"
 	killedWaiters event = "killed-waiters"
+
+	// Only the targets use this event.
+	longStall event = "long-stall"
 )
 
 // The rows cover every possible pair of these values.
@@ -71,8 +76,11 @@ var (
 	events      = []event{noEvent, stall, dropped, scriptFlush, failover, crash, movingSlot, killedWaiters}
 )
 
-// allLoads also contains the loads of the targets.
-var allLoads = append(slices.Clone(loads), sixRedsync, handoffs)
+// These lists also contain the values that only the targets use.
+var (
+	allLoads  = append(slices.Clone(loads), sixRedsync, handoffs, freeNames, idlePool)
+	allEvents = append(slices.Clone(events), longStall)
+)
 
 // A situation has one value of each dimension.
 type situation struct {

@@ -17,11 +17,16 @@ var (
 	handoffOnCluster = situation{cluster, goRedis9, handoffs, noEvent}
 	movingRow        = situation{cluster, goRedis9, saturated, movingSlot}
 	sixRow           = situation{oneServer, goRedis9, sixRedsync, noEvent}
+	longStallRow     = situation{oneServer, goRedis9, freeNames, longStall}
+	idlePoolRow      = situation{oneServer, goRedis9, idlePool, stall}
 
 	targetRows = append([]situation{handoffOnOne, handoffOnCluster, movingRow, sixRow}, pollingRows...)
+
+	// These rows show how a stall affects the connections. They contribute no pairs.
+	stallRows = []situation{longStallRow, idlePoolRow}
 )
 
-// targetsTable returns a table of the targets for waiting. It omits targets whose rows were not measured, and is empty
+// targetsTable returns a table of the targets. It omits targets whose rows were not measured, and is empty
 // if it omits all targets.
 func targetsTable(rows []row) string {
 	sums := func(wanted func(situation) bool) (runs []run) {
@@ -80,6 +85,11 @@ func targetsTable(rows []row) string {
 	}
 	turns("saturated lock while a large slot moves: turns / redsync's", minTurnsMoving, of(movingRow))
 	failures("six redsync processes and two of the contender, saturated: failed calls", of(sixRow))
+	if stalled := of(longStallRow); stalled != nil {
+		add("connections opened or closed in a stall of 5 s / redsync's", fmt.Sprint("≤ ", maxChanges), func(c contender) float64 {
+			return slices.Max(ratios(stalled, c, func(f figures) float64 { return float64(f.opened + f.closed) }))
+		}, func(ours, _ float64) bool { return ours <= maxChanges })
+	}
 	if len(table) == 1 {
 		return ""
 	}

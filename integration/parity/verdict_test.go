@@ -97,6 +97,17 @@ func TestTableShowsTheRestOfTheProgram(t *testing.T) {
 	}
 }
 
+func TestTargetForConnectionsInAStall(t *testing.T) {
+	for closed, want := range map[int]string{20: "| 1 | 1 | 2 | yes |", 40: "| 1 | 1 | 3 | **no** |"} {
+		r := runWith(func(f *figures) { f.closed = closed })
+		table := targetsTable([]row{{situation: longStallRow, runs: []run{r}}})
+		want = "| connections opened or closed in a stall of 5 s / redsync's | ≤ 2 " + want
+		if !slices.Contains(lines(table), want) {
+			t.Errorf("the table lacks %q:\n%s", want, table)
+		}
+	}
+}
+
 func TestOneFaultAgainstNoneIsNotNoise(t *testing.T) {
 	var r run
 	r.figures[dropIn].secondHolders = 1

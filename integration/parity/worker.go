@@ -33,7 +33,7 @@ type Config struct {
 	Access    Access
 	Library   contender
 	Team      contender // the processes of a team use the same locks
-	Tags      []string  // the hash tag of each lock
+	Tags      []string  // the hash tag of each lock; further locks repeat the list
 }
 
 // A Call records one request for a lock. The times are those of soak.Clock, which all processes share.
@@ -58,6 +58,9 @@ func (w *Worker) Open(c Config, _ *None) error {
 	}
 	w.guard = newGuard(c.Library, c.Situation, sources)
 	w.traffic = &traffic{get: sources[0].get, key: "ordinary{" + c.Tags[0] + "}"}
+	if c.Situation.Load == idlePool {
+		w.fillPool()
+	}
 	for try := range 3 { // many processes start at once, which can cause timeouts
 		name := fmt.Sprintf("first-%d-%d{%s}", os.Getpid(), try, c.Tags[0])
 		if _, err = w.guard(context.Background(), name, func(context.Context, func() time.Time) {}); err == nil {
@@ -65,6 +68,21 @@ func (w *Worker) Open(c Config, _ *None) error {
 		}
 	}
 	return err
+}
+
+// fillPool sends bursts of ordinary commands until the client has idleConnections connections. The number of bursts is
+// limited, because some clients keep fewer connections.
+func (w *Worker) fillPool() {
+	for range 100 {
+		if w.dialer.connections().Peak >= idleConnections {
+			return
+		}
+		var burst sync.WaitGroup
+		for range idleConnections {
+			burst.Go(func() { w.traffic.send(context.Background(), time.Now()) })
+		}
+		burst.Wait()
+	}
 }
 
 // A Schedule says when a process follows its plan. The times are those of soak.Clock.
@@ -133,7 +151,7 @@ func (w *Worker) call(ctx context.Context, c Call, work func(context.Context)) b
 		w.calls[i] = c
 	}
 	defer record()
-	name := fmt.Sprintf("%s-%d{%s}", w.config.Team, c.Lock, w.config.Tags[c.Lock])
+	name := fmt.Sprintf("%s-%d{%s}", w.config.Team, c.Lock, w.config.Tags[c.Lock%len(w.config.Tags)])
 	lost, err := w.guard(ctx, name, func(ctx context.Context, until func() time.Time) {
 		c.Held, c.Answered = true, soak.Clock()
 		work(ctx)
