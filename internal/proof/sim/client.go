@@ -59,6 +59,9 @@ func newClient(w *world, id int) *client {
 	}
 	for i := range w.s.nodes {
 		l := &link{world: w, client: c, node: i, sentRequests: make(map[requestKind]uint64)}
+		if c.spec.poolSize > 0 {
+			l.connections = newConnectionPool(c.spec.poolSize)
+		}
 		l.redis = pool.NewRedis(l)
 		c.links = append(c.links, l)
 	}

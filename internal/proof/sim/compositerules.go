@@ -126,8 +126,9 @@ func (j *judge) compositeKeyGone(node int, k *compositeCall, gone key, at time.D
 	if k.returned == never || k.cycle.plan.detaches || gone.reserved || c.killed || j.world.s.mayRestoreKeys(node, never) {
 		return
 	}
-	if s := j.world.s; s.fullLinks && len(s.faults) > 0 && k.cycle.plan.names != nil {
-		return // with a single connection, the names are released in turn, so a fault of any node delays the later names
+	fewConnections := j.world.s.fullLinks || c.spec.poolSize > 0
+	if fewConnections && len(j.world.s.faults) > 0 && k.cycle.plan.names != nil {
+		return // with few connections, the names are released in turn, so a fault of any node delays the later names
 	}
 	setLate := func(change keyChange) bool { return change.value == k.given && change.at > k.ended }
 	if k.given != "" && slices.ContainsFunc(j.world.servers[node].changes, setLate) {

@@ -16,6 +16,8 @@ type link struct {
 	node   int
 	redis  *pool.Redis
 
+	connections *connectionPool // nil if the client can open any number of connections
+
 	// The following fields are guarded by the world's mu.
 	sentRequests  map[requestKind]uint64
 	pending       int    // how many requests are under way
@@ -192,11 +194,9 @@ func (l *link) exchange(ctx context.Context, timeout time.Duration, args []any, 
 	case r := <-m.reply:
 		return r
 	case <-done:
-		l.world.mu.Lock()
-		m.done = true
-		l.world.mu.Unlock()
+		r := l.world.abandon(m, ctx.Err())
 		time.Sleep(1 + jitter(m.key)) // so that the request does not end at the same moment as the call
-		return result{err: ctx.Err()}
+		return r
 	}
 }
 
@@ -204,6 +204,9 @@ func (l *link) exchange(ctx context.Context, timeout time.Duration, args []any, 
 func (l *link) Idle() int {
 	l.world.mu.Lock()
 	defer l.world.mu.Unlock()
+	if l.connections != nil {
+		return l.connections.idle
+	}
 	return max(2, l.dead)
 }
 
@@ -222,6 +225,9 @@ func (l *link) send(ctx context.Context, timeout time.Duration, args []any) *mes
 		m.reply <- result{err: pool.NotSent(errKilled)}
 		m.done = true
 		return m
+	case l.connections != nil:
+		m.stage = unsent
+		w.push(event{at: now + 1 + jitter(m.key), key: m.key, kind: connectionWanted, msg: m})
 	case l.dead > 0: // requests of the same moment must take the connections in the same order in each replay
 		w.push(event{at: now + 1 + jitter(m.key), key: m.key, kind: requestLeaves, msg: m})
 	default:

@@ -131,6 +131,9 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, retries bo
 		}
 		clear = max(clear, f.end())
 	}
+	if c.spec.poolSize > 0 && dead > 0 {
+		return c.answersFromSmallPoolBy(node, from, to)
+	}
 	if s.fullLinks {
 		dead++ // a client cannot tell whether its only connection is dead, so it does not wait for long
 	}
@@ -159,6 +162,27 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, retries bo
 		search += min(maxPatience, to-from) / 2 // the client's only connection must time out
 	}
 	return clear + search + time.Duration(trips+2)*trip
+}
+
+// poolRecovery is the time in which a client must get past the dead connections of a connectionPool, by whatever means.
+// A renewal has more time than that if the expiry is 8 s or longer. A call has less, so no rule demands its success.
+const poolRecovery = 4 * time.Second
+
+// answersFromSmallPoolBy is answersBy for a client whose connectionPool may be occupied by unanswered requests. The
+// judge expects an answer only if dropped idle connections are the only fault between the client and the node.
+func (c *client) answersFromSmallPoolBy(node int, from, to time.Duration) time.Duration {
+	start := from
+	for i := range c.world.s.faults {
+		f := &c.world.s.faults[i]
+		if f.at > to || !f.concerns(c, node) {
+			continue
+		}
+		if f.kind != dropIdle {
+			return never
+		}
+		start = max(start, f.at)
+	}
+	return start + poolRecovery + 2*c.maxResponseTime()
 }
 
 // direct reports whether the requests of m go straight to the only node, without waiting for earlier requests.

@@ -21,7 +21,12 @@ type message struct {
 	done           bool          // the client has received a reply, or has stopped waiting
 	ignoresTimeout bool          // the driver waits for the reply forever
 	byReplica      bool          // a replica has served the command
+
+	stage       stage
+	connectedAt time.Duration // when the message reached the stage "connected"
 }
+
+func (m *message) link() *link { return m.client.links[m.node] }
 
 type result struct {
 	reply any
@@ -51,6 +56,8 @@ const (
 	subscriptionArrives                       // a request to subscribe reaches its node
 	subscriptionEventArrives                  // an event of a subscription reaches its client
 	faultEnds                                 // a fault ends
+	connectionWanted                          // a request asks a connectionPool for a connection
+	connectionFreed                           // a request returns its connection to a connectionPool
 )
 
 // latency returns how long a message is in transit. The leg argument is 1 for the trip to the node, and 2 for the trip
@@ -160,17 +167,35 @@ func (w *world) deliver(m *message, r result) {
 	}
 	m.done = true
 	w.delivered++
-	m.reply <- r
+	m.reply <- w.leavePool(m, r)
 }
 
-// failRequests closes the connections of a node that goes down, so that all pending requests fail.
+// abandon records that the context of m has ended with err, and returns the result that the driver reports. The caller
+// must not hold the world's mu.
+func (w *world) abandon(m *message, err error) result {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if m.done {
+		return result{err: err}
+	}
+	m.done = true
+	defer w.resetTimer()
+	return w.leavePool(m, result{err: err})
+}
+
+// failRequests closes the connections of a node that goes down, so that all requests on them fail.
 func (w *world) failRequests(node int, now time.Duration) {
+	var waiting []*message
 	for _, m := range w.inFlight[node] {
-		if !m.done {
+		switch {
+		case m.done:
+		case m.stage == unsent:
+			waiting = append(waiting, m)
+		default:
 			w.sendReply(m, result{err: pool.ErrClosed}, now)
 		}
 	}
-	w.inFlight[node], w.heldRequests[node] = nil, nil
+	w.inFlight[node], w.heldRequests[node] = waiting, nil
 }
 
 // push adds an event to the heap. The caller must call resetTimer afterwards.
@@ -244,6 +269,10 @@ func (w *world) tick() {
 		switch e.kind {
 		case requestLeaves:
 			w.takeConnection(e.msg, now)
+		case connectionWanted:
+			w.requestConnection(e.msg, now)
+		case connectionFreed:
+			w.freeConnection(e.msg, e.reply, now)
 		case requestArrives:
 			w.receive(e.msg, now)
 		case replyArrives:

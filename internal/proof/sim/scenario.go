@@ -81,6 +81,9 @@ type clientSpec struct {
 	maxHold   time.Duration // the time limit of WithMaxHold; 0: none
 	closes    closePlan
 	composite bool // all cycles of the client have a plan
+
+	poolSize       int  // the most connections to each node: see connectionPool; 0: no limit
+	limitsRenewals bool // the pools report poolSize through pool.Limited, and not only through pool.Sized
 }
 
 // setsNodeTimeout reports whether the client sets its timeout with WithNodeTimeout. Half of the clients that have a hard
@@ -197,6 +200,10 @@ func generate(seed uint64) *scenario {
 	if seed >= firstCompositeSeed {
 		g.Rand = rand.New(rand.NewPCG(seed, 0xa11))
 		g.addCompositeCalls(s)
+	}
+	if hasSmallPools(seed) {
+		g.Rand = rand.New(rand.NewPCG(seed, 0x9001))
+		g.addSmallPools(s)
 	}
 	return s
 }

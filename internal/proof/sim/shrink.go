@@ -181,6 +181,12 @@ func (s *scenario) describe(out io.Writer) {
 				fmt.Fprint(out, ", ", option.name)
 			}
 		}
+		if c.poolSize > 0 {
+			fmt.Fprintf(out, ", pool size %d", c.poolSize)
+		}
+		if c.limitsRenewals {
+			fmt.Fprint(out, ", which limits the renewals")
+		}
 		if c.fenced && s.counterTTL > 0 {
 			fmt.Fprintf(out, ", token counters stay for %v", s.counterTTL)
 		}

@@ -81,6 +81,9 @@ func TestSeedsThatFoundBugs(t *testing.T) {
 		if hasSlowness(seed) {
 			t.Errorf("addSlowness changes the scenario of seed %d", seed)
 		}
+		if hasSmallPools(seed) {
+			t.Errorf("addSmallPools changes the scenario of seed %d", seed)
+		}
 		s := generate(seed)
 		if _, violation := firstViolation(t, s); violation != "" {
 			t.Errorf("seed %d (it once found this bug: %s): %s", seed, bug, violation)

@@ -77,10 +77,15 @@ func (g *generator) addSilentFault(s *scenario) {
 func (w *world) dropIdle(f *fault) {
 	for _, c := range w.clients {
 		for _, l := range c.links {
-			if f.affects(l.node) {
-				l.dead = max(l.dead, f.connections)
-				l.mostDead = max(l.mostDead, l.dead)
+			if !f.affects(l.node) {
+				continue
 			}
+			dropped := f.connections
+			if l.connections != nil {
+				dropped = min(dropped, l.connections.idle)
+			}
+			l.dead = max(l.dead, dropped)
+			l.mostDead = max(l.mostDead, l.dead)
 		}
 	}
 }
@@ -88,7 +93,7 @@ func (w *world) dropIdle(f *fault) {
 // takeConnection sends m on an idle connection if one is dead, and otherwise on a working connection. A dead connection
 // swallows the request, and is not used again.
 func (w *world) takeConnection(m *message, now time.Duration) {
-	l := m.client.links[m.node]
+	l := m.link()
 	if l.dead == 0 || w.healed {
 		w.transmit(m, now)
 		return

@@ -319,6 +319,11 @@ func (w *world) run() {
 	time.Sleep(w.cleanupTime())
 	w.judge.checkCleanup()
 	w.judge.checkCalls()
+	w.stop()
+}
+
+// stop makes processEvents return.
+func (w *world) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.done = true
