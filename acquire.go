@@ -102,6 +102,9 @@ func (m *Mutex) raiseFence(ctx context.Context, l *lease, o *line.Outcome, until
 		return m.failed(ErrNoQuorum, errTooLate)
 	case t.Ended:
 		o.Ended, reasons = true, ended(ctx)
+		if t.Silent != 0 {
+			reasons = append(reasons, ErrNoQuorum)
+		}
 	}
 	return m.failed(append(append(reasons, errNotRaised), nodeErrors(&t, behind)...)...)
 }

@@ -14,13 +14,11 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// connections returns how many commands a quorum of the pools can have in progress at a time, or 0 if no limit is known.
-func connections(pools []pool.Pool, rule quorum.Rule) int {
-	limits := make([]int, len(pools))
-	for i, p := range pools {
-		if limited, ok := p.(pool.Limited); ok {
-			limits[i] = limited.Connections()
-		}
+// connections returns how many commands a quorum of the clients can have in progress at a time, or 0 if no limit is known.
+func connections(clients []node.Client, rule quorum.Rule) int {
+	limits := make([]int, len(clients))
+	for i := range clients {
+		limits[i] = clients[i].Connections
 	}
 	var full quorum.Set
 	for _, limit := range slices.Sorted(slices.Values(limits)) {

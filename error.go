@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/redlatch/redlatch/internal/config"
 	"github.com/redlatch/redlatch/internal/display"
@@ -192,14 +193,14 @@ func (h *holders) Error() string {
 func (h *holders) Unwrap() []error { return h.nodes }
 
 // tallyError returns an error that consists of the given reason and the error of each node that has failed. If ctx
-// ended before enough nodes had answered, the error begins with the error of ctx. In that case, ErrNoQuorum is left
-// out, because a quorum might still have agreed.
+// ended before enough nodes had answered, the error begins with the error of ctx. Unless a node was silent,
+// ErrNoQuorum is then left out, because a quorum might still have agreed.
 func (m *Mutex) tallyError(ctx context.Context, t *round.Tally, reason error) error {
 	f := &failure{lock: m.name, taken: t.Taken() && !t.NoOtherQuorum(), origin: origin{outvoted: t.Taken()}}
 	if t.Ended {
 		f.reasons = ended(ctx)
 	}
-	if !t.Ended || !errors.Is(reason, ErrNoQuorum) {
+	if !t.Ended || t.Silent != 0 || !errors.Is(reason, ErrNoQuorum) {
 		f.reasons = append(f.reasons, reason)
 	}
 	all := quorum.First(len(m.locker.nodes.All))
@@ -224,9 +225,25 @@ func nodeErrors(t *round.Tally, nodes quorum.Set) []error {
 			reasons = append(reasons, e)
 		case t.Absent.Has(i):
 			reasons = append(reasons, &NodeError{Node: i, Err: dropin.ErrAbsent})
-		case t.Err(i) != nil && !(t.Ended && isEnd(t.Err(i))):
+		case t.Silent.Has(i), t.Err(i) != nil && !(t.Ended && isEnd(t.Err(i))):
 			reasons = append(reasons, &NodeError{Node: i, Err: t.Err(i)})
 		}
+	}
+	return reasons
+}
+
+// silentNodes returns a NodeError for each node that has been silent for a node timeout, or nil if the other nodes are a
+// quorum. ctx must have ended.
+func (m *Mutex) silentNodes(ctx context.Context) []error {
+	var reasons []error
+	var silent quorum.Set
+	for i, n := range m.locker.nodes.All {
+		if err := n.Silent(time.Now(), m.timeout(), ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
+			reasons, silent = append(reasons, &NodeError{Node: i, Err: err}), silent.With(i)
+		}
+	}
+	if m.locker.nodes.Rule.Judge(quorum.Votes{No: silent}) != quorum.Lost {
+		return nil
 	}
 	return reasons
 }

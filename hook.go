@@ -237,9 +237,13 @@ func (m *Mutex) notifyDegraded(ctx context.Context, l *lease) {
 	}
 }
 
-// Observe implements [round.Owner]. It calls the hooks when a node begins to fail, and when the node has recovered.
+// Observe implements [round.Owner].
 func (l *lease) Observe(ctx context.Context, i int, op pool.Op, err error) {
-	m := l.mutex
+	l.mutex.reportNode(ctx, i, op, err)
+}
+
+// reportNode calls the hooks when a node begins to fail, and when the node has recovered.
+func (m *Mutex) reportNode(ctx context.Context, i int, op pool.Op, err error) {
 	if len(m.hooks) == 0 {
 		return
 	}

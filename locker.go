@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -63,14 +62,12 @@ type servers struct {
 //
 // The list must contain 1 to 64 distinct, non-nil pools. Otherwise, every call that uses a lock returns [ErrConfig].
 func New(pools ...pool.Pool) *Locker {
-	l := newLocker()
-	if len(pools) == 0 {
-		l.err = badConfig("New was called without a pool: pass at least one")
-		return l
-	}
 	var list poolList
+	if len(pools) == 0 {
+		list.err = badConfig("New was called without a pool: pass at least one")
+	}
 	nodes := list.add("New", pools)
-	return l.setNodes(&list, quorum.Majority(nodes))
+	return newLocker().setNodes(&list, quorum.Majority(nodes))
 }
 
 // NewJoint returns a Locker for use while a service moves from one set of servers to another. Each lock needs a
@@ -90,36 +87,33 @@ func New(pools ...pool.Pool) *Locker {
 //
 // A pool may be in both lists. If a list of pools is invalid, every call that uses a lock returns [ErrConfig].
 func NewJoint(old, new []pool.Pool) *Locker {
-	l := newLocker()
-	if len(old) == 0 || len(new) == 0 {
-		l.err = badConfig("NewJoint was called with %d old and %d new pools: pass at least one of each", len(old), len(new))
-		return l
-	}
 	var list poolList
+	if len(old) == 0 || len(new) == 0 {
+		list.err = badConfig("NewJoint was called with %d old and %d new pools: pass at least one of each", len(old), len(new))
+	}
 	a := list.add("NewJoint's old configuration", old)
 	b := list.add("NewJoint's new configuration", new)
-	return l.setNodes(&list, quorum.Joint(a, b))
+	return newLocker().setNodes(&list, quorum.Joint(a, b))
 }
 
 // newLocker returns a Locker without nodes.
 func newLocker() *Locker {
 	l := &Locker{servers: &servers{background: new(tasks.Group), closed: make(chan struct{})}, defaults: defaultSettings()}
-	l.nodes.Background = l.background
-	l.line = line.New(&l.nodes, l.closed)
+	l.nodes.Background, l.guards.Background = l.background, l.background
 	return l
 }
 
 // A poolList contains the pools of a configuration, without duplicates.
 type poolList struct {
-	pools []pool.Pool
-	err   error // the error of the first invalid pool
+	clients []node.Client
+	err     error // the error of the first invalid pool
 }
 
 // add adds the given pools, unless the list already contains them. It returns the indices of all given pools. Error
 // messages begin with the "where" argument.
 func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 	var set quorum.Set
-	l.pools = slices.Grow(l.pools, len(pools))
+	l.clients = slices.Grow(l.clients, len(pools))
 	for i, p := range pools {
 		if l.err != nil {
 			return 0
@@ -128,14 +122,15 @@ func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 			l.err = badConfig("%s: pool #%d is nil: check that its client is not nil", where, i)
 			return 0
 		}
-		n := l.index(p)
+		c := node.Describe(p)
+		n := l.index(c.ID)
 		switch {
-		case n < len(l.pools) && set.Has(n):
+		case n < len(l.clients) && set.Has(n):
 			l.err = badConfig("%s: pool #%d is the same as an earlier one: pass each server once", where, i)
 		case n == quorum.MaxNodes:
 			l.err = badConfig("%s: pool #%d is one too many: %d nodes at most", where, i, quorum.MaxNodes)
-		case n == len(l.pools):
-			l.pools = append(l.pools, p)
+		case n == len(l.clients):
+			l.clients = append(l.clients, c)
 			fallthrough
 		default:
 			set = set.With(n)
@@ -144,55 +139,14 @@ func (l *poolList) add(where string, pools []pool.Pool) quorum.Set {
 	return set
 }
 
-// index returns the index of the pool for the same node as p, or the length of the list if it has no such pool.
-func (l *poolList) index(p pool.Pool) int {
-	if len(l.pools) == 0 {
-		return 0
-	}
-	id := identity(p)
-	for i, other := range l.pools {
-		if id != nil && id == identity(other) {
+// index returns the index of the pool with the given [node.Client.ID], or the length of the list if it has no such pool.
+func (l *poolList) index(id any) int {
+	for i := range l.clients {
+		if id != nil && id == l.clients[i].ID {
 			return i
 		}
 	}
-	return len(l.pools)
-}
-
-// setNodes creates the Locker's nodes from a poolList.
-func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
-	l.err = list.err
-	only := len(list.pools) == 1
-	l.nodes.All = make([]*node.Node, 0, len(list.pools))
-	for _, p := range list.pools {
-		n := node.New(p, only, l.background)
-		n.Scopes = &l.nodes.Scopes
-		l.nodes.All = append(l.nodes.All, n)
-	}
-	l.gate.Limit, l.guards.Pools, l.guards.Background = connections(list.pools, rule), list.pools, l.background
-	l.nodes.Rule = rule
-	l.nodes.Direct = only && l.nodes.All[0].Bounded()
-	if l.err == nil {
-		l.configuration = rule.String()
-	}
-	l.registry = registry.New(rule, list.pools, func(i int) bool {
-		unresponsive, _ := l.nodes.All[i].Condition(time.Now())
-		return unresponsive
-	}, l.background.Go)
-	return l
-}
-
-// identity returns a value that is equal for all pools of the same node, or nil if p has no such value.
-func identity(p pool.Pool) any {
-	var id any = p
-	if p, ok := p.(pool.Identified); ok {
-		id = p.ID()
-	}
-	v := reflect.ValueOf(id)
-	// Pointers to different values of size zero can be equal, so such a pointer does not identify a pool.
-	if !v.Comparable() || v.Kind() == reflect.Pointer && v.Type().Elem().Size() == 0 {
-		return nil
-	}
-	return id
+	return len(l.clients)
 }
 
 // shares reports whether l and other have a server in common.
@@ -202,11 +156,10 @@ func (l *servers) shares(other *servers) bool {
 	}
 	ids := make(map[any]bool)
 	for _, n := range l.nodes.All {
-		ids[identity(n.Pool())] = true
+		ids[n.ID] = true
 	}
 	return slices.ContainsFunc(other.nodes.All, func(n *node.Node) bool {
-		id := identity(n.Pool())
-		return id != nil && ids[id]
+		return n.ID != nil && ids[n.ID]
 	})
 }
 
@@ -294,7 +247,7 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	}
 	pools := make([]pool.Pool, len(l.nodes.All))
 	for i, n := range l.nodes.All {
-		pools[i] = n.Pool()
+		pools[i] = n.Pool
 	}
 	report := check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
 		Locks: m.keysToCheck(names),

@@ -131,6 +131,7 @@ func (c *permitCall) Select(number int) {
 
 func (c *permitCall) Refused(ctx context.Context, o *line.Outcome) error {
 	m := c.mutex
+	c.silent = nodeErrors(&o.Tally, o.Silent)
 	switch {
 	case o.Permanent:
 		return m.tallyError(ctx, &o.Tally, errPermanent)

@@ -3,6 +3,7 @@ package redlatch
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
@@ -139,6 +140,12 @@ func (m *Mutex) readable(ctx context.Context) []error {
 // unanswered returns the reasons why a survey has failed.
 func unanswered[T any](ctx context.Context, m *Mutex, replies []survey.Reply[T]) []error {
 	if reasons := m.readable(ctx); reasons != nil {
+		if ctx.Err() == nil {
+			return reasons
+		}
+		if silent := m.silentNodes(ctx); silent != nil {
+			return slices.Concat(reasons, []error{ErrNoQuorum}, silent)
+		}
 		return reasons
 	}
 	reasons := []error{ErrNoQuorum}

@@ -18,6 +18,7 @@ type waitingCall struct {
 	lease  *lease  // the lease of the latest attempt
 	permit *permit // the permit for the next attempt; nil for a plain lock
 	waited bool
+	silent []error // a NodeError for each node that was silent when the context ended a request
 
 	// A call has one Patience for consecutive tries that reach no quorum. If only time limits the tries, a try may also
 	// use the time until lastTry, so that a long wait can still succeed on a slow server.
@@ -87,8 +88,9 @@ func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome
 	return o
 }
 
-// record updates w.spent after a try.
+// record updates w.spent and w.silent after a try.
 func (w *waitingCall) record(o *line.Outcome) {
+	w.silent = nodeErrors(&o.Tally, o.Silent)
 	if w.spent = min(w.spent+o.Elapsed, node.MaxPatience); !o.Unreachable() {
 		w.spent = 0
 	}
@@ -109,7 +111,26 @@ func (w *waitingCall) Failed(ctx context.Context, last error) error {
 	if last != nil {
 		reasons = append(reasons, last)
 	}
+	if ctx.Err() != nil && !errors.Is(last, ErrNoQuorum) {
+		if silent := w.silence(ctx); silent != nil {
+			reasons = append(append(reasons, ErrNoQuorum), silent...)
+		}
+	}
 	return w.mutex.failed(reasons...)
+}
+
+// silence returns an error for each silent node, if the call has needed these nodes when ctx ended. Otherwise, it returns
+// nil. A call that has waited behind other goroutines has sent no request of its own.
+func (w *waitingCall) silence(ctx context.Context) []error {
+	if w.silent != nil {
+		return w.silent
+	}
+	silent := w.mutex.silentNodes(ctx)
+	for _, err := range silent {
+		e := err.(*NodeError)
+		w.mutex.reportNode(ctx, e.Node, pool.Acquire, e.Err)
+	}
+	return silent
 }
 
 func (w *waitingCall) ReportWait(ctx context.Context, last error) {

@@ -72,12 +72,23 @@ type Subscriber interface {
 // tokens. If the server refuses access to the wait queue, the lock works without a queue.
 type Redis struct {
 	commander Commander
-	starter   Starter // the commander, or nil if it is not a Starter
+	starter   Starter   // the commander, or nil if it is not a Starter
+	own       ownDriver // the commander, or nil if it does not come from a driver of this project
 	keys      keyCache
 	refusals  *Refusals
 }
 
 var _ Listener = (*Redis)(nil)
+
+// An ownDriver is a Commander of this project's drivers.
+type ownDriver interface {
+	// HidesResends reports whether the client might send a command twice although Do does not report that.
+	HidesResends() bool
+
+	// Pause records that new connections have not helped a command. Paused then returns true for a while.
+	Pause()
+	Paused() bool
+}
 
 // NewRedis returns a node that sends its commands through c.
 func NewRedis(c Commander) *Redis { return NewRedisWithRefusals(c, new(Refusals)) }
@@ -86,7 +97,8 @@ func NewRedis(c Commander) *Redis { return NewRedisWithRefusals(c, new(Refusals)
 // so a new node does not repeat a request that the server has just refused.
 func NewRedisWithRefusals(c Commander, r *Refusals) *Redis {
 	starter, _ := c.(Starter)
-	return &Redis{commander: c, starter: starter, refusals: r}
+	own, _ := c.(ownDriver)
+	return &Redis{commander: c, starter: starter, own: own, refusals: r}
 }
 
 // Commander returns the Commander of the node. Use it to send other commands to the server.
@@ -189,10 +201,13 @@ func (c *call) set() (Answer, error) {
 		return Answer{State: Yes}, nil
 	case reply != nil:
 		return Answer{}, unexpected(c.Op, reply)
-	case c.resent:
-		return c.checkResentAcquire()
+	case !c.mayFindOwnKey():
+		return Answer{State: Other}, nil
+	case c.wait > 0: // the rest of a started request begins again with the reply to the SET
+		c.finish = func(context.Context) (any, bool, error) { return nil, false, nil }
+		return Answer{}, errUnfinished
 	}
-	return Answer{State: Other}, nil
+	return c.checkResentAcquire()
 }
 
 // run runs the script for the request, and returns the reply and the helper keys that the script
@@ -271,11 +286,17 @@ func (c *call) explained(reply any) (Answer, error) {
 	switch {
 	case err != nil, !ok, a.State == Absent: // the script never replies Absent
 		return Answer{}, unexpected(c.Op, reply)
-	case a.State == Other && owner == c.Value && c.resent:
+	case a.State == Other && owner == c.Value && c.mayFindOwnKey():
 		return c.sentTwice(a.TTL)
 	}
 	a.Owner = owner
 	return a, nil
+}
+
+// mayFindOwnKey reports whether an earlier attempt of this Acquire might have set the key. A mere suspicion does not count
+// if other clients use the same value, because the call would then release their key.
+func (c *call) mayFindOwnKey() bool {
+	return c.resent || (c.redis.own != nil && c.redis.own.HidesResends() && !c.Reused)
 }
 
 // checkResentAcquire decides whether an Acquire request succeeded if it was sent twice and the
@@ -359,19 +380,39 @@ func (c *call) do(args ...any) (any, error) {
 			return nil, message.Errorf("%w; the retry failed: %v", broken, err) // an earlier attempt was sent
 		case !errors.Is(err, ErrClosed) || c.ctx.Err() != nil:
 			return nil, err
+		case stale < 0 && refusedWith(err, "") && c.redis.paused(): // a longer pause would keep the client on the replica
+			return nil, err
 		}
-		// This connection was closed or led to a replica, and the same might be true of every idle
-		// connection. Retry once for each idle connection, and once more on a new connection.
 		if stale < 0 {
-			stale = commander.Idle() + 1
+			stale = c.redis.retries(commander)
 		}
 		if stale == 0 {
+			c.redis.pause()
 			return nil, err
 		}
 		stale--
 		if !refusedWith(err, "") { // a refused command has had no effect
 			broken, c.sent, c.resent = err, true, true
 		}
+	}
+}
+
+// retries returns how often a command is repeated if its connection was closed or led to a replica. The same might be
+// true of every idle connection, so there is one retry for each of them, and one more on a new connection. A server that
+// has just failed on new connections as well, such as a full server, receives no retries.
+func (r *Redis) retries(commander Commander) int {
+	if r.paused() {
+		return 0
+	}
+	return commander.Idle() + 1
+}
+
+func (r *Redis) paused() bool { return r.own != nil && r.own.Paused() }
+
+// pause records that a command has used up its retries.
+func (r *Redis) pause() {
+	if r.own != nil {
+		r.own.Pause()
 	}
 }
 

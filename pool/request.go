@@ -12,7 +12,8 @@ type Op uint8
 const (
 	// Acquire creates the lock's key if the key does not exist. The new key holds Request.Value and
 	// expires after Request.Expiry. The answer is Yes if the request set the key. The answer is
-	// Other if the key existed, even if the key already held Value.
+	// Other if the key existed, even if the key already held Value. Set Request.Reused if that is
+	// possible, because a pool that cannot count its client's retries takes a recent key for its own.
 	//
 	// If the connection breaks before the reply arrives, Ask sends the request again. The answer is
 	// still Yes if the first attempt set the key. If Request.Reused is set, Ask returns an error in

@@ -71,23 +71,23 @@ var permitText string
 var tokensText = replicaText + infoFieldText + oldFenceText + fenceText
 
 var (
-	acquireScript  = script("81cd7f90b230d627b17309b41cd4d2d87bc476f9", acquireText)
+	acquireScript  = script("014d6a160b2675791814f7025bac51caef87bf9d", acquireText)
 	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
-	waitScript     = script("17004fd991c9912ca64083468a47ba182552294f", replicaText+deadlineText+waitText)
+	waitScript     = script("e9b8399e5697fe5f93c9b8a79bac7a723e17bf0b", replicaText+deadlineText+waitText)
 	handoverScript = script("6e6a53af713afad794ff6719e664f1b294023b7d", unawaitedText+replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
 	permitScript   = script("785b57b3842ea66ae3f1655cf53ac1388232279e", replicaText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script("2d8cfb19374ef1a5d7bf523fa4611cc85be55b47", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("49a474b582c18bba9e07eff60b670c1d0ca03dc5", around(deadlineText+waitText, tokensText+guardText, voteText))
+	voteAcquireScript = script("30440e70d1b2e0641c1d37baffb81dd51ae7cc4c", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script("ff4a46766606ee0db1334ff677c6cb5a38f86150", around(deadlineText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script("431cff3303df53e1b84669ec8fafd1019e562b73", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script("d212bc37cc9159f5139de1c01a8ecc6b49c4b64b", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script("77b29e85a5fc7a2f05b78ccc490218a10ad4f00c", around(voteWaitScript.Text, "", counterTTLText))
+	shortAcquireScript = script("4e187a636f1967ea0c2706198cf975647d52cf8a", around(voteAcquireScript.Text, "", counterTTLText))
+	shortWaitScript    = script("07486a2b07d9a76b2d7293bb195077f5d7a5a5da", around(voteWaitScript.Text, "", counterTTLText))
 	shortExtendScript  = script("5ca3204a37f614ed770b9514a90fa4bf67940692", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -13,4 +14,16 @@ func TestAnswerSentTwiceAllowsForAFastServerClock(t *testing.T) {
 			t.Errorf("time to live %v after one second: got %v, %v, want %v", ttl, a.State, err, want)
 		}
 	}
+}
+
+func TestCopyTakesTheKeyOfTheFirstCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for firstSent, want := range map[time.Time]State{{}: Other, time.Now().Add(-time.Second): Yes} {
+			server := &scripted{t: t, replies: []any{found(0, 7000, "v")}}
+			req := Request{Op: Acquire, Name: "k", Value: "v", Expiry: 8 * time.Second, Timeout: time.Second, Explain: true, FirstSent: firstSent}
+			if a, err := NewRedis(server).Ask(t.Context(), req); a.State != want || err != nil {
+				t.Errorf("FirstSent %v: got %v, %v, want %v", firstSent, a.State, err, want)
+			}
+		}
+	})
 }

@@ -116,3 +116,24 @@ func TestRequestsThatAreNotStarted(t *testing.T) {
 		})
 	}
 }
+
+// A hiding server belongs to a driver that cannot count the retries of its client.
+type hiding struct{ starting }
+
+func (*hiding) HidesResends() bool { return true }
+func (*hiding) Pause()             {}
+func (*hiding) Paused() bool       { return false }
+
+// A check follows the failed SET. Start must leave it to its function, which would take its reply for that of the SET.
+func TestStartWithHiddenResends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &hiding{starting{scripted: scripted{t: t, replies: []any{nil, &ServerError{Message: "NOSCRIPT"}, integers(1, 60_000)}}, prompt: true}}
+		_, finish := NewRedis(s).Start(t.Context(), startRequest(Acquire), startWait)
+		if finish == nil || len(s.got) != 1 {
+			t.Fatalf("Start has sent %q, and is done: %v, want only the SET, and a function", s.got, finish == nil)
+		}
+		if a, err := finish(t.Context()); a.State != Yes || a.Resent || err != nil {
+			t.Errorf("got %+v, %v after %q, want the lock without Resent", a, err, s.got)
+		}
+	})
+}

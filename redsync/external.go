@@ -9,7 +9,6 @@ import (
 	"os"
 	"reflect"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
@@ -34,7 +33,7 @@ type externalNode struct {
 	resends bool // the client library might send a SET NX twice without reporting it
 	known   bool // the pool comes from the original redsync, so it talks to a real Redis server
 
-	refusals *pool.Refusals
+	state    *driver.State
 	recovery driver.Recovery
 }
 
@@ -51,26 +50,17 @@ func newExternalNode(p redis.Pool) pool.Pool {
 	n := &externalNode{pool: p, id: p, resends: true}
 	var own []any
 	if wrapper, ok := wrapperOf(p); ok {
-		client := wrapper.Field(0)
-		if client.Kind() == reflect.Interface {
-			client = client.Elem()
-		}
-		switch {
-		case nilable.IsNilValue(client):
+		n.id, own = clientOf(wrapper)
+		if n.id == nil {
 			return nil
-		case client.Kind() == reflect.Pointer:
-			n.id = reflect.NewAt(client.Type().Elem(), client.UnsafePointer()).Interface()
-		default:
-			n.id = wrapper.Interface()
 		}
-		n.known, own = true, driver.UnwrapAny(client)
-		n.recovery.Use(n.id)
+		n.known = true
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
+		n.recovery.Use(n.id)
 	}
 	n.shared = driver.SharedClient(n.id, own)
-	state := driver.StateOf(n.shared)
-	n.refusals = &state.Refusals
-	n.recovery.Share(state)
+	n.state = driver.StateOf(n.shared)
+	n.recovery.Share(n.state)
 	return n
 }
 
@@ -81,42 +71,25 @@ func (n *externalNode) SharedClient() any { return n.shared }
 func (n *externalNode) ID() any { return n.id }
 
 // Idle implements [pool.Idler].
-func (n *externalNode) Idle() int {
-	return n.recovery.Idle(func() int {
-		if redigo, ok := n.id.(interface{ IdleCount() int }); ok {
-			return redigo.IdleCount()
-		}
-		return assumedIdle
-	})
-}
-
-// assumedIdle stands for the number of idle connections if the client does not report it.
-const assumedIdle = 16
+func (n *externalNode) Idle() int { return driver.Idle(n.id) }
 
 // PoolSize implements [pool.Sized].
 func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
+
+// Spreads is like [driver.Node.Spreads].
+func (n *externalNode) Spreads() bool { return n.recovery.Reload != nil || n.Rehashes() }
 
 // Rehashes implements [pool.Rehasher]. It compares the name of the client's type, because this module imports no version
 // of go-redis.
 func (n *externalNode) Rehashes() bool { return reflect.TypeOf(n.id).String() == "*redis.Ring" }
 
-const redsyncRedis = "github.com/go-redsync/redsync/v4/redis/"
-
-// wrapperOf returns the struct that p points to, if p comes from the original redsync. The only field of this struct is
-// the client.
-func wrapperOf(p redis.Pool) (reflect.Value, bool) {
-	v := reflect.ValueOf(p)
-	if v.Kind() != reflect.Pointer || !strings.HasPrefix(v.Type().Elem().PkgPath(), redsyncRedis) {
-		return reflect.Value{}, false
+// retries returns how many times Ask repeats a request whose connection was closed: see [pool.Redis.Ask].
+func (n *externalNode) retries() int {
+	if n.state.Paused() {
+		return 0
 	}
-	v = v.Elem()
-	return v, v.Kind() == reflect.Struct && v.NumField() == 1
+	return n.Idle() + 1
 }
-
-// maxStale limits how many times Ask repeats a request whose connection was closed. The limit is high because a client
-// can keep many idle connections that the server has already closed. The timeout of the request also limits the
-// attempts.
-const maxStale = 64
 
 // Ask implements [pool.Pool].
 func (n *externalNode) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
@@ -137,7 +110,7 @@ func (n *externalNode) send(ctx context.Context, req pool.Request) (pool.Answer,
 	defer cancel()
 	start := cmp.Or(req.FirstSent, time.Now())
 	var broken error // the error of the previous attempt, which the server may or may not have executed
-	for range 1 + maxStale {
+	for try, retries := 0, 0; try <= retries; try++ {
 		again := broken != nil || !req.FirstSent.IsZero()
 		a, err := n.ask(bounded, req, start, again)
 		if err == nil {
@@ -151,8 +124,12 @@ func (n *externalNode) send(ctx context.Context, req pool.Request) (pool.Answer,
 		case !errors.Is(err, pool.ErrClosed):
 			return pool.Answer{}, err
 		}
+		if broken == nil {
+			retries = n.retries()
+		}
 		broken = err
 	}
+	n.state.Pause()
 	return pool.Answer{}, broken
 }
 

@@ -14,12 +14,12 @@ import (
 func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start time.Time, again bool) (a pool.Answer, done bool, err error) {
 	req.Listens = false
 	script, keysAndArgs, ok := req.QueueScript()
-	if ok && n.refusals.Moving(req.Name) {
+	if ok && n.state.Refusals.Moving(req.Name) {
 		a, err = n.askWithoutQueue(conn, req, start, again)
 		a.Queued = err == nil && req.Op == pool.Release && req.Again
 		return a, true, err
 	}
-	if !ok || !n.known || n.refusals.Recent(req.Name) {
+	if !ok || !n.known || n.state.Refusals.Recent(req.Name) {
 		return pool.Answer{}, false, nil
 	}
 	reply, err := conn.Eval(redis.NewScript(2, script.Text, script.Hash), keysAndArgs...)
@@ -33,7 +33,7 @@ func (n *externalNode) askWithQueue(conn redis.Conn, req pool.Request, start tim
 	}
 	a, err = n.askWithoutQueue(conn, req, start, again)
 	if err == nil { // the plain command succeeded, so the server rejects only the queue's script
-		n.refusals.Note(req.Name, refusal)
+		n.state.Refusals.Note(req.Name, refusal)
 		a.Queued = req.Op == pool.Release && req.Again && !pool.Forbidden(refusal)
 	}
 	return a, true, err

@@ -144,7 +144,7 @@ func TestExternalPoolAvoidsTheQueueOfAMovingSlot(t *testing.T) {
 	l.want(waits("a"), yes)
 	l.server.RefuseHelperKeys("")
 	a, err := l.node.Ask(context.Background(), pool.Request{Op: pool.Release, Name: "lock", Value: "a", Again: true, Timeout: time.Minute})
-	if err != nil || a.State != pool.Yes || !a.Queued && l.node.(*externalNode).refusals.Moving("lock") {
+	if err != nil || a.State != pool.Yes || !a.Queued && l.node.(*externalNode).state.Refusals.Moving("lock") {
 		t.Errorf("got %+v, %v, want a release that has not left the queue", a, err)
 	}
 }

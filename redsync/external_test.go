@@ -237,6 +237,27 @@ func TestExternalConnectionClosed(t *testing.T) {
 	}
 }
 
+// If the server closes each new connection, only the first request is repeated.
+func TestExternalPoolWithAFullServer(t *testing.T) {
+	inExternalWorld(t, 1, func(w *world, pools []*externalPool) {
+		p := pools[0]
+		p.change(func() { p.lose = 1 << 20 })
+		const calls = 20
+		for range calls {
+			if w.rs.NewMutex(name).TryLock() == nil {
+				w.Error("got the lock")
+			}
+		}
+		p.change(func() {
+			p.lose = 0
+			acquires := strings.Count(strings.Join(p.sent, " "), pool.Acquire.String())
+			if want := calls + 17; acquires != want {
+				w.Errorf("got %d acquires, want %d", acquires, want)
+			}
+		})
+	})
+}
+
 // Some client libraries, such as go-redis, send a SET NX again if its reply is lost. The second SET NX then fails,
 // because the first one has set the key. Lock must still succeed.
 func TestExternalClientSendsAgain(t *testing.T) {

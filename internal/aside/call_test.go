@@ -18,20 +18,18 @@ func (g gated) Late() {}
 func TestBellRingsOnlyForItsCall(t *testing.T) {
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
-	var g Group
 	var callers sync.WaitGroup
 	for range 4 {
 		callers.Go(func() {
 			for i := range 300 {
 				var first, second Call
 				done, open := make(gated), make(gated)
-				first.TryStart(time.Now(), &g, done)
+				first.Start(time.Now(), done)
 				go close(done)
 				first.WaitFor([]context.Context{t.Context(), cancelled}[i%2], time.Duration(i%3)*time.Microsecond)
-				if err := first.Wait(t.Context(), nil); err != nil {
-					t.Errorf("Wait returned %v", err)
+				for !first.WaitFor(t.Context(), time.Hour) { // a later wait can end early
 				}
-				second.TryStart(time.Now(), &g, open)
+				second.Start(time.Now(), open)
 				go close(open)
 				if !second.WaitFor(t.Context(), time.Hour) {
 					t.Error("WaitFor returned before its task")
@@ -46,7 +44,7 @@ func TestBellRingsOnlyForItsCall(t *testing.T) {
 func TestBellsStayOutOfBubbles(t *testing.T) {
 	call := func(t *testing.T, d time.Duration, task gated) bool {
 		var c Call
-		c.TryStart(time.Now(), new(Group), task)
+		c.Start(time.Now(), task)
 		return c.WaitFor(t.Context(), d)
 	}
 	open := make(gated)

@@ -16,13 +16,17 @@ import (
 // A Batcher is a client that can send several commands in one write.
 type Batcher interface {
 	pool.Subscriber
+	pool.Starter
+	Pause()
+	Paused() bool
+	HidesResends() bool // see [pool.Redis]
 
 	// DoAll sends the commands of a batch in one write, and returns one result for each command. The caller never
 	// cancels ctx. If the client supports timeouts, DoAll returns within the timeout.
 	//
-	// DoAll calls [Batched.Begin] for each command, as late as it can be sure that the command is still unsent. If
+	// DoAll calls [Outgoing.Begin] for each command, as late as it can be sure that the command is still unsent. If
 	// Begin fails, the result of that command is ignored.
-	DoAll(ctx context.Context, timeout time.Duration, commands []*Batched) []Result
+	DoAll(ctx context.Context, timeout time.Duration, commands []*Outgoing) []Result
 }
 
 // A Result is the result of one command. [pool.Commander] describes the possible errors.
@@ -49,10 +53,9 @@ const briefWait = 50 * time.Millisecond
 
 type batching struct {
 	Batcher
-	starter pool.Starter  // the Batcher, or nil if it is not a Starter
-	calls   atomic.Int32  // the number of commands in progress
-	slots   chan struct{} // one element for each of the first maxBatches batches in progress
-	aside   *aside.Group
+	state *State
+	calls atomic.Int32  // the number of commands in progress
+	slots chan struct{} // one element for each of the first maxBatches batches in progress
 
 	mu   sync.Mutex
 	next *batch // the batch that further calls join, or nil; guarded by mu
@@ -62,9 +65,8 @@ var _ pool.Starter = (*batching)(nil)
 
 // Batching returns a Commander that sends the commands of concurrent calls in batches. A call that is the only one in
 // progress goes directly to b.Do.
-func Batching(b Batcher) pool.Subscriber {
-	starter, _ := b.(pool.Starter)
-	return &batching{Batcher: b, starter: starter, slots: make(chan struct{}, maxBatches), aside: new(aside.Group)}
+func Batching(b Batcher, state *State) pool.Subscriber {
+	return &batching{Batcher: b, state: state, slots: make(chan struct{}, maxBatches)}
 }
 
 // A batch contains the commands of several calls.
@@ -73,12 +75,16 @@ type batch struct {
 	deadline time.Time
 	timeout  time.Duration // the timeout of the first call
 	size     int
-	commands []*Batched
+	commands []*Outgoing
 	full     chan struct{} // closed when no further call can join
+
+	inside context.Context // ends when the client library has returned the batch
+	left   context.CancelFunc
 
 	brief   chan struct{} // closed after done, or when the batch is as old as briefWait
 	done    chan struct{}
 	results []Result // the results of the commands; written before done is closed
+	late    bool     // the deadline has passed; written before done is closed
 }
 
 // Rehashes implements [pool.Rehasher]. There is no such method for [pool.Limited], because the number of connections
@@ -108,15 +114,12 @@ func (t *batching) Do(ctx context.Context, timeout time.Duration, args ...any) (
 // Start implements [pool.Starter].
 func (t *batching) Start(ctx context.Context, timeout, wait time.Duration, args []any) (reply any, finish pool.Finish) {
 	if wait < briefWait || ctx.Err() != nil {
-		return nil, Postpone(t, timeout, args)
+		return nil, postpone(t.Do, timeout, args)
 	}
-	switch {
-	case t.calls.Add(1) > 1 && batchable(args):
+	if t.calls.Add(1) > 1 && batchable(args) {
 		reply, finish = t.startInBatch(ctx, timeout, args)
-	case t.starter != nil:
-		reply, finish = t.starter.Start(ctx, timeout, wait, args)
-	default:
-		finish = Postpone(t.Batcher, timeout, args)
+	} else {
+		reply, finish = t.Batcher.Start(ctx, timeout, wait, args)
 	}
 	if finish == nil {
 		t.calls.Add(-1)
@@ -152,7 +155,7 @@ func (t *batching) startInBatch(ctx context.Context, timeout time.Duration, args
 
 // A member is a command that has joined a batch.
 type member struct {
-	Batched
+	Outgoing
 	batch    *batch
 	index    int
 	deadline time.Time
@@ -164,15 +167,15 @@ func (t *batching) wait(ctx context.Context, command *member) (reply any, resent
 	select {
 	case <-b.done:
 	case <-ctx.Done():
-		return nil, false, command.GiveUp(ctx.Err())
+		return nil, false, t.giveUp(command, ctx.Err())
 	}
 	r := b.results[command.index]
 	if r.Err == nil {
 		return r.Reply, r.Resent, nil
 	}
-	err = command.GiveUp(r.Err)
+	err = t.giveUp(command, b.explain(r.Err))
 	left := time.Until(command.deadline)
-	if left <= 0 || !errors.Is(err, pool.ErrClosed) {
+	if left <= 0 || !errors.Is(err, pool.ErrClosed) || t.Paused() {
 		return nil, r.Resent, err
 	}
 	executed := r.Resent || !errors.Is(err, pool.ErrNotSent) && !ReadOnly(err)
@@ -180,13 +183,28 @@ func (t *batching) wait(ctx context.Context, command *member) (reply any, resent
 	return reply, resent || executed, err
 }
 
-// batchable reports whether a command is small, and is a SET NX or a script. Other commands are rare, and some drivers
-// cannot withdraw them from a batch.
+// explain converts the timeouts among the errors of a batch that is done.
+func (b *batch) explain(err error) error {
+	if b.late && !errors.As(err, new(*pool.ServerError)) {
+		return Because(err, pool.NoAnswer(b.timeout))
+	}
+	return OwnTimeout(err)
+}
+
+// giveUp is like [Outgoing.GiveUp], but also records that the client library might still send the command.
+func (t *batching) giveUp(command *member, err error) error {
+	if inside := command.batch.inside; inside.Err() == nil {
+		context.AfterFunc(inside, t.state.abandon(command.Args))
+	}
+	return command.GiveUp(err)
+}
+
+// batchable reports whether a command is small, and is a SET NX or a script. Other commands are rare.
 func batchable(args []any) bool { return SetNXOrScript(args) && Size(args) <= maxBatch/4 }
 
 // join adds a command to the next batch.
 func (t *batching) join(ctx context.Context, timeout time.Duration, args []any) *member {
-	m, size := &member{Batched: Batched{Args: args}, deadline: time.Now().Add(timeout)}, Size(args)
+	m, size := &member{Outgoing: Outgoing{Args: args}, deadline: time.Now().Add(timeout)}, Size(args)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b := t.next
@@ -196,15 +214,16 @@ func (t *batching) join(ctx context.Context, timeout time.Duration, args []any) 
 		}
 		b = &batch{
 			ctx: context.WithoutCancel(ctx), deadline: m.deadline, timeout: timeout,
-			commands: make([]*Batched, 0, min(t.calls.Load(), 64)),
+			commands: make([]*Outgoing, 0, min(t.calls.Load(), 64)),
 			full:     make(chan struct{}), brief: make(chan struct{}), done: make(chan struct{}),
 		}
+		b.inside, b.left = context.WithCancel(context.Background())
 		t.next = b
 		go t.run(b)
 	}
 	m.batch, m.index = b, len(b.commands)
 	b.size += size
-	b.commands = append(b.commands, &m.Batched)
+	b.commands = append(b.commands, &m.Outgoing)
 	return m
 }
 
@@ -245,14 +264,15 @@ func (t *batching) run(b *batch) {
 		t.next = nil
 	}
 	t.mu.Unlock()
-	results, err := aside.Run(ctx, t.aside, nil, func() ([]Result, error) {
+	results, err := aside.Run(ctx, func() ([]Result, error) {
+		defer b.left()
 		left := max(time.Until(b.deadline), 1) // 0 would mean no timeout
 		return t.DoAll(b.ctx, left, b.commands), nil
 	}, func([]Result) {})
 	if err != nil {
 		results = slices.Repeat([]Result{{Err: pool.NoAnswer(b.timeout)}}, len(b.commands))
 	}
-	b.results = results
+	b.results, b.late = results, Ended(ctx)
 	close(b.done)
 	if late.Stop() {
 		close(b.brief)

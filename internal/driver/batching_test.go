@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"runtime"
 	"slices"
 	"strings"
@@ -18,11 +19,12 @@ import (
 
 // A client is a Batcher that replies to each command with the command's last argument.
 type client struct {
-	pool.Subscriber
+	Batcher
 	dial    func()                 // called before a batch is sent; can be nil
 	refused error                  // the error of every attempt to connect, or nil
 	result  func(args []any) error // returns the error of a command in a batch; can be nil
 	sent    chan struct{}          // if it is not nil, DoAll waits for this channel after it has sent a batch
+	paused  bool
 
 	mu      sync.Mutex
 	alone   []string // the commands that Do has sent; guarded by mu
@@ -31,6 +33,8 @@ type client struct {
 
 func last(args []any) string { return args[len(args)-1].(string) }
 
+func (c *client) Paused() bool { return c.paused }
+
 func (c *client) Do(_ context.Context, _ time.Duration, args ...any) (any, bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -38,7 +42,7 @@ func (c *client) Do(_ context.Context, _ time.Duration, args ...any) (any, bool,
 	return last(args), false, nil
 }
 
-func (c *client) DoAll(_ context.Context, _ time.Duration, commands []*Batched) (results []Result) {
+func (c *client) DoAll(_ context.Context, _ time.Duration, commands []*Outgoing) (results []Result) {
 	if c.dial != nil {
 		c.dial()
 	}
@@ -80,7 +84,7 @@ type batchTest struct {
 }
 
 func newBatchTest(t *testing.T, c *client) *batchTest {
-	test := &batchTest{T: t, client: c, batching: Batching(c).(*batching)}
+	test := &batchTest{T: t, client: c, batching: Batching(c, new(State)).(*batching)}
 	test.batching.calls.Add(1)
 	return test
 }
@@ -286,7 +290,7 @@ func (ring) Rehashes() bool   { return true }
 func (ring) Connections() int { return 3 }
 
 func TestBatchingRehashesWithoutLimit(t *testing.T) {
-	if node := NewNode(nil, Batching(ring{})); !node.Rehashes() || node.Connections() != 0 {
+	if node := NewNode(nil, nil, new(State), Batching(ring{}, new(State))); !node.Rehashes() || node.Connections() != 0 {
 		t.Errorf("got Rehashes %v and %d connections, want true and 0", node.Rehashes(), node.Connections())
 	}
 }
@@ -374,7 +378,7 @@ func TestBatchFails(t *testing.T) {
 func TestNoTimeToSendAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newBatchTest(t, &client{})
-		b := &batch{deadline: time.Now().Add(time.Second), timeout: time.Second, done: make(chan struct{})}
+		b := &batch{deadline: time.Now().Add(time.Second), timeout: time.Second, inside: t.Context(), done: make(chan struct{})}
 		b.results = []Result{{Err: Closed(errors.New("EOF"))}}
 		c.batching.next = b
 		time.AfterFunc(time.Second, func() {
@@ -388,4 +392,31 @@ func TestNoTimeToSendAgain(t *testing.T) {
 			t.Errorf("sent %q", sent)
 		}
 	})
+}
+
+func TestNoSecondAttemptDuringAPause(t *testing.T) {
+	c := newBatchTest(t, &client{paused: true, result: func([]any) error { return Closed(io.EOF) }})
+	c.do(t.Context(), time.Hour, "lost", false, pool.ErrClosed)
+	if c.wait.Wait(); len(c.alone) != 0 {
+		t.Errorf("sent %q again", c.alone)
+	}
+}
+
+func TestMayAcquireUntilTheBatchReturns(t *testing.T) {
+	for _, patience := range []time.Duration{time.Second, time.Hour} { // the context or the timeout ends the call
+		synctest.Test(t, func(t *testing.T) {
+			c := newBatchTest(t, &client{sent: make(chan struct{})})
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			acquire := pool.Scripts()["acquire"].Hash
+			c.batching.Do(ctx, time.Minute, "EVALSHA", acquire, int64(1), "name", "value")
+			time.Sleep(time.Hour)
+			during := c.batching.state.MayAcquire("value")
+			close(c.sent)
+			synctest.Wait()
+			if after := c.batching.state.MayAcquire("value"); !during || after {
+				t.Errorf("got MayAcquire %v during the batch and %v afterwards, want true and false", during, after)
+			}
+		})
+	}
 }

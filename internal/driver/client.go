@@ -2,171 +2,79 @@ package driver
 
 import (
 	"context"
-	"errors"
 	"reflect"
-	"slices"
-	"sync"
 )
 
-// This file adapts a Recovery to the clients of redigo and of all versions of go-redis. It uses reflection, because
-// package redsync must do that for the pools of the original redsync without importing these libraries.
+// This file reads exported fields and methods of the clients of redigo and of all versions of go-redis. It uses reflection,
+// because package redsync must do that for the pools of the original redsync without importing these libraries.
+//
+// The argument of MethodByName must be a constant. Otherwise, the linker keeps every exported method of the program.
 
-// Use sets the exported fields of r for the given clients. It ignores clients of unknown types.
-func (r *Recovery) Use(clients ...any) {
-	var closers []func(context.Context)
-	for i, client := range clients {
-		switch c := client.(type) {
-		case interface{ ReloadState(context.Context) }:
-			r.Reload = c.ReloadState
-		case interface{ ReloadState() error }: // before go-redis v8
-			r.Reload = func(context.Context) { c.ReloadState() }
-		}
-		v := reflect.ValueOf(client)
-		if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct || slices.Contains(clients[:i], client) {
-			continue
-		}
-		kind := cached(&clientKinds, v.Type(), kindOf)
-		if kind.poolSize != nil {
-			r.PoolSize = kind.poolSize(v)
-		}
-		if kind.closeIdle != nil {
-			closers = append(closers, func(ctx context.Context) { kind.closeIdle(ctx, v) })
-		}
-	}
-	if len(closers) > 0 {
-		r.CloseIdle = func(ctx context.Context) {
-			for _, closeIdle := range closers {
-				closeIdle(ctx)
-			}
-		}
-	}
-}
-
-// A clientKind contains the functions for one type of client, because it is slow to look up fields and methods by name.
-// Each function may be nil.
-type clientKind struct {
-	poolSize  func(client reflect.Value) int
-	closeIdle func(ctx context.Context, client reflect.Value)
-}
-
-// clientKinds caches the results of kindOf.
-var clientKinds sync.Map
-
-// kindOf returns the functions for t, which is a pointer to a struct.
-func kindOf(t reflect.Type) clientKind {
+// PoolSize returns how many connections to one server a client opens at most. It returns 0 if there is no limit, or if the
+// limit is unknown.
+func PoolSize(client any) int {
+	v := reflect.ValueOf(client)
 	switch {
-	case t.Elem().PkgPath() == "github.com/gomodule/redigo/redis":
-		return clientKind{poolSize: number(t, "MaxActive")}
-	case ofGoRedis(t.Elem()):
-		return clientKind{poolSize(t), idleCloser(t)}
+	case v.Kind() != reflect.Pointer || v.IsNil():
+		return 0
+	case v.Type().Elem().PkgPath() == "github.com/gomodule/redigo/redis":
+		return number(v, "MaxActive")
+	case !ofGoRedis(v.Type().Elem()):
+		return 0
 	}
-	return clientKind{}
+	options := result(v.MethodByName("Options"))
+	size := number(options, "PoolSize")
+	if active := number(options, "MaxActiveConns"); active > 0 { // the first versions of go-redis v9 lack this option
+		return min(size, active)
+	}
+	return size
 }
 
-// number returns a function that reads a field of the struct that a value of type t points to. The function returns 0
-// unless the field is a positive integer.
-func number(t reflect.Type, name string) func(reflect.Value) int {
-	field, ok := t.Elem().FieldByName(name)
-	if !ok || field.Type.Kind() != reflect.Int {
-		return func(reflect.Value) int { return 0 }
+// AssumedIdle stands for the number of idle connections if a client does not report it.
+const AssumedIdle = 16
+
+// Idle returns the number of idle connections of a client with one server, or AssumedIdle.
+func Idle(client any) int {
+	if redigo, ok := client.(interface{ IdleCount() int }); ok {
+		return redigo.IdleCount()
 	}
-	return func(v reflect.Value) int { return max(int(v.Elem().FieldByIndex(field.Index).Int()), 0) }
+	v := reflect.ValueOf(client)
+	if v.Kind() != reflect.Pointer || !ofGoRedis(v.Type().Elem()) || v.Type().Elem().Name() != "Client" {
+		return AssumedIdle
+	}
+	return number(result(v.MethodByName("PoolStats")), "IdleConns")
 }
 
-// poolSize returns a function that tells how many connections to one server the options of a client of go-redis allow.
-// It returns nil if the type t has no options.
-func poolSize(t reflect.Type) func(client reflect.Value) int {
-	method, ok := t.MethodByName("Options")
-	if !ok {
-		return nil
-	}
-	size, maxActive := number(method.Type.Out(0), "PoolSize"), number(method.Type.Out(0), "MaxActiveConns")
-	return func(client reflect.Value) int {
-		options := method.Func.Call([]reflect.Value{client})[0]
-		if active := maxActive(options); active > 0 {
-			return min(size(options), active)
-		}
-		return size(options)
-	}
-}
-
-// idleCloser returns a function that implements [Recovery.CloseIdle] for a type of go-redis, or nil. For a client with
-// several servers, the function closes the connections to all of them, because a hook might change the server of a lock.
-func idleCloser(t reflect.Type) func(context.Context, reflect.Value) {
-	if _, ok := connPoolField(t.Elem()); ok {
-		return closeIdleOf
-	}
-	for _, name := range []string{"ForEachMaster", "ForEachShard"} {
-		if _, ok := t.MethodByName(name); ok {
-			return func(ctx context.Context, client reflect.Value) {
-				each := client.MethodByName(name)
-				visit := reflect.MakeFunc(each.Type().In(each.Type().NumIn()-1), func(args []reflect.Value) []reflect.Value {
-					closeIdleOf(ctx, args[len(args)-1])
-					return []reflect.Value{reflect.Zero(reflect.TypeFor[error]())}
-				})
-				invoke(ctx, each, visit)
-			}
-		}
+// reloader returns the function that reloads the slots of a cluster client of go-redis, or nil for other clients.
+func reloader(client any) func(context.Context) {
+	switch c := client.(type) {
+	case interface{ ReloadState(context.Context) }:
+		return c.ReloadState
+	case interface{ ReloadState() error }: // before go-redis v8
+		return func(context.Context) { c.ReloadState() }
 	}
 	return nil
 }
 
-// connPoolField returns the field of a redis.Client that contains its connection pool. Go-redis exports no way to close
-// idle connections, so the field is unexported. If a later version changes that field or its methods, connPoolField
-// returns false, and probes occupy the idle connections instead.
-func connPoolField(t reflect.Type) (reflect.StructField, bool) {
-	field, ok := t.FieldByName("connPool")
-	if !ok || t.Name() != "Client" || field.Type.Kind() != reflect.Interface {
-		return field, false
+// result calls a method without arguments. It returns the zero Value if the method is missing or has another form.
+func result(method reflect.Value) reflect.Value {
+	if !method.IsValid() || method.Type().NumIn() != 0 || method.Type().NumOut() != 1 {
+		return reflect.Value{}
 	}
-	get, _ := field.Type.MethodByName("Get")
-	remove, _ := field.Type.MethodByName("Remove")
-	return field, knownMethods(get.Type, remove.Type) && field.Type.Implements(reflect.TypeFor[idleCounter]())
+	return method.Call(nil)[0]
 }
 
-// closeIdleOf closes the idle connections of a *redis.Client.
-func closeIdleOf(ctx context.Context, client reflect.Value) {
-	field, ok := connPoolField(client.Type().Elem())
-	if !ok {
-		return
+// number returns a field of the struct that v points to. It returns 0 unless the field is a positive integer.
+func number(v reflect.Value, name string) int {
+	v = reflect.Indirect(v)
+	if v.Kind() != reflect.Struct {
+		return 0
 	}
-	if p, err := client.Elem().FieldByIndexErr(field.Index); err == nil && !p.IsNil() {
-		closeIdle(ctx, reflect.NewAt(field.Type, p.Addr().UnsafePointer()).Elem())
+	switch field := v.FieldByName(name); {
+	case field.CanInt():
+		return max(int(field.Int()), 0)
+	case field.CanUint():
+		return int(field.Uint())
 	}
-}
-
-type idleCounter interface{ IdleLen() int }
-
-// knownMethods reports whether the methods of a connection pool have the signatures that closeIdle expects.
-func knownMethods(get, remove reflect.Type) bool {
-	const conn, ctx = "*pool.Conn", "context.Context"
-	is := func(method reflect.Type, old, recent string) bool {
-		return method != nil && (method.String() == old || method.String() == recent)
-	}
-	return is(get, "func() ("+conn+", error)", "func("+ctx+") ("+conn+", error)") &&
-		is(remove, "func("+conn+", error)", "func("+ctx+", "+conn+", error)")
-}
-
-var errSilent = errors.New("redlatch: the server is silent, so the idle connection may be dead")
-
-// closeIdle closes the idle connections of a pool. Hooks for commands do not see that.
-func closeIdle(ctx context.Context, p reflect.Value) {
-	ctx, cancel := context.WithTimeout(ctx, closeDelay) // the pool dials if another goroutine has taken the last connection
-	defer cancel()
-	idle := p.Interface().(idleCounter)
-	for n := idle.IdleLen(); n > 0 && idle.IdleLen() > 0; n-- {
-		got := invoke(ctx, p.MethodByName("Get"))
-		if !got[1].IsNil() {
-			return
-		}
-		invoke(ctx, p.MethodByName("Remove"), got[0], reflect.ValueOf(errSilent))
-	}
-}
-
-// invoke calls a method of go-redis. It passes ctx as the first argument, unless this version takes no context.
-func invoke(ctx context.Context, method reflect.Value, args ...reflect.Value) []reflect.Value {
-	if method.Type().NumIn() > len(args) {
-		args = append([]reflect.Value{reflect.ValueOf(ctx)}, args...)
-	}
-	return method.Call(args)
+	return 0
 }

@@ -24,9 +24,9 @@ const (
 
 var errNoMaster = errors.New("the client knows no master of the Redis Cluster")
 
-// Subscribe implements [pool.Subscriber] for a Redis Cluster. It calls m with [aside.Run] in the group g.
-func (m Masters) Subscribe(ctx context.Context, g *aside.Group, channel string, subscribed func(), message func(string)) error {
-	return (&fanOut{masters: m, aside: g}).Subscribe(ctx, channel, subscribed, message)
+// Subscribe implements [pool.Subscriber] for a Redis Cluster.
+func (m Masters) Subscribe(ctx context.Context, channel string, subscribed func(), message func(string)) error {
+	return (&fanOut{masters: m}).Subscribe(ctx, channel, subscribed, message)
 }
 
 // A fanOut is one subscription to all masters of a Redis Cluster. A script counts only the subscribers of its own
@@ -40,7 +40,6 @@ type fanOut struct {
 	pool.Commander
 
 	masters Masters
-	aside   *aside.Group
 }
 
 // A masterEvent is a confirmation, a message or the end of the subscription to one master.
@@ -110,7 +109,7 @@ func (f *fanOut) list(ctx context.Context) ([]pool.Subscriber, error) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	masters, err := aside.Run(bounded, f.aside, nil, func() (_ []pool.Subscriber, err error) {
+	masters, err := aside.Run(bounded, func() (_ []pool.Subscriber, err error) {
 		defer RecoverUnimplemented(&err)
 		return f.masters(bounded)
 	}, func([]pool.Subscriber) {})

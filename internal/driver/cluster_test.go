@@ -70,7 +70,7 @@ func listed(masters ...*master) driver.Masters {
 
 // clusterNode returns a node whose own Commander must not be used.
 func clusterNode(masters driver.Masters) *driver.Node {
-	n := driver.NewNode(nil, nil)
+	n := driver.NewNode(nil, nil, new(driver.State), nil)
 	n.Masters = masters
 	return n
 }

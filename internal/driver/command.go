@@ -74,3 +74,15 @@ func is(arg any, word string) bool {
 	s, _ := arg.(string)
 	return len(s) == len(word) && (s == word || strings.EqualFold(s, word))
 }
+
+// EmptyWrite returns a write that has no effect, for the key of the command args. A master rejects the contradictory
+// options, and a replica replies with a plain READONLY error.
+func EmptyWrite(args []any) []any {
+	var key any = ""
+	if keys, ok := Script(args); ok && keys > 0 {
+		key = args[3]
+	} else if _, ok := SetNX(args); ok {
+		key = args[1]
+	}
+	return []any{"SET", key, "", "NX", "XX"}
+}

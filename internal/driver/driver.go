@@ -114,3 +114,31 @@ type closed struct{ err error }
 func (e *closed) Error() string        { return pool.ErrClosed.Error() + ": " + e.err.Error() }
 func (e *closed) Unwrap() error        { return e.err }
 func (e *closed) Is(target error) bool { return target == pool.ErrClosed }
+
+// Because replaces err by reason, but keeps the information that nothing was sent.
+func Because(err, reason error) error {
+	if errors.Is(err, pool.ErrNotSent) {
+		return pool.NotSent(reason)
+	}
+	return reason
+}
+
+// OwnTimeout converts the error of a command whose own context has not ended. If one of the client's timeouts has passed,
+// such as its dial timeout, the result does not match a context error. Use errors.As to find the original error.
+func OwnTimeout(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return Because(err, ownTimeout{err})
+	}
+	return err
+}
+
+type ownTimeout struct{ err error }
+
+func (e ownTimeout) Error() string      { return e.err.Error() }
+func (e ownTimeout) As(target any) bool { return errors.As(e.err, target) }
+
+// DialFailed reports whether the client could not open a connection.
+func DialFailed(err error) bool {
+	var network *net.OpError
+	return errors.As(err, &network) && network.Op == "dial"
+}

@@ -2,7 +2,6 @@ package driver
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/aside"
@@ -14,20 +13,18 @@ var _ pool.Reader = (*Node)(nil)
 // Read implements [pool.Reader]. It helps the client to recover, as Ask does.
 func (n *Node) Read(ctx context.Context, req pool.Request) (pool.Entry, error) {
 	var entry pool.Entry
-	var first sync.Once // a later call connects in the background
-	_, err := n.Recovery.Ask(ctx, req, func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-		e, err := n.Redis.Read(ctx, req)
-		first.Do(func() { entry = e })
-		return pool.Answer{}, err
+	_, err := n.Recovery.Ask(ctx, req, func(ctx context.Context, req pool.Request) (none pool.Answer, err error) {
+		entry, err = n.Redis.Read(ctx, req)
+		return none, err
 	})
 	return entry, err
 }
 
-// Shards implements [pool.Sharded] with a function that might ignore its context. It runs the function in the group g.
-func Shards(ctx context.Context, timeout time.Duration, g *aside.Group, list func(context.Context) ([]pool.Commander, error)) ([]pool.Commander, error) {
+// Shards implements [pool.Sharded] with a function that might ignore its context.
+func Shards(ctx context.Context, timeout time.Duration, list func(context.Context) ([]pool.Commander, error)) ([]pool.Commander, error) {
 	bounded, cancel := WithTimeout(ctx, timeout)
 	defer cancel()
-	shards, err := aside.Run(bounded, g, nil, func() (_ []pool.Commander, err error) {
+	shards, err := aside.Run(bounded, func() (_ []pool.Commander, err error) {
 		defer RecoverUnimplemented(&err)
 		return list(bounded)
 	}, func([]pool.Commander) {})

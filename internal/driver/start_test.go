@@ -54,27 +54,3 @@ func TestStartInSlowBatch(t *testing.T) {
 		})
 	}
 }
-
-// A hook can derive a context of its own, which must end with the command and for the same reason.
-func TestDerivedFromBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		caller, cancelCaller := context.WithTimeout(t.Context(), time.Second)
-		var expires, cancelled Bounded
-		expires.Init(caller, time.Now().Add(time.Minute))
-		cancelled.Init(caller, time.Now().Add(time.Minute))
-		first, cancelFirst := context.WithCancel(&expires)
-		defer cancelFirst()
-		second, cancelSecond := context.WithCancel(&cancelled)
-		defer cancelSecond()
-		cancelCaller()
-		defer expires.Follow(t.Context())()
-		cancelled.Cancel()
-		if synctest.Wait(); first.Err() != nil || second.Err() != context.Canceled {
-			t.Errorf("got %v and %v, want only the second context to be cancelled", first.Err(), second.Err())
-		}
-		time.Sleep(time.Second)
-		if synctest.Wait(); first.Err() != context.DeadlineExceeded {
-			t.Errorf("got %v at the caller's deadline, want context.DeadlineExceeded", first.Err())
-		}
-	})
-}

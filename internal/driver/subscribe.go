@@ -39,13 +39,13 @@ const (
 var errUnresponsive = fmt.Errorf("%w: the server has not replied for %v", pool.ErrClosed, unresponsiveAfter)
 
 // Subscribe implements [pool.Subscriber] on the connection that the "open" function returns. That function might ignore
-// ctx, so Subscribe runs it with [aside.Run] in the group g. The "explain" function converts connection errors into the
+// ctx, so Subscribe runs it with [aside.Run]. The "explain" function converts connection errors into the
 // errors that package pool defines.
-func Subscribe(ctx context.Context, g *aside.Group, open func() (PubSubConn, error), explain func(error) error, subscribed func(), message func(string)) error {
+func Subscribe(ctx context.Context, open func() (PubSubConn, error), explain func(error) error, subscribed func(), message func(string)) error {
 	if err := ctx.Err(); err != nil {
 		return pool.NotSent(err)
 	}
-	conn, err := aside.Run(ctx, g, nil, func() (_ PubSubConn, err error) {
+	conn, err := aside.Run(ctx, func() (_ PubSubConn, err error) {
 		defer RecoverUnimplemented(&err)
 		return open()
 	}, func(conn PubSubConn) {

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -57,7 +56,7 @@ func (w *fakeConn) Close() { close(w.closed) }
 // subscribe calls [driver.Subscribe]. It returns the recorded calls of the two callbacks, and the error of Subscribe.
 func subscribe(ctx context.Context, open func() (driver.PubSubConn, error)) (calls []string, err error) {
 	explain := func(err error) error { return fmt.Errorf("explained: %w", err) }
-	err = driver.Subscribe(ctx, new(aside.Group), open, explain,
+	err = driver.Subscribe(ctx, open, explain,
 		func() { calls = append(calls, "up") }, func(payload string) { calls = append(calls, payload) })
 	return calls, err
 }

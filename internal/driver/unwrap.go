@@ -7,6 +7,10 @@ import (
 	"sync"
 )
 
+// This file finds the clients in a program's wrapper, and in the adapters of rueidis and valkey-go. It reads private fields,
+// but knows none of their names. If it finds no client, commands still pass through the wrapper. Waiting calls then poll,
+// and the wrapper counts as a client of its own, with one server and an unknown number of connections.
+
 // maxDepth limits how many fields, pointers and interfaces Unwrap follows in a row, because wrappers can form a cycle.
 const maxDepth = 16
 

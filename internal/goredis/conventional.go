@@ -1,14 +1,10 @@
 package goredis
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/redlatch/redlatch/internal/driver"
 )
-
-// timeToLive is the index of the time to live in a conventional SET NX.
-const timeToLive = 4
 
 // conventional returns a copy of a command in the form that the methods of go-redis produce. Hooks rely on this form to
 // find the keys: the name is in lower case, and the number of a script's keys is an int. Hooks may edit the copy.
@@ -16,7 +12,7 @@ func conventional(args []any) []any {
 	if milliseconds, ok := driver.SetNX(args); ok {
 		return []any{"set", args[1], args[2], "px", milliseconds, "nx"}
 	}
-	args = slices.Clone(args)
+	args = append(make([]any, 0, len(args)+1), args...) // with room for a mark
 	if keys, ok := driver.Script(args); ok {
 		args[2] = keys
 	}

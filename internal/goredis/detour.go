@@ -1,20 +1,22 @@
 package goredis
 
 import (
-	"context"
-	"time"
-
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A detour sends the commands that look for a working connection. They do not wait for overdue commands, which go-redis
-// keeps on their dead connections until ReadTimeout.
-type detour struct{ *commander }
+// A detour sends the commands that look for a working connection. They do not wait behind a pipeline of an AutoPipeliner.
+type detour struct {
+	driver.Sender
+	commander *commander
+}
 
 // Detour implements [pool.Detourer].
-func (c *commander) Detour() pool.Commander { return detour{c} }
-
-// Do implements [pool.Commander].
-func (d detour) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
-	return d.do(ctx, timeout, args, true)
+func (c *commander) Detour() pool.Commander {
+	d := &detour{c.Sender, c}
+	d.Send = c.sendAlone
+	return d
 }
+
+// Idle implements [pool.Commander].
+func (d *detour) Idle() int { return d.commander.Idle() }

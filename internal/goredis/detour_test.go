@@ -9,13 +9,16 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/pool"
 )
 
 func TestIdleDoesNotAskAClusterClientWithoutSlots(t *testing.T) {
 	c := attempts("OK", false, nil)
 	c.client.Idle = func() int { return 1 }
-	if got := c.Idle(); got != assumedIdle {
-		t.Errorf("before the first reply: got %d, want %d", got, assumedIdle)
+	if got := c.Idle(); got != driver.AssumedIdle {
+		t.Errorf("before the first reply: got %d, want %d", got, driver.AssumedIdle)
 	}
 	c.Do(t.Context(), 0, set...)
 	if got := c.Idle(); got != 1 {
@@ -24,38 +27,29 @@ func TestIdleDoesNotAskAClusterClientWithoutSlots(t *testing.T) {
 }
 
 func TestCallsShareTheDialThatFindsARefusal(t *testing.T) {
-	for name, test := range map[string]struct {
-		connected  bool
-		dial, want error
-		dials      int32
-	}{
-		"refused":       {false, syscall.ECONNREFUSED, syscall.ECONNREFUSED, 2},
-		"another error": {false, errors.New("no such host"), nil, 2}, // a hook of the client might dial another address
-		"connected":     {true, syscall.ECONNREFUSED, nil, 0},
-	} {
+	for connected, want := range map[bool]struct {
+		err   error
+		dials int32
+	}{false: {syscall.ECONNREFUSED, 2}, true: {pool.ErrNoAnswer, 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			var dials atomic.Int32
-			var r refusals
-			c := &Client{
-				Connected: func() bool { return test.connected },
-				Dial: func(context.Context) error {
-					dials.Add(1)
-					time.Sleep(time.Millisecond)
-					return test.dial
-				},
-			}
+			d := redialling(func(context.Context) error {
+				dials.Add(1)
+				return syscall.ECONNREFUSED
+			})
+			d.client.Connected = func() bool { return connected }
 			var calls sync.WaitGroup
-			for i := range 400 {
+			for range 400 {
 				calls.Go(func() {
-					time.Sleep(time.Duration(i) * time.Millisecond)
-					if err := r.check(t.Context(), c); err != test.want {
-						t.Errorf("%s: got %v, want %v", name, err, test.want)
+					if _, _, err := d.Do(t.Context(), 30*time.Millisecond, set...); !errors.Is(err, want.err) {
+						t.Errorf("connected %v: got %v, want %v", connected, err, want.err)
 					}
 				})
+				time.Sleep(time.Millisecond)
 			}
 			calls.Wait()
-			if got := dials.Load(); got != test.dials {
-				t.Errorf("%s: got %d dials, want %d", name, got, test.dials)
+			if got := dials.Load(); got != want.dials {
+				t.Errorf("connected %v: got %d dials, want %d", connected, got, want.dials)
 			}
 		})
 	}

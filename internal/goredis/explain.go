@@ -3,14 +3,41 @@ package goredis
 import (
 	"context"
 	"errors"
-	"net"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
+
+var errNoAttempt = errors.New("go-redis returned neither a reply nor an error: check that MaxRetries is at least -1")
+
+// conclude converts the result of a command that go-redis has returned. The mark of the command may be nil. The last
+// argument is the value that State.Replied had before the command was sent.
+func (c *commander) conclude(reply any, err error, m *mark, connected bool) driver.Result {
+	sent := m.attempts()
+	null := err != nil && errors.Is(err, c.client.Nil)
+	if (err == nil && reply != nil) || (null && sent != 0) {
+		if !connected {
+			c.Replied.Store(true)
+		}
+		if m != nil && sent < 1 {
+			c.markLost.Store(true)
+		}
+		return driver.Result{Reply: reply, Resent: sent > 1}
+	}
+	if err == nil || null { // go-redis v8 sends nothing if MaxRetries is less than -1
+		err = errNoAttempt
+	}
+	stopped := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	if driver.DialFailed(err) || (stopped && c.Trial.Err() != nil) {
+		c.Replied.Store(false)
+		if sent == unknown && !connected { // the client has had no connection before the command either
+			sent = 0
+		}
+	}
+	return driver.Result{Resent: sent > 1, Err: c.explain(sent, err)}
+}
 
 // refusal returns the server's error reply if err wraps one, or else nil.
 func (c *Client) refusal(err error) error {
@@ -25,50 +52,26 @@ func (c *Client) refusal(err error) error {
 }
 
 // explain converts a go-redis error into one of the errors that package pool defines. The parameter "sent" is the
-// number of times that the server may have executed the command. The parameter "bounded" is ctx with the timeout
-// applied.
-func (c *commander) explain(ctx, bounded context.Context, timeout time.Duration, sent int, err error) error {
+// number of times that the server may have executed the command, or unknown.
+func (c *commander) explain(sent int, err error) error {
 	refusal := c.client.refusal(err)
 	switch {
 	case refusal != nil && c.client.Cluster && strings.HasPrefix(refusal.Error(), "MOVED "): // the cluster is changing
 		err = &pool.ServerError{Message: "redirected too often: " + refusal.Error(), Err: err}
+	case driver.ReadOnly(refusal): // go-redis has closed the connection
+		err = driver.Replaced(driver.Refusal(refusal.Error(), err))
 	case refusal != nil:
 		err = driver.Refusal(refusal.Error(), err)
-	case sent == unseen && ctx.Err() == nil && driver.Broken(err):
-		err = driver.Closed(err)
-	case unwritten(sent) && ctx.Err() == nil && !isTimeout(err): // the client could not connect
-		err = driver.ClientClosed(err)
-	case driver.Ended(bounded):
-		err = driver.EndError(ctx, timeout) // the deadline has caused err
 	case sent != 0 && driver.Broken(err):
 		err = driver.Closed(err)
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		err = clientTimeout{err}
-	case sent == unknown:
+	default:
 		err = driver.ClientClosed(err)
 	}
-	if driver.ReadOnly(refusal) {
-		err = driver.Replaced(err) // go-redis has closed the connection
-	}
-	if sent == 0 || sent < 0 && refusal != nil && handshake.MatchString(refusal.Error()) {
+	if sent == 0 || (sent == unknown && beforeSending.MatchString(err.Error())) {
 		return pool.NotSent(err)
 	}
 	return err
 }
 
-// handshake matches the error replies that only the set-up of a connection can cause.
-var handshake = regexp.MustCompile(`^(WRONGPASS|ERR AUTH|ERR DB index|ERR SELECT|ERR max number of clients)\b`)
-
-// isTimeout reports whether err is a timeout or a context error. Such errors do not reveal the underlying problem.
-func isTimeout(err error) bool {
-	var network net.Error
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.As(err, &network) && network.Timeout()
-}
-
-// A clientTimeout is the error of a call that has exceeded one of the client's own timeouts, such
-// as DialTimeout. It never matches context.DeadlineExceeded, because the caller's context is not
-// done. Use errors.As to find the original error.
-type clientTimeout struct{ err error }
-
-func (e clientTimeout) Error() string      { return e.err.Error() }
-func (e clientTimeout) As(target any) bool { return errors.As(e.err, target) }
+// beforeSending matches the errors that only the search for a connection and its set-up can cause.
+var beforeSending = regexp.MustCompile(`^(WRONGPASS|ERR AUTH|ERR DB index|ERR SELECT|ERR max number of clients)\b|connection pool exhausted`)

@@ -1,19 +1,16 @@
 // Package goredis contains the code that the drivers for all versions of go-redis share. It does
 // not import go-redis. Instead, each driver describes its version of go-redis with a [Client].
 //
-// Go-redis differs from other client libraries in two ways. First, it sends a command again if it receives no reply. If
-// the first attempt of a SET NX has acquired the lock, the second attempt fails because the key exists. To detect this,
-// the driver counts how often each command is sent: see [mark]. Second, most versions keep waiting for a reply after
-// the context is done. The driver therefore sends each command in a separate goroutine, and stops waiting for that
-// goroutine when the context is done.
+// Go-redis sends a command again if it receives no reply. If the first attempt of a SET NX has acquired the lock, the
+// second attempt fails because the key exists. To detect this, the driver counts the attempts where it can: see [mark].
 package goredis
 
 import (
 	"context"
 	"errors"
-	"time"
+	"net"
+	"sync/atomic"
 
-	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -27,11 +24,11 @@ type Client struct {
 	// Command returns a command with the given arguments, and a function that sends the command and returns the reply.
 	// The command uses the slice args itself, not a copy. If this version of go-redis supports cancellation, the send
 	// function returns when ctx is done.
-	//
-	// The result cmd is nil if it is unsafe to access the command while go-redis is sending it. The driver then cannot
-	// see whether the server refused an attempt, for example with a Redis Cluster redirection. It therefore assumes
-	// that the server may have executed every attempt.
 	Command func(ctx context.Context, args []any) (cmd Command, send func() (any, error))
+
+	// Direct means that Command passes the arguments of a SET NX or a script straight to go-redis, which writes them once
+	// for each attempt. Only then does the driver use the result cmd, and count the attempts.
+	Direct bool
 
 	// Pipelined is like Command, for a client that sends the commands of all its users in shared pipelines. It receives
 	// each SET NX and each script, except those of a [detour]. It is nil for other clients.
@@ -83,38 +80,48 @@ type Command interface {
 type Result interface{ Result() (any, error) }
 
 // NewNode returns a node that sends each command on its own through the client c.
-func NewNode(c Client) *driver.Node { return c.node(c.commander()) }
+func NewNode(c Client) *driver.Node {
+	cm := c.commander()
+	return cm.node(cm)
+}
 
 // NewBatchingNode is like [NewNode], but sends the commands of concurrent calls in pipelines if c supports them.
 func NewBatchingNode(c Client) *driver.Node {
 	if c.Pipeline == nil {
 		return NewNode(c)
 	}
-	return c.node(driver.Batching(c.commander()))
+	cm := c.commander()
+	return cm.node(driver.Batching(cm, cm.State))
 }
 
-// node returns a node that sends its commands through cm.
-func (c Client) node(cm pool.Commander) *driver.Node {
-	n := driver.NewSharingNode(c.ID, c.shared(), cm)
-	n.Recovery.Use(append([]any{c.ID}, c.Own...)...)
-	if c.Dial != nil && c.Connected != nil {
-		n.Refused = func(ctx context.Context) error { return refusalsOf.Of(n.SharedClient()).check(ctx, &c) }
+// node returns a node that sends its commands through front, which is c or passes them to c.
+func (c *commander) node(front pool.Commander) *driver.Node {
+	n := driver.NewNode(c.client.ID, c.shared, c.State, front)
+	n.Recovery.Use(c.client.Own...)
+	if len(c.client.Own) == 0 {
+		n.Recovery.Use(c.client.ID)
 	}
-	if c.Masters != nil {
-		n.Masters = c.masters
+	n.Several = c.client.Cluster || c.client.Rehashes || c.client.Masters != nil
+	if c.client.Masters != nil {
+		n.Masters = c.client.masters
 	}
 	return n
 }
 
-func (c Client) shared() any { return driver.SharedClient(c.ID, c.Own) }
-
-func (c Client) commander() *commander { return &commander{c, driver.StateOf(c.shared())} }
+func (c Client) commander() *commander {
+	cm := &commander{client: c, shared: driver.SharedClient(c.ID, c.Own)}
+	cm.State, cm.Send = driver.StateOf(cm.shared), cm.send
+	if c.Dial != nil && c.Connected != nil {
+		cm.Obstacle = cm.obstacle
+	}
+	return cm
+}
 
 // masters implements [driver.Masters].
 func (c Client) masters(ctx context.Context) ([]pool.Subscriber, error) {
 	clients, err := c.Masters(ctx)
 	if err != nil {
-		return nil, c.commander().explain(ctx, ctx, 0, 1, err)
+		return nil, c.commander().explain(1, err)
 	}
 	masters := make([]pool.Subscriber, len(clients))
 	for i, master := range clients {
@@ -124,8 +131,10 @@ func (c Client) masters(ctx context.Context) ([]pool.Subscriber, error) {
 }
 
 type commander struct {
-	client Client
-	state  *driver.State
+	driver.Sender
+	client   Client
+	shared   any         // see [pool.Sharer]
+	markLost atomic.Bool // a hook has sent a command without its mark
 }
 
 var (
@@ -133,8 +142,10 @@ var (
 	_ pool.Rehasher  = (*commander)(nil)
 	_ pool.Limited   = (*commander)(nil)
 	_ pool.Detourer  = (*commander)(nil)
-	_ pool.Starter   = (*commander)(nil)
 )
+
+// HidesResends implements [driver.Batcher].
+func (c *commander) HidesResends() bool { return !c.client.Direct || c.markLost.Load() }
 
 // Rehashes implements [pool.Rehasher].
 func (c *commander) Rehashes() bool { return c.client.Rehashes }
@@ -145,53 +156,38 @@ func (c *commander) Connections() int { return c.client.Connections }
 // Idle implements [pool.Commander]. To count its connections, a cluster client that has no slots yet waits for a server.
 // Unless the client is known to have a single server, Idle therefore guesses until the first reply.
 func (c *commander) Idle() int {
-	if c.client.Connections == 0 && !c.state.Replied.Load() {
-		return assumedIdle
+	if c.client.Connections == 0 && !c.Replied.Load() {
+		return driver.AssumedIdle
 	}
 	return c.client.Idle()
 }
 
-const assumedIdle = 16
-
-// reservedTime returns how much of the timeout to set aside, so that [commander.whyNotSent] has time to diagnose a
-// connection failure. It returns 0 if Dial is nil, or if ctx will expire before the timeout does.
-func (c *commander) reservedTime(ctx context.Context, timeout time.Duration) time.Duration {
-	if end, ok := ctx.Deadline(); c.client.Dial == nil || ok && time.Until(end) <= timeout {
-		return 0
+// obstacle implements [driver.Sender.Obstacle]. Recent versions of go-redis dial twenty times before they return the
+// error. If the client has no connection, the driver therefore dials once for all calls.
+func (c *commander) obstacle(ctx context.Context) error {
+	if c.client.Connected() {
+		return nil
 	}
-	return min(timeout/10, maxReserved)
-}
-
-// maxReserved is short, because a client with ContextTimeoutEnabled does not read a reply in the reserved time.
-const maxReserved = 50 * time.Millisecond
-
-// whyNotSent dials the server to find out why the client cannot connect. If it finds no reason within the given
-// duration, it returns err. The extra dial is needed because go-redis hides the reason: it keeps dialling until the
-// context is done, and then returns only the context's error.
-func (c *commander) whyNotSent(ctx context.Context, left time.Duration, err error) error {
-	if left == 0 || !isTimeout(err) {
+	c.Trial.Begin(ctx, func(ctx context.Context) error {
+		err := c.client.Dial(ctx)
+		var network net.Error
+		if errors.As(err, &network) && network.Timeout() { // says no more than the timeout of the command
+			return nil
+		}
 		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, left)
-	defer cancel()
-	_, reason := aside.Run(ctx, &c.state.Aside, nil, func() (any, error) { return nil, c.client.Dial(ctx) }, func(any) {})
-	if reason != nil && !isTimeout(reason) {
-		return reason
-	}
-	return err
+	})
+	return c.Trial.Err()
 }
 
 // Subscribe implements [pool.Subscriber].
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
 	if c.client.Masters != nil {
-		return driver.Masters(c.client.masters).Subscribe(ctx, &c.state.Aside, channel, subscribed, message)
+		return driver.Masters(c.client.masters).Subscribe(ctx, channel, subscribed, message)
 	}
 	if c.client.Subscribe == nil {
 		return pool.ErrNoNotifications
 	}
 	open := func() (driver.PubSubConn, error) { return c.client.Subscribe(ctx, channel) }
-	explain := func(err error) error { return c.explain(ctx, ctx, 0, 1, err) }
-	return driver.Subscribe(ctx, &c.state.Aside, open, explain, subscribed, message)
+	explain := func(err error) error { return c.explain(1, err) }
+	return driver.Subscribe(ctx, open, explain, subscribed, message)
 }
-
-var errNoAttempt = errors.New("go-redis returned neither a reply nor an error: check that MaxRetries is at least -1")

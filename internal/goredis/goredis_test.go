@@ -8,14 +8,12 @@ import (
 	"io"
 	"net"
 	"os"
-	"sync/atomic"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/aside"
-	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -38,21 +36,18 @@ func (c *command) Err() error       { return c.err }
 func (c *command) SetErr(err error) { c.err = err }
 
 // send writes the command to the buffer of a connection.
-func (c *command) send() error {
+func (c *command) send() {
 	for _, arg := range c.args {
 		if m, ok := arg.(encoding.BinaryMarshaler); ok {
-			if _, err := m.MarshalBinary(); err != nil {
-				return err
-			}
+			m.MarshalBinary()
 		}
 	}
-	return nil
 }
 
 // client returns a commander that passes each command to the given function instead of a server.
 func client(process func(ctx context.Context, c *command)) *commander {
-	return &commander{state: new(driver.State), client: Client{
-		Nil: errNil,
+	return Client{
+		ID: new(int), Nil: errNil, Direct: true,
 		Command: func(ctx context.Context, args []any) (Command, func() (any, error)) {
 			c := &command{args: args}
 			return c, func() (any, error) {
@@ -60,7 +55,7 @@ func client(process func(ctx context.Context, c *command)) *commander {
 				return c.value, c.err
 			}
 		},
-	}}
+	}.commander()
 }
 
 // attempts returns a commander whose client makes one attempt for each of the given errors. If keep
@@ -79,7 +74,14 @@ func attempts(value any, keep bool, errs ...error) *commander {
 	})
 }
 
-var set = []any{"SET", "name", "value", "NX", "PX", int64(1000)}
+var (
+	set     = []any{"SET", "name", "value", "NX", "PX", int64(1000)}
+	release = scriptCommand("release", "value")
+)
+
+func scriptCommand(name string, args ...any) []any {
+	return append([]any{"EVALSHA", pool.Scripts()[name].Hash, int64(1), "name"}, args...)
+}
 
 func TestResent(t *testing.T) {
 	moved, loading := reply("MOVED 1 127.0.0.1:1"), fmt.Errorf("hook: %w", reply("LOADING"))
@@ -99,8 +101,9 @@ func TestResent(t *testing.T) {
 		{"lost, then redirected", attempts("OK", true, io.EOF, moved, nil), set, true},
 		{"nil is not a refusal", attempts("OK", true, errNil, nil), set, true},
 		{"refusals are not kept", attempts("OK", false, moved, nil), set, true},
-		{"a script", attempts("OK", true, io.EOF, nil), []any{"EVALSHA", "hash", int64(1), "name", "value"}, true},
-		{"no mark", attempts("OK", true, nil), []any{"GET", "name"}, true},
+		{"a release", attempts("OK", true, io.EOF, nil), release, true},
+		{"a release, once", attempts("OK", true, nil), release, false},
+		{"no mark", attempts("OK", true, io.EOF, nil), []any{"GET", "name"}, false},
 	} {
 		reply, resent, err := c.driver.Do(t.Context(), 0, c.args...)
 		if resent != c.want || err != nil || (reply == nil) != (c.name == "the answer is nil") {
@@ -120,46 +123,6 @@ func TestStaleRefusal(t *testing.T) {
 	})
 	if _, resent, err := d.Do(t.Context(), 0, set...); !resent || err != nil {
 		t.Errorf("got resent %v, %v, want true", resent, err)
-	}
-}
-
-// If Client.Command returns a nil command, the driver cannot see which attempts the server refused, so it counts all of
-// them.
-func TestNoCommand(t *testing.T) {
-	d := attempts("OK", true, reply("MOVED 1 127.0.0.1:1"), nil)
-	command := d.client.Command
-	d.client.Command = func(ctx context.Context, args []any) (Command, func() (any, error)) {
-		_, send := command(ctx, args)
-		return nil, send
-	}
-	if _, resent, err := d.Do(t.Context(), 0, set...); !resent || err != nil {
-		t.Errorf("got resent %v, %v, want true", resent, err)
-	}
-}
-
-func TestMarkIsNotAKey(t *testing.T) {
-	for _, c := range []struct {
-		args []any
-		want int
-	}{
-		{set, 2},
-		{[]any{"EVALSHA", "hash", int64(1), "name"}, -1},
-		{[]any{"eval", "text", int64(1), "name", "value"}, 4},
-		{[]any{"SET", "name", "value"}, 2},
-		{[]any{"GET", "name"}, -1},
-		{[]any{"PING"}, -1},
-		{[]any{"SCRIPT", "LOAD", "text"}, -1},
-	} {
-		args := conventional(c.args)
-		new(mark).insert(args, markable(args))
-		for i, arg := range args {
-			if _, ok := arg.(argument); ok != (i == c.want) {
-				t.Errorf("%v: argument %d is marked: %v", c.args, i, ok)
-			}
-			if fmt.Sprint(arg) != fmt.Sprint(conventional(c.args)[i]) {
-				t.Errorf("%v: argument %d is printed as %v", c.args, i, arg)
-			}
-		}
 	}
 }
 
@@ -217,118 +180,100 @@ func TestClientTimeout(t *testing.T) {
 	}
 }
 
-// slowClient returns a commander whose client ignores the context. The client makes three attempts
-// to send a command, one each minute.
-func slowClient(sent *int) *commander {
-	return client(func(_ context.Context, c *command) {
-		for range 3 {
-			time.Sleep(time.Minute)
-			if c.err = c.send(); c.err != nil {
-				return
-			}
-			*sent++
-		}
-	})
-}
-
-func TestGivenUp(t *testing.T) {
-	for _, c := range []struct {
-		name    string
-		context time.Duration
-		timeout time.Duration
-		sent    int
-		is      []error
+func TestPlaceOfTheMark(t *testing.T) {
+	for _, test := range []struct {
+		args []any
+		want string // the types of the arguments after the name
 	}{
-		{"timeout before", time.Hour, time.Second, 0, []error{pool.ErrNoAnswer, pool.ErrNotSent}},
-		{"context before", time.Second, time.Hour, 0, []error{context.DeadlineExceeded, pool.ErrNotSent}},
-		{"both at once", time.Second, time.Second, 0, []error{context.DeadlineExceeded, pool.ErrNotSent}},
-		{"timeout after", time.Hour, 90 * time.Second, 1, []error{pool.ErrNoAnswer}},
-		{"context after", 150 * time.Second, 0, 2, []error{context.DeadlineExceeded}},
+		{set, "string string string mark string"},
+		{scriptCommand("acquire", "value", int64(1000)), "string int string string mark"},
+		{scriptCommand("vote+wait", "value", int64(1000), "inbox", int64(0)), "string int string string mark string int64"},
+		{release, "string int string string mark"},
+		{scriptCommand("retain", "value", "kept", int64(1000)), "string int string string string mark"},
+		{scriptCommand("extend", "value", int64(1000)), "string int string string int64"},
+		{[]any{"EVAL", "a script of the user", int64(1), "name", "value"}, "string int string string"},
+		{[]any{"SET", "name", "value"}, "string string"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				ctx, cancel := context.WithTimeout(t.Context(), c.context)
-				defer cancel()
-				start, sent := time.Now(), 0
-				_, resent, err := slowClient(&sent).Do(ctx, c.timeout, set...)
-				want := c.context
-				if c.timeout > 0 {
-					want = min(want, c.timeout)
-				}
-				if got := time.Since(start); got != want || resent != (c.sent > 1) {
-					t.Errorf("returned after %v, resent %v, want after %v, %v", got, resent, want, c.sent > 1)
-				}
-				for _, want := range c.is {
-					if !errors.Is(err, want) {
-						t.Errorf("got %v, want an error that matches %v", err, want)
-					}
-				}
-				if errors.Is(err, pool.ErrNotSent) && c.sent > 0 {
-					t.Errorf("got %v after %d attempts", err, c.sent)
-				}
-				time.Sleep(time.Hour)
-				synctest.Wait()
-				if sent != c.sent {
-					t.Errorf("sent %d times in the end, want %d", sent, c.sent)
+		for _, direct := range []bool{true, false} {
+			var types []string
+			d := client(func(_ context.Context, c *command) {
+				for _, arg := range c.args[1:] {
+					types = append(types, strings.TrimPrefix(fmt.Sprintf("%T", arg), "*goredis."))
 				}
 			})
-		})
+			d.client.Direct = direct
+			d.Do(t.Context(), 0, test.args...)
+			if got := strings.Join(types, " "); (direct && got != test.want) || (!direct && strings.Contains(got, "mark")) {
+				t.Errorf("%v, direct %v: got %s, want %s, and a mark only if direct", test.args, direct, got, test.want)
+			}
+		}
 	}
 }
 
-func TestOverdueCallsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var calls atomic.Int32
-		d := client(func(context.Context, *command) {
-			calls.Add(1)
-			time.Sleep(time.Hour)
-		})
-		d.client.Idle = func() int { return 0 }
-		for range aside.Max {
-			if _, _, err := d.Do(t.Context(), time.Second, set...); !errors.Is(err, pool.ErrNoAnswer) {
-				t.Fatalf("got %v, want an error that matches ErrNoAnswer", err)
-			}
-		}
-		if _, _, err := d.Do(t.Context(), time.Second, set...); !errors.Is(err, pool.ErrNoAnswer) || !errors.Is(err, pool.ErrNotSent) {
-			t.Errorf("got %v, want ErrNoAnswer and ErrNotSent", err)
-		}
-		for range aside.MaxUrgent {
-			d.Detour().Do(t.Context(), time.Second, set...)
-		}
-		if got := calls.Load(); got != aside.MaxUrgent {
-			t.Errorf("%d commands hang, want %d", got, aside.MaxUrgent)
-		}
-		time.Sleep(time.Hour)
-	})
-}
-
-// If the client cannot connect before the timeout, the error contains the reason.
-func TestWhyNotSent(t *testing.T) {
-	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+// A call returns in time although go-redis ignores its context. Go-redis has not sent the command yet, but might do so.
+func TestGivenUp(t *testing.T) {
 	for _, test := range []struct {
-		name    string
-		context time.Duration
-		dial    func(ctx context.Context) error
-		want    error
+		context, timeout time.Duration
+		want             error
 	}{
-		{"refused", time.Hour, func(context.Context) error { return refused }, refused},
-		{"refused, and the context ends first", time.Second, func(context.Context) error { return refused }, context.DeadlineExceeded},
-		{"accepted", time.Hour, func(context.Context) error { return nil }, pool.ErrNoAnswer},
-		{"no answer", time.Hour, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, pool.ErrNoAnswer},
-		{"no answer, whatever the context", time.Hour, func(context.Context) error { time.Sleep(time.Hour); return refused }, pool.ErrNoAnswer},
+		{time.Hour, time.Second, pool.ErrNoAnswer},
+		{time.Second, time.Hour, context.DeadlineExceeded},
+		{time.Second, time.Second, context.DeadlineExceeded},
+		{time.Second, 0, context.DeadlineExceeded},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), test.context)
 			defer cancel()
-			sent := 0
-			c := slowClient(&sent)
-			c.client.Dial = test.dial
 			start := time.Now()
-			_, _, err := c.Do(ctx, 2*time.Second, set...)
-			if took := time.Since(start); !errors.Is(err, test.want) || !errors.Is(err, pool.ErrNotSent) || took > min(2*time.Second, test.context) {
-				t.Errorf("%s: got %v after %v, want %v", test.name, err, took, test.want)
+			_, _, err := client(func(context.Context, *command) { time.Sleep(time.Minute) }).Do(ctx, test.timeout, set...)
+			if !errors.Is(err, test.want) || errors.Is(err, pool.ErrNotSent) || time.Since(start) != time.Second {
+				t.Errorf("%+v: got %#v after %v, want no ErrNotSent, after 1s", test, err, time.Since(start))
 			}
-			time.Sleep(2 * time.Hour) // until all goroutines have ended
+			time.Sleep(time.Minute)
+		})
+	}
+}
+
+// redialling returns a commander whose client tries to connect until the context ends.
+func redialling(dial func(context.Context) error) *commander {
+	c := client(func(ctx context.Context, c *command) {
+		<-ctx.Done()
+		c.err = ctx.Err()
+	}).client
+	c.Dial, c.Connected = dial, func() bool { return false }
+	return c.commander()
+}
+
+// If the client cannot connect before the timeout, the error contains the reason.
+func TestReasonForNoConnection(t *testing.T) {
+	const ms = time.Millisecond
+	refused, noHost := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, errors.New("no such host")
+	for name, test := range map[string]struct {
+		context, timeout time.Duration
+		dialTakes        time.Duration
+		dial, want       error
+		after            time.Duration
+	}{
+		"refused":                {time.Hour, time.Minute, ms, refused, refused, 300 * ms},
+		"a short timeout":        {time.Hour, 30 * ms, ms, refused, refused, 20 * ms},
+		"the context ends first": {100 * ms, time.Minute, ms, refused, context.DeadlineExceeded, 100 * ms},
+		"another error":          {time.Hour, time.Second, ms, noHost, noHost, time.Second}, // a hook might dial elsewhere
+		"accepted":               {time.Hour, time.Second, ms, nil, pool.ErrNoAnswer, time.Second},
+		"the dial times out":     {time.Hour, time.Second, ms, os.ErrDeadlineExceeded, pool.ErrNoAnswer, time.Second},
+		"the dial hangs":         {time.Hour, time.Second, time.Minute, refused, pool.ErrNoAnswer, time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), test.context)
+			defer cancel()
+			start := time.Now()
+			_, _, err := redialling(func(context.Context) error {
+				time.Sleep(test.dialTakes)
+				return test.dial
+			}).Do(ctx, test.timeout, set...)
+			if took := time.Since(start).Round(ms); !errors.Is(err, test.want) || took != test.after {
+				t.Errorf("%s: got %v after %v, want %v after %v", name, err, took, test.want, test.after)
+			}
+			time.Sleep(time.Hour)
 		})
 	}
 }
@@ -336,11 +281,22 @@ func TestWhyNotSent(t *testing.T) {
 // If a hook has read the mark, only the refusal of a new connection proves that the command was not sent.
 func TestMarkIsPrinted(t *testing.T) {
 	for failure, notSent := range map[error]bool{io.EOF: false, os.ErrDeadlineExceeded: false, reply("WRONGPASS invalid"): true, errNil: false} {
-		_, resent, err := client(func(_ context.Context, c *command) {
-			c.args[2], c.err = fmt.Sprint(c.args[2]), failure
-		}).Do(t.Context(), 0, set...)
-		if errors.Is(err, pool.ErrNotSent) != notSent || resent != (failure == errNil) {
-			t.Errorf("%v: got %#v, resent %v, want ErrNotSent: %v", failure, err, resent, notSent)
+		d := client(func(_ context.Context, c *command) { c.args[4], c.err = fmt.Sprint(c.args[4]), failure })
+		_, resent, err := d.Do(t.Context(), 0, set...)
+		if errors.Is(err, pool.ErrNotSent) != notSent || resent || d.HidesResends() != (failure == errNil) {
+			t.Errorf("%v: got %#v, resent %v, HidesResends %v, want ErrNotSent: %v", failure, err, resent, d.HidesResends(), notSent)
 		}
 	}
+}
+
+// A server that has just refused a connection may be back. Its replies and broken connections then mean what they say.
+func TestEarlierRefusalProvesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := attempts(nil, false, io.EOF)
+		d.client.Direct = false
+		<-d.Trial.Begin(t.Context(), func(context.Context) error { return syscall.ECONNREFUSED })
+		if _, _, err := d.Do(t.Context(), 0, set...); !errors.Is(err, pool.ErrClosed) || errors.Is(err, pool.ErrNotSent) {
+			t.Errorf("got %#v, want ErrClosed without ErrNotSent", err)
+		}
+	})
 }

@@ -1,6 +1,8 @@
 package goredis
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/redlatch/redlatch/pool"
@@ -21,7 +23,7 @@ func TestPipelinesOfAClusterReceiveOneKey(t *testing.T) {
 		{wait, ""},
 	} {
 		got := ""
-		d := sharing(func(args []any) { got = written(t, args) })
+		d := sharing(func(args []any) { got = strings.TrimSpace(fmt.Sprintln(args...)) })
 		d.client.ClusterPipelines = true
 		if _, _, err := d.Do(t.Context(), 0, c.args...); got != c.want || err != nil {
 			t.Errorf("%v: the pipeline received %q, %v, want %q", c.args, got, err, c.want)

@@ -16,34 +16,21 @@ func (c Client) dropsConnection(err error) bool {
 }
 
 // leaveReplica makes go-redis close its connection to a replica, if the command args has failed with a READONLY error
-// that go-redis might have missed.
-func (c *Client) leaveReplica(ctx context.Context, args []any, err error) {
-	if err != nil && driver.ReadOnly(c.refusal(err)) && !c.dropsConnection(err) {
-		_, send := c.Command(ctx, probe(args))
+// that go-redis might have missed. Go-redis recognizes the reply to the next write, which by default uses the same connection.
+func (c *commander) leaveReplica(ctx context.Context, args []any, err error) {
+	if err != nil && driver.ReadOnly(c.client.refusal(err)) && !c.client.dropsConnection(err) && !c.Paused() {
+		_, send := c.client.Command(ctx, conventional(driver.EmptyWrite(args)))
 		send()
 	}
 }
 
 // leaveReplicaInPipeline is like leaveReplica for a pipeline, whose connection go-redis judges by the first reply alone.
 // Pipelines can have their own pool of connections, which only another pipeline reaches.
-func (c Client) leaveReplicaInPipeline(ctx context.Context, commands []*driver.Batched, results []driver.Result) {
+func (c *commander) leaveReplicaInPipeline(ctx context.Context, commands []*driver.Outgoing, results []driver.Result) {
 	i := slices.IndexFunc(results, func(r driver.Result) bool { return driver.ReadOnly(r.Err) })
-	if i >= 0 && !c.dropsConnection(results[0].Err) {
-		add, exec := c.Pipeline(ctx)
-		add(probe(commands[i].Args))
+	if i >= 0 && !c.client.dropsConnection(results[0].Err) && !c.Paused() {
+		add, exec := c.client.Pipeline(ctx)
+		add(conventional(driver.EmptyWrite(commands[i].Args)))
 		exec()
 	}
-}
-
-// probe returns a write that has no effect, for the key of the command args. A master rejects the contradictory options.
-// A replica replies with a plain READONLY error, and go-redis then closes the connection. By default, the probe uses the
-// connection that was used last.
-func probe(args []any) []any {
-	var key any = ""
-	if keys, ok := driver.Script(args); ok && keys > 0 {
-		key = args[3]
-	} else if _, ok := driver.SetNX(args); ok {
-		key = args[1]
-	}
-	return []any{"set", key, "", "nx", "xx"}
 }

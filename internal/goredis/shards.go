@@ -20,7 +20,7 @@ func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.C
 	case c.client.Shards == nil:
 		return nil, nil
 	}
-	return driver.Shards(ctx, timeout, &c.state.Aside, func(ctx context.Context) (all []pool.Commander, err error) {
+	return driver.Shards(ctx, timeout, func(ctx context.Context) (all []pool.Commander, err error) {
 		var mu sync.Mutex
 		err = c.client.Shards(ctx, func(shard Client) {
 			mu.Lock()

@@ -1,11 +1,9 @@
 package guard
 
 import (
-	"reflect"
 	"sync"
 	"weak"
 
-	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/internal/tasks"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -13,7 +11,7 @@ import (
 // A Group keeps the guard on the nodes of one Locker up to date, from the first call of Note until the Group is closed
 // or garbage collected. All Groups over one client share one watcher. A Group is safe for concurrent use.
 type Group struct {
-	Pools      []pool.Pool
+	Nodes      []Node
 	Background *tasks.Group // counts the visits that Close has cancelled
 
 	mu      sync.Mutex
@@ -21,21 +19,25 @@ type Group struct {
 	closed  bool     // guarded by mu
 }
 
-// A member is a pool of a Group, together with the watcher of its client.
+// A Node is a node of a Group that can keep the guard.
+type Node struct {
+	Pool   pool.Inspector
+	ID     any // see use.id
+	Client *Client
+}
+
+// A member is a node of a Group, together with the watcher of its client.
 type member struct {
-	pool    pool.Inspector
-	id      any // see use.id
-	slot    *slot
+	Node
 	watcher *watcher
 }
 
-// A slot leads to the watcher of a client. The pointer is weak, because a watcher points to its client.
-type slot struct {
+// A Client leads to the watcher of a Redis client. The pointer is weak, because a watcher points to its client. The zero
+// value is ready for use.
+type Client struct {
 	mu      sync.Mutex
 	watcher weak.Pointer[watcher] // guarded by mu
 }
-
-var slots shared.Map[slot]
 
 // Note records a use of the guard. It does not block.
 func (g *Group) Note(u Use) {
@@ -45,15 +47,12 @@ func (g *Group) Note(u Use) {
 		return
 	}
 	if g.members == nil {
-		for _, p := range g.Pools {
-			if inspector, ok := p.(pool.Inspector); ok {
-				s := slots.Of(shared.Client(p))
-				g.members = append(g.members, member{inspector, idOf(p), s, s.join()})
-			}
+		for _, n := range g.Nodes {
+			g.members = append(g.members, member{n, n.Client.join()})
 		}
 	}
 	for _, m := range g.members {
-		m.watcher.note(use{u, m.pool, m.id})
+		m.watcher.note(use{u, m.Pool, m.ID})
 	}
 }
 
@@ -62,7 +61,7 @@ func (g *Group) Close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, m := range g.members {
-		if m.slot.leave(m.watcher) {
+		if m.Client.leave(m.watcher) {
 			m.watcher.close(g.Background)
 		}
 	}
@@ -70,7 +69,7 @@ func (g *Group) Close() {
 }
 
 // join returns the watcher of the client, and counts the caller as one of its Groups.
-func (s *slot) join() *watcher {
+func (s *Client) join() *watcher {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := s.watcher.Value()
@@ -83,17 +82,9 @@ func (s *slot) join() *watcher {
 }
 
 // leave undoes join, and reports whether the caller was the last Group of w.
-func (s *slot) leave(w *watcher) bool {
+func (s *Client) leave(w *watcher) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.groups--
 	return w.groups == 0
-}
-
-// idOf returns the ID of p, or nil if p has no comparable ID.
-func idOf(p pool.Pool) any {
-	if p, ok := p.(pool.Identified); ok && reflect.ValueOf(p.ID()).Comparable() {
-		return p.ID()
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package line_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -83,7 +84,8 @@ func TestReleaseIsNotRepeatedForTheQueue(t *testing.T) {
 		link.LoseReplies(1)
 		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotReleased)
 		time.Sleep(time.Minute)
-		if got := len(link.Requests()); got != 2 {
+		isProbe := func(req pool.Request) bool { return req.Op == pool.Check }
+		if got := len(slices.DeleteFunc(link.Requests(), isProbe)); got != 2 {
 			w.Errorf("got %d releases, want the unanswered one and one more", got)
 		}
 		w.Must(l.Close(w.Context()))

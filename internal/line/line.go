@@ -9,7 +9,6 @@ package line
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/round"
@@ -19,17 +18,27 @@ import (
 // A Line manages all goroutines that are waiting to acquire a lock through the same Locker.
 type Line struct {
 	nodes         *round.Nodes
+	clients       []*Client // one for each node
 	closed        <-chan struct{}
 	queue         processQueue
 	subscriptions subscriptions
-	permitWaiters sync.Map                     // the *permitWaiter for the value of each Ticket that listens
-	observed      atomic.Pointer[observations] // see Line.observation
+	permitWaiters sync.Map // the *permitWaiter for the value of each Ticket that listens
 }
 
-// New returns a Line for a Locker that uses the given nodes. When the caller closes the given channel, all waiting
+// A Client contains what the Lines over one Redis client share. The zero value is ready for use.
+type Client struct {
+	subscriber   subscriber
+	observations observations // of the Lockers whose first node has this client
+}
+
+// New returns a Line for a Locker that uses the given nodes and their clients. When the caller closes the given channel, all waiting
 // calls return an error.
-func New(nodes *round.Nodes, closed <-chan struct{}) *Line {
-	return &Line{nodes: nodes, closed: closed, queue: processQueue{scopes: &nodes.Scopes}, subscriptions: subscriptions{nodes: nodes}}
+func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
+	return &Line{
+		nodes: nodes, clients: clients, closed: closed,
+		queue:         processQueue{scopes: &nodes.Scopes},
+		subscriptions: subscriptions{nodes: nodes, clients: clients},
+	}
 }
 
 // Busy reports whether the lock with the given name is probably taken. If it returns true, the caller should call Wait

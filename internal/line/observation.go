@@ -3,8 +3,6 @@ package line
 import (
 	"sync/atomic"
 	"time"
-
-	"github.com/redlatch/redlatch/internal/shared"
 )
 
 // An observation records what this process has recently found out about a lock. The fields are times in Unix
@@ -17,20 +15,12 @@ type observation struct {
 // observations is indexed by a hash of the lock name. Names with the same hash share an element.
 type observations [64]observation
 
-// observed contains the observations of all Lockers whose first node has the same client. A program that creates a
-// Locker for each request would otherwise learn nothing.
-var observed shared.Map[observations]
-
 // contentionTTL is how long a lock counts as busy after a goroutine had to wait for it.
 const contentionTTL = 10 * time.Second
 
 // observation returns the observation for the lock with the given name. The Locker has at least one node.
 func (l *Line) observation(name string) *observation {
-	all := l.observed.Load()
-	if all == nil {
-		l.observed.CompareAndSwap(nil, observed.Of(shared.Client(l.nodes.All[0].Pool())))
-		all = l.observed.Load()
-	}
+	all := &l.clients[0].observations
 	hash := uint32(2166136261) // FNV-1a
 	for i := range len(name) {
 		hash = (hash ^ uint32(name[i])) * 16777619

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -17,8 +16,6 @@ type subscriber struct {
 	mu      sync.Mutex
 	current *subscription // nil if there is none; guarded by mu
 }
-
-var subscribers shared.Map[subscriber]
 
 // A subscription receives the notifications for all goroutines that wait through one client. It begins when a goroutine
 // has to wait. It ends ten seconds after the last goroutine has stopped waiting, or when all its Lockers are closed.

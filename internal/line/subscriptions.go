@@ -7,14 +7,14 @@ import (
 	"sync"
 
 	"github.com/redlatch/redlatch/internal/round"
-	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // The subscriptions type connects the nodes of one Locker with the subscriptions of their clients. No subscription points
 // back to the Locker, so an abandoned Locker is garbage.
 type subscriptions struct {
-	nodes *round.Nodes
+	nodes   *round.Nodes
+	clients []*Client // one for each node
 
 	mu     sync.Mutex
 	uses   []use // one for each node, or nil until a goroutine waits; guarded by mu
@@ -37,8 +37,8 @@ func (s *subscriptions) add(ctx context.Context, w notifiable, value string) {
 	if s.uses == nil {
 		s.uses = make([]use, len(s.nodes.All))
 		for i, n := range s.nodes.All {
-			if _, ok := n.Pool().(pool.Listener); ok {
-				s.uses[i].client = subscribers.Of(shared.Client(n.Pool()))
+			if _, ok := n.Pool.(pool.Listener); ok {
+				s.uses[i].client = &s.clients[i].subscriber
 			}
 		}
 	}
@@ -57,7 +57,7 @@ func (s *subscriptions) add(ctx context.Context, w notifiable, value string) {
 		u.client.mu.Lock()
 		if u.client.current == nil {
 			inbox = cmp.Or(inbox, "redlatch-"+rand.Text())
-			u.client.subscribe(ctx, n.Pool().(pool.Listener), inbox)
+			u.client.subscribe(ctx, n.Pool.(pool.Listener), inbox)
 		}
 		if u.joined != u.client.current {
 			u.joined = u.client.current

@@ -17,7 +17,7 @@ import (
 func testNodes(n int) *round.Nodes {
 	ns := &round.Nodes{Rule: quorum.Majority(quorum.First(n)), Background: new(tasks.Group)}
 	for range n {
-		ns.All = append(ns.All, node.New(memory.New(), n == 1, ns.Background))
+		ns.All = append(ns.All, node.New(node.Describe(memory.New()), new(node.Server), ns.Background))
 	}
 	return ns
 }

@@ -209,6 +209,22 @@ func TestLostRepliesAreRecovered(t *testing.T) {
 	})
 }
 
+// A user's pool might ignore FirstSent. Its answer to the second copy then does not show who has set the key.
+func TestOwnKeyDoesNotCountAsTaken(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			req.FirstSent = time.Time{}
+			return w.Faulty[0].Ask(ctx, req)
+		})).NewMutex(locktest.Name)
+		w.Faulty[0].LoseReplies(1)
+		if err := m.TryLock(w.Context()); !errors.Is(err, redlatch.ErrNoQuorum) || errors.Is(err, redlatch.ErrTaken) {
+			w.Errorf("got %v, want ErrNoQuorum", err)
+		}
+		time.Sleep(time.Second)
+		w.WantNoKeys()
+	})
+}
+
 // A delayed copy of a release could delete the next lock with the same value.
 func TestSharedValueIsSentOnce(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {

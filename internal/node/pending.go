@@ -78,13 +78,11 @@ type release struct {
 }
 
 // expired reports whether the release is no longer needed, or has failed for too long.
-func (r *release) expired(now time.Time, unresponsive bool) bool {
-	// The node may still run the acquire when it recovers.
-	hangs := unresponsive && r.times > Once
+func (r *release) expired(now time.Time) bool {
 	// A client's entry in the wait queue outlives the key. If the release removes such an entry, keep it until it has
 	// failed several times. Otherwise, a release that was stuck behind others could be dropped without being sent.
 	late := r.req.Again && r.backoff < maxBackoff
-	return !now.Before(r.last) || !now.Before(r.until) && !hangs && !late
+	return !now.Before(r.last) || (!now.Before(r.until) && !late)
 }
 
 func (r *release) matches(req pool.Request) bool {
@@ -123,7 +121,7 @@ func (n *Node) Release(ctx context.Context, req Pending, times Confirmations, af
 		scope: n.Scopes.Of(ctx),
 		final: req.Final,
 		due:   now.Add(after),
-		until: now.Add(req.Expiry).Add(unresponsiveTTL), // two additions, because Expiry plus TTL could overflow
+		until: now.Add(req.Expiry).Add(silenceLasts), // two additions, because the sum of the durations could overflow
 		last:  now.Add(req.Expiry).Add(maxUnresponsive),
 		times: times,
 	}
@@ -182,17 +180,17 @@ func (n *Node) sameRelease(r *release) int {
 	})
 }
 
-// takeDue moves the releases that must be sent now to n.sending, and returns them. If none is due, it returns the time
+// takeDue moves the releases that must be sent now to s.sending, and returns them. If none is due, it returns the time
 // until the next one, or 0 if there is no next one. The caller holds mu.
-func (n *Node) takeDue(now time.Time) (due []*release, wait time.Duration) {
+func (s *Server) takeDue(now time.Time) (due []*release, wait time.Duration) {
 	room := 1
-	if n.confirming {
-		room = min(1+n.backlog()/perSender, maxSenders)
+	if s.confirming {
+		room = min(1+s.backlog()/perSender, maxSenders)
 	}
-	if n.connections > 0 { // leave half of the connections to the program
-		room = min(room, max(1, n.connections/2))
+	if len(s.releases) > 0 && s.releases[0].node.poolSize > 0 { // leave half of the connections to the program
+		room = min(room, max(1, s.releases[0].node.poolSize/2))
 	}
-	for _, r := range n.releases {
+	for _, r := range s.releases {
 		if !r.suspended && (len(due) < room || r.compare(due[room-1]) < 0) {
 			due = append(due[:min(len(due), room-1)], r)
 			slices.SortStableFunc(due, (*release).compare)
@@ -203,16 +201,16 @@ func (n *Node) takeDue(now time.Time) (due []*release, wait time.Duration) {
 	}
 	due = slices.DeleteFunc(due, func(r *release) bool { return r.due.After(now) })
 	for _, r := range due {
-		i := slices.Index(n.releases, r)
-		n.releases = slices.Delete(n.releases, i, i+1)
+		i := slices.Index(s.releases, r)
+		s.releases = slices.Delete(s.releases, i, i+1)
 	}
-	n.sending = slices.Clone(due)
+	s.sending = slices.Clone(due)
 	return due, 0
 }
 
 // backlog returns the number of pending releases, weighted by their urgency. The caller holds mu.
-func (n *Node) backlog() (sum int) {
-	for _, r := range n.releases {
+func (s *Server) backlog() (sum int) {
+	for _, r := range s.releases {
 		if sum++; r.req.Again {
 			sum += queueWeight - 1
 		}
@@ -221,16 +219,16 @@ func (n *Node) backlog() (sum int) {
 }
 
 // dropExpired removes the releases that are no longer needed, or have failed for too long. The caller holds mu.
-func (n *Node) dropExpired(now time.Time) {
-	n.releases = slices.DeleteFunc(n.releases, func(r *release) bool { return r.expired(now, !n.unresponsive.IsZero()) })
-	n.pending.Store(len(n.releases) > 0)
+func (s *Server) dropExpired(now time.Time) {
+	s.releases = slices.DeleteFunc(s.releases, func(r *release) bool { return r.expired(now) })
+	s.pending.Store(len(s.releases) > 0)
 }
 
 // postpone extends the deadline of each pending release whose key the node might still set. The caller holds mu.
-func (n *Node) postpone(now time.Time) {
-	for _, r := range n.releases {
+func (s *Server) postpone(now time.Time) {
+	for _, r := range s.releases {
 		if r.times > Once {
-			r.until = now.Add(r.req.Expiry).Add(unresponsiveTTL)
+			r.until = now.Add(r.req.Expiry).Add(silenceLasts)
 		}
 	}
 }
@@ -262,13 +260,15 @@ func (n *Node) resume(ctx context.Context, req pool.Request) {
 	}
 }
 
-// retry sends a pending release. If the release is not complete after that, it stays pending.
-func (n *Node) retry(r *release) {
+// retry sends a pending release. If the release is not complete after that, it stays pending. The result is the error of
+// this attempt.
+func (n *Node) retry(r *release) error {
 	req := Request{Request: r.req}
 	req.Timeout = n.usualTimeout(req.Timeout)
+	early := n.late != nil && n.late.MayAcquire(req.Value) // read first, because the acquire can overtake this release
 	a, err := n.send(r.ctx, &req)
 	now := time.Now()
-	complete := r.recordAnswer(a, err, now) || n.Permanent(&r.req, err)
+	complete := r.recordAnswer(a, err, early, now) || n.Permanent(&r.req, err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	complete = complete || r.superseded
@@ -280,6 +280,7 @@ func (n *Node) retry(r *release) {
 		n.postpone(now)
 	}
 	n.pending.Store(len(n.releases)+len(n.sending) > 0)
+	return err
 }
 
 // keep makes a release pending again. The caller holds mu.
@@ -292,18 +293,19 @@ func (n *Node) keep(r *release) {
 }
 
 // recordAnswer records how the node has answered the release, and reports whether the release is complete. If the
-// release is not complete, recordAnswer also sets the time of the next attempt.
-func (r *release) recordAnswer(a pool.Answer, err error, now time.Time) bool {
+// release is not complete, recordAnswer also sets the time of the next attempt. A release is early if the client library
+// could still send its acquire afterwards.
+func (r *release) recordAnswer(a pool.Answer, err error, early bool, now time.Time) bool {
 	soon := min(Reordered, r.req.Timeout)
 	switch {
 	case r.final && err == nil && a.State == pool.Yes:
 		return true
 	case err != nil || a.Queued: // the server may be loading, busy, or not yet a master
-		r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
-		r.due = now.Add(r.backoff)
+		r.backOff(now)
 		return false
 	case r.times <= Once, a.State == pool.Yes && !r.req.Reused:
-		return true
+		r.backOff(now)
+		return !early
 	case a.State == pool.Yes: // other acquires of the value may still take effect
 		r.due = now.Add(soon)
 		return false
@@ -314,4 +316,10 @@ func (r *release) recordAnswer(a pool.Answer, err error, now time.Time) bool {
 		r.due = now.Add(soon)
 	}
 	return false
+}
+
+// backOff delays the next attempt for longer than the previous one.
+func (r *release) backOff(now time.Time) {
+	r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
+	r.due = now.Add(r.backoff)
 }

@@ -267,3 +267,35 @@ func TestReleaseIsRetriedUntilTheKeyExpires(t *testing.T) {
 		}
 	})
 }
+
+// A lateClient keeps the first acquire for two seconds, and sends it although its caller has given up.
+type lateClient struct {
+	pool.Pool
+	used, holding atomic.Bool
+}
+
+func (c *lateClient) Bounded() bool          { return true }
+func (c *lateClient) MayAcquire(string) bool { return c.holding.Load() }
+
+func (c *lateClient) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if c.used.Swap(true) {
+		return c.Pool.Ask(ctx, req)
+	}
+	c.holding.Store(true)
+	time.AfterFunc(2*time.Second, func() {
+		c.Pool.Ask(context.Background(), req)
+		c.holding.Store(false)
+	})
+	return vanish(ctx, req)
+}
+
+func TestAcquireInsideTheClientIsReleasedAfterwards(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		l := redlatch.New(&lateClient{Pool: w.Nodes[0]})
+		ctx, cancel := context.WithTimeout(w.Context(), 10*time.Millisecond)
+		defer cancel()
+		w.WantErr(l.NewMutex(locktest.Name).TryLock(ctx), context.DeadlineExceeded)
+		time.Sleep(3 * time.Second)
+		w.WantNoKeys()
+	})
+}

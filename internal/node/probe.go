@@ -11,11 +11,16 @@ import (
 )
 
 const (
-	// maxInterval limits the time before the first probe, so that a long node timeout does not use up the Patience.
-	maxInterval = 400 * time.Millisecond
+	// probeLasts is the longest timeout of a probe, if the client has enough connections. Most clients close a connection
+	// at the timeout, so a stall or a handshake of up to this duration costs no connection.
+	probeLasts = 5 * time.Second
+
+	// maxSingles limits the probes under way that do not stand for an idle connection. They are at least minSpacing apart.
+	maxSingles = 8
+	minSpacing = 200 * time.Millisecond
 
 	// If a pool does not report its idle connections, their number is assumed to be minIdle plus the number of
-	// requests in progress, up to maxIdle.
+	// requests under way, up to maxIdle.
 	minIdle = 16
 	maxIdle = 64
 
@@ -26,48 +31,168 @@ const (
 	connectionPoll = 10 * time.Millisecond
 )
 
-// probes limits the requests that look for a working connection while a node is silent. All exchanges of the node share
-// these requests, so their number does not grow with the number of calls.
+// An urgency tells why a caller wants a probe.
+type urgency uint8
+
+const (
+	spare  urgency = iota // no call waits, but later calls profit from a working connection
+	needed                // a call waits for the server
+)
+
+// A prober looks for a working connection while a server is silent. Each caller that notices the silence asks the prober,
+// which sends only the probes that are due. A probe changes nothing on the server.
 //
-// A client dials only when it has no idle connection. Each probe occupies an idle connection, and the probes under way
-// double until none is left. From then on, single probes try new connections. A client with few connections receives
-// one probe at a time instead, and its idle connections are given only a short time each.
-type probes struct {
+// Usually, single probes follow each other. But a client dials only when it has no idle connection, and a gateway may have
+// dropped all of them. For a call that waits, the probes therefore double until each idle connection has one.
+type prober struct {
 	mu       sync.Mutex
-	running  int       // probes under way that were sent after the latest answer; guarded by mu
-	answers  int       // how many probes were answered; guarded by mu
-	limit    int       // the most probes that may be under way; guarded by mu
+	search   *search   // nil after an answer; guarded by mu
 	next     time.Time // when further probes may be sent; guarded by mu
 	answered time.Time // when the latest probe that has an answer was sent; guarded by mu
-	single   bool      // the client has few connections, and has reported idle ones; guarded by mu
 }
 
-// answeredSince reports whether the node has answered a probe that was sent at the given time or later.
-func (p *probes) answeredSince(t time.Time) bool {
+// A search consists of the probes between two answers. It is guarded by the mu of its prober.
+type search struct {
+	needed     bool      // a call has waited for the server
+	idle       int       // how many probes may be under way for the sake of idle connections
+	running    int       // the probes under way
+	lastSingle time.Time // when the latest single probe was sent
+}
+
+// probe sends the probes that are due. They name the lock of req and carry the values of ctx, so that they reach the same
+// server as req.
+func (n *Node) probe(ctx context.Context, req *Request, u urgency) {
+	now, p := time.Now(), &n.prober
+	underWay := n.want(now)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now.Before(p.next) {
+		return
+	}
+	if p.search == nil || (p.search.running == 0 && now.Sub(p.next) > MaxPatience) {
+		p.search = new(search)
+	}
+	s, idle := p.search, 0
+	if u == needed {
+		idle = n.idle(underWay)
+	}
+	if u == needed && !s.needed {
+		s.needed, s.idle, s.lastSingle = true, s.running+idle, time.Time{}
+	}
+	room := n.room(underWay, s.idle)
+	check := pool.Request{Op: pool.Check, Name: req.Name, Value: req.Value, Detour: u == needed}
+	check.Timeout = n.usualTimeout(min(probeLasts, maxSingles*req.spacing()))
+	if s.idle+1 >= room || n.idler == nil { // the idle connections might have to take turns
+		turns := time.Duration(max(1, s.idle/room))
+		check.Timeout = n.usualTimeout(max(n.probePatience(req)/turns, req.pace()))
+	}
+	for range s.due(now, idle, room, req.spacing()) {
+		s.running++
+		p.next = now.Add(req.pace())
+		n.recordProbe(now)
+		go n.sendProbe(context.WithoutCancel(ctx), n.poolFor(req), check, s, now)
+	}
+}
+
+// due returns how many probes to send now, if so many idle connections are left to try. At most room probes may be under
+// way. A single probe without an answer is followed by the next one after the given spacing.
+func (s *search) due(now time.Time, idle, room int, spacing time.Duration) int {
+	switch {
+	case s.running >= min(room, s.idle+maxSingles):
+		return 0
+	case idle > 0 && s.running < s.idle:
+		return min(s.running+1, idle, s.idle-s.running, room-s.running)
+	case s.running > 0 && now.Sub(s.lastSingle) < spacing:
+		return 0
+	}
+	s.lastSingle = now
+	return 1
+}
+
+// sendProbe sends a probe of the search s, which was due at the given time.
+func (n *Node) sendProbe(ctx context.Context, via pool.Pool, check pool.Request, s *search, sent time.Time) {
+	_, err := via.Ask(ctx, check)
+	n.measure(sent, err)
+	n.prober.finish(s, sent, err)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.hear(err)
+}
+
+// finish records the result of a probe that the search s has sent at the given time.
+func (p *prober) finish(s *search, sent time.Time, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s.running--
+	if (err == nil || Refused(err)) && sent.After(p.answered) {
+		p.search, p.answered = nil, sent // the other probes might never return
+	}
+}
+
+// idle returns the number of the client's idle connections to the server.
+func (n *Node) idle(underWay int) int {
+	idle := min(minIdle+underWay, maxIdle)
+	if n.idler != nil {
+		idle = n.idler.Idle()
+	}
+	if n.poolSize > 0 { // a client with several servers reports the sum
+		return min(idle, n.poolSize)
+	}
+	return idle
+}
+
+// room returns how many probes may be under way. They leave a quarter of the pool to the program. If so many idle
+// connections must take turns anyway, they leave about half of the free connections.
+func (n *Node) room(underWay, idle int) int {
+	switch most := n.poolSize - n.poolSize/4 - underWay; {
+	case n.poolSize == 0:
+		return 1 << 20
+	case n.poolSize <= fewConnections:
+		return 1
+	case idle+1 < most:
+		return most
+	}
+	return max(n.poolSize-underWay, 0)/2 + 1
+}
+
+// probePatience returns how long req can wait for a suspect connection, and still have time to try another connection.
+func (n *Node) probePatience(req *Request) time.Duration {
+	patience := n.usualTimeout(MaxPatience / 2)
+	if req.Patience > 0 {
+		patience = min(patience, req.Patience/2)
+	}
+	return max(patience, req.Timeout)
+}
+
+// answeredSince reports whether the server has answered a probe that was sent at the given time or later.
+func (p *prober) answeredSince(t time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.answered.Before(t)
 }
 
-// recent reports whether probes are under way, or were sent within the last MaxPatience.
-func (p *probes) recent() bool {
+// recent reports whether a probe might still occupy a connection.
+func (p *prober) recent() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.running > 0 || time.Since(p.next) < MaxPatience
+	return time.Since(p.next) < probeLasts
 }
 
-// askWhenFree passes req to the pool. While the node is being probed, or connections are borrowed, it waits if the client
+// askWhenFree passes req to a pool. While the node is being probed, or connections are borrowed, it waits if the client
 // has no free connection. The client might otherwise have had one. If a starter has already sent req, the last argument
 // completes that attempt.
-func (n *Node) askWhenFree(ctx context.Context, req pool.Request, started func(context.Context) (pool.Answer, error)) (a pool.Answer, err error) {
+func (n *Node) askWhenFree(ctx context.Context, via pool.Pool, req pool.Request, started func(context.Context) (pool.Answer, error)) (a pool.Answer, err error) {
 	for ; ; started = nil {
 		borrowed := n.Borrowed.Load() > 0
 		if started != nil {
 			a, err = started(ctx)
 		} else {
-			a, err = n.pool.Ask(ctx, req)
+			a, err = via.Ask(ctx, req)
 		}
-		if !exhausted(err) || req.Timeout <= connectionPoll || !n.probes.recent() && !borrowed && n.Borrowed.Load() == 0 {
+		if !exhausted(err) || req.Timeout <= connectionPoll {
+			return a, err
+		}
+		if !borrowed && n.Borrowed.Load() == 0 && !n.prober.recent() {
 			return a, err
 		}
 		select {
@@ -83,80 +208,4 @@ func (n *Node) askWhenFree(ctx context.Context, req pool.Request, started func(c
 // the same words for that.
 func exhausted(err error) bool {
 	return err != nil && errors.Is(err, pool.ErrNotSent) && strings.Contains(err.Error(), "connection pool exhausted")
-}
-
-// probe sends the probes that are due. They name the lock of e, so that they reach the same server.
-func (e *exchange) probe(now time.Time) {
-	n, p := e.node, &e.node.probes
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if now.Before(p.next) {
-		return
-	}
-	idle := min(minIdle+int(n.awaited.Load()), maxIdle)
-	if idler, ok := n.pool.(pool.Idler); ok {
-		idle = idler.Idle()
-	}
-	maxNew := int(e.probeTimeout()/e.interval()) + 1 // so many probes on new connections can overlap
-	if p.running == 0 {
-		p.limit = idle + maxNew
-	}
-	limit := p.limit
-	if n.connections > 0 { // leave about half of the free connections to the program
-		limit = min(limit, max(1, (n.connections-int(n.awaited.Load()))/2+1))
-	}
-	count, delay := min(p.running+1, idle, p.limit-maxNew-p.running), e.pace()
-	if count <= 0 {
-		count, delay = 1, e.interval()
-	}
-	req := pool.Request{Op: pool.Check, Name: e.Name, Value: e.Value, Timeout: e.probeTimeout(), Detour: true}
-	if p.single = p.single || idle > 0 && n.connections > 0 && n.connections <= fewConnections; p.single {
-		if limit = 1; idle > 0 {
-			req.Timeout, delay = max(e.pace(), n.usualTimeout(0)), 0
-		}
-	}
-	for range min(count, limit-p.running) {
-		p.running, p.next = p.running+1, now.Add(delay)
-		go n.tryConnection(context.WithoutCancel(e.ctx), req, now, p.answers)
-	}
-}
-
-// tryConnection sends a probe. The last arguments are the time and the value of probes.answers when the probe was due.
-func (n *Node) tryConnection(ctx context.Context, req pool.Request, sent time.Time, answers int) {
-	_, err := n.pool.Ask(ctx, req)
-	answered := err == nil || Refused(err)
-	if answered {
-		n.responds()
-	}
-	p := &n.probes
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.answers == answers {
-		p.running--
-	}
-	if answered && sent.After(p.answered) {
-		p.answers, p.running, p.answered = p.answers+1, 0, sent // the other probes might never return
-	}
-}
-
-// interval returns the time between two probes on new connections.
-func (r *Request) interval() time.Duration { return min(r.Timeout, r.Patience, maxInterval) }
-
-// pace returns the time between two steps while the node is silent.
-func (e *exchange) pace() time.Duration { return max(e.interval()/4, time.Millisecond) }
-
-// silence returns how long a copy may be unanswered before its connection is suspect.
-func (e *exchange) silence() time.Duration {
-	return min(e.node.usualTimeout(e.interval()), max(e.interval(), e.Patience/3))
-}
-
-// probeTimeout returns how long a suspect connection is given. It leaves time to try another connection.
-func (e *exchange) probeTimeout() time.Duration {
-	return max(e.Timeout, min(e.Patience/2, e.node.usualTimeout(MaxPatience/2)))
-}
-
-// usualTimeout returns the given timeout, or a longer one if the node's latest answer to a request with Patience was
-// slow. Without that, a slow node would never confirm a request for which no call waits.
-func (n *Node) usualTimeout(timeout time.Duration) time.Duration {
-	return max(timeout, min(2*time.Duration(n.took.Load()), MaxPatience))
 }

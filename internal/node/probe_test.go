@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -217,5 +219,89 @@ func TestUncrowdedExtendIsSentOnce(t *testing.T) {
 		if got := changes(w); len(got) != 2 {
 			w.Errorf("the node received %v, want one acquire and one extension", got)
 		}
+	})
+}
+
+// The client closes a connection whose request has timed out.
+func TestStallClosesNoConnection(t *testing.T) {
+	for _, idle := range []int{1, 25} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			c := &client{Pool: w.Faulty[0], size: 40, idle: idle}
+			stall(w, 2900*time.Millisecond)
+			w.Must(redlatch.New(c).NewMutex(locktest.Name).TryLock(w.Context()))
+			synctest.Wait()
+			if c.idle < idle || c.idle > idle+4 {
+				w.Errorf("the client has %d connections, want its %d and at most four more", c.idle, idle)
+			}
+		})
+	}
+}
+
+// 1,000 calls a second wait for a stall of two seconds.
+func TestStallOpensFewConnections(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		c := &client{Pool: w.Faulty[0], size: 10000}
+		l := redlatch.New(c)
+		stall(w, 2*time.Second)
+		var calls sync.WaitGroup
+		for i := range 1999 {
+			calls.Go(func() { w.Must(l.NewMutex(fmt.Sprint(i)).TryLock(w.Context())) })
+			time.Sleep(time.Millisecond)
+		}
+		synctest.Wait()
+		if c.peak > 410 {
+			w.Errorf("%d connections were busy, want about those of the first node timeout", c.peak)
+		}
+		calls.Wait()
+	})
+}
+
+// A sharded client reaches several servers. The server of each name that begins with "hung" does not answer.
+type sharded struct {
+	pool.Pool
+	proxied bool // the client sees only a proxy
+}
+
+func (sharded) Bounded() bool   { return true }
+func (s sharded) Spreads() bool { return !s.proxied }
+
+func (s sharded) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	if strings.HasPrefix(req.Name, "hung") {
+		return vanish(ctx, req)
+	}
+	return s.Pool.Ask(ctx, req)
+}
+
+func TestHungMasterDoesNotHoldBackTheOthers(t *testing.T) {
+	for proxied, hungCalls := range map[bool]int{false: 1000, true: 60} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			l := redlatch.New(sharded{w.Nodes[0], proxied})
+			for i := range hungCalls {
+				go l.NewMutex(fmt.Sprint("hung", i)).TryLock(w.Context())
+			}
+			time.Sleep(time.Second)
+			w.WantDuration(0, func() { w.Must(l.NewMutex(locktest.Name).TryLock(w.Context())) })
+		})
+	}
+}
+
+// Each call gives up before the client has connected.
+func TestProbeCompletesASlowHandshake(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var connected atomic.Bool
+		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if !connected.Load() {
+				dial := req
+				dial.Timeout = min(req.Timeout, time.Second)
+				if _, err := vanish(ctx, dial); ctx.Err() != nil || req.Timeout < time.Second {
+					return pool.Answer{}, pool.NotSent(err)
+				}
+				connected.Store(true)
+			}
+			return w.Nodes[0].Ask(ctx, req)
+		})).NewMutex(locktest.Name, redlatch.WithNodeTimeout(100*time.Millisecond))
+		w.WantErr(m.TryLock(w.Context()), pool.ErrNoAnswer)
+		time.Sleep(2 * time.Second)
+		w.Must(m.TryLock(w.Context()))
 	})
 }

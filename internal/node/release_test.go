@@ -36,7 +36,7 @@ func TestReleaseIsComplete(t *testing.T) {
 		{"a release that fails again and again is repeated after a second at the latest", Thrice, false, 800 * ms, 0, refused, false, time.Second, 3},
 	} {
 		r := release{req: pool.Request{Timeout: timeout, Reused: test.reused}, times: test.times, backoff: test.backoff}
-		complete := r.recordAnswer(pool.Answer{State: test.state}, test.err, now)
+		complete := r.recordAnswer(pool.Answer{State: test.state}, test.err, false, now)
 		if complete != test.complete {
 			t.Errorf("%s: complete is %v, want %v", test.rule, complete, test.complete)
 		}
@@ -49,25 +49,22 @@ func TestReleaseIsComplete(t *testing.T) {
 func TestReleaseExpires(t *testing.T) {
 	now := time.Now()
 	for _, test := range []struct {
-		rule         string
-		until, last  time.Duration // from now
-		times        Confirmations
-		queued       bool          // the release also removes the client from the wait queue
-		backoff      time.Duration // of the last failure
-		unresponsive bool
-		want         bool
+		rule        string
+		until, last time.Duration // from now
+		times       Confirmations
+		queued      bool          // the release also removes the client from the wait queue
+		backoff     time.Duration // of the last failure
+		want        bool
 	}{
-		{"a release is needed until the key has expired", 1, time.Hour, Once, false, 0, false, false},
-		{"a release has expired with the key", 0, time.Hour, Once, false, 0, false, true},
-		{"a node that has answered the acquire needs no release after that, even if it is unresponsive", 0, time.Hour, Once, false, 0, true, true},
-		{"an unresponsive node may still run the acquire", 0, time.Hour, Thrice, false, 0, true, false},
-		{"the place in the wait queue lasts longer than the key", 0, time.Hour, Once, true, maxBackoff / 2, false, false},
-		{"a node that has refused the release again and again may have lost the queue", 0, time.Hour, Once, true, maxBackoff, false, true},
-		{"a node that responds has run the acquire by the time when the key must have expired", 0, time.Hour, Thrice, false, 0, false, true},
-		{"a release is dropped in any case after its last time", 1, 0, Thrice, true, 0, true, true},
+		{"a release is needed until the key has expired", 1, time.Hour, Once, false, 0, false},
+		{"a release has expired with the key", 0, time.Hour, Once, false, 0, true},
+		{"the place in the wait queue lasts longer than the key", 0, time.Hour, Once, true, maxBackoff / 2, false},
+		{"a node that has refused the release again and again may have lost the queue", 0, time.Hour, Once, true, maxBackoff, true},
+		{"a node that responds has run the acquire by the time when the key must have expired", 0, time.Hour, Thrice, false, 0, true},
+		{"a release is dropped in any case after its last time", 1, 0, Thrice, true, 0, true},
 	} {
 		r := release{req: pool.Request{Again: test.queued}, until: now.Add(test.until), last: now.Add(test.last), times: test.times, backoff: test.backoff}
-		if got := r.expired(now, test.unresponsive); got != test.want {
+		if got := r.expired(now); got != test.want {
 			t.Errorf("%s: expired is %v, want %v", test.rule, got, test.want)
 		}
 	}
@@ -98,7 +95,7 @@ func TestReleaseOrder(t *testing.T) {
 func TestNextRelease(t *testing.T) {
 	now := time.Now()
 	at := func(due time.Duration, suspended bool) *release {
-		return &release{due: now.Add(due), suspended: suspended}
+		return &release{node: new(Node), due: now.Add(due), suspended: suspended}
 	}
 	for _, test := range []struct {
 		rule     string
@@ -111,7 +108,7 @@ func TestNextRelease(t *testing.T) {
 		{"a suspended release is not due", []*release{at(1, true), at(3, false), at(2, false)}, 2},
 		{"all releases may be suspended", []*release{at(1, true)}, -1},
 	} {
-		n := &Node{server: &server{releases: slices.Clone(test.releases)}}
+		n := &Server{releases: slices.Clone(test.releases)}
 		got := -1
 		if due, _ := n.takeDue(now.Add(3)); len(due) == 1 {
 			got = slices.Index(test.releases, due[0])

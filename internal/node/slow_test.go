@@ -2,8 +2,8 @@ package node_test
 
 import (
 	"context"
-	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -102,45 +102,61 @@ func TestSlowNodeHasNotFailed(t *testing.T) {
 	})
 }
 
-// A node is slow when eight requests are under way and the first of them was sent more than 5 ms ago. A node is
-// unresponsive when one request has timed out. If it is the only node of a Locker, it is unresponsive when sixteen
-// requests have timed out.
+// A node is slow when it has answered none of eight requests for more than 5 ms. It is unresponsive when it has been silent
+// for a node timeout, until no call has tried to use it for another second.
 func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 	const timeout = 50 * time.Millisecond
 	for _, test := range []struct {
-		only               bool
-		requests           int
-		after              time.Duration
-		unresponsive, slow bool
+		requests int
+		after    time.Duration
+		want     node.Condition
 	}{
-		{requests: 7, after: 5*time.Millisecond + 1},
-		{requests: 8, after: 5 * time.Millisecond},
-		{requests: 8, after: 5*time.Millisecond + 1, slow: true},
-		{requests: 1, after: timeout - 1},
-		{requests: 1, after: timeout, unresponsive: true},
-		{only: true, requests: 15, after: timeout},
-		{only: true, requests: 16, after: timeout, unresponsive: true},
+		{7, 5*time.Millisecond + 1, node.Answering},
+		{8, 5 * time.Millisecond, node.Answering},
+		{8, 5*time.Millisecond + 1, node.Slow},
+		{1, timeout - 1, node.Answering},
+		{1, timeout, node.Unresponsive},
+		{1, timeout + time.Second, node.Unresponsive},
+		{1, timeout + time.Second + 1, node.Answering},
 	} {
-		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				ended := make(chan struct{})
-				hung := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
-					<-ended
-					return pool.Answer{}, nil
-				})
-				var background tasks.Group
-				n := node.New(hung, test.only, &background)
-				for range test.requests {
-					go n.Ask(t.Context(), node.Request{Request: pool.Request{Op: pool.Check, Timeout: timeout}})
-				}
-				time.Sleep(test.after)
-				unresponsive, slow := n.Condition(time.Now())
-				if unresponsive != test.unresponsive || slow != test.slow {
-					t.Errorf("got unresponsive = %v and slow = %v", unresponsive, slow)
-				}
-				close(ended)
-				background.Wait(t.Context())
+		synctest.Test(t, func(t *testing.T) {
+			ended := make(chan struct{})
+			defer close(ended)
+			hung := locktest.PoolFunc(func(context.Context, pool.Request) (pool.Answer, error) {
+				<-ended
+				return pool.Answer{}, nil
 			})
+			n := node.New(node.Describe(hung), new(node.Server), new(tasks.Group))
+			for range test.requests {
+				go n.Ask(t.Context(), node.Request{Request: pool.Request{Op: pool.Check, Timeout: timeout}})
+			}
+			time.Sleep(test.after)
+			if got := n.Condition(time.Now(), timeout); got != test.want {
+				t.Errorf("%+v: got the condition %v", test, got)
+			}
 		})
 	}
+}
+
+// A node that answers its probes, but too late, would delay every split vote.
+func TestLateNodeIsSkippedUntilItIsFastAgain(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		lockFor := func(d time.Duration) (acquires int) {
+			w.Sent(2)
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+				w.Must(w.Lock().Unlock(w.Context()))
+			}
+			return len(slices.DeleteFunc(w.Sent(2), func(op pool.Op) bool { return op != pool.Acquire }))
+		}
+		w.Faulty[2].Delay(0, 2*locktest.NodeTimeout)
+		lockFor(2 * time.Second)
+		if got := lockFor(10 * time.Second); got != 0 {
+			w.Errorf("the late node received %d acquires, want none", got)
+		}
+		w.Faulty[2].Delay(0, 0)
+		lockFor(2 * time.Second)
+		if got := lockFor(time.Second); got != 10 {
+			w.Errorf("the recovered node received %d acquires, want 10", got)
+		}
+	})
 }

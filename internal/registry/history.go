@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/shared"
-	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -17,7 +15,7 @@ const maxHistories = 128
 // A history contains the state of all Registries with the same rule and the same Redis clients. It points to no client.
 type history struct {
 	rule    quorum.Rule
-	clients []*client
+	clients []*Client
 
 	last          atomic.Int64 // when Due last returned true, or was first called, in Unix nanoseconds
 	lastReporting atomic.Int64 // like last, for the callers that report conflicts
@@ -29,22 +27,17 @@ type history struct {
 	asking []atomic.Bool // for each node, whether a request is under way
 }
 
-// A client stands for a Redis client. It stores the histories of the configurations that begin with this client.
-type client struct {
+// A Client stands for a Redis client. It stores the histories of the configurations that begin with this client. The zero
+// value is ready for use.
+type Client struct {
 	mu        sync.Mutex
 	histories []*history // the oldest first; guarded by mu
 }
 
-var clients shared.Map[client]
-
 // historyOf returns the history of a configuration.
-func historyOf(rule quorum.Rule, pools []pool.Pool) *history {
-	if len(pools) == 0 {
+func historyOf(rule quorum.Rule, all []*Client) *history {
+	if len(all) == 0 {
 		return new(history)
-	}
-	all := make([]*client, 0, 8)
-	for _, p := range pools {
-		all = append(all, clients.Of(shared.Client(p)))
 	}
 	first := all[0]
 	first.mu.Lock()
@@ -57,7 +50,7 @@ func historyOf(rule quorum.Rule, pools []pool.Pool) *history {
 	if len(first.histories) == maxHistories {
 		first.histories = slices.Delete(first.histories, 0, 1)
 	}
-	h := &history{rule: rule, clients: slices.Clone(all), names: make([][]string, len(all)), asking: make([]atomic.Bool, len(all))}
+	h := &history{rule: rule, clients: all, names: make([][]string, len(all)), asking: make([]atomic.Bool, len(all))}
 	first.histories = append(first.histories, h)
 	return h
 }

@@ -53,15 +53,15 @@ type Conflict struct {
 	Configuration message.Func // see Directory.Text
 }
 
-// New returns the Registry of a client that uses the given pools. The rule defines which sets of nodes form a quorum.
+// New returns the Registry of a client that uses the given pools and their clients. The rule defines which sets of nodes form a quorum.
 // The first callback reports whether a node is currently unresponsive, and the second runs a task in a new goroutine.
 //
 // If any pool is not a [pool.Registrar], the Registry registers nothing. A registration must list the names of all
 // nodes, and only a Registrar can report its name.
-func New(rule quorum.Rule, pools []pool.Pool, unresponsive func(node int) bool, start func(task func())) *Registry {
+func New(rule quorum.Rule, pools []pool.Pool, clients []*Client, unresponsive func(node int) bool, start func(task func())) *Registry {
 	r := &Registry{
 		rule: rule, nodes: make([]pool.Registrar, 0, len(pools)), unresponsive: unresponsive, start: start,
-		history: historyOf(rule, pools),
+		history: historyOf(rule, clients),
 	}
 	for _, p := range pools {
 		registrar, ok := p.(pool.Registrar)

@@ -426,10 +426,11 @@ func TestDue(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var pools []pool.Pool
+			var clients []*registry.Client
 			for range test.nodes {
-				pools = append(pools, memory.New())
+				pools, clients = append(pools, memory.New()), append(clients, new(registry.Client))
 			}
-			r := registry.New(quorum.Majority(quorum.First(test.nodes)), pools, nil, nil)
+			r := registry.New(quorum.Majority(quorum.First(test.nodes)), pools, clients, nil, nil)
 			for i, at := range test.at {
 				if got := r.Due(start.Add(at), true); got != test.want[i] {
 					t.Errorf("call %d, at %v: got %v, want %v", i, at, got, test.want[i])

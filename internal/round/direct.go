@@ -2,10 +2,12 @@ package round
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
 )
 
 // askDirectly implements Ask for a single node. It needs no lane and no Round.
@@ -39,7 +41,10 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *Request) Tally {
 	if err == nil {
 		err = noVote(&q.Request, a)
 	}
-	if !t.Ended {
+	if t.Ended && errors.Is(err, pool.ErrNoAnswer) {
+		t.Silent = quorum.First(1)
+	}
+	if !t.Ended || t.Silent != 0 {
 		c.observe(ctx, 0, q.Op, err)
 	}
 	t.count(0, a, err)

@@ -69,7 +69,7 @@ func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, 
 	q.Spend(time.Since(r.start))
 	second := ns.newRound(ctx, c, q)
 	second.needs.Store(q.Patience > 0)
-	second.insists.Store(q.Patience > 0)
+	second.insists.Store(true)
 	second.timer.Reset(second.limit())
 	defer second.dismiss()
 	second.answers = r.answers // one loop waits for the answers to both requests
@@ -83,6 +83,7 @@ func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, 
 			r.giveUp(ctx, t)
 		case why == ended:
 			raised.Ended = true
+			second.countSilent(ctx, &raised)
 		case a.round == second:
 			if a.State == pool.Yes && a.Fence < q.Fence {
 				a.err = errNotRaised

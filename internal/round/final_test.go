@@ -51,7 +51,7 @@ func TestFinalReleaseInABusyLaneReplacesAPendingOne(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		ns := &round.Nodes{Rule: quorum.Majority(quorum.First(3)), Background: new(tasks.Group)}
 		for _, faulty := range w.Faulty {
-			ns.All = append(ns.All, node.New(faulty, false, ns.Background))
+			ns.All = append(ns.All, node.New(node.Describe(faulty), new(node.Server), ns.Background))
 		}
 		c := &round.Claim{Owner: holder{}, Value: "value", Lanes: ns.NewLanes()}
 		q := round.Request{Request: pool.Request{Name: locktest.Name, Value: c.Value, Expiry: time.Minute, Timeout: time.Second}}

@@ -153,7 +153,7 @@ func (r *Round) reasonNotToSend(i int) error {
 	}
 	var err error
 	if !r.insists.Load() {
-		if err = n.Unavailable(r.q.Timeout); err == nil && r.slow.Has(i) {
+		if err = n.Unavailable(r.ctx, &r.q.Request); err == nil && r.slow.Has(i) {
 			err = errSlow
 		}
 	}

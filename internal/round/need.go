@@ -8,8 +8,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// This file decides which nodes the quorum needs. A Round with Patience waits for these nodes beyond the node timeout,
-// and asks them even if they are slow or unresponsive.
+// This file decides which nodes the quorum needs. A Round asks these nodes even if they are slow or unresponsive. With
+// Patience, it also waits for them beyond the node timeout.
 
 var _ node.Caller = (*Round)(nil)
 
@@ -23,7 +23,7 @@ func (r *Round) Stray(n *node.Node, anew bool) { r.claim.Stray(n, anew) }
 // limit returns how long the round waits for a node, counted from its start.
 func (r *Round) limit() time.Duration {
 	switch {
-	case !r.needs.Load():
+	case r.q.Patience == 0, !r.needs.Load():
 		return r.q.Timeout
 	case r.split.Load(): // the client blocks other clients meanwhile, so it waits only as long as redsync does
 		return min(max(r.q.Timeout, r.q.Expiry/20), r.q.Patience)

@@ -67,7 +67,7 @@ func TestSlowNodeDecidesASplitVote(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {
 				w.Faulty[2].Delay(0, 1500*time.Millisecond)
 				w.Must(w.Locker.NewMutex("other").Lock(w.Context()))
-				time.Sleep(locktest.NodeTimeout + 1) // node 2 now counts as unresponsive
+				time.Sleep(time.Second + 1) // node 2 now counts as unresponsive
 				w.Take(0)
 				w.Faulty[1].Delay(0, time.Millisecond) // the vote seems lost before it is split
 				w.Lock(append(options, redlatch.WithExpiry(time.Minute))...)

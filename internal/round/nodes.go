@@ -25,13 +25,12 @@ type Nodes struct {
 
 // slow returns the slow nodes. If the other nodes are not enough for a quorum, it returns an empty set. The second
 // result contains the unresponsive nodes.
-func (ns *Nodes) slow(now time.Time) (slow, unresponsive quorum.Set) {
+func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive quorum.Set) {
 	for i, n := range ns.All {
-		isUnresponsive, isSlow := n.Condition(now)
-		if isSlow {
+		switch n.Condition(now, timeout) {
+		case node.Slow:
 			slow = slow.With(i)
-		}
-		if isUnresponsive {
+		case node.Unresponsive:
 			unresponsive = unresponsive.With(i)
 		}
 	}

@@ -6,6 +6,7 @@ package round
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,7 +27,7 @@ type Round struct {
 	timer   *time.Timer // ends the wait for answers
 	slow    quorum.Set  // nodes that are not asked, because they are slow
 
-	needs   atomic.Bool // the request has Patience, and the quorum depends on further answers
+	needs   atomic.Bool // the quorum depends on further answers
 	split   atomic.Bool // a quorum has answered an acquire, but the vote is split
 	insists atomic.Bool // slow and unresponsive nodes are asked too
 
@@ -75,7 +76,7 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *Request) (Tally, *Round) {
 	r := ns.newRound(ctx, c, *q)
 	defer r.timer.Stop()
-	r.needs.Store(q.Patience > 0)
+	r.needs.Store(true)
 	t := r.send(ctx, quorum.First(len(ns.All)))
 	r.decide(ctx, &t)
 	if q.Op == pool.Extend {
@@ -105,6 +106,7 @@ func (r *Round) decide(ctx context.Context, t *Tally) {
 			}
 		case ended:
 			t.Ended = true
+			r.countSilent(ctx, t)
 		}
 	}
 }
@@ -130,8 +132,8 @@ func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time)
 // for nodes that are known to be slow.
 func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 	now := time.Now()
-	slow, _ := r.nodes.slow(now)
-	for _, i := range slow.Nodes() {
+	slow, unresponsive := r.nodes.slow(now, r.q.Timeout)
+	for _, i := range (slow | unresponsive).Nodes() {
 		if !t.Counted(i) {
 			t.count(i, pool.Answer{}, errSlow)
 		}
@@ -187,6 +189,20 @@ func (r *Round) giveUp(ctx context.Context, t *Tally) {
 	}
 }
 
+// countSilent records an error for each node that has been silent for a node timeout when ctx ends.
+func (r *Round) countSilent(ctx context.Context, t *Tally) {
+	for i, n := range r.nodes.All {
+		if t.Counted(i) {
+			continue
+		}
+		if err := n.Silent(r.start, r.q.Timeout, ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
+			t.Silent = t.Silent.With(i)
+			t.count(i, pool.Answer{}, err)
+			r.observe(ctx, i, err)
+		}
+	}
+}
+
 // askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease. No quorum
 // depends on the answers, so no node receives a second copy of q.
 func (ns *Nodes) askSome(ctx context.Context, c *Claim, q Request, some quorum.Set) (Tally, *Round) {
@@ -214,7 +230,7 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
 // send sends the request to the given nodes.
 func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
-	slow, unresponsive := ns.slow(r.start)
+	slow, unresponsive := ns.slow(r.start, r.q.Timeout)
 	r.slow = slow
 	t := ns.newTally(&r.q.Request)
 	if r.needs.Load() && t.noQuorumWithout(unresponsive) {

@@ -18,6 +18,7 @@ type Tally struct {
 	Absent  quorum.Set    // nodes that have no key
 	Unknown quorum.Set    // nodes that have failed, but may have run the request
 	NoVote  quorum.Set    // nodes that have set the key, but whose votes do not count: see node.ErrNoVote
+	Silent  quorum.Set    // nodes that had been silent for a node timeout when the caller's context ended
 	Errs    []error       // nil if no node has failed
 	Answers []pool.Answer // nil if the request had none of Wait, Explain and Permits
 	Ended   bool          // the caller's context ended before the result was decided

@@ -32,6 +32,6 @@ func Through(adapter any, node pool.Pool) pool.Pool {
 		}
 		return direct(ctx, args, last)
 	}
-	c.DoBlocking = nil // it would bypass the wrapper
+	c.wrapped = true
 	return NewNode(c)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
 )
 
 // The limit applies to all pools of a client together.
@@ -36,11 +38,11 @@ func TestDetoursUseFewConnectionsAndCloseThem(t *testing.T) {
 			})
 		}
 		calls.Wait()
-		time.Sleep(2 * linger)
+		time.Sleep(time.Minute)
 		mu.Lock()
 		defer mu.Unlock()
-		if dialled != maxDetours || idle != 0 {
-			t.Errorf("%d of %d connections are open, want 0 of %d", idle, dialled, maxDetours)
+		if dialled != driver.MaxSpares || idle != 0 {
+			t.Errorf("%d of %d connections are open, want 0 of %d", idle, dialled, driver.MaxSpares)
 		}
 	})
 }

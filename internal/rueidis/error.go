@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"regexp"
-	"time"
 
-	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -22,29 +19,19 @@ type refusal interface {
 }
 
 // explain converts an error of the client into an error of package pool. It returns nil for a null reply, which the
-// client libraries treat as an error. The parameter "bounded" is ctx with the timeout applied. The parameter
-// "once" means that the client is known to have made a single attempt.
-func explain(ctx, bounded context.Context, timeout time.Duration, once bool, err error) error {
+// client libraries treat as an error. The parameter "once" means that the client is known to have made a single attempt.
+func explain(once bool, err error) error {
 	var refused refusal
-	var network *net.OpError
-	contextErr := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	switch {
 	case errors.As(err, &refused) && refused.IsNil():
 		return nil
 	case refused != nil:
 		return driver.Refusal(replyText(refused), err)
-	case err == aside.ErrFull:
-		return pool.NotSent(driver.EndError(ctx, timeout))
-	case bounded.Err() != nil:
-		return driver.EndError(ctx, timeout)
-	case errors.As(err, &network) && network.Op == "dial" && once && !errors.Is(err, context.Canceled):
-		if contextErr { // the client's own timeout has passed; the caller's context is not done
-			err = errors.New(err.Error())
-		}
+	case driver.DialFailed(err) && once && !errors.Is(err, context.Canceled):
 		return pool.NotSent(err)
-	case contextErr:
-		// The context error comes from another call that was using or dialling the same connection. Our own context is
-		// not done, so a retry can succeed.
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		// The context error comes from another call that was using or dialling the same connection. Unless our own caller
+		// has given up, a retry can succeed.
 		return fmt.Errorf("%w: %v", pool.ErrClosed, err)
 	case driver.Broken(err):
 		return driver.Closed(err)

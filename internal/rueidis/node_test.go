@@ -81,8 +81,8 @@ func TestErrors(t *testing.T) {
 				return nil, test.err
 			}})
 			_, resent, err := node.Commander().Do(t.Context(), time.Minute, "GET", "name")
-			if resent != (test.sent > 1) {
-				t.Errorf("got resent %v after %d attempts", resent, test.sent)
+			if resent {
+				t.Errorf("got resent after a count of %d, which a hook might have raised", test.sent)
 			}
 			if test.match == nil && err != nil {
 				t.Errorf("got %v, want no error", err)
@@ -101,24 +101,25 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
-	for _, test := range []struct {
-		err    reply
-		sent   int
-		resent bool
-	}{
-		{"WRONGTYPE", 1, false},
-		{"WRONGTYPE", 2, true},
-	} {
-		node := NewNode(Client{Do: func(ctx context.Context, _ []any, _ bool) (any, error) {
-			for range test.sent {
+func TestRefusal(t *testing.T) {
+	const refused = reply("WRONGTYPE")
+	c := newCommander(Client{Do: func(context.Context, []any, bool) (any, error) { return nil, refused }})
+	if _, _, err := c.Do(t.Context(), 0, "GET", "name"); !errors.As(err, new(*pool.ServerError)) || !errors.Is(err, refused) {
+		t.Errorf("got %#v, want the server's error", err)
+	}
+}
+
+func TestOnlyASingleAttemptIsCertain(t *testing.T) {
+	for count := range 3 {
+		c := newCommander(Client{Do: func(ctx context.Context, _ []any, _ bool) (any, error) {
+			for range count {
 				ctx.Err()
 			}
-			return nil, test.err
+			return nil, reply("")
 		}})
-		_, resent, err := node.Commander().Do(t.Context(), 0, "GET", "name")
-		if !errors.As(err, new(*pool.ServerError)) || !errors.Is(err, test.err) || resent != test.resent {
-			t.Errorf("%v, sent %d times: got %#v, resent: %v", test.err, test.sent, err, resent)
+		_, resent, err := c.Do(t.Context(), 0, "SET", "name", "value", "NX", "PX", int64(1000))
+		if resent || err != nil || c.HidesResends() != (count != 1) {
+			t.Errorf("a count of %d: got resent %v, %v, HidesResends %v", count, resent, err, c.HidesResends())
 		}
 	}
 }
@@ -141,6 +142,7 @@ func TestTimeouts(t *testing.T) {
 		if _, _, err := commander.Do(ctx, time.Minute, "GET", "name"); !errors.Is(err, pool.ErrNotSent) {
 			t.Errorf("got %v, want ErrNotSent, since the context was done", err)
 		}
+		time.Sleep(driver.ConnectTime)
 	})
 }
 
@@ -149,13 +151,13 @@ func TestTimeouts(t *testing.T) {
 func TestBatch(t *testing.T) {
 	refused := reply("WRONGTYPE")
 	readOnly := reply("READONLY You can't write against a read only replica.")
-	c := &commander{client: Client{DoAll: func(_ context.Context, commands [][]any) []driver.Result {
+	c := newCommander(Client{DoAll: func(_ context.Context, commands [][]any) []driver.Result {
 		if len(commands) != 5 {
 			t.Errorf("got %d commands, want 5", len(commands))
 		}
 		return []driver.Result{{Reply: "OK"}, {Err: reply("")}, {Err: refused}, {Err: io.EOF}, {Err: readOnly}}
-	}}}
-	commands := []*driver.Batched{{}, {}, {}, {}, {}, {}}
+	}})
+	commands := []*driver.Outgoing{{}, {}, {}, {}, {}, {}}
 	commands[0].GiveUp(context.Canceled)
 	results := c.DoAll(t.Context(), time.Minute, commands)
 	for i, want := range []error{nil, nil, nil, refused, pool.ErrClosed, pool.ErrClosed} {
@@ -183,5 +185,80 @@ func TestReplyText(t *testing.T) {
 		if got := replyText(reply(text)); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
+	}
+}
+
+// The client might be connecting for a command. It would then fail other calls, or even panic, if the context ended.
+func TestHandshakeOutlastsTheCall(t *testing.T) {
+	for _, path := range []string{"single", "detour", "batch"} {
+		for _, cancelAfter := range []time.Duration{time.Millisecond, time.Hour} { // a cancellation or the timeout ends the call
+			synctest.Test(t, func(t *testing.T) {
+				start, ended := time.Now(), make(chan time.Duration, 1)
+				hang := func(ctx context.Context, _ []any, _ bool) (any, error) {
+					if _, ok := ctx.Deadline(); ok {
+						t.Errorf("%s: the client has seen a deadline", path)
+					}
+					<-ctx.Done()
+					ended <- time.Since(start)
+					return nil, ctx.Err()
+				}
+				c := newCommander(Client{ID: new(int), Do: hang, DoBlocking: hang, DoAll: func(ctx context.Context, _ [][]any) []driver.Result {
+					hang(ctx, nil, false)
+					return nil
+				}})
+				ctx, cancel := context.WithCancel(t.Context())
+				defer time.AfterFunc(cancelAfter, cancel).Stop()
+				switch path {
+				case "single":
+					c.Do(ctx, time.Second, "GET", "name")
+				case "detour":
+					c.Detour().Do(ctx, time.Second, "GET", "name")
+				case "batch":
+					c.DoAll(context.WithoutCancel(ctx), time.Second, []*driver.Outgoing{{}})
+				}
+				if got := <-ended; got != driver.ConnectTime {
+					t.Errorf("%s: the context has ended after %v, want %v", path, got, driver.ConnectTime)
+				}
+			})
+		}
+	}
+}
+
+// The shared connection leads to a replica. It is closed only when a new connection reaches a master.
+func TestSharedConnectionToAReplica(t *testing.T) {
+	const readOnly = reply("READONLY You can't write against a read only replica.")
+	for _, obstacle := range []error{readOnly, dial(syscall.ECONNREFUSED)} {
+		synctest.Test(t, func(t *testing.T) {
+			newConnection, trials, closed := obstacle, 0, 0
+			c := newCommander(Client{
+				ID: new(int),
+				Do: func(_ context.Context, _ []any, last bool) (any, error) {
+					if last {
+						closed++
+					}
+					if closed == 0 {
+						return nil, readOnly
+					}
+					return "OK", nil
+				},
+				DoBlocking: func(_ context.Context, _ []any, last bool) (any, error) {
+					if !last {
+						trials++
+					}
+					return nil, newConnection
+				},
+			})
+			for range 120 {
+				c.Do(t.Context(), time.Second, "SET", "name", "value")
+				time.Sleep(100 * time.Millisecond)
+			}
+			if trials != 10 || closed != 0 {
+				t.Errorf("%v: got %d new and %d closed connections in 12 s, want 10 and 0", obstacle, trials, closed)
+			}
+			newConnection = reply("syntax error")
+			if got, _, err := c.Do(t.Context(), time.Second, "SET", "name", "value"); got != "OK" || closed != 1 {
+				t.Errorf("with a master: got %v, %v and %d closed connections, want OK and 1", got, err, closed)
+			}
+		})
 	}
 }

@@ -25,14 +25,14 @@ func (c *commander) Shards(ctx context.Context, timeout time.Duration) ([]pool.C
 	case c.client.Servers == nil:
 		return nil, nil
 	}
-	return driver.Shards(ctx, timeout, c.aside, func(ctx context.Context) (_ []pool.Commander, err error) {
+	return driver.Shards(ctx, timeout, func(ctx context.Context) (_ []pool.Commander, err error) {
 		type result struct {
 			masters []pool.Commander
 			err     error
 		}
 		servers := make(map[string]pool.Commander)
 		for address, client := range c.client.Servers() {
-			servers[address] = &commander{client: client, aside: c.aside}
+			servers[address] = newCommander(client)
 		}
 		results := make(chan result, len(servers))
 		for address := range servers {

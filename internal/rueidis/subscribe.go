@@ -29,14 +29,14 @@ type Dedicated struct {
 // BlockingPoolSize.
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
 	if c.client.Nodes != nil {
-		return driver.Masters(c.masters).Subscribe(ctx, c.aside, channel, subscribed, message)
+		return driver.Masters(c.masters).Subscribe(ctx, channel, subscribed, message)
 	}
 	if c.client.Dedicate == nil {
 		return pool.ErrNoNotifications
 	}
 	open := func() (driver.PubSubConn, error) { return c.open(channel) }
-	explained := func(err error) error { return explain(ctx, ctx, 0, false, err) }
-	return driver.Subscribe(ctx, c.aside, open, explained, subscribed, message)
+	explained := func(err error) error { return explain(false, err) }
+	return driver.Subscribe(ctx, open, explained, subscribed, message)
 }
 
 func (c *commander) open(channel string) (driver.PubSubConn, error) {
@@ -73,7 +73,9 @@ func (c *commander) subscribe(conn Dedicated, channel string) (err error) {
 // masters implements [driver.Masters].
 func (c *commander) masters(context.Context) (all []pool.Subscriber, _ error) {
 	for _, node := range c.client.Nodes() {
-		all = append(all, &commander{client: node, aside: c.aside, clusterNode: true})
+		master := newCommander(node)
+		master.clusterNode = true
+		all = append(all, master)
 	}
 	return all, nil
 }

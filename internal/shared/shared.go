@@ -10,8 +10,6 @@ import (
 	"runtime"
 	"sync"
 	"weak"
-
-	"github.com/redlatch/redlatch/pool"
 )
 
 // A Map contains one T for each client. A T that points to its client keeps the client alive, so it may do that only for
@@ -37,15 +35,4 @@ func (m *Map[T]) Of(client any) *T {
 		}
 	}
 	return value.(*T)
-}
-
-// Client returns the argument of [Map.Of] for the client behind p.
-func Client(p pool.Pool) any {
-	switch p := p.(type) {
-	case pool.Sharer:
-		return p.SharedClient()
-	case pool.Identified:
-		return p.ID()
-	}
-	return p
 }

@@ -27,15 +27,15 @@ func (r Reader) Read(ctx context.Context, n *node.Node, name string) (pool.Entry
 
 // ask implements Read, and returns the answer of a [reading].
 func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer, error) {
-	p, ok := n.Pool().(pool.Reader)
+	p, ok := n.Pool.(pool.Reader)
 	if !ok {
 		return pool.Answer{}, pool.ErrNoReader
 	}
 	r.Background.Begin()
 	defer r.Background.End()
-	return node.New(reading{p, n}, true, r.Background).Ask(context.WithoutCancel(ctx), node.Request{
+	return n.Await(context.WithoutCancel(ctx), node.Request{
 		Request:  pool.Request{Op: pool.Check, Name: name, Value: "read", Timeout: r.Timeout},
-		Patience: r.Patience, Caller: caller{ctx},
+		Patience: r.Patience, Caller: caller{ctx}, Via: reading{p},
 	})
 }
 
@@ -48,7 +48,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 		a, err := r.ask(ctx, n, prefix+"redlatch-sample") // finds a working connection
 		if err == nil || node.Refused(err) {
 			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limit(), Detour: a.Resent}
-			err = n.Pool().(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
+			err = n.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
 				select {
 				case pages <- page:
 				case <-ctx.Done():
@@ -75,10 +75,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 }
 
 // reading is a pool that serves each request by a Read, so that package node can repeat it on other connections.
-type reading struct {
-	reader pool.Reader
-	node   *node.Node
-}
+type reading struct{ reader pool.Reader }
 
 // Ask implements [pool.Pool].
 func (r reading) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
@@ -87,28 +84,6 @@ func (r reading) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 		return pool.Answer{State: pool.Absent}, err
 	}
 	return pool.Answer{State: pool.Other, Owner: e.Value, TTL: e.TTL, Place: e.Waiting}, err
-}
-
-// Bounded implements [pool.Bounded]. No caller depends on it, because each request has its own goroutine.
-func (reading) Bounded() bool { return true }
-
-// SharedClient implements [pool.Sharer]. All reads of a node share their probes, but do not affect its locks.
-func (r reading) SharedClient() any { return r.node }
-
-// Idle implements [pool.Idler].
-func (r reading) Idle() int {
-	if p, ok := r.reader.(pool.Idler); ok {
-		return p.Idle()
-	}
-	return 0
-}
-
-// PoolSize implements [pool.Sized].
-func (r reading) PoolSize() int {
-	if p, ok := r.reader.(pool.Sized); ok {
-		return p.PoolSize()
-	}
-	return 0
 }
 
 // A caller needs an answer until its context ends.

@@ -3,7 +3,6 @@ package goredis
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -15,12 +14,7 @@ import (
 // of commands and the same method calls as with redsync. The second argument is the result of
 // [driver.Unwrap].
 func command(client redis.UniversalClient, own []any) func(context.Context, []any) (goredis.Command, func() (any, error)) {
-	methods, direct := driver.MethodsOf(client), false
-	switch client.(type) {
-	case *redis.Client, *redis.ClusterClient, *redis.Ring:
-		direct = true // no method is overridden, so the driver can create the command and watch its attempts
-	}
-	pipelines, bare := slices.ContainsFunc(own, isAutoPipeliner), isBarePipeliner(client, own)
+	methods, direct, bare := driver.MethodsOf(client), isDirect(client), isBarePipeliner(client, own)
 	hides := bare && hidesValues(client)
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 		if hides {
@@ -33,9 +27,6 @@ func command(client redis.UniversalClient, own []any) func(context.Context, []an
 			return process(ctx, client, args)
 		}
 		if send := methods.Prepare(ctx, args, redis.Nil); send != nil {
-			if pipelines {
-				goredis.Unmark(args)
-			}
 			return nil, send
 		}
 		return nil, func() (_ any, err error) {
@@ -45,6 +36,15 @@ func command(client redis.UniversalClient, own []any) func(context.Context, []an
 			return client.Do(ctx, args...).Result()
 		}
 	}
+}
+
+// isDirect reports whether no method of client is overridden, so that the driver can create its commands.
+func isDirect(client redis.UniversalClient) bool {
+	switch client.(type) {
+	case *redis.Client, *redis.ClusterClient, *redis.Ring:
+		return true
+	}
+	return false
 }
 
 // process returns the command for a SET NX or a script, and a function that passes it to client.Process.

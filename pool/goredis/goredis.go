@@ -3,7 +3,6 @@ package goredis
 
 import (
 	"context"
-	"reflect"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -20,31 +19,28 @@ import (
 //
 // The pool uses the client's connections, hooks and retries. Each command passes through the
 // ProcessHook on its own, with the context values of its caller. Hooks may edit the arguments in
-// place. If a call is cancelled before its command is sent, the command is never sent.
+// place. Keys and values are strings. The expiry of an acquire and a spare last argument of a release
+// are of another type, which implements fmt.Stringer and lets the pool count the client's retries.
 //
-// If client is a wrapper, the pool calls its methods SetNX, EvalSha and Eval, as redsync does. The
-// value of a SET and the last argument of a script are not strings. They implement
-// encoding.BinaryMarshaler and fmt.Stringer, which lets the pool count the client's retries.
+// If client is a wrapper, the pool calls its methods SetNX, EvalSha and Eval, as redsync does.
 //
 // If client is a *redis.AutoPipeliner, each SET NX and each script goes through its pipelines. Hooks
-// then receive no context values, except with FullDuplex. The time to live of a SET and the lock's
-// value in a script are of the type described above. If a call is cancelled, that argument is sent
-// as "redlatch:withdrawn", so that the command changes no lock and the other commands of the pipeline
-// succeed. If a pipeline hangs, the pool sends the command again as a single command. On a Redis
-// Cluster, scripts with several keys are always single commands, as for waiting or for a fencing
-// token. During a slot move, they would make go-redis repeat the other commands of their pipeline.
+// then receive no context values, except with FullDuplex. If a pipeline hangs, the pool sends the
+// command again as a single command. On a Redis Cluster, scripts with several keys are always single
+// commands, as for waiting or for a fencing token. During a slot move, they would make go-redis repeat
+// the other commands of their pipeline. Behind a wrapper, all commands use the pipelines, so pass an
+// AutoPipeliner without a wrapper if you can.
 //
-// Pass an AutoPipeliner without a wrapper if you can. Behind a wrapper, all commands use the
-// pipelines, and the keys of cancelled calls are released afterwards.
+// With a wrapper or an AutoPipeliner, the pool cannot count the retries. A try that finds the lock taken
+// can then cost one more command, and an Unlock whose reply was lost can report that the lock is lost.
+// See docs/using.md for the other consequences.
 //
 // Each call returns by its deadline, even without ContextTimeoutEnabled, because a separate
-// goroutine sends the command. With ContextTimeoutEnabled, this goroutine ends at the call's
-// deadline. Without that option, it ends after the client's ReadTimeout. If ReadTimeout is disabled
-// as well, the goroutine waits until the server replies or the connection breaks. If 16 of these
-// goroutines are past their deadline, further calls wait until one of the goroutines ends.
+// goroutine sends the command. If the caller gives up, go-redis may still send the command. A Locker
+// then releases the key. Without ContextTimeoutEnabled, such a command occupies its connection until
+// the reply arrives or ReadTimeout has passed.
 //
-// If the server is silent for most of a second, the pool closes the client's idle connections, because
-// a gateway may have dropped them. The pool also makes a cluster client reload its slots.
+// If a master of a Redis Cluster is silent or unreachable, the pool makes the client reload its slots.
 //
 // The server notifies waiting Lockers when a lock becomes free. The notifications use one connection
 // to the server, or to each master of a Redis Cluster. All pools of a client share these connections,
@@ -71,9 +67,7 @@ func NewPool(client redis.UniversalClient) pool.Pool {
 // A hook that rewrites or routes commands must therefore do the same in pipelines, and must not
 // depend on the context. Otherwise, two clients can hold the same lock.
 //
-// In a pipeline, each command is a *redis.Cmd, and its script, hash or time to live is a
-// fmt.Stringer. If a call is cancelled while its pipeline waits for a connection, this argument is
-// sent as an empty string, so that the command has no effect.
+// In a pipeline, each command is a *redis.Cmd.
 func NewBatchingPool(client redis.UniversalClient) pool.Pool {
 	if nilable.IsNil(client) {
 		return nil
@@ -91,6 +85,7 @@ func describe(client redis.UniversalClient) goredis.Client {
 		Nil:      redis.Nil,
 		Idle:     func() int { return int(client.PoolStats().IdleConns) },
 		Command:  command(client, own),
+		Direct:   isDirect(client),
 		Pipeline: pipeline(client),
 
 		Pipelined:        pipelined(client, own),
@@ -101,26 +96,11 @@ func describe(client redis.UniversalClient) goredis.Client {
 		Shards:      shards(own),
 		Cluster:     driver.Has[redis.ClusterClient](own),
 		Rehashes:    driver.Has[redis.Ring](own),
-		Connections: connections(single),
+		Connections: driver.PoolSize(single),
 		Dial:        dial(single),
 		Connected:   func() bool { return single.PoolStats().TotalConns > 0 },
 	}
 }
-
-// connections returns how many commands c can have in progress, or 0 if c is nil.
-func connections(c *redis.Client) int {
-	if c == nil {
-		return 0
-	}
-	n := c.Options().PoolSize
-	if active := reflect.ValueOf(c.Options()).Elem().FieldByIndex(maxActiveConns.Index); active.CanInt() && active.Int() > 0 {
-		n = min(n, int(active.Int()))
-	}
-	return n
-}
-
-// maxActiveConns is an option that the first versions of go-redis v9 lack. Its Index is then empty.
-var maxActiveConns, _ = reflect.TypeFor[redis.Options]().FieldByName("MaxActiveConns")
 
 // dial returns a function that tests the connection to the server, or nil if c is nil.
 func dial(c *redis.Client) func(ctx context.Context) error {

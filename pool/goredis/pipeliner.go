@@ -3,7 +3,6 @@ package goredis
 import (
 	"context"
 	"reflect"
-	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -25,13 +24,15 @@ func isClusterPipeliner(client any) bool {
 	return cluster && isAutoPipeliner(client)
 }
 
-// hidesValues reports whether an AutoPipeliner hides the context values of its callers from hooks. Only its engines for
-// FullDuplex pass them on. The option does not tell whether such an engine is in use, so hidesValues reads their fields.
+// hidesValues reports whether an AutoPipeliner hides the context values of its callers from hooks. It passes them on only
+// with FullDuplex. The method is called by reflection, because older versions of go-redis lack the type.
 func hidesValues(pipeliner redis.UniversalClient) bool {
-	return !slices.ContainsFunc([]string{"fd", "clusterFD", "mdbFD"}, func(name string) bool {
-		engine := reflect.ValueOf(pipeliner).Elem().FieldByName(name)
-		return engine.Kind() == reflect.Pointer && !engine.IsNil()
-	})
+	config := reflect.ValueOf(pipeliner).MethodByName("Config")
+	if !config.IsValid() {
+		return true
+	}
+	fullDuplex := config.Call(nil)[0].FieldByName("FullDuplex")
+	return !fullDuplex.IsValid() || !fullDuplex.Bool()
 }
 
 // pipelined returns the Pipelined function of a goredis.Client, or nil.

@@ -83,7 +83,7 @@ func waitForCalls(t *testing.T, n int) {
 		pprof.Lookup("goroutine").WriteTo(&profile, 1)
 		found := 0
 		for group := range strings.SplitSeq(profile.String(), "\n\n") {
-			if strings.Contains(group, strconv.Quote(t.Name())) && strings.Contains(group, "(*transfer).Run") && awaitsBatch.MatchString(group) {
+			if strings.Contains(group, strconv.Quote(t.Name())) && strings.Contains(group, "(*commander).transfer") && awaitsBatch.MatchString(group) {
 				count, _ := strconv.Atoi(groupSize.FindStringSubmatch(group)[1])
 				found += count
 			}
@@ -104,20 +104,18 @@ func lockRequest(op pool.Op, name string) pool.Request {
 	return pool.Request{Op: op, Name: name, Value: "v", Expiry: time.Hour, Timeout: time.Hour}
 }
 
-// The commands wait in the client's queue, so the client pipelines them. Half of the calls are cancelled there.
+// The commands wait in the client's queue, so the client pipelines them. Half of the calls are cancelled there. Their
+// commands are still sent, so the Locker must release their keys.
 func TestCancelledCallsInAutoPipeline(t *testing.T) {
 	eachPipeliner(t, func(t *testing.T, connect func(string, ...redis.Hook) redis.UniversalClient) {
 		const calls = 16
 		pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", t.Name())))
-		addr, gate := pooltest.NewServer(t).Addr(), newTurnstile()
-		client := connect(addr, gate)
+		gate := newTurnstile()
+		client := connect(pooltest.NewServer(t).Addr(), gate)
 		node := goredis.NewPool(client)
-		acquire := func(i int) pool.Request {
-			req := lockRequest(pool.Acquire, fmt.Sprint("{stall}", i)) // in one slot, and thus in one queue
-			req.Explain = i%4 < 2
-			return req
-		}
-		node.Ask(t.Context(), acquire(4*calls)) // loads the script
+		locker := redlatch.New(node)
+		name := func(i int) string { return fmt.Sprint("{stall}", i) } // in one slot, and thus in one queue
+		drivertest.Eventually(t, locker.NewMutex("loads the script").TryLock)
 		var stays, leaves sync.WaitGroup
 		stays.Go(func() { client.Get(t.Context(), "stall").Err() })
 		<-gate.stalled
@@ -125,13 +123,14 @@ func TestCancelledCallsInAutoPipeline(t *testing.T) {
 		defer cancel()
 		for i := 0; i < calls; i += 2 {
 			stays.Go(func() {
-				if a, err := node.Ask(t.Context(), acquire(i)); a.State != pool.Yes || a.Resent || err != nil {
+				if a, err := node.Ask(t.Context(), lockRequest(pool.Acquire, name(i))); a.State != pool.Yes || a.Resent || err != nil {
 					t.Errorf("neighbour %d: got %+v, %v, want the lock from a command that was sent once", i, a, err)
 				}
 			})
 			leaves.Go(func() {
-				if _, err := node.Ask(ctx, acquire(i+1)); !errors.Is(err, context.Canceled) || !errors.Is(err, pool.ErrNotSent) {
-					t.Errorf("cancelled call %d: got %v, want context.Canceled and ErrNotSent", i+1, err)
+				m := locker.NewMutex(name(i+1), redlatch.WithExpiry(time.Hour), redlatch.WithNodeTimeout(time.Minute))
+				if err := m.TryLock(ctx); !errors.Is(err, context.Canceled) {
+					t.Errorf("cancelled call %d: got %v, want context.Canceled", i+1, err)
 				}
 			})
 		}
@@ -141,9 +140,10 @@ func TestCancelledCallsInAutoPipeline(t *testing.T) {
 		close(gate.open)
 		stays.Wait()
 		for i := range calls {
-			if a, err := node.Ask(t.Context(), lockRequest(pool.Check, acquire(i).Name)); a.State != []pool.State{pool.Yes, pool.Absent}[i%2] || err != nil {
-				t.Errorf("lock %d: got %v, %v", i, a.State, err)
-			}
+			drivertest.Await(t, "the final state of "+name(i), func() bool {
+				a, _ := node.Ask(t.Context(), lockRequest(pool.Check, name(i)))
+				return a.State == []pool.State{pool.Yes, pool.Absent}[i%2]
+			})
 		}
 	})
 }
@@ -239,28 +239,9 @@ func TestAutoPipelineWithHooks(t *testing.T) {
 	}
 }
 
-// The client repeats a whole pipeline whose replies were lost. The second SET then finds the key of the first.
+// The client repeats a whole pipeline whose replies were lost, and the driver cannot count that.
 func TestAutoPipelineResends(t *testing.T) {
 	eachPipeliner(t, func(t *testing.T, connect func(string, ...redis.Hook) redis.UniversalClient) {
-		server := pooltest.NewServer(t)
-		proxy := pooltest.NewProxy(t, server.Addr())
-		node := goredis.NewPool(connect(proxy.Addr()))
-		node.Ask(t.Context(), lockRequest(pool.Acquire, "connects"))
-		proxy.DropReplies(true)
-		var call sync.WaitGroup
-		defer call.Wait()
-		call.Go(func() {
-			if a, err := node.Ask(t.Context(), lockRequest(pool.Acquire, "lock")); a.State != pool.Yes || err != nil {
-				t.Errorf("got %v, %v, want the lock", a.State, err)
-			}
-		})
-		drivertest.Eventually(t, func(context.Context) error {
-			if server.Count("SET") < 2 {
-				return errors.New("the server has not received the SET")
-			}
-			return nil
-		})
-		proxy.Cut()
-		proxy.DropReplies(false)
+		drivertest.RunUncounted(t, func(_ testing.TB, addr string, _ drivertest.Hook) pool.Pool { return goredis.NewPool(connect(addr)) })
 	})
 }

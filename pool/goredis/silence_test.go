@@ -20,7 +20,7 @@ import (
 // cluster returns a cluster client whose only master has the address that the function returns.
 func cluster(t testing.TB, master func() string) *redis.ClusterClient {
 	c := redis.NewClusterClient(&redis.ClusterOptions{
-		PoolSize: 10, ReadTimeout: time.Hour,
+		PoolSize: 100, ReadTimeout: time.Hour,
 		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
 			return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: master()}}}}, nil
 		},
@@ -32,7 +32,7 @@ func cluster(t testing.TB, master func() string) *redis.ClusterClient {
 func TestSilence(t *testing.T) {
 	t.Parallel()
 	client := func(t testing.TB, addr string, contexts bool) *redis.Client {
-		c := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 20, ReadTimeout: time.Hour, ContextTimeoutEnabled: contexts})
+		c := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 100, ReadTimeout: time.Hour, ContextTimeoutEnabled: contexts})
 		t.Cleanup(func() { c.Close() })
 		return c
 	}
@@ -45,6 +45,32 @@ func TestSilence(t *testing.T) {
 			return goredis.NewPool(cluster(t, func() string { return addr }))
 		},
 	})
+}
+
+// A breaker is a redis.Limiter that reports each error other than a cancellation.
+type breaker struct{ t testing.TB }
+
+func (breaker) Allow() error { return nil }
+
+func (b breaker) ReportResult(err error) {
+	var refusal redis.Error // the test server does not know all commands of a handshake
+	if err != nil && !errors.Is(err, context.Canceled) && !errors.As(err, &refusal) {
+		b.t.Errorf("the Limiter has received %v", err)
+	}
+}
+
+func TestCancelledCall(t *testing.T) {
+	for _, contexts := range []bool{false, true} {
+		for _, wrap := range []bool{false, true} {
+			drivertest.RunCancelled(t, func(t testing.TB, addr string) pool.Pool {
+				c := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Hour, ContextTimeoutEnabled: contexts, Limiter: breaker{t}})
+				if wrap {
+					return opened(t, wrapped{c})
+				}
+				return opened(t, c)
+			})
+		}
+	}
 }
 
 // The client would keep dialling for much longer than the test waits.
@@ -87,15 +113,15 @@ func TestNewMasterIsFound(t *testing.T) {
 
 func TestPoolSize(t *testing.T) {
 	addr := pooltest.NewServer(t).Addr()
-	client := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 10})
+	client := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 100})
 	defer client.Close()
 	for name, node := range map[string]pool.Pool{
 		"batching": goredis.NewBatchingPool(client),
 		"wrapped":  goredis.NewPool(wrapped{client}),
 		"cluster":  goredis.NewPool(cluster(t, func() string { return addr })),
 	} {
-		if got := node.(pool.Sized).PoolSize(); got != 10 {
-			t.Errorf("%s: got %d, want 10", name, got)
+		if got := node.(pool.Sized).PoolSize(); got != 100 {
+			t.Errorf("%s: got %d, want 100", name, got)
 		}
 	}
 }

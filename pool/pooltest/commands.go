@@ -23,8 +23,12 @@ func RunCommands(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 		}
 	}
 	want(pool.Yes, pool.Acquire, "v")
-	want(pool.Yes, pool.Release, "v")
 	commands := map[string]int{"SET": 2, "EVALSHA": 1, "EVAL": 0}
+	if c.hidesResends() { // a check follows the failed SET
+		want(pool.Yes, pool.Check, "v")
+		commands["EVALSHA"]++
+	}
+	want(pool.Yes, pool.Release, "v")
 	before := make(map[string]int)
 	for name := range commands {
 		before[name] = s.Count(name)

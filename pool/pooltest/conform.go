@@ -57,6 +57,16 @@ func (c conformance) want(t *testing.T, state pool.State, req pool.Request) pool
 	return a
 }
 
+// hidesResends reports whether the pool is a driver of this project that cannot count the retries of its client.
+func (c conformance) hidesResends() bool {
+	p, ok := c.pool.(interface{ Commander() pool.Commander })
+	if !ok {
+		return false
+	}
+	driver, ok := p.Commander().(interface{ HidesResends() bool })
+	return ok && driver.HidesResends()
+}
+
 // name returns a key that only this test uses. The key is released when the test ends.
 func (c conformance) name(t *testing.T, values ...string) string {
 	name := fmt.Sprintf("pooltest %s %d", t.Name(), time.Now().UnixNano())
@@ -86,8 +96,10 @@ func (c conformance) acquire(t *testing.T) {
 	wantTTL(t, c.want(t, pool.Yes, pool.Request{Op: pool.Check, Name: name, Value: "mine"}), expiry)
 	wantTTL(t, c.want(t, pool.Other, pool.Request{Op: pool.Check, Name: name, Value: "theirs"}), expiry)
 	for _, value := range []string{"theirs", "mine"} { // even the owner cannot acquire the key again
-		c.want(t, pool.Other, pool.Request{Op: pool.Acquire, Name: name, Value: value})
-		a := c.want(t, pool.Other, pool.Request{Op: pool.Acquire, Name: name, Value: value, Explain: true})
+		req := pool.Request{Op: pool.Acquire, Name: name, Value: value, Reused: value == "mine"}
+		c.want(t, pool.Other, req)
+		req.Explain = true
+		a := c.want(t, pool.Other, req)
 		wantTTL(t, a, expiry)
 		if a.Owner != "mine" {
 			t.Errorf("acquire by %q: the owner is %q, want mine", value, a.Owner)

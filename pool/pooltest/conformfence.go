@@ -63,7 +63,9 @@ func (c conformance) fences(t *testing.T) {
 		c.want(t, pool.Yes, req)
 	}
 	next(a, 1)
-	if a.Op = pool.Acquire; c.want(t, pool.Other, a).Fence != 0 {
+	again := a
+	again.Op, again.Reused = pool.Acquire, true
+	if c.want(t, pool.Other, again).Fence != 0 {
 		t.Error("an acquire of a key that already holds the value has received a fencing token")
 	}
 	release(a)

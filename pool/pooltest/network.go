@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"runtime"
 	"sync"
 	"testing"
@@ -84,7 +85,9 @@ func (n network) askUntilAnswered(t *testing.T, req pool.Request) pool.Answer {
 		if err == nil {
 			return a
 		}
-		if !errors.Is(err, pool.ErrNotSent) || time.Now().After(deadline) {
+		var failure *net.OpError
+		unconnected := errors.Is(err, pool.ErrNotSent) || (errors.As(err, &failure) && failure.Op == "dial")
+		if !unconnected || time.Now().After(deadline) {
 			t.Fatalf("%v after the node has recovered: %v", req.Op, err)
 		}
 	}
@@ -359,7 +362,8 @@ func (n network) loseRelease(t *testing.T) {
 		name := n.direct.name(t, "v")
 		n.direct.want(t, pool.Yes, pool.Request{Op: pool.Acquire, Name: name, Value: "v"})
 		a, err := n.askAndLoseReply(t, pool.Request{Op: pool.Release, Name: name, Value: "v"})
-		if err == nil && a.State != pool.Yes && !(a.State == pool.Absent && a.Resent) {
+		repeated := a.State == pool.Absent && (a.Resent || n.through.hidesResends())
+		if err == nil && a.State != pool.Yes && !repeated {
 			t.Fatalf("got %+v for a key that held the value", a)
 		}
 		n.direct.want(t, pool.Absent, pool.Request{Op: pool.Check, Name: name, Value: "v"})

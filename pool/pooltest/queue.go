@@ -75,7 +75,7 @@ func waitReply(state int, ttl int64, place int, owner, next string, subscribed i
 
 // handOver does the same as handover.lua. The caller holds s.mu.
 func (s *Server) handOver(args []string) string {
-	if len(args) != 6 {
+	if len(args) < 6 { // a driver may add a spare argument
 		return "-ERR handover.lua has two keys and four arguments\r\n"
 	}
 	req := pool.Request{Op: pool.Release, Name: args[0], Value: args[2]}

@@ -247,9 +247,6 @@ func (s *Server) ask(req pool.Request) pool.Answer {
 // script does the same as the Lua script with the given name. The first elements of args are the
 // keys.
 func (s *Server) script(name string, keys int, args []string) string {
-	if (name == "acquire" || name == "wait") && len(args) > keys && args[keys] == "redlatch:withdrawn" {
-		return "-WITHDRAWN the call was cancelled\r\n"
-	}
 	if around, inner, ok := strings.Cut(name, "+"); ok {
 		return s.withFenceOrGuard(around, inner, keys, args)
 	}

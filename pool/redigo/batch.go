@@ -12,13 +12,15 @@ import (
 )
 
 // DoAll implements [driver.Batcher].
-func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands []*driver.Batched) []driver.Result {
+func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands []*driver.Outgoing) []driver.Result {
 	end := time.Now().Add(timeout)
-	conn, cancel, err := c.get(ctx, timeout)
+	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
+	conn, err := c.pool.GetContext(ctx)
 	if err != nil {
 		return slices.Repeat([]driver.Result{{Err: notSent(err)}}, len(commands))
 	}
+	defer conn.Close()
 	// After any error other than an error reply, the next reply might belong to another command. A
 	// wrapper can return such an error while the connection stays open.
 	skipped, broken := send(conn, commands)
@@ -39,18 +41,19 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 		if !errors.As(err, new(redis.Error)) {
 			broken = err
 		}
-		results[i].Err = explain(ctx, timeout, err)
-		replica = replica || readOnly(err)
+		results[i].Err = explain(err)
+		if driver.ReadOnly(results[i].Err) && !c.Paused() {
+			replica, results[i].Err = true, driver.Replaced(results[i].Err)
+		}
 	}
 	if replica || broken != nil {
 		spoil(conn)
 	}
-	c.release(conn)
 	return results
 }
 
 // send writes the commands to conn. It skips the commands whose callers have given up.
-func send(conn redis.Conn, commands []*driver.Batched) (skipped []bool, err error) {
+func send(conn redis.Conn, commands []*driver.Outgoing) (skipped []bool, err error) {
 	skipped = make([]bool, len(commands))
 	for i, command := range commands {
 		if !command.Begin() {

@@ -2,82 +2,92 @@ package redigo
 
 import (
 	"context"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/redlatch/redlatch/internal/aside"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Do implements [pool.Commander].
-func (c *commander) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
-	start := time.Now() // the timeout includes the wait for a connection
-	conn, cancel, err := c.get(ctx, timeout)
-	defer cancel()
+// replyWait is how long a connection may still wait for its reply after the caller has given up.
+const replyWait = 3 * time.Second
+
+// send implements [driver.Sender.Send]. It calls Do, which is the only method that redsync calls. A wrapper might add a
+// key prefix in Do, and pass the other methods through.
+func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) {
+	conn, err := c.pool.GetContext(&call.Context)
 	if err != nil {
 		return nil, false, notSent(err)
 	}
-	left := timeout
-	if timeout > 0 {
-		if left = timeout - time.Since(start); left <= 0 {
-			c.release(conn)
-			return nil, false, pool.NotSent(pool.NoAnswer(timeout))
-		}
+	defer conn.Close()
+	if !call.Begin() {
+		return nil, false, pool.NotSent(context.Canceled)
 	}
-	if unwrapped(conn) {
-		reply, err = exchange(ctx, conn, left, args)
-		c.finish(conn, err)
-	} else {
-		reply, err = c.exchangeWrapped(ctx, conn, left, args)
-	}
-	if err == aside.ErrFull {
-		return nil, false, pool.NotSent(driver.EndError(ctx, timeout))
-	}
+	busy := &busyConn{conn: conn}
+	call.Context.OnGivenUp(func() { time.AfterFunc(min(call.Left(), replyWait), busy.interrupt) })
+	reply, err = conn.Do(call.Args[0].(string), arguments(call.Args)...)
+	busy.finish()
 	if err != nil {
-		return nil, false, explain(ctx, timeout, err)
+		return nil, false, c.leaveReplica(conn, explain(err))
 	}
 	return plain(reply), false, nil
 }
 
-// inlineBytes is the maximum size of a command that is written without a deadline. Such a write
-// cannot block: no other command is being sent on the connection, so the socket's buffer has enough
-// room.
-const inlineBytes = 4 << 10
-
-// exchange sends one command on an [unwrapped] connection and waits for its reply. When ctx is
-// cancelled, exchange closes the connection. It avoids DoContext if possible, because DoContext
-// starts a goroutine for each command. Redigo does not modify the arguments.
-func exchange(ctx context.Context, conn redis.Conn, timeout time.Duration, args []any) (any, error) {
-	name := args[0].(string)
-	if driver.Size(args) > inlineBytes {
-		ctx, cancel := driver.WithTimeout(ctx, timeout)
-		defer cancel()
-		return redis.DoContext(conn, ctx, name, args[1:]...)
-	}
-	defer interrupt(ctx, conn)()
-	return redis.DoWithTimeout(conn, timeout, name, args[1:]...)
+// A busyConn is a connection on which a command waits for its reply.
+type busyConn struct {
+	mu   sync.Mutex
+	conn redis.Conn // nil once the command has returned; guarded by mu
 }
 
-// interrupt closes conn when ctx is done, if conn supports contexts. Call the returned function
-// before the connection is released.
-func interrupt(ctx context.Context, conn redis.Conn) (stop func()) {
-	if ctx.Done() == nil {
-		return func() {}
+// interrupt closes the connection if the command has not returned, and if the connection supports contexts.
+func (b *busyConn) interrupt() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.conn != nil {
+		redis.ReceiveContext(b.conn, ended)
 	}
-	closed := make(chan struct{})
-	prevent := context.AfterFunc(ctx, func() {
-		redis.ReceiveContext(conn, ended)
-		close(closed)
-	})
-	return func() {
-		if !prevent() {
-			<-closed // wait until the connection is closed, so that no other call uses it
-		}
-	}
+}
+
+// finish records that the command has returned, so that other calls can use the connection.
+func (b *busyConn) finish() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.conn = nil
 }
 
 // ended is a context whose deadline has passed. If this context is passed to ReceiveContext, redigo
 // closes the connection.
 var ended, _ = context.WithDeadline(context.Background(), time.Time{})
+
+// leaveReplica returns the error of a command. If a replica has refused the command, and a new connection might reach
+// the master, leaveReplica breaks the connection.
+func (c *commander) leaveReplica(conn redis.Conn, err error) error {
+	if !driver.ReadOnly(err) || c.Paused() {
+		return err
+	}
+	spoil(conn)
+	return driver.Replaced(err)
+}
+
+// arguments returns a copy of the arguments after a command's name, which a wrapper may edit. Numbers
+// have the type int where they fit, as with redis.Script and redsync.
+func arguments(args []any) []any {
+	args = slices.Clone(args[1:])
+	for i, arg := range args {
+		if n, ok := arg.(int64); ok && int64(int(n)) == n {
+			args[i] = int(n)
+		}
+	}
+	return args
+}
+
+// lacksTimeouts reports whether err means that the connection does not support timeouts or
+// contexts. In this case, nothing was sent. The dial function of a pool can return such
+// connections. Redigo exports no value for this error, so lacksTimeouts compares the text.
+func lacksTimeouts(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), "redis: connection does not support ConnWith")
+}

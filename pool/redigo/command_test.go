@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
-	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -49,55 +49,36 @@ func connected(t *testing.T, reading func(closed chan struct{})) *commander {
 
 const testTimeout = 30 * time.Second
 
-// A command does not start a goroutine, even if its context can be cancelled.
-func TestNoGoroutineForACommand(t *testing.T) {
-	most := 0
-	c := connected(t, func(chan struct{}) { most = max(most, runtime.NumGoroutine()) })
-	do := func() {
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		if reply, _, err := c.Do(ctx, testTimeout, "SET", "name", "value"); reply != "OK" || err != nil {
-			t.Fatalf("got %v, %v", reply, err)
-		}
-	}
-	before := runtime.NumGoroutine()
-	for do(); runtime.NumGoroutine() > before; runtime.Gosched() { // wait until the goroutine that has dialled ends
-	}
-	runtime.GC() // a collection in progress would make ended goroutines count again
-	most = 0
-	for range 100 {
-		do()
-	}
-	if most > before {
-		t.Errorf("got %d goroutines during a command, want %d", most, before)
-	}
-}
-
-// If the context of a command is cancelled, the call returns, and the connection is closed. If the
-// reply arrives at the same time as the cancellation, the connection is closed before another call
-// can use it.
+// A cancelled call returns at once. Its connection waits for the reply, but not for ever.
 func TestCancelledCommand(t *testing.T) {
-	for _, replies := range []bool{false, true} {
-		ctx, cancel := context.WithCancel(t.Context())
-		c := connected(t, func(closed chan struct{}) {
-			if cancel(); !replies {
-				<-closed
+	for replyAfter, wantIdle := range map[time.Duration]int{replyWait - 1: 1, time.Hour: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			c := connected(t, func(closed chan struct{}) {
+				cancel()
+				select {
+				case <-closed:
+				case <-time.After(replyAfter):
+				}
+			})
+			start := time.Now()
+			_, _, err := c.Do(ctx, testTimeout, "SET", "name", "value")
+			if !errors.Is(err, context.Canceled) || errors.Is(err, pool.ErrNotSent) || time.Since(start) != 0 {
+				t.Errorf("got %v after %v, want context.Canceled without ErrNotSent at once", err, time.Since(start))
+			}
+			time.Sleep(replyWait)
+			synctest.Wait()
+			if idle, open := c.own.IdleCount(), c.own.ActiveCount(); idle != wantIdle || open != wantIdle {
+				t.Errorf("a reply after %v: got %d idle of %d open connections, want %d of %[4]d", replyAfter, idle, open, wantIdle)
 			}
 		})
-		_, _, err := c.Do(ctx, testTimeout, "SET", "name", "value")
-		if !replies && (!errors.Is(err, context.Canceled) || errors.Is(err, pool.ErrNotSent)) {
-			t.Errorf("got %v, want context.Canceled without ErrNotSent", err)
-		}
-		if idle := c.redisPool.IdleCount(); idle != 0 {
-			t.Errorf("with a reply: %v: got %d idle connections after the cancellation, want 0", replies, idle)
-		}
 	}
 }
 
 // batch returns a SET command for each key.
-func batch(keys ...string) (commands []*driver.Batched) {
+func batch(keys ...string) (commands []*driver.Outgoing) {
 	for _, key := range keys {
-		commands = append(commands, &driver.Batched{Args: []any{"SET", key, "value"}})
+		commands = append(commands, &driver.Outgoing{Args: []any{"SET", key, "value"}})
 	}
 	return commands
 }
@@ -112,7 +93,7 @@ func TestBatchWithCancelledCall(t *testing.T) {
 	if results := c.DoAll(t.Context(), testTimeout, commands); replies != 1 || results[1].Reply != "OK" {
 		t.Errorf("got %v from %d replies, want a reply to the second command only", results, replies)
 	}
-	if idle := c.redisPool.IdleCount(); idle != 1 {
+	if idle := c.own.IdleCount(); idle != 1 {
 		t.Errorf("got %d idle connections, want 1", idle)
 	}
 }
@@ -130,8 +111,8 @@ func (c rejecting) Send(name string, args ...any) error {
 // A command that a wrapper rejects must not receive the reply to the next command.
 func TestBatchWithRejectedCommand(t *testing.T) {
 	c := connected(t, func(chan struct{}) {})
-	dial := c.redisPool.Dial
-	c.redisPool.Dial = func() (redis.Conn, error) {
+	dial := c.own.Dial
+	c.own.Dial = func() (redis.Conn, error) {
 		conn, err := dial()
 		return rejecting{conn}, err
 	}

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -165,36 +168,35 @@ func TestCommandCount(t *testing.T) {
 	pooltest.RunCommands(t, func(t testing.TB, addr string) pool.Pool { return opened(t, kinds["Dial"](addr)) })
 }
 
-// If the dial function hangs and does not support contexts, calls still return in time. The number
-// of goroutines that hang is limited.
+// If the dial function hangs and does not support contexts, calls still return in time. A Locker does not leave a
+// goroutine behind for each call.
 func TestDialHangs(t *testing.T) {
-	release := make(chan struct{})
-	dials := make(chan struct{}, 1000)
-	p := &redis.Pool{Dial: func() (redis.Conn, error) {
-		dials <- struct{}{}
-		<-release
-		return nil, errors.New("at last")
-	}}
-	node := opened(t, p)
-	for range 100 {
-		_, err := node.Ask(context.Background(), pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: time.Millisecond})
-		if !errors.Is(err, pool.ErrNotSent) {
-			t.Fatalf("got %v, want an error that matches ErrNotSent", err)
+	synctest.Test(t, func(t *testing.T) {
+		release, errLate := make(chan struct{}), errors.New("at last")
+		var dials atomic.Int32
+		locker := redlatch.New(opened(t, &redis.Pool{Dial: func() (redis.Conn, error) {
+			dials.Add(1)
+			<-release
+			return nil, errLate
+		}}))
+		for range 1000 {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Microsecond)
+			err := locker.NewMutex("n", redlatch.WithNodeTimeout(time.Millisecond)).TryLock(ctx)
+			cancel()
+			if !errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("got %v, want context.DeadlineExceeded", err)
+			}
 		}
-	}
-	if got := len(dials); got > 16+1 { // one more goroutine connects in the background
-		t.Errorf("%d goroutines hang in the dial function, want at most 17", got)
-	}
-	close(release)
-	for deadline := time.Now().Add(30 * time.Second); ; {
-		_, err := node.Ask(context.Background(), pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: time.Second})
-		if err != nil && err.Error() == "at last" {
-			break
+		if got := dials.Load(); got > 200 { // the first calls, and one for each node timeout
+			t.Errorf("%d goroutines hang in the dial function, want at most 200", got)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("after the dial function has returned: got %v, want its error", err)
+		close(release)
+		synctest.Wait()
+		if err := locker.NewMutex("n").TryLock(t.Context()); !errors.Is(err, errLate) {
+			t.Errorf("after the dial function has returned: got %v, want its error", err)
 		}
-	}
+		time.Sleep(time.Hour)
+	})
 }
 
 // lateContext is a context whose deadline has passed, but whose Err is still nil.

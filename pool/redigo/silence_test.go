@@ -3,6 +3,9 @@ package redigo_test
 import (
 	"testing"
 
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
@@ -12,7 +15,11 @@ func TestSilence(t *testing.T) {
 	t.Parallel()
 	dials := make(map[string]drivertest.Dial)
 	for _, kind := range []string{"DialContext", "TestOnBorrow", "another's pool", "limited"} {
-		dials[kind] = func(t testing.TB, addr string) pool.Pool { return opened(t, kinds[kind](addr)) }
+		dials[kind] = func(t testing.TB, addr string) pool.Pool {
+			p := kinds[kind](addr)
+			driver.Only[redis.Pool](driver.Unwrap[redis.Pool](p)).MaxIdle = 32
+			return opened(t, p)
+		}
 	}
 	drivertest.RunSilence(t, dials)
 }
@@ -20,5 +27,18 @@ func TestSilence(t *testing.T) {
 func TestPoolSize(t *testing.T) {
 	if got := redigo.NewBatchingPool(kinds["limited"]("")).(pool.Sized).PoolSize(); got != 2 {
 		t.Errorf("got %d, want 2", got)
+	}
+}
+
+func TestConnectionsStayOpen(t *testing.T) {
+	t.Parallel()
+	for name, newPool := range map[string]func(redigo.Pool) pool.Pool{"single": redigo.NewPool, "batching": redigo.NewBatchingPool} {
+		dial := func(t testing.TB, addr string) pool.Pool {
+			p := &redis.Pool{MaxIdle: 32, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addr) }}
+			t.Cleanup(func() { p.Close() })
+			return newPool(p)
+		}
+		t.Run(name+"/cancelled", func(t *testing.T) { drivertest.RunCancelled(t, dial) })
+		t.Run(name+"/replica", func(t *testing.T) { drivertest.RunReplica(t, dial) })
 	}
 }

@@ -20,12 +20,12 @@ var _ pool.Subscriber = (*commander)(nil)
 // Subscribe returns ErrNoNotifications if the connection does not support timeouts. It also returns
 // this error if the pool contains no single *redis.Pool, because the dial function is then unknown.
 func (c *commander) Subscribe(ctx context.Context, channel string, subscribed func(), message func(payload string)) error {
-	p := driver.Only[redis.Pool](c.own)
+	p := c.own
 	if p == nil || p.DialContext == nil && p.Dial == nil {
 		return pool.ErrNoNotifications
 	}
 	open := func() (driver.PubSubConn, error) { return subscribe(ctx, p, channel) }
-	err := driver.Subscribe(ctx, &c.aside, open, func(err error) error { return explain(ctx, 0, err) }, subscribed, message)
+	err := driver.Subscribe(ctx, open, explain, subscribed, message)
 	if lacksTimeouts(err) {
 		return errors.Join(pool.ErrNoNotifications, err)
 	}

@@ -87,7 +87,9 @@ func TestWrappedConnections(t *testing.T) {
 		drivertest.RunWithoutValues(t, dialling(redigo.NewPool, func(c hookedConn) redis.Conn { return bare{c} }))
 	})
 	t.Run("batches", func(t *testing.T) {
-		drivertest.RunPrefix(t, dialling(redigo.NewBatchingPool, func(c hookedConn) redis.Conn { return sendingConn{c} }))
+		open := dialling(redigo.NewBatchingPool, func(c hookedConn) redis.Conn { return sendingConn{c} })
+		drivertest.RunPrefix(t, open)
+		drivertest.RunLateAcquire(t, open)
 	})
 }
 

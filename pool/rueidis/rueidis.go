@@ -18,13 +18,14 @@ import (
 //
 // Each command passes through client.Do on its own, with the context values of its caller. The
 // client pipelines these commands, even if it was created with DisableAutoPipelining.
-// If a call is cancelled before its command is sent, the command is never sent.
 //
-// Each call returns by its deadline. After a call times out, the connection stays open, and the
-// reply is discarded if it arrives later. If the server does not reply on a connection within
-// ConnWriteTimeout, the connection is closed. Until then, a call that finds the server silent uses
-// up to four connections that count towards BlockingPoolSize. The pool closes them afterwards,
-// unless the client was created with DisableAutoPipelining.
+// Each call returns by its deadline, because a separate goroutine sends the command. If the caller
+// gives up, the connection stays open, and the client may still send the command. A Locker then
+// releases the key. While the server is silent, calls use a few connections that count towards
+// BlockingPoolSize. The pool closes them afterwards.
+//
+// If the server has become a replica, and a new connection reaches a master, the pool closes the
+// connections to the replica.
 //
 // The server notifies waiting Lockers when a lock becomes free. The notifications use one connection
 // to the server, or to each master of a Redis Cluster. All pools of a client share these connections,
@@ -46,8 +47,6 @@ func NewPool(client rueidis.Client) pool.Pool {
 // batch bypasses client.Do, and its context has the values of only one of its calls. A hook that
 // rewrites or routes commands must therefore do the same in DoMulti, and must not depend on the
 // context. Otherwise, two clients can hold the same lock.
-//
-// Once a batch has been passed to DoMulti, cancelling a call no longer stops its command.
 func NewBatchingPool(client rueidis.Client) pool.Pool {
 	if nilable.IsNil(client) {
 		return nil
@@ -73,11 +72,8 @@ func describe(client rueidis.Client) common.Client {
 			return do(ctx, client, command(args), last)
 		},
 		DoBlocking: func(ctx context.Context, args []any, last bool) (any, error) {
-			if last && client.Mode() == rueidis.ClientModeCluster {
+			if last {
 				return doDedicated(ctx, client, command(args))
-			}
-			if last { // with ToPipe, DoMulti would use a shared connection
-				return do(ctx, client, blocking(args), true)
 			}
 			return do(ctx, client, blocking(args).ToPipe(), false) // without ToPipe, DisableAutoPipelining ignores ctx
 		},
@@ -131,8 +127,8 @@ func do(ctx context.Context, client rueidis.Client, command rueidis.Completed, l
 	return client.Do(ctx, command).ToAny()
 }
 
-// doDedicated sends a command on an idle connection for blocking commands, and closes that connection. Unlike DoMulti,
-// it follows no redirection. A cluster client panics if ASK redirects a DoMulti with a blocking command.
+// doDedicated sends a command on an idle connection for blocking commands, and closes that connection. DoMulti would use
+// another kind of connection with DisableAutoPipelining, and a cluster client panics if ASK redirects such a DoMulti.
 func doDedicated(ctx context.Context, client rueidis.Client, command rueidis.Completed) (_ any, err error) {
 	defer driver.RecoverUnimplemented(&err)
 	d, _ := client.Dedicate()

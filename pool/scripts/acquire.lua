@@ -12,9 +12,6 @@
 --           this request was sent before, and its reply was lost.
 -- If the key is not a string, the reply is the server's own error.
 
-if ARGV[1] == 'redlatch:withdrawn' then -- the client has withdrawn the command from a pipeline
-	return redis.error_reply('WITHDRAWN the call was cancelled')
-end
 if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then
 	return { 1, 0, '' }
 end

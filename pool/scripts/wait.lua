@@ -31,10 +31,6 @@
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
-if ARGV[1] == 'redlatch:withdrawn' then -- the client has withdrawn the command from a pipeline
-	return redis.error_reply('WITHDRAWN the call was cancelled')
-end
-
 local value = ARGV[1]
 local queue = string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')

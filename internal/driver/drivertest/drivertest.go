@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -32,11 +33,88 @@ func Run(t *testing.T, open Open) {
 func RunWithoutValues(t *testing.T, open Open) {
 	t.Run("prefix", func(t *testing.T) { RunPrefix(t, open) })
 	t.Run("timeout", func(t *testing.T) { timed(t, open) })
+	t.Run("late acquire", func(t *testing.T) { RunLateAcquire(t, open) })
+	t.Run("uncounted", func(t *testing.T) { RunUncounted(t, open) })
 }
 
 // RunPrefix runs only the test with a constant key prefix.
 func RunPrefix(t *testing.T, open Open) {
 	prefixed(t, open, func(context.Context) string { return "app:" })
+}
+
+// RunLateAcquire tests that a Locker releases a key that the client sets long after the call has ended. Another command
+// is under way, so a batching pool uses batches.
+func RunLateAcquire(t *testing.T, open Open) {
+	t.Parallel()
+	server := pooltest.NewServer(t)
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	busy, resume, sent := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	var held atomic.Bool
+	node := open(t, server.Addr(), func(ctx context.Context, keys []string, next func(context.Context) error) error {
+		switch {
+		case keys[0] == "busy":
+			close(busy)
+			<-t.Context().Done()
+			return t.Context().Err()
+		case held.Swap(true):
+			return next(ctx)
+		}
+		defer close(sent)
+		giveUp()
+		select {
+		case <-resume:
+		case <-t.Context().Done():
+		}
+		return next(context.WithoutCancel(ctx))
+	})
+	go node.Ask(t.Context(), request(pool.Check, "busy", "v"))
+	<-busy
+	m := redlatch.New(node).NewMutex("lock", redlatch.WithExpiry(time.Hour), redlatch.WithNodeTimeout(200*time.Millisecond))
+	for ctx.Err() == nil {
+		if m.TryLock(ctx) == nil {
+			t.Fatal("got the lock")
+		}
+	}
+	const usual = 5 // three releases, and two probes
+	Await(t, "further releases", func() bool { return server.Count("EVALSHA") > usual })
+	close(resume)
+	<-sent
+	direct := open(t, server.Addr(), pass)
+	Await(t, "the release of the late key", func() bool {
+		a, _ := direct.Ask(t.Context(), request(pool.Check, "lock", "v"))
+		return a.State == pool.Absent
+	})
+}
+
+// RunUncounted tests a hook that can keep the driver from counting the attempts of a command. A lost reply must still
+// give the lock, but a doubt must neither confirm a release nor claim the key of another client.
+func RunUncounted(t *testing.T, open Open) {
+	addr := pooltest.NewServer(t).Addr()
+	r := newRelay(t, addr)
+	node := open(t, r.addr, func(ctx context.Context, _ []string, next func(context.Context) error) error {
+		if err := ctx.Err(); err != nil { // the driver for rueidis counts these calls
+			return err
+		}
+		return next(ctx)
+	})
+	holder := open(t, addr, pass)
+	each(t.Context(), func(ctx context.Context, name string) {
+		want(ctx, t, holder, request(pool.Acquire, name, "shared"), pool.Yes)
+		reused := request(pool.Acquire, name, "shared")
+		reused.Reused = true
+		explained := reused
+		explained.Explain = true
+		for _, req := range []pool.Request{reused, explained, request(pool.Release, name, "expired")} {
+			if a, err := ask(ctx, node, req); a.State != pool.Other || a.Resent || err != nil {
+				t.Errorf("%v %s: got %+v, %v, want Other without Resent", req.Op, name, a, err)
+			}
+		}
+	})
+	r.loseReplyTo("lost")
+	if a, err := node.Ask(t.Context(), request(pool.Acquire, "lost", "v")); a.State != pool.Yes || err != nil {
+		t.Errorf("after a lost reply: got %+v, %v, want the lock", a, err)
+	}
 }
 
 const (

@@ -2,6 +2,7 @@ package drivertest
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,13 +14,16 @@ import (
 type Hook func(ctx context.Context, keys []string, next func(context.Context) error) error
 
 // Around runs h for the command with the given name, and writes the edited keys back into args. Like many real hooks, it
-// relies on the types that the client libraries use for keys and for their number.
+// relies on the types that redsync uses for keys, for their number and for the value of the lock.
 func (h Hook) Around(ctx context.Context, name string, args []any, next func(context.Context) error) error {
 	switch strings.ToUpper(name) {
 	case "SET":
+		_ = args[1].(string)
 		args = args[:1]
 	case "EVAL", "EVALSHA":
-		args = args[2 : 2+args[1].(int)]
+		end := 2 + args[1].(int)
+		_, _ = args[0].(string), args[end].(string)
+		args = args[2:end]
 	default:
 		return next(ctx)
 	}
@@ -61,6 +65,17 @@ func Call[T any, Cmd interface {
 	})
 	cmd.SetErr(err)
 	return cmd
+}
+
+// Plain panics unless each argument of a wrapper's method is a string or an integer.
+func Plain(args ...any) {
+	for _, arg := range args {
+		switch arg.(type) {
+		case string, int, int64:
+		default:
+			panic(fmt.Sprintf("a wrapper has received an argument of type %T", arg))
+		}
+	}
 }
 
 // WantLimits tests what a pool reports about its client.

@@ -10,29 +10,26 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // Dial returns a node with a new client for the server at addr. The client is closed when the test ends.
 type Dial = func(t testing.TB, addr string) pool.Pool
 
-// RunSilence tests each kind of client with slow handshakes and dead connections. The clients should have no timeouts of
-// their own, so that calls never succeed unless the driver helps.
+// RunSilence tests each kind of client with slow handshakes, dead connections, a stall and a full server. The clients
+// should have no timeouts of their own, so that calls never succeed unless a Locker helps. A client must keep its
+// idle connections. If it ignores deadlines, it needs room for 100 connections.
 func RunSilence(t *testing.T, kinds map[string]Dial) {
 	var tests sync.WaitGroup // they mostly wait, so all of them run at once
 	defer tests.Wait()
 	for kind, dial := range kinds {
-		for name, test := range map[string]func(*testing.T, *pooltest.Proxy, pool.Pool){
+		for name, test := range map[string]func(*testing.T, *network){
 			"slow handshakes":  slowHandshakes,
 			"dead connections": deadConnections,
+			"stall":            stall,
+			"full server":      fullServer,
 		} {
 			tests.Go(func() {
-				t.Run(kind+"/"+name, func(t *testing.T) {
-					proxy := pooltest.NewProxy(t, pooltest.NewServer(t).Addr())
-					node := dial(t, proxy.Addr())
-					defer proxy.Refuse() // some clients cannot be closed while their connections hang
-					test(t, proxy, node)
-				})
+				t.Run(kind+"/"+name, func(t *testing.T) { test(t, newNetwork(t, dial)) })
 			})
 		}
 	}
@@ -51,32 +48,35 @@ func DialSlowly(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // slowHandshakes tests that calls succeed in the end, although each is shorter than a handshake.
-func slowHandshakes(t *testing.T, proxy *pooltest.Proxy, node pool.Pool) {
-	proxy.DelayHandshakes(handshake)
-	proxy.Cut()
+func slowHandshakes(t *testing.T, n *network) {
+	n.proxy.DelayHandshakes(handshake)
+	n.proxy.Cut()
+	locker, tries := redlatch.New(n.node), 0
 	Eventually(t, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, handshake/3)
 		defer cancel()
-		_, err := node.Ask(ctx, request(pool.Acquire, "lock", "v"))
-		return err
+		tries++
+		return locker.NewMutex(fmt.Sprint("lock ", tries)).TryLock(ctx) // an earlier try may have left its key
 	})
 }
 
 // deadConnections tests that a holder reaches the server, although its client has only dead connections.
-func deadConnections(t *testing.T, proxy *pooltest.Proxy, node pool.Pool) {
-	proxy.DelayHandshakes(100 * time.Millisecond) // so that concurrent calls do not share connections
-	var calls sync.WaitGroup
-	for i := range 2 * callers {
-		req := request(pool.Check, fmt.Sprint("lock ", i), "v")
-		req.Timeout += time.Duration(i) * time.Minute // so that the calls do not share a batch
-		calls.Go(func() { want(t.Context(), t, node, req, pool.Absent) })
-	}
-	calls.Wait()
-	proxy.DelayHandshakes(0)
-	m := redlatch.New(node).NewMutex("lock", redlatch.WithExpiry(time.Hour))
+func deadConnections(t *testing.T, n *network) {
+	n.openSeveral(t)
+	m := redlatch.New(n.node).NewMutex("lock", redlatch.WithExpiry(time.Hour))
 	Eventually(t, m.TryLock)
-	proxy.DropSilently()
+	n.proxy.DropSilently()
 	Eventually(t, m.Extend)
+}
+
+// Await waits until the condition holds. The second argument names what the test waits for.
+func Await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for end := time.Now().Add(testTimeout); !condition(); <-time.After(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("still waiting for %s after %v", what, testTimeout)
+		}
+	}
 }
 
 // Eventually repeats a call until it succeeds. A busy machine can make any single call fail.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -65,20 +66,11 @@ func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, err
 		t.Errorf("got %v, want an error that matches context.Canceled, and not ErrNotSent", err)
 	}
 	close(dialer.release)
-	for deadline := time.Now().Add(testTimeout); underWay(); runtime.Gosched() {
-		if time.Now().After(deadline) {
-			t.Fatalf("the command is still under way after %v", testTimeout)
-		}
-	}
+	late := node.(interface{ MayAcquire(string) bool })
+	drivertest.Await(t, "the end of the command", func() bool { return !late.MayAcquire("v") })
 	if got := s.Count("SET"); got != 1 {
 		t.Errorf("the command was sent %d times, want once", got)
 	}
-}
-
-// underWay reports whether a goroutine is still sending a command.
-func underWay() bool {
-	buffer := make([]byte, 1<<20)
-	return bytes.Contains(buffer[:runtime.Stack(buffer, true)], []byte("internal/aside.run"))
 }
 
 const testTimeout = 30 * time.Second

@@ -228,6 +228,9 @@ func (c *client) excuses(node int, from, to time.Duration) bool {
 			if end = max(end, l.lastSwallowed+recovery); l.dead > 0 {
 				end = max(end, min(c.world.healedAt, to)+recovery)
 			}
+			if l.connections != nil {
+				end = max(end, l.lastSwallowed+poolRecovery)
+			}
 		case wallClock, suspend:
 			end += 2 * c.spec.expiry
 		case kill:

@@ -25,8 +25,9 @@ type link struct {
 	subscriptions uint64 // the number of subscriptions and test notifications so far
 
 	dead          int           // how many idle connections are dead
-	mostDead      int           // the greatest value of dead
+	everDead      int           // how many idle connections have died so far
 	lastSwallowed time.Duration // when a request last took a dead connection
+	lastReleased  time.Duration // when the node last answered a release; 0 if it never has
 	slowest       time.Duration // the longest time that the node has taken to answer a request
 }
 
@@ -76,6 +77,9 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	now := w.now()
 	if err == nil {
 		l.slowest = max(l.slowest, now-asked)
+		if req.Op == pool.Release {
+			l.lastReleased = now
+		}
 	}
 	if request.last != nil && request.last.byReplica {
 		w.judge.checkReplicaAnswer(l, req, a, err)

@@ -131,7 +131,7 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, retries bo
 		}
 		clear = max(clear, f.end())
 	}
-	if c.spec.poolSize > 0 && dead > 0 {
+	if c.spec.poolSize > 0 && (dead > 0 || trip > s.maxRoundTrip(c.id)) { // slow requests wait for each other
 		return c.answersFromSmallPoolBy(node, from, to)
 	}
 	if s.fullLinks {

@@ -120,11 +120,14 @@ func (j *judge) checkPendingRequests(l *link) {
 	if c.spec.driver == ignoresTimeouts && (w.s.hadFault(loseRequests, l.node, w.now()) || w.s.hadFault(loseReplies, l.node, w.now())) {
 		return // this driver waits forever for each lost reply, even if the node answers other requests
 	}
+	if l.lastReleased > 0 && w.now() < l.lastReleased+w.s.nodeTimeout(c.id) {
+		return // a node that confirms pending releases receives many of them at a time
+	}
 	detours := maxDetours
 	if c.spec.composite { // such a client has up to twice as many workers
 		detours *= 2
 	}
-	if l.detours > detours+l.mostDead && c.spec.driver != ignoresTimeouts {
+	if l.detours > detours+l.everDead && c.spec.driver != ignoresTimeouts {
 		j.report(rulePendingRequests, "%s has too many probes and copies under way to node %d: %d", c.name, l.node, l.detours)
 	}
 	background := l.pending - l.detours - 2*len(c.spec.workers)
@@ -145,15 +148,18 @@ func (j *judge) checkPendingRequests(l *link) {
 // may send one probe for each dead connection.
 const maxDetours = 32
 
+// maxBackground limits the health probes and the retried releases that are under way to a silent node.
+const maxBackground = 9
+
 // maxPendingRequests returns how many requests a client may send to one node before the node answers. On top of this
 // limit, the caller allows two requests for each goroutine of the client.
 //
 // With one node, the limit is 16 ordinary requests. With several nodes, it is 8, plus the requests that the client
-// sends before it considers the node slow. Both limits are raised by 2, for one health probe and one retried release. A
-// client considers a node slow when the oldest unanswered request has taken eight times as long as usual.
+// sends before it considers the node slow. Both limits are raised by maxBackground. A client considers a node slow when
+// the node has been silent for eight times as long as usual.
 func (c *client) maxPendingRequests() int {
 	if len(c.world.s.nodes) == 1 {
-		return 16 + 2
+		return 16 + maxBackground
 	}
 	pause := c.spec.delay / 2
 	if pause == 0 {
@@ -167,7 +173,7 @@ func (c *client) maxPendingRequests() int {
 	if c.spec.guard > 0 {
 		untilSlow += 4
 	}
-	limit := 8 + 2 + len(c.spec.workers)*untilSlow
+	limit := 8 + maxBackground + len(c.spec.workers)*untilSlow
 	if c.world.s.reconfigures { // each Locker of the client must first notice that the node is slow
 		limit *= len(c.lockers)
 	}

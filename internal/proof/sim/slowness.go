@@ -84,8 +84,8 @@ func (w *world) dropIdle(f *fault) {
 			if l.connections != nil {
 				dropped = min(dropped, l.connections.idle)
 			}
+			l.everDead += max(dropped-l.dead, 0)
 			l.dead = max(l.dead, dropped)
-			l.mostDead = max(l.mostDead, l.dead)
 		}
 	}
 }

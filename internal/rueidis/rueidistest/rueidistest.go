@@ -68,33 +68,27 @@ func (c *conn) Read(b []byte) (int, error) {
 }
 
 // If a connection breaks at the end of its lifetime, the client resends the pending command, even if the server has
-// executed it. Do reports that the command was sent again.
+// executed it. The acquire still succeeds.
 func sentTwice(t *testing.T, newClient New) {
 	var lose atomic.Bool
-	client := newClient(t, pooltest.NewServer(t).Addr(), Options{
+	server := pooltest.NewServer(t)
+	client := newClient(t, server.Addr(), Options{
 		Lifetime: lifetime,
 		Dial: func(addr string) (net.Conn, error) {
 			c, err := net.Dial("tcp", addr)
 			return &conn{c, &lose}, err
 		},
 	})
-	commander := client.Node.(interface{ Commander() pool.Commander }).Commander()
-	for deadline := time.Now().Add(testTimeout); ; {
-		name := time.Now().String()
+	until(t, func() (bool, error) { // the lost reply can be that of a handshake
 		client.Ping(context.Background()) // connects
+		before := server.Count("SET")
 		lose.Store(true)
-		reply, resent, err := commander.Do(context.Background(), testTimeout, "SET", name, "v", "NX", "PX", int64(60_000))
-		if err == nil && reply == nil {
-			if !resent {
-				t.Error("got resent = false for a command that was sent twice, want true")
-			}
-			return
+		a, err := client.Node.Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: time.Now().String(), Value: "v", Expiry: time.Hour})
+		if err == nil && a.State != pool.Yes {
+			t.Fatalf("got %v, want the lock", a.State)
 		}
-		// The lost reply may have been for the connection handshake and not for our command, so try again.
-		if time.Now().After(deadline) {
-			t.Fatalf("no command was sent twice: got %v, %v, %v", reply, resent, err)
-		}
-	}
+		return err == nil && server.Count("SET") > before+1, err
+	})
 }
 
 var check = pool.Request{Op: pool.Check, Name: "n", Value: "v"}

@@ -19,9 +19,8 @@ import (
 // NewPool returns a pool that uses the given client. Pass the pool to redsync.New. If delegate is nil, NewPool returns
 // nil, which is an invalid argument for redsync.New.
 //
-// The pool calls the same methods of the client as redsync, each in a separate goroutine. A command that is still
-// unsent at its deadline is dropped. The value of a SET and the last argument of a script are not strings, but
-// implement fmt.Stringer.
+// The pool calls the same methods of the client as redsync, each in a separate goroutine. A try that finds the lock
+// taken can cost one more command, and an Unlock whose reply was lost can fail.
 //
 // Deprecated: Use go-redis 9 with github.com/redlatch/redlatch/redsync/redis/goredis/v9.
 func NewPool(delegate *client.Client) redis.Pool {

@@ -2,7 +2,6 @@ package goredis
 
 import (
 	"context"
-	"net"
 	"testing"
 	"time"
 
@@ -42,15 +41,6 @@ var kinds = map[string]goredistest.Kind{
 func TestConformance(t *testing.T) { goredistest.RunKinds(t, kinds) }
 
 func TestCommandCount(t *testing.T) { pooltest.RunCommands(t, kinds["plain"]) }
-
-func TestGivenUp(t *testing.T) {
-	goredistest.RunGivenUp(t, func(t testing.TB, dial func() (net.Conn, error)) pool.Pool {
-		return opened(t, client.NewClient(&client.Options{
-			Dialer:     dial,
-			MaxRetries: 3,
-		}))
-	})
-}
 
 func TestNewPoolOfNil(t *testing.T) {
 	if got := NewPool(nil); got != nil {

@@ -10,5 +10,7 @@ import (
 
 func TestSilence(t *testing.T) {
 	t.Parallel()
-	drivertest.RunSilence(t, map[string]drivertest.Dial{"plain": plain(client.Options{PoolSize: 20})})
+	drivertest.RunSilence(t, map[string]drivertest.Dial{"plain": plain(client.Options{PoolSize: 100})})
 }
+
+func TestCancelledCall(t *testing.T) { drivertest.RunCancelled(t, kinds["plain"]) }

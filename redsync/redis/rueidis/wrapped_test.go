@@ -21,6 +21,7 @@ type overriding struct {
 }
 
 func (o overriding) SetNX(ctx context.Context, key string, value any, expiry time.Duration) *rueidiscompat.BoolCmd {
+	drivertest.Plain(value)
 	keys := []string{key}
 	return drivertest.Call(ctx, o.hook, keys, func(ctx context.Context) *rueidiscompat.BoolCmd {
 		return o.Cmdable.SetNX(ctx, keys[0], value, expiry)
@@ -34,6 +35,7 @@ func (o overriding) Eval(ctx context.Context, script string, keys []string, args
 }
 
 func (o overriding) EvalSha(ctx context.Context, script string, keys []string, args ...any) *rueidiscompat.Cmd {
+	drivertest.Plain(args...)
 	return drivertest.Call(ctx, o.hook, keys, func(ctx context.Context) *rueidiscompat.Cmd {
 		return o.Cmdable.EvalSha(ctx, script, keys, args...)
 	})

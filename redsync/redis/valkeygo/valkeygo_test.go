@@ -5,6 +5,7 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 	driver "github.com/redlatch/redlatch/pool/valkeygo"
@@ -55,4 +56,10 @@ func TestNewPoolOfNil(t *testing.T) {
 			t.Errorf("got %v, want nil", got)
 		}
 	}
+}
+
+func TestConnectionsStayOpen(t *testing.T) {
+	dial := func(t testing.TB, addr string) pool.Pool { return valkeygo.NewPool(newCmdable(t, addr)).(pool.Pool) }
+	t.Run("cancelled", func(t *testing.T) { drivertest.RunCancelled(t, dial) })
+	t.Run("replica", func(t *testing.T) { drivertest.RunReplica(t, dial) })
 }

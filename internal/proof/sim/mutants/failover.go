@@ -6,7 +6,7 @@ var failoverMutants = []mutant{
 		"release on successor", "a client that notices a failover repeats its latest confirmed release on the new master",
 		[]edit{
 			{"internal/node/node.go", "\thealth health\n", "\thealth health\n\tRepeat atomic.Pointer[func()]\n"},
-			{"internal/node/node.go", "a, err := n.observe(ctx, req)\n", "a, err := n.observe(ctx, req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\trepeat := func() { n.Release(ctx, Pending{Request: req.Request}, Once, 0) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
+			{"internal/node/node.go", "n.Await(ctx, *req)\n", "n.Await(ctx, *req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\trepeat := func() { n.Release(ctx, Pending{Request: req.Request}, Once, 0) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
 			{"internal/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
 		}, 10000,
 	},

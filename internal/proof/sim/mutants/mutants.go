@@ -128,15 +128,15 @@ var lockMutants = []mutant{
 	},
 	{
 		"node never asked again", "a node that did not answer once never receives a request again",
-		[]edit{{"internal/node/node.go", "if Unanswered(err) {\n\t\treturn", "if err == nil || Unanswered(err) {\n\t\treturn"}}, 10000,
+		[]edit{{"internal/node/probe.go", "n.hear(err)", ""}}, 10000,
 	},
 	{
 		"own key after resend", "an acquire that was sent twice counts as refused if the second one finds the client's own key",
-		[]edit{{"pool/redis.go", "case c.resent:", "case false:"}}, byPoolTests,
+		[]edit{{"pool/redis.go", "case !c.mayFindOwnKey():", "case true:"}}, byPoolTests,
 	},
 	{
 		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",
-		[]edit{{"internal/node/pending.go", "unresponsive && r.times > Once", "false"}}, 20000,
+		[]edit{{"internal/node/pending.go", "if r.times > Once {\n\t\t\tr.until", "if false {\n\t\t\tr.until"}}, 20000,
 	},
 	{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",

@@ -40,7 +40,7 @@ var patienceMutants = []mutant{
 		"Until from second copy", "after a repeated acquire, Until counts from the second copy",
 		[]edit{
 			{"pool/answer.go", "\tResent bool\n", "\tResent bool\n\tDelay time.Duration\n"},
-			{"internal/node/patience.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
+			{"internal/node/exchange.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
 			{"internal/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
 			{"internal/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
 			{"acquire.go", "\to.Elapsed = now", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to.Elapsed = now"},
@@ -48,10 +48,15 @@ var patienceMutants = []mutant{
 	},
 	{
 		"copy refused by own key", "a repeated acquire counts as refused if it finds the key of the first copy",
-		[]edit{
-			{"pool/redis.go", "resent: !req.FirstSent.IsZero()}", "resent: false}"},
-			{"internal/node/patience.go", "r.State == pool.Yes || e.copies == 1:", "true:"},
-		}, 10000,
+		[]edit{{"internal/node/exchange.go", "r.State == pool.Yes || e.copies == 1:", "true:"}}, byNodeTests,
+	},
+	{
+		"copy unaware of the first", "a pool does not take the key of the first copy for the key of a repeated acquire",
+		[]edit{{"pool/redis.go", "resent: !req.FirstSent.IsZero()}", "resent: false}"}}, byPoolTests,
+	},
+	{
+		"hidden resend refused", "an acquire that the client library has resent unnoticed counts as refused by its own key",
+		[]edit{{"pool/redis.go", "c.redis.own.HidesResends() &&", "false &&"}}, byPoolTests,
 	},
 	{
 		"stray not released", "an overtaken acquire sets the key again after the release, and the client leaves that key",
@@ -60,6 +65,22 @@ var patienceMutants = []mutant{
 	{
 		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
 		[]edit{{"internal/round/stray.go", "} else if !req.Final {", "} else {"}}, 5000,
+	},
+	{
+		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",
+		[]edit{{"internal/node/request.go", "hurried := n.crowded(", "hurried := false && n.crowded("}}, 2000,
+	},
+	{
+		"idle connections not tried", "a call gives up, although only the client's idle connections are dead",
+		[]edit{{"internal/node/probe.go", "idle = n.idle(underWay)", "idle = 0"}}, 5000,
+	},
+	{
+		"released before it is sent", "the client library sends an abandoned acquire after its last release",
+		[]edit{{"internal/node/pending.go", "return !early", "return true"}}, byNodeTests,
+	},
+	{
+		"silence not reported", "a call whose context ends does not name the server that hangs",
+		[]edit{{"internal/node/silence.go", "if length < timeout {", "if true {"}}, byRootTests,
 	},
 	{
 		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",
@@ -87,7 +108,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"patience without end", "a call waits for a minute",
-		[]edit{{"internal/node/patience.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
+		[]edit{{"internal/node/request.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
 	},
 	{
 		"patience after validity", "a call keeps waiting although the lock has expired",
@@ -99,6 +120,6 @@ var patienceMutants = []mutant{
 	},
 	{
 		"resent stray not released", "the client resends an overtaken acquire after the release, and its key remains",
-		[]edit{{"internal/node/patience.go", `r.Owner == "" && !e.Wait`, `r.Owner == "" && !e.Wait && !r.Resent`}}, byNodeTests,
+		[]edit{{"internal/node/exchange.go", `r.Owner == "" && !e.Wait`, `r.Owner == "" && !e.Wait && !r.Resent`}}, byNodeTests,
 	},
 }

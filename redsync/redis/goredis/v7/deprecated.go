@@ -19,10 +19,9 @@ import (
 // NewPool returns a pool that uses the given client. Pass the pool to redsync.New. If delegate is nil, NewPool returns
 // nil, which is an invalid argument for redsync.New.
 //
-// The pool calls the same methods of the client as redsync, each in a separate goroutine. A command that is still
-// unsent at its deadline is dropped. The value of a SET and the last argument of a script are not strings, but
-// implement fmt.Stringer. Hooks receive the caller's context values unless delegate is a wrapper, whose methods take no
-// context.
+// The pool calls the same methods of the client as redsync, each in a separate goroutine. A try that finds the lock
+// taken can cost one more command, and an Unlock whose reply was lost can fail. Hooks receive the caller's context values
+// unless delegate is a wrapper, whose methods take no context.
 //
 // Deprecated: Use go-redis 9 with github.com/redlatch/redlatch/redsync/redis/goredis/v9.
 func NewPool(delegate client.UniversalClient) redis.Pool {
@@ -52,13 +51,10 @@ func NewPool(delegate client.UniversalClient) redis.Pool {
 	}), time.Nanosecond)
 }
 
-// assumedIdle stands for the number of idle connections if a wrapper hides its clients.
-const assumedIdle = 16
-
 // idle returns the number of idle connections of the clients that [driver.Unwrap] has found.
 func idle(clients []any) (n int) {
 	if len(clients) == 0 {
-		return assumedIdle
+		return driver.AssumedIdle
 	}
 	for _, c := range clients {
 		if c, ok := c.(interface{ PoolStats() *client.PoolStats }); ok {

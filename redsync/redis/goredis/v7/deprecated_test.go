@@ -99,6 +99,7 @@ type overriding struct {
 }
 
 func (o overriding) SetNX(key string, value any, expiry time.Duration) *client.BoolCmd {
+	drivertest.Plain(value)
 	keys := []string{key}
 	return drivertest.Call(o.Context(), o.hook, keys, func(context.Context) *client.BoolCmd {
 		return o.UniversalClient.SetNX(keys[0], value, expiry)
@@ -112,6 +113,7 @@ func (o overriding) Eval(script string, keys []string, args ...any) *client.Cmd 
 }
 
 func (o overriding) EvalSha(script string, keys []string, args ...any) *client.Cmd {
+	drivertest.Plain(args...)
 	return drivertest.Call(o.Context(), o.hook, keys, func(context.Context) *client.Cmd {
 		return o.UniversalClient.EvalSha(script, keys, args...)
 	})

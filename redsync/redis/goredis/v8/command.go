@@ -13,11 +13,7 @@ import (
 // command returns the Command function of a [goredis.Client]. Hooks and wrappers see the same types
 // of commands and the same method calls as with redsync.
 func command(delegate client.UniversalClient) func(context.Context, []any) (goredis.Command, func() (any, error)) {
-	methods, direct := driver.MethodsOf(delegate), false
-	switch delegate.(type) {
-	case *client.Client, *client.ClusterClient, *client.Ring:
-		direct = true // no method is overridden, so the driver can create the command and watch its attempts
-	}
+	methods, direct := driver.MethodsOf(delegate), isDirect(delegate)
 	return func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 		if _, ok := driver.SetNX(args); ok && direct {
 			cmd := client.NewBoolCmd(ctx, args...)
@@ -38,4 +34,13 @@ func command(delegate client.UniversalClient) func(context.Context, []any) (gore
 		}
 		return nil, func() (any, error) { return delegate.Do(ctx, args...).Result() }
 	}
+}
+
+// isDirect reports whether no method of delegate is overridden, so that the driver can create its commands.
+func isDirect(delegate client.UniversalClient) bool {
+	switch delegate.(type) {
+	case *client.Client, *client.ClusterClient, *client.Ring:
+		return true
+	}
+	return false
 }

@@ -18,12 +18,13 @@ import (
 // nil, which is an invalid argument for redsync.New.
 //
 // Each command is sent by a separate goroutine, so that a call can return at its deadline even if the client library
-// is still waiting for a reply. A command that is still unsent at the deadline is dropped. Each command passes through
-// the client's hooks on its own, with the context values of its caller.
+// is still waiting for a reply. The library may then still send the command, and a Redsync releases the key. Each command
+// passes through the client's hooks on its own, with the context values of its caller. Keys and values are strings. The
+// expiry of an acquire and a spare last argument of a release are of another type, which implements fmt.Stringer and lets
+// the pool count the client's retries.
 //
-// If delegate is a wrapper, the pool calls its methods SetNX, EvalSha and Eval, as redsync does. The
-// value of a SET and the last argument of a script are not strings. They implement
-// encoding.BinaryMarshaler and fmt.Stringer, which lets the pool count the client's retries.
+// If delegate is a wrapper, the pool calls its methods SetNX, EvalSha and Eval, as redsync does, and cannot count the
+// retries. A try that finds the lock taken can then cost one more command, and an Unlock whose reply was lost can fail.
 func NewPool(delegate client.UniversalClient) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil
@@ -40,9 +41,7 @@ func NewPool(delegate client.UniversalClient) redis.Pool {
 // A hook that rewrites or routes commands must therefore do the same in pipelines, and must not
 // depend on the context. Otherwise, two clients can hold the same lock.
 //
-// In a pipeline, each command is a *redis.Cmd, and its script, hash or time to live is a
-// fmt.Stringer. If a call is cancelled while its pipeline waits for a connection, this argument is
-// sent as an empty string, so that the command has no effect.
+// In a pipeline, each command is a *redis.Cmd.
 func NewBatchingPool(delegate client.UniversalClient) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil
@@ -69,6 +68,7 @@ func describe(delegate client.UniversalClient) goredis.Client {
 		Connections: connections,
 		Pipeline:    pipeline(delegate),
 		Command:     command(delegate),
+		Direct:      isDirect(delegate),
 	}
 }
 

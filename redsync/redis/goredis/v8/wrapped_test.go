@@ -20,6 +20,7 @@ type overriding struct {
 }
 
 func (o overriding) SetNX(ctx context.Context, key string, value any, expiry time.Duration) *client.BoolCmd {
+	drivertest.Plain(value)
 	keys := []string{key}
 	return drivertest.Call(ctx, o.hook, keys, func(ctx context.Context) *client.BoolCmd {
 		return o.UniversalClient.SetNX(ctx, keys[0], value, expiry)
@@ -33,6 +34,7 @@ func (o overriding) Eval(ctx context.Context, script string, keys []string, args
 }
 
 func (o overriding) EvalSha(ctx context.Context, script string, keys []string, args ...any) *client.Cmd {
+	drivertest.Plain(args...)
 	return drivertest.Call(ctx, o.hook, keys, func(ctx context.Context) *client.Cmd {
 		return o.UniversalClient.EvalSha(ctx, script, keys, args...)
 	})

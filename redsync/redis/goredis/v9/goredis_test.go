@@ -5,6 +5,7 @@ import (
 
 	client "github.com/redis/go-redis/v9"
 
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/internal/goredis/goredistest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -41,3 +42,5 @@ func TestNewPoolOfNil(t *testing.T) {
 func TestDual(t *testing.T) {
 	dualtest.Run(t, func(t testing.TB, addr string) redis.Pool { return kinds["plain"](t, addr).(redis.Pool) })
 }
+
+func TestCancelledCall(t *testing.T) { drivertest.RunCancelled(t, kinds["plain"]) }

@@ -4,52 +4,11 @@ import (
 	"reflect"
 	"strings"
 	"sync"
-	"sync/atomic"
-
-	"github.com/redlatch/redlatch/internal/aside"
-	"github.com/redlatch/redlatch/internal/shared"
-	"github.com/redlatch/redlatch/pool"
 )
 
-// A State contains the limits and the memory of all pools with the same connections, because a program can create a
-// pool for each request. A State must not point to its client.
-type State struct {
-	Aside    aside.Group
-	Refusals pool.Refusals
-	Replied  atomic.Bool // the server has replied to a command
-
-	batches  aside.Group
-	recovery recoveryState
-}
-
-var states shared.Map[State]
-
-// StateOf returns the State for a result of [SharedClient].
-func StateOf(sharedClient any) *State { return states.Of(sharedClient) }
-
-// SharedClient implements [pool.Sharer] for a client. The second argument contains the clients that [Unwrap] has found
-// in it. Unless there is exactly one, SharedClient returns the client itself.
-func SharedClient(client any, own []any) any {
-	if len(own) > 1 {
-		return client
-	}
-	if len(own) == 1 {
-		client = own[0]
-	}
-	client = Pipelined(client)
-	if connections := connectionsField.of(client); connections != nil {
-		return connections
-	}
-	return client
-}
-
-// Pipelined returns the client of a *redis.AutoPipeliner of go-redis. It returns other clients unchanged.
-func Pipelined(client any) any {
-	if behind := pipelinerField.of(client); behind != nil {
-		return behind
-	}
-	return client
-}
+// This file contains all that the drivers know about private fields of go-redis. The fields are only read, and only to
+// find the client behind a copy or behind an AutoPipeliner. If a later version renames a field, locks still exclude each
+// other, and each function says what is lost.
 
 var (
 	// The methods WithTimeout and WithContext copy a Client, a ClusterClient or a Ring. The copies share this field.
@@ -57,6 +16,27 @@ var (
 
 	pipelinerField = goRedisField{names: []string{"pipeliner"}}
 )
+
+// original returns a pointer that is equal for all copies of a client of go-redis. It returns other clients unchanged.
+//
+// Without the field, each copy counts as a client of its own, and has its own subscription and probes.
+func original(client any) any {
+	if connections := connectionsField.of(client); connections != nil {
+		return connections
+	}
+	return client
+}
+
+// Pipelined returns the client of a *redis.AutoPipeliner of go-redis. It returns other clients unchanged.
+//
+// Without the field, the calls that wait through an AutoPipeliner poll, and the driver does not notice that the client is
+// that of a Redis Cluster. Scripts with several keys then use the shared pipelines, and List reads only one master.
+func Pipelined(client any) any {
+	if behind := pipelinerField.of(client); behind != nil {
+		return behind
+	}
+	return client
+}
 
 // A goRedisField is an unexported field that contains a pointer. Its name depends on the type and the version of a
 // client of go-redis.

@@ -25,10 +25,12 @@ func (c *funcClient) Do(ctx context.Context, _ time.Duration, args ...any) (any,
 	return reply, false, err
 }
 
-// Many nodes of one client reload the slots, close idle connections and connect no more often than a single node.
+func (c *funcClient) node() *driver.Node { return driver.NewNode(c, c, driver.StateOf(c), c) }
+
+// Many nodes of one client reload the slots no more often than a single node, and send no commands of their own.
 func TestNodesShareTheRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var reloads, closings, commands atomic.Int32
+		var reloads, commands atomic.Int32
 		client := &funcClient{func(context.Context, []any) (any, error) {
 			commands.Add(1)
 			time.Sleep(400 * ms)
@@ -36,14 +38,13 @@ func TestNodesShareTheRecovery(t *testing.T) {
 		}}
 		const nodes = 100
 		for i := range nodes {
-			n := driver.NewNode(client, client)
+			n := client.node()
 			n.Recovery.Reload = func(context.Context) { reloads.Add(1) }
-			n.Recovery.CloseIdle = func(context.Context) { closings.Add(1) }
 			go n.Ask(t.Context(), pool.Request{Op: pool.Check, Name: "n", Value: "v", Timeout: time.Second, Detour: i%2 == 0})
 		}
 		time.Sleep(time.Minute)
-		if reloads.Load() != 1 || closings.Load() != 1 || commands.Load() != nodes+1 {
-			t.Errorf("got %d reloads, %d closings and %d background commands, want 1 each", reloads.Load(), closings.Load(), commands.Load()-nodes)
+		if reloads.Load() != 1 || commands.Load() != nodes {
+			t.Errorf("got %d reloads and %d commands, want 1 and %d", reloads.Load(), commands.Load(), nodes)
 		}
 	})
 }
@@ -61,7 +62,7 @@ func TestNodesShareRefusals(t *testing.T) {
 		}}
 		for range 10 {
 			release := pool.Request{Op: pool.Release, Name: "n", Value: "v", HandOver: true}
-			if a, err := driver.NewNode(client, client).Ask(t.Context(), release); a.State != pool.Yes {
+			if a, err := client.node().Ask(t.Context(), release); a.State != pool.Yes {
 				t.Fatalf("got %v, %v", a.State, err)
 			}
 		}
@@ -73,7 +74,7 @@ func TestNodesShareRefusals(t *testing.T) {
 
 func TestStateKeepsNoClientAlive(t *testing.T) {
 	client := &funcClient{func(context.Context, []any) (any, error) { return "OK", nil }}
-	driver.NewNode(client, client).Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Second})
+	client.node().Ask(t.Context(), pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: time.Second})
 	left := weak.Make(client)
 	runtime.GC()
 	if left.Value() != nil {

@@ -3,50 +3,14 @@ package node
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/stack"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// MaxPatience is how long a call waits for a node that its quorum needs.
-const MaxPatience = 3 * time.Second
-
 // maxCopies limits the copies of one request that are under way.
 const maxCopies = 8
-
-// A Request is a [pool.Request] whose Timeout is the node timeout, together with the rules for waiting longer.
-type Request struct {
-	pool.Request
-
-	// Patience is how long to wait while the Caller needs the answer. If it is 0, Timeout is a hard limit.
-	Patience time.Duration
-	Caller   Caller
-
-	Single bool // a delayed copy of the request could do harm, so no second copy is sent
-
-	// Retries means that the Caller tries again after a failure. A Single request then ends when a probe overtakes it.
-	Retries bool
-}
-
-// A Caller waits for the answer to a [Request] with Patience. Its methods are safe for concurrent use.
-type Caller interface {
-	// Needs reports whether the quorum still depends on the answer. Once it has returned false, it always does.
-	Needs() bool
-
-	// Stray is called if an acquire was sent more than once, and a copy other than the one that Ask has returned may
-	// have had an effect on n. The flag is true if both copies have created the key, which proves that the key was
-	// gone in between. Stray can be called after Ask has returned.
-	Stray(n *Node, anew bool)
-}
-
-// A starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start]. Only a
-// request that has no prompt answer then needs an [exchange].
-type starter interface {
-	CanStart() bool
-	Start(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
-}
 
 // An exchange waits for the answer to a request with Patience.
 //
@@ -81,85 +45,16 @@ type result struct {
 	first bool
 }
 
-// await sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
-// pool is not bounded, so that later commands do not overtake a request that has failed.
-func (n *Node) await(ctx context.Context, req *Request) (a pool.Answer, err error) {
-	if req.Patience == 0 {
-		return n.pool.Ask(ctx, req.Request)
-	}
-	start := time.Now()
-	hurried := n.crowded(req.Op, int(n.awaited.Add(1))) && !req.Single && req.Caller.Needs()
-	defer n.awaited.Add(-1)
-	var finish func(context.Context) (pool.Answer, error)
-	if n.starter != nil && !hurried {
-		first := req.Request
-		first.Timeout = req.Patience
-		if a, finish = n.starter.Start(ctx, first, req.interval()); finish == nil {
-			n.took.Store(int64(time.Since(start)))
-			return a, nil
-		}
-	}
-	e := &exchange{Request: *req, node: n, start: start, hurried: hurried, started: finish, results: make(chan result)}
-	e.spareEnd = e.start.Add(n.usualTimeout(req.Timeout))
-	return e.await(ctx)
-}
-
-// await returns the answer to the request, or the reason why there is none.
-func (e *exchange) await(ctx context.Context) (pool.Answer, error) {
-	var r result
-	if e.node.bounded && e.Op != pool.Acquire && !e.hurried {
-		r = e.runInline(ctx)
-	} else {
-		r = e.run(ctx)
-	}
-	if end, ok := ctx.Deadline(); r.err != nil && ok && !time.Now().Before(end) {
-		<-ctx.Done() // the copies have their own timer for this deadline
-	}
+// run returns the answer to the request, or the reason why there is none. Each copy has its own goroutine, so that the
+// first copy can outlive the call.
+func (e *exchange) run(ctx context.Context) (pool.Answer, error) {
+	e.results = make(chan result)
+	e.spareEnd = e.start.Add(e.node.usualTimeout(e.Timeout))
+	e.ctx, e.cancel = detach(ctx, e.start.Add(e.Patience))
+	e.send()
+	r := e.wait(ctx, min(e.interval(), e.Patience)-time.Since(e.start))
 	r.Resent = r.Resent || e.copies > 1
 	return r.Answer, r.err
-}
-
-// crowded reports whether a request must make room for probes, if it is one of so many exchanges. Renewals begin to
-// do so earlier, because they would keep their connections for as long as their locks are valid.
-func (n *Node) crowded(op pool.Op, awaited int) bool {
-	return awaited == n.connections || op == pool.Extend && n.connections > 0 && awaited > max(n.connections/2, 1)
-}
-
-// run sends each copy from a goroutine, so that the first copy can outlive the call.
-func (e *exchange) run(ctx context.Context) result {
-	e.ctx, e.cancel = detach(ctx, e.start.Add(e.Patience))
-	if !e.node.clogged() {
-		e.send()
-	}
-	return e.wait(ctx, e.interval()-time.Since(e.start))
-}
-
-// runInline is like run, but faster: it needs a goroutine only if the node is silent. The first copy must return when
-// it is cancelled.
-func (e *exchange) runInline(ctx context.Context) result {
-	e.ctx, e.cancel = context.WithCancel(ctx)
-	defer e.cancel()
-	req := e.nextCopy()
-	var outcome struct {
-		sync.WaitGroup
-		result
-	}
-	outcome.Add(1)
-	silent := time.AfterFunc(e.interval()-time.Since(e.start), func() {
-		defer outcome.Done()
-		if next, err := e.step(); err != nil {
-			outcome.result = e.giveUp(err)
-		} else {
-			outcome.result = e.wait(ctx, min(next, e.left()))
-		}
-	})
-	r := e.ask(&req)
-	if silent.Stop() {
-		return r
-	}
-	e.results <- r
-	outcome.Wait()
-	return outcome.result
 }
 
 // detach returns a context with the values of ctx, and with its deadline if that is before the given time.
@@ -191,7 +86,7 @@ func (e *exchange) nextCopy() pool.Request {
 		req.Detour, req.FirstSent, req.Timeout = e.overtaken, e.start, min(req.Timeout, MaxPatience)
 		req.Explain = req.Op == pool.Acquire
 	case e.hurried: // if all connections are dead, one of them must make room for a new one
-		req.Timeout = min(req.Timeout, e.probeTimeout())
+		req.Timeout = min(req.Timeout, e.node.probePatience(&e.Request))
 	}
 	e.copies, e.running, e.sent, e.overtaken = e.copies+1, e.running+1, now, false
 	return req
@@ -203,10 +98,8 @@ func (e *exchange) ask(req *pool.Request) result {
 	if started == nil || !req.FirstSent.IsZero() {
 		start, started = time.Now(), nil
 	}
-	a, err := e.node.askWhenFree(e.ctx, *req, started)
-	if err == nil {
-		e.node.took.Store(int64(time.Since(start)))
-	}
+	a, err := e.node.askWhenFree(e.ctx, e.node.poolFor(&e.Request), *req, started)
+	e.node.measure(start, err)
 	return result{a, err, req.FirstSent.IsZero()}
 }
 
@@ -244,30 +137,57 @@ func (e *exchange) left() time.Duration { return e.Patience - time.Since(e.start
 
 // step acts on the node's silence. It returns the delay until the next step, or the reason to give up.
 func (e *exchange) step() (time.Duration, error) {
-	now, pace := time.Now(), e.pace()
-	switch needed := e.Caller.Needs(); {
-	case e.left() <= 0:
+	now := time.Now()
+	if e.left() <= 0 {
 		return 0, pool.NoAnswer(e.Patience)
-	case !needed && now.Before(e.spareEnd):
-		return e.spareEnd.Sub(now), nil
-	case !needed:
+	}
+	if !e.Caller.Needs() {
+		if now.Before(e.spareEnd) {
+			return e.spareEnd.Sub(now), nil
+		}
 		return 0, pool.NoAnswer(e.Timeout)
-	case now.Add(e.Timeout).After(e.spareEnd): // the node may be only a little slower than the quorum
-		e.spareEnd = now.Add(e.Timeout)
 	}
-	switch suspect := e.sent.Add(e.silence()); {
-	case e.overtaken && e.Single:
-		return 0, pool.NoAnswer(now.Sub(e.start).Truncate(time.Millisecond))
-	case e.copies == 0 && !e.node.clogged(), e.overtaken:
-		e.send()
-	case now.Before(suspect):
-	case e.copies == 0 || !e.node.probes.answeredSince(suspect):
-		e.probe(now)
-	case (!e.Single || e.Retries) && e.running < maxCopies:
+	if end := now.Add(e.Timeout); end.After(e.spareEnd) { // the node may be only a little slower than the quorum
+		e.spareEnd = end
+	}
+	switch e.suspicion(now) {
+	case suspect:
+		e.node.probe(e.ctx, &e.Request, needed)
+	case passed:
 		e.overtaken = true
-		return pace / 2, nil // after a stall, a server answers its connections in any order
+		return e.pace() / 2, nil // after a stall, a server answers its connections in any order
+	case dead:
+		if e.Single {
+			return 0, pool.NoAnswer(now.Sub(e.start).Truncate(time.Millisecond))
+		}
+		e.send()
 	}
-	return pace, nil
+	return e.pace(), nil
+}
+
+// A suspicion is what an exchange knows about the connection of its latest copy.
+type suspicion uint8
+
+const (
+	trusted suspicion = iota // the copy is young, or the exchange can only wait for it
+	suspect                  // the copy is overdue, and no later probe has an answer
+	passed                   // a later probe has an answer
+	dead                     // the copy is still unanswered a moment after that
+)
+
+func (e *exchange) suspicion(now time.Time) suspicion {
+	overdue := e.sent.Add(min(e.node.usualTimeout(e.interval()), max(e.interval(), e.Patience/3)))
+	switch {
+	case e.overtaken:
+		return dead
+	case now.Before(overdue):
+		return trusted
+	case !e.node.prober.answeredSince(overdue):
+		return suspect
+	case e.Single && !e.Retries, e.running >= maxCopies:
+		return trusted
+	}
+	return passed
 }
 
 // receive reports whether r is the answer to the request. If so, the exchange is over.
@@ -319,7 +239,7 @@ func (e *exchange) finish() {
 			e.stray(<-e.results)
 		}
 	}
-	if e.node.bounded {
+	if e.node.Bounded {
 		e.node.background.Go(collect)
 	} else {
 		go collect() // might never return, so Close must not wait for it

@@ -1,0 +1,52 @@
+package redlatch
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/guard"
+	"github.com/redlatch/redlatch/internal/line"
+	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/registry"
+	"github.com/redlatch/redlatch/internal/shared"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// A client contains all that the Lockers over one Redis client share, so that a program can create a Locker for each
+// request. It points to the Redis client only while it has work.
+type client struct {
+	server   node.Server
+	line     line.Client
+	registry registry.Client
+	guard    guard.Client
+}
+
+var clients shared.Map[client]
+
+// setNodes creates the Locker's nodes from a poolList, and connects them with the state of their clients.
+func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
+	count := len(list.clients)
+	pools, lines, registries := make([]pool.Pool, count), make([]*line.Client, count), make([]*registry.Client, count)
+	l.nodes.All = make([]*node.Node, count)
+	for i, described := range list.clients {
+		c := clients.Of(described.Shared)
+		l.nodes.All[i] = node.New(described, &c.server, l.background)
+		l.nodes.All[i].Scopes = &l.nodes.Scopes
+		pools[i], lines[i], registries[i] = described.Pool, &c.line, &c.registry
+		if inspector, ok := described.Pool.(pool.Inspector); ok {
+			l.guards.Nodes = append(l.guards.Nodes, guard.Node{Pool: inspector, ID: described.ID, Client: &c.guard})
+		}
+	}
+	l.nodes.Rule = rule
+	l.nodes.Direct = count == 1 && list.clients[0].Bounded
+	l.line = line.New(&l.nodes, lines, l.closed)
+	l.gate.Limit = connections(list.clients, rule)
+	l.registry = registry.New(rule, pools, registries, func(i int) bool {
+		return l.nodes.All[i].Condition(time.Now(), l.defaults.timeout()) == node.Unresponsive
+	}, l.background.Go)
+	l.err = list.err
+	if l.err == nil {
+		l.configuration = rule.String()
+	}
+	return l
+}

@@ -1,0 +1,86 @@
+package driver
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A Context is the context of one command. It has the values of the caller's context, and the earlier of the caller's
+// deadline and the command's timeout. It needs no timer, because the goroutine that waits for the command ends it.
+type Context struct {
+	values   context.Context
+	deadline time.Time // zero if there is none
+
+	mu        sync.Mutex
+	done      chan struct{} // nil until Done is called; guarded by mu
+	err       error         // guarded by mu
+	onGivenUp func()        // guarded by mu
+}
+
+// init must be called before all other methods. A zero deadline means no deadline.
+func (c *Context) init(caller context.Context, deadline time.Time) {
+	c.values, c.deadline = caller, deadline
+	if end, ok := caller.Deadline(); ok && (deadline.IsZero() || end.Before(deadline)) {
+		c.deadline = end
+	}
+}
+
+// Deadline implements [context.Context].
+func (c *Context) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZero() }
+
+// Value implements [context.Context].
+func (c *Context) Value(key any) any { return c.values.Value(key) }
+
+// Done implements [context.Context].
+func (c *Context) Done() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.done == nil {
+		c.done = make(chan struct{})
+		if c.err != nil {
+			close(c.done)
+		}
+	}
+	return c.done
+}
+
+// Err implements [context.Context].
+func (c *Context) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err
+}
+
+// OnGivenUp calls f if the context ends before the command has returned. It replaces an earlier function. The function
+// must not block.
+func (c *Context) OnGivenUp(f func()) {
+	c.mu.Lock()
+	ended := c.err != nil
+	c.onGivenUp = f
+	c.mu.Unlock()
+	if ended {
+		f()
+	}
+}
+
+// giveUp ends the context of a command that is under way.
+func (c *Context) giveUp(err error) {
+	if f := c.end(err); f != nil {
+		f()
+	}
+}
+
+// end ends the context, and returns the function of OnGivenUp. Later calls do nothing, and return nil.
+func (c *Context) end(err error) func() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err != nil {
+		return nil
+	}
+	c.err = err
+	if c.done != nil {
+		close(c.done)
+	}
+	return c.onGivenUp
+}

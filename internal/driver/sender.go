@@ -1,0 +1,174 @@
+package driver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/aside"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Sender implements the methods Do and Start of a [pool.Starter] for any client library. No library returns promptly
+// in all situations, so each command has its own goroutine. If the caller gives up, the command stays with the library.
+type Sender struct {
+	*State
+
+	// Send passes a command to the client library, after [Outgoing.Begin] has succeeded. It blocks for as long as the
+	// library does, and has the results of [pool.Commander.Do]. The Sender converts timeouts and context errors.
+	Send func(*Call) (reply any, resent bool, err error)
+
+	// Obstacle returns the reason why the client cannot connect, or nil. It does not block. Obstacle is nil unless the
+	// client hides that reason while it dials again and again.
+	Obstacle func(context.Context) error
+}
+
+// A Call is a command that a [Sender] has started.
+type Call struct {
+	Outgoing
+	Context Context
+	Began   time.Time
+	Timeout time.Duration // [aside.Forever] if there is none
+
+	sender    *Sender
+	goroutine aside.Call
+	obstacle  error  // the latest result of Sender.Obstacle
+	forget    func() // the result of State.abandon
+
+	reply  any // written by the goroutine, like the next two fields
+	resent bool
+	err    error
+}
+
+// obstacleInterval is how often a command without a reply calls [Sender.Obstacle].
+const obstacleInterval = 150 * time.Millisecond
+
+// Do implements [pool.Commander].
+func (s *Sender) Do(ctx context.Context, timeout time.Duration, args ...any) (reply any, resent bool, err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, false, pool.NotSent(err)
+	}
+	c := s.start(ctx, timeout, args)
+	c.goroutine.WaitFor(ctx, c.interval())
+	return c.finish(ctx)
+}
+
+// Start implements [pool.Starter].
+func (s *Sender) Start(ctx context.Context, timeout, wait time.Duration, args []any) (any, pool.Finish) {
+	if ctx.Err() != nil {
+		return nil, postpone(s.Do, timeout, args)
+	}
+	c := s.start(ctx, timeout, args)
+	if c.goroutine.WaitFor(ctx, min(wait, c.interval())) && c.err == nil && !c.resent {
+		return c.reply, nil
+	}
+	return nil, c.finish
+}
+
+func (s *Sender) start(ctx context.Context, timeout time.Duration, args []any) *Call {
+	c := &Call{Outgoing: Outgoing{Args: args}, Began: time.Now(), Timeout: cmp.Or(timeout, aside.Forever), sender: s}
+	var deadline time.Time
+	if timeout != 0 {
+		deadline = c.Began.Add(timeout)
+	}
+	c.Context.init(ctx, deadline)
+	c.goroutine.Start(c.Began, (*task)(c))
+	return c
+}
+
+// postpone returns the Finish function for a command that Start has not sent. The first argument is a method Do.
+func postpone(do func(context.Context, time.Duration, ...any) (any, bool, error), timeout time.Duration, args []any) pool.Finish {
+	start := time.Now()
+	return func(ctx context.Context) (any, bool, error) {
+		return do(ctx, max(timeout-time.Since(start), 1), args...)
+	}
+}
+
+// Left returns how much of the timeout is left.
+func (c *Call) Left() time.Duration { return c.Timeout - time.Since(c.Began) }
+
+// interval returns how long the caller can wait without looking for an obstacle.
+func (c *Call) interval() time.Duration {
+	if c.sender.Obstacle == nil {
+		return c.Timeout
+	}
+	return min(obstacleInterval, c.Timeout/3+1) // the first look only begins a dial
+}
+
+// finish waits for the command, and returns the results of Do.
+func (c *Call) finish(ctx context.Context) (reply any, resent bool, err error) {
+	for !c.goroutine.Returned() {
+		if ctx.Err() != nil || c.Left() <= 0 {
+			return c.giveUp(ctx)
+		}
+		c.lookForObstacle(ctx)
+		c.goroutine.WaitFor(ctx, min(c.interval(), c.Left()))
+	}
+	return c.result(ctx)
+}
+
+// lookForObstacle makes the client stop dialling if the server refuses connections and the command is an acquire. Other
+// commands wait for all retries of the client, as they do with redsync.
+func (c *Call) lookForObstacle(ctx context.Context) {
+	if c.sender.Obstacle == nil || c.Context.Err() != nil {
+		return
+	}
+	c.obstacle = c.sender.Obstacle(ctx)
+	if errors.Is(c.obstacle, syscall.ECONNREFUSED) && RoleOf(c.Args) == Acquires {
+		c.Context.giveUp(context.Canceled)
+	}
+}
+
+// giveUp leaves the command to the client library.
+func (c *Call) giveUp(ctx context.Context) (reply any, resent bool, err error) {
+	err = c.GiveUp(c.reason(ctx))
+	c.Context.giveUp(cmp.Or(ctx.Err(), context.DeadlineExceeded))
+	if errors.Is(err, pool.ErrNotSent) {
+		return nil, false, err
+	}
+	runtime.Gosched() // a command that only waits for a connection usually returns now, and then needs no release
+	c.forget = c.sender.abandon(c.Args)
+	if c.goroutine.Abandon() {
+		return nil, false, err
+	}
+	c.forget()
+	return c.result(ctx)
+}
+
+// reason returns the error of a command that has run out of time.
+func (c *Call) reason(ctx context.Context) error {
+	if c.obstacle != nil && !Ended(ctx) {
+		return c.obstacle
+	}
+	return EndError(ctx, c.Timeout)
+}
+
+// result returns the results of Do for a command that has returned.
+func (c *Call) result(ctx context.Context) (reply any, resent bool, err error) {
+	switch {
+	case c.err == nil:
+		return c.reply, c.resent, nil
+	case errors.As(c.err, new(*pool.ServerError)):
+		err = c.err
+	case Ended(ctx), c.Left() <= 0, c.obstacle != nil && errors.Is(c.err, context.Canceled):
+		err = Because(c.err, c.reason(ctx))
+	default:
+		err = OwnTimeout(c.err)
+	}
+	return nil, c.resent, err
+}
+
+// A task is the work of the goroutine of a Call.
+type task Call
+
+// Run implements [aside.Task].
+func (t *task) Run() {
+	t.reply, t.resent, t.err = t.sender.Send((*Call)(t))
+	t.Context.end(context.Canceled)
+}
+
+// Late implements [aside.Task].
+func (t *task) Late() { t.forget() }

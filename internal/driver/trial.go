@@ -1,0 +1,58 @@
+package driver
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// ConnectTime is a little longer than the default dial timeout of go-redis and rueidis.
+const ConnectTime = 6 * time.Second
+
+// trialLasts is how long the result of a trial is reused.
+const trialLasts = 250 * time.Millisecond
+
+// A Trial tries a new connection on behalf of all calls of a client, so that the number of such connections does not
+// grow with the number of calls. The zero value is ready for use, and is safe for concurrent use.
+type Trial struct {
+	mu      sync.Mutex
+	running chan struct{} // closed when the running trial ends; nil if none is running; guarded by mu
+	err     error         // the result of the latest trial; guarded by mu
+	ended   time.Time     // guarded by mu
+}
+
+// Begin calls try in the background with the values of ctx, unless a trial is running or has just ended. It returns a
+// channel that is closed when the trial has ended.
+func (t *Trial) Begin(ctx context.Context, try func(context.Context) error) <-chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.running != nil {
+		return t.running
+	}
+	done := make(chan struct{})
+	if time.Since(t.ended) < trialLasts {
+		close(done)
+		return done
+	}
+	t.running = done
+	go func() {
+		defer close(done)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ConnectTime)
+		defer cancel()
+		err := try(ctx)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.running, t.err, t.ended = nil, err, time.Now()
+	}()
+	return done
+}
+
+// Err returns the result of the latest trial, or nil if that result is outdated.
+func (t *Trial) Err() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Since(t.ended) > 2*trialLasts { // calls keep the result until the next trial has ended
+		return nil
+	}
+	return t.err
+}

@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Client describes the Redis client behind a pool.
+type Client struct {
+	Pool pool.Pool
+
+	// ID is equal for all pools of the same node. It is nil if the pool has no such value.
+	ID any
+
+	// Shared is equal for all pools with the same connections, even if their clients are different wrappers.
+	Shared any
+
+	Bounded     bool // see pool.Bounded
+	Connections int  // see pool.Limited
+
+	poolSize int        // the most connections to one server; 0 if there is no known limit
+	spreads  bool       // the client has several servers, so the silence of one says nothing about the others
+	idler    pool.Idler // the pool, or nil; likewise the next fields
+	starter  starter
+	late     lateSender
+}
+
+// A starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start]. Only a
+// request that has no prompt answer then needs an [exchange].
+type starter interface {
+	CanStart() bool
+	Start(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
+}
+
+// A lateSender is a pool whose client can send a command after Ask has returned.
+type lateSender interface {
+	// MayAcquire reports whether the client can still send an acquire with the given value.
+	MayAcquire(value string) bool
+}
+
+// Describe reads the optional interfaces by which p describes its client.
+func Describe(p pool.Pool) Client {
+	c := Client{Pool: p, Shared: p}
+	if p, ok := p.(pool.Identified); ok {
+		c.Shared = p.ID()
+	}
+	if identifies(c.Shared) {
+		c.ID = c.Shared
+	}
+	if p, ok := p.(pool.Sharer); ok {
+		c.Shared = p.SharedClient()
+	}
+	if p, ok := p.(pool.Bounded); ok {
+		c.Bounded = p.Bounded()
+	}
+	if p, ok := p.(pool.Limited); ok {
+		c.Connections = p.Connections()
+	}
+	c.poolSize = c.Connections
+	if p, ok := p.(pool.Sized); ok && c.poolSize == 0 {
+		c.poolSize = p.PoolSize()
+	}
+	if p, ok := p.(interface{ Spreads() bool }); ok {
+		c.spreads = p.Spreads()
+	}
+	if p, ok := p.(starter); ok && c.Bounded && p.CanStart() {
+		c.starter = p
+	}
+	c.idler, _ = p.(pool.Idler)
+	c.late, _ = p.(lateSender)
+	return c
+}
+
+// identifies reports whether id can stand for a node. Pointers to different values of size zero can be equal.
+func identifies(id any) bool {
+	v := reflect.ValueOf(id)
+	return v.Comparable() && (v.Kind() != reflect.Pointer || v.Type().Elem().Size() > 0)
+}

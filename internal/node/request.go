@@ -1,0 +1,156 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// MaxPatience is how long a call waits for a node that its quorum needs.
+const MaxPatience = 3 * time.Second
+
+// maxInterval limits the time before the first probe, so that a long node timeout does not use up the Patience.
+const maxInterval = 400 * time.Millisecond
+
+// A Request is a [pool.Request] whose Timeout is the node timeout, together with the rules for waiting longer.
+type Request struct {
+	pool.Request
+
+	// Patience is how long to wait while the Caller needs the answer. If it is 0, Timeout is a hard limit.
+	Patience time.Duration
+	Caller   Caller
+
+	Single bool // a delayed copy of the request could do harm, so no second copy is sent
+
+	// Retries means that the Caller tries again after a failure. A Single request then ends when a probe overtakes it.
+	Retries bool
+
+	// Via serves the request and its probes in place of the node's pool, unless it is nil. It uses the same client.
+	Via pool.Pool
+}
+
+// A Caller waits for the answer to a [Request] with Patience. Its methods are safe for concurrent use.
+type Caller interface {
+	// Needs reports whether the quorum still depends on the answer. Once it has returned false, it always does.
+	Needs() bool
+
+	// Stray is called if an acquire was sent more than once, and a copy other than the one that Ask has returned may
+	// have had an effect on n. The flag is true if both copies have created the key, which proves that the key was
+	// gone in between. Stray can be called after Ask has returned.
+	Stray(n *Node, anew bool)
+}
+
+// interval returns how long the request waits before the first probe.
+func (r *Request) interval() time.Duration { return min(r.Timeout, maxInterval) }
+
+// pace returns the time between two steps while the node is silent.
+func (r *Request) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
+
+// spacing returns the time between two probes that no idle connection calls for.
+func (r *Request) spacing() time.Duration { return max(2*r.interval(), minSpacing) }
+
+// limit returns the field that limits the wait for the answer.
+func (r *Request) limit() *time.Duration {
+	if r.Patience > 0 {
+		return &r.Patience
+	}
+	return &r.Timeout
+}
+
+// poolFor returns the pool that serves req.
+func (n *Node) poolFor(req *Request) pool.Pool {
+	if req.Via != nil {
+		return req.Via
+	}
+	return n.Pool
+}
+
+// Await sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
+// pool is not bounded, so that later commands do not overtake a request that has failed.
+func (n *Node) Await(ctx context.Context, req Request) (a pool.Answer, err error) {
+	start, timeout := time.Now(), req.Timeout
+	sent, underWay, err := n.awaitTurn(ctx, &req, start)
+	if err == nil {
+		a, err = n.deliver(ctx, &req, sent, underWay)
+		if n.end(err, timeout) {
+			n.probe(ctx, &req, spare) // if the request was shorter than a handshake, only a probe can connect
+		}
+	}
+	if err == nil {
+		return a, nil
+	}
+	if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
+		<-ctx.Done() // the pool has its own timer for this deadline
+	}
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		err = n.Silent(start, timeout, err)
+	}
+	return a, err
+}
+
+// awaitTurn waits until req may be sent, and deducts the time since start from its limit. It returns the present time and
+// the result of [Node.begin].
+func (n *Node) awaitTurn(ctx context.Context, req *Request, start time.Time) (now time.Time, underWay int, err error) {
+	for now = start; ; now = time.Now() {
+		limit := *req.limit()
+		if now != start && req.Patience > 0 && !req.Caller.Needs() {
+			limit = req.Timeout
+		}
+		left := limit - now.Sub(start)
+		if now != start && left <= 0 {
+			return now, 0, pool.NotSent(pool.NoAnswer(limit))
+		}
+		underWay, silenceEnds := n.begin(now, req)
+		if silenceEnds == nil {
+			*req.limit() = left
+			return now, underWay, nil
+		}
+		n.probe(ctx, req, needed)
+		select {
+		case <-silenceEnds:
+		case <-time.After(min(req.pace(), left)):
+		case <-ctx.Done():
+			return now, 0, pool.NotSent(ctx.Err())
+		}
+	}
+}
+
+// deliver implements Await for a request that begins at the given time, as one of so many requests under way.
+func (n *Node) deliver(ctx context.Context, req *Request, start time.Time, underWay int) (a pool.Answer, err error) {
+	if req.Patience == 0 {
+		a, err = n.poolFor(req).Ask(ctx, req.Request)
+		n.measure(start, err)
+		return a, err
+	}
+	hurried := n.crowded(req.Op, underWay) && !req.Single && req.Caller.Needs()
+	var finish func(context.Context) (pool.Answer, error)
+	if n.starter != nil && req.Via == nil && !hurried {
+		first := req.Request
+		first.Timeout = req.Patience
+		a, finish = n.starter.Start(ctx, first, req.interval())
+		if finish == nil {
+			n.measure(start, nil)
+			return a, nil
+		}
+	}
+	e := &exchange{Request: *req, node: n, start: start, hurried: hurried, started: finish}
+	return e.run(ctx)
+}
+
+// measure updates the latency if a request that was sent at the given time has an answer.
+func (n *Node) measure(sent time.Time, err error) {
+	if err == nil {
+		n.took.Store(int64(time.Since(sent)))
+	}
+}
+
+// crowded reports whether a request must make room for probes, if it is one of so many requests under way. Renewals begin
+// to do so earlier, because they would keep their connections for as long as their locks are valid.
+func (n *Node) crowded(op pool.Op, underWay int) bool {
+	if op == pool.Extend && n.poolSize > 0 && underWay > max(n.poolSize/2, 1) {
+		return true
+	}
+	return underWay == n.poolSize
+}

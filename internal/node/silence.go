@@ -1,0 +1,212 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/pool"
+)
+
+const (
+	// A silence is forgotten if no call has tried to use the server for a node timeout plus silenceLasts.
+	silenceLasts = time.Second
+
+	// A server is slow if it has answered none of minAsked requests, and has been silent for unusually long. This means
+	// longer than minSlow, and longer than slowFactor times the duration of its latest answer.
+	minAsked   = 8
+	minSlow    = 5 * time.Millisecond
+	slowFactor = 8
+
+	// If an unresponsive server has answered none of maxUnanswered requests, further acquires wait. Each of them could
+	// leave a connection, a goroutine and a pending release behind. The limit is high, because the silence might come from
+	// only one of the servers behind a proxy. It is maxBlocked if the requests might never return.
+	maxUnanswered = 64
+	maxBlocked    = 16
+)
+
+// A silence is the state of a server's health.
+type silence struct {
+	since    time.Time // when the first request after the latest answer was sent; zero if the server answers
+	requests int       // how many requests were sent since then
+	sent     time.Time // when the latest request or probe was sent
+	wanted   time.Time // when a call last tried to use the server
+}
+
+// length returns how long the server has been silent. The second argument is the node timeout of the caller.
+func (s *silence) length(now time.Time, timeout time.Duration) time.Duration {
+	if s.since.IsZero() || s.outdated(now, timeout) {
+		return 0
+	}
+	return now.Sub(s.since)
+}
+
+// outdated reports whether the server may have recovered unnoticed.
+func (s *silence) outdated(now time.Time, timeout time.Duration) bool {
+	return now.Sub(s.wanted)-silenceLasts > timeout
+}
+
+// A Condition tells how a call should treat a node.
+type Condition uint8
+
+const (
+	Answering    Condition = iota
+	Slow                   // the latest answer was too late, or several requests wait unusually long
+	Unresponsive           // the node has been silent for longer than a request may take
+)
+
+// Condition returns the condition of the server for a caller with the given node timeout.
+func (s *Server) Condition(now time.Time, timeout time.Duration) Condition {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.condition(now, timeout)
+}
+
+// condition implements Condition. The caller holds mu.
+func (s *Server) condition(now time.Time, timeout time.Duration) Condition {
+	switch length := s.silence.length(now, timeout); {
+	case length > 0 && length >= s.usualTimeout(timeout):
+		return Unresponsive
+	case s.latency() > timeout && !s.silence.outdated(now, timeout):
+		return Slow
+	case s.silence.requests >= minAsked && length > max(minSlow, slowFactor*s.latency()):
+		return Slow
+	}
+	return Answering
+}
+
+// latency returns the duration of the server's latest answer.
+func (s *Server) latency() time.Duration { return time.Duration(s.took.Load()) }
+
+// usualTimeout returns the given timeout, or a longer one if the server's latest answer was slow. Without that, a slow
+// server would never confirm a request for which no call waits.
+func (s *Server) usualTimeout(timeout time.Duration) time.Duration {
+	return max(timeout, min(2*s.latency(), MaxPatience))
+}
+
+// begin records that req is about to be sent, and returns the number of requests that are then under way. If req must
+// wait for an answer of the server instead, begin returns a channel that is closed when the silence ends.
+func (n *Node) begin(now time.Time, req *Request) (underWay int, silenceEnds <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.mustWait(now, req) {
+		return 0, n.silenceEnds()
+	}
+	if n.silence.length(now, req.Timeout) == 0 && !n.silence.since.Equal(now) {
+		n.silence = silence{since: now}
+	}
+	n.silence.requests++
+	n.silence.sent, n.silence.wanted = now, now
+	n.underWay++
+	return n.underWay, nil
+}
+
+// mustWait reports whether req would add to the work that a hung server leaves behind. One acquire in each node timeout is
+// still sent, so that calls succeed soon after a partition. The caller holds mu.
+func (n *Node) mustWait(now time.Time, req *Request) bool {
+	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Timeout
+	blocked := n.silence.requests >= maxBlocked && n.clogged()
+	return req.Op == pool.Acquire && (tooMany || blocked) && n.holdsBack(now, req.Timeout)
+}
+
+// clogged reports whether many requests might block in the pool forever. The caller holds mu.
+func (n *Node) clogged() bool { return !n.Bounded && n.underWay >= minAsked }
+
+// holdsBack reports whether requests that can wait should do so until the server answers a probe. The caller holds mu.
+func (n *Node) holdsBack(now time.Time, timeout time.Duration) bool {
+	return !n.spreads && n.condition(now, timeout) == Unresponsive
+}
+
+// silenceEnds returns a channel that is closed when the present silence ends. The caller holds mu.
+func (s *Server) silenceEnds() <-chan struct{} {
+	if s.answers == nil {
+		s.answers = make(chan struct{})
+	}
+	return s.answers
+}
+
+// end records the result of a request that begin has counted. It reports whether the server needs a probe, because it is
+// silent and other requests are unlikely to change that.
+func (s *Server) end(err error, timeout time.Duration) (needsProbe bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.underWay--
+	s.hear(err)
+	if s.silence.since.IsZero() {
+		return false
+	}
+	return s.underWay == 0 || s.condition(time.Now(), timeout) == Unresponsive
+}
+
+// hear ends the silence unless err means that the caller has stopped waiting. A server that refuses a request or a
+// connection is failing, but costs no time. The caller holds mu.
+func (s *Server) hear(err error) {
+	if Unanswered(err) || errors.Is(err, context.Canceled) {
+		return
+	}
+	s.silence.since, s.silence.requests = time.Time{}, 0
+	if s.answers != nil {
+		close(s.answers)
+		s.answers = nil
+	}
+}
+
+// want keeps the silence from being forgotten, and returns the number of requests under way.
+func (s *Server) want(now time.Time) (underWay int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.silence.wanted = now
+	return s.underWay
+}
+
+// recordProbe records that a probe is sent.
+func (s *Server) recordProbe(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.silence.sent = now
+}
+
+// Unavailable is called before req is sent if the quorum can do without the node. If the node is unresponsive, it returns
+// an error that matches [pool.ErrNotSent]. If only a probe can show that the node has recovered, it asks for one.
+func (n *Node) Unavailable(ctx context.Context, req *pool.Request) error {
+	n.mu.Lock()
+	now := time.Now()
+	condition, state, clogged := n.condition(now, req.Timeout), n.silence, n.clogged()
+	n.mu.Unlock()
+	skipped := &Request{Request: *req}
+	switch {
+	case condition == Slow && n.latency() > req.Timeout:
+		n.probe(ctx, skipped, spare)
+	case condition != Unresponsive:
+	case !clogged && now.Sub(state.sent) > skipped.spacing()+skipped.pace(): // a partition may have ended since then
+	default:
+		n.probe(ctx, skipped, spare)
+		return pool.NotSent(message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since))))
+	}
+	return nil
+}
+
+// Silent returns the error of a request that began at the given time, and whose context has ended with err. If the request
+// or the server has had no answer for a node timeout, the result also matches [pool.ErrNoAnswer]. Otherwise, it is err.
+func (s *Server) Silent(start time.Time, timeout time.Duration, err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	length := max(now.Sub(start), s.silence.length(now, timeout))
+	if length < timeout {
+		return err
+	}
+	return &silentError{noAnswerFor(length), err}
+}
+
+func noAnswerFor(length time.Duration) error {
+	return message.Errorf("%w for %v", pool.ErrNoAnswer, length.Round(time.Millisecond))
+}
+
+// A silentError has the text of its first error, and matches both.
+type silentError struct{ noAnswer, ended error }
+
+func (e *silentError) Error() string               { return e.noAnswer.Error() }
+func (e *silentError) Word(s message.Style) string { return s.Error(e.noAnswer) }
+func (e *silentError) Unwrap() []error             { return []error{e.noAnswer, e.ended} }
