@@ -30,8 +30,9 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.nodes.All = make([]*node.Node, count)
 	for i, described := range list.clients {
 		c := clients.Of(described.Shared)
-		l.nodes.All[i] = node.New(described, &c.server, l.background)
-		l.nodes.All[i].Scopes = &l.nodes.Scopes
+		n := node.New(described, &c.server, l.background)
+		n.Scopes, n.Only = &l.nodes.Scopes, count == 1
+		l.nodes.All[i] = n
 		pools[i], lines[i], registries[i] = described.Pool, &c.line, &c.registry
 		if inspector, ok := described.Pool.(pool.Inspector); ok {
 			l.guards.Nodes = append(l.guards.Nodes, guard.Node{Pool: inspector, ID: described.ID, Client: &c.guard})

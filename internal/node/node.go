@@ -22,6 +22,8 @@ type Node struct {
 	*Server
 	Client
 
+	Only bool // the Locker has no other node; set before the first request
+
 	queue atomic.Int32 // a QueueState
 
 	// Inbox is where the node notifies waiting clients of this process. It is nil until a client waits.

@@ -299,3 +299,13 @@ func TestAcquireInsideTheClientIsReleasedAfterwards(t *testing.T) {
 		w.WantNoKeys()
 	})
 }
+
+// The server runs each request, but no reply arrives. The release must not wait for the answer to a probe.
+func TestSilentOnlyNodeReceivesTheRelease(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Faulty[0].LoseReplies(1000)
+		w.WantErr(w.NewMutex().TryLock(w.Context()), pool.ErrNoAnswer)
+		synctest.Wait()
+		w.WantNoKeys()
+	})
+}

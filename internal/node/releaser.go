@@ -61,10 +61,15 @@ func (s *Server) step(wake <-chan struct{}) bool {
 	return true
 }
 
-// heldBack returns a pending release that waits for the end of a silence, or nil. The caller holds mu.
+// heldBack returns a pending release that waits for the end of a silence, or nil. A Locker's only node receives each release
+// at least once, because its key alone blocks other clients, and the program may exit before the silence ends. The caller
+// holds mu.
 func (s *Server) heldBack(now time.Time) *release {
 	i := slices.IndexFunc(s.releases, func(r *release) bool { return !r.suspended })
 	if i < 0 || !s.releases[i].node.holdsBack(now, s.releases[i].req.Timeout) {
+		return nil
+	}
+	if slices.ContainsFunc(s.releases, func(r *release) bool { return r.node.Only && !r.suspended && r.backoff == 0 }) {
 		return nil
 	}
 	return s.releases[i]

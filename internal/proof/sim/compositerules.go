@@ -130,6 +130,9 @@ func (j *judge) compositeKeyGone(node int, k *compositeCall, gone key, at time.D
 	if fewConnections && len(j.world.s.faults) > 0 && k.cycle.plan.names != nil {
 		return // with few connections, the names are released in turn, so a fault of any node delays the later names
 	}
+	if c.spec.poolSize == 1 {
+		return // the requests of all calls can queue up for the only connection of a distant node
+	}
 	setLate := func(change keyChange) bool { return change.value == k.given && change.at > k.ended }
 	if k.given != "" && slices.ContainsFunc(j.world.servers[node].changes, setLate) {
 		return // the request of Detach may have reached this node after the release
