@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -239,6 +240,8 @@ func TestStallClosesNoConnection(t *testing.T) {
 
 // 1,000 calls a second wait for a stall of two seconds.
 func TestStallOpensFewConnections(t *testing.T) {
+	// The race detector can crash if two threads run timers of one bubble: https://go.dev/issue/78156.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	locktest.Run(t, 1, func(w *locktest.World) {
 		c := &client{Pool: w.Faulty[0], size: 10000}
 		l := redlatch.New(c)
@@ -248,9 +251,11 @@ func TestStallOpensFewConnections(t *testing.T) {
 			calls.Go(func() { w.Must(l.NewMutex(fmt.Sprint(i)).TryLock(w.Context())) })
 			time.Sleep(time.Millisecond)
 		}
-		synctest.Wait()
-		if c.peak > 410 {
-			w.Errorf("%d connections were busy, want about those of the first node timeout", c.peak)
+		c.mu.Lock()
+		peak := c.peak
+		c.mu.Unlock()
+		if peak > 410 {
+			w.Errorf("%d connections were busy, want about those of the first node timeout", peak)
 		}
 		calls.Wait()
 	})
