@@ -126,3 +126,29 @@ func TestPause(t *testing.T) {
 		})
 	}
 }
+
+func TestStartReturnsOnlyTheReplyOfACommandSentOnce(t *testing.T) {
+	for _, resent := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := driver.Sender{State: new(driver.State), Send: func(call *driver.Call) (any, bool, error) {
+				call.Begin()
+				return "OK", resent, nil
+			}}
+			reply, finish := s.Start(t.Context(), time.Second, time.Second, []any{"SET", "n", "v"})
+			if (finish != nil) != resent {
+				t.Fatalf("resent %v: got a Finish function: %v, want %v", resent, finish != nil, resent)
+			}
+			if finish != nil {
+				var reported bool
+				var err error
+				reply, reported, err = finish(t.Context())
+				if !reported || err != nil {
+					t.Errorf("Finish: got resent %v and error %v, want true and no error", reported, err)
+				}
+			}
+			if reply != "OK" {
+				t.Errorf("resent %v: got reply %v, want OK", resent, reply)
+			}
+		})
+	}
+}
