@@ -21,7 +21,7 @@ HEAVY := TestTemporaryRefusal TestSaturatedPermits TestErrorsAndLogsKeepText Tes
 	TestBrokenSubscriptionIsRenewed TestPollingClientsAcquireTheLock TestQueueReturnsAfterPollingClients \
 	TestDefaultCallsShareWithRedsync TestCallsOnAHungNodeLeaveNothing TestNewLockersAddNoWorkForAHungNode \
 	TestRenewalsOnDistantServers TestScenarios TestReplaysExactly TestErrorsOfTheModel
-HEAVY_PACKAGES := . $(addprefix ./internal/,line node renewer proof/model proof/sim)
+HEAVY_PACKAGES := . $(addprefix ./internal/,line node renewer proof/behavior proof/model proof/sim)
 heavy = '^($(subst $() ,|,$(HEAVY)))$$'
 
 # All other packages whose tests need only Go.

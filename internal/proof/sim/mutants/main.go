@@ -99,7 +99,7 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	case byRoundTests:
 		return findInTests(root, overlay, "^Test", "./internal/round")
 	case byRootTests:
-		return findInTests(root, overlay, "^Test", ".")
+		return findInTests(root, overlay, "^Test", ".", "./internal/proof/behavior")
 	case byNodeTests:
 		return findInTests(root, overlay, "^Test", "./internal/node")
 	}
