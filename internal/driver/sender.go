@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/aside"
+	"github.com/redlatch/redlatch/internal/driver/aside"
 	"github.com/redlatch/redlatch/pool"
 )
 

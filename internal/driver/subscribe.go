@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/aside"
+	"github.com/redlatch/redlatch/internal/driver/aside"
 	"github.com/redlatch/redlatch/pool"
 )
 
