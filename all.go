@@ -189,7 +189,7 @@ func (g *group) keep(ctx context.Context, i int, l *lease) {
 // firstLost returns the index of the first lost lock among the first n locks, or n.
 func (g *group) firstLost(n int) int {
 	for i, k := range g.locks[:n] {
-		if k.renewal.checkClock() {
+		if k.renewal.CheckClock() {
 			return i
 		}
 	}

@@ -41,7 +41,8 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.nodes.Rule = rule
 	l.nodes.Direct = count == 1 && list.clients[0].Bounded
 	l.line = line.New(&l.nodes, lines, l.closed)
-	l.gate.Limit = connections(list.clients, rule)
+	l.renewals.Background = l.background
+	l.renewals.Gate.Limit = connections(list.clients, rule)
 	l.registry = registry.New(rule, pools, registries, func(i int) bool {
 		return l.nodes.All[i].Condition(time.Now(), l.defaults.timeout()) == node.Unresponsive
 	}, l.background.Go)

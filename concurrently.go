@@ -14,7 +14,7 @@ import (
 func (l *servers) concurrently(from, to int, f func(i int) bool) int {
 	most := int64(math.MaxInt64) // for all calls of the Locker together
 	helpers := max(32, (to-from)/20) - 1
-	if limit := l.gate.Limit; limit > 0 { // leave connections for renewals and for the application
+	if limit := l.renewals.Gate.Limit; limit > 0 { // leave connections for renewals and for the application
 		most, helpers = int64(max(limit/2, limit-max(limit/4, 4))), limit
 	}
 	var next atomic.Int64
@@ -62,7 +62,7 @@ func releaseEach(locks []*renewedLock, release func(*renewedLock) error) []error
 	if len(locks) == 0 {
 		return nil
 	}
-	l, errs := locks[0].renewal.locker, make([]error, len(locks))
+	l, errs := locks[0].lease.mutex.locker, make([]error, len(locks))
 	rest := l.concurrently(0, len(locks), func(i int) bool {
 		errs[i] = release(locks[i])
 		return errs[i] == nil || errors.Is(errs[i], ErrLost)

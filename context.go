@@ -98,7 +98,7 @@ func (c *lockContext) Err() error {
 	if err := c.Context.Err(); err != nil {
 		return err
 	}
-	if next := c.nextCheck.Load(); next == nil || next.Passed(c.locks[0].renewal.now()) {
+	if next := c.nextCheck.Load(); next == nil || next.Passed(c.locks[0].lease.mutex.machine.Now()) {
 		c.isLost()
 	}
 	return c.Context.Err()
@@ -115,12 +115,12 @@ func (c *lockContext) Value(key any) any {
 // isLost checks the clock, and reports whether one of the locks is lost.
 func (c *lockContext) isLost() bool {
 	if len(c.locks) == 1 {
-		return c.locks[0].renewal.checkClock()
+		return c.locks[0].renewal.CheckClock()
 	}
-	now, left := c.locks[0].renewal.now(), time.Duration(math.MaxInt64)
+	now, left := c.locks[0].lease.mutex.machine.Now(), time.Duration(math.MaxInt64)
 	for _, k := range c.locks {
-		left = min(left, k.renewal.timeLeft(now))
-		if k.renewal.checkClock() {
+		left = min(left, k.renewal.TimeLeft(now))
+		if k.renewal.CheckClock() {
 			return true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/renewer"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -45,7 +46,7 @@ var (
 	ErrNotRetained = errors.New("redlatch: the work is done, but the servers have not confirmed that they retain the lock")
 
 	// ErrMaxHold means that the time limit set by [WithMaxHold] was reached.
-	ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as WithMaxHold allows")
+	ErrMaxHold = renewer.ErrMaxHold
 
 	// ErrClosed means that [Locker.Close] was called before the lock was acquired.
 	ErrClosed = errors.New("redlatch: the Locker is closed")

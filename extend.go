@@ -94,10 +94,10 @@ func (l *lease) lose(reason error) {
 		l.held = false
 	}
 	if r != nil {
-		r.lose(reason, l.mutex.machine.Now())
+		r.Lose(reason, l.mutex.machine.Now())
 	}
 	l.mutex.mu.Unlock()
-	r.cancelIfOver()
+	r.CancelIfOver()
 }
 
 // prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
@@ -114,7 +114,7 @@ func (l *lease) prolong(start time.Time, until machine.Deadline) error {
 	case !start.Before(l.since): // skip the update if an Extend that started later has already succeeded
 		l.until, l.since = until, start
 		if l.renewal != nil {
-			l.renewal.renewed()
+			l.renewal.Renewed()
 		}
 	}
 	return nil

@@ -44,7 +44,7 @@ func newHeld(c *lockContext) (*Held, error) {
 	held := &Held{ctx: c, released: make(chan struct{})}
 	runtime.AddCleanup(held, func(c *lockContext) {
 		for _, k := range c.locks {
-			k.renewal.abandoned.Store(true)
+			k.renewal.Abandon()
 		}
 	}, c)
 	return held, nil

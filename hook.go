@@ -205,12 +205,7 @@ func (m *Mutex) notifyUnlock(ctx context.Context, start time.Time, l *lease, ret
 	m.notifyDegraded(ctx, l)
 }
 
-// reportExtend implements [renewable].
-func (l *lease) reportExtend(ctx context.Context, start time.Time, until machine.Deadline, err error) {
-	l.mutex.notifyExtend(ctx, start, l, until, err)
-}
-
-// reportSilence implements [renewable].
+// reportSilence tells the hooks which nodes have not answered an extension, and returns a NodeError for each of them.
 func (l *lease) reportSilence(ctx context.Context, after time.Duration) (silent []error) {
 	for _, i := range l.Awaited().Nodes() {
 		err := pool.NoAnswer(after)
@@ -218,13 +213,6 @@ func (l *lease) reportSilence(ctx context.Context, after time.Duration) (silent 
 		silent = append(silent, &NodeError{Node: i, Err: err})
 	}
 	return silent
-}
-
-// reportLost implements [renewable].
-func (l *lease) reportLost(ctx context.Context, held time.Duration, err error) {
-	e := Event{Kind: Lost, Held: held, Err: err}
-	e.setLock(l)
-	l.mutex.notify(ctx, e)
 }
 
 // notifyDegraded sends a Degraded event to the hooks if some nodes are failing. Call it only after a successful call
@@ -285,7 +273,7 @@ func (l *lease) heldUntil(now time.Time) time.Duration {
 	return l.takeHeld(now)
 }
 
-// takeHeld implements [renewable]. It is like heldUntil, but the caller holds the mu of the Mutex.
+// takeHeld is like heldUntil, but the caller holds the mu of the Mutex.
 func (l *lease) takeHeld(now time.Time) time.Duration {
 	if l.id == 0 || l.ended {
 		return 0

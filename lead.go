@@ -36,7 +36,7 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 		c, err := m.do(ctx, fn)
 		again := (errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrLost)) && !errors.Is(err, ErrConfig)
 		if c != nil {
-			again = c.locks[0].renewal.interrupted()
+			again = c.locks[0].renewal.Interrupted()
 		}
 		if !again || ctx.Err() != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/renewer"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -26,7 +27,7 @@ type lease struct {
 	held    bool             // neither released nor known to be lost
 	until   machine.Deadline // zero if unknown
 	since   time.Time        // when the latest successful request to acquire or extend the lock was sent
-	renewal *renewal         // nil if the lock is not renewed
+	renewal *renewer.Renewal // nil if the lock is not renewed
 	ended   bool             // an event has reported how long the lock was held
 
 	released bool // a release has begun
@@ -71,10 +72,7 @@ func (l *lease) Valid() bool {
 	return !l.until.Passed(l.mutex.machine.Now())
 }
 
-// term implements [renewable].
-func (l *lease) term() (since time.Time, until machine.Deadline) { return l.since, l.until }
-
-// failed implements [renewable].
+// failed returns an error that names the lock.
 func (l *lease) failed(reasons ...error) error { return l.mutex.failed(reasons...) }
 
 // tryLease returns the lease for a new attempt to acquire the lock, with a newly generated value.
@@ -93,16 +91,16 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 	before := m.lease
 	m.lease = l
 	l.held, l.since, l.until = true, since, until
-	var r *renewal
+	var r *renewer.Renewal
 	if before != nil {
 		r, before.renewal = before.renewal, nil
 		before.held, before.until = false, machine.Deadline{}
 		if r != nil {
-			r.lose(errReplaced, l.acquired)
+			r.Lose(errReplaced, l.acquired)
 		}
 	}
 	m.mu.Unlock()
-	r.cancelIfOver()
+	r.CancelIfOver()
 }
 
 // request returns the request that acquires, extends, releases or checks l.

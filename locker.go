@@ -43,8 +43,7 @@ type servers struct {
 	err   error // why the configuration is invalid, or nil
 
 	line       *line.Line
-	renewer    renewer.Renewer
-	gate       renewer.Gate
+	renewals   renewer.Group
 	guards     guard.Group
 	workers    atomic.Int64 // the goroutines that acquire or release the locks of DoAll and HoldAll
 	background *tasks.Group // allocated separately, so that a running task does not keep an abandoned Locker alive

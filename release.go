@@ -118,11 +118,11 @@ func (l *lease) endHold() (repeated, current bool) {
 	m.freed = l.Lanes
 	r := l.renewal
 	if r != nil {
-		r.finish(errReleased)
+		r.Finish(errReleased)
 		l.renewal = nil
 	}
 	m.mu.Unlock()
-	r.cancelIfOver()
+	r.CancelIfOver()
 	return repeated, true
 }
 

@@ -1,6 +1,8 @@
-// Package renewer calls a function when a lock must be renewed, and when a lock has expired.
+// Package renewer keeps a lease alive. A [Renewal] decides when one lock is extended, and when the lock is lost. A
+// [Renewer] is the timer for all renewals of a Locker, and a [Gate] limits their requests.
 //
-// Invariant: nothing in this package blocks, so a slow server or connection cannot delay a callback.
+// Invariant: the context of the work ends before the lease does. Requests run in their own goroutines, so a slow server
+// or connection cannot delay the timer.
 package renewer
 
 import (

@@ -8,7 +8,7 @@ var clientMutants = []mutant{
 	},
 	{
 		"renewal without values", "a renewal lacks the context values of the holder",
-		[]edit{{"renewal.go", "r.lock.extend(ctx, start", "r.lock.extend(context.Background(), start"}}, 1000,
+		[]edit{{"internal/renewer/renewal.go", "r.lease.Extend(ctx, start", "r.lease.Extend(context.Background(), start"}}, 1000,
 	},
 	{
 		"Listen without values", "the subscription lacks the context values of a caller",
@@ -24,6 +24,6 @@ var clientMutants = []mutant{
 	},
 	{
 		"renewal keeps its turn", "a renewal does not pass its connection to the next renewal",
-		[]edit{{"renewal.go", "\tr.locker.gate.Leave(turn, err == nil)\n", ""}}, 5000,
+		[]edit{{"internal/renewer/renewal.go", "\tr.group.Gate.Leave(turn, err == nil)\n", ""}}, 5000,
 	},
 }

@@ -35,7 +35,7 @@ var compositeMutants = []mutant{
 	},
 	{
 		"only first name renewed", "a call for several names renews only the first name",
-		[]edit{{"all.go", "g.locks[i].start(ctx, l, nil)\n", "g.locks[i].start(ctx, l, nil)\n\tg.locks[i].renewal.abandoned.Store(i > 0)\n"}}, 500,
+		[]edit{{"all.go", "g.locks[i].start(ctx, l, nil)\n", "g.locks[i].start(ctx, l, nil)\n\tif i > 0 {\n\t\tg.locks[i].renewal.Abandon()\n\t}\n"}}, 500,
 	},
 	{
 		"work without last name", "the work begins although the last name is taken",

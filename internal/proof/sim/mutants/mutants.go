@@ -160,11 +160,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
-		[]edit{{"renewal.go", "until, err := r.lock.extend(ctx, start, patience)\n", "until, err := r.lock.extend(ctx, start, patience)\n\tif now := r.now(); err == nil {\n\t\tr.lock.(*lease).prolong(now, r.settings.validUntil(now))\n\t}\n"}}, 20000,
+		[]edit{{"renewed.go", "until, err := k.lease.extend(ctx, start, patience)\n", "until, err := k.lease.extend(ctx, start, patience)\n\tif now := k.lease.mutex.machine.Now(); err == nil {\n\t\tk.lease.prolong(now, k.lease.mutex.validUntil(now))\n\t}\n"}}, 20000,
 	},
 	{
 		"late timer", "the timer that cancels the function's context starts when the reply arrives, and runs for the whole expiry",
-		[]edit{{"renewal.go", "left := r.left(r.deadline().Time())\n", "left := r.settings.expiry\n"}}, 20000,
+		[]edit{{"internal/renewer/renewal.go", "left := r.left(r.deadline().Time())\n", "left := r.lease.Term().Expiry\n"}}, 20000,
 	},
 	{
 		"wall clock ignored", "the function's context is not cancelled if the wall clock has jumped ahead of the monotonic clock",
@@ -184,7 +184,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no WithMaxHold", "Do ignores WithMaxHold",
-		[]edit{{"renewal.go", "r.settings.maxHold > 0", "false"}}, 10000,
+		[]edit{{"internal/renewer/renewal.go", "w.MaxHold > 0", "false"}}, 10000,
 	},
 	{
 		"no release after panic", "Do does not release the lock if the function panics",
@@ -253,8 +253,9 @@ var lockMutants = []mutant{
 	{
 		"renewed after Release", "the lock of a Held is renewed after Release",
 		[]edit{
-			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := h.ctx.locks[0]\n\t\tk.renewal.cancel(errReleased)\n\t\tk.renewal.cancel = nil\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{duration: k.lease.remainingMinHold()})"},
-			{"release.go", "r.finish(errReleased)", "if r.cancel != nil {\n\t\t\tr.finish(errReleased)\n\t\t}"},
+			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := h.ctx.locks[0]\n\t\tk.renewal.DropWork(errReleased)\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{duration: k.lease.remainingMinHold()})"},
+			{"release.go", "r.Finish(errReleased)", "if r.HasWork() {\n\t\t\tr.Finish(errReleased)\n\t\t}"},
+			{"internal/renewer/renewal.go", "// Finish stops", "func (r *Renewal) DropWork(cause error) { r.cancel(cause); r.cancel = nil }\n\nfunc (r *Renewal) HasWork() bool { return r.cancel != nil }\n\n// Finish stops"},
 			{"extend.go", "!held:\n\t\treturn", "!held && old.IsZero():\n\t\treturn"},
 		}, 10000,
 	},

@@ -4,13 +4,13 @@ package main
 var patienceMutants = []mutant{
 	{
 		"impatient renewal", "a renewal ends after the node timeout",
-		[]edit{{"renewal.go", "r.lock.extend(ctx, start, patience)", "r.lock.extend(ctx, start, 0)"}}, 5000,
+		[]edit{{"internal/renewer/renewal.go", "r.lease.Extend(ctx, start, patience)", "r.lease.Extend(ctx, start, 0)"}}, 5000,
 	},
 	{
 		"renewal ends like a call", "a renewal ends after 3 s, although the lock is still valid",
 		[]edit{
-			{"renewal.go", "r.lock.patience(r.settings.expiry)", "r.lock.patience(3 * time.Second)"},
-			{"renewal.go", "r.settings.patience(r.settings.validity())", "r.settings.patience(min(3*time.Second, r.settings.validity()))"},
+			{"renewed.go", "k.lease.patience(m.expiry)", "k.lease.patience(3 * time.Second)"},
+			{"renewed.go", "m.patience(m.validity())", "m.patience(min(3*time.Second, m.validity()))"},
 		}, 10000,
 	},
 	{
