@@ -26,7 +26,7 @@ type Held struct {
 // With [WithValue], Hold takes over a lock that another process has acquired, instead of waiting for it.
 //
 // Hold returns the same errors as [Mutex.Lock]. If a Held is garbage collected before Release was called, its lock is
-// no longer renewed, and expires.
+// no longer renewed, and expires. The cause of its context then matches [ErrLost], and names the garbage collection.
 func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Held, error) {
 	ctx = orBackground(ctx)
 	acquired, err := l.NewMutex(name, options...).obtain(ctx)

@@ -104,15 +104,18 @@ func (k *renewedLock) Report(ctx context.Context, start time.Time, until machine
 }
 
 // Lost implements [renewer.Lease]. The result matches ErrLost.
-func (k *renewedLock) Lost(reason error) error {
+func (k *renewedLock) Lost(reasons ...error) error {
 	m := k.lease.mutex
 	if len(m.hooks) > 0 {
 		m.locker.background.Go(k.reportLoss) // waits for mu, so the renewal has recorded the loss by then
 	}
-	if errors.Is(reason, ErrLost) {
-		return reason
+	switch {
+	case !errors.Is(reasons[0], ErrLost):
+		return m.failed(append([]error{ErrLost}, reasons...)...)
+	case len(reasons) > 1:
+		return m.failed(reasons...)
 	}
-	return m.failed(ErrLost, reason)
+	return reasons[0]
 }
 
 // reportLoss sends a Lost event to the hooks if the lock is lost. Later calls do nothing.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,7 +92,7 @@ func TestHoldIsRetained(t *testing.T) {
 	})
 }
 
-// If the value that Hold returned is garbage collected, renewals stop and the lock expires.
+// If the value that Hold returned is garbage collected, renewals stop and the lock expires. The cause says so.
 func TestHoldIsGarbageCollected(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held, err := w.Locker.Hold(w.Context(), locktest.Name)
@@ -106,6 +107,14 @@ func TestHoldIsGarbageCollected(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		w.WantEnded(ctx, redlatch.ErrLost)
+		cause := context.Cause(ctx)
+		//lint:ignore SA1019 the cause must keep matching the deprecated error
+		w.WantErr(cause, redlatch.ErrLockAlreadyExpired)
+		for _, want := range []string{"garbage collected", "until you call Release"} {
+			if !strings.Contains(cause.Error(), want) {
+				t.Errorf("got the cause %q, want it to contain %q", cause, want)
+			}
+		}
 		time.Sleep(time.Second)
 		w.WantNoKeys()
 	})

@@ -27,8 +27,8 @@ type Lease interface {
 	// Report passes the result of a request, or a warning, to the hooks.
 	Report(ctx context.Context, start time.Time, until machine.Deadline, err error)
 
-	// Lost receives the reason why the lock is lost, and returns the error for the caller. It is called at most once.
-	Lost(reason error) error
+	// Lost receives the reasons why the lock is lost, and returns the error for the caller. It is called at most once.
+	Lost(reasons ...error) error
 }
 
 // A Term is the period in which a lock is valid.

@@ -1,7 +1,9 @@
 package renewer
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +16,9 @@ import (
 
 // ErrMaxHold is the cause with which a [Renewal] cancels the context when the limit of WithMaxHold is reached.
 var ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as WithMaxHold allows")
+
+// errAbandoned explains why a lock has expired after [Renewal.Abandon].
+var errAbandoned = errors.New("its Held was garbage collected, which stopped the renewals (keep the Held, and not only its context, until you call Release)")
 
 // A Group contains the state that the renewals of one Locker share.
 type Group struct {
@@ -267,11 +272,13 @@ func (r *Renewal) Finish(cause error) {
 }
 
 // Lose marks the lock as lost. The caller must hold mu, and must call CancelIfOver after unlocking it.
-func (r *Renewal) Lose(reason error, now time.Time) {
+func (r *Renewal) Lose(reason error, now time.Time) { r.lose(now, reason) }
+
+func (r *Renewal) lose(now time.Time, reasons ...error) {
 	if r.over || r.lost != nil {
 		return
 	}
-	r.lost, r.lostAt = r.lease.Lost(reason), now
+	r.lost, r.lostAt = r.lease.Lost(reasons...), now
 	if r.cause == nil {
 		r.cause = r.lost
 	}
@@ -283,10 +290,10 @@ func (r *Renewal) Lose(reason error, now time.Time) {
 func (r *Renewal) checkDeadlines(now time.Time) {
 	switch expired := r.deadline().Passed(now); {
 	case r.over || r.lost != nil:
-	case expired && r.err != nil:
-		r.Lose(r.err, now)
+	case expired && r.abandoned.Load():
+		r.lose(now, cmp.Or(r.err, dropin.ErrExpired), errAbandoned)
 	case expired:
-		r.Lose(dropin.ErrExpired, now)
+		r.lose(now, cmp.Or(r.err, dropin.ErrExpired))
 	case r.cause == nil && r.exceedsMaxHold(now):
 		r.cause = ErrMaxHold
 	}
