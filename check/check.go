@@ -17,6 +17,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/registry"
+	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -45,30 +46,25 @@ func (s *Setup) timeout() time.Duration { return max(s.NodeTimeout, s.Patience) 
 // Run checks all nodes at the same time. It returns when each node has answered or timed out, or when ctx has ended.
 func Run(ctx context.Context, s Setup) Report {
 	targets, style := targets(s.Locks), message.StyleOf(ctx)
-	probes := make([]*probe, len(s.Pools))
-	done, quorate := make(chan int, len(s.Pools)), make(chan struct{})
-	for i, p := range s.Pools {
-		probes[i] = &probe{setup: &s, targets: targets, pool: p, ctx: ctx, style: style, quorate: quorate, report: NodeReport{Node: i}}
-		s.Go(func() {
-			probes[i].run()
-			done <- i
-		})
-	}
-	var votes quorum.Votes
+	quorate := make(chan struct{})
 	reached := sync.OnceFunc(func() { close(quorate) })
-	for range probes {
-		i := <-done // does not hang, even if a driver ignores timeouts: see inTime
-		votes.Cast(i, probes[i].report.Error == "" && !probes[i].unresponsive)
+	test := func(_ context.Context, i int) (*probe, error) {
+		p := &probe{setup: &s, targets: targets, pool: s.Pools[i], ctx: ctx, style: style, quorate: quorate, report: NodeReport{Node: i}}
+		p.run()
+		p.report.setDeprecated()
+		return p, nil
+	}
+	r := Report{Configuration: s.Rule.String(), Nodes: make([]NodeReport, len(s.Pools))}
+	registered := make([]pool.Registrations, len(s.Pools))
+	var votes quorum.Votes
+	// The report needs every probe. A probe returns when ctx ends, even if its driver does not: see inTime.
+	for i, reply := range survey.Each(context.Background(), quorum.First(len(s.Pools)), s.Go, test) {
+		p := reply.Value
+		r.Nodes[i], registered[i] = p.report, p.registered
+		votes.Cast(i, p.report.Error == "" && !p.unresponsive)
 		if s.Rule.Judge(votes) == quorum.Won {
 			reached()
 		}
-	}
-	r := Report{Configuration: s.Rule.String()}
-	registered := make([]pool.Registrations, len(probes))
-	for i, p := range probes {
-		p.report.setDeprecated()
-		r.Nodes = append(r.Nodes, p.report)
-		registered[i] = p.registered
 	}
 	r.Others = others(registry.NewDirectory(s.Rule, s.Names, registered), registered, r.Configuration)
 	r.Findings = findings(&r, &s, targets, style)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -124,31 +125,19 @@ func inUse(registered pool.Registrations, own string) bool {
 // ask registers the configuration text on every node. If text is empty, it registers nothing. It returns the
 // registrations on each node. If a node fails, or does not answer before ctx ends, its element in the result is empty.
 func (r *Registry) ask(ctx context.Context, text string) []pool.Registrations {
-	type answer struct {
-		node int
-		pool.Registrations
+	var idle quorum.Set
+	for i := range r.nodes {
+		if !r.unresponsive(i) && r.asking[i].CompareAndSwap(false, true) {
+			idle = idle.With(i)
+		}
+	}
+	register := func(ctx context.Context, i int) (pool.Registrations, error) {
+		defer r.asking[i].Store(false)
+		return r.nodes[i].Register(ctx, r.registration(i, text))
 	}
 	registered := make([]pool.Registrations, len(r.nodes))
-	answers := make(chan answer, len(r.nodes)) // buffered, so that senders do not block after this method has returned
-	waiting := 0
-	for i, node := range r.nodes {
-		if r.unresponsive(i) || !r.asking[i].CompareAndSwap(false, true) {
-			continue
-		}
-		waiting++
-		r.start(func() {
-			a, _ := node.Register(ctx, r.registration(i, text))
-			r.asking[i].Store(false)
-			answers <- answer{i, a}
-		})
-	}
-	for ; waiting > 0; waiting-- {
-		select {
-		case a := <-answers:
-			registered[a.node] = a.Registrations
-		case <-ctx.Done(): // a driver may ignore ctx
-			return registered
-		}
+	for i, reply := range survey.Each(ctx, idle, r.start, register) {
+		registered[i] = reply.Value
 	}
 	return registered
 }

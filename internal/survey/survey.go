@@ -1,20 +1,57 @@
-// Package survey asks all servers about the locks of any client, and derives the state of a lock from their answers.
+// Package survey asks all servers at the same time, for every purpose but the vote on a lock. It also derives the state of
+// any client's lock from the answers.
 //
 // Invariant: a lock counts as held or free only if a quorum of the servers says the same.
 package survey
 
 import (
+	"cmp"
 	"context"
+	"iter"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
+const forever time.Duration = math.MaxInt64
+
 // A Reply is the answer of one node, or the reason why the node has not answered.
 type Reply[T any] struct {
 	Value T
 	Err   error
+}
+
+// Each sends a request to the given nodes at the same time, and yields the replies as they arrive. The sequence ends when
+// all nodes have replied or ctx has ended, even if a request ignores ctx. Each request runs in a goroutine that start
+// creates, and can outlast the sequence.
+func Each[T any](ctx context.Context, nodes quorum.Set, start func(task func()), request func(ctx context.Context, node int) (T, error)) iter.Seq2[int, Reply[T]] {
+	type result struct {
+		node int
+		Reply[T]
+	}
+	return func(yield func(int, Reply[T]) bool) {
+		asked := nodes.Nodes()
+		results := make(chan result, len(asked)) // one each: a late reply never blocks its goroutine
+		for _, i := range asked {
+			start(func() {
+				value, err := request(ctx, i)
+				results <- result{i, Reply[T]{value, err}}
+			})
+		}
+		for range asked {
+			select {
+			case r := <-results:
+				if !yield(r.node, r.Reply) {
+					return
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
 }
 
 // A Survey is a request to all nodes.
@@ -38,54 +75,30 @@ type Survey[T any] struct {
 
 // Run asks all nodes at the same time, and returns their replies in the order of the nodes.
 func (s Survey[T]) Run(ctx context.Context) []Reply[T] {
-	type result struct {
-		node int
-		Reply[T]
-	}
-	start, limit := time.Now(), s.Patience
+	start, limit := time.Now(), cmp.Or(s.Patience, forever)
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var timeout <-chan time.Time
-	if limit > 0 {
-		timeout = time.After(limit)
-	}
-	replies, results := make([]Reply[T], s.Nodes), make(chan result, s.Nodes)
-	for i := range replies {
-		replies[i].Err = pool.ErrNoAnswer
-		go func() {
-			value, err := s.Request(asking, i)
-			late := s.Patience > 0 && time.Since(start) >= s.Patience
-			if err == nil || !late && asking.Err() == nil { // else the node counts as silent
-				results <- result{i, Reply[T]{value, err}}
-			}
-		}()
-	}
+	timeout := time.AfterFunc(limit, cancel)
+	defer timeout.Stop()
+	replies := slices.Repeat([]Reply[T]{{Err: pool.ErrNoAnswer}}, s.Nodes)
 	var votes quorum.Votes
-	for silent, needed := quorum.First(s.Nodes), true; silent != 0; {
-		var reason error
-		select {
-		case r := <-results:
-			replies[r.node], silent = r.Reply, silent&^quorum.Set(0).With(r.node)
-			votes.Cast(r.node, r.Err == nil)
-			if silent != 0 && needed && (s.Rule.Judge(votes) == quorum.Lost || s.Decided(replies)) {
-				if s.Spare == nil {
-					return replies
-				}
-				if spare := s.Spare(time.Since(start)); limit == 0 || spare < limit {
-					limit, timeout = spare, time.After(spare-time.Since(start))
-				}
-				needed = false
+	silent, needed := quorum.First(s.Nodes), true
+	for i, r := range Each(asking, silent, func(task func()) { go task() }, s.Request) {
+		if r.Err != nil && (time.Since(start) >= limit || ctx.Err() != nil) {
+			continue // the node counts as silent
+		}
+		replies[i], silent = r, silent&^quorum.Set(0).With(i)
+		votes.Cast(i, r.Err == nil)
+		if silent != 0 && needed && (s.Rule.Judge(votes) == quorum.Lost || s.Decided(replies)) {
+			if s.Spare == nil {
+				return replies
 			}
-			continue
-		case <-timeout:
-			reason = pool.NoAnswer(limit)
-		case <-ctx.Done():
-			reason = ctx.Err()
+			limit, needed = min(limit, s.Spare(time.Since(start))), false
+			timeout.Reset(limit - time.Since(start))
 		}
-		for _, i := range silent.Nodes() {
-			replies[i].Err = reason
-		}
-		break
+	}
+	for _, i := range silent.Nodes() {
+		replies[i].Err = cmp.Or(ctx.Err(), pool.NoAnswer(limit))
 	}
 	return replies
 }
