@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"context"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,6 +31,41 @@ func TestLockersOverOneClientShareTheVisits(t *testing.T) {
 		runJob(t.Context(), l)
 		s.wantVisitsInAMinute(t, 12)
 	})
+}
+
+func TestVisitsKeepTheirPaceWithALockerForEachRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &server{Node: memory.New()}
+		previous := redlatch.New(s)
+		for range 20 {
+			l := redlatch.New(s)
+			runJob(t.Context(), l)
+			previous.Close(t.Context())
+			previous = l
+			time.Sleep(3 * time.Second)
+			synctest.Wait()
+		}
+		previous.Close(t.Context())
+		if got := s.visits.Load(); got != 12 {
+			t.Errorf("got %d visits in a minute, want 12", got)
+		}
+	})
+}
+
+// Each bubble leaves its Locker open, and its clock ahead of the next bubble's.
+func TestLockersInDifferentBubblesShareAClient(t *testing.T) {
+	s := &server{Node: memory.New()}
+	var lockers []*redlatch.Locker
+	for _, guard := range []time.Duration{time.Minute, duration, duration} {
+		synctest.Test(t, func(t *testing.T) {
+			l := redlatch.New(s).With(redlatch.WithRestartGuard(guard))
+			lockers = append(lockers, l)
+			l.Check(t.Context())
+			s.wantVisitsInAMinute(t, int32(2*time.Minute/guard))
+			time.Sleep(time.Hour)
+		})
+	}
+	runtime.KeepAlive(lockers)
 }
 
 // A wrapper has a record of the guard for itself, as with a key prefix, but shares its connections.

@@ -2,19 +2,19 @@
 // first guarded request after a restart or a failover. If that request came from a nightly job, the node would refuse
 // the job, however long ago the failover was.
 //
-// Invariant: between two visits to the nodes, no goroutine runs, and no timer keeps a watcher from being collected.
+// Invariant: between two visits to the nodes, no goroutine runs, and no timer keeps a Locker from being collected. Lockers
+// share no timer and no channel, because those must not leave a bubble of package synctest.
 package guard
 
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
-	"weak"
 
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/internal/tasks"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -22,6 +22,8 @@ const (
 	// The time between two visits is half the duration of the guard, within these bounds.
 	minInterval = 500 * time.Millisecond
 	maxInterval = time.Minute
+
+	never time.Duration = math.MaxInt64
 
 	// maxUses is the number of scopes that a watcher remembers.
 	maxUses = 256
@@ -42,18 +44,18 @@ type use struct {
 	id   any // equal for pools with the same wrapper; comparable
 }
 
-// A watcher sends a guarded request to the server of one client at regular intervals. It does so until all its Groups
-// are closed or garbage collected. It is safe for concurrent use.
+// A watcher records which guarded requests the server of one client needs, and when. The first Group that finds a visit
+// due makes that visit for all Groups. A watcher is safe for concurrent use.
 type watcher struct {
-	groups int // the number of Groups that have joined and are not closed; guarded by the mu of the slot
+	groups int // the number of Groups that have joined and are not closed; guarded by the mu of the Client
 
 	mu       sync.Mutex
-	uses     []use              // one for each scope and wrapper, the most recent last; guarded by mu
-	visits   int                // guarded by mu
-	interval time.Duration      // guarded by mu
-	timer    *time.Timer        // nil before the first use; guarded by mu
-	cancel   context.CancelFunc // ends the visit that is under way; nil if there is none; guarded by mu
-	closer   *tasks.Group       // counts that visit as a task; nil before close; guarded by mu
+	uses     []use         // one for each scope and wrapper, the most recent last; guarded by mu
+	visits   int           // guarded by mu
+	interval time.Duration // guarded by mu
+	last     time.Time     // when the current interval began; guarded by mu
+	visiting bool          // guarded by mu
+	closed   bool          // the client is closed; guarded by mu
 }
 
 // note records a use of the guard. It does not block.
@@ -66,77 +68,69 @@ func (w *watcher) note(u use) {
 		w.uses = slices.Delete(w.uses, i, i+1)
 	}
 	w.uses = append(w.uses, u)
-	switch interval := min(max(u.Guard/2, minInterval), maxInterval); {
-	case w.timer == nil:
-		w.interval, w.timer = interval, newTimer(interval, weak.Make(w))
-	case interval < w.interval:
-		w.interval = interval
-		w.timer.Reset(interval)
-	}
+	w.interval = min(w.interval, max(u.Guard/2, minInterval))
 }
 
-// close ends the visits. A visit that is under way becomes a task of the given group.
-func (w *watcher) close(background *tasks.Group) {
+// next returns the time until the next visit is due. It returns never if the client is closed.
+func (w *watcher) next(now time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.closer, w.uses = background, nil
-	w.timer.Stop()
-	if w.cancel != nil {
-		background.Begin()
-		w.cancel()
+	return w.left(now)
+}
+
+// left implements next. The caller holds mu.
+func (w *watcher) left(now time.Time) time.Duration {
+	switch {
+	case w.closed:
+		return never
+	case w.last.Sub(now) > w.interval: // by the clock of another bubble
+		return 0
 	}
+	return max(w.last.Add(w.interval).Sub(now), 0)
 }
 
-func newTimer(after time.Duration, weakly weak.Pointer[watcher]) *time.Timer {
-	return time.AfterFunc(after, func() {
-		if w := weakly.Value(); w != nil {
-			w.beginVisit()
-		}
-	})
-}
-
-// beginVisit sets the timer again, and begins a visit unless one is under way. The scopes take turns at being first,
-// because a client might send each tenant to another server.
-func (w *watcher) beginVisit() {
+// claim begins a new interval if a visit is due. It reports whether the caller must call visit, which is not the case
+// while the previous visit is under way.
+func (w *watcher) claim(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.closer != nil {
-		return
+	if w.left(now) > 0 {
+		return false
 	}
-	w.timer.Reset(w.interval)
-	if w.cancel != nil {
-		return
-	}
+	idle := !w.visiting
+	w.last, w.visiting = now, true
+	return idle
+}
+
+// visit makes the visit that the caller has claimed. The scopes take turns at being first, because a client might send
+// each tenant to another server.
+func (w *watcher) visit(running context.Context) error {
+	w.mu.Lock()
 	first := w.visits % len(w.uses)
 	w.visits++
 	uses := slices.Concat(w.uses[first:], w.uses[:first])
-	running, cancel := context.WithCancel(context.Background())
-	w.cancel = cancel
-	go func() {
-		defer w.endVisit()
-		visit(running, uses)
-	}()
-}
+	w.mu.Unlock()
 
-func (w *watcher) endVisit() {
+	err := askAll(running, uses)
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.cancel()
-	if w.cancel = nil; w.closer != nil {
-		w.closer.End()
-	}
+	w.visiting, w.closed = false, errors.Is(err, pool.ErrClientClosed)
+	return err
 }
 
-// visit asks the guard in the first scope. Only if the node may have lost data, it asks in the other scopes as well.
-func visit(running context.Context, uses []use) {
-	if !errors.Is(uses[0].ask(running), pool.ErrQuarantined) {
-		return
-	}
-	for _, u := range uses[1:] {
-		if running.Err() != nil || errors.Is(u.ask(running), pool.ErrNoAnswer) {
-			return
+// askAll asks the guard in the first scope, and returns that result. Only if the node may have lost data, it asks in the
+// other scopes as well.
+func askAll(running context.Context, uses []use) error {
+	err := uses[0].ask(running)
+	if errors.Is(err, pool.ErrQuarantined) {
+		for _, u := range uses[1:] {
+			if running.Err() != nil || errors.Is(u.ask(running), pool.ErrNoAnswer) {
+				break
+			}
 		}
 	}
+	return err
 }
 
 func (u *use) ask(running context.Context) error {

@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"context"
+	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ type server struct {
 	since      sync.Map // maps a tenant to a time.Time; cleared by a failover
 	visits     atomic.Int32
 	hung       atomic.Bool
+	closed     atomic.Bool
 	connecting time.Duration // how long a visit needs to reach the server
 	broken     bool          // a circuit breaker refuses requests before the tenant is read
 }
@@ -57,6 +59,9 @@ func (s *server) Guard(ctx context.Context, timeout time.Duration, _ string, d t
 	}
 	if s.visits.Add(1); s.hung.Load() {
 		<-ctx.Done()
+	}
+	if s.closed.Load() {
+		return fmt.Errorf("guard: %w", pool.ErrClientClosed)
 	}
 	return s.quarantine(ctx, d)
 }
@@ -148,5 +153,30 @@ func TestVisitsEndWithAnAbandonedLocker(t *testing.T) {
 		runtime.GC()
 		runtime.GC()
 		s.wantVisitsInAMinute(t, 0)
+	})
+}
+
+func TestVisitsEndWithTheClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		closed, open := &server{Node: memory.New()}, &server{Node: memory.New()}
+		l := redlatch.New(closed, open)
+		defer l.Close(t.Context())
+		runJob(t.Context(), l)
+		closed.closed.Store(true)
+		closed.wantVisitsInAMinute(t, 1)
+		runJob(t.Context(), l)
+		closed.wantVisitsInAMinute(t, 0)
+		open.wantVisitsInAMinute(t, 12)
+	})
+}
+
+func TestHungServerDelaysNoOtherVisit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hung, other := &server{Node: memory.New()}, &server{Node: memory.New()}
+		l := redlatch.New(hung, other)
+		defer l.Close(t.Context())
+		runJob(t.Context(), l)
+		hung.hung.Store(true)
+		other.wantVisitsInAMinute(t, 12)
 	})
 }
