@@ -28,9 +28,9 @@ import (
 // A program may also create a Locker for each request, and need not close it. Lockers over the same Redis client share
 // their background work.
 //
-// While a call waits for a lock, and for ten seconds afterwards, its Redis clients are subscribed to notifications. A
-// client uses one connection to each server for that, however many Lockers and calls are waiting. [Locker.Close] ends
-// the subscriptions that no other Locker uses.
+// While a call waits for a lock, and for up to ten seconds afterwards, its Redis clients are subscribed to
+// notifications. A client uses one connection to each server for that, however many Lockers and calls are waiting.
+// Closing the client ends its subscription. [Locker.Close] ends the subscriptions that no other Locker uses.
 type Locker struct {
 	*servers          // shared with the Lockers that Locker.With returns
 	defaults settings // the settings of new locks

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/linger"
 )
 
 // Listen implements [Listener]. The error matches [ErrNoNotifications] if the client cannot
@@ -16,6 +18,7 @@ func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func
 	if !ok {
 		return ErrNoNotifications
 	}
+	linger.Allow(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	var echo sync.WaitGroup
 	confirmed := false

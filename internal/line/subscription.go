@@ -1,11 +1,13 @@
 package line
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/linger"
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -15,18 +17,37 @@ import (
 type subscriber struct {
 	mu      sync.Mutex
 	current *subscription // nil if there is none; guarded by mu
+	rest    rest          // guarded by mu
+}
+
+// A rest is the state that a subscription passes to its successor if it ends before the idle timeout. A rest contains no
+// timer or channel, because the successor might run in another bubble of package synctest.
+type rest struct {
+	since time.Time // when the last goroutine stopped waiting
+	inbox string    // a request to leave a wait queue might still need this name
+	backoff
+}
+
+// A backoff spaces the attempts to subscribe.
+type backoff struct {
+	next  time.Time     // the earliest time of the next attempt
+	delay time.Duration // the delay after that attempt, or 0 for minRetry
 }
 
 // A subscription receives the notifications for all goroutines that wait through one client. It begins when a goroutine
-// has to wait. It ends ten seconds after the last goroutine has stopped waiting, or when all its Lockers are closed.
+// has to wait. It ends when the last goroutine has stopped waiting, or when all its Lockers are closed. If the driver
+// allows it, a subscription lingers for ten seconds after the last wait, but not after its connection has broken.
 type subscription struct {
 	*subscriber // its mu guards the fields below
 	node.Inbox
 
 	waiters   map[string]recipient // by the value of their claims
 	lockers   int                  // how many Lockers have used the subscription, and are not closed
-	idleTimer *time.Timer          // ends the subscription when no goroutine has waited for a while
-	reconnect context.CancelFunc   // closes the current connection; nil unless the inbox is open
+	idleSince time.Time            // when the last goroutine stopped waiting
+	idleTimer *time.Timer          // calls endIfIdle
+	lingers   func() bool          // see [linger.While]; nil without a permission, and between the calls of Listen
+	backoff   backoff
+	reconnect context.CancelFunc // closes the current connection; nil unless the inbox is open
 
 	stop context.CancelFunc // ends the subscription
 	done chan struct{}      // closed when the connection is closed for good
@@ -52,6 +73,10 @@ const (
 	// does not end at once, because another goroutine may soon begin to wait.
 	idleTimeout = 10 * time.Second
 
+	// idleCheck is how often an idle subscription checks whether its client is closed. Tests for leaked goroutines wait
+	// only a few times as long.
+	idleCheck = 100 * time.Millisecond
+
 	// A broken subscription is renewed after minRetry. The delay doubles up to maxRetry, until a subscription has lasted
 	// for the duration stable. If the node refuses the subscription, the delay is refusedRetry. If the node cannot
 	// send notifications for another reason, the delay grows from minRetry to refusedRetry.
@@ -61,24 +86,40 @@ const (
 	refusedRetry = time.Minute
 )
 
-// inbox returns the name of the client's inbox, or "" if the client has no subscription.
+// inbox returns the name of the client's inbox, or "" if the client has had no subscription recently.
 func (c *subscriber) inbox() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.current == nil {
-		return ""
+		return c.recent().inbox
 	}
 	return c.current.Name
+}
+
+// recent returns the rest of the previous subscription, or the zero value if that rest is outdated. The caller holds mu.
+func (c *subscriber) recent() rest {
+	if idle := time.Since(c.rest.since); idle < 0 || idle >= idleTimeout { // each bubble restarts the clock
+		return rest{}
+	}
+	return c.rest
 }
 
 // subscribe begins a subscription. Its commands carry the values of ctx, in case the client's hooks require them. The
 // caller holds mu.
 func (c *subscriber) subscribe(ctx context.Context, l pool.Listener, inbox string) {
-	s := &subscription{subscriber: c, waiters: make(map[string]recipient), done: make(chan struct{})}
-	s.Name = inbox
-	ctx, s.stop = context.WithCancel(pool.WithoutTestMessage(context.WithoutCancel(ctx)))
-	c.current = s
-	go s.listen(ctx, l)
+	previous := c.recent()
+	s := &subscription{subscriber: c, waiters: make(map[string]recipient), backoff: previous.backoff, done: make(chan struct{})}
+	s.Name = cmp.Or(previous.inbox, inbox)
+	ctx, s.stop = context.WithCancel(linger.With(pool.WithoutTestMessage(context.WithoutCancel(ctx)), s.allowLingering))
+	c.current, c.rest = s, rest{}
+	go s.listen(ctx, l, previous.next)
+}
+
+// allowLingering implements [linger.While].
+func (s *subscription) allowLingering(open func() bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lingers = open
 }
 
 // add registers the waiter with the given value for the notifications of its node i. The caller holds mu.
@@ -94,19 +135,37 @@ func (s *subscription) remove(value string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.waiters, value)
-	switch {
-	case len(s.waiters) > 0 || s.current != s:
-	case s.idleTimer != nil:
-		s.idleTimer.Reset(idleTimeout)
-	default:
-		s.idleTimer = time.AfterFunc(idleTimeout, func() {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if len(s.waiters) == 0 {
-				s.end()
-			}
-		})
+	if len(s.waiters) == 0 {
+		s.idleSince = time.Now()
+		s.endIfIdle()
 	}
+}
+
+// endIfIdle ends the subscription if no goroutine waits, unless the subscription may linger. The caller holds mu.
+func (s *subscription) endIfIdle() {
+	if len(s.waiters) > 0 || s.current != s {
+		return
+	}
+	left := idleTimeout - time.Since(s.idleSince)
+	if s.lingers == nil || left <= 0 {
+		s.rest = rest{s.idleSince, s.Name, s.backoff}
+		s.end()
+		return
+	}
+	if s.idleTimer == nil {
+		s.idleTimer = time.AfterFunc(idleCheck, s.checkClient)
+	}
+	s.idleTimer.Reset(min(left, idleCheck))
+}
+
+// checkClient ends an idle subscription if its client is closed, or if the idle timeout has passed.
+func (s *subscription) checkClient() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.waiters) == 0 && s.lingers != nil && !s.lingers() {
+		s.lingers = nil
+	}
+	s.endIfIdle()
 }
 
 // leave is called when a Locker is closed. It reports whether the subscription has ended.
@@ -132,11 +191,13 @@ func (s *subscription) end() {
 	}
 }
 
-// listen receives notifications until ctx ends.
-func (s *subscription) listen(ctx context.Context, l pool.Listener) {
+// listen receives notifications from the given time until ctx ends.
+func (s *subscription) listen(ctx context.Context, l pool.Listener, next time.Time) {
 	defer close(s.done)
-	retry := minRetry
 	for {
+		if wait := time.Until(next); wait > 0 && !pause(ctx, nil, wait) {
+			return
+		}
 		var up time.Time
 		once, cancel := context.WithCancel(ctx)
 		err := l.Listen(once, s.Name, func() {
@@ -149,21 +210,32 @@ func (s *subscription) listen(ctx context.Context, l pool.Listener) {
 		}, s.dispatch)
 		cancel()
 		s.lost()
-		if !up.IsZero() && time.Since(up) >= stable {
-			retry = minRetry
-		}
-		longest := maxRetry
-		if errors.Is(err, pool.ErrNoNotifications) {
-			longest = refusedRetry
-			if node.Refused(err) {
-				retry = refusedRetry
-			}
-		}
-		if !pause(ctx, nil, retry) {
+		if ctx.Err() != nil {
 			return
 		}
-		retry = min(2*retry, longest)
+		next = s.backOff(err, !up.IsZero() && time.Since(up) >= stable)
 	}
+}
+
+// backOff is called when Listen has failed. It returns the time of the next attempt. The subscription cannot notice a
+// closed client until then, so it stops lingering.
+func (s *subscription) backOff(err error, wasStable bool) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delay, longest := s.backoff.delay, maxRetry
+	if delay == 0 || wasStable {
+		delay = minRetry
+	}
+	if errors.Is(err, pool.ErrNoNotifications) {
+		longest = refusedRetry
+		if node.Refused(err) {
+			delay = refusedRetry
+		}
+	}
+	s.backoff = backoff{next: time.Now().Add(delay), delay: min(2*delay, longest)}
+	s.lingers = nil
+	s.endIfIdle()
+	return s.backoff.next
 }
 
 // lost is called when the connection has ended, or when a server has reported that it has no subscription to the inbox.

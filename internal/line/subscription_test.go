@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/linger"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -21,6 +23,7 @@ type listener struct {
 	*memory.Node
 	beginDelay time.Duration // how long a subscription takes to begin
 	endDelay   time.Duration // how long a subscription takes to end
+	closed     atomic.Bool   // the client is closed, which does not break its subscriptions
 
 	mu    sync.Mutex
 	now   int            // how many subscriptions there are; guarded by mu
@@ -41,6 +44,7 @@ func (l *listener) Ask(ctx context.Context, req pool.Request) (pool.Answer, erro
 func (l *listener) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	linger.While(ctx, func() bool { return !l.closed.Load() })
 	l.mu.Lock()
 	l.begun++
 	err, node := l.err, l.Node

@@ -100,6 +100,10 @@ func (n *Node) retain(req pool.Request, k key, now time.Time) pool.Answer {
 func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	in := &mailbox{full: make(chan struct{}, 1)}
 	n.mu.Lock()
+	if err := ctx.Err(); err != nil { // a later call might already use the inbox
+		n.mu.Unlock()
+		return err
+	}
 	if n.inboxes == nil {
 		n.inboxes = make(map[string]*mailbox)
 	}

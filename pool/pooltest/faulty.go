@@ -147,9 +147,13 @@ func (f *Faulty) Listen(ctx context.Context, inbox string, up func(), handed fun
 		f.mu.Lock()
 		drop, delay := f.dropNotifications, f.answerDelay
 		f.mu.Unlock()
-		if !drop {
-			time.Sleep(delay)
+		if drop {
+			return
+		}
+		select {
+		case <-time.After(delay):
 			handed(value)
+		case <-ctx.Done():
 		}
 	})
 	return context.Cause(ctx)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/linger"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -69,7 +70,7 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *W
 		w := &World{T: t}
 		for range n {
 			node := memory.New()
-			w.Nodes, w.Faulty = append(w.Nodes, node), append(w.Faulty, wrap(node))
+			w.Nodes, w.Faulty = append(w.Nodes, node), append(w.Faulty, wrap(lingering{node}))
 		}
 		w.Locker = redlatch.New(w.Pools(w.All()...)...)
 		f(w)
@@ -80,6 +81,14 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *W
 		}
 		time.Sleep(2 * time.Hour) // if a goroutine is still running after that, synctest panics
 	})
+}
+
+// A lingering node keeps an idle subscription open, as the drivers of real clients do.
+type lingering struct{ *memory.Node }
+
+func (n lingering) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
+	linger.Allow(ctx)
+	return n.Node.Listen(ctx, inbox, up, handed)
 }
 
 // All returns the indices of all nodes.
