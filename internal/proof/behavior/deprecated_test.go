@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 These are the tests of the deprecated API.
+
 package behavior_test
 
 import (
