@@ -45,6 +45,8 @@ type Confirmations int
 const (
 	// Once requires one confirmation, which is enough if the node has answered the acquire request.
 	Once Confirmations = 1
+	// Twice requires the last two confirmations of Thrice.
+	Twice Confirmations = 2
 	// Thrice requires three confirmations. It is used if the node has not answered the acquire request, and so might
 	// still set the key after the first release. The second release follows shortly, in case the requests arrived out
 	// of order. The third follows a node timeout later, in case the node is slow.
