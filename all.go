@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -37,10 +38,12 @@ func (l *Locker) DoAll(ctx context.Context, names []string, fn func(context.Cont
 	}
 	l.background.Begin() // so that Close waits for fn
 	defer l.background.End()
-	if err := g.acquire(ctx); err != nil {
+	call := l.begin(ctx)
+	defer call.End()
+	if err := g.acquire(call); err != nil {
 		return err
 	}
-	return newGroupContext(ctx, g.locks).run(fn)
+	return newGroupContext(call.Work(), call, g.locks).run(fn)
 }
 
 // HoldAll acquires the locks with all given names like [Locker.DoAll], and renews them until [Held.Release] is called.
@@ -50,10 +53,13 @@ func (l *Locker) HoldAll(ctx context.Context, names []string, options ...Option)
 	g := l.newGroup(names, options)
 	l.background.Begin() // before g.acquire checks whether the Locker is closed
 	defer l.background.End()
-	if err := g.acquire(ctx); err != nil {
-		return nil, err
-	}
-	return newHeld(newGroupContext(context.WithoutCancel(ctx), g.locks))
+	call := l.begin(ctx)
+	return newHeld(call, func() (*lockContext, error) {
+		if err := g.acquire(call); err != nil {
+			return nil, err
+		}
+		return newGroupContext(context.WithoutCancel(ctx), call, g.locks), nil
+	})
 }
 
 // A group acquires several locks.
@@ -104,6 +110,7 @@ func (g *group) acquire(ctx context.Context) error {
 	defer func() { // also runs if a hook panics
 		if !complete {
 			g.releaseFrom(ctx, 0)
+			scope.AwaitCleanup(ctx)
 		}
 	}()
 	mayWait := func() bool { return first.tries() > 1 && time.Now().Before(end) }

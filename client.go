@@ -31,7 +31,8 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	for i, described := range list.clients {
 		c := clients.Of(described.Shared)
 		n := node.New(described, &c.server, l.background)
-		n.Scopes, n.Only = &l.nodes.Scopes, count == 1
+		n.Only = count == 1
+		l.nodes.Scopes = append(l.nodes.Scopes, &c.server.Keys)
 		l.nodes.All[i] = n
 		pools[i], lines[i], registries[i] = described.Pool, &c.line, &c.registry
 		if inspector, ok := described.Pool.(pool.Inspector); ok {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // FromContext returns the Mutex of the lock that ctx belongs to, or nil if ctx does not belong to a lock. A context
@@ -44,6 +45,7 @@ type lockContext struct {
 	context.Context
 
 	caller context.Context
+	call   *scope.Call    // the context of the renewals and the release
 	locks  []*renewedLock // sorted by key; never empty
 
 	// With several locks, no clock check can cancel the context before this time.
@@ -58,8 +60,8 @@ func lockContextOf(ctx context.Context) *lockContext {
 	return c
 }
 
-// newLockContext begins to renew the lock l, which the caller has just acquired.
-func newLockContext(ctx context.Context, l *lease) *lockContext {
+// newLockContext begins to renew the lock l, which the call has just acquired. The result is derived from ctx.
+func newLockContext(ctx context.Context, call *scope.Call, l *lease) *lockContext {
 	var one struct { // a single allocation
 		lockContext
 		lock renewedLock
@@ -68,18 +70,19 @@ func newLockContext(ctx context.Context, l *lease) *lockContext {
 	inner, cancel := context.WithCancelCause(ctx)
 	one.list[0] = &one.lock
 	one.Context, one.caller, one.locks = inner, ctx, one.list[:]
-	one.lock.start(ctx, l, cancel)
+	one.call = call
+	one.lock.start(call, l, cancel)
 	return &one.lockContext
 }
 
 // newGroupContext returns one context for locks that are already being renewed.
-func newGroupContext(ctx context.Context, locks []*renewedLock) *lockContext {
+func newGroupContext(ctx context.Context, call *scope.Call, locks []*renewedLock) *lockContext {
 	inner, cancel := context.WithCancelCause(ctx)
 	locks[0].attach(cancel)
 	for _, k := range locks[1:] {
 		k.attach(cancel)
 	}
-	return &lockContext{Context: inner, caller: ctx, locks: locks}
+	return &lockContext{Context: inner, caller: ctx, call: call, locks: locks}
 }
 
 // find returns the lock with the given key, or nil.
@@ -142,13 +145,13 @@ func (c *lockContext) end(done bool) (reasons []error) {
 		}
 	}
 	if len(c.locks) == 1 {
-		return appendKinds(reasons, c.locks[0].release(c, retain))
+		return appendKinds(reasons, c.locks[0].release(c.call, retain))
 	}
 	return appendKinds(reasons, c.releaseAll(retain)...)
 }
 
 func (c *lockContext) releaseAll(retain time.Duration) []error {
-	return releaseEach(c.locks, func(k *renewedLock) error { return k.release(c, retain) })
+	return releaseEach(c.locks, func(k *renewedLock) error { return k.release(c.call, retain) })
 }
 
 // appendKinds appends errors to a list. It leaves out nil, and errors that repeat the kinds of earlier errors.

@@ -19,8 +19,7 @@ import (
 //
 // Deprecated: Use [Mutex.Lock], and limit the wait with [WithMaxWait].
 func (m *Mutex) LockContext(ctx context.Context) error {
-	_, err := m.lock(ctx, m.limitedTries())
-	return err
+	return m.lockCall(ctx, m.limitedTries())
 }
 
 // TryLockContext calls [Mutex.TryLock].
@@ -75,11 +74,13 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	ctx = orBackground(ctx)
 	m.locker.background.Begin() // so that Close waits for fn
 	defer m.locker.background.End()
-	l, err := m.lock(ctx, m.limitedTries())
+	call := m.locker.begin(ctx)
+	defer call.End()
+	l, err := m.lock(call, m.limitedTries())
 	if err != nil {
 		return err
 	}
-	c, returned := newLockContext(ctx, l), false
+	c, returned := newLockContext(call.Work(), call, l), false
 	defer func() { err = c.joinErrors(c.end(returned && err == nil), err) }()
 	if !c.isLost() {
 		err = fn(c)

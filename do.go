@@ -62,11 +62,13 @@ func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*lockCo
 	// Count this call as running, so that a concurrent Close waits for it.
 	m.locker.background.Begin() // before m.obtain checks whether the Locker is closed
 	defer m.locker.background.End()
-	l, err := m.obtain(ctx)
+	call := m.locker.begin(ctx)
+	defer call.End()
+	l, err := m.obtain(call)
 	if err != nil {
 		return nil, err
 	}
-	c := newLockContext(ctx, l)
+	c := newLockContext(call.Work(), call, l)
 	return c, c.run(fn)
 }
 

@@ -48,6 +48,9 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 
 // reacquire acquires an expired lock again, unless another client holds it: see [dropin.Mutex].
 func (m *Mutex) reacquire(ctx context.Context, lost error) error {
+	call := m.locker.begin(ctx)
+	defer call.End()
+	ctx = call
 	m.mu.Lock()
 	old := m.lease
 	expired := old != nil && old.held && !old.until.IsZero() && old.until.Passed(m.machine.Now())
@@ -61,7 +64,7 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	q := m.request(pool.Release, old) // the nodes keep the key slightly beyond old.until, so it may still exist
 	// The key is about to expire, so the call keeps its patience for the acquire.
 	q.HandOver, q.Patience = true, m.patience(0)
-	q.Again = m.locker.nodes.StillQueued(&old.Claim)
+	q.Again = true
 	m.locker.nodes.Ask(ctx, &old.Claim, q)
 	l, err := m.lock(ctx, 1)
 	if err != nil {

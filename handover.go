@@ -34,14 +34,15 @@ func (h *Held) Detach() (value string, err error) {
 		return "", m.failed(errReleased)
 	}
 	defer close(h.released)
+	defer h.ctx.call.End()
 	switch reasons := k.stop(); {
 	case len(reasons) > 0:
-		k.release(h.ctx, 0)
+		k.release(h.ctx.call, 0)
 		h.err = h.ctx.joinErrors(reasons, nil)
 	case k.unlocked:
 		return "", m.failed(errReleased)
 	default:
-		h.err = m.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{m.expiry, value})
+		h.err = m.unlock(h.ctx.call, k.lease, retention{m.expiry, value, true})
 	}
 	if h.err != nil {
 		return "", h.err
@@ -60,7 +61,7 @@ func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
 	start := m.clock()
 	l, err := m.takeOver(ctx, given)
 	if err == nil && m.values != defaultValues() && !m.generatesValues() { // the value must contain the text of WithOwner
-		l, err = m.changeValue(context.WithoutCancel(ctx), l, m.values.Next())
+		l, err = m.changeValue(ctx, l, m.values.Next())
 	}
 	m.notifyLock(ctx, start, l, false, setOp(pool.Acquire, err))
 	return l, err
@@ -69,7 +70,7 @@ func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
 // changeValue gives the lock l a new value and its full expiry, and returns the lease for that value.
 func (m *Mutex) changeValue(ctx context.Context, l *lease, value string) (*lease, error) {
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	if err := m.release(ctx, l, retention{m.expiry, value}); err != nil {
+	if err := m.release(ctx, l, retention{m.expiry, value, true}); err != nil {
 		return nil, err
 	}
 	next := m.newLease(value)

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // A Held is a lock that [Locker.Hold] has acquired, or the locks of [Locker.HoldAll]. They are renewed until
@@ -29,19 +31,32 @@ type Held struct {
 // no longer renewed, and expires. The cause of its context then matches [ErrLost], and names the garbage collection.
 func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Held, error) {
 	ctx = orBackground(ctx)
-	acquired, err := l.NewMutex(name, options...).obtain(ctx)
+	call := l.begin(ctx)
+	return newHeld(call, func() (*lockContext, error) {
+		acquired, err := l.NewMutex(name, options...).obtain(call)
+		if err != nil {
+			return nil, err
+		}
+		return newLockContext(context.WithoutCancel(ctx), call, acquired), nil
+	})
+}
+
+// newHeld returns the Held for the locks that the function acquires, or an error if a lock is already lost. The call lasts
+// as long as the Held.
+func newHeld(call *scope.Call, acquire func() (*lockContext, error)) (held *Held, err error) {
+	defer func() {
+		if held == nil {
+			call.End()
+		}
+	}()
+	c, err := acquire()
 	if err != nil {
 		return nil, err
 	}
-	return newHeld(newLockContext(context.WithoutCancel(ctx), acquired))
-}
-
-// newHeld returns the Held for c, or an error if a lock is already lost.
-func newHeld(c *lockContext) (*Held, error) {
 	if c.isLost() {
 		return nil, c.joinErrors(c.end(false), nil)
 	}
-	held := &Held{ctx: c, released: make(chan struct{})}
+	held = &Held{ctx: c, released: make(chan struct{})}
 	runtime.AddCleanup(held, func(c *lockContext) {
 		for _, k := range c.locks {
 			k.renewal.Abandon()
@@ -78,6 +93,7 @@ func (h *Held) Until() time.Time {
 func (h *Held) Release() error {
 	if h.releasing.CompareAndSwap(false, true) {
 		h.err = h.ctx.joinErrors(h.ctx.end(true), nil)
+		h.ctx.call.End()
 		close(h.released)
 	}
 	<-h.released

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,10 +19,11 @@ import (
 // [NodeRecovered] event, the Mutex sends no other command to the server that the event is about.
 //
 // The argument ctx is the context of the call that causes the event. For background events, ctx has the values of the
-// caller's context, but is never cancelled. For a [ConfigurationConflict] event, ctx has no values.
+// caller's context, but is never cancelled. After the call has returned, ctx has only the values that the Redis client
+// reads. For a [ConfigurationConflict] event, ctx has no values.
 //
-// A Hook must not panic. A panic in the background ends the program. A panic during a call of Lock reaches the caller.
-// The lock might then stay held until it expires.
+// A Hook must not panic. A panic in the background ends the program. A panic during a call of Lock reaches the caller,
+// and the lock is released.
 //
 // Each call of Lock or TryLock causes exactly one [Acquired] or [AcquireFailed] event before it returns. Each Extend
 // causes one [Extended] or [ExtendFailed] event, and each Unlock causes one [Released] or [ReleaseFailed] event. Hooks
@@ -137,6 +139,7 @@ func WithHooks(hooks ...Hook) Option {
 // notify calls the hooks. The caller must not hold any sync.Mutex, because a hook may call back into this package.
 func (m *Mutex) notify(ctx context.Context, e Event) {
 	e.Name, e.Configuration, e.Hold = m.name, m.locker.configuration, e.HoldID
+	ctx = scope.Caller(ctx)
 	for _, hook := range m.hooks {
 		if hook != nil { // a nil hook makes the call fail with ErrConfig; the other hooks still receive that event
 			hook(ctx, e)
@@ -165,8 +168,15 @@ func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *lease, waite
 	}
 	e.Kind, e.Until = Acquired, l.untilIfHeld()
 	e.setLock(l)
+	returned := false
+	defer func() {
+		if !returned { // a hook has panicked, so the caller never learns that it holds the lock
+			m.release(ctx, l, retention{afterWork: true})
+		}
+	}()
 	m.notify(ctx, e)
 	m.notifyDegraded(ctx, l)
+	returned = true
 }
 
 // notifyExtend calls the hooks with the result of a call to Extend. If there was no lock, l is nil.

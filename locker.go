@@ -237,9 +237,9 @@ func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 // Check returns when all servers have answered, or when ctx has ended. If a server does not answer in time (see
 // [WithNodeTimeout]), the report contains a [check.Finding] about this server. A nil ctx means context.Background.
 func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
-	if ctx == nil {
-		ctx = context.Background()
-	}
+	call := l.begin(ctx)
+	defer call.End()
+	ctx = call
 	m := l.NewMutex("check")
 	if err := m.problem(); err != nil {
 		return check.Misconfigured(errors.New(message.StyleOf(ctx).Error(err)))

@@ -9,6 +9,7 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -116,25 +117,33 @@ func (m *Mutex) Fence() uint64 {
 // If the Mutex already holds the lock, Lock waits until the lock is released or expires. With [WithPermits], a Mutex
 // holds or waits for one permit at a time, and further calls return ErrConfig.
 func (m *Mutex) Lock(ctx context.Context) error {
-	_, err := m.lock(ctx, m.tries())
-	return err
+	return m.lockCall(ctx, m.tries())
 }
 
 // TryLock acquires the lock like [Mutex.Lock], but does not wait. It returns [ErrTaken] if another client holds the
 // lock, and [ErrNoQuorum] if too few servers answer.
 func (m *Mutex) TryLock(ctx context.Context) error {
-	_, err := m.lock(ctx, 1)
+	return m.lockCall(ctx, 1)
+}
+
+// lockCall implements Lock and TryLock.
+func (m *Mutex) lockCall(ctx context.Context, tries int) error {
+	call := m.locker.begin(ctx)
+	defer call.End()
+	_, err := m.lock(call, tries)
 	return err
 }
 
 // lock acquires the lock, and calls the hooks.
 func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
-	ctx = orBackground(ctx)
 	// Count this call as running before m.acquire checks whether the Locker is closed, so that Close waits for it.
 	m.locker.background.Begin()
 	defer m.locker.background.End()
 	start := m.clock()
 	l, waited, err := m.acquire(ctx, tries)
+	if err != nil {
+		scope.AwaitCleanup(ctx)
+	}
 	err = setOp(pool.Acquire, err)
 	m.notifyLock(ctx, start, l, waited, err)
 	return l, err
@@ -151,7 +160,9 @@ func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 // The error matches [ErrLost], [ErrNotHeld], [ErrNoQuorum], [ErrConfig], or the error of ctx. A failed Extend does not
 // change the result of Until. After ErrNoQuorum, a retry can succeed.
 func (m *Mutex) Extend(ctx context.Context) error {
-	ctx = orBackground(ctx)
+	call := m.locker.begin(ctx)
+	defer call.End()
+	ctx = call
 	l := m.current()
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until, err := machine.Deadline{}, m.ready(ctx)
@@ -178,13 +189,18 @@ func (m *Mutex) Extend(ctx context.Context) error {
 // The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
 // have to wait until the lock expires.
 func (m *Mutex) Unlock(ctx context.Context) error {
-	return m.unlock(orBackground(ctx), m.current(), retention{})
+	call := m.locker.begin(ctx)
+	defer call.End()
+	return m.unlock(call, m.current(), retention{})
 }
 
 // unlock releases the lock, and calls the hooks.
 func (m *Mutex) unlock(ctx context.Context, l *lease, retain retention) error {
 	start := m.clock()
 	err := setOp(pool.Release, m.release(ctx, l, retain))
+	if retain.afterWork && len(m.hooks) > 0 { // the caller's context may have ended, but the hooks have work to do
+		ctx = context.WithoutCancel(scope.Caller(ctx))
+	}
 	m.notifyUnlock(ctx, start, l, retain.duration > 0, err)
 	return err
 }
@@ -192,7 +208,9 @@ func (m *Mutex) unlock(ctx context.Context, l *lease, retain retention) error {
 // valid returns nil if a quorum of the nodes has the lock's key with the value of this Mutex. It does not check the
 // clock.
 func (m *Mutex) valid(ctx context.Context) error {
-	ctx = orBackground(ctx)
+	call := m.locker.begin(ctx)
+	defer call.End()
+	ctx = call
 	l := m.current()
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
@@ -257,6 +275,11 @@ func (m *Mutex) unusable() error {
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
 	return m.checkPermits()
+}
+
+// begin returns the context for a call of the API. The argument may be nil. The caller must call End before it returns.
+func (l *servers) begin(ctx context.Context) *scope.Call {
+	return l.nodes.Scopes.Begin(orBackground(ctx))
 }
 
 func orBackground(ctx context.Context) context.Context {

@@ -16,7 +16,7 @@ func (m *Mutex) checkNesting(ctx context.Context) error {
 		outer := l.mutex
 		// The client may derive the key from the context, for example from a tenant. Only the nodes can then tell
 		// whether ctx leads to the key of the outer lock.
-		if scopes := &outer.locker.nodes.Scopes; scopes.Of(ctx) != scopes.Of(c.caller) {
+		if scopes := outer.locker.nodes.Scopes; scopes.Of(ctx) != scopes.Of(c.caller) {
 			switch err := outer.valid(ctx); {
 			case errors.Is(err, ErrLost):
 				continue

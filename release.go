@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -15,6 +16,7 @@ import (
 type retention struct {
 	duration  time.Duration // 0 for an ordinary release
 	successor string        // the value for the next holder; "" if no client holds the lock meanwhile
+	afterWork bool          // see node.AfterWork
 }
 
 // release releases the lock l, or retains it.
@@ -23,38 +25,38 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 		return m.failed(err)
 	}
 	patience := l.patience(node.MaxPatience)
-	timeout := max(m.timeout(), patience)
-	if ctx.Err() != nil { // wait briefly for the nodes, because the program may exit when this call returns
-		timeout = minUnlockWait
-	}
+	wasLive := ctx.Err() == nil
 	repeated, current := l.endHold() // this cancels ctx if ctx comes from Do, Lead or Hold for this lock
 	if !current {
 		return m.failed(ErrNotHeld)
 	}
-	waitCtx := ctx
-	if ctx.Err() != nil {
-		var cancel context.CancelFunc
-		waitCtx, cancel = context.WithTimeout(context.WithoutCancel(ctx), timeout)
-		defer cancel()
+	if wasLive && !retain.afterWork && ctx.Err() != nil {
+		ctx = context.WithoutCancel(ctx)
 	}
+	defer awaitCleanupIfEnded(ctx)
 	q := m.request(pool.Release, l)
 	q.HandOver, q.Next, q.Reused = !m.yieldsToPollers() || m.locker.line.HandsOver(m.key), l.Next, l.Reused
-	q.Again, q.RollCall = m.locker.nodes.StillQueued(&l.Claim), l.Overtook
+	q.Again, q.RollCall = true, l.Overtook
+	q.Linger = node.ForCleanup
+	if retain.afterWork {
+		q.Linger = node.AfterWork
+	}
 	q.Final = m.guard == 0
 	q.Patience, q.Shared = patience, q.Shared || l.takenOver // the origin of a value from WithValue is unknown
 	if retain.duration > 0 {
 		q.RetainAs, q.RetainUntil = cmp.Or(retain.successor, m.values.Retained()), time.Now().Add(retain.duration)
 	}
+	waitCtx, stop := m.locker.nodes.Lingering(ctx, &q)
+	defer stop()
 	var start time.Time
 	if l.permit != nil {
-		l.permit.ticket.Releasing(ctx, l.permit.number, retain.duration > 0)
+		l.permit.ticket.Releasing(context.WithoutCancel(ctx), l.permit.number, retain.duration > 0)
 		start = time.Now()
 	}
 	t, r := m.locker.nodes.Ask(waitCtx, &l.Claim, q)
 	m.locker.line.Released(l.Value)
 	if t.Verdict != quorum.Won {
-		// A driver can return context.DeadlineExceeded slightly before waitCtx ends.
-		t.Ended = t.Ended || waitCtx != ctx && t.Unknown != 0 && !t.Taken()
+		t.Ended = t.Ended || (ctx.Err() != nil && t.Unknown != 0 && !t.Taken())
 		return m.releaseError(ctx, &t, l, &q, repeated, retain)
 	}
 	retained := retain.duration == 0 || l.Valid()
@@ -100,8 +102,13 @@ func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q *r
 	return m.tallyError(ctx, t, ErrNotReleased)
 }
 
-// minUnlockWait is how long Unlock waits for the nodes if its context has already ended.
-const minUnlockWait = 20 * time.Millisecond
+// awaitCleanupIfEnded waits for the slower nodes after a release whose context has ended, because the program is probably
+// about to exit.
+func awaitCleanupIfEnded(ctx context.Context) {
+	if ctx.Err() != nil {
+		scope.AwaitCleanup(ctx)
+	}
+}
 
 // endHold stops the renewal of l, and cancels the context that Do, Lead or Hold has created for l. The first result
 // reports whether l was released before. The second is false if the Mutex has acquired the lock again with the same

@@ -134,9 +134,8 @@ func (k *renewedLock) reportLoss() {
 	m.notify(context.WithoutCancel(k.renewal.Caller()), e)
 }
 
-// release releases the lock after stop, or makes the servers retain the lock for the given time. The argument "over" is
-// a cancelled context with the values of the caller's context.
-func (k *renewedLock) release(over context.Context, retain time.Duration) error {
+// release releases the lock after stop, or makes the servers retain the lock for the given time.
+func (k *renewedLock) release(ctx context.Context, retain time.Duration) error {
 	m := k.lease.mutex
 	switch {
 	case k.unlocked && retain > 0:
@@ -144,10 +143,12 @@ func (k *renewedLock) release(over context.Context, retain time.Duration) error 
 	case k.unlocked:
 		return nil
 	case k.lost:
+		over, cancel := context.WithCancel(ctx)
+		cancel()
 		m.unlock(over, k.lease, retention{}) // does not wait for nodes that do not answer
 		return nil
 	}
-	err := m.unlock(context.WithoutCancel(k.renewal.Caller()), k.lease, retention{duration: retain})
+	err := m.unlock(ctx, k.lease, retention{duration: retain, afterWork: true})
 	// It is not an error if the lock expired during the release, because the work had already finished by then.
 	if errors.Is(err, ErrLost) && retain == 0 && !k.lease.Valid() {
 		return nil

@@ -165,9 +165,10 @@ func unanswered[T any](ctx context.Context, m *Mutex, replies []survey.Reply[T])
 	return reasons
 }
 
-// untilClosed returns a context that ends with ctx, which may be nil, or when the Locker is closed.
+// untilClosed is like begin, but the context also ends when the Locker is closed.
 func (l *servers) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(orBackground(ctx))
+	call := l.begin(ctx)
+	ctx, cancel := context.WithCancel(call)
 	go func() {
 		select {
 		case <-l.closed:
@@ -175,7 +176,10 @@ func (l *servers) untilClosed(ctx context.Context) (context.Context, context.Can
 		case <-ctx.Done():
 		}
 	}()
-	return ctx, cancel
+	return ctx, func() {
+		cancel()
+		call.End()
+	}
 }
 
 // pause waits for the duration d, or until ctx ends.

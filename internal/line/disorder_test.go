@@ -85,23 +85,22 @@ func TestReleaseIsNotRepeatedForTheQueue(t *testing.T) {
 		w.WantErr(m.Unlock(w.Context()), redlatch.ErrNotReleased)
 		time.Sleep(time.Minute)
 		isProbe := func(req pool.Request) bool { return req.Op == pool.Check }
-		if got := len(slices.DeleteFunc(link.Requests(), isProbe)); got != 2 {
-			w.Errorf("got %d releases, want the unanswered one and one more", got)
+		if got := len(slices.DeleteFunc(link.Requests(), isProbe)); got != 4 {
+			w.Errorf("got %d releases, want the unanswered one and three for the resent request", got)
 		}
 		w.Must(l.Close(w.Context()))
 	})
 }
 
-// Behind some hooks, a driver cannot rule out for any command that it was sent twice. A failed try still costs only one
-// request.
-func TestPossibleCopyCausesNoRelease(t *testing.T) {
+// If the client has sent an acquire twice, the first copy can still set the key after the second copy was refused.
+func TestResentAcquireIsReleased(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Take(0)
 		l, link := changingLocker(w, func(_ pool.Request, a *pool.Answer) { a.Resent = true })
 		w.WantErr(l.NewMutex(locktest.Name).TryLock(w.Context()), redlatch.ErrTaken)
-		w.WantDuration(0, func() { w.Must(l.Close(w.Context())) })
-		if got := len(link.Requests()); got != 1 {
-			w.Errorf("got %d requests, want 1", got)
-		}
+		w.Free()
+		w.Nodes[0].Ask(w.Context(), link.Requests()[0])
+		time.Sleep(time.Second)
+		w.WantNoKeys()
 	})
 }

@@ -198,7 +198,7 @@ func TestCancelledClientLeavesTheQueues(t *testing.T) {
 					w.Error("Lock has returned before the notification")
 				}
 			}
-			w.WantDuration(0, func() {
+			w.WantWithin(locktest.Cleanup, func() {
 				cancel()
 				<-first.Done
 			})

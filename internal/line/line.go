@@ -36,7 +36,7 @@ type Client struct {
 func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
 	return &Line{
 		nodes: nodes, clients: clients, closed: closed,
-		queue:         processQueue{scopes: &nodes.Scopes},
+		queue:         processQueue{scopes: nodes.Scopes},
 		subscriptions: subscriptions{nodes: nodes, clients: clients},
 	}
 }

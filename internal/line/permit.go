@@ -110,7 +110,7 @@ func (w *permitWaiter) queueName() string { return pool.PermitKey(w.Name, w.Perm
 func (w *permitWaiter) listen(ctx context.Context) {
 	w.listens = true
 	w.line.permitWaiters.Store(w.Claim.Value, w)
-	w.line.subscriptions.add(ctx, w, w.Claim.Value)
+	w.line.subscriptions.add(w.line.nodes.Scopes.Watch(ctx), w, w.Claim.Value)
 }
 
 // finish leaves all queues. The argument is the number of the acquired permit, or -1.

@@ -18,7 +18,7 @@ import (
 // a queue only if their contexts have the same scope, or if the nodes have reported the same holder to both. Two queues
 // for one lock do no harm: they behave like two processes.
 type processQueue struct {
-	scopes *scope.Keys
+	scopes scope.Clients
 
 	mu      sync.Mutex
 	byName  map[string]int         // the number of waiting goroutines; guarded by mu

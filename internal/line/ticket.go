@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -18,11 +19,9 @@ type Ticket struct {
 	Permits int
 
 	// These fields do not change after the wait.
-	line       *Line
-	since      time.Time
-	listens    bool // the call is registered for notifications
-	queued     bool // a node may keep a wait queue
-	unanswered bool // a request to join may still take effect
+	line    *Line
+	since   time.Time
+	listens bool // the call is registered for notifications
 
 	// keepsOffer tells when the client has acquired a permit without dropping its offer. It is set after the acquisition,
 	// when another goroutine can already release the permit.
@@ -41,8 +40,6 @@ func (t *Ticket) join(ctx context.Context, p pool.PermitRequest, patience time.D
 	if r != nil && disagree(&tally) { // a node sends no notification about an offer that is part of its answer
 		r.WaitForPeers(ctx, &tally)
 	}
-	t.queued = t.queued || tally.Votes.Yes|tally.Unknown != 0 || tally.Ended
-	t.unanswered = t.unanswered || tally.Unknown != 0 && t.line.nodes.Direct // otherwise the lanes keep the order
 	return Outcome{Tally: tally, Elapsed: time.Since(start), Permanent: t.line.nodes.Permanent(&tally)}
 }
 
@@ -75,15 +72,17 @@ func (t *Ticket) Released(ctx context.Context, permit int, took time.Duration) {
 // is closed when the nodes have answered.
 func (t *Ticket) leave(ctx context.Context, held, released int) <-chan struct{} {
 	done := make(chan struct{})
-	if !t.queued {
+	queued, late := t.Claim.Entries()
+	if !queued {
 		close(done)
 		return done
 	}
+	scope.AddCleanup(ctx, done, t.line.nodes.Linger(node.ForCleanup, t.Request.Timeout))
 	ctx = context.WithoutCancel(ctx)
 	t.line.nodes.Background.Go(func() {
 		t.passOn(ctx, held, released)
 		close(done)
-		if t.unanswered && released < 0 {
+		if late && released < 0 {
 			time.Sleep(min(node.Reordered, t.Request.Timeout))
 			t.passOn(ctx, held, -1)
 		}
@@ -97,6 +96,7 @@ func (t *Ticket) passOn(ctx context.Context, held, released int) {
 	for permits := []int{released}; len(permits) > 0; permits = permits[1:] {
 		q := t.Request
 		q.Permits = &pool.PermitRequest{Permits: t.Permits, Leave: true}
+		q.Again = permits[0] < 0
 		if permits[0] >= 0 {
 			q.Permits.First, q.Permits.Count = permits[0], 1
 		}

@@ -194,7 +194,11 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 				w.Free()
 			}
 			value := p.Links[0].Requests()[0].Value
-			for range 2 {
+			lateAcquires := 2
+			if answersLater { // the call has waited for the first two confirmations
+				lateAcquires = 1
+			}
+			for range lateAcquires {
 				synctest.Wait()
 				w.WantNoKeys()
 				late := pool.Request{Op: pool.Acquire, Name: locktest.Name, Value: value, Expiry: locktest.Expiry}

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -101,7 +100,7 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 // adopt records the outcome of a failed try that has not used the wait queues.
 func (w *waiter) adopt(o *Outcome) {
 	w.last = *o
-	w.claim.Unanswered, w.claim.Reused = o.Unknown != 0, true
+	w.claim.Reused = true
 }
 
 // findHolder tries to acquire the lock without joining a queue. If the lock is taken, the value of its holder shows
@@ -268,9 +267,8 @@ func (w *waiter) ask(ctx context.Context) error {
 	q.Listens = !w.line.polled(w.Name) // each node clears this field unless it has a subscription
 	if !w.registered {                 // register before sending the request, so that no notification is missed
 		w.registered = true
-		w.line.subscriptions.add(ctx, w, c.Value)
+		w.line.subscriptions.add(w.line.nodes.Scopes.Watch(ctx), w, c.Value)
 	}
-	queued := c.Queued
 	c.Queued = true // set this now: once the lock is acquired, other goroutines can read c
 	if q.Waited = time.Since(w.since); q.Waited >= pool.Overdue {
 		q.PollsWithin = w.pollDelay(time.Now()) + 2*w.last.Elapsed + pollSlack
@@ -289,7 +287,6 @@ func (w *waiter) ask(ctx context.Context) error {
 		return nil
 	}
 	w.line.recordPoller(w.Name, w.Shares, &w.last.Tally)
-	c.Unanswered, c.Queued = c.Unanswered || w.last.Unknown != 0, queued || w.reached()
 	if o := &w.last; !o.Ended && o.Round != nil { // the nodes that have not answered yet may have granted the lock
 		o.Round.WaitForRemaining(ctx, &o.Tally, round.RemainingDeadline(w.Timeout, o.Elapsed))
 	}
@@ -331,16 +328,6 @@ func (w *waiter) end() {
 		w.line.subscriptions.remove(w.claim.Value)
 	}
 	w.claim, w.registered = nil, false
-}
-
-// reached reports whether a node may have received the latest request.
-func (w *waiter) reached() bool {
-	for i := range w.line.nodes.All {
-		if !node.NoEffect(w.last.Tally.Err(i)) {
-			return true
-		}
-	}
-	return false
 }
 
 // waitForEvent waits until the goroutine must ask the nodes again. It returns false if ctx has ended, or the Locker was

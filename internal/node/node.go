@@ -29,9 +29,6 @@ type Node struct {
 	// Inbox is where the node notifies waiting clients of this process. It is nil until a client waits.
 	Inbox atomic.Pointer[Inbox]
 
-	// Scopes records the context values that the pool reads. It may be replaced before the first request.
-	Scopes *scope.Keys
-
 	// Borrowed counts the connections that the Locker uses only to serve calls with several locks faster.
 	Borrowed atomic.Int64
 
@@ -53,7 +50,7 @@ const (
 
 // New returns a Node for the client c. Background work runs in the given group.
 func New(c Client, s *Server, background *tasks.Group) *Node {
-	return &Node{Server: s, Client: c, Scopes: new(scope.Keys), background: background}
+	return &Node{Server: s, Client: c, background: background}
 }
 
 // Permanent reports whether err means that the node will refuse all further requests like req until the user solves the
@@ -96,11 +93,26 @@ func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
 	return a, err
 }
 
+// MayAcquire reports whether the client can still send an acquire with the given value, although its caller has given up.
+func (n *Node) MayAcquire(value string) bool { return n.late != nil && n.late.MayAcquire(value) }
+
+// Misleads reports whether req must be dropped, because its call has ended and ctx might lack the value that selects a
+// tenant. The flag tells whether another lock might have the value of req.
+func (n *Node) Misleads(ctx context.Context, req *pool.Request, shared bool) bool {
+	return !n.harmless(req, shared) && !n.Keys.Covers(ctx)
+}
+
+// harmless reports whether req is a release that is sent even before the client's first answer. That requires an earlier
+// command that has passed the hooks, and a value that no other lock has.
+func (n *Node) harmless(req *pool.Request, shared bool) bool {
+	return req.Op == pool.Release && !shared && n.reached.Load()
+}
+
+// scopeOf returns the scope of ctx for the client of n.
+func (n *Node) scopeOf(ctx context.Context) scope.Scope { return scope.Clients{&n.Keys}.Of(ctx) }
+
 // send sends req, and records whether the node supports wait queues.
 func (n *Node) send(ctx context.Context, req *Request) (pool.Answer, error) {
-	if req.Op == pool.Acquire || req.Permits != nil || req.Guard > 0 {
-		ctx = n.Scopes.Watch(ctx)
-	}
 	a, err := n.Await(ctx, *req)
 	if err == nil && !n.scripted.Load() {
 		n.served.Store(true)

@@ -56,7 +56,8 @@ const (
 // A Pending is a release request for [Node.Release].
 type Pending struct {
 	pool.Request
-	Final bool // once the node has found and released the key, the request is not repeated
+	Final  bool // once the node has found and released the key, the request is not repeated
+	Shared bool // another lock might have the same value
 }
 
 // A release is a request to delete a key that is retried until the node confirms it.
@@ -66,6 +67,7 @@ type release struct {
 	req     pool.Request
 	scope   scope.Scope   // the scope of ctx
 	final   bool          // see Pending.Final
+	safe    bool          // the result of Node.harmless when the release became pending
 	due     time.Time     // when to send it
 	until   time.Time     // when the key is sure to have expired; see release.expired
 	last    time.Time     // when the release is dropped in any case
@@ -77,6 +79,8 @@ type release struct {
 	suspended bool
 
 	superseded bool // a final release took over while this one was being sent: see Node.Supersede
+
+	awaited chan struct{} // closed when a call need not wait any longer; nil afterwards, or if no call waits
 }
 
 // expired reports whether the release is no longer needed, or has failed for too long.
@@ -112,21 +116,9 @@ var ErrReleasing = pool.NotSent(errors.New("not asked: an earlier lock with the 
 // the node has confirmed the release the given number of times, or the key has expired. Each attempt carries the values
 // of ctx, but is not cancelled with ctx.
 func (n *Node) Release(ctx context.Context, req Pending, times Confirmations, after time.Duration) {
-	n.address(&req.Request)
+	r := n.newRelease(ctx, req, times, after)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	now := time.Now()
-	r := &release{
-		node:  n,
-		ctx:   context.WithoutCancel(ctx),
-		req:   req.Request,
-		scope: n.Scopes.Of(ctx),
-		final: req.Final,
-		due:   now.Add(after),
-		until: now.Add(req.Expiry).Add(silenceLasts), // two additions, because the sum of the durations could overflow
-		last:  now.Add(req.Expiry).Add(maxUnresponsive),
-		times: times,
-	}
 	if i := n.sameRelease(r); i >= 0 { // otherwise, retries with the same value would add more and more releases
 		r.merge(n.releases[i])
 		n.releases = slices.Delete(n.releases, i, i+1)
@@ -136,7 +128,43 @@ func (n *Node) Release(ctx context.Context, req Pending, times Confirmations, af
 	}
 	n.releases = append(n.releases, r)
 	n.pending.Store(true)
-	n.wakeMaintainer()
+	n.maintain()
+}
+
+// ReleaseNow is like Release, but the first attempt does not wait for other pending releases, and is a cleanup of the
+// call: see [scope.AwaitCleanup]. If the node is already silent, ReleaseNow is the same as Release.
+func (n *Node) ReleaseNow(ctx context.Context, req Pending, times Confirmations) {
+	limit := n.Linger(ForCleanup, req.Timeout)
+	if limit == 0 {
+		n.Release(ctx, req, times, 0)
+		return
+	}
+	r := n.newRelease(ctx, req, times, 0)
+	r.awaited = make(chan struct{})
+	scope.AddCleanup(ctx, r.awaited, limit)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.sending = append(n.sending, r)
+	n.pending.Store(true)
+	n.background.Go(func() { n.retry(r) })
+}
+
+// newRelease returns the release for the arguments of Release.
+func (n *Node) newRelease(ctx context.Context, req Pending, times Confirmations, after time.Duration) *release {
+	n.address(&req.Request)
+	now := time.Now()
+	return &release{
+		node:  n,
+		ctx:   context.WithoutCancel(ctx),
+		req:   req.Request,
+		scope: n.scopeOf(ctx),
+		final: req.Final,
+		safe:  n.harmless(&req.Request, req.Shared),
+		due:   now.Add(after),
+		until: now.Add(req.Expiry).Add(silenceLasts), // two additions, because the sum of the durations could overflow
+		last:  now.Add(req.Expiry).Add(maxUnresponsive),
+		times: times,
+	}
 }
 
 // Supersede drops the pending releases of the value in req, because the caller is about to send the final release. Such
@@ -147,7 +175,7 @@ func (n *Node) Supersede(ctx context.Context, req pool.Request) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	own := n.Scopes.Of(ctx)
+	own := n.scopeOf(ctx)
 	earlier := func(r *release) bool {
 		return !r.final && r.matches(req) && (r.suspended || r.node == n && r.scope == own)
 	}
@@ -156,21 +184,7 @@ func (n *Node) Supersede(ctx context.Context, req pool.Request) {
 		r.superseded = r.superseded || earlier(r)
 	}
 	n.pending.Store(len(n.releases)+len(n.sending) > 0)
-	n.signal()
-}
-
-// wakeMaintainer signals the node's background goroutine to check the pending releases. The caller holds mu.
-func (n *Node) wakeMaintainer() {
-	n.maintain()
-	n.signal()
-}
-
-// signal wakes the background goroutine if it is running. The caller holds mu.
-func (n *Node) signal() {
-	select {
-	case n.wake <- struct{}{}:
-	default: // a signal is already waiting
-	}
+	n.run() // so that Close does not wait for the dropped releases
 }
 
 // sameRelease returns the index of a pending release with the same Node, request and scope, or -1. The caller holds mu.
@@ -206,7 +220,7 @@ func (s *Server) takeDue(now time.Time) (due []*release, wait time.Duration) {
 		i := slices.Index(s.releases, r)
 		s.releases = slices.Delete(s.releases, i, i+1)
 	}
-	s.sending = slices.Clone(due)
+	s.sending = append(s.sending, due...)
 	return due, 0
 }
 
@@ -223,7 +237,7 @@ func (s *Server) backlog() (sum int) {
 // dropExpired removes the releases that are no longer needed, or have failed for too long. The caller holds mu.
 func (s *Server) dropExpired(now time.Time) {
 	s.releases = slices.DeleteFunc(s.releases, func(r *release) bool { return r.expired(now) })
-	s.pending.Store(len(s.releases) > 0)
+	s.pending.Store(len(s.releases)+len(s.sending) > 0)
 }
 
 // postpone extends the deadline of each pending release whose key the node might still set. The caller holds mu.
@@ -256,8 +270,8 @@ func (n *Node) resume(ctx context.Context, req pool.Request) {
 	defer n.mu.Unlock()
 	for _, r := range n.releases {
 		if r.suspended && r.matches(req) {
-			r.suspended, r.node, r.ctx, r.scope = false, n, context.WithoutCancel(ctx), n.Scopes.Of(ctx)
-			n.wakeMaintainer()
+			r.suspended, r.node, r.ctx, r.scope = false, n, context.WithoutCancel(ctx), n.scopeOf(ctx)
+			n.maintain()
 		}
 	}
 }
@@ -265,24 +279,37 @@ func (n *Node) resume(ctx context.Context, req pool.Request) {
 // retry sends a pending release. If the release is not complete after that, it stays pending. The result is the error of
 // this attempt.
 func (n *Node) retry(r *release) error {
-	req := Request{Request: r.req}
-	req.Timeout = n.usualTimeout(req.Timeout)
-	early := n.late != nil && n.late.MayAcquire(req.Value) // read first, because the acquire can overtake this release
-	a, err := n.send(r.ctx, &req)
+	complete, err := n.attempt(r)
 	now := time.Now()
-	complete := r.recordAnswer(a, err, early, now) || n.Permanent(&r.req, err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	complete = complete || r.superseded
 	n.sending, n.confirming = slices.DeleteFunc(n.sending, func(other *release) bool { return other == r }), err == nil
+	if r.awaited != nil && (complete || err != nil || r.times <= Once) { // the last confirmation is a node timeout later
+		close(r.awaited)
+		r.awaited = nil
+	}
 	if !complete {
 		n.keep(r)
+		n.maintain()
 	}
 	if Unanswered(err) { // every request that the node has not answered may still take effect
 		n.postpone(now)
 	}
 	n.pending.Store(len(n.releases)+len(n.sending) > 0)
 	return err
+}
+
+// attempt sends a pending release once, and reports whether the release is complete.
+func (n *Node) attempt(r *release) (complete bool, err error) {
+	if !r.safe && !n.Keys.Covers(r.ctx) { // see Node.Misleads
+		return true, nil
+	}
+	req := Request{Request: r.req}
+	req.Timeout = n.usualTimeout(req.Timeout)
+	early := n.MayAcquire(req.Value) // read first, because the acquire can overtake this release
+	a, err := n.send(r.ctx, &req)
+	return r.recordAnswer(a, err, early, time.Now()) || n.Permanent(&r.req, err), err
 }
 
 // keep makes a release pending again. The caller holds mu.
@@ -302,7 +329,7 @@ func (r *release) recordAnswer(a pool.Answer, err error, early bool, now time.Ti
 	switch {
 	case r.final && err == nil && a.State == pool.Yes:
 		return true
-	case err != nil || a.Queued: // the server may be loading, busy, or not yet a master
+	case err != nil, a.Queued && !r.final: // the server may be loading, busy, or not yet a master
 		r.backOff(now)
 		return false
 	case r.times <= Once, a.State == pool.Yes && !r.req.Reused:

@@ -111,8 +111,9 @@ func (s *search) due(now time.Time, idle, room int, spacing time.Duration) int {
 
 // sendProbe sends a probe of the search s, which was due at the given time.
 func (n *Node) sendProbe(ctx context.Context, via pool.Pool, check pool.Request, s *search, sent time.Time) {
-	_, err := via.Ask(ctx, check)
+	_, err := via.Ask(n.Keys.Watch(ctx), check)
 	n.measure(sent, err)
+	n.recordHooks(err)
 	n.prober.finish(s, sent, err)
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -19,19 +19,38 @@ func (n *Node) maintain() {
 		n.listed, n.users = true, append(n.users, n)
 		n.background.Begin()
 	}
-	if n.wake != nil {
+	n.run()
+}
+
+// run starts the goroutine, unless it is already running. The caller holds mu.
+func (s *Server) run() {
+	if s.running {
 		return
 	}
-	wake := make(chan struct{}, 1)
-	n.wake = wake
+	s.running = true
 	go func() {
-		for n.step(wake) {
+		for s.step() {
 		}
 	}()
 }
 
-// step sends the pending releases that are due, or waits for the next one. It reports whether there is a next step.
-func (s *Server) step(wake <-chan struct{}) bool {
+// runAfter makes sure that the goroutine starts within the given time. No goroutine waits meanwhile, because it would
+// outlive a client that is closed. The caller holds mu.
+func (s *Server) runAfter(now time.Time, wait time.Duration) {
+	at := now.Add(wait)
+	if s.alarm.After(now) && !s.alarm.After(at) {
+		return
+	}
+	s.alarm = at
+	time.AfterFunc(wait, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.run()
+	})
+}
+
+// step sends the pending releases that are due. It reports whether there is a next step.
+func (s *Server) step() bool {
 	s.mu.Lock()
 	now := time.Now()
 	held := s.heldBack(now)
@@ -48,8 +67,8 @@ func (s *Server) step(wake <-chan struct{}) bool {
 		return true
 	}
 	due, wait := s.takeDue(now)
-	if len(due) == 0 && wait == 0 {
-		s.rest(now)
+	if len(due) == 0 {
+		s.rest(now, wait)
 		s.mu.Unlock()
 		return false
 	}
@@ -57,7 +76,6 @@ func (s *Server) step(wake <-chan struct{}) bool {
 	if !retryAll(due) {
 		time.Sleep(minBackoff) // each further release would make the client dial again
 	}
-	pause(wait, wake)
 	return true
 }
 
@@ -92,9 +110,6 @@ func retryAll(due []*release) bool {
 
 // pause waits for the given time, or until the channel delivers a value.
 func pause(wait time.Duration, wake <-chan struct{}) {
-	if wait <= 0 {
-		return
-	}
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
@@ -104,7 +119,7 @@ func pause(wait time.Duration, wake <-chan struct{}) {
 }
 
 // dismissUsers ends the task of each Node that has no work left, so that Close does not wait for the work of other
-// Lockers. The caller holds mu, and no release is being sent.
+// Lockers. The caller holds mu, and is not sending a release.
 func (s *Server) dismissUsers() {
 	for _, n := range s.users {
 		n.listed = false
@@ -122,9 +137,14 @@ func (s *Server) dismissUsers() {
 	})
 }
 
-// rest records that the goroutine ends. Only suspended releases can be left. The caller holds mu.
-func (s *Server) rest(now time.Time) {
-	s.wake, s.users = nil, nil
+// rest records that the goroutine ends. The next release is due after the given time. If that time is 0, only suspended
+// releases can be left. The caller holds mu.
+func (s *Server) rest(now time.Time, wait time.Duration) {
+	s.running = false
+	if wait > 0 {
+		s.runAfter(now, wait)
+		return
+	}
 	if len(s.releases) == 0 {
 		return
 	}

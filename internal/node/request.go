@@ -27,6 +27,8 @@ type Request struct {
 	// Retries means that the Caller tries again after a failure. A Single request then ends when a probe overtakes it.
 	Retries bool
 
+	Linger Linger // why the request keeps waiting after its context has ended
+
 	// Via serves the request and its probes in place of the node's pool, unless it is nil. It uses the same client.
 	Via pool.Pool
 }
@@ -73,7 +75,8 @@ func (n *Node) Await(ctx context.Context, req Request) (a pool.Answer, err error
 	start, timeout := time.Now(), req.Timeout
 	sent, underWay, err := n.awaitTurn(ctx, &req, start)
 	if err == nil {
-		a, err = n.deliver(ctx, &req, sent, underWay)
+		a, err = n.deliver(n.Keys.Watch(ctx), &req, sent, underWay)
+		n.recordHooks(err)
 		if n.end(err, timeout) {
 			n.probe(ctx, &req, spare) // if the request was shorter than a handshake, only a probe can connect
 		}
@@ -85,9 +88,27 @@ func (n *Node) Await(ctx context.Context, req Request) (a pool.Answer, err error
 		<-ctx.Done() // the pool has its own timer for this deadline
 	}
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		err = n.Silent(start, timeout, err)
+		return a, n.Silent(start, timeout, err)
+	}
+	if ctx.Err() != nil && req.Linger != 0 && Unanswered(err) { // a timeout has passed while the request lingered
+		return a, n.Silent(start, timeout, because(err, ctx.Err()))
 	}
 	return a, err
+}
+
+// recordHooks records whether a request with the given result has passed the hooks of the client. Other errors than these
+// can come from the first hook, such as a circuit breaker.
+func (n *Node) recordHooks(err error) {
+	answered := err == nil || Refused(err)
+	if answered {
+		n.Keys.Answered()
+	}
+	if n.reached.Load() || errors.Is(err, pool.ErrNotSent) {
+		return
+	}
+	if answered || Unanswered(err) || errors.Is(err, context.Canceled) || errors.Is(err, pool.ErrClosed) {
+		n.reached.Store(true)
+	}
 }
 
 // awaitTurn waits until req may be sent, and deducts the time since start from its limit. It returns the present time and
@@ -120,6 +141,8 @@ func (n *Node) awaitTurn(ctx context.Context, req *Request, start time.Time) (no
 // deliver implements Await for a request that begins at the given time, as one of so many requests under way.
 func (n *Node) deliver(ctx context.Context, req *Request, start time.Time, underWay int) (a pool.Answer, err error) {
 	if req.Patience == 0 {
+		ctx, stop := n.linger(ctx, req)
+		defer stop()
 		a, err = n.poolFor(req).Ask(ctx, req.Request)
 		n.measure(start, err)
 		return a, err
@@ -129,12 +152,14 @@ func (n *Node) deliver(ctx context.Context, req *Request, start time.Time, under
 	if n.starter != nil && req.Via == nil && !hurried {
 		first := req.Request
 		first.Timeout = req.Patience
-		a, finish = n.starter.Start(ctx, first, req.interval())
+		a, finish = n.starter.Start(startContext(ctx, req), first, req.interval())
 		if finish == nil {
 			n.measure(start, nil)
 			return a, nil
 		}
 	}
+	ctx, stop := n.linger(ctx, req)
+	defer stop()
 	e := &exchange{Request: *req, node: n, start: start, hurried: hurried, started: finish}
 	return e.run(ctx)
 }

@@ -3,15 +3,21 @@ package node
 import (
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // A Server contains all that the Nodes of the Lockers over one client know about their server. The work for a hung server
 // therefore does not grow with the number of Lockers. A Server points to a Node, and thus to the client, only while it has
 // work. The zero value is ready for use.
 type Server struct {
+	Keys scope.Keys // the context values that the client reads
+
 	took   atomic.Int64 // see latency
 	prober prober
 
+	reached  atomic.Bool // a request has passed the client's hooks, as far as its result shows
 	served   atomic.Bool // the node has answered a request
 	scripted atomic.Bool // the node has run a script
 	guarded  atomic.Bool // the node's restart guard has worked
@@ -28,6 +34,7 @@ type Server struct {
 	pending    atomic.Bool // releases or sending is not empty; written under mu
 
 	// These fields belong to the goroutine that retries the pending releases. They are guarded by mu.
-	wake  chan struct{} // signals a new pending release; has room for one signal; nil unless the goroutine is running
-	users []*Node       // the Nodes whose background groups count the goroutine as a task
+	running bool
+	alarm   time.Time // when a timer starts the goroutine
+	users   []*Node   // the Nodes whose background groups count the goroutine as a task
 }

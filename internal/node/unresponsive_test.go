@@ -143,8 +143,8 @@ func TestMajorityUnresponsive(t *testing.T) {
 					defer cancel()
 					start := time.Now()
 					w.WantErr(m.Unlock(ctx), redlatch.ErrNotReleased)
-					if got := time.Since(start); got > 50*time.Millisecond {
-						w.Errorf("Unlock took %v, want at most the context's 50ms", got)
+					if got := time.Since(start); got > 50*time.Millisecond+locktest.Cleanup {
+						w.Errorf("Unlock took %v, want little more than the context's 50ms", got)
 					}
 					for _, faulty := range w.Faulty {
 						faulty.Resume()

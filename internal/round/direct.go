@@ -12,30 +12,7 @@ import (
 
 // askDirectly implements Ask for a single node. It needs no lane and no Round.
 func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *Request) Tally {
-	n := ns.All[0]
-	var start time.Time
-	if q.Restore {
-		start = time.Now()
-	}
-	var a pool.Answer
-	err := ctx.Err()
-	if err == nil {
-		a, err = q.send(ctx, n, c)
-	} else {
-		err = pool.NotSent(err)
-	}
-	if a.Resent {
-		c.strays.possible.Store(true)
-	}
-	switch {
-	case q.Op == pool.Acquire && a.Resent:
-		c.resent = true
-	case q.Op == pool.Release:
-		c.afterRelease(ctx, n, q, &a, err)
-	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
-	case q.Op == pool.Extend && q.Restore && err == nil && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid():
-		a, err = c.restore(ctx, n, q, start)
-	}
+	a, err := c.askOnly(ctx, ns.All[0], q)
 	t := ns.newTally(&q.Request)
 	t.Ended = err != nil && ctx.Err() != nil
 	if err == nil {
@@ -51,59 +28,44 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *Request) Tally {
 	return t
 }
 
-// afterRelease corrects the answer to the release q, and makes n repeat the release if necessary.
-func (c *Claim) afterRelease(ctx context.Context, n *node.Node, q *Request, a *pool.Answer, err error) {
-	*a = c.correctRelease(*a)
-	if q.Final { // an entry in the wait queue is not worth the risk of a repetition: see Request.Final
-		q.Again, a.Queued = false, false
+// askOnly sends q to a Locker's only node.
+func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *Request) (pool.Answer, error) {
+	if q.Op != pool.Release && ctx.Err() != nil {
+		return pool.Answer{}, pool.NotSent(ctx.Err())
+	}
+	if q.leavesTraces() {
+		q.Linger = node.BeforeRelease
+	}
+	var start time.Time
+	if q.Restore {
+		start = time.Now()
+	}
+	a, err := c.ask(ctx, n, 0, q, c)
+	if a.Resent {
+		c.resent.Store(true)
 	}
 	switch {
-	case q.Final && err == nil && a.State == pool.Yes:
-	case c.Unanswered:
-		n.Release(ctx, q.pending(), node.Thrice, 0)
-	case err != nil || a.Queued:
-		n.Release(ctx, q.pending(), node.Once, 0)
+	case err != nil:
+	case q.leavesTraces() && ctx.Err() != nil: // the call has waited for this answer only to clean up
+		return pool.Answer{}, ctx.Err()
+	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
+	case q.Op == pool.Extend && q.Restore && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid():
+		return c.restore(ctx, n, q, start)
 	}
+	return a, err
 }
 
 // restore sets the key again after the extension q, which began at the given time, has not found it.
 func (c *Claim) restore(ctx context.Context, n *node.Node, q *Request, start time.Time) (pool.Answer, error) {
 	again := q.restoreRequest()
-	if q.Spend(time.Since(start)); q.Patience == 0 {
+	again.Spend(time.Since(start))
+	if q.Patience == 0 {
 		again.Timeout = max(1, q.Timeout-time.Since(start))
 	}
-	a, err := n.Ask(ctx, q.forNode(again, c))
+	a, err := c.ask(ctx, n, 0, &again, c)
 	if !c.Owner.Holds() { // Unlock was called meanwhile, and its release may have arrived before the key was set
 		again.Op, again.Timeout = pool.Release, q.Timeout
-		n.Release(ctx, node.Pending{Request: again}, node.Thrice, 0)
+		c.postpone(ctx, n, 0, again)
 	}
 	return a, err
-}
-
-// correctRelease corrects the answer to a release that was sent more than once. If the client's key is gone although
-// the lock has not expired, the first release has deleted the key, and only its reply was lost.
-func (c *Claim) correctRelease(a pool.Answer) pool.Answer {
-	if (a.State == pool.Absent || a.State == pool.Other) && a.Resent && c.Owner.Valid() {
-		a.State = pool.Yes
-	}
-	return a
-}
-
-// confirmations returns how many times the Locker's only node must confirm that the key is gone after a failed attempt
-// to acquire the lock. The Tally holds the result of that attempt. The method returns 0 if there is nothing to release.
-func (c *Claim) confirmations(n *node.Node, acquired *Tally) node.Confirmations {
-	switch {
-	case c.Unanswered:
-		return node.Thrice
-	case acquired.Votes.Yes|acquired.NoVote != 0:
-		return node.Once
-	// A proxy can return an error even if the server behind it ran the command.
-	case acquired.Unknown != 0 && node.Refused(acquired.Errs[0]):
-		return node.Once
-	case acquired.Unknown != 0:
-		return node.Thrice
-	case c.Queued && n.Queue() != node.QueueMissing:
-		return node.Once
-	}
-	return 0
 }

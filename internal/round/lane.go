@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -22,14 +21,6 @@ type lane struct {
 	busy  bool   // the goroutine is running; guarded by mu
 	queue []task // the next tasks of the goroutine; guarded by mu
 
-	// These fields record the latest attempt to acquire the lock on this node, and its result. Together, they show
-	// whether there may be a key to release. They are guarded by mu.
-	claim *Claim
-	state state
-
-	queued  bool // the claim's value may be in the node's wait queue; guarded by mu
-	granted bool // according to the node's latest answer, the claim has the key; guarded by mu
-
 	// releasedValue is the lock value in the latest release that the node has confirmed. It is cleared when the node
 	// grants the lock again, because the new lock might have the same value. It is guarded by mu.
 	releasedValue string
@@ -40,21 +31,14 @@ type lane struct {
 type task struct {
 	*Round
 	repair bool
+	done   func() // called after a release; nil for other requests
 }
-
-// A state describes how one node has responded to a request to acquire the lock.
-type state uint8
-
-const (
-	stateGranted state = iota // the node has granted the lock, or another lane has sent the acquire
-	stateUnknown              // the node has not answered in time, or not yet
-	stateNothing              // the node has refused the lock, or was not asked
-	stateRefused              // the node has returned an error; behind a proxy, the command may still have run
-)
 
 var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
 
 var errSlow = pool.NotSent(errors.New("not asked: it has not answered earlier requests"))
+
+var errCallOver = pool.NotSent(errors.New("not asked: the call has returned before the first answer of this server"))
 
 // sendTo sends the request to node i, after all earlier commands of the lane. The answer arrives on r.answers. If there
 // is a reason not to send the request, sendTo returns this reason, and done is true.
@@ -69,10 +53,14 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
 		}
-	} else if r.q.Final && !l.nothingToRelease(r) { // a pending release must not overtake this one while it waits
+	} else if r.q.Final && !r.nothingToRelease(i) { // a pending release must not overtake this one while it waits
 		r.nodes.All[i].Supersede(r.ctx, r.q.Request)
 	}
-	r.enqueue(i, task{Round: r})
+	t := task{Round: r}
+	if r.q.Op == pool.Release {
+		t.done = r.beginCleanup(i)
+	}
+	r.enqueue(i, t)
 	return nil, false
 }
 
@@ -83,7 +71,7 @@ func (r *Round) repair(i int) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r.enqueue(i, task{r, true})
+	r.enqueue(i, task{Round: r, repair: true})
 }
 
 // enqueue adds t to the lane of node i. The caller holds the lane's mu.
@@ -112,8 +100,8 @@ func (t task) repeatedBy(later task) bool {
 // work runs t, and then the other tasks in the lane of node i.
 func (l *lane) work(i int, t task) {
 	defer t.nodes.Background.End()
-	for {
-		t.do(i)
+	for waited := false; ; waited = true {
+		t.do(i, waited)
 		l.mu.Lock()
 		if len(l.queue) == 0 {
 			l.busy = false
@@ -126,13 +114,16 @@ func (l *lane) work(i int, t task) {
 	}
 }
 
-// do runs one task in the lane of node i.
-func (t task) do(i int) {
+// do runs one task in the lane of node i. The flag tells whether the task has waited for another task.
+func (t task) do(i int, waited bool) {
 	if t.repair {
 		t.restore(i)
 		return
 	}
-	a, err := t.ask(i)
+	a, err := t.ask(i, waited)
+	if t.done != nil {
+		t.done()
+	}
 	t.observe(t.ctx, i, err) // hooks must receive the error before the call can return it
 	t.answers <- answer{t.Round, i, a, err}
 	if t.q.Op == pool.Extend && err == nil && a.State == pool.Absent && t.recordMissingKey(i) {
@@ -143,9 +134,8 @@ func (t task) do(i int) {
 // reasonNotToSend returns the reason why the request must not be sent to node i, or nil if it must be sent. The caller
 // holds the lane's mu.
 func (r *Round) reasonNotToSend(i int) error {
-	l, n := &r.claim.Lanes[i], r.nodes.All[i]
-	state := l.stateOf(r.claim)
-	if r.q.Op == pool.Release && l.nothingToRelease(r) {
+	n := r.nodes.All[i]
+	if r.q.Op == pool.Release && r.nothingToRelease(i) {
 		return errNothingToRelease
 	}
 	if r.q.Final {
@@ -158,33 +148,25 @@ func (r *Round) reasonNotToSend(i int) error {
 		}
 	}
 	if err != nil {
-		r.skip(i, state)
+		r.skip(i)
 	} else if limit := r.limit(); r.q.Op != pool.Release && time.Since(r.start) >= limit {
 		err = pool.NotSent(pool.NoAnswer(limit)) // the request has waited in the lane until now
-	}
-	if err != nil && r.q.Op == pool.Acquire && l.claim != r.claim { // otherwise the state of the previous acquire remains
-		l.claim, l.state = r.claim, stateNothing
 	}
 	return err
 }
 
-// ask sends the request to node i, and records the result.
-func (r *Round) ask(i int) (pool.Answer, error) {
+// ask sends the request to node i, and records the result. The flag is that of [task.do].
+func (r *Round) ask(i int, waited bool) (pool.Answer, error) {
 	l, n := &r.claim.Lanes[i], r.nodes.All[i]
+	if waited && n.Misleads(r.ctx, &r.q.Request, r.q.Shared) {
+		return pool.Answer{}, errCallOver
+	}
 	l.mu.Lock()
-	state := l.stateOf(r.claim)
-	if err := r.reasonNotToSend(i); err != nil {
-		l.mu.Unlock()
+	err := r.reasonNotToSend(i)
+	l.mu.Unlock()
+	if err != nil {
 		return pool.Answer{}, err
 	}
-	before := stateNothing
-	if r.q.Op == pool.Acquire {
-		if l.claim == r.claim { // a waiting client sends several acquires
-			before = l.state
-		}
-		l.claim, l.state = r.claim, stateUnknown
-	}
-	l.mu.Unlock()
 	if r.q.Op == pool.Extend && r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
 		// The node has already confirmed a release of this value. If it still has the key, there are two possible
 		// reasons. Either the node has handed the lock to this client, or it was replaced by a replica that missed the
@@ -194,75 +176,41 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 			return a, err
 		}
 	}
-	req := r.q.Request
-
 	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.
-	a, err := r.q.send(r.ctx, n, r)
-	switch r.q.Op {
-	case pool.Acquire:
-		l.recordAcquire(r.claim, before, a, err)
-		if r.q.Wait && !node.NoEffect(err) && n.Queue() != node.QueueMissing {
-			l.recordQueued()
-		}
-		if err == nil {
-			err = noVote(&req, a)
-		}
-	case pool.Extend:
-		// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
-		if r.q.Restore && err == nil && a.State == pool.Absent && r.claim.Owner.Valid() {
-			a, err = r.restore(i)
-		}
-	case pool.Release:
-		if err == nil {
-			l.recordReleased(r.claim.Value)
-		}
-		a = r.claim.correctRelease(a)
-		r.confirm(n, state, a, err)
-		if err == nil {
-			err = noVote(&req, a)
-		}
+	a, err := r.sendInLane(i, &r.q)
+	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
+	if r.q.Op == pool.Extend && r.q.Restore && err == nil && a.State == pool.Absent && r.claim.Owner.Valid() {
+		return r.restore(i)
 	}
 	return a, err
 }
 
-// confirm repeats a release in the background if the node may still have the key, or may set it later. The arguments
-// tell how the node responded to the acquire request and to the release request.
-func (r *Round) confirm(n *node.Node, acquire state, a pool.Answer, err error) {
-	switch {
-	case r.q.Final && err == nil && a.State == pool.Yes:
-	case err != nil || a.Queued:
-		n.Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)
-	case acquire != stateUnknown || a.State == pool.Yes && !r.queued:
-	case r.q.Reused:
-		n.Release(r.ctx, r.q.pending(), node.Thrice, min(node.Reordered, r.q.Timeout))
-	default:
-		n.Release(r.ctx, r.q.pending(), node.Once, r.q.Timeout)
+// sendInLane sends q to node i from the goroutine of the node's lane.
+func (r *Round) sendInLane(i int, q *Request) (pool.Answer, error) {
+	a, err := r.claim.ask(r.ctx, r.nodes.All[i], i, q, r)
+	if err != nil {
+		return a, err
 	}
+	switch l := &r.claim.Lanes[i]; {
+	case q.Op == pool.Release:
+		l.recordReleased(r.claim.Value)
+	case q.Op == pool.Acquire && a.State == pool.Yes:
+		l.recordReleased("")
+	}
+	return a, noVote(&q.Request, a)
 }
 
 // restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in
 // the node's lane, so a later release is sent after this request.
 func (r *Round) restore(i int) (pool.Answer, error) {
-	req := r.q.restoreRequest()
-	l := &r.claim.Lanes[i]
-	l.mu.Lock()
-	before := l.stateOf(r.claim)
-	l.claim, l.state = r.claim, stateUnknown // this state remains if the node does not answer
-	l.mu.Unlock()
+	q := r.q.restoreRequest()
 	// Unlock marks the lock as released before it sends the release. As a result, if the lock is still marked as held
 	// here, the release will be sent after this request.
-	if !r.claim.Owner.Holds() {
+	if !r.claim.Owner.Holds() || r.nodes.All[i].Misleads(r.ctx, &q.Request, q.Shared) {
 		return pool.Answer{State: pool.Absent}, nil
 	}
-	a, err := r.nodes.All[i].Ask(r.ctx, r.q.forNode(req, r))
-	// If the node refuses the request because the key exists, keep the lane's previous state. The key may have been set
-	// by an earlier, unanswered request of this client, and must then still be released.
-	l.recordAcquire(r.claim, before, a, err)
-	if err == nil {
-		err = noVote(&req, a)
-	}
-	return a, err
+	return r.sendInLane(i, &q)
 }
 
 // restoreRequest returns the request that sets a missing key again. The request contains the fencing token of the lock,
@@ -270,78 +218,24 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 //
 // The restart guard applies to this request, as it does to every acquire. Before it lost its data, the node may have
 // voted for another client. Without the guard, both clients could count this node toward their quorums.
-func (q *Request) restoreRequest() pool.Request {
-	req := q.Request
+func (q *Request) restoreRequest() Request {
+	req := *q
 	req.Op, req.Guard, req.Fenced = pool.Acquire, q.RestoreGuard, false
+	req.restores = true
 	return req
 }
 
-// nothingToRelease reports whether the release r can be skipped, because the client has no key to delete and no wait
-// queue to leave on this node. The caller holds mu.
-func (l *lane) nothingToRelease(r *Round) bool {
-	return l.stateOf(r.claim) == stateNothing && !(r.q.Again && l.queued)
+// nothingToRelease reports whether node i can do without the release r.
+func (r *Round) nothingToRelease(i int) bool {
+	d, _ := r.claim.owe(i, r.q)
+	return d.times == 0
 }
 
-// Granted returns the nodes that have set the key for c, according to their latest answers.
-func (c *Claim) Granted() quorum.Set {
-	var granted quorum.Set
-	for i := range c.Lanes {
-		l := &c.Lanes[i]
-		l.mu.Lock()
-		if l.claim == c && l.granted {
-			granted = granted.With(i)
-		}
-		l.mu.Unlock()
-	}
-	return granted
-}
-
-// stateOf returns how the node has responded to the acquire request of c. If this lane has no record of that request,
-// stateOf assumes that the key exists and returns stateGranted. The caller holds mu.
-func (l *lane) stateOf(c *Claim) state {
-	if l.claim == c {
-		return l.state
-	}
-	return stateGranted
-}
-
-// recordAcquire records the node's answer to an acquire request of c. If the request had no effect, the lane returns to
-// the given previous state.
-func (l *lane) recordAcquire(c *Claim, before state, a pool.Answer, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.claim != c {
-		return
-	}
-	if err == nil {
-		if l.granted = a.State == pool.Yes; l.granted {
-			l.releasedValue = ""
-		}
-	}
-	switch {
-	case err == nil && a.State != pool.Yes && a.Resent: // an earlier copy of the request may still set the key
-	case err == nil && a.State != pool.Yes, node.NoEffect(err):
-		l.state = before
-	case before == stateUnknown: // an earlier acquire may still take effect after this one was released
-	case err == nil:
-		l.state = stateGranted
-	case node.Refused(err):
-		l.state = stateRefused
-	}
-}
-
-// recordQueued records that the value may be in the node's wait queue.
-func (l *lane) recordQueued() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.queued = true
-}
-
-// recordReleased records that the node no longer has a key with the value.
+// recordReleased sets releasedValue.
 func (l *lane) recordReleased(value string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.granted, l.releasedValue = false, value
+	l.releasedValue = value
 }
 
 // hasReleased reports whether the node has confirmed a release of the value, and has not granted the lock since.
@@ -349,14 +243,6 @@ func (l *lane) hasReleased(value string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.releasedValue == value
-}
-
-// confirmations returns how many times a node must confirm a release if the acquire request ended in state s.
-func (s state) confirmations() node.Confirmations {
-	if s == stateUnknown {
-		return node.Thrice
-	}
-	return node.Once
 }
 
 // recordMissingKey records that node i had no key to extend. It returns true if the other nodes have already extended

@@ -150,6 +150,7 @@ func TestCommandsOutliveTheContext(t *testing.T) {
 		var pools []pool.Pool
 		for _, node := range w.Nodes {
 			pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				ctx.Value(key{})
 				cancel()
 				time.Sleep(locktest.NodeTimeout / 2)
 				if ctx.Value(key{}) != "trace" || ctx.Err() != nil {

@@ -91,17 +91,17 @@ func (r *Round) insist(t *Tally, also quorum.Set) {
 	}
 }
 
-// skip records that the request is not sent to node i, which has responded to the acquire with the given state. A
-// release becomes a pending release of the node, but only when the round no longer needs the node's answer.
-func (r *Round) skip(i int, acquire state) {
+// skip records that the request is not sent to node i. A release becomes a pending release of the node, but only when
+// the round no longer needs the node's answer.
+func (r *Round) skip(i int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch release := r.q.Op == pool.Release; {
-	case release && (!r.needs.Load() || r.q.Shared): // a later acquire of a shared value must find the release pending
-		r.nodes.All[i].Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)
+	if r.q.Op == pool.Release && (!r.needs.Load() || r.q.Shared) { // a later acquire of a shared value must find the release pending
+		r.claim.postpone(r.ctx, r.nodes.All[i], i, r.q)
 		return
-	case acquire == stateUnknown:
-		r.unknown = r.unknown.With(i)
+	}
+	if r.q.dropsTicket() {
+		r.claim.postpone(r.ctx, r.nodes.All[i], i, r.q)
 	}
 	r.skipped = r.skipped.With(i)
 }
@@ -115,11 +115,7 @@ func (r *Round) dismiss() {
 		return
 	}
 	for _, i := range r.skipped.Nodes() {
-		times := node.Once
-		if r.unknown.Has(i) {
-			times = node.Thrice
-		}
-		r.nodes.All[i].Release(r.ctx, r.q.pending(), times, 0)
+		r.claim.postpone(r.ctx, r.nodes.All[i], i, r.q)
 	}
 }
 

@@ -2,6 +2,7 @@ package round
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
@@ -15,8 +16,8 @@ import (
 type Nodes struct {
 	All        []*node.Node
 	Rule       quorum.Rule
-	Background *tasks.Group // runs work that continues after a call has returned
-	Scopes     scope.Keys   // the context values that the clients of the nodes read
+	Background *tasks.Group  // runs work that continues after a call has returned
+	Scopes     scope.Clients // the context values that the clients of the nodes read
 
 	// Direct is true if there is only one node, and calls to its pool never block past their timeout. Requests then
 	// go directly to the node, instead of through a lane.
@@ -57,30 +58,17 @@ type Claim struct {
 	Lanes Lanes
 
 	Next   string // the client to which the nodes hand the lock; "" if each node chooses one
-	Queued bool   // the value may be in the nodes' wait queues
+	Queued bool   // an acquire has asked to join the wait queues
 	Reused bool   // several acquires of the value may be under way
 
 	// Overtook is true if the client has asked without a notification, while other clients were ahead of it in the wait
 	// queue. If it has acquired the lock that way, those clients have missed their turn: see [pool.Request.RollCall].
 	Overtook bool
 
-	// Unanswered is true if the Locker's only node failed to answer an acquire with this value. If there are several
-	// nodes, the Lanes field tracks unanswered requests instead.
-	Unanswered bool
+	// resent is true if a request was sent to the Locker's only node more than once, so that it can have strays.
+	resent atomic.Bool
 
-	// resent is true if an acquire with this value may have been sent to the Locker's only node more than once. Drivers
-	// also report a possible copy after a redirection, and for all commands behind some hooks. This field must therefore
-	// cause no further requests.
-	resent bool
-
-	strays strays
-}
-
-// StillQueued reports whether a client that has acquired the lock may have an entry in a wait queue, which its release
-// must remove. A single node removes the entry when it grants the lock, but only if it has run the client's requests in
-// order.
-func (ns *Nodes) StillQueued(c *Claim) bool {
-	return c.Queued && (!ns.Direct || c.Unanswered || c.resent)
+	account account
 }
 
 // An Owner is the client that is acquiring or holding the lock that a [Claim] represents. Its methods are safe for
@@ -124,17 +112,19 @@ type Request struct {
 	// replica is all that excludes a second holder, unless the lock has the restart guard.
 	Final bool
 
+	// Linger tells why the request keeps waiting after the caller's context has ended: see [Nodes.Lingering].
+	Linger node.Linger
+
 	First int // the node that receives the request first
+
+	restores bool // the request is an acquire that serves an extension
 }
 
-// forNode returns req, which serves q, in the form in which a node sends it.
-func (q *Request) forNode(req pool.Request, caller node.Caller) node.Request {
-	restores := req.Op != q.Op
-	return node.Request{Request: req, Patience: q.Patience, Caller: caller, Single: restores || q.single(), Retries: q.Retries}
+// forNode returns q in the form in which a node sends it.
+func (q *Request) forNode(caller node.Caller) node.Request {
+	single := q.restores || (q.Shared && (q.Op == pool.Acquire || q.Op == pool.Release))
+	return node.Request{Request: q.Request, Patience: q.Patience, Caller: caller, Single: single, Retries: q.Retries, Linger: q.Linger}
 }
-
-// single returns [node.Request.Single] for q itself.
-func (q *Request) single() bool { return q.Shared && (q.Op == pool.Acquire || q.Op == pool.Release) }
 
 // Spend deducts time from the Patience of q, but leaves the node timeout.
 func (q *Request) Spend(d time.Duration) {
@@ -144,4 +134,6 @@ func (q *Request) Spend(d time.Duration) {
 }
 
 // pending returns the release q in the form in which a node retries it.
-func (q *Request) pending() node.Pending { return node.Pending{Request: q.Request, Final: q.Final} }
+func (q *Request) pending() node.Pending {
+	return node.Pending{Request: q.Request, Final: q.Final, Shared: q.Shared}
+}

@@ -267,7 +267,7 @@ func TestTokenIsRaisedOnALateNode(t *testing.T) {
 	}
 }
 
-// If the context ends while nodes must still confirm the fencing token, Lock returns at once and leaves no keys.
+// If the context ends while nodes must still confirm the fencing token, Lock returns soon and leaves no keys.
 func TestContextEndsWhileATokenIsRaised(t *testing.T) {
 	locktest.RunEach(t, []int{2, 3}, func(w *locktest.World) {
 		for _, lock := range []func(*redlatch.Mutex, context.Context) error{(*redlatch.Mutex).TryLock, (*redlatch.Mutex).Lock} {
@@ -280,7 +280,7 @@ func TestContextEndsWhileATokenIsRaised(t *testing.T) {
 			})
 			ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 			m := l.NewMutex(locktest.Name, redlatch.WithFence())
-			w.WantDuration(50*time.Millisecond, func() { w.WantErr(lock(m, ctx), context.DeadlineExceeded) })
+			w.WantDuration(50*time.Millisecond+locktest.Cleanup, func() { w.WantErr(lock(m, ctx), context.DeadlineExceeded) })
 			cancel()
 			time.Sleep(time.Second)
 			w.WantNoKeys()

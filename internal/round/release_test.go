@@ -32,7 +32,7 @@ func TestCancelledLockLeavesNothing(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(100*time.Millisecond, cancel)
 		m := w.NewMutex()
-		w.WantDuration(100*time.Millisecond, func() {
+		w.WantDuration(100*time.Millisecond+locktest.Cleanup, func() {
 			w.WantErr(m.Lock(ctx), context.Canceled)
 		})
 		w.WantKeys("", "another", "")

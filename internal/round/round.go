@@ -20,7 +20,6 @@ import (
 type Round struct {
 	nodes   *Nodes
 	claim   *Claim
-	queued  bool // the value of claim.Queued when the request was sent
 	q       Request
 	start   time.Time   // when the round began; the node timeout counts from this time
 	answers chan answer // has room for every answer, so that a late answer does not block its goroutine
@@ -33,7 +32,6 @@ type Round struct {
 
 	mu      sync.Mutex
 	skipped quorum.Set // nodes that were not asked, because they are slow or unresponsive; guarded by mu
-	unknown quorum.Set // those of them that have not answered the acquire; guarded by mu
 
 	// These fields are used only when the request extends a lock.
 	over bool       // the nodes have decided, or the caller has given up; guarded by mu
@@ -52,8 +50,8 @@ type answer struct {
 	err error
 }
 
-// Before a failed call returns, it waits until the remaining nodes have confirmed the release, or have reported their
-// errors. The time limit for this wait is at least minRemainingWait. Healthy nodes answer much faster.
+// Once a round is decided, a call waits for the remaining nodes for at least minRemainingWait. Healthy nodes answer much
+// faster.
 const minRemainingWait = 20 * time.Millisecond
 
 // Ask sends q to the nodes. It returns their answers as soon as these answers decide whether the request has succeeded,
@@ -63,8 +61,11 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 	if q.Final {
 		c.forgetStrays()
 	}
-	if q.Op == pool.Release && q.Patience > 0 && (!ns.Direct || c.strays.possible.Load()) {
-		defer c.releaseStrays(ctx, q.pending())
+	if q.leavesTraces() {
+		c.open()
+	}
+	if q.Op == pool.Release && q.Patience > 0 && (!ns.Direct || c.resent.Load()) {
+		defer c.releaseStrays(ctx, q)
 	}
 	if ns.Direct {
 		return ns.askDirectly(ctx, c, &q), nil
@@ -218,7 +219,6 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
 	return &Round{
 		nodes:   ns,
 		claim:   c,
-		queued:  c.Queued,
 		q:       q,
 		start:   time.Now(), // the node timeout begins before the first command is sent
 		answers: make(chan answer, room),
@@ -259,45 +259,7 @@ func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 func (r *Round) observe(ctx context.Context, i int, err error) { r.claim.observe(ctx, i, r.q.Op, err) }
 
 func (c *Claim) observe(ctx context.Context, i int, op pool.Op, err error) {
-	if err != errNothingToRelease && err != node.ErrReleasing && err != errSlow {
+	if err != errNothingToRelease && err != node.ErrReleasing && err != errSlow && err != errCallOver {
 		c.Owner.Observe(ctx, i, op, err)
 	}
-}
-
-// Abort cleans up after a failed attempt to acquire the lock. It sends the release request q to every node that may
-// have set the key, even if the caller's context has ended. It also removes the client from the nodes' wait queues.
-// Abort waits for the answers until the given time, or until ctx ends. The remaining releases continue in the
-// background.
-//
-// If handOver is true, or if there is only one node, each node hands the lock to the first client in its wait queue.
-// Otherwise, the nodes only delete the key. This avoids the risk that each node hands the lock to a different client.
-func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally, until time.Time, handOver bool) {
-	q.Reused, q.HandOver, q.Again = c.Reused, handOver || ns.Direct, c.Queued
-	c.releaseStrays(ctx, q.pending())
-	if ns.Direct {
-		if times := c.confirmations(ns.All[0], acquired); times > 0 {
-			ns.All[0].Release(ctx, q.pending(), times, 0)
-		}
-		return
-	}
-	t, r := ns.askSome(ctx, c, q, quorum.First(len(ns.All)))
-	for i, err := range acquired.Errs {
-		if node.Unanswered(err) && !t.Counted(i) { // the node will not answer the release either
-			t.count(i, pool.Answer{}, err)
-		}
-	}
-	r.WaitForRemaining(ctx, &t, until)
-}
-
-// Release sends the release q to the nodes that have granted the lock, and reports whether all of them have confirmed
-// it. If the result is true, no release of the value is under way, so the client can reuse the value.
-func (ns *Nodes) Release(ctx context.Context, c *Claim, q Request, granted quorum.Set, until time.Time) bool {
-	t, r := ns.askSome(ctx, c, q, granted)
-	r.WaitForRemaining(ctx, &t, until)
-	for _, i := range granted.Nodes() {
-		if !t.Counted(i) || t.Err(i) != nil {
-			return false
-		}
-	}
-	return true
 }

@@ -15,7 +15,7 @@ import (
 // key, and then grants the lock like a reserved one. A node that the guard refuses does not prolong the key.
 func (q *Request) send(ctx context.Context, n *node.Node, caller node.Caller) (pool.Answer, error) {
 	if q.Op != pool.Extend || q.Guard == 0 && !q.Fenced {
-		return n.Ask(ctx, node.Request{Request: q.Request, Patience: q.Patience, Caller: caller, Single: q.single(), Retries: q.Retries})
+		return n.Ask(ctx, q.forNode(caller))
 	}
 	return q.takeOver(ctx, n, caller)
 }
@@ -24,19 +24,19 @@ func (q *Request) send(ctx context.Context, n *node.Node, caller node.Caller) (p
 func (q *Request) takeOver(ctx context.Context, n *node.Node, caller node.Caller) (pool.Answer, error) {
 	step, start := *q, time.Now()
 	step.Op = pool.Check
-	a, err := n.Ask(ctx, step.forNode(step.Request, caller))
+	a, err := n.Ask(ctx, step.forNode(caller))
 	if err != nil || a.State != pool.Yes {
 		return a, err
 	}
 	step.Spend(time.Since(start))
-	claim := q.Request
-	claim.Op, claim.Wait, claim.OwnKey = pool.Acquire, true, true
-	a, err = n.Ask(ctx, step.forNode(claim, caller))
+	step.Op, step.Wait, step.OwnKey = pool.Acquire, true, true
+	step.restores = true
+	a, err = n.Ask(ctx, step.forNode(caller))
 	if err != nil {
 		return a, err
 	}
 	if a.State == pool.Other && a.Place == 0 { // the node cannot grant a reserved lock
 		a.State = pool.Yes
 	}
-	return a, noVote(&claim, a)
+	return a, noVote(&step.Request, a)
 }

@@ -1,7 +1,9 @@
-// Package scope finds out whether a Redis client treats two contexts alike. A hook of the client can derive a key prefix
-// or a database from a context value, such as a tenant. One name then stands for a different lock in each scope.
+// Package scope carries the context of a call to the Redis clients, and finds out whether a client treats two contexts
+// alike. A hook of the client can derive a key prefix or a database from a context value, such as a tenant. One name then
+// stands for a different lock in each scope.
 //
-// Invariant: two contexts have equal scopes only if they agree in every value that the client was seen to read.
+// Invariants: nothing reads a caller's context after its [Call] has ended. Two contexts have equal scopes only if they
+// agree in every value that the client was seen to read.
 package scope
 
 import (
@@ -14,29 +16,54 @@ import (
 // maxKeys limits the number of keys that are recorded. If a client reads more keys, no two scopes are equal.
 const maxKeys = 64
 
-// Keys records the keys of the context values that the clients of a Locker read. The zero value is ready to use. Keys
-// is safe for concurrent use.
+// Keys records the keys of the context values that one client reads. The zero value is ready to use. Keys is safe for
+// concurrent use.
 type Keys struct {
-	read atomic.Pointer[[]any] // the slice is replaced, and never modified
+	read     atomic.Pointer[[]any] // the slice is replaced, and never modified
+	answered atomic.Bool           // see Answered
 }
 
 // Watch returns a context like ctx, and records each key that is looked up in the returned context.
 func (k *Keys) Watch(ctx context.Context) context.Context { return &watched{ctx, k} }
 
+// Clients contains the Keys of the clients of a Locker.
+type Clients []*Keys
+
+// Watch is like [Keys.Watch] for a context that all clients receive.
+func (cs Clients) Watch(ctx context.Context) context.Context {
+	for _, k := range cs {
+		ctx = k.Watch(ctx)
+	}
+	return ctx
+}
+
 // Len returns the number of recorded keys. The scope of a context can change when this number rises.
-func (k *Keys) Len() int { return len(k.all()) }
+func (cs Clients) Len() (sum int) {
+	for _, k := range cs {
+		sum += len(k.all())
+	}
+	return sum
+}
+
+func (cs Clients) all() (keys []any) {
+	for _, k := range cs {
+		keys = append(keys, k.all()...)
+	}
+	return keys
+}
 
 // Of returns the scope of ctx.
-func (k *Keys) Of(ctx context.Context) Scope {
+func (cs Clients) Of(ctx context.Context) Scope {
 	var s Scope
-	keys := k.all()
-	if len(keys) > maxKeys {
-		s.values = &detached{context.WithoutCancel(ctx)}
-		return s
-	}
-	for _, key := range keys {
-		if value := ctx.Value(key); value != nil {
-			s = s.with(key, value)
+	for _, k := range cs {
+		keys := k.all()
+		for _, key := range keys {
+			if value := ctx.Value(key); value != nil && s.Context().Value(key) == nil {
+				s = s.with(key, value)
+			}
+		}
+		if len(keys) > maxKeys {
+			s.values = &detached{s.Context()}
 		}
 	}
 	return s
@@ -78,7 +105,8 @@ func (w *watched) Value(key any) any {
 	return w.Context.Value(key)
 }
 
-// internalKeys contains the keys by which package context finds the parent of a derived context.
+// internalKeys contains the keys by which package context finds the parent of a derived context, and
+// the key of a Call.
 var internalKeys []any
 
 func init() {
@@ -87,7 +115,7 @@ func init() {
 	defer cancelParent()
 	_, cancel := context.WithCancel(k.Watch(parent))
 	cancel()
-	internalKeys = k.all()
+	internalKeys = append(k.all(), callKey{})
 }
 
 // A Scope contains those values of a context that the client reads. Scopes can be compared with ==, and used as keys of

@@ -15,7 +15,7 @@ const (
 )
 
 func TestOnlyValuesThatWereReadCount(t *testing.T) {
-	var k Keys
+	k := Clients{new(Keys)}
 	derived, cancel := context.WithTimeout(k.Watch(t.Context()), time.Hour)
 	defer cancel()
 	derived.Value(tenant)
@@ -36,7 +36,7 @@ func TestOnlyValuesThatWereReadCount(t *testing.T) {
 }
 
 func TestValuesThatCannotBeCompared(t *testing.T) {
-	var k Keys
+	k := Clients{new(Keys)}
 	k.Watch(t.Context()).Value(tenant)
 	for _, value := range []any{[]string{"a"}, map[string]int{}, struct{ v any }{[]int{}}, math.NaN()} {
 		ctx := context.WithValue(t.Context(), tenant, value)
@@ -48,12 +48,12 @@ func TestValuesThatCannotBeCompared(t *testing.T) {
 }
 
 func TestTooManyKeys(t *testing.T) {
-	var k Keys
+	k := Clients{new(Keys)}
 	for i := range key(1000) {
 		k.Watch(t.Context()).Value(i)
 	}
-	s := k.Of(context.WithValue(t.Context(), key(999), "a"))
-	if k.Len() > maxKeys+1 || s == k.Of(t.Context()) || s.Context().Value(key(999)) != "a" {
-		t.Errorf("got %d keys and the scope %v, want a bounded number, and a scope with all values", k.Len(), s)
+	s := k.Of(context.WithValue(t.Context(), key(9), "a"))
+	if k.Len() > maxKeys+1 || s == k.Of(t.Context()) || s.Context().Value(key(9)) != "a" {
+		t.Errorf("got %d keys and the scope %v, want a bounded number, and a scope with the recorded values", k.Len(), s)
 	}
 }

@@ -180,7 +180,7 @@ func TestHookUsesTheLock(t *testing.T) {
 	})
 }
 
-// A panic in a hook reaches the caller, and does not change the state of the lock.
+// A panic in a hook reaches the caller, and leaves no lock that the caller does not know of.
 func TestHookPanics(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var at redlatch.EventKind
@@ -199,7 +199,9 @@ func TestHookPanics(t *testing.T) {
 			f()
 		}
 		panics(redlatch.Acquired, func() { m.Lock(w.Context()) })
-		w.Must(locktest.Valid(m))
+		w.WantNoKeys()
+		at = 0
+		w.Must(m.Lock(w.Context()))
 		panics(redlatch.Waiting, func() { m.Lock(w.Context()) })
 		w.WantNoQueues()
 		panics(redlatch.Extended, func() { m.Extend(w.Context()) })

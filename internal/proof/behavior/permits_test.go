@@ -315,7 +315,7 @@ func TestNoPermitWithoutServers(t *testing.T) {
 		for _, f := range w.Faulty[len(w.Faulty)/2:] {
 			f.Hang()
 		}
-		w.WantDuration(locktest.Patience, func() {
+		w.WantWithin(locktest.Patience+locktest.Cleanup, func() {
 			w.WantErr(w.NewMutex(redlatch.WithPermits(1000)).TryLock(w.Context()), redlatch.ErrNoQuorum)
 		})
 		waiter := w.StartLock(w.NewMutex(redlatch.WithPermits(1000)))

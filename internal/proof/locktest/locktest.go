@@ -25,6 +25,7 @@ const (
 	Expiry      = 8 * time.Second        // the default expiry
 	NodeTimeout = 400 * time.Millisecond // the default node timeout for this expiry
 	Patience    = 3 * time.Second        // how long a call waits for a node that it needs
+	Cleanup     = 20 * time.Millisecond  // how long a failed call waits for the cleanup on a nearby node
 	Validity    = Expiry - Expiry/100 - 2*time.Millisecond
 )
 

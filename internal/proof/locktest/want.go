@@ -41,6 +41,16 @@ func (w *World) WantDuration(want time.Duration, f func()) {
 	}
 }
 
+// WantWithin checks that f takes at most the given time.
+func (w *World) WantWithin(most time.Duration, f func()) {
+	w.Helper()
+	start := time.Now()
+	f()
+	if got := time.Since(start); got > most {
+		w.Errorf("the call took %v, want at most %v", got, most)
+	}
+}
+
 // WantKeys checks the value of the lock's key on each node. The value "" means that the node has no such key.
 func (w *World) WantKeys(values ...string) {
 	w.Helper()

@@ -47,10 +47,10 @@ func (s *workerState) context() context.Context {
 // checkCaller checks that a request carries the context values of the call that asked for the lock. The caller must not
 // hold the world's mu.
 //
-// A Locker notices which values a pool reads during an acquire, and separates the goroutines that differ in them. Only
-// some scenarios therefore check acquires, so that the others test goroutines that share a queue.
+// A Locker notices which values a pool reads, and separates the goroutines that differ in them. Only some scenarios
+// therefore check requests, so that the others test goroutines that share a queue.
 func (j *judge) checkCaller(ctx context.Context, l *link, req pool.Request) {
-	if req.Op == pool.Acquire && !j.world.s.acquireReadsCaller {
+	if !j.world.s.readsCaller {
 		return
 	}
 	got := callerOf(ctx)
@@ -64,6 +64,9 @@ func (j *judge) checkCaller(ctx context.Context, l *link, req pool.Request) {
 // checkAnyCaller checks that work on behalf of a whole Locker carries the context values of one of its callers. The
 // caller must not hold the world's mu.
 func (j *judge) checkAnyCaller(ctx context.Context, l *link, method string) {
+	if !j.world.s.readsCaller {
+		return
+	}
 	if got := callerOf(ctx); got.client != l.client {
 		j.lockAndReport(ruleCaller, "%s calls %s on node %d with the context of %v", l.client.name, method, l.node, got)
 	}

@@ -47,9 +47,7 @@ func (l fullLink) DryRun(context.Context, pool.Request) error { return errors.Er
 // Guard implements [pool.Inspector].
 func (l fullLink) Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error {
 	w, c := l.world, l.client
-	if w.s.acquireReadsCaller { // the Locker keeps only the values that an acquire has read
-		w.judge.checkAnyCaller(ctx, l.link, "Guard")
-	}
+	w.judge.checkAnyCaller(ctx, l.link, "Guard")
 	w.mu.Lock()
 	if closed := c.closedAt[0]; w.now() > closed {
 		w.judge.report(ruleCleanup, "%s asks the restart guard of node %d, although its Locker was closed at %v", c.name, l.node, closed)

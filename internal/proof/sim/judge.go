@@ -263,6 +263,9 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	}
 	j.calls = append(j.calls, call)
 	j.checkDuration(ctx, m, call)
+	if call.Op == history.Lock && !call.OK {
+		j.checkOver(m, call)
+	}
 	if !m.isClosed() {
 		j.checkIdle(m, call)
 	} else if call.Op == history.Lock && call.OK && call.Start > m.client.closedAt[m.epoch] {

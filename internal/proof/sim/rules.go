@@ -58,6 +58,9 @@ const (
 	// A client must not send more than a few requests at a time to a node that does not answer.
 	rulePendingRequests = "too many requests"
 
+	// If the nodes are healthy and nearby, a failed call must have no key and no queue entry left when it returns.
+	ruleOver = "returns before its cleanup"
+
 	// After all calls have returned, keys, requests, goroutines and queue entries must not be left behind.
 	ruleCleanup = "not cleaned up"
 
@@ -183,8 +186,7 @@ func (c *client) maxPendingRequests() int {
 // slack is the tolerance when the judge compares times. It is necessary because simulated timers fire a little late.
 const slack = time.Millisecond
 
-// grace is the longest time that Unlock waits for the nodes if its context has already ended. It is also the shortest
-// time that a failed call waits for the answers of the remaining nodes.
+// grace is the shortest time that a failed call waits for the answers of the remaining nodes.
 const grace = 20 * time.Millisecond
 
 // checkDuration checks that a call has returned within its time limit.
@@ -210,15 +212,12 @@ func (j *judge) checkDuration(ctx context.Context, m *mutex, call history.Call) 
 		// attempt.
 		bound = time.Duration(c.spec.tries) * (bound + timeout + c.spec.longestDelay())
 	}
-	end := call.Start + bound
+	end := call.Start + bound + c.cleanupWait()
 	if call.End > end { // computing the extra time is slow
 		end += j.extraTime(m, call)
 	}
 	if ended, ok := j.contextEnd(ctx); ok {
-		last := max(ended, call.Start) + slack
-		if ended <= call.Start && call.Op == history.Unlock {
-			last += grace // Unlock sends the release even if its context has ended
-		}
+		last := max(ended, call.Start) + c.cleanupWait() + slack
 		end = min(end, last)
 	}
 	end += c.pausedFor(call.Start, call.End)
@@ -413,6 +412,9 @@ func (j *judge) checkCallSucceeded(ctx context.Context, t *try, call history.Cal
 		// Allow Unlock more time. After a quorum has answered, Unlock waits for the remaining nodes for twice as long
 		// as the quorum took. Its requests may also have been queued behind those of two earlier calls.
 		to += 8 * c.maxResponseTime()
+	}
+	if call.Op == history.Unlock && (ctx.Err() != nil || t.function != nil) { // the context of Do may have ended
+		to += c.cleanupWait()
 	}
 	to += c.pausedFor(call.Start, call.End)
 	switch {

@@ -33,8 +33,8 @@ type scenario struct {
 	guarded        bool // all clients use the restart guard
 	noLocksInJoint bool // clients acquire no locks while they use the joint configuration
 
-	acquireReadsCaller bool // pools read the context values of acquires, too: see judge.checkCaller
-	fullLinks          bool // pools implement all optional interfaces: see fullLink
+	readsCaller bool // pools read the context values: see judge.checkCaller
+	fullLinks   bool // pools implement all optional interfaces: see fullLink
 }
 
 type nodeSpec struct {
@@ -190,7 +190,7 @@ func generate(seed uint64) *scenario {
 		if mix(seed, 0x771)%4 == 0 {
 			s.counterTTL = time.Minute
 		}
-		s.acquireReadsCaller = mix(seed, 0xca11)%3 == 0
+		s.readsCaller = mix(seed, 0xca11)%3 == 0
 		s.fullLinks = mix(seed, 0xf011)%12 == 0 && !s.reconfigures
 	}
 	if hasSlowness(seed) {

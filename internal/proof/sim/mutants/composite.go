@@ -49,7 +49,7 @@ var compositeMutants = []mutant{
 		"names not sorted", "a call acquires the names in the order of its argument",
 		[]edit{
 			{"all.go", "names = slices.Compact(slices.Sorted(slices.Values(names)))", "seen := map[string]bool{}\n\tnames = slices.DeleteFunc(slices.Clone(names), func(name string) bool { defer func() { seen[name] = true }(); return seen[name] })"},
-			{"context.go", "caller: ctx, locks: locks}", "caller: ctx, locks: slices.SortedFunc(slices.Values(locks), func(a, b *renewedLock) int { return strings.Compare(a.lease.mutex.key, b.lease.mutex.key) })}"},
+			{"context.go", "call: call, locks: locks}", "call: call, locks: slices.SortedFunc(slices.Values(locks), func(a, b *renewedLock) int { return strings.Compare(a.lease.mutex.key, b.lease.mutex.key) })}"},
 		}, 2000,
 	},
 	{

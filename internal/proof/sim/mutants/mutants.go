@@ -14,7 +14,7 @@ type mutant struct {
 // An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, featureMutants, counterMutants, startMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, featureMutants, counterMutants, startMutants, returnMutants)
 
 var lockMutants = []mutant{
 	{
@@ -63,22 +63,19 @@ var lockMutants = []mutant{
 	},
 	{
 		"no release after cancel", "a failed acquire is not released if the caller's context has ended",
-		[]edit{{"internal/round/round.go", "q.Reused, q.HandOver, q.Again = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again = c.Reused"}}, 1000,
+		[]edit{{"internal/round/abort.go", "q.Reused, q.HandOver, q.Again = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again = c.Reused"}}, 1000,
 	},
 	{
 		"release only after yes", "a failed acquire is released only on the nodes that have granted it",
-		[]edit{
-			{"internal/round/lane.go", "== stateNothing && !(r.q.Again && l.queued)", "!= stateGranted"},
-			{"internal/round/direct.go", "acquired.Unknown != 0:", "false:"},
-		}, 10000,
+		[]edit{{"internal/round/ledger.go", "case l.key == looming:\n\t\treturn owedIfLooming(l, q, r, soon)", "case l.key == looming:\n\t\treturn debt{}"}}, 10000,
 	},
 	{
 		"lost reply is a no", "a node whose reply was lost counts as one that has refused, and receives no release",
-		[]edit{{"internal/round/lane.go", "== nil && a.State != pool.Yes, node.NoEffect(err):", "!= nil || a.State != pool.Yes:"}}, 10000,
+		[]edit{{"internal/round/ledger.go", "case node.NoEffect(err):", "case err != nil:"}}, 10000,
 	},
 	{
 		"release not retried", "a release without an answer is not retried",
-		[]edit{{"internal/round/lane.go", "n.Release(r.ctx, r.q.pending(), acquire.confirmations(), 0)", ""}}, 10000,
+		[]edit{{"internal/round/ledger.go", "return unconfirmed", "return deleted"}}, 10000,
 	},
 	{
 		"late vote", "a node's vote counts even if it arrives after the node timeout",
@@ -89,7 +86,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"repair is a vote", "a node whose key Extend has restored counts as one that still had it",
-		[]edit{{"internal/round/lane.go", "if r.q.Restore && err == nil", "if err == nil"}}, 10000,
+		[]edit{{"internal/round/lane.go", "&& r.q.Restore &&", "&&"}}, 10000,
 	},
 	{
 		"Extend creates a key", "Extend sets a key that no longer exists",
@@ -104,7 +101,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Unlock without a key", "Unlock returns nil although the key no longer existed",
-		[]edit{{"internal/round/direct.go", "(a.State == pool.Absent || a.State == pool.Other) && a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
+		[]edit{{"internal/round/account.go", "a.State != pool.Yes && a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
 	},
 	{
 		"waits for all nodes", "a call waits for the answers of all nodes, not of a quorum",
@@ -152,7 +149,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"stays in the queue", "a client that stops waiting remains in the nodes' wait queues",
-		[]edit{{"internal/round/round.go", "handOver || ns.Direct, c.Queued", "handOver || ns.Direct, false"}}, 1000,
+		[]edit{{"internal/round/abort.go", "handOver || ns.Direct, true", "handOver || ns.Direct, false"}}, 1000,
 	},
 	{
 		"votes not released", "after a split vote, no client releases its votes",

@@ -60,11 +60,11 @@ var patienceMutants = []mutant{
 	},
 	{
 		"stray not released", "an overtaken acquire sets the key again after the release, and the client leaves that key",
-		[]edit{{"internal/round/stray.go", "if st.anew {", "if false {"}}, 10000,
+		[]edit{{"internal/round/account.go", "if anew {", "if false {"}}, 10000,
 	},
 	{
 		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
-		[]edit{{"internal/round/stray.go", "} else if !req.Final {", "} else {"}}, 5000,
+		[]edit{{"internal/round/ledger.go", "(r == deleted || l.key == overtaken)", "r == deleted"}}, 5000,
 	},
 	{
 		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",

@@ -30,10 +30,10 @@ var waitingMutants = []mutant{
 	},
 	{
 		"late entry stays", "a request that was overtaken leaves an entry in the wait queue of a single node",
-		[]edit{{"internal/round/nodes.go", " || c.Unanswered || c.resent)", ")"}}, byLineTests,
+		[]edit{{"internal/round/ledger.go", "queued && inOrder:", "(queued || inOrder):"}}, byLineTests,
 	},
 	{
 		"release repeated for the queue", "a final release is repeated for as long as the node refuses the wait queue",
-		[]edit{{"internal/round/direct.go", "q.Again, a.Queued = false, false", ""}}, byLineTests,
+		[]edit{{"internal/node/pending.go", "a.Queued && !r.final", "a.Queued"}}, byLineTests,
 	},
 }

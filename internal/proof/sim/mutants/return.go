@@ -1,0 +1,29 @@
+package main
+
+// returnMutants contains bugs that let a call have effects after it has returned.
+var returnMutants = []mutant{
+	{
+		"returns before cleanup", "a failed call returns while its releases are under way",
+		[]edit{{"internal/scope/cleanup.go", "each.await()", "_ = each"}}, 2000,
+	},
+	{
+		"Do outlives its context", "Do waits for a hung server although its context has ended",
+		[]edit{{"renewed.go", "m.unlock(ctx, k.lease", "m.unlock(context.WithoutCancel(ctx), k.lease"}}, byRootTests,
+	},
+	{
+		"context read after return", "background work keeps using the caller's context",
+		[]edit{{"internal/scope/call.go", "c.clients.Of(c.caller).Context(), nil", "c.caller, nil"}}, byRootTests,
+	},
+	{
+		"tenant not copied", "background work lacks the values of the caller's context",
+		[]edit{{"internal/scope/call.go", "c.clients.Of(c.caller).Context(), nil", "context.Background(), nil"}}, 1000,
+	},
+	{
+		"release without tenant", "a release is sent although the client's hooks have not read the tenant during the call",
+		[]edit{{"internal/node/pending.go", "if !r.safe &&", "if false &&"}}, byRootTests,
+	},
+	{
+		"panic keeps the key", "the lock stays taken after a hook has panicked on Acquired",
+		[]edit{{"hook.go", "if !returned {", "if false && !returned {"}}, byRootTests,
+	},
+}

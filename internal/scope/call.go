@@ -1,0 +1,156 @@
+package scope
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A Call is the context of everything that one call of the API does. Until End, it stands for the caller's context.
+// Afterwards, it has a copy of the values that the clients were seen to read, because web frameworks reuse the caller's
+// context for their next request. A Call is safe for concurrent use.
+type Call struct {
+	clients  Clients
+	original context.Context // only for the program's own use: see Caller and Work
+
+	mu       sync.RWMutex
+	caller   context.Context // the copy after End; guarded by mu
+	done     <-chan struct{}
+	err      error     // the error of the caller's context at End; guarded by mu
+	ended    bool      // guarded by mu
+	unsure   Clients   // those that had not answered any command at End; guarded by mu
+	copied   []any     // the keys that were known at End, if a client is unsure; guarded by mu
+	cleanups []cleanup // guarded by mu
+}
+
+type callKey struct{}
+
+// Begin returns the context for a call with the given context. The caller must call End before it returns.
+func (cs Clients) Begin(ctx context.Context) *Call {
+	return &Call{clients: cs, original: ctx, caller: ctx, done: ctx.Done()}
+}
+
+// End detaches c from the caller's context. After End has returned, no goroutine reads that context through c.
+func (c *Call) End() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ended = true
+	for _, k := range c.clients { // before the copy, which then has all keys of the other clients
+		if !k.answered.Load() {
+			c.unsure = append(c.unsure, k)
+		}
+	}
+	if c.unsure != nil {
+		c.copied = c.clients.all()
+	}
+	select {
+	case <-c.done:
+		c.err = c.caller.Err()
+	default:
+	}
+	c.caller, c.cleanups = c.clients.Of(c.caller).Context(), nil
+}
+
+// Caller returns the caller's own context if ctx is a Call, or else ctx. Use it for the contexts that the program receives.
+func Caller(ctx context.Context) context.Context {
+	if c, ok := ctx.(*Call); ok {
+		return c.original
+	}
+	return ctx
+}
+
+// Work returns the parent for the context of the caller's work. It keeps all values after End. Unlike the caller's context,
+// it is safe for package context, which can watch a parent from a goroutine that outlasts the call.
+func (c *Call) Work() context.Context { return (*work)(c) }
+
+type work Call
+
+func (w *work) Deadline() (time.Time, bool) { return w.original.Deadline() }
+func (w *work) Done() <-chan struct{}       { return w.done }
+func (w *work) Err() error                  { return (*Call)(w).Err() }
+
+func (w *work) Value(key any) any {
+	if slices.Contains(internalKeys, key) {
+		return (*Call)(w).Value(key)
+	}
+	return w.original.Value(key)
+}
+
+// Deadline implements [context.Context].
+func (c *Call) Deadline() (time.Time, bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.caller.Deadline()
+}
+
+// Done implements [context.Context].
+func (c *Call) Done() <-chan struct{} { return c.done }
+
+// Err implements [context.Context].
+func (c *Call) Err() error {
+	if c.done == nil {
+		return nil
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	switch {
+	case !c.ended:
+		return c.caller.Err()
+	case c.err == nil && closed(c.done):
+		return context.Canceled
+	}
+	return c.err
+}
+
+// Value implements [context.Context].
+func (c *Call) Value(key any) any {
+	if key == (callKey{}) {
+		return c
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.caller.Value(key)
+}
+
+// callOf returns the Call from which ctx is derived, or nil.
+func callOf(ctx context.Context) *Call {
+	c, _ := ctx.Value(callKey{}).(*Call)
+	return c
+}
+
+// Answered records that the client has answered a command, which has thus passed all its hooks.
+func (k *Keys) Answered() {
+	if !k.answered.Load() { // saves a write to shared memory
+		k.answered.Store(true)
+	}
+}
+
+// Covers reports whether ctx has all values that the client reads. If the call of ctx has ended before the client's first
+// answer, only that answer shows whether the copy lacks a value.
+func (k *Keys) Covers(ctx context.Context) bool {
+	c := callOf(ctx)
+	if c == nil {
+		return true
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	switch {
+	case !c.ended:
+		return true
+	case len(k.all()) > maxKeys, !k.answered.Load():
+		return false
+	case !slices.Contains(c.unsure, k):
+		return true
+	}
+	return !slices.ContainsFunc(k.all(), func(key any) bool { return !slices.Contains(c.copied, key) })
+}
+
+func closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,52 @@
+package scope
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// A cleanup is a release in the background that a call waits for if it fails.
+type cleanup struct {
+	done  <-chan struct{}
+	until time.Time
+}
+
+// AddCleanup makes [AwaitCleanup] wait until done is closed, but at most until the given time has passed from now.
+func AddCleanup(ctx context.Context, done <-chan struct{}, limit time.Duration) {
+	c := callOf(ctx)
+	if c == nil || limit <= 0 {
+		return
+	}
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.cleanups) == cap(c.cleanups) { // a call can wait for days
+		c.cleanups = slices.DeleteFunc(c.cleanups, func(old cleanup) bool { return closed(old.done) || !now.Before(old.until) })
+	}
+	c.cleanups = append(c.cleanups, cleanup{done, now.Add(limit)})
+}
+
+// AwaitCleanup waits for the cleanups of the call that ctx belongs to, even if ctx has ended.
+func AwaitCleanup(ctx context.Context) {
+	c := callOf(ctx)
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	cleanups := c.cleanups
+	c.cleanups = nil
+	c.mu.Unlock()
+	for _, each := range cleanups {
+		each.await()
+	}
+}
+
+func (c cleanup) await() {
+	timer := time.NewTimer(time.Until(c.until))
+	defer timer.Stop()
+	select {
+	case <-c.done:
+	case <-timer.C:
+	}
+}
