@@ -25,6 +25,7 @@ type waiter struct {
 	Config
 	ctx      context.Context // the context of the call that acquires the lock
 	cancel   context.CancelCauseFunc
+	detach   func() bool // keeps a later signal from ending ctx, which would shorten the wait for the release
 	start    time.Time
 	progress *progress // nil if Run does not wait
 
@@ -42,7 +43,8 @@ type waiter struct {
 func (c Config) newWaiter(ctx context.Context) *waiter {
 	n := len(c.Servers.Servers)
 	w := &waiter{Config: c, start: time.Now(), errs: make([]error, n), guardEnds: make([]time.Time, n)}
-	w.ctx, w.cancel = context.WithCancelCause(ctx)
+	w.ctx, w.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	w.detach = context.AfterFunc(ctx, func() { w.cancel(context.Cause(ctx)) })
 	if c.Wait != 0 {
 		w.progress = w.watchProgress()
 	}
@@ -51,6 +53,7 @@ func (c Config) newWaiter(ctx context.Context) *waiter {
 
 // end stops the waiter and removes the line that shows the progress. Call it when the wait for the lock has ended.
 func (w *waiter) end() {
+	w.detach()
 	w.mu.Lock()
 	w.ended = true
 	if w.quorumTimer != nil {
