@@ -398,8 +398,8 @@ func TestExternalNodeHangs(t *testing.T) {
 				if err := w.rs.NewMutex(name).LockContext(ctx); err != redsync.ErrFailed || !errors.Is(err, context.DeadlineExceeded) {
 					w.Errorf("got %v, want ErrFailed and DeadlineExceeded", err)
 				}
-				if got := time.Since(start); got != 300*time.Millisecond {
-					w.Errorf("Lock took %v, want 300ms", got)
+				if got := time.Since(start); got != 320*time.Millisecond {
+					w.Errorf("Lock took %v, want 300ms and 20ms for the cleanup", got)
 				}
 				if _, err := w.rs.NewMutex(name, redsync.WithValue("v")).Unlock(); !errors.Is(err, context.DeadlineExceeded) {
 					w.Errorf("Unlock: got %v, want DeadlineExceeded", err)
