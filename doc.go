@@ -42,10 +42,10 @@
 //
 // # Failures
 //
-// A call returns when its context ends. It waits up to 3 s for a server that it needs ([WithNodeTimeout]). With
-// several servers, a call returns as soon as a majority has granted or rejected the request, so a single server that
-// hangs does not delay it. If a call fails to acquire the lock, it deletes any keys that it has set. On slow servers,
-// this cleanup continues in the background.
+// A call returns soon after its context ends, and nothing reads that context afterwards. A call waits up to 3 s for a
+// server that it needs ([WithNodeTimeout]). With several servers, a call returns as soon as a majority has granted the
+// request, so a single server that hangs does not delay it. Before a failed call returns, it deletes its keys and leaves
+// the wait queues. On slow servers, this cleanup continues in the background.
 //
 // To find out why a call failed, use errors.Is with [ErrTaken], [ErrLost] and the other errors of this package. Use
 // errors.As with a *[NodeError] to find out why a particular server failed. Hooks report events to logs, metrics and

@@ -21,9 +21,9 @@ type Held struct {
 // Hold acquires the lock with the given name, and renews it until [Held.Release] is called. Use Hold instead of
 // [Locker.Do] if one function acquires the lock and another function releases it.
 //
-// If ctx ends while Hold waits for the lock, Hold returns an error. Once the lock is acquired, cancelling ctx has no
-// effect. The context of the Held has the values of ctx, but is not cancelled with ctx. A nil ctx means
-// context.Background.
+// If ctx ends while Hold waits for the lock, Hold returns an error. Once the lock is acquired, the end of ctx only
+// shortens the wait of Release. The context of the Held has the values of ctx, but is not cancelled with ctx. These values
+// are read until Release, so ctx must not be a context that a framework reuses. A nil ctx means context.Background.
 //
 // With [WithValue], Hold takes over a lock that another process has acquired, instead of waiting for it.
 //
@@ -86,7 +86,8 @@ func (h *Held) Until() time.Time {
 
 // Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers keep the lock until
 // the minimum duration has passed. Release waits for the servers to confirm the request, within the limits of
-// [WithNodeTimeout]. Later calls do nothing, and return the error of the first call.
+// [WithNodeTimeout]. Once the context of Hold has ended, Release waits for about 250 ms, and leaves the rest to the
+// background. Later calls do nothing, and return the error of the first call.
 //
 // The error is nil, or matches [ErrLost], [ErrMaxHold], [ErrNotReleased] or [ErrNotRetained]. A [Hook] must not call
 // Release: the call would never return, because Release waits for the hooks.

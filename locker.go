@@ -280,7 +280,7 @@ func (m *Mutex) keysToCheck(names []string) (keys []string) {
 // Close does not release the lock of a [Held] or a [Mutex], so release these locks before you call Close. Close does
 // not close the pools.
 //
-// Call Close before the program ends or closes its pools. Otherwise other clients may have to wait until locks expire.
+// Without Close, a release that a slow server has not confirmed is lost when the program ends or closes its pools.
 // Use a context with a timeout, because Close waits for servers that cannot be reached.
 func (l *Locker) Close(ctx context.Context) error {
 	if ctx == nil {

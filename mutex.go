@@ -110,7 +110,8 @@ func (m *Mutex) Fence() uint64 {
 //
 // The error matches [ErrClosed], [ErrConfig], or the error of ctx. With [WithNoWait] or [WithMaxWait], it can also
 // match [ErrTaken] or [ErrNoQuorum]. If another client held the lock when ctx ended, the error matches ErrTaken as
-// well. If Lock fails, it deletes any keys that it has set. On slow servers, this cleanup continues in the background.
+// well. Before a failed Lock returns, it deletes its keys and leaves the wait queues, even if ctx has ended. On slow
+// servers, this cleanup continues in the background.
 //
 // Clients acquire the lock in the order in which they began to wait. The package documentation lists the exceptions.
 //
@@ -182,9 +183,9 @@ func (m *Mutex) Extend(ctx context.Context) error {
 // until now.
 //
 // Once enough servers have answered to decide the result, Unlock waits briefly for the other servers, and then returns.
-// It also returns when ctx ends. If ctx has already ended when Unlock is called, Unlock still sends the release, and
-// waits up to 20 ms for the servers. A nil ctx means context.Background. If a server does not answer, Unlock retries in
-// the background until the key is certain to have expired.
+// Even if ctx has ended, Unlock sends the release, and waits for about three round trips, from 20 to 250 ms. A nil ctx
+// means context.Background. If a server does not answer, Unlock retries in the background until the key is certain to
+// have expired.
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
 // have to wait until the lock expires.

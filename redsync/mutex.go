@@ -77,7 +77,7 @@ func (m *Mutex) LockContext(ctx context.Context) error {
 func (m *Mutex) Unlock() (bool, error) { return m.UnlockContext(context.Background()) }
 
 // UnlockContext releases the lock on every node. It returns true if a quorum confirms that this client still held the
-// lock. Even if ctx is already done, UnlockContext sends the release, and waits up to 20 ms for the nodes.
+// lock. Even if ctx is already done, UnlockContext sends the release, and waits briefly for the nodes.
 //
 // If another client holds the lock, the error is an [*ErrTaken]. For other failures, the error combines the errors of
 // the failed nodes with errors.Join. Each node's error is [ErrLockAlreadyExpired], an [*ErrNodeTaken] or a
