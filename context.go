@@ -46,6 +46,7 @@ type lockContext struct {
 
 	caller context.Context
 	call   *scope.Call    // the context of the renewals and the release
+	ofHeld bool           // the context belongs to a Held
 	locks  []*renewedLock // sorted by key; never empty
 
 	// With several locks, no clock check can cancel the context before this time.
@@ -144,14 +145,18 @@ func (c *lockContext) end(done bool) (reasons []error) {
 			retain = max(retain, k.lease.remainingMinHold())
 		}
 	}
-	if len(c.locks) == 1 {
-		return appendKinds(reasons, c.locks[0].release(c.call, retain))
+	var ctx context.Context = c.call
+	if c.ofHeld && retain > 0 { // the context of Hold has often ended long ago, which must not let another client repeat the work
+		ctx = context.WithoutCancel(ctx)
 	}
-	return appendKinds(reasons, c.releaseAll(retain)...)
+	if len(c.locks) == 1 {
+		return appendKinds(reasons, c.locks[0].release(ctx, retain))
+	}
+	return appendKinds(reasons, c.releaseAll(ctx, retain)...)
 }
 
-func (c *lockContext) releaseAll(retain time.Duration) []error {
-	return releaseEach(c.locks, func(k *renewedLock) error { return k.release(c.call, retain) })
+func (c *lockContext) releaseAll(ctx context.Context, retain time.Duration) []error {
+	return releaseEach(c.locks, func(k *renewedLock) error { return k.release(ctx, retain) })
 }
 
 // appendKinds appends errors to a list. It leaves out nil, and errors that repeat the kinds of earlier errors.

@@ -9,7 +9,7 @@ import (
 // Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls
 // runtime.Goexit. While fn runs, Do renews the lock whenever a third of its expiry has passed. After fn has returned,
 // Do waits for the servers to confirm the release, within the limits of [WithNodeTimeout]. Once ctx has ended, that
-// wait lasts for about 250 ms. The name of the lock is also the name of its key on the servers. A nil ctx means
+// wait lasts for about 400 ms. The name of the lock is also the name of its key on the servers. A nil ctx means
 // context.Background.
 //
 // The context of fn is derived from ctx. Pass it to [FromContext] to get the lock's Mutex. Do cancels the context of fn

@@ -13,7 +13,8 @@ import (
 // lock to take the lock over. After Detach, [Held.Release] does nothing.
 //
 // Detach gives the lock a new value and its full expiry, so that a delayed request of this process cannot affect the
-// next holder. It waits for the servers like Release. Hooks receive a [Retained] event.
+// next holder. It waits for the servers within the limits of [WithNodeTimeout].
+// Hooks receive a [Retained] event.
 //
 // The error matches [ErrLost], [ErrMaxHold], [ErrNotHeld] or [ErrNoQuorum]. The lock is then released, or expires.
 // Detach returns [ErrConfig] for the locks of [Locker.HoldAll], for a permit, and before the time of [WithMinHold] has
@@ -42,7 +43,7 @@ func (h *Held) Detach() (value string, err error) {
 	case k.unlocked:
 		return "", m.failed(errReleased)
 	default:
-		h.err = m.unlock(h.ctx.call, k.lease, retention{m.expiry, value, true})
+		h.err = m.unlock(context.WithoutCancel(h.ctx.call), k.lease, retention{m.expiry, value, true})
 	}
 	if h.err != nil {
 		return "", h.err

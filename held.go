@@ -56,6 +56,7 @@ func newHeld(call *scope.Call, acquire func() (*lockContext, error)) (held *Held
 	if c.isLost() {
 		return nil, c.joinErrors(c.end(false), nil)
 	}
+	c.ofHeld = true
 	held = &Held{ctx: c, released: make(chan struct{})}
 	runtime.AddCleanup(held, func(c *lockContext) {
 		for _, k := range c.locks {
@@ -86,8 +87,8 @@ func (h *Held) Until() time.Time {
 
 // Release cancels the context of the Held and releases the lock. With [WithMinHold], the servers keep the lock until
 // the minimum duration has passed. Release waits for the servers to confirm the request, within the limits of
-// [WithNodeTimeout]. Once the context of Hold has ended, Release waits for about 250 ms, and leaves the rest to the
-// background. Later calls do nothing, and return the error of the first call.
+// [WithNodeTimeout]. Once the context of Hold has ended, Release waits for about 400 ms, unless the servers must keep
+// the lock. The release then continues in the background. Later calls do nothing, and return the error of the first call.
 //
 // The error is nil, or matches [ErrLost], [ErrMaxHold], [ErrNotReleased] or [ErrNotRetained]. A [Hook] must not call
 // Release: the call would never return, because Release waits for the hooks.

@@ -14,6 +14,9 @@ const (
 	maxLinger = 250 * time.Millisecond
 )
 
+// maxAfterWork limits the node timeout for [AfterWork].
+const maxAfterWork = 500 * time.Millisecond
+
 // A Linger tells why a call keeps waiting for a node after its context has ended. The zero value means that it does not.
 type Linger uint8
 
@@ -36,7 +39,7 @@ func (n *Node) Linger(why Linger, timeout time.Duration) time.Duration {
 	case n.condition(now, timeout) == Unresponsive:
 		return 0
 	case why == AfterWork:
-		return n.usualTimeout(min(maxLinger, timeout))
+		return n.usualTimeout(min(maxAfterWork, timeout))
 	case n.silence.requests >= minAsked && n.silence.length(now, timeout) > short:
 		return 0
 	case why == BeforeRelease: // together with the wait for the release, at most maxLinger

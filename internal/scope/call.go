@@ -92,15 +92,17 @@ func (c *Call) Err() error {
 	if c.done == nil {
 		return nil
 	}
+	isDone := closed(c.done) // read first, so that the caller's own error is set
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	switch {
-	case !c.ended:
-		return c.caller.Err()
-	case c.err == nil && closed(c.done):
+	err := c.err
+	if !c.ended {
+		err = c.caller.Err()
+	}
+	if err == nil && isDone { // the context has ended after the call, or a framework has reused it during a Hold
 		return context.Canceled
 	}
-	return c.err
+	return err
 }
 
 // Value implements [context.Context].

@@ -106,7 +106,7 @@ func TestCallReturnsSoonIfServersHangDuringTheRelease(t *testing.T) {
 	eachLockingCall(t, func(w *locktest.World, call lockingCall) {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
-		w.WantWithin(350*time.Millisecond+locktest.Cleanup, func() {
+		w.WantWithin(600*time.Millisecond+locktest.Cleanup, func() {
 			call(ctx, w.Locker, func() {
 				synctest.Wait()
 				for _, faulty := range w.Faulty {
@@ -121,6 +121,42 @@ func TestCallReturnsSoonIfServersHangDuringTheRelease(t *testing.T) {
 		if got := traces(w); got != 0 {
 			w.Errorf("got %d keys and entries, want none", got)
 		}
+	})
+}
+
+// Programs limit the wait of Hold by its context, and cancel that context as soon as they hold the lock.
+func TestEndedContextOfHoldDoesNotCostTheRetention(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		ctx, cancel := context.WithCancel(context.Background())
+		retained, err := w.Locker.Hold(ctx, "job", redlatch.WithMinHold(time.Hour))
+		w.Must(err)
+		detached, err := w.Locker.Hold(ctx, "upload")
+		w.Must(err)
+		cancel()
+		synctest.Wait()
+		for _, faulty := range w.Faulty {
+			faulty.Delay(time.Second, 0)
+		}
+		w.Must(retained.Release())
+		_, err = detached.Detach()
+		w.Must(err)
+	})
+}
+
+// A recycled is a context that has ended, and that a framework has reused since.
+type recycled struct{ context.Context }
+
+func (recycled) Err() error    { return nil }
+func (recycled) Value(any) any { return nil }
+
+func TestReleaseAfterTheContextOfHoldWasReused(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		ctx, cancel := context.WithCancel(context.Background())
+		held, err := w.Locker.Hold(recycled{ctx}, locktest.Name)
+		w.Must(err)
+		cancel()
+		w.Must(held.Release())
+		w.WantNoKeys()
 	})
 }
 

@@ -59,7 +59,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"commands out of order", "a command does not wait for earlier commands to the same node",
-		[]edit{{"internal/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i)\n"}}, 1000,
+		[]edit{{"internal/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i, true)\n"}}, 1000,
 	},
 	{
 		"no release after cancel", "a failed acquire is not released if the caller's context has ended",

@@ -23,7 +23,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
-		[]edit{{"release.go", "q.Patience, q.Shared = patience,", "q.Patience, q.Shared = 0,"}}, 5000,
+		[]edit{{"release.go", "q.Patience, q.Shared = patience,", "q.Patience, q.Shared = 0*patience,"}}, 5000,
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
