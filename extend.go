@@ -48,6 +48,8 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 
 // reacquire acquires an expired lock again, unless another client holds it: see [dropin.Mutex].
 func (m *Mutex) reacquire(ctx context.Context, lost error) error {
+	m.locker.background.Begin() // before m.lock checks whether the Locker is closed
+	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
 	ctx = call

@@ -57,8 +57,6 @@ func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
 	if given == "" {
 		return m.lock(ctx, m.tries())
 	}
-	m.locker.background.Begin() // before m.admit checks whether the Locker is closed
-	defer m.locker.background.End()
 	start := m.clock()
 	l, err := m.takeOver(ctx, given)
 	if err == nil && m.values != defaultValues() && !m.generatesValues() { // the value must contain the text of WithOwner

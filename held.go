@@ -31,6 +31,8 @@ type Held struct {
 // no longer renewed, and expires. The cause of its context then matches [ErrLost], and names the garbage collection.
 func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Held, error) {
 	ctx = orBackground(ctx)
+	l.background.Begin() // before obtain checks whether the Locker is closed
+	defer l.background.End()
 	call := l.begin(ctx)
 	return newHeld(call, func() (*lockContext, error) {
 		acquired, err := l.NewMutex(name, options...).obtain(call)

@@ -129,17 +129,17 @@ func (m *Mutex) TryLock(ctx context.Context) error {
 
 // lockCall implements Lock and TryLock.
 func (m *Mutex) lockCall(ctx context.Context, tries int) error {
+	// Count this call as running before m.acquire checks whether the Locker is closed, so that Close waits for it.
+	m.locker.background.Begin()
+	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
 	_, err := m.lock(call, tries)
 	return err
 }
 
-// lock acquires the lock, and calls the hooks.
+// lock acquires the lock, and calls the hooks. The caller counts as a task of the background group.
 func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
-	// Count this call as running before m.acquire checks whether the Locker is closed, so that Close waits for it.
-	m.locker.background.Begin()
-	defer m.locker.background.End()
 	start := m.clock()
 	l, waited, err := m.acquire(ctx, tries)
 	if err != nil {

@@ -57,17 +57,21 @@ func (n *Node) linger(ctx context.Context, req *Request) (context.Context, conte
 	return scope.Linger(ctx, func() time.Duration { return n.Linger(why, timeout) })
 }
 
-// startContext returns the context in which a [starter] sends req. A release ignores the caller's deadline, at which some
-// clients would drop the command.
-func startContext(ctx context.Context, req *Request) context.Context {
-	if req.Op != pool.Release {
-		return ctx
+// start passes the first copy of req to the [starter].
+func (n *Node) start(ctx context.Context, req *Request) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+	first, wait := req.Request, req.interval()
+	first.Timeout = req.Patience
+	switch {
+	case req.Linger == AfterWork: // it would keep waiting anyway, and watching a context costs time
+		ctx, wait = context.WithoutCancel(ctx), min(wait, unwatched)
+	case req.Op == pool.Release: // some clients would drop the command at the deadline
+		ctx = withoutDeadline{ctx}
 	}
-	if _, ok := ctx.Deadline(); ok {
-		return withoutDeadline{ctx}
-	}
-	return ctx
+	return n.starter.Start(ctx, first, wait)
 }
+
+// unwatched is how long a release after the work waits before it looks at its context.
+const unwatched = 50 * time.Millisecond
 
 type withoutDeadline struct{ context.Context }
 

@@ -300,10 +300,13 @@ func (n *Node) retry(r *release) error {
 	return err
 }
 
+var errUncovered = pool.NotSent(errors.New("the context might lack a value that the client reads"))
+
 // attempt sends a pending release once, and reports whether the release is complete.
 func (n *Node) attempt(r *release) (complete bool, err error) {
 	if !r.safe && !n.Keys.Covers(r.ctx) { // see Node.Misleads
-		return true, nil
+		r.backOff(time.Now())
+		return n.Keys.HasAnswered(), errUncovered // the first answer can still show that the copy is complete
 	}
 	req := Request{Request: r.req}
 	req.Timeout = n.usualTimeout(req.Timeout)

@@ -150,9 +150,7 @@ func (n *Node) deliver(ctx context.Context, req *Request, start time.Time, under
 	hurried := n.crowded(req.Op, underWay) && !req.Single && req.Caller.Needs()
 	var finish func(context.Context) (pool.Answer, error)
 	if n.starter != nil && req.Via == nil && !hurried {
-		first := req.Request
-		first.Timeout = req.Patience
-		a, finish = n.starter.Start(startContext(ctx, req), first, req.interval())
+		a, finish = n.start(ctx, req)
 		if finish == nil {
 			n.measure(start, nil)
 			return a, nil

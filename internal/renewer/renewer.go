@@ -47,12 +47,11 @@ func NewLock(m machine.Machine, callback func()) *Lock {
 	return &Lock{machine: m, callback: callback, index: -1}
 }
 
-// Add adds l to the locks of the Renewer.
+// Add adds l to the locks of the Renewer. Until the next call of Due, its callback is due at once.
 func (r *Renewer) Add(l *Lock) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.clock(l.machine).locks++
-	l.due = time.Now().Add(clockInterval)
 	heap.Push(&r.locks, l)
 }
 

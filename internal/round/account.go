@@ -13,6 +13,8 @@ import (
 // An account contains the ledgers of a Claim. Every request that can leave a key or a queue entry passes through
 // [Claim.ask], and every release through [Claim.release] or [Claim.owe].
 type account struct {
+	opened bool // see Claim.open
+
 	mu      sync.Mutex
 	ledgers []ledger  // one for each node, or nil before the first use; guarded by mu
 	only    [1]ledger // saves an allocation with a single node
@@ -29,7 +31,7 @@ type stray struct {
 
 var _ node.Caller = (*Claim)(nil)
 
-// at returns the ledger of node i. The caller holds c.account.mu.
+// at returns the ledger of node i. The caller holds c.account.mu, unless no request is under way.
 func (c *Claim) at(i int) *ledger {
 	a := &c.account
 	switch {
@@ -58,14 +60,15 @@ func (c *Claim) update(i int, change func(ledger) ledger) ledger {
 	return before
 }
 
-// open records that the value is new, so that no node has its key yet. It does nothing after the first request.
+// open records that the value is new, so that no node has its key yet. Only the call that acquires the lock calls open,
+// which does nothing after the first time.
 func (c *Claim) open() {
-	c.account.mu.Lock()
-	defer c.account.mu.Unlock()
-	for i := range max(len(c.Lanes), 1) {
-		if l := c.at(i); l.key == inherited {
-			l.key = absent
-		}
+	if c.account.opened {
+		return
+	}
+	c.account.opened = true
+	for i := range max(len(c.Lanes), 1) { // no request is under way yet
+		c.at(i).key = absent
 	}
 }
 

@@ -159,6 +159,9 @@ func (r *Round) reasonNotToSend(i int) error {
 func (r *Round) ask(i int, waited bool) (pool.Answer, error) {
 	l, n := &r.claim.Lanes[i], r.nodes.All[i]
 	if waited && n.Misleads(r.ctx, &r.q.Request, r.q.Shared) {
+		if r.q.Op == pool.Release {
+			r.claim.postpone(r.ctx, n, i, r.q)
+		}
 		return pool.Answer{}, errCallOver
 	}
 	l.mu.Lock()
@@ -227,8 +230,7 @@ func (q *Request) restoreRequest() Request {
 
 // nothingToRelease reports whether node i can do without the release r.
 func (r *Round) nothingToRelease(i int) bool {
-	d, _ := r.claim.owe(i, r.q)
-	return d.times == 0
+	return owed(r.claim.ledger(i), &r.q, unsent).times == 0
 }
 
 // recordReleased sets releasedValue.

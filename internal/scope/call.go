@@ -128,6 +128,9 @@ func (k *Keys) Answered() {
 	}
 }
 
+// HasAnswered reports whether Answered was called.
+func (k *Keys) HasAnswered() bool { return k.answered.Load() }
+
 // Covers reports whether ctx has all values that the client reads. If the call of ctx has ended before the client's first
 // answer, only that answer shows whether the copy lacks a value.
 func (k *Keys) Covers(ctx context.Context) bool {
