@@ -75,7 +75,7 @@ func (n *Node) Await(ctx context.Context, req Request) (a pool.Answer, err error
 	start, timeout := time.Now(), req.Timeout
 	sent, underWay, err := n.awaitTurn(ctx, &req, start)
 	if err == nil {
-		a, err = n.deliver(n.Keys.Watch(ctx), &req, sent, underWay)
+		a, err = n.deliver(n.watch(ctx, &req), &req, sent, underWay)
 		n.recordHooks(err)
 		if n.end(err, timeout) {
 			n.probe(ctx, &req, spare) // if the request was shorter than a handshake, only a probe can connect
@@ -94,6 +94,14 @@ func (n *Node) Await(ctx context.Context, req Request) (a pool.Answer, err error
 		return a, n.Silent(start, timeout, because(err, ctx.Err()))
 	}
 	return a, err
+}
+
+// watch returns the context that records which values the client reads for req.
+func (n *Node) watch(ctx context.Context, req *Request) context.Context {
+	if req.Linger == AfterWork { // the acquire of the same call has shown these values
+		return ctx
+	}
+	return n.Keys.Watch(ctx)
 }
 
 // recordHooks records whether a request with the given result has passed the hooks of the client. Other errors than these

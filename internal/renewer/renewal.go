@@ -35,7 +35,7 @@ type Renewal struct {
 	group   *Group
 	machine machine.Machine
 	caller  context.Context // provides the values for commands and hooks
-	timer   *Lock           // calls renewOrCancel when a renewal or a cancellation is due
+	timer   Lock            // calls renewOrCancel when a renewal or a cancellation is due
 
 	abandoned atomic.Bool // the Held was garbage collected, so the lock is no longer renewed
 
@@ -67,7 +67,7 @@ type Work struct {
 // Init prepares the renewal of a lock that a call with the given context has acquired. The caller must hold mu.
 func (r *Renewal) Init(caller context.Context, g *Group, l Lease, mu *sync.Mutex, m machine.Machine, w Work) {
 	r.caller, r.group, r.lease, r.mu, r.machine = caller, g, l, mu, m
-	r.timer = NewLock(m, r.renewOrCancel)
+	r.timer = *NewLock(m, r.renewOrCancel)
 	if w.Cancel != nil {
 		r.beginWork(w)
 	}
@@ -75,7 +75,7 @@ func (r *Renewal) Init(caller context.Context, g *Group, l Lease, mu *sync.Mutex
 
 // Start begins to renew the lock. The caller must hold mu.
 func (r *Renewal) Start() {
-	r.group.renewer.Add(r.timer)
+	r.group.renewer.Add(&r.timer)
 	r.setTimer()
 }
 
@@ -167,7 +167,7 @@ func (r *Renewal) setTimer() {
 	if r.renews() {
 		left = min(left, r.left(r.due()))
 	}
-	r.group.renewer.Due(r.timer, left)
+	r.group.renewer.Due(&r.timer, left)
 }
 
 // untilCancellation returns the time until the lock counts as lost, or the limit of WithMaxHold is reached. The caller
@@ -268,7 +268,7 @@ func (r *Renewal) Finish(cause error) {
 	if r.cause == nil {
 		r.cause = cause
 	}
-	r.group.renewer.Remove(r.timer)
+	r.group.renewer.Remove(&r.timer)
 }
 
 // Lose marks the lock as lost. The caller must hold mu, and must call CancelIfOver after unlocking it.
@@ -282,7 +282,7 @@ func (r *Renewal) lose(now time.Time, reasons ...error) {
 	if r.cause == nil {
 		r.cause = r.lost
 	}
-	r.group.renewer.Remove(r.timer)
+	r.group.renewer.Remove(&r.timer)
 }
 
 // checkDeadlines marks the lock as lost if it has expired by the given time. If the limit of WithMaxHold is reached,
@@ -328,9 +328,11 @@ func (r *Renewal) CancelIfOver() {
 func (r *Renewal) CheckClock() (lost bool) {
 	r.mu.Lock()
 	r.checkDeadlines(r.now())
-	lost = r.lost != nil
+	lost, over := r.lost != nil, r.cause != nil
 	r.mu.Unlock()
-	r.CancelIfOver()
+	if over {
+		r.CancelIfOver()
+	}
 	return lost
 }
 

@@ -64,7 +64,8 @@ func (r *Renewer) Remove(l *Lock) {
 	}
 	heap.Remove(&r.locks, l.index)
 	c := r.clock(l.machine)
-	if c.locks--; c.locks == 0 { // the timer keeps running, because another lock is likely to follow
+	c.locks--
+	if c.locks == 0 && len(r.clocks) > 1 { // the timer and the last clock stay, because another lock is likely to follow
 		r.clocks = slices.DeleteFunc(r.clocks, func(other *clock) bool { return other == c })
 	}
 }

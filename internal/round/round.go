@@ -58,13 +58,14 @@ const minRemainingWait = 20 * time.Millisecond
 // or when ctx ends. Requests that are still under way continue in the background, for about a node timeout.
 // WaitForRemaining waits for their answers. The Round is nil if Direct is true.
 func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
-	if q.Final {
+	mayStray := !ns.Direct || c.resent.Load()
+	if q.Final && mayStray {
 		c.forgetStrays()
 	}
 	if q.leavesTraces() {
 		c.open()
 	}
-	if q.Op == pool.Release && q.Patience > 0 && (!ns.Direct || c.resent.Load()) {
+	if q.Op == pool.Release && q.Patience > 0 && mayStray {
 		defer c.releaseStrays(ctx, q)
 	}
 	if ns.Direct {

@@ -19,9 +19,14 @@ type Call struct {
 	done     <-chan struct{}
 	err      error     // the error of the caller's context at End; guarded by mu
 	ended    bool      // guarded by mu
-	unsure   Clients   // those that had not answered any command at End; guarded by mu
-	copied   []any     // the keys that were known at End, if a client is unsure; guarded by mu
+	doubt    *doubt    // nil if all clients had answered a command at End; guarded by mu
 	cleanups []cleanup // guarded by mu
+}
+
+// A doubt describes a Call that has ended before the first answer of some clients.
+type doubt struct {
+	unsure Clients
+	copied []any // the keys that were known at End
 }
 
 type callKey struct{}
@@ -36,20 +41,27 @@ func (c *Call) End() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = true
-	for _, k := range c.clients { // before the copy, which then has all keys of the other clients
-		if !k.answered.Load() {
-			c.unsure = append(c.unsure, k)
-		}
-	}
-	if c.unsure != nil {
-		c.copied = c.clients.all()
-	}
+	c.doubt = c.clients.doubt() // before the copy, which then has all keys of the other clients
 	select {
 	case <-c.done:
 		c.err = c.caller.Err()
 	default:
 	}
 	c.caller, c.cleanups = c.clients.Of(c.caller).Context(), nil
+}
+
+// doubt returns the doubt of a Call that ends now, or nil.
+func (cs Clients) doubt() *doubt {
+	var unsure Clients
+	for _, k := range cs {
+		if !k.HasAnswered() {
+			unsure = append(unsure, k)
+		}
+	}
+	if unsure == nil {
+		return nil
+	}
+	return &doubt{unsure, cs.all()}
 }
 
 // Caller returns the caller's own context if ctx is a Call, or else ctx. Use it for the contexts that the program receives.
@@ -145,10 +157,10 @@ func (k *Keys) Covers(ctx context.Context) bool {
 		return true
 	case len(k.all()) > maxKeys, !k.answered.Load():
 		return false
-	case !slices.Contains(c.unsure, k):
+	case c.doubt == nil, !slices.Contains(c.doubt.unsure, k):
 		return true
 	}
-	return !slices.ContainsFunc(k.all(), func(key any) bool { return !slices.Contains(c.copied, key) })
+	return !slices.ContainsFunc(k.all(), func(key any) bool { return !slices.Contains(c.doubt.copied, key) })
 }
 
 func closed(c <-chan struct{}) bool {
