@@ -6,7 +6,7 @@ import (
 	"github.com/redlatch/redlatch/internal/machine"
 )
 
-// Locks on the same machine share a clock. The clock is removed when the last lock is removed.
+// Locks on the same machine share a clock. At most one clock remains without locks.
 func TestLocksOfAMachineShareAClock(t *testing.T) {
 	var r Renewer
 	var locks []*Lock
