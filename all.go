@@ -212,5 +212,7 @@ func (g *group) releaseFrom(ctx context.Context, from int) {
 			held, g.locks[from+i] = append(held, k), nil
 		}
 	}
-	releaseEach(held, func(k *renewedLock) error { return k.lease.mutex.unlock(ctx, k.lease, retention{}) })
+	releaseEach(ctx, held, func(ctx context.Context, k *renewedLock) error {
+		return k.lease.mutex.unlock(ctx, k.lease, retention{})
+	})
 }

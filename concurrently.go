@@ -1,6 +1,7 @@
 package redlatch
 
 import (
+	"context"
 	"errors"
 	"math"
 	"sync"
@@ -58,19 +59,20 @@ func (l *servers) borrow(connections int64) {
 
 // releaseEach calls a function that releases a lock for each of the given locks, and returns the errors. After the first
 // unconfirmed release, the remaining locks are released in the background. A hung server thus costs one timeout.
-func releaseEach(locks []*renewedLock, release func(*renewedLock) error) []error {
+func releaseEach(ctx context.Context, locks []*renewedLock, release func(context.Context, *renewedLock) error) []error {
 	if len(locks) == 0 {
 		return nil
 	}
 	l, errs := locks[0].lease.mutex.locker, make([]error, len(locks))
 	rest := l.concurrently(0, len(locks), func(i int) bool {
-		errs[i] = release(locks[i])
+		errs[i] = release(ctx, locks[i])
 		return errs[i] == nil || errors.Is(errs[i], ErrLost)
 	})
 	if rest < len(locks) {
+		detached := context.WithoutCancel(ctx) // so that hooks do not receive the caller's own context
 		l.background.Go(func() {
 			l.concurrently(rest, len(locks), func(i int) bool {
-				release(locks[i])
+				release(detached, locks[i])
 				return true
 			})
 		})

@@ -156,7 +156,7 @@ func (c *lockContext) end(done bool) (reasons []error) {
 }
 
 func (c *lockContext) releaseAll(ctx context.Context, retain time.Duration) []error {
-	return releaseEach(c.locks, func(k *renewedLock) error { return k.release(ctx, retain) })
+	return releaseEach(ctx, c.locks, func(ctx context.Context, k *renewedLock) error { return k.release(ctx, retain) })
 }
 
 // appendKinds appends errors to a list. It leaves out nil, and errors that repeat the kinds of earlier errors.

@@ -3,6 +3,7 @@ package behavior_test
 import (
 	"context"
 	"errors"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -224,6 +225,20 @@ func TestContextIsNotReadAfterTheCall(t *testing.T) {
 			})
 		})
 	}
+}
+
+// After the first unconfirmed release, DoAll releases its other locks in the background.
+func TestHooksOfDoAllDoNotReadTheContextAfterTheCall(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var names []string
+		for i := range 100 {
+			names = append(names, strconv.Itoa(i))
+		}
+		reads := redlatch.WithHooks(func(ctx context.Context, _ redlatch.Event) { ctx.Value(tenantKey{}) })
+		r := &request{Context: context.Background(), t: w.T}
+		w.Must(w.Locker.DoAll(r, names, asJob(w.Faulty[0].Hang), reads))
+		r.returned.Store(true)
+	})
 }
 
 // Behind a wrapper, a driver cannot tell that a circuit breaker has kept the first acquire from the hook for tenants.
