@@ -229,6 +229,10 @@ func TestHookContext(t *testing.T) {
 		}))
 		w.Must(m.Lock(ctx))
 		m.Extend(ctx)
+		synctest.Wait()
+		for _, faulty := range w.Faulty {
+			faulty.Delay(0, time.Millisecond) // the failure is known before the call returns
+		}
 		w.Faulty[len(w.Faulty)-1].Refuse(locktest.ErrDown)
 		m.Extend(ctx)
 		cancel()

@@ -79,6 +79,14 @@ func (s *modelReplay) awaitSecondCopy(e model.Event) {
 	}
 }
 
+// giveUp cancels the call of a client. A patient client then waits briefly for the answer to its acquire.
+func (s *modelReplay) giveUp(e model.Event) {
+	s.client(e).cancel()
+	if s.Thirds {
+		time.Sleep(minCleanupWait / 2)
+	}
+}
+
 // grant delivers the acquires of a client. A patient client has sent several copies. Only the latest copy arrives, so
 // that the earlier ones are left for later events.
 func (s *modelReplay) grant(e model.Event) {

@@ -273,7 +273,7 @@ var eventFunctions = map[string]func(*modelReplay, model.Event){
 	"{client} finishes its work, and asks the nodes to retain the lock": (*modelReplay).release,
 	"{client} has RETAINED the lock":                                    doNothing,
 	"{client} unlocks":                                                  (*modelReplay).release,
-	"{client} gives up":                                                 func(s *modelReplay, e model.Event) { s.client(e).cancel() },
+	"{client} gives up":                                                 (*modelReplay).giveUp,
 
 	"{node} grants the lock to {client}":                                          (*modelReplay).grant,
 	"{client} takes the fencing token of {node}, and sends it to the other nodes": doNothing, // needs no trigger
