@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/otel
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261226202715-6d8b19c55973
+	github.com/redlatch/redlatch v0.0.0-20261226235802-969b2f0f7a45
 	go.opentelemetry.io/otel v1.43.0
 	go.opentelemetry.io/otel/metric v1.43.0
 	go.opentelemetry.io/otel/sdk v1.43.0
