@@ -92,6 +92,7 @@ func TestContextsOfWebFrameworks(t *testing.T) {
 
 // lockingHandler returns a handler that holds a lock briefly. The name of the lock contains the tenant.
 func lockingHandler(rs *dropin.Redsync) tenantHandler {
+	// The work takes real time, so that concurrent requests have to wait. No assertion depends on its duration.
 	work := func(context.Context) error { time.Sleep(time.Millisecond); return nil }
 	return func(ctx context.Context, tenant, call string) error {
 		name := "job-of-" + tenant
@@ -171,7 +172,7 @@ func (h tenantChecker) prefix(ctx context.Context, cmd goredis9.Cmder) {
 	if cmd.Name() == "hello" || cmd.Name() == "client" { // go-redis sets up a connection
 		return
 	}
-	time.Sleep(h.delay)
+	time.Sleep(h.delay) // keeps the command to the slow server under way after its handler has returned
 	tenant, _ := ctx.Value(tenantValue).(string)
 	if tenant == "" {
 		h.faults.Store(cmd.Name()+" has no tenant", true)
