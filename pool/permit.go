@@ -24,6 +24,14 @@ func PermitKey(name string, permit int) string {
 // Request.Permits. The node then offers free permits to the first clients in that queue. An offer
 // is a hint, and lapses after the duration [Reservation]. The client must still acquire the lock
 // that [PermitKey] names.
+//
+// The node considers about the first 128 clients in the queue, and then the client that asks.
+//
+// If the offer of a free permit has lapsed, the node offers the permit to the next client, and calls
+// the roll: it removes the other clients from the queue, except for the client that asks. Those of
+// the first 128 that listen receive their bare value as a message. Those of the first 128 that poll
+// are removed only if the lapsed offer was made to a client that polls. A live client regains its
+// place with its next request. Roll calls are at least the duration [Reservation] apart.
 type PermitRequest struct {
 	Permits int // the client may use the permits from 0 to Permits-1
 

@@ -78,7 +78,7 @@ var (
 	waitScript     = script("e9b8399e5697fe5f93c9b8a79bac7a723e17bf0b", replicaText+deadlineText+waitText)
 	handoverScript = script("6e6a53af713afad794ff6719e664f1b294023b7d", unawaitedText+replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
-	permitScript   = script("785b57b3842ea66ae3f1655cf53ac1388232279e", replicaText+permitText)
+	permitScript   = script("0acedc861af4f2a94817ab49a683ebe46202dffb", replicaText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
 	voteAcquireScript = script("30440e70d1b2e0641c1d37baffb81dd51ae7cc4c", around(acquireText, tokensText+guardText, voteText))

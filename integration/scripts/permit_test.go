@@ -232,9 +232,122 @@ func TestLapsedOfferEvictsTheProcess(t *testing.T) {
 		w.wantsPlace(seeks("c", "in", 2), 2)
 		time.Sleep(ms)
 		w.wantsPlace(seeks("c", "in", 2), 0, offerOf(1, "c"))
-		frozen.wants("permit 1 a")
+		frozen.wants("permit 1 a", "b")
 		w.wantsSeekers()
 	})
+}
+
+// enqueue adds n clients that have waited for an hour. Their values are the inbox, followed by a number.
+func (w *world) enqueue(n int, inbox string, k int) {
+	for i := range n {
+		w.ZAdd(permitsKey, float64(time.Now().Add(-time.Hour).UnixMicro()), fmt.Sprintf("%s %d %s%04d", inbox, k, inbox, i))
+	}
+	time.Sleep(us)
+}
+
+func TestFrozenWaitersCostTwoOffers(t *testing.T) {
+	for name, inbox := range map[string]func(w *world, process int) string{
+		"listening": func(w *world, i int) string { w.listen(fmt.Sprint("frozen", i)); return fmt.Sprint("frozen", i) },
+		"polling":   func(*world, int) string { return "" },
+	} {
+		for _, entries := range []int{3, 200} {
+			t.Run(fmt.Sprint(name, "/", entries), func(t *testing.T) {
+				inVirtualTime(t, func(w *world) {
+					w.listen("in")
+					w.occupy(0)
+					for i := range 10 {
+						w.enqueue(entries, inbox(w, i), 2)
+					}
+					w.wantsPlace(quits("holder", "", 2), 0)
+					time.Sleep(pool.Reservation)
+					live := seeks("live", "in", 2)
+					if _, err := w.node.Ask(w.Context(), live); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(pool.Reservation - ms)
+					if a, err := w.node.Ask(w.Context(), live); err != nil || a.Permits.Place > 1 {
+						t.Errorf("got %+v, %v, want no client ahead", a.Permits, err)
+					}
+					time.Sleep(ms)
+					w.wantsPlace(live, 0, offerOf(1, "live"))
+					w.wantsSeekers()
+				})
+			})
+		}
+	}
+}
+
+func TestRollCallKeepsTheOrderOfLiveClients(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		w.listen("slow")
+		in := w.listen("in")
+		w.occupy(0, 1)
+		w.wantsPlace(seeks("a", "slow", 2), 1)
+		w.wantsPlace(seeks("b", "in", 2), 2)
+		start, c := time.Now(), seeks("c", "in", 2)
+		w.wantsPlace(c, 3)
+		w.wantsPlace(seeks("d", "", 2), 4)
+		w.vacate(1)
+		w.wantsPlace(quits("holder", "", 2), 0)
+		time.Sleep(pool.Reservation)
+		w.wantsPlace(seeks("e", "in", 2), 2)
+		in.wants("permit 1 b", "c")
+		c.Waited = time.Since(start)
+		w.wantsPlace(c, 1)
+		w.wantsSeekers("in 2 c", " 2 d", "in 2 e")
+	})
+}
+
+// A server that has lost its data offers many permits that are taken, and these offers lapse one after the other.
+func TestRollCallsAreAReservationApart(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		in := w.listen("in")
+		w.occupy(0, 1, 2)
+		for permit, value := range []string{"a", "b", "c"} {
+			w.vacate(permit)
+			w.wantsPlace(seeks(value, "", 3), 0, offerOf(permit, value))
+			time.Sleep(100 * ms)
+		}
+		w.wantsPlace(seeks("d", "", 3), 0, offerOf(0, "d")) // the first roll call
+		w.wantsPlace(seeks("e", "in", 3), 1)
+		time.Sleep(pool.Reservation - ms)
+		w.wantsPlace(seeks("f", "in", 3), 2)
+		in.wants()
+		time.Sleep(ms)
+		w.wantsPlace(seeks("f", "in", 3), 0, offerOf(1, "f"))
+		in.wants("permit 0 e")
+	})
+}
+
+// The clients in the queue cannot use the free permits. The asking client receives one, although it is the last.
+func TestWorkForPermitsDoesNotGrowWithTheQueue(t *testing.T) {
+	const k = 100
+	for name, fill := range map[string]func(w *world, n int){
+		"fewer permits":      func(w *world, n int) { w.enqueue(n, "in", 1) },
+		"ended subscription": func(w *world, n int) { w.enqueue(n, "gone", k) },
+		"lapsed offer": func(w *world, n int) {
+			w.wantsPlace(seeks("first", "in", k), 0, offerOf(1, "first"))
+			w.enqueue(n, "in", k)
+			time.Sleep(pool.Reservation)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			commands := func(n int) (count int) {
+				inVirtualTime(t, func(w *world) {
+					w.listen("in")
+					w.occupy(0)
+					fill(w, n)
+					w.Commands()
+					w.wantsPlace(seeks("last", "", k), 0, offerOf(1, "last"))
+					count = len(w.Commands())
+				})
+				return count
+			}
+			if short, long := commands(200), commands(2000); long != short || long > 500 {
+				t.Errorf("got %d commands with 200 clients and %d with 2000, want the same number, at most 500", short, long)
+			}
+		})
+	}
 }
 
 func TestOfferLapsesIfTheClockIsSetBack(t *testing.T) {
@@ -296,15 +409,20 @@ func TestPermitsWithoutAQueue(t *testing.T) {
 
 // The simulated servers implement the wait queue of permits in Go. They must answer and notify as the script does.
 func TestSimulatedPermitsAnswerLikeTheScript(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(16) {
 		inVirtualTime(t, func(w *world) {
 			random, simulated := rand.New(rand.NewPCG(seed, 0)), memory.New()
-			in, up, messages := w.listen("in"), make(chan struct{}), make(chan string, 10)
+			in, up, messages := w.listen("in"), make(chan struct{}), make(chan string, 200)
 			go simulated.Listen(w.Context(), "in", func() { close(up) }, func(m string) { messages <- m })
 			<-up
 			start := time.Now()
-			for step := range 200 {
+			crowd := []int{0, 0, 0, 140}[seed%4] // more clients than the script reads
+			for step := range crowd + 200 {
 				req := randomPermitRequest(random, time.Since(start))
+				if step < crowd {
+					req = seeks(fmt.Sprint("crowd", step), []string{"", "in", "in"}[step%3], 1)
+					req.Permits.Count, req.Waited = 0, time.Hour
+				}
 				want, err := simulated.Ask(w.Context(), req)
 				got, other := w.node.Ask(w.Context(), req)
 				if got.Permits != nil {

@@ -23,11 +23,14 @@
 --   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription, or the test has failed
 --   The pairs are offers. After 'leave', the pair is the dropped offer. Otherwise, this client's open offer is among them.
 --   If the client has a place, the last pair is -1 and the value of the first client in the queue.
+--
+-- The script reads only the front of the queue. Its loops are bounded by that front, by the given keys, and by the
+-- offers, of which each permit has at most one.
 
 local queue, offers = KEYS[1], KEYS[2]
 local value, permits, inbox = ARGV[1], tonumber(ARGV[2]), ARGV[4]
 local leaves, listens = string.find(ARGV[6], 'leave'), string.find(ARGV[6], 'listens')
-local lasts, span = 300, 8e12
+local lasts, span, reach = 300, 8e12, 128
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local reply = { 0, 0, 0, 1 }
@@ -84,27 +87,14 @@ if score then
 	end
 end
 
--- evict removes all clients with the given inbox, because one of them has let an offer lapse. Their process is frozen or
--- dead. Live clients regain their places with their next request.
-local evicted = {}
-local function evict(to)
-	for _, member in ipairs(evicted[to] and {} or redis.call('ZRANGE', queue, 0, -1)) do
-		if parse(member) == to then
-			redis.call('ZREM', queue, member)
-		end
-	end
-	evicted[to] = true
-end
-
-local free = {}
+local free, lapsed = {}, {} -- the permits to offer, and the inboxes of the clients that have let an offer lapse
 for i = 3, #KEYS do
 	local permit, ttl = (ARGV[3] + i - 3) % permits, redis.call('PTTL', KEYS[i])
 	if ttl == -2 then
 		local offer = redis.call('ZRANGEBYSCORE', offers, permit * span, (permit + 1) * span - 1, 'WITHSCORES')
 		local left = offer[1] and select(2, decode(offer[2])) -- the Lua of miniredis would not assign this nil to ttl
 		if offer[1] and not left then
-			redis.call('ZREM', offers, offer[1])
-			evict((parse(offer[1])))
+			lapsed[(parse(offer[1]))] = true
 		end
 		free[#free + 1] = not left and permit or nil
 		reply[2] = reply[2] + 1
@@ -113,43 +103,76 @@ for i = 3, #KEYS do
 	changesIn(ttl)
 end
 
+-- A lapsed offer means that a process is frozen or dead, and others may be too. So the script calls the roll: it removes
+-- the waiting clients, and the live ones regain their places with their next request. This is the first half, which
+-- removes the clients behind the front. It also drops or renews each offer, so that roll calls are 300 ms apart.
+local callsRoll = next(lapsed)
+if callsRoll then
+	redis.call('ZREMRANGEBYRANK', queue, reach, -1)
+	local all = redis.call('ZRANGE', offers, 0, -1, 'WITHSCORES')
+	for i = 1, #all, 2 do
+		local permit, left = decode(all[i + 1])
+		if left then
+			redis.call('ZADD', offers, permit * span + now + lasts, all[i])
+		else
+			redis.call('ZREM', offers, all[i])
+		end
+	end
+end
+
 if not leaves and not served then
 	redis.call('ZADD', queue, since or time[1] * 1000000 + time[2] - ARGV[5], me)
 	redis.call('PEXPIRE', queue, 90000)
 end
 
--- offer offers a permit to the first client that may use it, and skips clients whose subscription has ended. It returns
--- false if the queue is empty.
+-- The asking client follows the front, wherever its place is. It receives a permit that no client in the front may use.
+local front = {}
+for i, member in ipairs(free[1] and redis.call('ZRANGE', queue, 0, reach) or {}) do
+	front[i] = { member, parse(member) }
+end
+front[#front + 1] = { me, parse(me) }
+
+-- offer offers a permit to the first client in the front that may use it. It skips the other clients of a process that
+-- has let an offer lapse, and removes clients whose subscription has ended.
 local function offer(permit)
-	local place = 0
-	while true do
-		local member = redis.call('ZRANGE', queue, place, place)[1]
-		if not member then
-			return place > 0
-		end
-		local to, limit, client = parse(member)
-		if permit >= limit then
+	local place = 1
+	while front[place] do
+		local member, to, limit, client = unpack(front[place])
+		local listener = client ~= value and to ~= ''
+		if permit >= limit or (listener and lapsed[to]) then
 			place = place + 1
 		else
-			redis.call('ZREM', queue, member)
-			if client == value or to == '' or redis.pcall('PUBLISH', to, 'permit ' .. permit .. ' ' .. client) ~= 0 then
+			table.remove(front, place)
+			local waited = redis.call('ZREM', queue, member) == 1
+			if waited and (not listener or redis.pcall('PUBLISH', to, 'permit ' .. permit .. ' ' .. client) ~= 0) then
 				redis.call('ZADD', offers, permit * span + now + lasts, member)
 				redis.call('PEXPIRE', offers, 5000)
 				changesIn(lasts)
 				if client == value then
 					report(permit, client)
 				end
-				return true
+				return
 			end
 		end
 	end
 end
 
 for _, permit in ipairs(free) do
-	if not offer(permit) then
-		break
+	offer(permit)
+end
+
+-- The second half of the roll call comes after the offers, so that the asking client overtakes no live client in the
+-- front. Clients that poll cannot be called, so they stay unless one of them has let an offer lapse.
+for _, entry in ipairs(callsRoll and front or {}) do
+	local member, to, _, client = unpack(entry)
+	if client ~= value and (to ~= '' or lapsed['']) then
+		redis.call('ZREM', queue, member)
+		if to ~= '' then
+			redis.pcall('PUBLISH', to, client)
+		end
 	end
 end
+
 local all = string.find(ARGV[6], 'collect') and redis.call('ZRANGE', offers, 0, -1, 'WITHSCORES') or {}
 for i = 1, #all, 2 do
 	local to, _, client = parse(all[i])
