@@ -90,6 +90,11 @@ held two expiries after the last one was acquired. See [Capacity](../operating.m
 	if someOf(severalDuel) {
 		part("## Permits", `Three processes with k goroutines each compete for k permits on go-redis, and hold each permit for 50 ms. A permit is busy
 while its holder's function runs. A script counts as one command. No peer has permits.`, permitsTable(r))
+	}
+	if has(fmt.Sprint("crowd commands ", crowdSizes[0])) {
+		part(crowdsPart(r))
+	}
+	if someOf(severalDuel) {
 		part("## Several names", "One goroutine acquires and releases 100 free names with go-redis, on a server that is 1 ms away.", severalTable(r))
 	}
 	if has(task.All()[0].Name + " harm") {

@@ -61,6 +61,11 @@ func goals() []report.Target {
 		all = append(all, report.Target{What: what, Figure: fmt.Sprint("permits busy ", k), Goal: 90, AtLeast: true, Unit: " %"})
 		atMost(fmt.Sprintf("%d permits: commands for each turn", k), fmt.Sprint("permits commands ", k), 10)
 	}
+	for _, n := range crowdSizes {
+		what := fmt.Sprintf("5 permits, %d goroutines, 40 ms away: ", n)
+		atMost(what+"commands for each turn", fmt.Sprint("crowd commands ", n), 10)
+		all = append(all, report.Target{What: what + "busy time", Figure: fmt.Sprint("crowd busy ", n), Goal: 50, AtLeast: true, Unit: " %"})
+	}
 	atMost("100 free names, 1 ms away: time of DoAll / that of nested Do", "several / nested", 0.1)
 	atMost("free locks whose hooks report a wait, of 20,000", "free", 0)
 	return all

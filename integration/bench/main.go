@@ -86,7 +86,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.BoolVar(&s.quick, "quick", false, "measure everything only once")
 	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and its picture; without it, no files are written")
 	flags.StringVar(&s.readme, "readme", "", "the `file` whose headline figures are rewritten together with results.md")
-	flags.Func("only", "measure only these `sections`, separated by commas, and write no files", func(names string) error {
+	flags.Func("only", "measure only these `sections`, separated by commas; only crowds alone updates its part of results.md", func(names string) error {
 		s.only = strings.Split(names, ",")
 		for _, name := range s.only {
 			if !slices.ContainsFunc(sections, func(s section) bool { return s.name == name }) {
@@ -146,6 +146,9 @@ func run(ctx context.Context, s settings) (err error) {
 	}
 	text := document(b.results, about(info, s.quick))
 	fmt.Print(text, "\n", report.Targets(goals(), b.results))
+	if s.out != "" && slices.Equal(s.only, []string{crowdsSection}) {
+		return rewriteCrowds(filepath.Join(s.out, "results.md"), b.results)
+	}
 	if s.out == "" || s.only != nil {
 		return nil
 	}

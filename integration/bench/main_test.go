@@ -120,3 +120,26 @@ func TestRewriteReadme(t *testing.T) {
 		t.Error("got nil for a file without headline figures, want an error")
 	}
 }
+
+func TestRewriteCrowds(t *testing.T) {
+	old, err := os.ReadFile("../../docs/bench/results.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, after, _ := strings.Cut(string(old), afterCrowds)
+	before, _, _ = strings.Cut(before, crowdsHeading)
+	path := filepath.Join(t.TempDir(), "results.md")
+	if err := os.WriteFile(path, []byte(before+afterCrowds+after), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, commands := range []float64{850, 4} { // the first run adds the part, and the second replaces it
+		r := report.Results{"crowd commands 3000": {commands}}
+		err := rewriteCrowds(path, r)
+		if got, _ := os.ReadFile(path); err != nil || string(got) != before+crowdsPart(r)+"\n"+afterCrowds+after {
+			t.Errorf("got %v and\n%s\nwant the old page with one new part", err, got)
+		}
+		if text := document(r, ""); !strings.Contains(text, crowdsPart(r)) {
+			t.Errorf("a full run writes another part:\n%s", text)
+		}
+	}
+}

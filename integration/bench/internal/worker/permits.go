@@ -29,7 +29,8 @@ type Shares struct {
 	Commands int64         // how many commands its client sent
 }
 
-// Share makes goroutines acquire permits of one lock without a pause, from now until the time a.End.
+// Share makes goroutines acquire permits of one lock without a pause, from now until the time a.End. Calls
+// that still wait at that time are cancelled. The calls have no deadline.
 func (w *Worker) Share(a ShareArgs, s *Shares) error {
 	var held, permits, commands atomic.Int64
 	count := func(n *atomic.Int64, more int) {
@@ -48,20 +49,27 @@ func (w *Worker) Share(a ShareArgs, s *Shares) error {
 		held.Add(int64(max(0, to-from)))
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	defer time.AfterFunc(time.Until(a.End), cancel).Stop()
+	name := fmt.Sprint("permits-", a.Permits, "-", a.Goroutines)
 	var all errgroup.Group
 	for range a.Goroutines {
-		all.Go(func() (err error) {
-			for err == nil && time.Now().Before(a.End) {
-				err = locker.Do(ctx, fmt.Sprint("permits-", a.Permits), work)
+		all.Go(func() error {
+			for ctx.Err() == nil {
+				if err := locker.Do(ctx, name, work); err != nil && ctx.Err() == nil {
+					return err
+				}
 			}
-			return err
+			return nil
 		})
 	}
 	err := all.Wait()
 	*s = Shares{time.Duration(held.Load()), permits.Load(), commands.Load()}
-	return errors.Join(err, locker.Close(ctx), client.Close())
+	closing, stop := context.WithTimeout(context.Background(), 2*time.Second)
+	defer stop()
+	locker.Close(closing) // a backlog of commands can make Close fail, and the figures already show that backlog
+	return errors.Join(err, client.Close())
 }
 
 // A commandCounter is a hook of go-redis that receives the number of commands in each call.

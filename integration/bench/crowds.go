@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
+)
+
+const (
+	crowdsSection = "crowds"
+
+	// In results.md, the part of the section begins with the first heading, and ends before the second.
+	crowdsHeading, afterCrowds = "## Many goroutines behind permits\n", "## Several names\n"
+)
+
+var crowdSizes = []int{3000, 30_000}
+
+// crowds measures the commands of a process in which thousands of goroutines wait for five permits on a distant server.
+func crowds(ctx context.Context, b *bench) error {
+	proxies, err := delayed(ctx, b.addresses(1), 40*time.Millisecond)
+	if err != nil {
+		return err
+	}
+	for _, n := range crowdSizes {
+		if err := b.crowd(ctx, proxies[0], n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bench) crowd(ctx context.Context, server string, goroutines int) error {
+	const permits, warmUp, period = 5, 2 * time.Second, 7 * time.Second
+	ctx, end := context.WithCancel(ctx) // kills the process
+	defer end()
+	p, err := process.Start(ctx)
+	if err != nil {
+		return err
+	}
+	start := time.Now().Add(warmUp)
+	s, err := process.Call[worker.Shares](p, "Share", worker.ShareArgs{
+		Server: server, Permits: permits, Goroutines: goroutines, Hold: 200 * time.Millisecond, Start: start, End: start.Add(period),
+	})
+	if err != nil {
+		return err
+	}
+	b.results.Add(fmt.Sprint("crowd busy ", goroutines), 100*s.Held.Seconds()/period.Seconds()/permits)
+	b.results.Add(fmt.Sprint("crowd commands ", goroutines), float64(s.Commands)/float64(max(1, s.Permits)))
+	return nil
+}
+
+// crowdsPart returns the part of results.md.
+func crowdsPart(r report.Results) string {
+	rows := [][]string{{"goroutines", "share of the time for which the permits are busy", "commands for each turn"}}
+	for _, n := range crowdSizes {
+		rows = append(rows, []string{
+			report.Number(float64(n)), report.Number(r.Median(fmt.Sprint("crowd busy ", n))) + " %", report.Number(r.Median(fmt.Sprint("crowd commands ", n))),
+		})
+	}
+	return crowdsHeading + `
+Goroutines in one process compete for five permits on a server that is 40 ms away, and hold each permit for 200 ms. The
+figures come from one run of 7 s, which begins 2 s after the goroutines have started. A run without a turn counts as one turn.
+
+` + report.Table(rows)
+}
+
+// rewriteCrowds replaces or adds the part of the section in results.md, and keeps the rest of the file.
+func rewriteCrowds(path string, r report.Results) error {
+	old, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	before, after, found := strings.Cut(string(old), afterCrowds)
+	if !found {
+		return fmt.Errorf("%s lacks the heading %q: measure all sections", path, strings.TrimSpace(afterCrowds))
+	}
+	before, _, _ = strings.Cut(before, crowdsHeading)
+	return os.WriteFile(path, []byte(before+crowdsPart(r)+"\n"+afterCrowds+after), 0o644)
+}
