@@ -66,11 +66,15 @@ func newGuard(c contender, s situation, sources []source) guard {
 		}
 		return redlatch.New(pools(sources, func(s source) pool.Pool { return s.native() })...)
 	})
+	options := []redlatch.Option{redlatch.WithExpiry(expiry), redlatch.WithMaxWait(s.Deployment.budget())}
+	if k := demands[s.Load].permits; k > 1 {
+		options = append(options, redlatch.WithPermits(k))
+	}
 	return func(ctx context.Context, name string, j job) (bool, error) {
 		err := locker().Do(ctx, name, func(ctx context.Context) error {
 			j(ctx, redlatch.FromContext(ctx).Until)
 			return nil
-		}, redlatch.WithExpiry(expiry), redlatch.WithMaxWait(s.Deployment.budget()))
+		}, options...)
 		return errors.Is(err, redlatch.ErrLost), err
 	}
 }

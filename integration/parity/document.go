@@ -16,14 +16,14 @@ import (
 //go:embed method.md
 var method string
 
-// The summary stands between these lines of from-redsync.md.
-const summaryBegins, summaryEnds = "<!-- parity begins -->", "<!-- parity ends -->"
-
-// columns contains the figures of a row.
-var columns = []struct {
+// A column shows one figure of each contender.
+type column struct {
 	title string
 	cell  func(figures) string
-}{
+}
+
+// columns contains the figures of a row.
+var columns = []column{
 	{"second holders", func(f figures) string { return fmt.Sprint(f.secondHolders) }},
 	{"failed calls", func(f figures) string { return fmt.Sprint(f.failed) }},
 	{"lost locks", func(f figures) string { return fmt.Sprint(f.lost) }},
@@ -40,10 +40,14 @@ func milliseconds(d time.Duration) string {
 	return fmt.Sprint(d.Round(time.Millisecond).Milliseconds())
 }
 
-// cells returns one cell for each column. A cell contains the figures of all contenders.
-func (r run) cells() (cells []string) {
+// cells returns one cell for each column. A cell contains the figures of all contenders that support the load.
+func (r run) cells(l load, columns []column) (cells []string) {
 	for _, column := range columns {
-		cells = append(cells, column.cell(r.figures[original])+" / "+column.cell(r.figures[dropIn])+" / "+column.cell(r.figures[do]))
+		var figures []string
+		for _, c := range l.contenders() {
+			figures = append(figures, column.cell(r.figures[c]))
+		}
+		cells = append(cells, strings.Join(figures, " / "))
 	}
 	return cells
 }
@@ -64,7 +68,7 @@ func rowsTable(rows []row) string {
 			table = append(table, slices.Concat(label, make([]string, len(columns)+1), []string{result}))
 		}
 		for _, one := range r.runs {
-			table = append(table, slices.Concat(label, one.cells(), []string{one.busy, result}))
+			table = append(table, slices.Concat(label, one.cells(r.Load, columns), []string{one.busy, result}))
 			label, result = []string{"", "", "", "(repeated)"}, ""
 		}
 	}
@@ -126,8 +130,9 @@ func document(rows []row, took time.Duration) string {
 		took.Minutes(), machine(), summary(rows), rowsTable(rows), reasonsTable(rows, worseOnce), method, &rules)
 }
 
-// withSummary returns the text of a guide with a new summary between its markers.
-func withSummary(guide, summary string) (string, error) {
+// withSummary returns the text of a guide with a new summary between the markers of a page.
+func withSummary(guide, page, summary string) (string, error) {
+	summaryBegins, summaryEnds := "<!-- "+page+" begins -->", "<!-- "+page+" ends -->"
 	before, rest, _ := strings.Cut(guide, summaryBegins)
 	_, after, found := strings.Cut(rest, summaryEnds)
 	if !found {
@@ -137,9 +142,9 @@ func withSummary(guide, summary string) (string, error) {
 }
 
 // details describes a run for a terminal. If verbose is true, it adds more times and the most frequent errors.
-func (r run) details(verbose bool) string {
+func (r run) details(l load, columns []column, verbose bool) string {
 	var b strings.Builder
-	for i, cell := range r.cells() {
+	for i, cell := range r.cells(l, columns) {
 		fmt.Fprintf(&b, "  %s %s", columns[i].title, strings.ReplaceAll(cell, " ", ""))
 	}
 	fmt.Fprintf(&b, "  CPU %s\n", r.busy)

@@ -8,8 +8,14 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
+// A call is overtaken if a call that arrived more than this much later acquires the lock first. Calls that arrive closer
+// together have no certain order, because a process can wait for a processor.
+const orderTolerance = 20 * time.Millisecond
+
 // A span is an interval on soak.Clock.
 type span struct{ from, to time.Duration }
+
+func (s span) contains(t time.Duration) bool { return s.from <= t && t < s.to }
 
 // figures contains the results of one contender.
 type figures struct {
@@ -19,23 +25,29 @@ type figures struct {
 	failed        int
 	lost          int
 	turns         int
+	inTime        int // requests whose work ended in the counted span, and before their deadlines
+	late          int // requests that failed or missed their deadlines, during the whole load
+	overtaken     int
 	connections   int // the sum of the peaks of all processes
 	opened        int // connections, since the start of the load
 	closed        int
 	waits         []time.Duration
 	handoffs      []time.Duration
-	errors        []string // of failed calls and lost locks
+	gaps          []time.Duration // from the end of a hold to the start of the next, if that call was waiting
+	errors        []string        // of failed calls and lost locks
 	getLatencies  []time.Duration
 	getErrors     []string // one for each failed GET
 }
 
 func (f figures) p99() time.Duration { return report.Quantile(f.waits, 0.99) }
 
+func (f figures) gap() time.Duration { return report.Quantile(f.gaps, 0.5) }
+
 func (f figures) getP99() time.Duration { return report.Quantile(f.getLatencies, 0.99) }
 
 // evaluate returns the figures of a team. It counts the turns that began in the given span. A call without an answer has
-// waited until the deadline.
-func evaluate(logs []Log, counted span, deadline time.Duration) figures {
+// waited until the deadline. A plain lock has one permit.
+func evaluate(logs []Log, permits int, counted span, deadline time.Duration) figures {
 	var f figures
 	holds := make(map[int][]Call)
 	for _, log := range logs {
@@ -55,8 +67,14 @@ func evaluate(logs []Log, counted span, deadline time.Duration) figures {
 			}
 			f.calls++
 			f.waits = append(f.waits, cmp.Or(c.Answered, deadline)-c.Called)
-			if c.Held && counted.from <= c.Answered && c.Answered < counted.to {
+			if c.Held && counted.contains(c.Answered) {
 				f.turns++
+			}
+			if c.InTime && counted.contains(c.Ended) {
+				f.inTime++
+			}
+			if c.Deadline != 0 && !c.InTime {
+				f.late++
 			}
 			if c.Lost {
 				f.lost++
@@ -70,7 +88,11 @@ func evaluate(logs []Log, counted span, deadline time.Duration) figures {
 	}
 	for _, calls := range holds {
 		slices.SortFunc(calls, func(a, b Call) int { return cmp.Compare(a.Answered, b.Answered) })
-		f.secondHolders += secondHolders(calls)
+		f.secondHolders += secondHolders(calls, permits)
+		f.overtaken += overtaken(calls)
+		if permits == 1 {
+			f.gaps = append(f.gaps, gaps(calls)...)
+		}
 		f.handoffs = append(f.handoffs, handoffTimes(calls)...)
 	}
 	return f
@@ -85,17 +107,40 @@ func (f *figures) addGets(gets []Get) {
 	}
 }
 
-// secondHolders returns how many holds of one lock began during an earlier, valid hold. The holds are sorted by their
-// start.
-func secondHolders(holds []Call) (n int) {
-	var taken time.Duration // the latest end so far
+// secondHolders returns how many holds of one lock began while earlier, valid holds occupied all permits. The holds are
+// sorted by their start.
+func secondHolders(holds []Call, permits int) (n int) {
+	var holders []Call
 	for _, c := range holds {
-		if c.Answered < taken {
+		holders = slices.DeleteFunc(holders, func(h Call) bool { return h.Ended <= c.Answered })
+		if len(holders) >= permits {
 			n++
 		}
-		taken = max(taken, c.Ended)
+		holders = append(holders, c)
 	}
 	return n
+}
+
+// overtaken returns how many holds began after the hold of a later arrival. The holds are sorted by their start.
+func overtaken(holds []Call) (n int) {
+	var latest time.Duration // arrival so far
+	for _, c := range holds {
+		if latest > c.Called+orderTolerance {
+			n++
+		}
+		latest = max(latest, c.Called)
+	}
+	return n
+}
+
+// gaps returns the idle time of the lock before each hold whose call was waiting. The holds are sorted by their start.
+func gaps(holds []Call) (times []time.Duration) {
+	for i := 1; i < len(holds); i++ {
+		if released := holds[i-1].Ended; holds[i].Called < released {
+			times = append(times, holds[i].Answered-released)
+		}
+	}
+	return times
 }
 
 // handoffTimes returns a duration for each hold whose call was waiting at the end of another hold. The duration begins
@@ -122,11 +167,15 @@ func (f figures) plus(g figures) figures {
 		failed:        f.failed + g.failed,
 		lost:          f.lost + g.lost,
 		turns:         f.turns + g.turns,
+		inTime:        f.inTime + g.inTime,
+		late:          f.late + g.late,
+		overtaken:     f.overtaken + g.overtaken,
 		connections:   f.connections + g.connections,
 		opened:        f.opened + g.opened,
 		closed:        f.closed + g.closed,
 		waits:         slices.Concat(f.waits, g.waits),
 		handoffs:      slices.Concat(f.handoffs, g.handoffs),
+		gaps:          slices.Concat(f.gaps, g.gaps),
 		errors:        slices.Concat(f.errors, g.errors),
 		getLatencies:  slices.Concat(f.getLatencies, g.getLatencies),
 		getErrors:     slices.Concat(f.getErrors, g.getErrors),

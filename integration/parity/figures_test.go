@@ -30,7 +30,7 @@ func TestSecondHolders(t *testing.T) {
 		for _, call := range c.calls {
 			logs = append(logs, Log{Calls: []Call{call}})
 		}
-		if got := evaluate(logs, span{0, 100}, 100).secondHolders; got != c.want {
+		if got := evaluate(logs, 1, span{0, 100}, 100).secondHolders; got != c.want {
 			t.Errorf("%s: got %d second holders, want %d", name, got, c.want)
 		}
 	}
@@ -43,7 +43,7 @@ func TestEvaluate(t *testing.T) {
 		{Calls: []Call{held(0, 1, 10, 20), held(0, 21, 22, 40), held(0, 41, 42, 50), staged}, Connections: Connections{Peak: 2}},
 		{Calls: []Call{lost, {Called: 5, Answered: 12, Error: "taken"}, {Called: 50, Error: "no answer"}}, Connections: Connections{Peak: 3}},
 		{Crashed: true},
-	}, span{15, 100}, 200)
+	}, 1, span{15, 100}, 200)
 	got, want := []int{f.calls, f.failed, f.lost, f.turns, f.connections, f.crashes}, []int{6, 2, 1, 3, 5, 1}
 	if !slices.Equal(got, want) || f.p99() != 150 {
 		t.Errorf("got %v and a p99 of %d, want %v and 150", got, f.p99(), want)
@@ -59,7 +59,7 @@ func TestEvaluateTheRestOfTheProgram(t *testing.T) {
 		{Gets: []Get{{Latency: 3}, {Latency: 1, Error: "EOF"}}, Connections: Connections{Opened: 4, Closed: 1}},
 		{Gets: []Get{{Latency: 7}}, Connections: Connections{Opened: 2, Closed: 3}},
 	}
-	got := evaluate(logs, span{0, 100}, 100)
+	got := evaluate(logs, 1, span{0, 100}, 100)
 	want := figures{opened: 6, closed: 4, getLatencies: []time.Duration{3, 1, 7}, getErrors: []string{"EOF"}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
@@ -80,7 +80,7 @@ func TestWorkerRecordsSecondHolders(t *testing.T) {
 		w.call(t.Context(), Call{Called: soak.Clock()}, func(ctx context.Context) {
 			w.call(ctx, Call{Called: soak.Clock()}, working(time.Microsecond))
 		})
-		f := evaluate([]Log{{Calls: w.calls}}, span{}, soak.Clock())
+		f := evaluate([]Log{{Calls: w.calls}}, 1, span{}, soak.Clock())
 		if got := [2]int{f.secondHolders, f.lost}; got != want {
 			t.Errorf("validity %v: got %v second holders and lost locks, want %v", validity, got, want)
 		}

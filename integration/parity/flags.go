@@ -15,7 +15,8 @@ import (
 // settings contains the values of the flags.
 type settings struct {
 	situations []situation
-	full       bool          // no flag changes what is measured
+	loadOnly   bool
+	full       bool          // no flag changes how the situations of a page are measured, or omits some of them
 	duration   time.Duration // 0 for the default of each situation
 	once       bool
 	list       bool
@@ -29,8 +30,9 @@ func (s settings) durationOf(one situation) time.Duration { return cmp.Or(s.dura
 const usage = `Usage: parity [flags] [DEPLOYMENT/CLIENT/LOAD/EVENT ...]
 
 parity runs redsync, the drop-in and Do side by side, on Redis servers that it starts in Docker containers. Without
-arguments, it runs situations that contain every pair of values. An argument names other situations, such as
-cluster/rueidis/saturated/none. Each part of an argument can list several values, separated by commas, or be "all".
+arguments, it runs situations that contain every pair of values, and loads with deadlines. An argument names other
+situations, such as cluster/rueidis/saturated/none. Each part of an argument can list several values, separated by
+commas, or be "all".
 Figures appear in the order redsync/drop-in/Do.
 
   deployments  %s
@@ -52,9 +54,10 @@ func parse(args []string, w io.Writer) (settings, error) {
 	})
 	flags.DurationVar(&s.duration, "for", 0, "the `duration` of each load, instead of 5 to 10 s")
 	flags.BoolVar(&s.once, "once", false, "do not repeat situations that look worse")
+	flags.BoolVar(&s.loadOnly, "load", false, "run only the situations of load.md, and update only their part of the docs")
 	flags.BoolVar(&s.list, "list", false, "print the names of the situations, and run nothing")
 	flags.BoolVar(&s.verbose, "v", false, "also print medians and the most frequent errors")
-	flags.StringVar(&s.docs, "docs", "", "the `directory` of the docs, which only a full run with the default settings updates")
+	flags.StringVar(&s.docs, "docs", "", "the `directory` of the docs, which a run does not update if it has arguments, -only, -for or -once")
 	flags.Usage = func() {
 		fmt.Fprintf(w, usage, join(deployments), join(clients), join(allLoads), join(allEvents))
 		flags.PrintDefaults()
@@ -63,8 +66,12 @@ func parse(args []string, w io.Writer) (settings, error) {
 		return s, err
 	}
 	s.full = flags.NArg() == 0 && only == nil && s.duration == 0 && !s.once
+	rows := slices.Concat(allRows(), deadlineRows())
+	if s.loadOnly {
+		rows = append(deadlineRows(), longStallRow)
+	}
 	var err error
-	if s.situations, err = choose(flags.Args(), only); err == nil && s.duration < 0 {
+	if s.situations, err = choose(rows, flags.Args(), only); err == nil && s.duration < 0 {
 		err = errors.New("the duration is negative: use a value such as 10s")
 	}
 	if err != nil {
@@ -73,11 +80,11 @@ func parse(args []string, w io.Writer) (settings, error) {
 	return s, err
 }
 
-// choose returns the situations that the arguments name, or all rows. If only is not nil, their names must match.
-func choose(args []string, only *regexp.Regexp) ([]situation, error) {
+// choose returns the situations that the arguments name, or else the rows. If only is not nil, their names must match.
+func choose(rows []situation, args []string, only *regexp.Regexp) ([]situation, error) {
 	var chosen []situation
 	if len(args) == 0 {
-		chosen = allRows()
+		chosen = rows
 	}
 	for _, arg := range args {
 		parts := strings.Split(arg, "/")

@@ -33,6 +33,42 @@ const (
 // steadyShares contains the share of the lock's capacity that each steady load uses.
 var steadyShares = map[load]float64{steady20: 0.2, steady50: 0.5, steady80: 0.8}
 
+// A demand describes a load whose requests have deadlines.
+type demand struct {
+	share   float64 // of the capacity
+	permits int     // 1 for a plain lock
+	hold    time.Duration
+	timeout time.Duration // from the arrival of a request to its deadline
+}
+
+var demands = map[load]demand{
+	deadlines50:   {0.5, 1, 20 * time.Millisecond, 500 * time.Millisecond},
+	deadlines80:   {0.8, 1, 20 * time.Millisecond, 500 * time.Millisecond},
+	deadlines150:  {1.5, 1, 20 * time.Millisecond, 500 * time.Millisecond},
+	deadlines200:  {2, 1, 20 * time.Millisecond, 500 * time.Millisecond},
+	deadlines1000: {10, 1, 50 * time.Millisecond, 500 * time.Millisecond}, // with shorter holds, retries would use up two processors
+	permits200:    {2, 5, 100 * time.Millisecond, time.Second},
+}
+
+// capacity returns how many requests can finish in a second.
+func (m demand) capacity(d deployment) float64 {
+	return float64(m.permits) / (m.hold + 2*d.roundTrip()).Seconds()
+}
+
+func (l load) hasDeadlines() bool { return demands[l].timeout > 0 }
+
+// contenders returns the contenders that support a load.
+func (l load) contenders() []contender {
+	if demands[l].permits > 1 {
+		return []contender{do}
+	}
+	return []contender{original, dropIn, do}
+}
+
+// warmUp returns the duration at the start of a load in which turns and finished requests do not count. An overloaded
+// queue serves its first requests in time, until its wait has grown to the timeout.
+func (l load) warmUp() time.Duration { return 3 * demands[l].timeout }
+
 // An Arrival is a request for a lock. Its time counts from the start of the load.
 type Arrival struct {
 	At, Hold time.Duration
@@ -85,6 +121,9 @@ func (l load) plans(d deployment, duration time.Duration) []Plan {
 			}
 			return Arrival{At: at, Hold: d.hold()}
 		})
+	case deadlines50, deadlines80, deadlines150, deadlines200, deadlines1000, permits200:
+		m := demands[l]
+		poisson(m.share*m.capacity(d), func(_ int, at time.Duration) Arrival { return Arrival{At: at, Hold: m.hold} })
 	case freeNames:
 		return []Plan{freePlan(freeInterval, duration)}
 	case idlePool:
@@ -114,7 +153,7 @@ func (l load) onRedsync() int { return map[load]int{halfRedsync: processes / 2, 
 // duration returns how long the load of a situation lasts by default.
 func (s situation) duration() time.Duration {
 	switch {
-	case s.Load == sixRedsync:
+	case s.Load == sixRedsync || s.Load.hasDeadlines():
 		return 10 * time.Second
 	case s.Deployment == distantTLS && steadyShares[s.Load] > 0 && s.Event == noEvent: // the p99 wait needs more calls
 		return 30 * time.Second

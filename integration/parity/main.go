@@ -2,7 +2,7 @@
 // redlatch is worse than redsync. See --help, and method.md for the method.
 //
 // The file cover.go selects the situations, measure.go schedules their runs, and play.go performs one run. The files
-// figures.go, verdict.go and targets.go evaluate the runs, and document.go writes the results.
+// figures.go, verdict.go and targets.go evaluate the runs, and document.go and overload.go write the results.
 package main
 
 import (
@@ -82,21 +82,36 @@ func compare(ctx context.Context, s settings) (err error) {
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
-	fmt.Printf("%s\n%s", rowsTable(rows), summary(rows))
+	plain := filter(rows, func(s situation) bool { return !s.Load.hasDeadlines() })
+	if len(plain) > 0 && !s.loadOnly {
+		fmt.Printf("%s\n%s\n", rowsTable(plain), summary(plain))
+	}
+	if len(plain) < len(rows) || s.loadOnly {
+		fmt.Print(loadResults(rows))
+	}
 	if s.full && s.docs != "" {
-		if err := write(s.docs, rows, time.Since(began)); err != nil {
+		if err := write(s, rows, time.Since(began)); err != nil {
 			return err
 		}
 	}
-	if slices.ContainsFunc(rows, func(r row) bool { return r.verdict() == notMeasured }) {
+	if slices.ContainsFunc(rows, row.missing) {
 		return errors.New("some situations were not measured")
 	}
 	return nil
 }
 
-// write writes parity.md, and the summary in from-redsync.md.
-func write(docs string, rows []row, took time.Duration) error {
-	if err := os.WriteFile(filepath.Join(docs, "bench", "parity.md"), []byte(document(rows, took)), 0o644); err != nil {
+// write writes load.md and, unless only the load was measured, parity.md.
+func write(s settings, rows []row, took time.Duration) error {
+	if err := writePage(s.docs, "load", loadDocument(rows), loadSummary(rows)); err != nil || s.loadOnly {
+		return err
+	}
+	plain := filter(rows, func(s situation) bool { return !s.Load.hasDeadlines() })
+	return writePage(s.docs, "parity", document(plain, took), summary(plain))
+}
+
+// writePage writes the page with the given name, and its summary in from-redsync.md.
+func writePage(docs, name, page, summary string) error {
+	if err := os.WriteFile(filepath.Join(docs, "bench", name+".md"), []byte(page), 0o644); err != nil {
 		return err
 	}
 	path := filepath.Join(docs, "from-redsync.md")
@@ -104,7 +119,7 @@ func write(docs string, rows []row, took time.Duration) error {
 	if err != nil {
 		return err
 	}
-	text, err := withSummary(string(guide), summary(rows))
+	text, err := withSummary(string(guide), name, summary)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,13 +12,16 @@ import (
 )
 
 func TestParse(t *testing.T) {
+	all := len(allRows()) + len(deadlineRows())
 	for args, want := range map[string]struct {
 		situations int
 		full       bool
 	}{
-		"-v":                               {len(allRows()), true},
-		"-once":                            {len(allRows()), false},
-		"-for 1s":                          {len(allRows()), false},
+		"-v":                               {all, true},
+		"-once":                            {all, false},
+		"-for 1s":                          {all, false},
+		"-load":                            {len(deadlineRows()) + 1, true},
+		"-load -only permits":              {4, false},
 		"-only handoffs":                   {2, false},
 		"cluster/all/saturated/none":       {len(clients) - 1, false},
 		"acl,cluster/hooked/all/crash":     {2 * len(allLoads), false},
@@ -37,26 +41,35 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestWriteReplacesOnlyTheSummary(t *testing.T) {
-	docs := t.TempDir()
-	guide := filepath.Join(docs, "from-redsync.md")
-	if err := os.Mkdir(filepath.Join(docs, "bench"), 0o755); err != nil {
-		t.Fatal(err)
+func TestWriteReplacesOnlyTheSummaries(t *testing.T) {
+	plain := []row{{situation: sixRow, runs: []run{runWithFailures(5)}}}
+	rows := append(slices.Clone(plain), row{situation: deadlineRows()[2], runs: []run{runWithFailures(5)}})
+	around := func(load, parity string) string {
+		return "before\n<!-- load begins -->\n" + load + "\n<!-- load ends -->\n<!-- parity begins -->\n" + parity + "\n<!-- parity ends -->\nafter\n"
 	}
-	rows := []row{{situation: sixRow, runs: []run{runWithFailures(5)}}}
-	around := func(middle string) string {
-		return "before\n" + summaryBegins + "\n" + middle + "\n" + summaryEnds + "\nafter\n"
-	}
-	for old, want := range map[string]string{around("old"): around(summary(rows)), "no markers": "no markers"} {
-		if err := os.WriteFile(guide, []byte(old), 0o644); err != nil {
+	for _, c := range []struct {
+		loadOnly  bool
+		old, want string
+		pages     []string
+	}{
+		{false, around("old", "old"), around(loadSummary(rows), summary(plain)), []string{"load.md", "parity.md"}},
+		{true, around("old", "old"), around(loadSummary(rows), "old"), []string{"load.md"}},
+		{false, "no markers", "no markers", []string{"load.md"}},
+	} {
+		docs := t.TempDir()
+		guide := filepath.Join(docs, "from-redsync.md")
+		if err := errors.Join(os.Mkdir(filepath.Join(docs, "bench"), 0o755), os.WriteFile(guide, []byte(c.old), 0o644)); err != nil {
 			t.Fatal(err)
 		}
-		err := write(docs, rows, time.Minute)
-		if got, _ := os.ReadFile(guide); string(got) != want || (err != nil) != (old == want) {
-			t.Errorf("got %v and\n%s\nwant\n%s", err, got, want)
+		err := write(settings{docs: docs, loadOnly: c.loadOnly}, rows, time.Minute)
+		if got, _ := os.ReadFile(guide); string(got) != c.want || (err != nil) != (c.old == c.want) {
+			t.Errorf("got %v and\n%s\nwant\n%s", err, got, c.want)
 		}
-	}
-	if page, err := os.ReadFile(filepath.Join(docs, "bench", "parity.md")); !slices.Contains(lines(string(page)), "## Method") {
-		t.Errorf("got %v and a page without the method:\n%s", err, page)
+		for _, name := range []string{"load.md", "parity.md"} {
+			page, _ := os.ReadFile(filepath.Join(docs, "bench", name))
+			if got, want := slices.Contains(lines(string(page)), "## Method"), slices.Contains(c.pages, name); got != want {
+				t.Errorf("load only %t: %s written: got %t, want %t", c.loadOnly, name, got, want)
+			}
+		}
 	}
 }

@@ -9,14 +9,15 @@ import (
 )
 
 const (
-	timeLimit  = 19 * time.Minute // a full run starts no repetition that would end later
+	timeLimit  = 24 * time.Minute // a full run starts no repetition that would end later
 	idleAtOnce = 3                // how many idle situations run at the same time
 )
 
 // idle reports whether the processes of a situation wait for the network most of the time.
 func (s situation) idle() bool { return s.Deployment == distantTLS && s.Load != manyNames }
 
-// measure plays each situation. It then plays the situations again that have failed or are worse.
+// measure plays each situation. It then plays the situations again that have failed or are worse. Situations with
+// deadlines have targets instead of a verdict, so they run again only after a failure.
 func measure(ctx context.Context, s settings, play func(situation) (run, error)) []row {
 	began := time.Now()
 	rows := make([]row, len(s.situations))
@@ -40,18 +41,22 @@ func measure(ctx context.Context, s settings, play func(situation) (run, error))
 			return
 		}
 		r.runs = append(r.runs, one)
-		fmt.Fprintf(s.progress, "%s [%s] %s\n%s", label, r.verdict(), r.reason(), one.details(s.verbose))
+		if r.Load.hasDeadlines() {
+			fmt.Fprintf(s.progress, "%s\n%s", label, one.details(r.Load, loadColumns, s.verbose))
+			return
+		}
+		fmt.Fprintf(s.progress, "%s [%s] %s\n%s", label, r.verdict(), r.reason(), one.details(r.Load, columns, s.verbose))
 	}
-	pass := func(v verdict, label string) {
+	pass := func(due func(row) bool, label string) {
 		for i, r := range rows {
-			if r.verdict() == v && !r.idle() {
+			if due(r) && !r.idle() {
 				attempt(i, label)
 			}
 		}
 		var group errgroup.Group
 		group.SetLimit(idleAtOnce)
 		for i := range rows {
-			if rows[i].verdict() == v && rows[i].idle() {
+			if due(rows[i]) && rows[i].idle() {
 				group.Go(func() error {
 					attempt(i, label)
 					return nil
@@ -60,10 +65,10 @@ func measure(ctx context.Context, s settings, play func(situation) (run, error))
 		}
 		group.Wait()
 	}
-	pass(notMeasured, "")
+	pass(row.missing, "")
 	if !s.once {
-		pass(notMeasured, "again: ")
-		pass(worse, "again: ")
+		pass(row.missing, "again: ")
+		pass(func(r row) bool { return r.verdict() == worse && !r.Load.hasDeadlines() }, "again: ")
 	}
 	return rows
 }

@@ -60,7 +60,7 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 		r.busy = readProcessors().busySince(before)
 		return nil
 	})
-	counted := whole
+	counted := span{whole.from + s.Load.warmUp(), whole.to}
 	group.Go(func() error {
 		sleepUntil(start + min(eventAt, duration/3))
 		began := soak.Clock()
@@ -83,8 +83,9 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 				logs[i].Crashed = true // the process has printed the reason
 			}
 		}
-		r.figures[t.contender] = evaluate(logs, counted, deadline)
+		r.figures[t.contender] = evaluate(logs, max(1, demands[s.Load].permits), counted, deadline)
 	}
+	r.capacity = demands[s.Load].capacity(s.Deployment) * (counted.to - counted.from).Seconds()
 	r.allowance = (len(plans) - s.Load.onRedsync()) * len(site.masters)
 	return r, ctx.Err()
 }
@@ -104,7 +105,7 @@ func startTeams(ctx context.Context, s *site, n int) ([]*team, error) {
 		})
 	}
 	var teams []*team
-	for c := range contenders {
+	for _, c := range s.situation.Load.contenders() {
 		t := &team{contender: c, members: make([]*process.Process, n)}
 		teams = append(teams, t)
 		for i := range t.members {

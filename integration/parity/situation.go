@@ -49,6 +49,14 @@ const (
 	handoffs   load = "handoffs"
 	freeNames  load = "free-names"
 	idlePool   load = "idle-pool"
+
+	// The requests of these loads have deadlines. The number is the percentage of the capacity.
+	deadlines50   load = "deadlines-50"
+	deadlines80   load = "deadlines-80"
+	deadlines150  load = "deadlines-150"
+	deadlines200  load = "deadlines-200"
+	deadlines1000 load = "deadlines-1000"
+	permits200    load = "permits-200"
 )
 
 // An event is a fault or an operation that occurs during the load.
@@ -76,9 +84,11 @@ var (
 	events      = []event{noEvent, stall, dropped, scriptFlush, failover, crash, movingSlot, killedWaiters}
 )
 
+var deadlineLoads = []load{deadlines50, deadlines80, deadlines150, deadlines200, deadlines1000, permits200}
+
 // These lists also contain the values that only the targets use.
 var (
-	allLoads  = append(slices.Clone(loads), sixRedsync, handoffs, freeNames, idlePool)
+	allLoads  = slices.Concat(loads, []load{sixRedsync, handoffs, freeNames, idlePool}, deadlineLoads)
 	allEvents = append(slices.Clone(events), longStall)
 )
 

@@ -29,8 +29,9 @@ const (
 // A run contains the results of playing a situation once, or the sum of several such results.
 type run struct {
 	figures   [contenders]figures
-	allowance int    // how many more connections than redsync a contender may have: one for each client and server
-	busy      string // how busy the processors were during the load
+	allowance int     // how many more connections than redsync a contender may have: one for each client and server
+	capacity  float64 // how many requests with deadlines can finish in the counted time
+	busy      string  // how busy the processors were during the load
 }
 
 // A row contains the runs of a situation.
@@ -40,10 +41,18 @@ type row struct {
 	err  error // the reason why a run is missing
 }
 
+func (r row) missing() bool { return len(r.runs) == 0 }
+
+// filter returns the rows of the wanted situations.
+func filter(rows []row, wanted func(situation) bool) []row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !wanted(r.situation) })
+}
+
 // sum returns the results of all runs together.
 func (r row) sum() (sum run) {
 	for _, one := range r.runs {
 		sum.allowance += one.allowance
+		sum.capacity += one.capacity
 		for c, f := range one.figures {
 			sum.figures[c] = sum.figures[c].plus(f)
 		}
@@ -145,7 +154,7 @@ const (
 )
 
 func (r row) verdict() verdict {
-	if len(r.runs) == 0 {
+	if r.missing() {
 		return notMeasured
 	}
 	if faults := r.sum().faults(r.situation); slices.ContainsFunc(faults, func(f fault) bool { return !f.noise }) {

@@ -43,6 +43,8 @@ type Call struct {
 	Answered time.Duration // when the call acquired the lock or failed; 0 if it did neither
 	Held     bool
 	Ended    time.Duration // when the work ended, or the validity of the lock if that was earlier
+	Deadline time.Duration // of the request; 0 if the request has none
+	InTime   bool          // the work was completed under a valid lock, before the deadline
 	Lost     bool
 	Error    string // empty if the call succeeded
 	Staged   bool   // the call belongs to the event, and not to the load
@@ -140,6 +142,12 @@ func working(d time.Duration) func(context.Context) {
 
 // call does work under a lock, records the call, and reports whether the call acquired the lock.
 func (w *Worker) call(ctx context.Context, c Call, work func(context.Context)) bool {
+	if timeout := demands[w.config.Situation.Load].timeout; timeout > 0 && !c.Staged {
+		c.Deadline = c.Called + timeout
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, timeOf(c.Deadline))
+		defer cancel()
+	}
 	c.Error = "the call has not returned"
 	w.mu.Lock()
 	i := len(w.calls)
@@ -158,6 +166,7 @@ func (w *Worker) call(ctx context.Context, c Call, work func(context.Context)) b
 		now := soak.Clock() // if the process is suspended after this line, the hold seems shorter, and never longer
 		left := time.Until(until())
 		c.Ended, c.Lost = now+min(0, left), left <= 0
+		c.InTime = now < c.Deadline && ctx.Err() == nil && !c.Lost
 		record()
 	})
 	if c.Lost, c.Error = c.Lost || lost, ""; err != nil {

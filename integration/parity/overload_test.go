@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch/integration/soak"
+)
+
+func TestLoadsWithDeadlinesUseTheirShare(t *testing.T) {
+	const duration = 200 * time.Second
+	for _, l := range deadlineLoads {
+		calls, m := 0, demands[l]
+		for _, p := range l.plans(threeServers, duration) {
+			calls += len(p.Arrivals)
+		}
+		if got := float64(calls) / duration.Seconds() / m.capacity(threeServers); !(math.Abs(got/m.share-1) < 0.05) {
+			t.Errorf("%s: got %.2f of the capacity, want %.2f", l, got, m.share)
+		}
+	}
+}
+
+// An acquisition is not a finished request.
+func TestWorkerRecordsRequestsInTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		arrival   time.Duration // from now
+		cancelled bool
+		want      [2]int
+	}{
+		"in time":            {time.Hour, false, [2]int{1, 0}},
+		"after the deadline": {-time.Hour, false, [2]int{0, 1}},
+		"interrupted":        {time.Hour, true, [2]int{0, 1}},
+	} {
+		guard := func(ctx context.Context, _ string, j job) (bool, error) {
+			if _, ok := ctx.Deadline(); !ok {
+				t.Errorf("%s: the library receives no deadline", name)
+			}
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			if c.cancelled {
+				cancel()
+			}
+			j(ctx, func() time.Time { return time.Now().Add(time.Hour) })
+			return false, nil
+		}
+		w := &Worker{config: Config{Situation: situation{Load: deadlines200}, Tags: []string{"a"}}, guard: guard}
+		w.call(t.Context(), Call{Called: soak.Clock() + c.arrival}, func(context.Context) {})
+		f := evaluate([]Log{{Calls: w.calls}}, 1, span{0, math.MaxInt64}, 0)
+		if got := [2]int{f.inTime, f.late}; got != c.want {
+			t.Errorf("%s: got %v requests in time and late, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestOrderAndHandoffs(t *testing.T) {
+	const ms = time.Millisecond
+	calls := []Call{
+		held(0, 10*ms, 10*ms, 60*ms),
+		held(0, 50*ms, 61*ms, 70*ms),
+		held(0, 20*ms, 72*ms, 80*ms), // overtaken
+		held(0, 40*ms, 83*ms, 90*ms), // within the tolerance
+		held(0, 95*ms, 99*ms, 110*ms),
+	}
+	for i := range calls {
+		calls[i].InTime = true
+	}
+	f := evaluate([]Log{{Calls: calls}}, 1, span{65 * ms, 100 * ms}, 0)
+	if want := []time.Duration{ms, 2 * ms, 3 * ms}; f.overtaken != 1 || f.inTime != 3 || !slices.Equal(f.gaps, want) {
+		t.Errorf("got %d overtaken, %d in time and the gaps %v, want 1, 3 and %v", f.overtaken, f.inTime, f.gaps, want)
+	}
+}
+
+func TestHoldersBeyondThePermits(t *testing.T) {
+	holds := []Call{held(0, 1, 10, 50), held(0, 1, 20, 30), held(0, 1, 30, 60), held(0, 1, 40, 45)}
+	if got := secondHolders(holds, 2); got != 1 {
+		t.Errorf("got %d holders too many, want 1", got)
+	}
+}
+
+func TestGoalsUseTheWorstRow(t *testing.T) {
+	finishing := func(d deployment, l load, inTime ...int) row {
+		r := run{capacity: 200}
+		for c, n := range inTime {
+			r.figures[c].inTime = n
+		}
+		return row{situation: situation{d, goRedis9, l, noEvent}, runs: []run{r}}
+	}
+	text := loadResults([]row{
+		finishing(oneServer, deadlines150, 100, 120, 130), finishing(threeServers, deadlines150, 100, 150, 105),
+		finishing(oneServer, deadlines200, 100, 110, 120),
+		finishing(oneServer, deadlines1000, 100, 100, 100), {situation: situation{noChannels, goRedis9, deadlines1000, noEvent}, err: errors.New("no server")},
+		finishing(oneServer, permits200, 0, 0, 170),
+	})
+	for _, want := range []string{
+		"| 1.5 times the capacity: finished in time / redsync's | ≥ 1.1 | 1.20 | 1.05 | **no** |",
+		"| twice the capacity: finished in time / redsync's | ≥ 1.1 | 1.10 | 1.20 | yes |",
+		"| 10 times the capacity: finished in time / redsync's | ≥ 1 | 1 | 1 | **no** |",
+		"| permits at twice their capacity: finished in time / capacity | ≥ 0.8 | | 0.850 | yes |",
+		"| acl, go-redis-v9, deadlines-1000, none | not measured | 0 | error: no server |",
+	} {
+		if !slices.Contains(lines(text), want) {
+			t.Errorf("the results lack %q:\n%s", want, text)
+		}
+	}
+}
