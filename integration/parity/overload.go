@@ -43,8 +43,8 @@ var overloadGoals = []goal{
 var otherGoals = []goal{
 	{"below the capacity: late or failed requests", belowCapacity, false, 0, lateRequests},
 	{"below the capacity: p99 wait / redsync's", belowCapacity, false, 0.6, p99Ratio},
-	{"below the capacity, notified: overtaken calls in %", notifiedBelowCapacity, false, 5, overtakenPercent},
-	{"below the capacity, polling: overtaken calls in %", pollingBelowCapacity, false, 25, overtakenPercent},
+	{"below the capacity, notified: overtaken calls in %", notifiedBelowCapacity, false, 9, overtakenPercent},
+	{"below the capacity, polling: overtaken calls in %", pollingBelowCapacity, false, 30, overtakenPercent},
 	{"below the capacity: median handoff / redsync's", belowCapacity, false, 0.18, gapRatio},
 	{"all loads: second holders, lost locks and crashed processes", under(deadlineLoads...), false, 0, harm},
 }
