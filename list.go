@@ -64,7 +64,7 @@ func (m *Mutex) scan(ctx context.Context, prefix string) ([]Status, []error) {
 	}
 	nodes, reader := &m.locker.nodes, m.reader()
 	replies := survey.Survey[survey.Scan]{
-		Nodes: len(nodes.All), Rule: nodes.Rule,
+		Nodes: len(nodes.All), Rule: nodes.Rule, Responds: m.responds,
 		Request: func(ctx context.Context, i int) (survey.Scan, error) {
 			return reader.Scan(ctx, nodes.All[i], m.prefix+prefix)
 		},

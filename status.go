@@ -52,8 +52,9 @@ const (
 // Status reports whether a client holds the lock with the given name, and which one. It changes nothing. The lock can
 // change hands at any time, so [StateFree] is no permission to act: acquire the lock for that.
 //
-// Status returns when a quorum of the servers agrees. A key that expires within 300 ms might only be reserved for a
-// waiting client. Status then waits up to 300 ms, until the key is renewed or gone.
+// Status returns when a quorum of the servers agrees. If a quorum has answered but disagrees, Status waits for the other
+// servers, except those that have been silent for the time of [WithNodeTimeout]. A key that expires within 300 ms might
+// only be reserved for a waiting client. Status then waits up to 300 ms, until the key is renewed or gone.
 //
 // After an error, the state is [StateUnknown]. The error matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error
 // of ctx. For a lock with several permits, use [Locker.List]. A nil ctx means context.Background.
@@ -106,7 +107,7 @@ func (m *Mutex) read(ctx context.Context) (survey.Lock, error) {
 	}
 	nodes, reader := &m.locker.nodes, m.reader()
 	replies := survey.Survey[pool.Entry]{
-		Nodes: len(nodes.All), Rule: nodes.Rule, Patience: reader.Limit(),
+		Nodes: len(nodes.All), Rule: nodes.Rule, Patience: reader.Limit(), Responds: m.responds,
 		Request: func(ctx context.Context, i int) (pool.Entry, error) { return reader.Read(ctx, nodes.All[i], m.key) },
 		Decided: func(replies []survey.Reply[pool.Entry]) bool {
 			return survey.Judge(nodes.Rule, replies).Verdict.Decided()
@@ -124,6 +125,11 @@ func (m *Mutex) reader() survey.Reader {
 	return survey.Reader{Timeout: m.timeout(), Patience: m.patience(node.MaxPatience), Background: m.locker.background}
 }
 
+// responds returns false if node i has been silent for longer than a request may take.
+func (m *Mutex) responds(i int) bool {
+	return m.locker.nodes.All[i].Condition(time.Now(), m.timeout()) != node.Unresponsive
+}
+
 // readable returns the reasons why m must not ask the nodes, or nil.
 func (m *Mutex) readable(ctx context.Context) []error {
 	switch err := m.problem(); {
@@ -139,6 +145,9 @@ func (m *Mutex) readable(ctx context.Context) []error {
 
 // unanswered returns the reasons why a survey has failed.
 func unanswered[T any](ctx context.Context, m *Mutex, replies []survey.Reply[T]) []error {
+	if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
+		<-ctx.Done() // a pool has its own timer for this deadline, which can fire first
+	}
 	if reasons := m.readable(ctx); reasons != nil {
 		if ctx.Err() == nil {
 			return reasons

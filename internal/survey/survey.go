@@ -18,6 +18,9 @@ import (
 
 const forever time.Duration = math.MaxInt64
 
+// recheck is the time between two calls of [Survey.Responds] for a node.
+const recheck = 20 * time.Millisecond
+
 // A Reply is the answer of one node, or the reason why the node has not answered.
 type Reply[T any] struct {
 	Value T
@@ -71,6 +74,10 @@ type Survey[T any] struct {
 	// Spare converts the elapsed time to a new limit once the survey is decided, or too many nodes have failed. If Spare
 	// is nil, Run then returns at once.
 	Spare func(elapsed time.Duration) time.Duration
+
+	// Responds returns false for a node that hangs. Once a quorum has answered, Run does not wait for such nodes, even if
+	// the survey is undecided. Responds can be nil, and must be safe for concurrent use.
+	Responds func(node int) bool
 }
 
 // Run asks all nodes at the same time, and returns their replies in the order of the nodes.
@@ -89,18 +96,36 @@ func (s Survey[T]) Run(ctx context.Context) []Reply[T] {
 		}
 		replies[i], silent = r, silent&^quorum.Set(0).With(i)
 		votes.Cast(i, r.Err == nil)
-		if silent != 0 && needed && (s.Rule.Judge(votes) == quorum.Lost || s.Decided(replies)) {
+		if silent == 0 || !needed {
+			continue
+		}
+		switch verdict := s.Rule.Judge(votes); {
+		case verdict == quorum.Lost, s.Decided(replies):
 			if s.Spare == nil {
 				return replies
 			}
 			limit, needed = min(limit, s.Spare(time.Since(start))), false
 			timeout.Reset(limit - time.Since(start))
+		case verdict == quorum.Won && s.Responds != nil:
+			go s.cancelIfHung(asking, silent, cancel)
 		}
 	}
 	for _, i := range silent.Nodes() {
 		replies[i].Err = cmp.Or(ctx.Err(), pool.NoAnswer(limit))
 	}
 	return replies
+}
+
+// cancelIfHung calls cancel as soon as none of the given nodes responds. It returns earlier if ctx ends.
+func (s Survey[T]) cancelIfHung(ctx context.Context, nodes quorum.Set, cancel context.CancelFunc) {
+	for slices.ContainsFunc(nodes.Nodes(), s.Responds) {
+		select {
+		case <-time.After(recheck):
+		case <-ctx.Done():
+			return
+		}
+	}
+	cancel()
 }
 
 // Agree reports whether a quorum of the nodes has sent an answer that the function accepts.

@@ -12,6 +12,8 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
 )
 
 // wantList checks the name, the state and the owner of each lock that List yields.
@@ -49,7 +51,7 @@ func TestListMergesByQuorum(t *testing.T) {
 		store(w, "minority", "a", time.Hour, 0)
 		store(w, "split", "a", time.Hour, 0)
 		store(w, "split", "b", time.Hour, 1)
-		w.Faulty[2].Delay(0, time.Second)
+		w.Faulty[2].Delay(0, 300*time.Millisecond)
 		wantList(w, w.Locker, "", "majority held", "split undecided")
 		_, joint, _ := w.Upgrade()
 		wantList(w, joint, "", "majority undecided", "minority undecided", "split undecided")
@@ -61,7 +63,7 @@ func TestListMergesByQuorum(t *testing.T) {
 }
 
 func TestHungServerCostsListOneTimeoutAtMost(t *testing.T) {
-	for name, run := range locktest.Drivers {
+	for _, run := range locktest.Drivers {
 		run(t, 3, func(w *locktest.World) {
 			var want []string
 			for i := range 1000 {
@@ -72,10 +74,29 @@ func TestHungServerCostsListOneTimeoutAtMost(t *testing.T) {
 			w.WantDuration(0, func() { wantList(w, w.Locker, "", want...) })
 			store(w, "x", "a", time.Hour, 0, 1)
 			store(w, "y", "a", time.Hour, 0, 2)
-			timeout := map[string]time.Duration{"bounded": locktest.Patience, "unbounded": 4 * locktest.Patience}[name]
-			w.WantDuration(timeout, func() { wantList(w, w.Locker, "", append(want, "x undecided", "y undecided")...) })
+			want = append(want, "x undecided", "y undecided")
+			w.WantDuration(locktest.NodeTimeout, func() { wantList(w, w.Locker, "", want...) })
+			w.WantDuration(0, func() { wantList(w, w.Locker, "", want...) })
 		})
 	}
+}
+
+// A largeNode takes ten seconds for a scan, and sends a page each second.
+type largeNode struct{ *memory.Node }
+
+func (n largeNode) Scan(ctx context.Context, req pool.Request, page func([]pool.Entry)) error {
+	for range 10 {
+		time.Sleep(time.Second)
+		page(nil)
+	}
+	return n.Node.Scan(ctx, req, page)
+}
+
+func TestListWaitsForALongScanThatDecides(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		store(w, "a", "a", time.Hour, 1, 2)
+		wantList(w, redlatch.New(w.Nodes[0], w.Nodes[1], largeNode{w.Nodes[2]}), "", "a held")
+	})
 }
 
 func TestListStopsWithItsContext(t *testing.T) {

@@ -137,6 +137,32 @@ func TestStatusWaitsOnlyForServersThatItNeeds(t *testing.T) {
 	}
 }
 
+// The servers that answer disagree. A hung server costs the first call a node timeout, and the next call nothing.
+func TestStatusDoesNotLetAHungMinorityDecide(t *testing.T) {
+	for _, run := range locktest.Drivers {
+		for _, n := range []int{3, 5} {
+			run(t, n, func(w *locktest.World) {
+				store(w, locktest.Name, "a", time.Hour, 0)
+				for _, f := range w.Faulty[n/2+1:] {
+					f.Hang()
+				}
+				w.WantDuration(locktest.NodeTimeout, func() { wantStatus(w, w.Locker, redlatch.StateUndecided, "") })
+				w.WantDuration(0, func() { wantStatus(w, w.Locker, redlatch.StateUndecided, "") })
+			})
+		}
+	}
+}
+
+func TestStatusLetsADistantServerDecide(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		store(w, locktest.Name, "a", time.Hour, 1, 2)
+		for _, delay := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond, 900 * time.Millisecond} {
+			w.Faulty[2].Delay(0, delay)
+			w.WantDuration(delay, func() { wantStatus(w, w.Locker, redlatch.StateHeld, "") })
+		}
+	})
+}
+
 func TestStatusAndListSurviveDeadConnections(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Lock(redlatch.WithOwner("a"))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -50,6 +51,52 @@ func TestWatchReportsEachChangeOnce(t *testing.T) {
 		want := []string{`free "" 0 false`, held, `unknown "" 0 true`, held, `held "a" 1 false`, held, held}
 		if got := <-result; !slices.Equal(got, want) {
 			w.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// The lock keeps changing hands, and the two servers that answer disagree in between.
+func TestHungMinorityDoesNotDelayWatch(t *testing.T) {
+	const poll = 250 * time.Millisecond
+	for _, run := range locktest.Drivers {
+		run(t, 3, func(w *locktest.World) {
+			ctx, cancel := context.WithCancel(w.Context())
+			defer cancel()
+			w.Faulty[2].Hang()
+			owners := make(chan string, 100) // more than the test causes
+			go func() {
+				for s := range w.Locker.Watch(ctx, locktest.Name) {
+					owners <- s.Owner
+				}
+			}()
+			for _, leader := range numbered(5) {
+				value := owner.NewSource(leader).Next()
+				w.LoseData(w.Nodes)
+				store(w, locktest.Name, value, time.Hour, 0)
+				time.Sleep(1111 * time.Millisecond)
+				store(w, locktest.Name, value, time.Hour, 1)
+				w.WantWithin(poll, func() {
+					for <-owners != leader {
+					}
+				})
+			}
+		})
+	}
+}
+
+// A server that suddenly answers later than the node timeout does not count as hung for long.
+func TestWatchAdaptsToASlowServer(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
+		defer cancel()
+		store(w, locktest.Name, "a", time.Hour, 1, 2)
+		w.Faulty[2].Delay(0, time.Second)
+		var seen []redlatch.State
+		for s := range w.Locker.Watch(ctx, locktest.Name) {
+			seen = append(seen, s.State)
+		}
+		if want := []redlatch.State{redlatch.StateUndecided, redlatch.StateHeld}; !slices.Equal(seen, want) {
+			w.Errorf("got %v, want %v", seen, want)
 		}
 	})
 }
