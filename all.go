@@ -10,7 +10,6 @@ import (
 
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/scope"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // maxNames is the greatest number of different names in a call of DoAll or HoldAll.
@@ -20,9 +19,10 @@ const maxNames = 10_000
 // does not matter, and duplicates count once. There must be 1 to 10,000 different names. In a Redis Cluster, the names
 // need no common hash tag.
 //
-// Calls of DoAll and HoldAll cannot deadlock with each other. A call tries the locks at the same time. If a lock is
-// taken, the call waits for it in its queue, and meanwhile keeps only the locks whose names sort before it. If DoAll
-// fails, it releases all locks.
+// Calls of DoAll and HoldAll cannot deadlock with each other. A call acquires the lock whose name sorts first, and then
+// tries the other locks at the same time. Of simultaneous calls for the same free names, one thus succeeds, even with
+// [WithNoWait]. If a lock is taken, the call waits for it in its queue, and meanwhile keeps only the locks whose names
+// sort before it. If DoAll fails, it releases all locks.
 //
 // The context of fn is cancelled as soon as one of the locks is lost. Use [FenceOf] for the fencing token of each lock.
 // [WithMaxWait] limits the whole wait. [WithMinHold] and [WithMaxHold] count from the moment at which all locks are
@@ -66,6 +66,9 @@ func (l *Locker) HoldAll(ctx context.Context, names []string, options ...Option)
 //
 // Invariant: a group waits only for a name that sorts after the names of all locks that it holds. So no cycle of groups
 // can wait for each other.
+//
+// A group acquires its first lock before the others, and releases it after the others. Groups with the same names thus
+// compete for the first lock alone, and cannot divide the other locks among themselves.
 type group struct {
 	mutexes []*Mutex       // sorted by name; never empty
 	locks   []*renewedLock // one for each mutex; nil if the lock is not held
@@ -93,82 +96,45 @@ func (l *Locker) newGroup(names []string, options []Option) *group {
 	return g
 }
 
+// A miss is the first lock that a group lacks.
+type miss struct {
+	index int           // the number of locks if the group holds them all
+	err   error         // why the try has failed; nil if the lock was not tried
+	spent time.Duration // how long the try has waited for nodes that have failed
+}
+
 // acquire acquires all locks, or none.
 func (g *group) acquire(ctx context.Context) error {
 	first := g.mutexes[0]
 	start, end := first.clock(), time.Now().Add(first.maxWait)
-	refuse := func(m *Mutex, err error) error {
-		m.notifyLock(ctx, start, nil, false, setOp(pool.Acquire, err))
-		return err
-	}
 	for _, m := range g.mutexes {
 		if err := m.admit(ctx); err != nil {
-			return refuse(m, err)
+			return m.reportFailure(ctx, start, false, err)
 		}
 	}
-	complete := false
+	mayWait := func() bool { return first.tries() > 1 && time.Now().Before(end) }
+	var next miss
 	defer func() { // also runs if a hook panics
-		if !complete {
-			g.releaseFrom(ctx, 0)
-			scope.AwaitCleanup(ctx)
+		if next.index < len(g.locks) {
+			g.giveUp(ctx, next)
 		}
 	}()
-	mayWait := func() bool { return first.tries() > 1 && time.Now().Before(end) }
-	for held := 0; ; {
-		began, spent := time.Now(), time.Duration(0)
-		miss, err := g.try(ctx, held, mayWait())
-		if errors.Is(err, ErrNoQuorum) {
-			spent = time.Since(began)
-		}
-		if lost := g.firstLost(miss); lost < miss {
-			miss, err = lost, g.mutexes[lost].failed(ErrNoQuorum, errTooLate)
-		}
-		if complete = miss == len(g.locks); complete {
-			return nil
-		}
-		m := g.mutexes[miss]
-		if err != nil && (!mayWait() || errors.Is(err, ErrConfig) || ctx.Err() != nil) {
-			return refuse(m, err)
-		}
-		g.releaseFrom(ctx, miss)
-		l, err := m.lockWithin(ctx, max(0, time.Until(end)), spent)
+	for {
+		l, err := g.mutexes[next.index].lockWithin(ctx, time.Until(end), next.spent)
 		if err != nil {
+			next.err = err
 			return err
 		}
-		g.keep(ctx, miss, l)
-		held = miss + 1
+		g.keep(ctx, next.index, l)
+		next = g.try(ctx, next.index+1, mayWait())
+		if next.index == len(g.locks) {
+			return nil
+		}
+		if next.err != nil && (!mayWait() || errors.Is(next.err, ErrConfig) || ctx.Err() != nil) {
+			return g.mutexes[next.index].reportFailure(ctx, start, false, next.err)
+		}
+		g.releaseFrom(ctx, next.index)
 	}
-}
-
-// try tries to acquire the locks from the given index on, without waiting. It returns the index of the first lock that
-// it has not acquired, and the reason. If the caller may wait, try does not overtake waiting goroutines of the Locker,
-// and the reason can be nil.
-func (g *group) try(ctx context.Context, from int, mayWait bool) (miss int, err error) {
-	var mu sync.Mutex
-	miss = len(g.locks)
-	g.mutexes[0].locker.concurrently(from, len(g.locks), func(i int) bool {
-		m := g.mutexes[i]
-		var l *lease
-		var failure error
-		start := m.clock()
-		if !mayWait || !m.locker.line.Awaited(m.key) {
-			if failure = m.admit(ctx); failure == nil {
-				l, _, failure = m.try(ctx, !mayWait)
-			}
-		}
-		if l != nil {
-			m.notifyLock(ctx, start, l, false, nil)
-			g.keep(ctx, i, l)
-			return true
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		if i < miss {
-			miss, err = i, failure
-		}
-		return false
-	})
-	return miss, err
 }
 
 // lockWithin acquires the lock in its queue. The limit is the rest of the maximum wait, and the last argument is the
@@ -176,15 +142,66 @@ func (g *group) try(ctx context.Context, from int, mayWait bool) (miss int, err 
 func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*lease, error) {
 	if m.maxWait != math.MaxInt64 {
 		defer func(whole time.Duration) { m.maxWait = whole }(m.maxWait)
-		m.maxWait = limit
+		m.maxWait = max(0, limit)
 	}
 	if spent == 0 || m.tries() == 1 {
 		return m.lock(ctx, m.tries())
 	}
 	start := m.clock()
 	l, waited, err := (&waitingCall{mutex: m, spent: min(spent, node.MaxPatience)}).wait(ctx, m.tries(), nil)
-	m.notifyLock(ctx, start, l, waited, setOp(pool.Acquire, err))
-	return l, err
+	if err != nil {
+		return nil, m.reportFailure(ctx, start, waited, err)
+	}
+	m.notifyLock(ctx, start, l, waited, nil)
+	return l, nil
+}
+
+// try tries to acquire the locks from the given index on, without waiting. A lock that the group has lost meanwhile also
+// counts as a miss. If the caller may wait, try does not overtake waiting goroutines of the Locker.
+func (g *group) try(ctx context.Context, from int, mayWait bool) miss {
+	began := time.Now()
+	var mu sync.Mutex
+	first := miss{index: len(g.locks)} // guarded by mu
+	g.mutexes[0].locker.concurrently(from, len(g.locks), func(i int) bool {
+		err := g.tryOne(ctx, i, mayWait)
+		if g.locks[i] != nil {
+			return true
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if i < first.index {
+			first = miss{index: i, err: err}
+		}
+		return false
+	})
+	if errors.Is(first.err, ErrNoQuorum) {
+		first.spent = time.Since(began)
+	}
+	for i, k := range g.locks[:first.index] {
+		if k.renewal.CheckClock() {
+			return miss{i, g.mutexes[i].failed(ErrNoQuorum, errTooLate), first.spent}
+		}
+	}
+	return first
+}
+
+// tryOne implements try for the lock with the index i. It also returns nil if it leaves the lock to other goroutines.
+func (g *group) tryOne(ctx context.Context, i int, mayWait bool) error {
+	m := g.mutexes[i]
+	if mayWait && m.locker.line.Awaited(m.key) {
+		return nil
+	}
+	start := m.clock()
+	if err := m.admit(ctx); err != nil {
+		return err
+	}
+	l, _, err := m.try(ctx, !mayWait)
+	if err != nil {
+		return err
+	}
+	m.notifyLock(ctx, start, l, false, nil)
+	g.keep(ctx, i, l)
+	return nil
 }
 
 // keep begins to renew l, the lock with the index i.
@@ -193,14 +210,13 @@ func (g *group) keep(ctx context.Context, i int, l *lease) {
 	g.locks[i].start(ctx, l, nil)
 }
 
-// firstLost returns the index of the first lost lock among the first n locks, or n.
-func (g *group) firstLost(n int) int {
-	for i, k := range g.locks[:n] {
-		if k.renewal.CheckClock() {
-			return i
-		}
+// giveUp releases all locks of a call that has failed with the given miss.
+func (g *group) giveUp(ctx context.Context, last miss) {
+	if errors.Is(last.err, ErrNoQuorum) { // the call has already waited for the nodes
+		ctx = expired(ctx)
 	}
-	return n
+	g.releaseFrom(ctx, 0)
+	scope.AwaitCleanup(ctx)
 }
 
 // releaseFrom releases the held locks from the given index on. Hooks receive the errors.

@@ -2,6 +2,7 @@ package redlatch
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -144,10 +145,23 @@ func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 	l, waited, err := m.acquire(ctx, tries)
 	if err != nil {
 		scope.AwaitCleanup(ctx)
+		return nil, m.reportFailure(ctx, start, waited, err)
+	}
+	m.notifyLock(ctx, start, l, waited, nil)
+	return l, nil
+}
+
+// reportFailure calls the hooks for a call that has not acquired the lock, and returns the error of the call.
+//
+// If ctx has ended, the result matches the error of ctx, whatever the latest answers were: the call might have tried
+// again, and a bare ErrTaken tells the caller to skip its work. Only an invalid configuration fails regardless of ctx.
+func (m *Mutex) reportFailure(ctx context.Context, start time.Time, waited bool, err error) error {
+	if ctx.Err() != nil && !errors.Is(err, ctx.Err()) && !errors.Is(err, ErrConfig) {
+		err = m.failed(append(ended(ctx), err)...)
 	}
 	err = setOp(pool.Acquire, err)
-	m.notifyLock(ctx, start, l, waited, err)
-	return l, err
+	m.notifyLock(ctx, start, nil, waited, err)
+	return err
 }
 
 // Extend resets the lock's time to live to the full expiry. It returns nil if a quorum of the servers still had the

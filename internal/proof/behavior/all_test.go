@@ -266,8 +266,118 @@ func TestDoAllReleasesAfterAPanic(t *testing.T) {
 func TestFreeNamesAreAcquiredConcurrently(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].Delay(time.Millisecond, 0)
-		w.WantDuration(8*time.Millisecond, func() { w.Must(w.Locker.DoAll(w.Context(), numbered(100), nothing)) })
+		w.WantDuration(10*time.Millisecond, func() { w.Must(w.Locker.DoAll(w.Context(), numbered(100), nothing)) })
 	})
+}
+
+// jittery returns a Locker of another process. Each of its requests takes a random time of up to 2 ms in each direction.
+func jittery(w *locktest.World, seed uint64) *redlatch.Locker {
+	var pools []pool.Pool
+	for i, node := range w.Nodes {
+		var mu sync.Mutex
+		random := rand.New(rand.NewPCG(seed, uint64(i)))
+		travel := func() {
+			mu.Lock()
+			d := time.Duration(random.Int64N(int64(2 * time.Millisecond)))
+			mu.Unlock()
+			time.Sleep(d)
+		}
+		pools = append(pools, locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			travel()
+			defer travel()
+			return node.Ask(ctx, req)
+		}))
+	}
+	return redlatch.New(pools...)
+}
+
+func TestOneOfSimultaneousCallsWins(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		replicas := []*redlatch.Locker{jittery(w, 1), jittery(w, 2)}
+		for period := range 100 {
+			var runs atomic.Int32
+			var all sync.WaitGroup
+			for _, l := range replicas {
+				all.Go(func() {
+					l.DoAll(w.Context(), numbered(4), asJob(func() { runs.Add(1) }), redlatch.WithNoWait(), redlatch.WithMinHold(time.Second))
+				})
+			}
+			all.Wait()
+			if runs.Load() != 1 {
+				w.Fatalf("period %d: the job has run %d times, want once", period, runs.Load())
+			}
+			time.Sleep(2 * time.Second)
+		}
+	})
+}
+
+func TestLoserAsksOnlyForTheFirstName(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Must(w.NewProcess().DoAll(w.Context(), abc, asJob(func() {
+			w.WantErr(w.Locker.DoAll(w.Context(), abc, nothing, redlatch.WithNoWait()), redlatch.ErrTaken)
+			w.WantErr(w.Locker.DoAll(w.Context(), abc, nothing, redlatch.WithMaxWait(time.Second)), redlatch.ErrTaken)
+		})))
+		for _, req := range w.Faulty[0].Requests() {
+			if req.Name != "a" {
+				w.Errorf("got a request for %q, want requests for the first name only", req.Name)
+			}
+		}
+	})
+}
+
+// As soon as the first name is free, a call that does not wait acquires all names.
+func TestFirstNameIsReleasedLast(t *testing.T) {
+	for name, use := range map[string]func(w *locktest.World, l *redlatch.Locker){
+		"finished": func(w *locktest.World, l *redlatch.Locker) { w.Must(l.DoAll(w.Context(), abc, nothing)) },
+		"failed": func(w *locktest.World, l *redlatch.Locker) {
+			w.WantErr(l.DoAll(w.Context(), []string{"a", "b", "c", "taken"}, nothing, redlatch.WithNoWait()), redlatch.ErrTaken)
+		},
+		"cancelled": func(w *locktest.World, l *redlatch.Locker) {
+			ctx, cancel := context.WithTimeout(w.Context(), time.Second)
+			defer cancel()
+			w.WantErr(l.DoAll(ctx, []string{"a", "b", "c", "taken"}, nothing), context.DeadlineExceeded)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				store(w, "taken", "another", time.Hour, 0)
+				var checked atomic.Bool
+				use(w, redlatch.New(locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+					if req.Name == "b" {
+						time.Sleep(5 * time.Millisecond)
+					}
+					a, err := w.Nodes[0].Ask(context.WithoutCancel(ctx), req)
+					if req.Name == "a" && req.Op == pool.Release {
+						w.Must(w.Locker.DoAll(w.Context(), abc, nothing, redlatch.WithNoWait()))
+						checked.Store(true)
+					}
+					return a, err
+				})))
+				if !checked.Load() {
+					w.Error("the first name was not released")
+				}
+			})
+		})
+	}
+}
+
+// The server hangs once it has granted the first name. The release of that name costs no second timeout.
+func TestServerHangsAfterTheFirstName(t *testing.T) {
+	for limit, want := range map[time.Duration]time.Duration{0: locktest.Patience, 3500 * time.Millisecond: 3500 * time.Millisecond} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			hang := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+				if e.Kind == redlatch.Acquired {
+					w.Faulty[0].Hang()
+				}
+			})
+			w.WantWithin(want+locktest.NodeTimeout, func() {
+				w.WantErr(w.Locker.DoAll(w.Context(), abc, nothing, hang, redlatch.WithMaxWait(limit)), redlatch.ErrNoQuorum)
+			})
+			w.Faulty[0].Resume()
+			w.Must(w.Locker.Close(w.Context()))
+			wantEmpty(w)
+		})
+	}
 }
 
 func TestHungServerCostsDoAllOneTimeout(t *testing.T) {
@@ -350,8 +460,9 @@ func TestMaxWaitCoversAHungServer(t *testing.T) {
 // A call that can still wait does not let a hung server decide a split vote.
 func TestHungMinorityDoesNotDelayASplitVote(t *testing.T) {
 	for name, call := range map[string]func(w *locktest.World) error{
-		"DoAll":   func(w *locktest.World) error { return w.Locker.DoAll(w.Context(), abc, nothing) },
-		"permits": func(w *locktest.World) error { return w.Locker.Do(w.Context(), "a", nothing, redlatch.WithPermits(2)) },
+		"first name": func(w *locktest.World) error { return w.Locker.DoAll(w.Context(), abc, nothing) },
+		"later name": func(w *locktest.World) error { return w.Locker.DoAll(w.Context(), []string{"A", "a"}, nothing) },
+		"permits":    func(w *locktest.World) error { return w.Locker.Do(w.Context(), "a", nothing, redlatch.WithPermits(2)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {

@@ -39,11 +39,11 @@ var compositeMutants = []mutant{
 	},
 	{
 		"work without last name", "the work begins although the last name is taken",
-		[]edit{{"all.go", "\t\tm := g.mutexes[miss]\n", "\t\tif complete = miss > 0 && miss == len(g.locks)-1; complete {\n\t\t\tg.locks = g.locks[:miss]\n\t\t\treturn nil\n\t\t}\n\t\tm := g.mutexes[miss]\n"}}, 500,
+		[]edit{{"all.go", "\t\tif next.index == len(g.locks) {\n", "\t\tif next.index > 0 && next.index >= len(g.locks)-1 {\n\t\t\tg.locks = g.locks[:next.index]\n"}}, 500,
 	},
 	{
 		"failure keeps a name", "a failed call for several names lets its locks expire instead of releasing them",
-		[]edit{{"all.go", "\t\t\tg.releaseFrom(ctx, 0)\n", "\t\t\tfor _, k := range g.locks {\n\t\t\t\tif k != nil {\n\t\t\t\t\tk.stop()\n\t\t\t\t}\n\t\t\t}\n"}}, 500,
+		[]edit{{"all.go", "\tg.releaseFrom(ctx, 0)\n", "\tfor _, k := range g.locks {\n\t\tif k != nil {\n\t\t\tk.stop()\n\t\t}\n\t}\n"}}, 500,
 	},
 	{
 		"names not sorted", "a call acquires the names in the order of its argument",
@@ -55,13 +55,13 @@ var compositeMutants = []mutant{
 	{
 		"later names kept", "a call keeps the names that sort after the name that it waits for",
 		[]edit{
-			{"all.go", "\t\tg.releaseFrom(ctx, miss)\n", "\t\tif g.locks[miss] != nil {\n\t\t\tg.releaseFrom(ctx, miss)\n\t\t}\n"},
-			{"all.go", "\t\tm := g.mutexes[i]\n", "\t\tif g.locks[i] != nil {\n\t\t\treturn true\n\t\t}\n\t\tm := g.mutexes[i]\n"},
+			{"all.go", "\t\tg.releaseFrom(ctx, next.index)\n", "\t\tif g.locks[next.index] != nil {\n\t\t\tg.releaseFrom(ctx, next.index)\n\t\t}\n"},
+			{"all.go", "\tm := g.mutexes[i]\n", "\tif g.locks[i] != nil {\n\t\treturn nil\n\t}\n\tm := g.mutexes[i]\n"},
 		}, 2000,
 	},
 	{
 		"max wait for each name", "WithMaxWait limits the wait for each name, not the whole wait",
-		[]edit{{"all.go", "\t\tm.maxWait = limit\n", ""}}, 10000,
+		[]edit{{"all.go", "\t\tm.maxWait = max(0, limit)\n", ""}}, 10000,
 	},
 	{
 		"unguarded takeover", "Hold with WithValue counts an outdated key despite the restart guard",

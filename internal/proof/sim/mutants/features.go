@@ -25,7 +25,7 @@ var featureMutants = []mutant{
 	},
 	{
 		"DoAll jumps the queue", "a call for several names overtakes the waiting goroutines of its Locker",
-		[]edit{{"all.go", "if !mayWait || !m.locker.line.Awaited(m.key) {", "if true {"}}, byRootTests,
+		[]edit{{"all.go", "if mayWait && m.locker.line.Awaited(m.key) {", "if false {"}}, byRootTests,
 	},
 	{
 		"DoAll waits for minority", "each try of a call for several names lets a hung server decide a split vote",
