@@ -2,11 +2,13 @@ package soak
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	toxiproxy "github.com/Shopify/toxiproxy/v2"
@@ -35,23 +37,34 @@ func newLink(server string) (*link, error) {
 	var err error
 	for range attempts {
 		l := &link{server: server, addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(minPort+rand.IntN(maxPort-minPort)))}
-		if err = l.open(); err == nil {
+		l.replaceProxy()
+		if err = l.proxy.Start(); err == nil {
 			return l, nil
 		}
 	}
 	return nil, fmt.Errorf("no port for a proxy: %w", err)
 }
 
-// open starts a new proxy that listens on l.addr.
-func (l *link) open() error {
+// replaceProxy gives the link a new proxy for l.addr that has no faults and does not listen yet.
+func (l *link) replaceProxy() {
 	api := toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()) // this API server is never started
 	l.proxy = toxiproxy.NewProxy(api, l.addr, l.addr, l.server)
-	return l.proxy.Start()
 }
 
 // refuse closes all connections and refuses new connections until accept is called.
 func (l *link) refuse() error { l.proxy.Stop(); return nil }
-func (l *link) accept() error { return l.proxy.Start() }
+
+// accept listens again, as soon as the port is free. A child process that is just starting has a copy of the closed
+// listener until it executes its program.
+func (l *link) accept() error {
+	for deadline := time.Now().Add(faultLimit / 2); ; {
+		err := l.proxy.Start()
+		if !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(time.Millisecond) // the kernel does not announce a free port
+	}
+}
 
 // A toxic is toxiproxy's description of a network fault. It affects either the requests or the replies.
 type toxic struct {
@@ -74,7 +87,8 @@ func (l *link) add(t toxic) error {
 // faults from the running proxy instead could hang if a connection broke at the same time.
 func (l *link) clear() error {
 	l.proxy.Stop()
-	return l.open()
+	l.replaceProxy()
+	return l.accept()
 }
 
 // both returns two toxics of the same type, one for each direction.

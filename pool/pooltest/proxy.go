@@ -165,11 +165,15 @@ func (p *Proxy) Refuse() {
 	p.Cut()
 }
 
-// Accept ends the effect of Refuse.
+// Accept ends the effect of Refuse. It tries the port for up to ten seconds, because a child process that another test
+// is just starting has a copy of the closed listener until it executes its program.
 func (p *Proxy) Accept(t testing.TB) {
 	t.Helper()
-	if err := p.listen(); err != nil {
-		t.Fatal(err)
+	deadline := time.Now().Add(10 * time.Second)
+	for err := p.listen(); err != nil; err = p.listen() {
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
 	}
 }
 
