@@ -18,13 +18,12 @@ func AddCleanup(ctx context.Context, done <-chan struct{}, limit time.Duration) 
 	if c == nil || limit <= 0 {
 		return
 	}
-	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.cleanups) == cap(c.cleanups) { // a call can wait for days
-		c.cleanups = slices.DeleteFunc(c.cleanups, func(old cleanup) bool { return closed(old.done) || !now.Before(old.until) })
+		c.cleanups = slices.DeleteFunc(c.cleanups, cleanup.over)
 	}
-	c.cleanups = append(c.cleanups, cleanup{done, now.Add(limit)})
+	c.cleanups = append(c.cleanups, cleanup{done, time.Now().Add(limit)})
 }
 
 // AwaitCleanup waits for the cleanups of the call that ctx belongs to, even if ctx has ended.
@@ -42,7 +41,13 @@ func AwaitCleanup(ctx context.Context) {
 	}
 }
 
+// over reports whether there is nothing to wait for any more.
+func (c cleanup) over() bool { return closed(c.done) || !time.Now().Before(c.until) }
+
 func (c cleanup) await() {
+	if c.over() {
+		return
+	}
 	timer := time.NewTimer(time.Until(c.until))
 	defer timer.Stop()
 	select {

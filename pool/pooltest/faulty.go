@@ -150,6 +150,10 @@ func (f *Faulty) Listen(ctx context.Context, inbox string, up func(), handed fun
 		if drop {
 			return
 		}
+		if delay <= 0 {
+			handed(value)
+			return
+		}
 		select {
 		case <-time.After(delay):
 			handed(value)
