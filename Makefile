@@ -25,7 +25,7 @@ HEAVY_PACKAGES := . $(addprefix ./internal/,line node renewer proof/behavior pro
 heavy = '^($(subst $() ,|,$(HEAVY)))$$'
 
 # All other packages whose tests need only Go.
-OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench internal metrics parity recipes scripts servers soak sqltest))
+OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench internal metrics oldminiredis parity recipes scripts servers soak sqltest))
 
 # The flag for the race detector. It is empty if cgo or a C compiler is missing. In CI, it is always set, so that the
 # tests fail without a compiler.

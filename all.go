@@ -67,8 +67,8 @@ func (l *Locker) HoldAll(ctx context.Context, names []string, options ...Option)
 // Invariant: a group waits only for a name that sorts after the names of all locks that it holds. So no cycle of groups
 // can wait for each other.
 //
-// A group acquires its first lock before the others, and releases it after the others. Groups with the same names thus
-// compete for the first lock alone, and cannot divide the other locks among themselves.
+// A group acquires its first lock before the others. Groups with the same names thus compete for the first lock alone,
+// and cannot divide the other locks among themselves.
 type group struct {
 	mutexes []*Mutex       // sorted by name; never empty
 	locks   []*renewedLock // one for each mutex; nil if the lock is not held
@@ -212,8 +212,10 @@ func (g *group) keep(ctx context.Context, i int, l *lease) {
 
 // giveUp releases all locks of a call that has failed with the given miss.
 func (g *group) giveUp(ctx context.Context, last miss) {
-	if errors.Is(last.err, ErrNoQuorum) { // the call has already waited for the nodes
-		ctx = expired(ctx)
+	if errors.Is(last.err, ErrNoQuorum) { // the call has already waited for silent nodes, so the releases must not
+		over, cancel := context.WithCancel(ctx)
+		cancel()
+		ctx = over
 	}
 	g.releaseFrom(ctx, 0)
 	scope.AwaitCleanup(ctx)

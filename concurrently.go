@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -58,43 +57,25 @@ func (l *servers) borrow(connections int64) {
 	}
 }
 
-// releaseEach calls a function that releases a lock for each of the given locks, and returns the errors. The first lock
-// is released last, so that its next holder finds the other locks free.
-//
-// After an unconfirmed release, the call waits only briefly for the first lock, and the remaining locks are released in
-// the background. A hung server thus costs one timeout.
+// releaseEach calls a function that releases a lock for each of the given locks, and returns the errors. After the first
+// unconfirmed release, the remaining locks are released in the background. A hung server thus costs one timeout.
 func releaseEach(ctx context.Context, locks []*renewedLock, release func(context.Context, *renewedLock) error) []error {
 	if len(locks) == 0 {
 		return nil
 	}
-	first, others := locks[0], locks[1:]
-	l, errs := first.lease.mutex.locker, make([]error, len(others))
-	rest := l.concurrently(0, len(others), func(i int) bool {
-		errs[i] = release(ctx, others[i])
-		return !unconfirmed(errs[i])
+	l, errs := locks[0].lease.mutex.locker, make([]error, len(locks))
+	rest := l.concurrently(0, len(locks), func(i int) bool {
+		errs[i] = release(ctx, locks[i])
+		return errs[i] == nil || errors.Is(errs[i], ErrLost)
 	})
-	if rest < len(others) {
+	if rest < len(locks) {
 		detached := context.WithoutCancel(ctx) // so that hooks do not receive the caller's own context
 		l.background.Go(func() {
-			l.concurrently(rest, len(others), func(i int) bool {
-				release(detached, others[i])
+			l.concurrently(rest, len(locks), func(i int) bool {
+				release(detached, locks[i])
 				return true
 			})
 		})
 	}
-	if slices.ContainsFunc(errs, unconfirmed) {
-		ctx = expired(ctx)
-	}
-	return append(errs, release(ctx, first))
-}
-
-// unconfirmed reports whether the key may still exist after a release with the given result.
-func unconfirmed(err error) bool { return err != nil && !errors.Is(err, ErrLost) }
-
-// expired returns a context that has the values of ctx, and has ended. A release with this context waits briefly for the
-// nodes that answer, and not at all for silent nodes.
-func expired(ctx context.Context) context.Context {
-	ctx, cancel := context.WithTimeout(ctx, 0)
-	cancel()
-	return ctx
+	return errs
 }

@@ -40,6 +40,10 @@
 // starve. Some clients, such as those of redsync, do not join the wait queue. They seldom acquire the lock while other
 // clients wait for notifications.
 //
+// If a call misses the deadline of its context because it had to wait, the lock counts as overloaded for a few seconds.
+// The process then prefers calls that still have time to finish. Calls without a deadline keep their order, and no call
+// fails before its own deadline.
+//
 // # Failures
 //
 // A call returns soon after its context ends, and nothing reads that context afterwards. A call waits up to 3 s for a

@@ -274,6 +274,16 @@ func (m *Mutex) degraded() error {
 	return m.failed(reasons...)
 }
 
+// addEnd returns the error of a call that gives up after the failure err. If ctx has ended, the result also matches the
+// error of ctx, whatever the latest answers were: the call might have tried again, and a bare ErrTaken tells the caller
+// to skip its work. Only an invalid configuration fails regardless of ctx.
+func (m *Mutex) addEnd(ctx context.Context, err error) error {
+	if ctx.Err() == nil || errors.Is(err, ctx.Err()) || errors.Is(err, ErrConfig) {
+		return err
+	}
+	return m.failed(append(ended(ctx), err)...)
+}
+
 // ended returns the error of ctx, followed by context.Cause(ctx) if the two differ. ctx must have ended.
 func ended(ctx context.Context) []error {
 	reasons := []error{ctx.Err()}

@@ -62,8 +62,11 @@ func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
 	if err == nil && m.values != defaultValues() && !m.generatesValues() { // the value must contain the text of WithOwner
 		l, err = m.changeValue(ctx, l, m.values.Next())
 	}
-	m.notifyLock(ctx, start, l, false, setOp(pool.Acquire, err))
-	return l, err
+	if err != nil {
+		return nil, m.reportFailure(ctx, start, false, err)
+	}
+	m.notifyLock(ctx, start, l, false, nil)
+	return l, nil
 }
 
 // changeValue gives the lock l a new value and its full expiry, and returns the lease for that value.

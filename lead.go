@@ -12,7 +12,8 @@ import (
 //
 // If this process loses the lock, Lead cancels the context of fn before another process can become the leader. Lead
 // also cancels the context of fn when the limit of [WithMaxHold] is reached. In both cases, Lead waits for fn to
-// return, and then tries to acquire the lock again.
+// return, and then tries to acquire the lock again. If ctx has ended by then, Lead returns an error that matches both the
+// error of ctx and [ErrLost] or [ErrMaxHold].
 //
 // To find out whether this process is still the leader, fn can call the Err method of its context. This method checks
 // the clock, and returns an error as soon as the lock has expired.
@@ -38,8 +39,11 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 		if c != nil {
 			again = c.locks[0].renewal.Interrupted()
 		}
-		if !again || ctx.Err() != nil {
+		if !again {
 			return err
+		}
+		if ctx.Err() != nil {
+			return m.addEnd(ctx, err)
 		}
 		select {
 		case <-time.After(m.retryDelay(1)):

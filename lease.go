@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/line"
 	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/renewer"
@@ -16,7 +17,8 @@ import (
 type lease struct {
 	round.Claim
 	mutex  *Mutex
-	permit *permit // nil for a plain lock
+	permit *permit    // nil for a plain lock
+	span   *line.Span // of the call that acquires the lock; may be nil if that call has not waited
 
 	// These fields are set when the lock is acquired, and do not change afterwards.
 	id       uint64 // the HoldID of its events; 0 if a Mutex has received the lock from WithValue

@@ -2,7 +2,6 @@ package redlatch
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -123,7 +122,7 @@ func (m *Mutex) Lock(ctx context.Context) error {
 }
 
 // TryLock acquires the lock like [Mutex.Lock], but does not wait. It returns [ErrTaken] if another client holds the
-// lock, and [ErrNoQuorum] if too few servers answer.
+// lock, and [ErrNoQuorum] if too few servers answer. If ctx has ended, the error matches the error of ctx.
 func (m *Mutex) TryLock(ctx context.Context) error {
 	return m.lockCall(ctx, 1)
 }
@@ -152,14 +151,8 @@ func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
 }
 
 // reportFailure calls the hooks for a call that has not acquired the lock, and returns the error of the call.
-//
-// If ctx has ended, the result matches the error of ctx, whatever the latest answers were: the call might have tried
-// again, and a bare ErrTaken tells the caller to skip its work. Only an invalid configuration fails regardless of ctx.
 func (m *Mutex) reportFailure(ctx context.Context, start time.Time, waited bool, err error) error {
-	if ctx.Err() != nil && !errors.Is(err, ctx.Err()) && !errors.Is(err, ErrConfig) {
-		err = m.failed(append(ended(ctx), err)...)
-	}
-	err = setOp(pool.Acquire, err)
+	err = setOp(pool.Acquire, m.addEnd(ctx, err))
 	m.notifyLock(ctx, start, nil, waited, err)
 	return err
 }
@@ -202,7 +195,7 @@ func (m *Mutex) Extend(ctx context.Context) error {
 // have expired.
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
-// have to wait until the lock expires.
+// have to wait until the lock expires. If ctx has cut the wait short, ErrNotReleased comes with the error of ctx.
 func (m *Mutex) Unlock(ctx context.Context) error {
 	call := m.locker.begin(ctx)
 	defer call.End()

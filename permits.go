@@ -13,9 +13,9 @@ import (
 // 1,024. The default, 1, is a plain lock. Each holder has one permit, whose number [Permit] returns.
 //
 // Each permit is a lock of its own, with its own expiry, renewals and fencing tokens. Permit 0 is the plain lock with the
-// same name. While clients use different values of k, the greatest one is the limit. Clients receive permits in the
-// order in which they began to wait. With [WithNoWait], a call fails if no permit is free, or if other clients wait for
-// the free permits.
+// same name. While clients use different values of k, the greatest one is the limit. Clients wait for permits in the
+// same order as for a plain lock. With [WithNoWait], a call fails if no permit is free, or if other clients wait for the
+// free permits.
 //
 // Several permits cannot be used with [Locker.DoAll], [Locker.HoldAll], [WithValue] or [Held.Detach], or with a limited
 // number of tries or a retry delay. Such calls return [ErrConfig].
@@ -79,7 +79,10 @@ var errPermitTries = badConfig("WithPermits does not support a number of tries o
 
 // acquirePermit acquires any of the permits. It also reports whether the call had to wait.
 func (m *Mutex) acquirePermit(ctx context.Context, tries int) (*lease, bool, error) {
-	s := line.Settings{Name: m.key, Timeout: m.timeout(), Random: m.machine.N}
+	s := line.Settings{
+		Name: m.key, Span: line.SpanOf(ctx, 0), Timeout: m.timeout(), Tries: tries, Random: m.machine.N,
+		Permits: m.permits, Seats: min(m.permits, m.locker.connections()),
+	}
 	switch tries {
 	case 1:
 	case math.MaxInt:
@@ -91,13 +94,17 @@ func (m *Mutex) acquirePermit(ctx context.Context, tries int) (*lease, bool, err
 		return nil, false, m.failed(badConfig("this Mutex already holds or waits for a permit: use one Mutex for each permit"))
 	}
 	defer m.endSeeking()
-	asker := &lease{mutex: m}
-	asker.Owner, asker.Value, asker.Lanes = asker, m.values.Next(), m.locker.nodes.NewLanes()
-	c := &permitCall{
-		waitingCall: waitingCall{mutex: m},
-		ticket:      line.Ticket{Claim: &asker.Claim, Request: m.request(pool.Check, asker), Permits: m.permits},
+	c := &permitCall{waitingCall: waitingCall{mutex: m, span: s.Span}}
+	return c.result(m.locker.line.WaitForPermit(ctx, c, s))
+}
+
+// connections returns how many goroutines may ask for the permits of one lock at a time. They must leave connections for
+// renewals and for the application.
+func (l *servers) connections() int {
+	if limit := l.renewals.Gate.Limit; limit > 0 {
+		return max(1, limit/2, limit-max(limit/4, 4))
 	}
-	return c.result(m.locker.line.WaitForPermit(ctx, c, s, &c.ticket))
+	return pool.MaxPermits // the client probably shares its connections between requests, or has no limit
 }
 
 // beginSeeking reports whether a call may acquire a permit. Unlock and Extend would not know which of two permits to use.
@@ -120,13 +127,21 @@ func (m *Mutex) endSeeking() {
 // A permitCall is a call that waits for a permit.
 type permitCall struct {
 	waitingCall
-	ticket line.Ticket
+	ticket *line.Ticket
 }
 
 var _ line.PermitLock = (*permitCall)(nil)
 
+func (c *permitCall) NewTicket() *line.Ticket {
+	m := c.mutex
+	asker := &lease{mutex: m}
+	asker.Owner, asker.Value, asker.Lanes = asker, m.values.Next(), m.locker.nodes.NewLanes()
+	c.ticket = &line.Ticket{Claim: &asker.Claim, Request: m.request(pool.Check, asker), Permits: m.permits}
+	return c.ticket
+}
+
 func (c *permitCall) Select(number int) {
-	c.permit = &permit{number, pool.PermitKey(c.mutex.key, number), &c.ticket}
+	c.permit = &permit{number, pool.PermitKey(c.mutex.key, number), c.ticket}
 }
 
 func (c *permitCall) Refused(ctx context.Context, o *line.Outcome) error {
@@ -138,5 +153,9 @@ func (c *permitCall) Refused(ctx context.Context, o *line.Outcome) error {
 	case o.Ended || o.Unreachable():
 		return m.tallyError(ctx, &o.Tally, ErrNoQuorum)
 	}
-	return m.failed(ErrTaken, fmt.Errorf("all %d permits are taken, or other clients wait for them", m.permits))
+	return c.Taken()
+}
+
+func (c *permitCall) Taken() error {
+	return c.mutex.failed(ErrTaken, fmt.Errorf("all %d permits are taken, or other clients wait for them", c.mutex.permits))
 }

@@ -34,6 +34,9 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 		ctx = context.WithoutCancel(ctx)
 	}
 	defer awaitCleanupIfEnded(ctx)
+	if l.span != nil && !repeated {
+		m.locker.line.Finished(m.key, *l.span, m.machine.Now().Sub(l.acquired))
+	}
 	q := m.request(pool.Release, l)
 	q.HandOver, q.Next, q.Reused = !m.yieldsToPollers() || m.locker.line.HandsOver(m.key), l.Next, l.Reused
 	q.Again, q.RollCall = true, l.Overtook

@@ -52,12 +52,15 @@ const (
 // Status reports whether a client holds the lock with the given name, and which one. It changes nothing. The lock can
 // change hands at any time, so [StateFree] is no permission to act: acquire the lock for that.
 //
-// Status returns when a quorum of the servers agrees. If a quorum has answered but disagrees, Status waits for the other
-// servers, except those that have been silent for the time of [WithNodeTimeout]. A key that expires within 300 ms might
-// only be reserved for a waiting client. Status then waits up to 300 ms, until the key is renewed or gone.
+// Status returns when a quorum of the servers agrees. If a quorum has answered but disagrees, Status waits for each other
+// server until that server has been silent for the node timeout ([WithNodeTimeout]). A key that expires within 300 ms
+// might only be reserved for a waiting client. Status then waits up to 300 ms, until the key is renewed or gone.
 //
 // After an error, the state is [StateUnknown]. The error matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error
-// of ctx. For a lock with several permits, use [Locker.List]. A nil ctx means context.Background.
+// of ctx. A nil ctx means context.Background.
+//
+// Of a lock with several permits, Status describes permit 0 alone. If the Locker has the option [WithPermits], Status
+// returns ErrConfig instead. [Locker.List] reports each permit.
 func (l *Locker) Status(ctx context.Context, name string) (Status, error) {
 	ctx, cancel := l.untilClosed(ctx)
 	defer cancel()

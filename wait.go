@@ -17,6 +17,7 @@ type waitingCall struct {
 	mutex  *Mutex
 	lease  *lease  // the lease of the latest attempt
 	permit *permit // the permit for the next attempt; nil for a plain lock
+	span   line.Span
 	waited bool
 	silent []error // a NodeError for each node that was silent when the context ended a request
 
@@ -39,17 +40,20 @@ func (m *Mutex) wait(ctx context.Context, tries int, l *lease, first *line.Outco
 func (w *waitingCall) wait(ctx context.Context, tries int, first *line.Outcome) (*lease, bool, error) {
 	m := w.mutex
 	var claim *round.Claim
+	var elapsed time.Duration
 	if w.lease != nil {
-		claim = &w.lease.Claim
+		claim, elapsed = &w.lease.Claim, first.Elapsed
+		w.lease.span = &w.span
 		w.record(first)
 	}
+	w.span = line.SpanOf(ctx, elapsed)
 	w.end = time.Now().Add(m.maxWait - w.spent)
 	if tries == math.MaxInt {
 		w.lastTry = w.end
 	}
 	s := line.Settings{
-		Name: m.key, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait, CustomDelays: m.hasCustomDelays(),
-		Shares: m.yieldsToPollers(), Random: m.machine.N,
+		Name: m.key, Span: w.span, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait,
+		CustomDelays: m.hasCustomDelays(), KeepsValue: m.generatesValues(), Shares: m.yieldsToPollers(), Random: m.machine.N,
 	}
 	if m.reusesValues() { // other clients may use the same value, so the value cannot identify a client in the queue
 		return w.result(m.locker.line.Poll(ctx, w, s))
@@ -74,7 +78,7 @@ func (w *waitingCall) Claim() (*round.Claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.lease, l.permit = l, w.permit
+	w.lease, l.permit, l.span = l, w.permit, &w.span
 	return &l.Claim, nil
 }
 

@@ -65,7 +65,7 @@ func permitCommand(r *rand.Rand) []any {
 	}
 	client := r.IntN(5)
 	return recordedCommand(pool.Request{
-		Op: pool.Check, Name: name, Value: fmt.Sprint("client", client), Inbox: "in", Waited: time.Duration(client) * time.Minute,
+		Op: pool.Check, Name: name, Value: fmt.Sprint("client", client), Inbox: "in", Waited: time.Duration(client-2) * time.Minute,
 		Permits: &pool.PermitRequest{
 			Permits: permits, First: permit, Count: r.IntN(permits + 1),
 			Collect: r.IntN(2) == 0, Decline: r.IntN(4) == 0, Leave: r.IntN(4) == 0,
@@ -315,7 +315,7 @@ func queueRequest(r *rand.Rand, name, value string) pool.Request {
 	inboxes := []string{"", "in", "another"}
 	req := pool.Request{
 		Op: pool.Acquire, Name: name, Value: value, Expiry: time.Duration(longMilliseconds) * time.Millisecond,
-		Wait: true, Waited: time.Duration(r.IntN(1_000_000)) * time.Minute,
+		Wait: true, Waited: time.Duration(r.IntN(1_000_000)-500_000) * time.Minute,
 		Again: randomBool(), Inbox: inboxes[r.IntN(3)], ReportNext: randomBool(),
 	}
 	req.Listens = req.Inbox != "" && randomBool()

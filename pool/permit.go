@@ -49,7 +49,8 @@ type PermitAnswer struct {
 	Free  int           // how many of the requested permits are free, even if they are on offer
 	Next  time.Duration // the time until one of them expires or its offer lapses; 0 if unknown
 
-	// Head is the value of the first client in the queue. It is empty unless Place is at least 1.
+	// Head is the value of the first client in the queue. It is empty unless Place is at least 1, or
+	// the request has Leave and a Count of 0. Such a request lets a client read Head without joining.
 	Head string
 
 	// Offers contains the offer to this client, and those that Collect asks for. After a request with

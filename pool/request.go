@@ -80,6 +80,12 @@ type Request struct {
 	// exists. Waited, the time that the client has spent waiting so far, determines the client's
 	// place in the queue. Wait implies Explain. Not every node has a wait queue: see Answer.Place.
 	//
+	// The node orders the queue by its own time minus Waited. A client may state more than it has
+	// waited. If Waited is negative, the client stands behind all clients that begin to wait within
+	// the duration -Waited. Its wait counts from the end of that duration, also for [Overdue], and a
+	// [Waiter] reports 0 until then. Waited does not move a client that is in the queue already,
+	// except that a client of a plain lock joins again when it starts or stops listening.
+	//
 	// A Release with HandOver hands the lock to a client in the queue. The node stores this client's
 	// value in the key, with [Reservation] as the time to live. To keep the lock, the client must
 	// repeat its Acquire before the key expires.

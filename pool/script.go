@@ -31,6 +31,9 @@ var checkText string
 //go:embed scripts/deadline.lua
 var deadlineText string
 
+//go:embed scripts/inbox.lua
+var inboxText string
+
 //go:embed scripts/wait.lua
 var waitText string
 
@@ -71,23 +74,23 @@ var permitText string
 var tokensText = replicaText + infoFieldText + oldFenceText + fenceText
 
 var (
-	acquireScript  = script("014d6a160b2675791814f7025bac51caef87bf9d", acquireText)
+	acquireScript  = script("38d6058b4abc10cc4bc70f0c1dfed6389e9f4298", acquireText)
 	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
 	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
 	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
-	waitScript     = script("e9b8399e5697fe5f93c9b8a79bac7a723e17bf0b", replicaText+deadlineText+waitText)
+	waitScript     = script("d2a51c1441886a29f62b975a95162ef5aa54dcfc", replicaText+deadlineText+inboxText+waitText)
 	handoverScript = script("6e6a53af713afad794ff6719e664f1b294023b7d", unawaitedText+replicaText+deadlineText+handoverText)
 	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
-	permitScript   = script("0acedc861af4f2a94817ab49a683ebe46202dffb", replicaText+permitText)
+	permitScript   = script("15c2f2e769d2265fb95169c9dcc72ac97832530e", replicaText+inboxText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script("30440e70d1b2e0641c1d37baffb81dd51ae7cc4c", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("ff4a46766606ee0db1334ff677c6cb5a38f86150", around(deadlineText+waitText, tokensText+guardText, voteText))
+	voteAcquireScript = script("66a084b7a52c74840e776b8dbb0be5326557129c", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script("d8abdadf5683504f3e59fda59611edd69031c6e8", around(deadlineText+inboxText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script("431cff3303df53e1b84669ec8fafd1019e562b73", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script("4e187a636f1967ea0c2706198cf975647d52cf8a", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script("07486a2b07d9a76b2d7293bb195077f5d7a5a5da", around(voteWaitScript.Text, "", counterTTLText))
+	shortAcquireScript = script("50373383eeaa9c4f27cebfdaf48b97121a78519b", around(voteAcquireScript.Text, "", counterTTLText))
+	shortWaitScript    = script("66236660974cf435ccfb3b617c22706e19f30a80", around(voteWaitScript.Text, "", counterTTLText))
 	shortExtendScript  = script("5ca3204a37f614ed770b9514a90fa4bf67940692", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

@@ -195,6 +195,43 @@ func TestContextEndsBeforeSomeNodesAnswer(t *testing.T) {
 	})
 }
 
+// The context ends while a quorum hangs, before or after these nodes count as silent.
+func TestEndedCallsMatchTheirContext(t *testing.T) {
+	withoutResult := func(_ bool, err error) error { return err }
+	for call, f := range map[string]func(context.Context, *redsync.Mutex) error{
+		"Lock":    func(ctx context.Context, m *redsync.Mutex) error { return m.LockContext(ctx) },
+		"TryLock": func(ctx context.Context, m *redsync.Mutex) error { return m.TryLockContext(ctx) },
+		"Extend":  func(ctx context.Context, m *redsync.Mutex) error { return withoutResult(m.ExtendContext(ctx)) },
+		"Unlock":  func(ctx context.Context, m *redsync.Mutex) error { return withoutResult(m.UnlockContext(ctx)) },
+		"Valid":   func(ctx context.Context, m *redsync.Mutex) error { return withoutResult(m.ValidContext(ctx)) },
+	} {
+		for _, n := range []int{1, 3} {
+			for _, after := range []time.Duration{0, 10 * time.Millisecond, time.Second} {
+				for _, want := range []error{context.DeadlineExceeded, context.Canceled} {
+					inWorld(t, n, func(w *world) {
+						m := w.lock()
+						synctest.Wait()
+						for _, faulty := range w.faulty[n/2:] {
+							faulty.Hang()
+						}
+						ctx, cancel := context.WithCancel(context.Background())
+						defer cancel()
+						if want == context.Canceled {
+							time.AfterFunc(after, cancel)
+						} else {
+							ctx, cancel = context.WithTimeout(ctx, after)
+							defer cancel()
+						}
+						if err := f(ctx, m); !errors.Is(err, want) {
+							w.Errorf("%s on %d nodes, the context ends after %v: got %v, want %v", call, n, after, err, want)
+						}
+					})
+				}
+			}
+		}
+	}
+}
+
 // If the nodes answer only after the lock has expired, Lock returns ErrFailed.
 func TestErrFailedWhenTooLate(t *testing.T) {
 	inWorld(t, 3, func(w *world) {

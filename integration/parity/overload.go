@@ -34,7 +34,8 @@ type goal struct {
 
 var overloadGoals = []goal{
 	{"1.5 times the capacity: finished in time / redsync's", under(deadlines150), true, 1.1, inTimeRatio},
-	{"twice the capacity: finished in time / redsync's", under(deadlines200), true, 1.1, inTimeRatio},
+	{"twice the capacity, one server: finished in time / redsync's", twiceOnOneServer, true, 1.1, inTimeRatio},
+	{"twice the capacity, three servers or polling: the same", twiceElsewhere, true, 1.1, inTimeRatio},
 	{"10 times the capacity: finished in time / redsync's", under(deadlines1000), true, 1, inTimeRatio},
 	{"permits at twice their capacity: finished in time / capacity", under(permits200), true, 0.8, inTimeShare},
 }
@@ -52,6 +53,12 @@ var otherGoals = []goal{
 func under(loads ...load) func(situation) bool {
 	return func(s situation) bool { return slices.Contains(loads, s.Load) }
 }
+
+func twiceOnOneServer(s situation) bool {
+	return s.Load == deadlines200 && s.Deployment == oneServer && !s.polls()
+}
+
+func twiceElsewhere(s situation) bool { return s.Load == deadlines200 && !twiceOnOneServer(s) }
 
 func belowCapacity(s situation) bool { return s.Load.hasDeadlines() && demands[s.Load].share < 1 }
 

@@ -455,7 +455,7 @@ func randomPermitRequest(random *rand.Rand, elapsed time.Duration) pool.Request 
 	client := random.IntN(8)
 	k := 2 + client%3
 	req := seeks(strconv.Itoa(client), []string{"", "in", "in", "unheard"}[client%4], k)
-	req.Waited = elapsed + time.Duration(client)*ms
+	req.Waited = elapsed + time.Duration(client)*ms - time.Duration(random.IntN(3)/2)*3*time.Hour
 	p := req.Permits
 	p.First, p.Count = random.IntN(k), random.IntN(k+1)
 	if p.Leave = random.IntN(4) == 0; !p.Leave {

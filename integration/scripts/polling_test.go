@@ -222,7 +222,7 @@ func TestDeadClientWithoutZREM(t *testing.T) {
 
 // The simulated servers implement the wait queue in Go. They must answer as the scripts do.
 func TestSimulatedQueueAnswersLikeTheScripts(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(24) {
 		inVirtualTime(t, func(w *world) {
 			random, simulated := rand.New(rand.NewPCG(seed, 0)), memory.New()
 			w.listen("in")
@@ -230,11 +230,14 @@ func TestSimulatedQueueAnswersLikeTheScripts(t *testing.T) {
 			go simulated.Listen(w.Context(), "in", func() { close(up) }, func(string) {})
 			<-up
 			holder := "0"
+			waited := []time.Duration{0, 0, time.Minute, -700 * ms, -3 * time.Hour}[:1+seed%2*4]
 			for step := range 120 {
 				time.Sleep(time.Duration(1+random.IntN(1<<random.IntN(9))) * 7 * ms) // no step falls on a deadline
 				client := random.IntN(6)
 				req := again(waits(strconv.Itoa(client), []string{"", "", "in"}[client%3]))
 				req.PollsWithin, req.ReportNext = time.Duration(random.IntN(2))*200*ms, true
+				req.Waited = waited[random.IntN(len(waited))] + time.Duration(step)*us // no two scores are equal
+				req.Listens = req.Listens && random.IntN(4) > 0
 				if random.IntN(3) == 0 {
 					req = handOver(holder, "")
 					req.RollCall = random.IntN(8) == 0

@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"testing"
 	"time"
@@ -221,5 +222,31 @@ func TestReleaseLeavesTheQueue(t *testing.T) {
 		w.wants(pool.Answer{State: pool.Yes}, both)
 		w.wantsKeys()
 		w.wants(pool.Answer{State: pool.Absent}, leaves("d"))
+	})
+}
+
+// Versions of miniredis before 2.23.1 raise an error if a script counts subscribers. The client keeps listening.
+func TestSubscribersCannotBeCounted(t *testing.T) {
+	const old = `local real = redis
+local redis = setmetatable({}, { __index = real })
+function redis.pcall(command, ...)
+	assert(command ~= 'PUBSUB', 'interface conversion')
+	return real.pcall(command, ...)
+end
+`
+	inVirtualTime(t, func(w *world) {
+		wantsReply := func(want, script string, keysAndArgs ...any) {
+			args := append([]any{"EVAL", old + pool.Scripts()[script].Text}, keysAndArgs...)
+			if got, _, err := w.node.Commander().Do(w.Context(), 0, args...); fmt.Sprint(got) != want || err != nil {
+				t.Errorf("%s: got %v, %v, want %s", script, got, err, want)
+			}
+		}
+		w.listen("in")
+		w.wants(acquired, waits("holder", ""))
+		w.join(waits("a", "in"))
+		wantsReply("[0 1499 2 holder  1]", "wait", 2, "k", queueKey, "b", 1500, "in", 0, 90000, "queue listens again")
+		w.wantsQueue("in a", "in b")
+		wantsReply("[1 0 0 1 -1 c]", "permit", 2, permitsKey, offersKey, "c", 2, 0, "in", 0, "listens")
+		w.wantsSeekers("in 2 c")
 	})
 }

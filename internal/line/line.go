@@ -1,6 +1,8 @@
 // Package line contains the code that waits for locks. Within a process, the goroutines that wait for the same lock
-// form a queue. Only the first goroutine in this queue also joins the wait queues on the lock servers. A lock server is
-// called a node.
+// form a queue. Only those that have a seat in this queue also join the wait queues on the lock servers, which are called
+// nodes. A plain lock has one seat, and a lock with permits has at most one for each permit.
+//
+// [waiter.run] is the only loop that waits. Each [kind] of waiting tells it when the next request is due.
 //
 // Invariant: when a goroutine stops waiting, it leaves all wait queues. If it has not acquired the lock, it also
 // releases its keys on all nodes that can be reached.
@@ -22,23 +24,30 @@ type Line struct {
 	closed        <-chan struct{}
 	queue         processQueue
 	subscriptions subscriptions
-	permitWaiters sync.Map // the *permitWaiter for the value of each Ticket that listens
+	permitWaiters sync.Map // the *inbox for the value of each Ticket that listens
 }
 
 // A Client contains what the Lines over one Redis client share. The zero value is ready for use.
 type Client struct {
-	subscriber   subscriber
-	observations observations // of the Lockers whose first node has this client
+	subscriber subscriber
+
+	// These fields belong to the Lockers whose first node has this client.
+	observations observations
+	overloads    overloads
 }
 
 // New returns a Line for a Locker that uses the given nodes and their clients. When the caller closes the given channel, all waiting
 // calls return an error.
 func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
-	return &Line{
+	l := &Line{
 		nodes: nodes, clients: clients, closed: closed,
 		queue:         processQueue{scopes: nodes.Scopes},
 		subscriptions: subscriptions{nodes: nodes, clients: clients},
 	}
+	if len(clients) > 0 {
+		l.queue.overloads = &clients[0].overloads
+	}
+	return l
 }
 
 // Busy reports whether the lock with the given name is probably taken. If it returns true, the caller should call Wait
@@ -95,6 +104,7 @@ type Outcome struct {
 // Settings configures one call that waits for a lock.
 type Settings struct {
 	Name    string
+	Span    Span
 	Expiry  time.Duration
 	Timeout time.Duration // the node timeout
 	Tries   int
@@ -104,7 +114,22 @@ type Settings struct {
 	// queue sends a request after each delay instead of relying on notifications from the nodes.
 	CustomDelays bool
 
+	// KeepsValue means that a new attempt may receive the same value again. The call then never gives up its seat,
+	// because a request to leave the wait queues could arrive late, and release the lock of the new attempt.
+	KeepsValue bool
+
+	Permits int // 0 for a plain lock
+	Seats   int // how many goroutines of the Locker may ask for permits at a time
+
 	Shares bool // from time to time, the call lets polling clients acquire the lock first
 
 	Random func(n time.Duration) time.Duration // returns a random duration from 0 up to n
+}
+
+// queueName returns the name of the call's queue in the process. Each number of permits has its own.
+func (s *Settings) queueName() string {
+	if s.Permits == 0 {
+		return s.Name
+	}
+	return pool.PermitKey(s.Name, s.Permits) + "\x00"
 }

@@ -1,7 +1,6 @@
 package line
 
 import (
-	"math"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
@@ -10,8 +9,10 @@ import (
 // This file decides when a goroutine that waits for a permit asks the nodes, and at which permits they look.
 
 const (
-	// window is how many permits the nodes look at for an ordinary request. A look at all permits is called a scan.
-	window = 8
+	// window is how many permits the nodes look at for an ordinary request. A look at all permits is called a scan, and
+	// needs one request for each scanWindow permits.
+	window     = 8
+	scanWindow = 128
 
 	// front is the last place in the queue from which a client tries a permit that only a minority sees free.
 	front = 2
@@ -23,78 +24,142 @@ const (
 	// On average, a client of redsync also sends one request in passEach.
 	passEach     = 150 * time.Millisecond
 	maxPassDelay = 5 * time.Second
-
-	// maxScanDelay limits the time between two scans of a client that is far back in the queue.
-	maxScanDelay = 10 * time.Second
 )
 
-// nextRequest returns when the goroutine must ask the nodes again. The argument is the end of its latest try or request.
-func (w *permitWaiter) nextRequest(idle time.Time) time.Time {
-	next := w.until
-	earlier := func(at time.Time) {
-		if !at.IsZero() && at.Before(next) {
-			next = at
-		}
+// A permitState tells what a goroutine that waits for a permit needs to do next.
+type permitState int
+
+const (
+	joining     permitState = iota // it is not in the queue, or has not told the nodes that it listens
+	declining                      // it has left the queue for an offer, but the permit was taken
+	following                      // another goroutine of the Locker asks the nodes
+	passing                        // there is no wait queue, so it tries one permit after the other
+	unreachable                    // too few nodes answer
+	inQueue                        // it waits for an offer
+)
+
+// A permitView contains all that decides when a goroutine that waits for a permit asks the nodes again.
+type permitView struct {
+	view
+	state    permitState
+	permits  int
+	failures int           // see permits.failures
+	elapsed  time.Duration // the duration of the latest request
+	idle     time.Time     // when the latest attempt has ended
+	first    time.Time     // since when the goroutine is the first of its Locker
+	scanned  time.Time     // when its latest scan has begun
+}
+
+// next implements [kind].
+func (k *permits) next() plan { return k.permitView().next() }
+
+func (k *permits) permitView() permitView {
+	return permitView{
+		view: k.view, state: k.state(), permits: k.Permits, failures: k.failures, elapsed: k.last.Elapsed,
+		idle: k.idle, first: k.first, scanned: k.scanned,
 	}
-	earlier(w.view.soon)
-	waited := max(0, idle.Sub(w.leads))
+}
+
+func (k *permits) state() permitState {
 	switch {
-	case w.blind() && w.isFirst(): // a pass over all permits must not keep the nodes busy
-		earlier(idle.Add(min(max(waited/4, 4*idle.Sub(w.view.at), 2*minPoll), time.Duration(w.Permits)*passEach, maxPassDelay)))
-	case w.blind():
-	case len(w.tried) > 0: // the client has left the queue for the offer
-		earlier(idle.Add(min(minPoll<<min(w.failures, 8)-minPoll, tryEvery)))
-	case !w.isFirst():
-	case w.asked.Unreachable():
-		earlier(w.view.at.Add(w.lock.RetryDelay(1)))
-	case !w.view.notified:
-		earlier(w.view.at.Add(w.pollDelay(waited)))
-	default:
-		earlier(w.view.at.Add(watchEvery))
-		earlier(w.nextScan())
+	case k.ticket == nil:
+		return joining
+	case k.blind() && k.turn.first:
+		return passing
+	case k.blind():
+		return following
+	case k.listensAs == "":
+		return joining
+	case len(k.tried) > 0:
+		return declining
+	case !k.turn.first:
+		return following
+	case k.last.Unreachable():
+		return unreachable
 	}
-	return next
+	return inQueue
 }
 
-// pollDelay returns the pause of a polling goroutine that has been the first of its Locker for the given time. The pause
-// grows with the square of the number of turns that the permits need to reach the client.
-func (w *permitWaiter) pollDelay(waited time.Duration) time.Duration {
-	delay := max(waited/pollShare, 2*minPoll)
-	if w.view.place <= 1 {
-		return min(delay, maxPoll)
+// next returns when the goroutine must ask the nodes again.
+func (v permitView) next() plan {
+	var at time.Time
+	switch v.state {
+	case joining:
+		at = atOnce
+	case declining:
+		at = v.idle.Add(min(minPoll<<min(v.failures, 8)-minPoll, tryEvery))
+	case passing:
+		at = v.nextPass()
+	case inQueue:
+		at = v.nextLook()
 	}
-	turns := time.Duration(min(1+(w.view.place-1)/w.Permits, 100))
-	return min(min(delay, slowPoll)*turns*turns, max(slowPoll-w.asked.Elapsed, maxPoll))
+	return plan{at: earliest(at, v.soon), retries: v.state == unreachable}
 }
 
-// nextScan returns when the first goroutine of a Locker must look at all permits. Clients further ahead look earlier.
-func (w *permitWaiter) nextScan() time.Time {
-	place := time.Duration(min(max(w.view.place, 1), math.MaxInt16))
-	next := w.scanned.Add(min(place*tryEvery, maxScanDelay))
-	if expiry := w.view.free.Add((place - 1) * expiryEach); !w.view.free.IsZero() && expiry.Before(next) {
-		return expiry
+// waited returns how long the goroutine has been the first of its Locker without receiving a permit.
+func (v permitView) waited() time.Duration { return max(0, v.idle.Sub(v.first)) }
+
+// nextPass returns when to try all permits again. The passes must not keep the nodes busy.
+func (v permitView) nextPass() time.Time {
+	if v.first.After(v.idle) {
+		return atOnce
 	}
-	return next
+	delay := max(v.waited()/4, 4*v.idle.Sub(v.at), 2*minPoll)
+	return v.idle.Add(min(delay, time.Duration(v.permits)*passEach, maxPassDelay))
 }
 
-// request returns the next request to the wait queues, and records a scan or a failed try.
-func (w *permitWaiter) request(last bool) pool.PermitRequest {
-	p := pool.PermitRequest{
-		Permits: w.Permits, Count: min(window, w.Permits), Decline: len(w.tried) > 0, Collect: w.isFirst() && !w.view.notified,
+// nextLook returns when the first goroutine of a Locker must look for offers that it was not told about. If it polls, the
+// pause grows with the square of the number of turns that the permits need to reach the client.
+func (v permitView) nextLook() time.Time {
+	if v.notified {
+		return earliest(v.at.Add(watchEvery), v.nextScan())
 	}
-	if w.failures++; !p.Decline {
-		w.failures = 0
+	delay := max(v.waited()/pollShare, 2*minPoll)
+	if v.place <= 1 {
+		return v.at.Add(min(delay, maxPoll))
+	}
+	turns := time.Duration(min(1+(v.place-1)/v.permits, 100))
+	return v.at.Add(min(min(delay, slowPoll)*turns*turns, max(slowPoll-v.elapsed, maxPoll)))
+}
+
+// nextScan returns when the first goroutine of a Locker must look at all permits. It asks as often as a notified client
+// of a plain lock, and like that client, it lets those further ahead look for an expired key first.
+func (v permitView) nextScan() time.Time {
+	interval := watchEvery
+	if v.place <= 1 {
+		interval = tryEvery
+	}
+	next := v.first.Add(interval)
+	if v.scanned.After(v.first) {
+		next = v.scanned.Add(interval)
+	}
+	if v.free.IsZero() || v.first.After(v.at) { // in the second case, the goroutines ahead have looked since then
+		return next
+	}
+	return earliest(next, v.free.Add(time.Duration(max(v.place-1, 0))*expiryEach))
+}
+
+// scanIsDue reports whether the next request of a goroutine that has joined the queues must look at all permits.
+func (k *permits) scanIsDue() bool {
+	return k.tries.isLast() || (k.turn.first && !time.Now().Before(k.permitView().nextScan()))
+}
+
+// request returns the next request to the wait queues, and counts a failed try.
+func (k *permits) request() pool.PermitRequest {
+	p := pool.PermitRequest{Permits: k.Permits, Count: min(window, k.Permits), Decline: len(k.tried) > 0}
+	p.Collect = k.turn.first && !k.view.notified && !k.view.at.IsZero()
+	if p.Decline {
+		k.failures++
+	} else {
+		k.failures = 0
 	}
 	switch {
-	case w.failures == 1: // the declined permit may be free again, but other permits come first
-		p.First = (w.tried[len(w.tried)-1] + 1 + w.Permits - p.Count) % w.Permits
-	case w.failures == 0 && len(w.pending) > 0: // a minority has offered this permit
-		p.First = w.pending[0].permit % w.Permits
-	case w.failures > 1, p.Count < w.Permits: // a node may keep offering a permit that is taken on the other nodes
-		p.First = int(w.Random(time.Duration(w.Permits)))
-	}
-	if now := time.Now(); last || w.scanNow || w.isFirst() && !now.Before(w.nextScan()) {
-		p.Count, w.scanned = w.Permits, now
+	case k.failures == 1: // the declined permit may be free again, but other permits come first
+		p.First = (k.tried[len(k.tried)-1] + 1 + k.Permits - p.Count) % k.Permits
+	case k.failures == 0 && len(k.offers) > 0: // a minority has offered this permit
+		p.First = k.offers[0].permit
+	case k.failures > 1, p.Count < k.Permits: // a node may keep offering a permit that is taken on the other nodes
+		p.First = int(k.Random(time.Duration(k.Permits)))
 	}
 	return p
 }

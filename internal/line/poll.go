@@ -8,48 +8,77 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Poll tries to acquire the lock until it succeeds, the tries are used up, ctx has ended, or the Locker is closed.
-// Between two tries, it waits for the retry delay. It does not join any wait queue. It returns nil if the lock was
-// acquired.
+// polling is the kind of a goroutine that waits for a plain lock as redsync does: it tries after each retry delay, and
+// joins no queue.
+type polling struct {
+	*waiter
+	begun bool // the call has had its first try
+}
+
+// Poll is like [Line.Wait], but joins no queue.
 func (l *Line) Poll(ctx context.Context, lock Lock, s Settings) error {
-	return l.poll(ctx, lock, s, 1, time.Now().Add(s.MaxWait))
+	w := l.newWaiter(lock, s)
+	w.kind = &polling{waiter: w}
+	return w.run(ctx)
 }
 
-// poll is like Poll, but begins with try number n. After the given deadline, it makes only one more try.
-func (l *Line) poll(ctx context.Context, lock Lock, s Settings, n int, until time.Time) error {
-	var failure error // of the previous try
-	for ; ; n++ {
-		if s.Shares && !l.leaveFree(ctx, until) {
-			return lock.Failed(ctx, failure)
-		}
-		last := n >= s.Tries || !time.Now().Before(until)
-		permanent, err := l.try(ctx, lock, &s, n > 1, last) // the first try sends a plain SET, which usually succeeds
-		if err == nil || permanent || last || ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-			return err
-		}
-		if failure = err; n == 1 {
-			lock.ReportWait(ctx, err)
-		}
-		if !pause(ctx, l.closed, min(lock.RetryDelay(n), time.Until(until))) {
-			return lock.Failed(ctx, err)
-		}
+// mustPoll reports whether a goroutine that waits for a plain lock must leave all queues. This is the case if other
+// clients poll for the lock, and for the last try of a goroutine without a seat.
+func (w *waiter) mustPoll() bool {
+	switch {
+	case w.Permits > 0:
+		return false
+	case w.turn.seated():
+		return w.Shares && w.line.polled(w.Name)
 	}
+	return w.tries.isLast()
 }
 
-// try makes one attempt to acquire the lock. See [pool.Request.Explain] and [Outcome.Permanent] for the flags.
-func (l *Line) try(ctx context.Context, lock Lock, s *Settings, explain, last bool) (permanent bool, err error) {
-	if _, err := lock.Claim(); err != nil {
-		return true, err
+// beginPolling leaves all queues. The next request is that of the next try.
+func (w *waiter) beginPolling(ctx context.Context) {
+	w.leaveNodes(ctx)
+	w.leaveProcess()
+	w.kind, w.turn = &polling{waiter: w, begun: true}, turn{rank: w.Span.since}
+}
+
+// ask implements [kind].
+func (k *polling) ask(ctx context.Context) error {
+	if !k.leaveFree(ctx) {
+		return k.failed(ctx)
 	}
-	q := lock.Request(pool.Acquire)
-	q.Explain, q.Decides = explain, last
-	o := lock.Acquire(ctx, q)
+	if _, err := k.lock.Claim(); err != nil {
+		return err
+	}
+	q := k.lock.Request(pool.Acquire)
+	q.Explain = k.begun // the first try sends a plain SET, which usually succeeds
+	q.Decides = k.tries.isLast()
+	k.begun = true
+	k.last = k.lock.Acquire(ctx, q)
+	return nil
+}
+
+// try implements [kind]. The request of ask has already tried to acquire the lock.
+func (k *polling) try(ctx context.Context) (done bool, err error) {
+	o := &k.last
 	if o.Won {
-		return false, nil
+		return true, nil
 	}
-	l.recordPoller(s.Name, s.Shares, &o.Tally)
-	return o.Permanent, lock.Abort(ctx, &o)
+	k.line.recordPoller(k.Name, k.Shares, &o.Tally)
+	err = k.lock.Abort(ctx, o)
+	ended := ctx.Err() != nil && errors.Is(err, ctx.Err())
+	return ended || o.Permanent || k.tries.isLast(), err
 }
+
+// next implements [kind].
+func (k *polling) next() plan {
+	if !k.begun {
+		return plan{at: atOnce}
+	}
+	return plan{retries: true}
+}
+
+// leave implements [kind]. Each try cleans up after itself.
+func (k *polling) leave(context.Context) {}
 
 // pause waits for the given delay. It returns false if ctx ends or the given channel is closed. The channel may be nil.
 func pause(ctx context.Context, closed <-chan struct{}, delay time.Duration) bool {

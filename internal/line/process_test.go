@@ -139,7 +139,7 @@ func TestQueuedGoroutineWithoutRetryDelay(t *testing.T) {
 		m := w.NewMutex(locktest.WithTries(32), locktest.WithRetryDelay(0))
 		w.WantDuration(31*time.Millisecond, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
 		second := w.StartLock(w.NewMutex(locktest.WithRetryDelay(-1)))
-		time.Sleep(time.Second)
+		time.Sleep(time.Second + time.Millisecond/2) // between two tries: the first in line would ask without any pause
 		w.Must(held.Unlock(w.Context()))
 		w.WantHolder([]*locktest.Waiter{first, second}, 0)
 		w.Must(first.Unlock(w.Context()))

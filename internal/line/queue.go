@@ -1,24 +1,24 @@
 package line
 
 import (
-	"container/list"
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
-// A processQueue contains the goroutines that wait for locks of one Locker, in the order in which they began to wait.
-// For each lock, only the first goroutine sends requests to the nodes.
+// A processQueue contains the goroutines that wait for locks of one Locker, with a [lockQueue] for each lock.
 //
 // A name does not identify a lock, because the client may derive the key from the caller's context. Two goroutines share
 // a queue only if their contexts have the same scope, or if the nodes have reported the same holder to both. Two queues
 // for one lock do no harm: they behave like two processes.
 type processQueue struct {
-	scopes scope.Clients
+	scopes    scope.Clients
+	overloads *overloads
 
 	mu      sync.Mutex
 	byName  map[string]int         // the number of waiting goroutines; guarded by mu
@@ -38,31 +38,6 @@ type members struct {
 	count int
 }
 
-// A lockQueue contains goroutines that wait for the same lock. The mu of the processQueue guards its fields.
-type lockQueue struct {
-	places  list.List // of *place
-	failure error     // the error of the latest attempt
-	values  []string  // the latest unique values that were stored in the lock's key, or are about to be
-}
-
-// front returns the first place. The queue must not be empty.
-func (l *lockQueue) front() *place { return l.places.Front().Value.(*place) }
-
-// maxValues is enough for the current holder, the first waiting goroutine, and the predecessors of both.
-const maxValues = 4
-
-// A place represents one waiting goroutine in a processQueue.
-type place struct {
-	ctx   context.Context
-	first chan struct{} // closed when the goroutine is the first in the queue
-	try   chan struct{} // signals that a polling goroutine should ask the nodes at once; has room for one signal
-
-	// The mu of the processQueue guards these fields.
-	scopedName
-	queue *lockQueue
-	entry *list.Element // in queue.places; nil after the place was removed
-}
-
 // has reports whether goroutines wait for a lock with this name.
 func (q *processQueue) has(name string) bool {
 	q.mu.Lock()
@@ -75,7 +50,7 @@ func (q *processQueue) released(value string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if l := q.byValue[value]; l != nil {
-		signal(l.front().try)
+		signal(l.seated.first().prompt)
 	}
 }
 
@@ -94,20 +69,23 @@ func (q *processQueue) ambiguous(ctx context.Context, name string) bool {
 	return q.byName[name] > 0 && q.byScope[scopedName{name, q.scopes.Of(ctx)}].count == 0
 }
 
-// enter adds a new place to the end of the lock's queue, and returns this place. The last argument is the value of the
-// lock's holder, or "" if that value is unknown.
-func (q *processQueue) enter(ctx context.Context, name, holder string) *place {
+// enter adds a new place to the end of the lock's queue, and returns this place. The last argument is a value that
+// identifies the lock, such as that of its holder, or "".
+func (q *processQueue) enter(ctx context.Context, s *Settings, holder string) *place {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.byName == nil {
 		q.byName, q.byScope, q.byValue = make(map[string]int), make(map[scopedName]members), make(map[string]*lockQueue)
 	}
 	q.regroup()
-	p := &place{ctx: ctx, first: make(chan struct{}), try: make(chan struct{}, 1), scopedName: scopedName{name, q.scopes.Of(ctx)}}
+	p := &place{
+		ctx: ctx, Settings: s, scopedName: scopedName{s.queueName(), q.scopes.Of(ctx)},
+		changed: make(chan struct{}, 1), prompt: make(chan struct{}, 1),
+	}
 	q.add(p, holder)
 	q.remember(p.queue, holder)
-	if first := p.queue.front(); first != p {
-		signal(first.try) // the lock may be free, and p must not wait for the next poll of another goroutine
+	if first := p.queue.seated.first(); first != p {
+		signal(first.prompt) // the lock may be free, and p must not wait for the next poll of another goroutine
 	}
 	return p
 }
@@ -117,17 +95,20 @@ func (q *processQueue) add(p *place, holder string) {
 	m := q.byScope[p.scopedName]
 	switch same := q.byValue[holder]; {
 	case m.queue != nil:
-	case same != nil && same.front().name == p.name:
+	case same != nil && same.seated.first().name == p.name:
 		m.queue = same
 	default:
-		m.queue = new(lockQueue)
+		m.queue = &lockQueue{name: p.Name, seats: max(p.Seats, 1)}
 	}
 	m.count++
 	q.byScope[p.scopedName] = m
 	q.byName[p.name]++
-	p.queue, p.entry = m.queue, m.queue.places.PushBack(p)
-	m.queue.front().promote()
+	m.queue.add(p, q.overloads.of(p.Name))
+	q.assignSeats(m.queue)
 }
+
+// assignSeats brings the seats of l up to date. The caller holds mu.
+func (q *processQueue) assignSeats(l *lockQueue) { l.assignSeats(q.overloads.of(l.name), time.Now()) }
 
 // regroup moves goroutines to other queues if the client has begun to read further context values. A circuit breaker,
 // for example, may have kept all earlier commands from the hook that reads the tenant. The caller holds mu.
@@ -139,39 +120,36 @@ func (q *processQueue) regroup() {
 	q.keys = keys
 	var moved []*place
 	for name, m := range q.byScope {
-		if m.queue.front().scopedName != name { // visit each queue once
+		if m.queue.seated.first().scopedName != name { // visit each queue once
 			continue
 		}
-		for e := m.queue.places.Front(); e != nil; e = e.Next() {
-			if p := e.Value.(*place); q.scopes.Of(p.ctx) != p.scope {
+		for _, p := range m.queue.all() {
+			if q.scopes.Of(p.ctx) != p.scope {
 				moved = append(moved, p)
 			}
 		}
 	}
-	for _, p := range slices.Backward(moved) { // so that no goroutine becomes the first of a queue that it leaves
+	for _, p := range slices.Backward(moved) { // so that no goroutine receives a seat in a queue that it leaves
 		q.remove(p)
 	}
 	for _, p := range moved {
 		q.forget(p.queue, 0) // the values may belong to the lock of p
 		p.scope = q.scopes.Of(p.ctx)
 		q.add(p, "")
+		signal(p.changed)
 	}
 }
 
-// promote lets the goroutine send requests to the nodes. The caller holds the mu of the processQueue.
-func (p *place) promote() {
-	if !p.isFirst() {
-		close(p.first)
+// turnOf returns what the goroutine may do now.
+func (q *processQueue) turnOf(p *place) turn {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	l := p.queue
+	if p.list != &l.seated {
+		return turn{crowded: l.failure != nil || l.len() > p.Permits, refused: l.refused}
 	}
-}
-
-func (p *place) isFirst() bool {
-	select {
-	case <-p.first:
-		return true
-	default:
-		return false
-	}
+	q.assignSeats(l) // p may have become stale
+	return turn{rank: p.rank, first: p == l.seated.first()}
 }
 
 // holderOf returns a value that a node has found in the lock's key, or "".
@@ -184,8 +162,11 @@ func holderOf(t *round.Tally) string {
 	return ""
 }
 
-// recordValues records values that belong to the lock for which p waits.
+// recordValues records values that belong to the lock for which p waits. p may be nil.
 func (q *processQueue) recordValues(p *place, values ...string) {
+	if p == nil {
+		return
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.regroup()
@@ -199,7 +180,7 @@ func (q *processQueue) recordValues(p *place, values ...string) {
 func (q *processQueue) remember(l *lockQueue, value string) {
 	if owner.IsOurs(value) && q.byValue[value] == nil {
 		q.byValue[value], l.values = l, append(l.values, value)
-		q.forget(l, maxValues)
+		q.forget(l, 2+2*l.seats) // enough for the holder, the seated goroutines, and the predecessors of all
 	}
 }
 
@@ -211,12 +192,18 @@ func (q *processQueue) forget(l *lockQueue, keep int) {
 	}
 }
 
-// recordFailure records the error of the latest attempt to acquire the lock. Goroutines further back in the queue send
-// no requests themselves, so they report this error when they give up.
-func (q *processQueue) recordFailure(p *place, err error) {
+// recordFailure records the error of the latest attempt to acquire the lock. Goroutines without a seat send no requests
+// themselves, so they report this error when they give up. The last argument tells whether the nodes have answered.
+func (q *processQueue) recordFailure(p *place, err error, refused bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	p.queue.failure = err
+	l := p.queue
+	if l.failure == nil && l.seats < p.Permits { // see turn.crowded
+		for _, other := range l.all() {
+			signal(other.changed)
+		}
+	}
+	l.failure, l.refused = err, refused
 }
 
 // lastFailure returns the latest error that recordFailure has recorded, or nil if there is none.
@@ -226,23 +213,28 @@ func (q *processQueue) lastFailure(p *place) error {
 	return p.queue.failure
 }
 
-// leave removes the place from its queue. It does nothing if the place was already removed.
-func (q *processQueue) leave(p *place) {
+// leave removes the place from its queue. The last argument tells whether the goroutine has acquired the lock.
+func (q *processQueue) leave(p *place, won bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if l := p.queue; won {
+		l.patientsTurn = q.overloads.of(l.name).presses(p.Span)
+		if l.patientsTurn {
+			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())
+		}
+	}
 	q.remove(p)
 }
 
-// remove implements leave. The caller holds mu.
+// remove removes the place from its queue. The caller holds mu.
 func (q *processQueue) remove(p *place) {
 	l := p.queue
-	if p.entry == nil {
-		return
+	if p == l.seated.first() && p.next() != nil {
+		signal(p.next().changed)
 	}
-	l.places.Remove(p.entry)
-	if p.entry = nil; l.places.Len() > 0 {
-		l.front().promote()
-	} else {
+	p.moveTo(nil)
+	q.assignSeats(l)
+	if l.len() == 0 {
 		q.forget(l, 0)
 	}
 	if q.byName[p.name]--; q.byName[p.name] == 0 {

@@ -40,15 +40,15 @@ func afterFree(t time.Time) time.Time {
 	return t
 }
 
-// leaveFree blocks during the short, recurring period in which the lock is left to polling clients. If the period ends
-// after the given deadline or the deadline of ctx, leaveFree does not wait. It returns false if ctx has ended or the
-// Locker was closed.
-func (l *Line) leaveFree(ctx context.Context, until time.Time) bool {
+// leaveFree blocks a call with Settings.Shares during the short, recurring period in which the lock is left to polling
+// clients. If the call cannot wait until the period ends, leaveFree does not wait. It returns false if ctx has ended or
+// the Locker was closed meanwhile.
+func (w *waiter) leaveFree(ctx context.Context) bool {
 	end := afterFree(time.Now())
-	if deadline, ok := ctx.Deadline(); until.Before(end) || ok && deadline.Before(end) {
-		end = time.Time{}
+	if !w.Shares || earliest(w.tries.until, w.Span.deadline).Before(end) {
+		return true
 	}
-	return pause(ctx, l.closed, time.Until(end))
+	return pause(ctx, w.line.closed, time.Until(end))
 }
 
 // recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait

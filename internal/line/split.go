@@ -58,46 +58,46 @@ func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) 
 // keys that the attempt has set, and whether the client soon asks the nodes again. If possible, the client keeps using
 // the same lock value. The wait queues identify clients by their values, so a client with a new value would have to
 // join them again.
-func (w *waiter) resolve(ctx context.Context) {
-	o := &w.last
+func (k *queued) resolve(ctx context.Context) {
+	o := &k.last
 	base := max(o.Elapsed, minPoll)
-	mine := o.Votes.Yes | w.claim.Granted() // a node may have granted the lock after the attempt had failed
+	mine := o.Votes.Yes | k.claim.Granted() // a node may have granted the lock after the attempt had failed
 	switch {
 	// The lock was granted too late, or without the required fencing token or restart guard.
-	case o.Verdict == quorum.Won, w.line.nodes.Direct && o.NoVote != 0:
-		w.release(ctx, false)
+	case o.Verdict == quorum.Won, k.line.nodes.Direct && o.NoVote != 0:
+		k.release(ctx, false)
 		return
-	case mine == 0 && w.reusable():
+	case mine == 0 && k.reusable():
 		if mayHaveGranted(&o.Tally) {
-			w.askSoon(base)
+			k.askSoon(base)
 		} else {
-			w.splits = 0
+			k.splits = 0
 		}
 		return
 	}
-	standing := standingOf(&o.Tally, w.line.nodes, w.claim.Value, mine)
+	standing := standingOf(&o.Tally, k.line.nodes, k.claim.Value, mine)
 	switch {
-	case !w.reusable():
-		w.release(ctx, false)
-	case standing == leads && w.splits < maxSplits:
-		w.splits++
-		w.view.soon = time.Now().Add(base/2 + w.Random(base))
+	case !k.reusable():
+		k.release(ctx, false)
+	case standing == leads && k.splits < maxSplits:
+		k.splits++
+		k.view.soon = time.Now().Add(base/2 + k.Random(base))
 		return
-	case !w.line.nodes.Release(ctx, w.claim, w.lock.Request(pool.Release), mine, round.RemainingDeadline(w.Timeout, o.Elapsed)):
-		w.release(ctx, false)
+	case !k.line.nodes.Release(ctx, k.claim, k.lock.Request(pool.Release), mine, round.RemainingDeadline(k.Timeout, o.Elapsed)):
+		k.release(ctx, false)
 	}
 	if standing == taken || mine == 0 {
-		w.splits = 0
+		k.splits = 0
 		return
 	}
-	w.askSoon(base)
+	k.askSoon(base)
 }
 
 // askSoon makes the client ask the nodes again after a random delay. Because the delay is random, clients that have
 // split a vote do not all ask again at the same time. The delay grows with each split vote.
-func (w *waiter) askSoon(base time.Duration) {
-	w.splits++
-	w.view.soon = time.Now().Add(base + w.Random(base<<min(w.splits, 8)))
+func (k *queued) askSoon(base time.Duration) {
+	k.splits++
+	k.view.soon = time.Now().Add(base + k.Random(base<<min(k.splits, 8)))
 }
 
 // mayHaveGranted reports whether any node may have granted the lock without its answer reaching the client.
@@ -111,14 +111,14 @@ func mayHaveGranted(t *round.Tally) bool {
 }
 
 // reusable reports whether the next attempt can use the same lock value as the last one. When it is called, acquire
-// requests with this value may still be under way, but all release requests have finished (rule S1 in
-// docs/CONTRIBUTING.md). A node with wait queues accepts an acquire even if the key already holds the value, and resets
+// requests with this value may still be under way, but all release requests have finished.
+// A node with wait queues accepts an acquire even if the key already holds the value, and resets
 // the expiry. A node without wait queues would refuse the acquire, or report success without resetting the expiry. If
 // it is not yet known whether a node supports wait queues, the client reuses the value only if it is sure that it has
 // no key on that node.
-func (w *waiter) reusable() bool {
-	o := &w.last
-	for i, n := range w.line.nodes.All {
+func (k *queued) reusable() bool {
+	o := &k.last
+	for i, n := range k.line.nodes.All {
 		hasNot := o.Votes.No.Has(i) && (!o.Unknown.Has(i) || node.Refused(o.Errs[i]))
 		switch n.Queue() {
 		case node.QueueUnknown:

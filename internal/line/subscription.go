@@ -268,7 +268,7 @@ func (s *subscription) dispatch(message string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r, ok := s.waiters[message]; ok {
-		r.waiter.notify(r.nodes, 0)
+		r.waiter.notify(r.nodes, noPermit)
 	} else if offer, ok := pool.ParseOffer(message); ok && s.waiters[offer.Value].waiter != nil {
 		r = s.waiters[offer.Value]
 		r.waiter.notify(r.nodes, offer.Permit)

@@ -18,10 +18,7 @@ type Ticket struct {
 	Request round.Request // a Check for the lock
 	Permits int
 
-	// These fields do not change after the wait.
-	line    *Line
-	since   time.Time
-	listens bool // the call is registered for notifications
+	line *Line // set before the first request
 
 	// keepsOffer tells when the client has acquired a permit without dropping its offer. It is set after the acquisition,
 	// when another goroutine can already release the permit.
@@ -31,11 +28,9 @@ type Ticket struct {
 // nearby is the longest round trip with which a client may keep its offer until it releases the permit.
 const nearby = pool.Reservation / 10
 
-// join sends p, which makes the client join the wait queues.
-func (t *Ticket) join(ctx context.Context, p pool.PermitRequest, patience time.Duration) Outcome {
-	q, start := t.Request, time.Now()
-	q.Spend(q.Patience - patience)
-	q.Permits, q.Waited, q.Listens = &p, start.Sub(t.since), t.listens
+// join sends q, which makes the client join the wait queues.
+func (t *Ticket) join(ctx context.Context, q round.Request) Outcome {
+	start := time.Now()
 	tally, r := t.line.nodes.Ask(ctx, t.Claim, q)
 	if r != nil && disagree(&tally) { // a node sends no notification about an offer that is part of its answer
 		r.WaitForPeers(ctx, &tally)

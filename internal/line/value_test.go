@@ -30,6 +30,63 @@ func TestOneValueForAllTriesDoesNotQueue(t *testing.T) {
 	})
 }
 
+// After an unanswered acquire, the client repeats its release. After a stall, a server can run such a repetition, or the
+// first copy of a release that was sent twice, after later requests. It must not find the key of the lock then.
+func TestLateReleaseOfSplitVoteSparesTheLock(t *testing.T) {
+	for _, fault := range []string{"unanswered acquire", "resent release"} {
+		t.Run(fault, func(t *testing.T) {
+			locktest.Run(t, 2, func(w *locktest.World) {
+				w.Take(1)
+				var mu sync.Mutex
+				var late []pool.Request // releases that the node has not run yet
+				released, stalls, asks := make(map[string]bool), true, 0
+				node := locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+					mu.Lock()
+					defer mu.Unlock()
+					if req.Op == pool.Release && stalls && released[req.Value] && fault == "unanswered acquire" {
+						late = append(late, req)
+						return pool.Answer{}, pool.ErrClosed
+					}
+					a, err := w.Nodes[0].Ask(ctx, req)
+					if req.Wait {
+						asks++
+					}
+					switch {
+					case req.Wait && asks == 2 && fault == "unanswered acquire":
+						released[req.Value] = false
+						return pool.Answer{}, pool.ErrClosed
+					case req.Op == pool.Release && stalls && fault == "resent release":
+						late, a.Resent = append(late, req), true
+					case req.Op == pool.Release && asks > 2:
+						released[req.Value] = true
+					case req.Op == pool.Acquire:
+						released[req.Value] = false
+					}
+					return a, err
+				})
+				l := redlatch.New(node, w.Nodes[1])
+				g := w.StartLock(l.NewMutex(locktest.Name))
+				time.Sleep(time.Second)
+				mu.Lock()
+				stalls = false
+				mu.Unlock()
+				w.Nodes[1].Clear()
+				<-g.Done
+				w.Must(g.Err)
+				if len(late) == 0 {
+					w.Error("no release is late")
+				}
+				for _, req := range late {
+					w.Nodes[0].Ask(w.Context(), req)
+				}
+				w.WantKeys(g.Value(), g.Value())
+				w.Must(g.Unlock(w.Context()))
+				w.Must(l.Close(context.Background()))
+			})
+		})
+	}
+}
+
 // A waiting client reuses its value if every node that had granted the lock has confirmed the release. Otherwise it
 // uses a new value.
 func TestReleasedValueIsReused(t *testing.T) {

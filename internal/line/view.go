@@ -45,7 +45,8 @@ type view struct {
 	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 
-	poll time.Duration // the delay between two polls of the first client in the queue
+	polls bool          // another client holds the plain lock, and the nodes do not notify this client
+	poll  time.Duration // the delay between two polls of the first client in the queue
 }
 
 // newView summarizes the answers in t. The second argument is the time at which the last answer arrived.

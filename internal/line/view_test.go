@@ -74,7 +74,7 @@ func TestPollDelay(t *testing.T) {
 	for _, test := range []struct{ held, want time.Duration }{
 		{200 * ms, 10 * ms}, {10 * ms, ms}, {time.Hour, 50 * ms},
 	} {
-		w := waiter{holderSince: now.Add(-test.held)}
+		w := queued{holderSince: now.Add(-test.held)}
 		if got := w.pollDelay(now); got != test.want {
 			t.Errorf("same holder for %v: got %v, want %v", test.held, got, test.want)
 		}

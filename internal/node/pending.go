@@ -168,7 +168,7 @@ func (n *Node) newRelease(ctx context.Context, req Pending, times Confirmations,
 }
 
 // Supersede drops the pending releases of the value in req, because the caller is about to send the final release. Such
-// releases remain from split votes, and would repeat the final release after the node has confirmed it.
+// releases remain from earlier tries with the same value, and would repeat the final release after the node has confirmed it.
 func (n *Node) Supersede(ctx context.Context, req pool.Request) {
 	if !n.pending.Load() {
 		return

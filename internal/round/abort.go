@@ -34,13 +34,14 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally
 	r.WaitForRemaining(ctx, &t, until)
 }
 
-// Release sends the release q to the nodes that have granted the lock, and reports whether all of them have confirmed
-// it. If the result is true, no release of the value is under way, so the client can reuse the value.
+// Release sends the release q to the nodes that have granted the lock, and reports whether the client can reuse the
+// value. That requires all of them to confirm the release, and no repetition or copy of it to follow. Such a request could
+// otherwise delete the key of a later grant, after the client has counted that vote.
 func (ns *Nodes) Release(ctx context.Context, c *Claim, q Request, granted quorum.Set, until time.Time) bool {
 	t, r := ns.askSome(ctx, c, q, granted)
 	r.WaitForRemaining(ctx, &t, until)
 	for _, i := range granted.Nodes() {
-		if !t.Counted(i) || t.Err(i) != nil {
+		if !t.Counted(i) || t.Err(i) != nil || c.ledger(i).releasing {
 			return false
 		}
 	}

@@ -105,14 +105,15 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q Request, cal
 	if err == nil && a.State != pool.Yes && a.Resent && c.Owner.Valid() {
 		a.State = pool.Yes // the first copy has deleted the key, and only its reply was lost
 	}
+	q.Reused = q.Reused || mayBeResent
+	rest := owed(l, &q, receiptOf(&q, a, err))
 	if err == nil && c.Lanes != nil {
 		c.update(i, func(l ledger) ledger {
-			l.granted = false
+			l.granted, l.releasing = false, a.Resent || rest.times > 0
 			return l
 		})
 	}
-	q.Reused = q.Reused || mayBeResent
-	owed(l, &q, receiptOf(&q, a, err)).pay(ctx, n, &q)
+	rest.pay(ctx, n, &q)
 	return a, err
 }
 

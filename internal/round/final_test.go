@@ -40,13 +40,29 @@ func TestConfirmedReleaseIsRepeatedOnlyWithTheGuard(t *testing.T) {
 	}
 }
 
+// All tries of the call have one value. The first try leaves pending releases on node 0, which has not answered it.
+func TestFinalReleaseReplacesThoseOfAnEarlierTry(t *testing.T) {
+	locktest.Run(t, 2, func(w *locktest.World) {
+		w.Must(w.Lock().Unlock(w.Context()))
+		time.Sleep(time.Second)
+		w.Faulty[0].Break(2) // the acquire, and its release
+		m := w.Lock(locktest.WithOneValue(), locktest.WithRetryDelay(20*time.Millisecond))
+		w.Sent(0)
+		w.Must(m.Unlock(w.Context()))
+		time.Sleep(time.Minute)
+		if got := w.Sent(0); !slices.Equal(got, []pool.Op{pool.Release}) {
+			w.Errorf("node 0 received %v, want one release", got)
+		}
+	})
+}
+
 type holder struct{}
 
 func (holder) Holds() bool                                  { return true }
 func (holder) Valid() bool                                  { return true }
 func (holder) Observe(context.Context, int, pool.Op, error) {}
 
-// A split vote has left a pending release on node 2. It becomes due while the final release waits for an extension.
+// An earlier try with the same value has left a pending release on node 2. It becomes due while the final release waits for an extension.
 func TestFinalReleaseInABusyLaneReplacesAPendingOne(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		ns := &round.Nodes{Rule: quorum.Majority(quorum.First(3)), Background: new(tasks.Group)}

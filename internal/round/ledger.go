@@ -13,6 +13,10 @@ type ledger struct {
 	key     keyState
 	entry   bool // the value may be in a wait queue
 	granted bool // according to the node's latest answer, the value has the key
+
+	// releasing means that a release may still take effect although the node has confirmed one: the client has sent it
+	// twice, or repeats it in the background.
+	releasing bool
 }
 
 // A keyState tells whether a node may have a key with the value of a ledger.

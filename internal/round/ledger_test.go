@@ -69,7 +69,7 @@ func TestLedgerAfterRequest(t *testing.T) {
 		"joined":             {empty, wait, pool.Answer{State: pool.Other, Place: 2}, nil, queued},
 		"no queue":           {empty, wait, other, nil, empty},
 		"handed over":        {queued, wait, yes, nil, ledger{key: present, granted: true}},
-		"granted after loss": {ledger{key: looming, entry: true}, wait, yes, nil, ledger{looming, true, true}},
+		"granted after loss": {ledger{key: looming, entry: true}, wait, yes, nil, ledger{key: looming, entry: true, granted: true}},
 		"waits for a permit": {empty, permit, pool.Answer{State: pool.Yes, Permits: new(pool.PermitAnswer)}, nil, queued},
 	} {
 		if got := test.before.after(&test.request, test.answer, test.err); got != test.want {

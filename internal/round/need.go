@@ -60,9 +60,20 @@ func (r *Round) undecided(t *Tally) bool {
 	return !t.noQuorumWithout(t.Votes.No &^ r.skipped)
 }
 
-// waitLonger is called after each node timeout. It returns false if the round must give up.
+// firstWait returns how long a round waits before it turns to the skipped nodes. That is a node timeout, but an
+// extension keeps half of its Patience for their answers.
+func (q *Request) firstWait() time.Duration {
+	if q.Op == pool.Extend && q.Patience > 0 {
+		return min(q.Timeout, q.Patience/2)
+	}
+	return q.Timeout
+}
+
+// waitLonger is called after the first wait, and at each multiple of the node timeout. It returns false if the round must
+// give up.
 func (r *Round) waitLonger(t *Tally) bool {
-	left := r.limit() - time.Since(r.start)
+	waited := time.Since(r.start)
+	left := r.limit() - waited
 	if left <= 0 || !r.needs.Load() {
 		return false
 	}
@@ -71,7 +82,7 @@ func (r *Round) waitLonger(t *Tally) bool {
 		again = t.failed()
 	}
 	r.insist(t, again)
-	r.timer.Reset(min(left, r.q.Timeout))
+	r.timer.Reset(min(left, r.q.Timeout-waited%r.q.Timeout))
 	return true
 }
 

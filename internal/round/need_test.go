@@ -104,6 +104,33 @@ func TestRenewalAsksAFailedNodeAgain(t *testing.T) {
 	})
 }
 
+// Node 2 recovers, and node 1 hangs. The lock has less than a node timeout left, which is half of this expiry.
+func TestShortLockIsExtendedOnASkippedNode(t *testing.T) {
+	const expiry = 100 * time.Millisecond
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Faulty[2].Delay(0, time.Hour)
+		m := w.Lock(redlatch.WithExpiry(expiry))
+		time.Sleep(expiry/2 + time.Millisecond)
+		w.Must(w.Locker.NewMutex("other", redlatch.WithExpiry(expiry)).Lock(w.Context())) // node 2 has now failed a recent request
+		synctest.Wait()
+		w.Faulty[2].Delay(0, 0)
+		w.Faulty[1].Hang()
+		w.Must(m.Extend(w.Context()))
+	})
+}
+
+// The first wait ends before node 2 recovers. The lock is still valid after a node timeout, when node 2 works again.
+func TestNearlyExpiredLockAsksAFailedNodeAgain(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		m := w.Lock()
+		time.Sleep(time.Until(m.Until()) - locktest.NodeTimeout*5/4)
+		w.Faulty[1].Hang()
+		w.Faulty[2].Refuse(errRefused)
+		time.AfterFunc(locktest.NodeTimeout*3/4, func() { w.Faulty[2].Refuse(nil) })
+		w.Must(m.Extend(w.Context()))
+	})
+}
+
 func TestBothRoundsOfATokenShareThePatience(t *testing.T) {
 	for delay, want := range map[time.Duration]time.Duration{time.Second: 2 * time.Second, 2 * time.Second: locktest.Patience} {
 		locktest.Run(t, 2, func(w *locktest.World) {

@@ -119,7 +119,7 @@ func (r *Round) decide(ctx context.Context, t *Tally) {
 func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time) {
 	r.timer.Reset(time.Until(until))
 	defer r.timer.Stop()
-	for !t.complete() {
+	for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {
 		a, why := r.next(ctx)
 		switch {
 		case why != answered:
@@ -223,7 +223,7 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
 		q:       q,
 		start:   time.Now(), // the node timeout begins before the first command is sent
 		answers: make(chan answer, room),
-		timer:   time.NewTimer(q.Timeout), // for drivers that exceed the timeout of the request
+		timer:   time.NewTimer(q.firstWait()), // also for drivers that exceed the timeout of the request
 		ctx:     context.WithoutCancel(ctx),
 	}
 }

@@ -69,6 +69,9 @@ func (q *Permits) Serve(s Server, req pool.Request, ttl func(permit int) (time.D
 	if !p.Leave {
 		v.report(p.Collect)
 	}
+	if len(v.Waiting) > 0 && (v.answer.Place > 0 || (p.Leave && p.Count == 0)) {
+		v.answer.Head = v.Waiting[0].Value
+	}
 	return pool.Answer{State: pool.Yes, Permits: &v.answer, NotSubscribed: req.Listens && v.me.Inbox == ""}
 }
 
@@ -218,7 +221,4 @@ func (v *visit) report(collect bool) {
 		}
 	}
 	a.Place = slices.IndexFunc(v.Waiting, v.isMe) + 1
-	if a.Place > 0 {
-		a.Head = v.Waiting[0].Value
-	}
 }

@@ -115,7 +115,8 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 	}
 	if i := q.index(before.Member()); i >= 0 && before.Inbox != me.Inbox && req.Again && !s.ByValue { // the client keeps its place among equals
 		*q = slices.Clone(*q)
-		(*q)[i] = Entry{Inbox: me.Inbox, Value: me.Value, since: (*q)[i].since}
+		(*q)[i] = me
+		slices.SortStableFunc(*q, func(a, b Entry) int { return a.since.Compare(b.since) })
 	}
 	if q.index(me.Member()) < 0 {
 		if req.Again {

@@ -42,7 +42,11 @@ func (s *Server) wait(keys int, args []string) string {
 	if !handed {
 		a = s.ask(req)
 	}
-	req.Inbox, req.Waited = own[2], duration(own[3], time.Microsecond)
+	waited, negative := strings.CutPrefix(own[3], "-")
+	req.Inbox, req.Waited = own[2], duration(waited, time.Microsecond)
+	if negative {
+		req.Waited = -req.Waited
+	}
 	waitqueue.Flags(&req, own[5])
 	subscribed := 1
 	if a.State != pool.Yes && req.Listens && s.listeners(req.Inbox) == 0 {

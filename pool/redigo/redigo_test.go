@@ -270,3 +270,18 @@ func TestWrongPassword(t *testing.T) {
 		t.Errorf("got %v, want the server's error and ErrNotSent", err)
 	}
 }
+
+func TestNegativeWaitJoinsBehindALaterClient(t *testing.T) {
+	addr := pooltest.NewServer(t).Addr()
+	node := opened(t, &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", addr) }})
+	for _, client := range []struct {
+		value  string
+		waited time.Duration
+		place  int
+	}{{"holder", 0, pool.Joined}, {"a", -3 * time.Hour, 1}, {"b", 0, 1}, {"a", 0, 2}} {
+		req := pool.Request{Op: pool.Acquire, Name: "k", Value: client.value, Expiry: time.Hour, Wait: true, Again: true, Waited: client.waited}
+		if a, err := node.Ask(t.Context(), req); a.Place != client.place || err != nil {
+			t.Errorf("%s: got %+v, %v, want the place %d", client.value, a, err, client.place)
+		}
+	}
+}

@@ -17,4 +17,4 @@ if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then
 end
 local owner = redis.call('GET', KEYS[1])
 local ttl = redis.pcall('PTTL', KEYS[1])
-return { 0, type(ttl) == 'number' and ttl or -2, owner }
+return { 0, type(ttl) == 'number' and ttl or -2, owner or '' } -- in old miniredis, the key can be gone

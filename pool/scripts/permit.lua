@@ -22,7 +22,8 @@
 --   next    the milliseconds until one of their keys expires or one of their offers lapses; 0 if unknown
 --   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription, or the test has failed
 --   The pairs are offers. After 'leave', the pair is the dropped offer. Otherwise, this client's open offer is among them.
---   If the client has a place, the last pair is -1 and the value of the first client in the queue.
+--   If the client has a place, or leaves without naming a permit, the last pair is -1 and the value of the first client in
+--   the queue, if there is one.
 --
 -- The script reads only the front of the queue. Its loops are bounded by that front, by the given keys, and by the
 -- offers, of which each permit has at most one.
@@ -54,7 +55,7 @@ end
 if listens and string.find(ARGV[6], 'test') then
 	local receivers = redis.pcall('PUBLISH', inbox, '')
 	reply[4] = type(receivers) == 'number' and receivers > 0 and 1 or 0
-elseif listens and redis.pcall('PUBSUB', 'NUMSUB', inbox)[2] == 0 then
+elseif listens and unsubscribed(inbox) then
 	reply[4] = 0
 end
 local asListener, asPoller = inbox .. ' ' .. permits .. ' ' .. value, ' ' .. permits .. ' ' .. value
@@ -182,7 +183,8 @@ for i = 1, #all, 2 do
 	end
 end
 reply[1] = (not leaves and redis.call('ZRANK', queue, me) or -1) + 1
-if reply[1] > 0 then
-	report(-1, (select(3, parse(redis.call('ZRANGE', queue, 0, 0)[1]))))
+local head = (reply[1] > 0 or (leaves and #KEYS == 2)) and redis.call('ZRANGE', queue, 0, 0)[1]
+if head then
+	report(-1, (select(3, parse(head))))
 end
 return reply

@@ -31,8 +31,12 @@
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
+-- Old versions of miniredis run other commands in the middle of a script. A lock could then stay reserved for a client
+-- that has left, so they get no queue. They lack redis.log, and return a status as a string.
+local atomic = redis.log or type(redis.pcall('PING')) ~= 'string'
+
 local value = ARGV[1]
-local queue = string.find(ARGV[6], 'queue') and KEYS[2]
+local queue = atomic and string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')
 local owner = redis.call('GET', KEYS[1])
 if owner ~= value and string.find(ARGV[6], 'own') then
@@ -50,7 +54,7 @@ local set = redis.pcall('SET', KEYS[1], value, owner == value and 'XX' or 'NX', 
 if set and set.err and (not owner or readonly(set)) then
 	return readonly(set) or set
 end
-if set and set.ok then
+if set and not set.err then
 	if queue and again and not owner then
 		redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. value, ' ' .. value)
 	end
@@ -61,7 +65,7 @@ local heard = 1
 if listens and string.find(ARGV[6], 'test') then
 	local receivers = redis.pcall('PUBLISH', ARGV[3], '')
 	heard = type(receivers) == 'number' and receivers > 0 and 1 or 0
-elseif listens and redis.pcall('PUBSUB', 'NUMSUB', ARGV[3])[2] == 0 then
+elseif listens and unsubscribed(ARGV[3]) then
 	heard = 0
 end
 listens = listens and heard == 1
@@ -71,7 +75,7 @@ local now = redis.pcall('TIME')
 local me = (listens and ARGV[3] or '') .. ' ' .. value
 local joined = queue and now[1] and redis.pcall('ZADD', queue, 'NX', now[1] * 1000000 + now[2] - ARGV[4], me)
 if type(joined) ~= 'number' then
-	return { 0, ttl, 0, owner, '', heard }
+	return { 0, ttl, 0, owner or '', '', heard }
 end
 local lasts = redis.pcall('PTTL', queue)
 if type(lasts) ~= 'number' or lasts < tonumber(ARGV[5]) then
@@ -100,7 +104,7 @@ while true do
 	local inbox = string.match(other, '^(%S*) ')
 	if inbox == '' and listens then
 		before = before + 1
-	elseif inbox == '' or redis.pcall('PUBSUB', 'NUMSUB', inbox)[2] ~= 0 or redis.pcall('ZREM', queue, other) ~= 1 then
+	elseif inbox == '' or not unsubscribed(inbox) or redis.pcall('ZREM', queue, other) ~= 1 then
 		local rank = redis.pcall('ZRANK', queue, me)
 		return { 0, ttl, type(rank) == 'number' and rank + 1 or 1, owner, '', heard }
 	end

@@ -266,7 +266,7 @@ func TestDoAllReleasesAfterAPanic(t *testing.T) {
 func TestFreeNamesAreAcquiredConcurrently(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		w.Faulty[0].Delay(time.Millisecond, 0)
-		w.WantDuration(10*time.Millisecond, func() { w.Must(w.Locker.DoAll(w.Context(), numbered(100), nothing)) })
+		w.WantDuration(9*time.Millisecond, func() { w.Must(w.Locker.DoAll(w.Context(), numbered(100), nothing)) })
 	})
 }
 
@@ -291,24 +291,71 @@ func jittery(w *locktest.World, seed uint64) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
+// Three replicas start a periodic job at the same moment. On three nodes, they can split the vote.
 func TestOneOfSimultaneousCallsWins(t *testing.T) {
-	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
-		replicas := []*redlatch.Locker{jittery(w, 1), jittery(w, 2)}
-		for period := range 100 {
-			var runs atomic.Int32
-			var all sync.WaitGroup
-			for _, l := range replicas {
-				all.Go(func() {
-					l.DoAll(w.Context(), numbered(4), asJob(func() { runs.Add(1) }), redlatch.WithNoWait(), redlatch.WithMinHold(time.Second))
-				})
-			}
-			all.Wait()
-			if runs.Load() != 1 {
-				w.Fatalf("period %d: the job has run %d times, want once", period, runs.Load())
-			}
-			time.Sleep(2 * time.Second)
+	type job = func(context.Context) error
+	orders := [][]string{{"a", "b", "c", "d"}, {"d", "c", "b", "a"}, {"c", "a", "d", "b", "c"}}
+	for name, test := range map[string]struct {
+		most int32 // the greatest number of runs in a period
+		call func(ctx context.Context, l *redlatch.Locker, replica int, fn job) error
+	}{
+		"names in any order": {1, func(ctx context.Context, l *redlatch.Locker, replica int, fn job) error {
+			return l.DoAll(ctx, orders[replica], fn)
+		}},
+		"same first name": {1, func(ctx context.Context, l *redlatch.Locker, replica int, fn job) error {
+			return l.DoAll(ctx, orders[0][:1+replica], fn)
+		}},
+		"permits": {2, func(ctx context.Context, l *redlatch.Locker, _ int, fn job) error {
+			return l.Do(ctx, "a", fn, redlatch.WithPermits(2))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				var replicas []*redlatch.Locker
+				for i := range orders {
+					replicas = append(replicas, jittery(w, uint64(i)).With(redlatch.WithNoWait(), redlatch.WithMinHold(time.Second)))
+				}
+				for period := range 30 {
+					var runs atomic.Int32
+					var all sync.WaitGroup
+					for i, l := range replicas {
+						all.Go(func() { test.call(w.Context(), l, i, asJob(func() { runs.Add(1) })) })
+					}
+					all.Wait()
+					if got := runs.Load(); got < 1 || got > test.most {
+						w.Fatalf("period %d: got %d runs of the job, want 1 to %d", period, got, test.most)
+					}
+					time.Sleep(2 * time.Second)
+				}
+			})
+		})
+	}
+}
+
+// The first name splits no more often than a plain lock, because the nodes receive the same requests.
+func TestFirstNameIsAcquiredLikeAPlainLock(t *testing.T) {
+	for _, limit := range []time.Duration{0, time.Second} {
+		requests := func(call lockingCall) (sent []string) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				for i, f := range w.Faulty {
+					f.Delay(0, time.Duration(1+i)*time.Millisecond)
+				}
+				w.Must(call(w.Context(), w.Locker.With(redlatch.WithMaxWait(limit)), func() {}))
+				for _, req := range w.Faulty[0].Requests() {
+					if req.Name == locktest.Name && req.Op == pool.Acquire {
+						sent = append(sent, fmt.Sprint(req.Explain, req.Wait, req.Expiry))
+					}
+				}
+			})
+			return sent
 		}
-	})
+		got := requests(func(ctx context.Context, l *redlatch.Locker, work func()) error {
+			return l.DoAll(ctx, []string{"z", locktest.Name}, asJob(work))
+		})
+		if want := requests(lockingCalls["Do"]); len(got) == 0 || !slices.Equal(got, want) {
+			t.Errorf("maximum wait %v: got the requests %q, want %q", limit, got, want)
+		}
+	}
 }
 
 func TestLoserAsksOnlyForTheFirstName(t *testing.T) {
@@ -323,42 +370,6 @@ func TestLoserAsksOnlyForTheFirstName(t *testing.T) {
 			}
 		}
 	})
-}
-
-// As soon as the first name is free, a call that does not wait acquires all names.
-func TestFirstNameIsReleasedLast(t *testing.T) {
-	for name, use := range map[string]func(w *locktest.World, l *redlatch.Locker){
-		"finished": func(w *locktest.World, l *redlatch.Locker) { w.Must(l.DoAll(w.Context(), abc, nothing)) },
-		"failed": func(w *locktest.World, l *redlatch.Locker) {
-			w.WantErr(l.DoAll(w.Context(), []string{"a", "b", "c", "taken"}, nothing, redlatch.WithNoWait()), redlatch.ErrTaken)
-		},
-		"cancelled": func(w *locktest.World, l *redlatch.Locker) {
-			ctx, cancel := context.WithTimeout(w.Context(), time.Second)
-			defer cancel()
-			w.WantErr(l.DoAll(ctx, []string{"a", "b", "c", "taken"}, nothing), context.DeadlineExceeded)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			locktest.Run(t, 1, func(w *locktest.World) {
-				store(w, "taken", "another", time.Hour, 0)
-				var checked atomic.Bool
-				use(w, redlatch.New(locktest.PoolFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-					if req.Name == "b" {
-						time.Sleep(5 * time.Millisecond)
-					}
-					a, err := w.Nodes[0].Ask(context.WithoutCancel(ctx), req)
-					if req.Name == "a" && req.Op == pool.Release {
-						w.Must(w.Locker.DoAll(w.Context(), abc, nothing, redlatch.WithNoWait()))
-						checked.Store(true)
-					}
-					return a, err
-				})))
-				if !checked.Load() {
-					w.Error("the first name was not released")
-				}
-			})
-		})
-	}
 }
 
 // The server hangs once it has granted the first name. The release of that name costs no second timeout.

@@ -40,6 +40,7 @@ var obstacles = map[string]func(w *locktest.World){
 		}
 		w.Faulty[0].Delay(0, 5*time.Millisecond)
 	},
+	"guarded": func(w *locktest.World) { w.Locker = w.Locker.With(redlatch.WithRestartGuard(time.Hour)) },
 	"hung":    func(w *locktest.World) { eachNode(w, func(i int) { w.Faulty[i].Hang() }) },
 	"refused": func(w *locktest.World) { eachNode(w, func(i int) { w.Faulty[i].Refuse(io.EOF) }) },
 }
@@ -50,10 +51,10 @@ func eachNode(w *locktest.World, f func(i int)) {
 	}
 }
 
-// eachEnd runs the call with contexts that end at many different moments, by a deadline or by a cancellation with a cause.
+// eachEnd runs the call with contexts that end in each phase of a call, by a deadline or by a cancellation with a cause.
 // If the context has ended before a hook learns of the failure, the error must match the error of the context.
 func eachEnd(w *locktest.World, call func(ctx context.Context, l *redlatch.Locker) error) {
-	for after := 50 * time.Microsecond; after < 40*time.Millisecond; after += 700 * time.Microsecond {
+	for after := 700 * time.Microsecond; after < 40*time.Millisecond; after *= 2 {
 		for _, want := range []error{context.DeadlineExceeded, context.Canceled} {
 			ctx, cancel := endingWith(want, after)
 			failedEarlier := false
@@ -130,6 +131,62 @@ func TestOtherEndedCallsMatchTheirContext(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Lead would begin a new election, but its context ends while the function of the former leader still runs.
+func TestInterruptedLeadMatchesItsContext(t *testing.T) {
+	for _, end := range []error{context.DeadlineExceeded, context.Canceled} {
+		for _, reason := range []error{redlatch.ErrLost, redlatch.ErrMaxHold} {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				ctx, cancel := endingWith(end, time.Minute)
+				defer cancel()
+				w.WantErr(w.Locker.Lead(ctx, locktest.Name, asJob(func() {
+					if reason == redlatch.ErrLost {
+						w.LoseData(w.Nodes)
+					}
+					<-ctx.Done()
+				}), redlatch.WithMaxHold(30*time.Second)), end, reason)
+			})
+		}
+	}
+}
+
+// The context ends while the call waits for a hung quorum to retain the lock of a periodic job.
+func TestEndedRetentionMatchesItsContext(t *testing.T) {
+	for _, name := range []string{"Do", "Lead", "DoAll", "permit"} {
+		for _, end := range []error{context.DeadlineExceeded, context.Canceled} {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				ctx, cancel := endingWith(end, time.Second)
+				defer cancel()
+				hang := func() { eachNode(w, func(i int) { w.Faulty[i].Hang() }) }
+				w.WantErr(lockingCalls[name](ctx, w.Locker.With(redlatch.WithMinHold(time.Minute)), hang), redlatch.ErrNotRetained, end)
+			})
+		}
+	}
+}
+
+// A caller that received an error would repeat the work.
+func TestFinishedWorkIsNoErrorAfterTheContext(t *testing.T) {
+	eachLockingCall(t, func(w *locktest.World, call lockingCall) {
+		ctx, cancel := context.WithCancel(w.Context())
+		defer cancel()
+		w.Must(call(ctx, w.Locker, cancel))
+	})
+}
+
+// One name is taken, and the context ends before another name is granted. The error keeps its other meanings.
+func TestEndedCallStillMatchesErrTaken(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Faulty[0].Delay(time.Millisecond, 0) // so that the call asks for both names before it receives an answer
+		obstacles["taken beside a slow name"](w)
+		ctx, cancel := context.WithTimeout(w.Context(), 10*time.Millisecond)
+		defer cancel()
+		err := lockingCalls["DoAll"](ctx, w.Locker, func() {})
+		w.WantErr(err, context.DeadlineExceeded, redlatch.ErrTaken)
+		if node := new(redlatch.NodeError); !errors.As(err, &node) {
+			w.Errorf("got %q, want a NodeError", err)
+		}
+	})
 }
 
 // A hastyNode ends a scan just before the deadline's own timer fires, like a connection with that deadline.

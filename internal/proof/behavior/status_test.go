@@ -153,6 +153,15 @@ func TestStatusDoesNotLetAHungMinorityDecide(t *testing.T) {
 	}
 }
 
+func TestStatusDescribesPermitZeroAlone(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		store(w, pool.PermitKey(locktest.Name, 1), "a", time.Hour, 0)
+		wantStatus(w, w.Locker, redlatch.StateFree, "")
+		w.Lock(redlatch.WithPermits(2), redlatch.WithOwner("b"))
+		wantStatus(w, w.Locker, redlatch.StateHeld, "b")
+	})
+}
+
 func TestStatusLetsADistantServerDecide(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		store(w, locktest.Name, "a", time.Hour, 1, 2)

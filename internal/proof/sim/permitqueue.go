@@ -61,7 +61,7 @@ func (s *server) offerPermits(t time.Duration, args []any) (any, error) {
 	for _, o := range a.Permits.Offers {
 		reply = append(reply, int64(o.Permit), o.Value)
 	}
-	if a.Permits.Place > 0 {
+	if a.Permits.Head != "" {
 		reply = append(reply, int64(-1), a.Permits.Head)
 	}
 	return reply, nil

@@ -46,7 +46,7 @@ func (n *network) open(t *testing.T, address string, nodeTimeout time.Duration) 
 	n.closed = make(chan struct{})
 	c.Servers[0].options.Dialer = func(ctx context.Context, _, address string) (net.Conn, error) {
 		select {
-		case <-time.After(n.dial):
+		case <-after(n.dial):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -85,7 +85,7 @@ func (n *network) serve(conn net.Conn) {
 		n.commands = append(n.commands, args[0])
 		n.mu.Unlock()
 		select {
-		case <-time.After(n.delays[args[0]]):
+		case <-after(n.delays[args[0]]):
 		case <-n.closed:
 			return
 		}
@@ -239,4 +239,14 @@ func TestShorterTimeoutOfTwoURLs(t *testing.T) {
 	if got, want := timeoutsOf(t, c.Servers[0].client), "1s 2s 4s 5s 30m0s 0s 0s"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+}
+
+// after is like [time.After], but creates no timer that is due at once: in virtual time, that can crash the race detector.
+func after(d time.Duration) <-chan time.Time {
+	if d > 0 {
+		return time.After(d)
+	}
+	due := make(chan time.Time, 1)
+	due <- time.Now()
+	return due
 }

@@ -21,6 +21,9 @@ type slowServer struct {
 }
 
 func (s slowServer) wait(ctx context.Context) error {
+	if s.delay == 0 {
+		return ctx.Err()
+	}
 	select {
 	case <-time.After(s.delay):
 		return nil

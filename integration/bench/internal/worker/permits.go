@@ -66,10 +66,7 @@ func (w *Worker) Share(a ShareArgs, s *Shares) error {
 	}
 	err := all.Wait()
 	*s = Shares{time.Duration(held.Load()), permits.Load(), commands.Load()}
-	closing, stop := context.WithTimeout(context.Background(), 2*time.Second)
-	defer stop()
-	locker.Close(closing) // a backlog of commands can make Close fail, and the figures already show that backlog
-	return errors.Join(err, client.Close())
+	return errors.Join(err, locker.Close(context.Background()), client.Close())
 }
 
 // A commandCounter is a hook of go-redis that receives the number of commands in each call.

@@ -11,7 +11,7 @@ func (m *mutant) needsCompositeCalls() bool {
 var compositeMutants = []mutant{
 	{
 		"one permit too many", "a call can acquire k+1 permits",
-		[]edit{{"permits.go", "Permits: m.permits}", "Permits: m.permits + 1}"}}, 500,
+		[]edit{{"permits.go", "Permits: m.permits, Seats", "Permits: m.permits + 1, Seats"}}, 500,
 	},
 	{
 		"permit number twice", "two permits have the same number",
@@ -23,7 +23,7 @@ var compositeMutants = []mutant{
 	},
 	{
 		"last permit unused", "a call waits although its last permit is free",
-		[]edit{{"permits.go", "Permits: m.permits}", "Permits: m.permits - 1}"}}, 2000,
+		[]edit{{"permits.go", "Permits: m.permits, Seats", "Permits: m.permits - 1, Seats"}}, 2000,
 	},
 	{
 		"permit renews the name", "a renewal extends the plain lock instead of the permit",

@@ -19,8 +19,8 @@ var failoverMutants = []mutant{
 		[]edit{{"internal/node/pending.go", "case r.final && err == nil && a.State == pool.Yes:", "case false:"}}, 20000,
 	},
 	{
-		"split vote released again", "a pending release from a split vote is sent after the node has confirmed the final release",
-		[]edit{{"internal/round/lane.go", "n.Supersede(r.ctx, r.q.Request)", ""}}, 5000,
+		"earlier try released again", "a pending release of an earlier try with the same value is sent after the node has confirmed the final release",
+		[]edit{{"internal/round/lane.go", "n.Supersede(r.ctx, r.q.Request)", ""}}, byRoundTests,
 	},
 	{
 		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",

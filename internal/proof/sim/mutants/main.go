@@ -91,7 +91,7 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	case byScriptTests: // other tests count commands, and the new hash of an edited script costs one more command
 		return findInTests(root, overlay, "^Test(Old|ShortCounter)", "./integration/scripts")
 	case byQueueTests:
-		return findInTests(root, overlay, "Reserved|Dead|RollCall|Starve", "./integration/scripts")
+		return findInTests(root, overlay, queueTests, "./integration/scripts", "./integration/oldminiredis")
 	case byLineTests:
 		return findInTests(root, overlay, "^Test", "./internal/line")
 	case byPoolTests:

@@ -14,7 +14,7 @@ type mutant struct {
 // An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants)
 
 var lockMutants = []mutant{
 	{
@@ -81,7 +81,7 @@ var lockMutants = []mutant{
 		"late vote", "a node's vote counts even if it arrives after the node timeout",
 		[]edit{
 			{"quorum/quorum.go", "case v.Yes.Has(i) || v.No.Has(i):", "case v.Yes.Has(i):\n\tcase yes && v.No.Has(i):\n\t\tv.No &^= 1 << i\n\t\tv.Yes = v.Yes.With(i)\n\tcase v.No.Has(i):"},
-			{"internal/round/round.go", "for !t.complete() {", "for {"},
+			{"internal/round/round.go", "for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {", "for {"},
 		}, 20000,
 	},
 	{
@@ -109,7 +109,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no node timeout", "a call waits for a node for much longer than the node timeout",
-		[]edit{{"internal/round/round.go", "time.NewTimer(q.Timeout)", "time.NewTimer(100 * q.Timeout)"}}, 10000,
+		[]edit{{"internal/round/round.go", "time.NewTimer(q.firstWait())", "time.NewTimer(100 * q.Timeout)"}}, 10000,
 	},
 	{
 		"asks only a majority", "Lock asks only a bare majority of the nodes",
@@ -138,14 +138,13 @@ var lockMutants = []mutant{
 	{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
 		[]edit{
-			{"internal/line/waiter.go", "w.setOvertook(false)\n", "w.last.Won = true\n\t\t\t\tw.lock.ReportWait(ctx, nil)\n"},
-			{"internal/line/waiter.go", "w.failed(ctx)\n\t\t}\n\t}\n}", "w.failed(ctx)\n\t\t}\n\t\tif w.last.Won {\n\t\t\treturn nil\n\t\t}\n\t}\n}"},
+			{"internal/line/queued.go", "c := k.claim\n\tk.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tk.lock.ReportWait(ctx, nil)\n\t\treturn nil\n\t}\n\tc := k.claim\n\tk.listen("},
 			{"wait.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
 		}, 1000,
 	},
 	{
 		"no polling", "the first client in a wait queue asks the nodes only after a notification, or when the key must have expired",
-		[]edit{{"internal/line/waiter.go", "if !counts || w.try >= w.Tries || !w.skipsTry() {", "if !counts || w.try >= w.Tries || w.view.place == 0 {"}}, 10000,
+		[]edit{{"internal/line/queued.go", "!k.view.skipsTry(k.CustomDelays)}", "k.view.place == 0}"}}, 10000,
 	},
 	{
 		"stays in the queue", "a client that stops waiting remains in the nodes' wait queues",
@@ -153,7 +152,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"votes not released", "after a split vote, no client releases its votes",
-		[]edit{{"internal/line/split.go", "case standing == leads && w.splits < maxSplits:", "case true:"}}, 10000,
+		[]edit{{"internal/line/split.go", "case standing == leads && k.splits < maxSplits:", "case true:"}}, 10000,
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
@@ -221,7 +220,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
-		[]edit{{"internal/line/waiter.go", "q := w.lock.Request(pool.Acquire)\n", "q := w.lock.Request(pool.Acquire)\n\tq.Guard = 0\n"}}, 20000,
+		[]edit{{"internal/line/queued.go", "q := k.lock.Request(pool.Acquire)\n", "q := k.lock.Request(pool.Acquire)\n\tq.Guard = 0\n"}}, 20000,
 	},
 	{
 		"retained by a minority", "Do returns nil if any node retains the lock",

@@ -8,16 +8,16 @@ var outcomeMutants = []mutant{
 		[]edit{{"all.go", "\tfor {\n\t\tl, err :=", "\tif next = g.try(ctx, 0, mayWait()); next.index == len(g.locks) {\n\t\treturn nil\n\t}\n\tif !mayWait() {\n\t\treturn first.reportFailure(ctx, start, false, next.err)\n\t}\n\tg.releaseFrom(ctx, next.index)\n\tfor {\n\t\tl, err :="}}, byRootTests,
 	},
 	{
-		"first name released early", "the next holder of the first name finds the other names taken",
-		[]edit{{"concurrently.go", "locks[0], locks[1:]", "locks[len(locks)-1], locks[:len(locks)-1]"}}, byRootTests,
-	},
-	{
 		"DoAll waits twice", "a hung server costs a failed call for several names a second timeout",
-		[]edit{{"all.go", "\t\tctx = expired(ctx)\n", ""}}, byRootTests,
+		[]edit{{"all.go", "\t\tctx = over\n", "\t\t_ = over\n"}}, byRootTests,
 	},
 	{
 		"deadline not in error", "a call that its context has ended returns a bare ErrTaken",
-		[]edit{{"mutex.go", "\t\terr = m.failed(append(ended(ctx), err)...)\n", ""}}, byRootTests,
+		[]edit{{"mutex.go", "m.addEnd(ctx, err)", "err"}}, byRootTests,
+	},
+	{
+		"Lead hides its deadline", "Lead returns a bare ErrLost although only its context keeps it from a new election",
+		[]edit{{"lead.go", "m.addEnd(ctx, err)", "err"}}, byRootTests,
 	},
 	{
 		"Status waits for minority", "Status, Watch and List let a hung server decide",

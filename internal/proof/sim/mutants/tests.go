@@ -18,6 +18,9 @@ const (
 	byRootTests  // the tests of package redlatch, in the root and in internal/proof/behavior
 )
 
+// queueTests matches the tests that byQueueTests stands for.
+const queueTests = "Reserved|Dead|RollCall|Starve|Permit|Offer|Frozen|NegativeWait|Subscribers|NoWaitQueue|LikeTheScript"
+
 var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)
 
 // findInTests is like [mutant.find], but runs the tests of a package that match the pattern. It returns the name of a

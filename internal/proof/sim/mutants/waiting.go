@@ -18,7 +18,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		"poll never announced", "a polling client starves while other clients take turns",
-		[]edit{{"internal/line/waiter.go", "q.Waited >= pool.Overdue", "false"}}, byLineTests,
+		[]edit{{"internal/line/queued.go", "q.Waited >= pool.Overdue", "false"}}, byLineTests,
 	},
 	{
 		"redsync unnoticed", "calls without the settings of the drop-in starve clients of redsync",
@@ -26,7 +26,15 @@ var waitingMutants = []mutant{
 	},
 	{
 		"witness leaves the queue", "a process that has seen a holder of redsync is starved by those that have not",
-		[]edit{{"internal/line/waiter.go", "return w.Shares && w.line.polled", "return w.line.polled"}}, byLineTests,
+		[]edit{{"internal/line/poll.go", "return w.Shares && w.line.polled", "return w.line.polled"}}, byLineTests,
+	},
+	{
+		"value reused after repeat", "a repeated release of a split vote deletes the key of a later grant with the same value",
+		[]edit{{"internal/round/account.go", "a.Resent || rest.times > 0", "a.Resent"}}, byLineTests,
+	},
+	{
+		"value reused after resend", "the first copy of a resent release deletes the key of a later grant with the same value",
+		[]edit{{"internal/round/account.go", "a.Resent || rest.times > 0", "rest.times > 0"}}, byLineTests,
 	},
 	{
 		"late entry stays", "a request that was overtaken leaves an entry in the wait queue of a single node",

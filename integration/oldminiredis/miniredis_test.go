@@ -1,0 +1,131 @@
+// Package oldminiredis tests the oldest supported version of miniredis, which a program gets if its import path lacks
+// "/v2". This version has no Pub/Sub, its scripts are not atomic, and their commands reply in other forms.
+//
+// The tests use the real clock, because this version serves only TCP. Its keys never expire, so a key that a call leaves
+// behind blocks all other calls.
+package oldminiredis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/alicebob/miniredis"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/goredis"
+	"github.com/redlatch/redlatch/redsync"
+	dropinpool "github.com/redlatch/redlatch/redsync/redis/goredis/v9"
+)
+
+// patience is longer than any pause of a busy machine.
+const patience = time.Minute
+
+func start(t *testing.T) *miniredis.Miniredis {
+	server, err := miniredis.Run()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Close)
+	return server
+}
+
+func connect(t *testing.T, server *miniredis.Miniredis) *redis.Client {
+	client := redis.NewClient(&redis.Options{Addr: server.Addr(), ReadTimeout: patience})
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+// A turn runs the work while it holds a lock. Afterwards, no command is under way, because that would make the Close
+// method of this server hang.
+type turn func(ctx context.Context, client *redis.Client, work func(context.Context) error) error
+
+func newLocker(client *redis.Client) *redlatch.Locker {
+	return redlatch.New(goredis.NewPool(client)).With(redlatch.WithExpiry(time.Hour), redlatch.WithNodeTimeout(patience))
+}
+
+func do(options ...redlatch.Option) turn {
+	return func(ctx context.Context, client *redis.Client, work func(context.Context) error) error {
+		l := newLocker(client)
+		return errors.Join(l.Do(ctx, "job", work, options...), l.Close(ctx))
+	}
+}
+
+func doAll(ctx context.Context, client *redis.Client, work func(context.Context) error) error {
+	l := newLocker(client)
+	return errors.Join(l.DoAll(ctx, []string{"a", "b", "c"}, work), l.Close(ctx))
+}
+
+func dropIn(ctx context.Context, client *redis.Client, work func(context.Context) error) error {
+	rs := redsync.New(dropinpool.NewPool(client))
+	m := rs.NewMutex("job", redsync.WithExpiry(time.Hour), redsync.WithTries(1000))
+	if err := m.LockContext(ctx); err != nil {
+		return err
+	}
+	failure := work(ctx)
+	_, err := m.UnlockContext(ctx)
+	return errors.Join(failure, err, rs.Redlatch().Close(ctx))
+}
+
+func TestClientsTakeTurns(t *testing.T) {
+	for name, kind := range map[string]struct {
+		turn    turn
+		holders int32
+	}{
+		"drop-in":       {dropIn, 1},
+		"plain lock":    {do(), 1},
+		"permits":       {do(redlatch.WithPermits(2)), 2},
+		"several names": {doAll, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := start(t)
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			var holders atomic.Int32
+			work := func(context.Context) error {
+				defer holders.Add(-1)
+				if got := holders.Add(1); got > kind.holders {
+					return fmt.Errorf("got %d holders, want at most %d", got, kind.holders)
+				}
+				time.Sleep(100 * time.Millisecond) // makes the other clients wait until they are overdue
+				return nil
+			}
+			var callers sync.WaitGroup
+			for range 4 {
+				client := connect(t, server)
+				for range 2 {
+					callers.Go(func() {
+						if err := kind.turn(ctx, client, work); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+			}
+			callers.Wait()
+		})
+	}
+}
+
+func TestServerKeepsNoWaitQueue(t *testing.T) {
+	server := start(t)
+	node := goredis.NewPool(connect(t, server))
+	req := pool.Request{Op: pool.Acquire, Name: "job", Value: "holder", Expiry: time.Hour, Wait: true, Again: true}
+	if got, err := node.Ask(t.Context(), req); got != (pool.Answer{State: pool.Yes}) || err != nil {
+		t.Errorf("the lock is free: got %+v, %v, want Yes", got, err)
+	}
+	req.Value = "waiter"
+	want := pool.Answer{State: pool.Other, Owner: "holder", TTL: time.Hour}
+	if got, err := node.Ask(t.Context(), req); got != want || err != nil {
+		t.Errorf("the lock is taken: got %+v, %v, want %+v", got, err, want)
+	}
+	if keys := server.Keys(); len(keys) != 1 {
+		t.Errorf("got the keys %q, want only the lock", keys)
+	}
+}

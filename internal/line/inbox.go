@@ -1,0 +1,78 @@
+package line
+
+import (
+	"context"
+
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// A notice is the hint of some nodes that they have handed the lock to a goroutine, or have offered a permit to it.
+type notice struct {
+	nodes  quorum.Set
+	permit int // or noPermit
+}
+
+// noPermit stands for a notification that contains only the value of the goroutine.
+const noPermit = -1
+
+// An inbox receives the notifications for one goroutine.
+type inbox struct {
+	listensAs string   // the value that is registered for notifications, or ""
+	notices   []notice // received since the latest request
+
+	// These channels are nil until the goroutine first listens. They have room for the notifications that arrive while it
+	// asks the nodes. If one is full, further signals can be dropped, because the buffered ones cause a new request.
+	incoming chan notice
+	again    chan struct{} // signals that a subscription has begun or ended
+}
+
+// listen registers the goroutine for the notifications about the given value, unless it is registered.
+func (w *waiter) listen(ctx context.Context, value string) {
+	if w.listensAs != "" {
+		return
+	}
+	if w.incoming == nil {
+		w.incoming, w.again = make(chan notice, 4*len(w.line.nodes.All)), make(chan struct{}, 1)
+	}
+	w.listensAs = value
+	w.line.subscriptions.add(w.line.nodes.Scopes.Watch(ctx), w, value)
+}
+
+// stopListening undoes listen.
+func (w *waiter) stopListening() {
+	if w.listensAs != "" {
+		w.line.subscriptions.remove(w.listensAs)
+		w.listensAs = ""
+	}
+	w.takeNotices()
+}
+
+// checkSubscriptions reports each node whose latest answer says that it has no subscription.
+func (w *waiter) checkSubscriptions() {
+	for i, a := range w.last.Answers {
+		if a.NotSubscribed {
+			w.line.subscriptions.lost(i)
+		}
+	}
+}
+
+// takeNotices empties the inbox, and returns its contents.
+func (in *inbox) takeNotices() []notice {
+	notices := in.notices
+	for len(in.incoming) > 0 {
+		notices = append(notices, <-in.incoming)
+	}
+	in.notices = nil
+	return notices
+}
+
+// notify implements [notifiable]. Any goroutine may call it.
+func (in *inbox) notify(nodes quorum.Set, permit int) {
+	select {
+	case in.incoming <- notice{nodes, permit}:
+	default:
+	}
+}
+
+// askAgain implements [notifiable]. Any goroutine may call it.
+func (in *inbox) askAgain() { signal(in.again) }

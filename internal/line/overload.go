@@ -1,0 +1,141 @@
+package line
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A fair queue serves the call that has waited longest. If the lock is overloaded, that call is about to miss its
+// deadline, so no call finishes in time. A process notices this when one of its calls misses its deadline. For a while,
+// calls with similar time limits are then "pressed": they are served while they have time left, and not in the order of
+// arrival. All other calls are "patient", and keep their order. [lockQueue] chooses between the two sorts.
+const (
+	// An overload lasts for calm, plus one time limit, after the latest miss.
+	calm = 2 * time.Second
+
+	// Serving out of order can itself cause misses. So after maxOverload, plus one time limit, the process tries the
+	// order of arrival again.
+	maxOverload = 8 * time.Second
+
+	// maxShare is how many patient calls of other processes the pressed calls of one process count as.
+	maxShare = 4
+)
+
+// A Span is the time from the start of a call to the deadline of its context.
+type Span struct {
+	since    time.Time
+	deadline time.Time // zero if the call has none
+}
+
+// SpanOf returns the Span of a call that has begun the given time ago.
+func SpanOf(ctx context.Context, elapsed time.Duration) Span {
+	deadline, _ := ctx.Deadline()
+	return Span{time.Now().Add(-elapsed), deadline}
+}
+
+func (s Span) limit() time.Duration { return s.deadline.Sub(s.since) }
+
+// fresh reports whether the call has used less than a quarter of its time.
+func (s Span) fresh(now time.Time) bool { return now.Sub(s.since) < s.limit()/4 }
+
+// halfway returns when the call has used half of its time.
+func (s Span) halfway() time.Time { return s.since.Add(s.limit() / 2) }
+
+// missed reports whether the call has a deadline that has passed.
+func (s Span) missed(now time.Time) bool { return !s.deadline.IsZero() && !now.Before(s.deadline) }
+
+// An overload is a period in which the calls for one lock miss their deadlines. The zero value presses no call.
+type overload struct {
+	start, until time.Time
+	limit        time.Duration // the longest time limit that a call has missed
+
+	// since is how long the pressed calls have waited as a group. They claim this time in the queues of the nodes.
+	// Otherwise, none of them would stay there long enough to get past the patient calls of other processes.
+	since time.Time
+}
+
+// presses reports whether the call is pressed.
+func (o overload) presses(s Span) bool {
+	return !s.deadline.IsZero() && s.since.Before(o.until) && s.limit()/2 <= o.limit
+}
+
+// afterMiss returns the overload after the call has missed its deadline.
+func (o overload) afterMiss(s Span, now time.Time) overload {
+	if !s.since.Before(o.until) {
+		o = overload{start: now, since: s.since}
+	}
+	o.limit = max(o.limit, s.limit())
+	o.until = earliest(now.Add(calm), o.start.Add(maxOverload)).Add(o.limit)
+	return o
+}
+
+// afterTurn returns the overload after a pressed call has acquired the lock, while the given number of them still waits.
+func (o overload) afterTurn(waiting int, now time.Time) overload {
+	o.since = o.since.Add(now.Sub(o.since) / time.Duration(min(1+waiting, maxShare)))
+	return o
+}
+
+// over reports whether the deadlines of all pressed calls have passed.
+func (o overload) over(now time.Time) bool { return now.Sub(o.until)/2 > o.limit }
+
+// overloads contains the overload of each lock name. The zero value is ready for use.
+type overloads struct {
+	mu     sync.Mutex
+	byName map[string]overload // guarded by mu
+	kept   int                 // the size of byName after its latest cleanup; guarded by mu
+}
+
+func (all *overloads) of(name string) overload {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.byName[name]
+}
+
+// recordMiss records that a call has missed its deadline because it had to wait.
+func (all *overloads) recordMiss(name string, s Span) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	now := time.Now()
+	if len(all.byName) >= 2*all.kept {
+		current := make(map[string]overload)
+		for name, o := range all.byName {
+			if !o.over(now) {
+				current[name] = o
+			}
+		}
+		all.byName, all.kept = current, len(current)
+	}
+	all.byName[name] = all.byName[name].afterMiss(s, now)
+}
+
+// recordTurn records that a pressed call has acquired the lock: see [overload.afterTurn].
+func (all *overloads) recordTurn(name string, waiting int) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if o, ok := all.byName[name]; ok {
+		all.byName[name] = o.afterTurn(waiting, time.Now())
+	}
+}
+
+// Finished is called when a call that has waited releases the lock, which it has held for the given time. Work that
+// stops at the deadline frees the lock early, so under overload, it can happen that each call acquires the lock just in
+// time, and none finishes. This counts as a miss if the call has spent most of its time waiting. A release long after the
+// deadline is no miss: the deadline may have limited only the wait.
+func (l *Line) Finished(name string, s Span, held time.Duration) {
+	now := time.Now()
+	cutShort := s.missed(now) && now.Sub(s.deadline) <= s.limit()/50
+	if cutShort && now.Add(-held).After(s.halfway()) {
+		l.queue.overloads.recordMiss(name, s)
+	}
+}
+
+// earliest returns the earliest of the times that are not zero, or the zero time.
+func earliest(times ...time.Time) (first time.Time) {
+	for _, t := range times {
+		if first.IsZero() || (!t.IsZero() && t.Before(first)) {
+			first = t
+		}
+	}
+	return first
+}

@@ -1,0 +1,59 @@
+package line
+
+import (
+	"math"
+	"time"
+)
+
+// tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
+// Requests for other reasons do not count.
+type tries struct {
+	current int
+	limit   int
+	until   time.Time // when the last try is due, because of MaxWait
+	due     time.Time // when the next try is due; zero if its delay has not begun
+
+	// observable means that the user can tell how many tries there were. Otherwise, tries without a request are left out.
+	observable bool
+}
+
+func newTries(s *Settings) tries {
+	t := tries{current: 1, limit: s.Tries, until: s.Span.since.Add(s.MaxWait), observable: s.Tries != math.MaxInt || s.CustomDelays}
+	t.count(time.Now())
+	return t
+}
+
+// count reports whether a retry delay has ended, and then counts a try.
+func (t *tries) count(now time.Time) bool {
+	switch {
+	case !now.Before(t.until):
+		t.current = t.limit
+	case !t.due.IsZero() && !now.Before(t.due):
+		t.current++
+	default:
+		return false
+	}
+	t.due = time.Time{}
+	return true
+}
+
+// isLast reports whether the call fails if its next request does not lead to the lock.
+func (t *tries) isLast() bool { return t.current >= t.limit }
+
+// over reports whether the call may not wait any longer.
+func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
+
+// next begins the retry delay if needed, and returns when the next try is due. The last argument tells whether that try
+// will send a request.
+func (t *tries) next(lock Lock, sends bool) time.Time {
+	switch {
+	case !sends && !t.observable:
+		t.due = time.Time{}
+	case !t.due.IsZero():
+	case sends:
+		t.due = time.Now().Add(lock.RetryDelay(t.current))
+	default: // a delay of 0 without a request would be a busy loop
+		t.due = time.Now().Add(max(lock.RetryDelay(t.current), minPoll))
+	}
+	return earliest(t.due, t.until)
+}
