@@ -104,26 +104,20 @@ func (s scriptServer) Do(args ...any) (any, error) {
 
 func (s scriptServer) Flush() { s.Do("SCRIPT", "FLUSH") }
 
-// compareWithRealServer sends the same random commands to a real server and to a double, and compares the replies.
+// compareWithRealServer sends the same random commands to a real server and to a double, and compares the replies. The
+// rounds are short, because a reservation or the deadline of a polling client would lapse on one server before the
+// other. Package scripts tests such lapses in virtual time.
 func compareWithRealServer(t *testing.T, newDouble func(testing.TB) double) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		c := &twoServers{T: t, real: g.Nodes(t, 1)[0], newDouble: newDouble}
-		c.begin()
-		r := rand.New(rand.NewPCG(1, 2))
-		for range 2000 {
-			args := randomCommand(r)
-			start := time.Now()
-			c.do(args)
-			if args[1] != pool.Scripts()["handover"].Text && args[1] != pool.Scripts()["handover"].Hash {
-				continue
-			}
-			// The handover script reserves the lock for the next client only briefly. Extend the lock so that it does
-			// not expire during the test. Any client could have received it, so try the value of each client.
-			for _, value := range values {
-				c.do(scriptCommand("extend", args[3], value, longMilliseconds))
-			}
-			if time.Since(start) > pool.Reservation/3 { // the lock may have expired on only one of the servers
-				c.begin()
+		for round := range uint64(50) {
+			c.begin()
+			r := rand.New(rand.NewPCG(1, round))
+			for i := 0; i < 40 && !c.mayHaveLapsed(); i++ {
+				args := randomCommand(r)
+				if c.do(args) == "NOSCRIPT" {
+					c.do(withScriptText(args))
+				}
 			}
 		}
 	})
@@ -135,7 +129,8 @@ type twoServers struct {
 	real      *servers.Server
 	newDouble func(testing.TB) double
 	double    double
-	commands  []string         // the commands sent since the servers were last reset
+	began     time.Time        // when the servers were last reset
+	commands  []string         // the commands sent since then
 	fences    [2]map[any]int64 // for each lock, the latest token of the real server and of its double
 }
 
@@ -162,21 +157,29 @@ func (c *twoServers) begin() {
 	}
 	do(c, c.real, "SCRIPT", "FLUSH")
 	c.double.Flush()
+	c.began = time.Now()
 }
 
-// do sends a command to both servers, and checks that the replies are the same.
-func (c *twoServers) do(args []any) {
+// mayHaveLapsed reports whether the servers may differ by now because of their clocks. Nothing that the commands store
+// lasts for a shorter time than a reservation.
+func (c *twoServers) mayHaveLapsed() bool { return time.Since(c.began) > pool.Reservation*2/3 }
+
+// do sends a command to both servers, and checks that the replies are the same unless something may have lapsed. It
+// describes the reply of the real server.
+func (c *twoServers) do(args []any) string {
 	c.Helper()
 	c.commands = append(c.commands, describeCommand(args))
 	if args[0] == "SCRIPT" {
 		c.double.Flush()
 		do(c, c.real, "SCRIPT", args[1:]...)
-		return
+		return "OK"
 	}
 	want := describeReply(c.comparableFences(args, 0)(c.real.Do(args[0].(string), args[1:]...)))
-	if got := describeReply(c.comparableFences(args, 1)(c.double.Do(args...))); got != want {
-		c.Fatalf("got the reply %s from the double, want %s as from the real server; the last commands:\n%s", got, want, strings.Join(c.commands[max(0, len(c.commands)-20):], "\n"))
+	got := describeReply(c.comparableFences(args, 1)(c.double.Do(args...)))
+	if got != want && !c.mayHaveLapsed() {
+		c.Fatalf("got the reply %s from the double, want %s as from the real server; the commands:\n%s", got, want, strings.Join(c.commands, "\n"))
 	}
+	return want
 }
 
 // comparableFences returns a function that rewrites the fencing token in a reply, so that the replies of the two
@@ -286,13 +289,20 @@ func recordedCommand(req pool.Request, text bool) []any {
 	if _, err := pool.NewRedis(&sent).Ask(context.Background(), req); !errors.Is(err, errRecorded) {
 		panic(err)
 	}
-	for _, s := range pool.Scripts() {
-		if text && s.Hash == sent.args[1] {
-			sent.args[0], sent.args[1] = "EVAL", s.Text
-			break
-		}
+	if text {
+		return withScriptText(sent.args)
 	}
 	return sent.args
+}
+
+// withScriptText replaces the hash of a script in a command by its text. It returns other commands unchanged.
+func withScriptText(args []any) []any {
+	for _, s := range pool.Scripts() {
+		if s.Hash == args[1] {
+			return append([]any{"EVAL", s.Text}, args[2:]...)
+		}
+	}
+	return args
 }
 
 // A recorder is a client that sends nothing. It stores the command that it receives, and returns errRecorded.
