@@ -44,7 +44,7 @@ var entryText string
 //go:embed scripts/read.lua
 var readText string
 
-var readScript = script("7334dadc6cbf2f747a3acc771dfea2589b821323", replicaText+entryText+readText)
+var readScript = script("07e454ba221d28cd8c71601c5dd77122de8af52d", replicaText+entryText+readText)
 
 var _ Reader = (*Redis)(nil)
 

@@ -48,7 +48,7 @@ var forceText string
 
 var (
 	recordScript = script("cc7663aebca44b89de0df768858213c5d7589306", recordText)
-	forceScript  = script("ba333baa6195c9c7ced1212e4a8d276f4e74341e", replicaText+forceText)
+	forceScript  = script("c15214bc8b5d139c75ed624677c5f3b476e9a009", replicaText+forceText)
 )
 
 // Record returns what the server stores for the lock with the given name. The timeout has the same

@@ -20,7 +20,7 @@ type Sharded interface {
 //go:embed scripts/scan.lua
 var scanText string
 
-var scanScript = script("0eb465230ab38491448c1f08142f69937157d787", replicaText+entryText+scanText)
+var scanScript = script("005049caba563b5747684f344c60ff928485f1a5", replicaText+entryText+scanText)
 
 var (
 	errUnknownShards = &unsupported{

@@ -75,23 +75,23 @@ var tokensText = replicaText + infoFieldText + oldFenceText + fenceText
 
 var (
 	acquireScript  = script("38d6058b4abc10cc4bc70f0c1dfed6389e9f4298", acquireText)
-	extendScript   = script("52df3aded9900ca2018ca22044a71377472eea0c", replicaText+extendText)
-	releaseScript  = script("47b5d36a206dc2a1c2c039502540c72c2d55bc51", replicaText+releaseText)
-	checkScript    = script("d2e8e4a1644c4b6b0f76d9fd15fc7c77839643ba", replicaText+checkText)
-	waitScript     = script("d2a51c1441886a29f62b975a95162ef5aa54dcfc", replicaText+deadlineText+inboxText+waitText)
-	handoverScript = script("6e6a53af713afad794ff6719e664f1b294023b7d", unawaitedText+replicaText+deadlineText+handoverText)
-	retainScript   = script("9c98e17905ffe916a755285ca6fc68248c5a970b", replicaText+retainText)
-	permitScript   = script("15c2f2e769d2265fb95169c9dcc72ac97832530e", replicaText+inboxText+permitText)
+	extendScript   = script("e611d04f5592629b5c0a55c1965c13f41207a61a", replicaText+extendText)
+	releaseScript  = script("5673186c2744b21297d7d139b80a7790feb17507", replicaText+releaseText)
+	checkScript    = script("41ecdb73660bf2f12fbdabd82b2c519fdb9f8b06", replicaText+checkText)
+	waitScript     = script("5b827a9f01e79b171470126e16bd6ed95a166ff1", replicaText+deadlineText+inboxText+waitText)
+	handoverScript = script("1c488564f48c1d75bd3548480ac8bc855578df63", unawaitedText+replicaText+deadlineText+handoverText)
+	retainScript   = script("d1ff38141a64640e6a7d07b8a9264a64a61fc647", replicaText+retainText)
+	permitScript   = script("59e9bad9d50b5db0d99e06df4f14ffe972adcaf0", replicaText+inboxText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script("66a084b7a52c74840e776b8dbb0be5326557129c", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script("d8abdadf5683504f3e59fda59611edd69031c6e8", around(deadlineText+inboxText+waitText, tokensText+guardText, voteText))
-	raiseExtendScript = script("431cff3303df53e1b84669ec8fafd1019e562b73", around(extendText, tokensText, raiseText))
+	voteAcquireScript = script("57eff31b49d2e068e1c256bcc9a919738aa532e6", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script("198e3624d5153d146e67007aae9a6352c7d0995b", around(deadlineText+inboxText+waitText, tokensText+guardText, voteText))
+	raiseExtendScript = script("44880b42affc35e57ee82cf2973b7b3cfd4ed886", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script("50373383eeaa9c4f27cebfdaf48b97121a78519b", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script("66236660974cf435ccfb3b617c22706e19f30a80", around(voteWaitScript.Text, "", counterTTLText))
-	shortExtendScript  = script("5ca3204a37f614ed770b9514a90fa4bf67940692", around(raiseExtendScript.Text, "", counterTTLText))
+	shortAcquireScript = script("528e0d2b2560e471dc81b4bedfa85ae823d671bc", around(voteAcquireScript.Text, "", counterTTLText))
+	shortWaitScript    = script("6ce5d1e0077c54a6b5b47405e761030d1754f74d", around(voteWaitScript.Text, "", counterTTLText))
+	shortExtendScript  = script("10802eb938b52010ce8cdbd52567fdcbb8cfba49", around(raiseExtendScript.Text, "", counterTTLText))
 )
 
 // around wraps script in a Lua function named "ask", and places that function between the other two

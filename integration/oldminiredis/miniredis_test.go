@@ -32,7 +32,7 @@ func start(t *testing.T) *miniredis.Miniredis {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(server.Close)
+	t.Cleanup(func() { go server.Close() }) // Close stops listening, but then hangs if a probe is still under way
 	return server
 }
 
@@ -42,8 +42,7 @@ func connect(t *testing.T, server *miniredis.Miniredis) *redis.Client {
 	return client
 }
 
-// A turn runs the work while it holds a lock. Afterwards, no command is under way, because that would make the Close
-// method of this server hang.
+// A turn runs the work while it holds a lock.
 type turn func(ctx context.Context, client *redis.Client, work func(context.Context) error) error
 
 func newLocker(client *redis.Client) *redlatch.Locker {
@@ -64,7 +63,8 @@ func doAll(ctx context.Context, client *redis.Client, work func(context.Context)
 
 func dropIn(ctx context.Context, client *redis.Client, work func(context.Context) error) error {
 	rs := redsync.New(dropinpool.NewPool(client))
-	m := rs.NewMutex("job", redsync.WithExpiry(time.Hour), redsync.WithTries(1000))
+	m := rs.NewMutex("job", redsync.WithExpiry(time.Hour), redsync.WithTries(1000),
+		redsync.WithRedlatch(redlatch.WithNodeTimeout(patience)))
 	if err := m.LockContext(ctx); err != nil {
 		return err
 	}
@@ -127,5 +127,37 @@ func TestServerKeepsNoWaitQueue(t *testing.T) {
 	}
 	if keys := server.Keys(); len(keys) != 1 {
 		t.Errorf("got the keys %q, want only the lock", keys)
+	}
+}
+
+// A script that does not find its own value tests whether the server is a replica. Here, another client could set or
+// delete the key just before that test.
+func TestStrangerChangesNoLock(t *testing.T) {
+	client := connect(t, start(t))
+	node := goredis.NewPool(client)
+	var finished atomic.Bool
+	var stranger sync.WaitGroup
+	defer stranger.Wait()
+	defer finished.Store(true)
+	for _, op := range []pool.Op{pool.Check, pool.Release} {
+		stranger.Go(func() {
+			for !finished.Load() {
+				if _, err := node.Ask(t.Context(), pool.Request{Op: op, Name: "job", Value: "stranger"}); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	for range 2500 {
+		if set, err := client.SetNX(t.Context(), "job", "holder", time.Hour).Result(); !set {
+			t.Fatalf("got false, %v, want to acquire the free lock", err)
+		}
+		if value, err := client.Get(t.Context(), "job").Result(); value != "holder" {
+			t.Fatalf("got the value %q, %v, want that of the holder", value, err)
+		}
+		if err := client.Del(t.Context(), "job").Err(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -9,9 +9,13 @@ local function readonly(reply)
 	end
 end
 
+-- atomic is false on old versions of miniredis, which run other commands in the middle of a script. They lack
+-- redis.log, and return a status as a string.
+local atomic = redis.log or type(redis.pcall('PING')) ~= 'string'
+
 -- replica returns an error if this server is a replica. Its argument is the value of KEYS[1], or false.
--- It tries a write whose condition cannot hold, which needs no more permissions than the lock does.
+-- It tries a write whose condition cannot hold in an atomic script, which needs no more permissions than the lock does.
 local function replica(owner)
-	return readonly(redis.pcall('SET', KEYS[1], '', owner and 'NX' or 'XX'))
+	return atomic and readonly(redis.pcall('SET', KEYS[1], '', owner and 'NX' or 'XX'))
 end
 

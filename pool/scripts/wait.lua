@@ -31,11 +31,8 @@
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
--- Old versions of miniredis run other commands in the middle of a script. A lock could then stay reserved for a client
--- that has left, so they get no queue. They lack redis.log, and return a status as a string.
-local atomic = redis.log or type(redis.pcall('PING')) ~= 'string'
-
 local value = ARGV[1]
+-- Without atomic scripts, a lock could stay reserved for a client that has left, so such a server gets no queue.
 local queue = atomic and string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')
 local owner = redis.call('GET', KEYS[1])

@@ -36,6 +36,10 @@ var queueMutants = []mutant{
 		[]edit{{waitScript, "queue = atomic and ", "queue = "}}, byQueueTests,
 	},
 	{
+		"test for a replica without atomic scripts", "on old miniredis, a stranger can overwrite a lock",
+		[]edit{{"pool/scripts/replica.lua", "return atomic and ", "return "}}, byQueueTests,
+	},
+	{
 		"subscribers must be counted", "on old miniredis, each request of a client that listens fails",
 		[]edit{{"pool/scripts/inbox.lua", "pcall(redis.pcall, ", "true, redis.pcall("}}, byQueueTests,
 	},

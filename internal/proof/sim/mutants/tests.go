@@ -19,7 +19,7 @@ const (
 )
 
 // queueTests matches the tests that byQueueTests stands for.
-const queueTests = "Reserved|Dead|RollCall|Starve|Permit|Offer|Frozen|NegativeWait|Subscribers|NoWaitQueue|LikeTheScript"
+const queueTests = "Reserved|Dead|RollCall|Starve|Permit|Offer|Frozen|NegativeWait|Subscribers|NoWaitQueue|Stranger|LikeTheScript"
 
 var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)
 
