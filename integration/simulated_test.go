@@ -33,8 +33,9 @@ func TestScriptsMatchRealServer(t *testing.T) {
 // The simulator's server and a real server offer the same permits to the same clients. No client subscribes.
 func TestSimulatedPermitsMatchRealServer(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
-		real, r := g.Nodes(t, 1)[0], rand.New(rand.NewPCG(1, 2))
-		for range 100 {
+		real := g.Nodes(t, 1)[0]
+		for round := range uint64(100) {
+			r := rand.New(rand.NewPCG(1, round))
 			do(t, real, "FLUSHALL")
 			double, start := sim.NewServer(), time.Now()
 			var commands []string
@@ -326,7 +327,7 @@ func queueRequest(r *rand.Rand, name, value string) pool.Request {
 	req := pool.Request{
 		Op: pool.Acquire, Name: name, Value: value, Expiry: time.Duration(longMilliseconds) * time.Millisecond,
 		Wait: true, Waited: time.Duration(r.IntN(1_000_000)-500_000) * time.Minute,
-		Again: randomBool(), Inbox: inboxes[r.IntN(3)], ReportNext: randomBool(),
+		Again: randomBool(), Inbox: inboxes[r.IntN(3)], ReportNext: randomBool(), PollsWithin: time.Duration(r.IntN(2)) * time.Second,
 	}
 	req.Listens = req.Inbox != "" && randomBool()
 	if r.IntN(5) < 2 {
