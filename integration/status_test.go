@@ -294,14 +294,21 @@ func TestReplicaReportsNoStatus(t *testing.T) {
 }
 
 func TestStatusAfterAGatewayHasDroppedConnections(t *testing.T) {
-	onNodesOf(t, images[:1], []int{1}, func(t *testing.T, nodes []*servers.Server) {
-		for _, name := range subscribingDrivers {
-			gateway := newGateway(t, nodes[0])
-			l := redlatch.New(drivers[name](t, gateway.Addr()))
-			want := lockMany(t, l, name)
-			gateway.forget()
-			wantListed(t, l, name, want...)
-			wantStatusText(t, l, name+"10", `held "a" 0`)
+	cases := make(map[string]func(testing.TB, string) pool.Pool)
+	for _, name := range subscribingDrivers {
+		cases[name] = drivers[name]
+	}
+	atOnce(t, cases, func(t *testing.T, s *servers.Server, newPool func(testing.TB, string) pool.Pool, prefix string) error {
+		gateway := newGateway(t, s)
+		l := redlatch.New(newPool(t, gateway.Addr()))
+		want := lockMany(t, l.With(longTimeout), prefix)
+		gateway.forget()
+		if got, err := listed(t, l, prefix); err != nil || !slices.Equal(got, want) {
+			return fmt.Errorf("got the list %.100q and %v, want %.100q", got, err, want)
 		}
+		if got, err := l.Status(testContext(t), prefix+"10"); err != nil || statusText(got) != want[0] {
+			return fmt.Errorf("got the status %s and %v, want %s", statusText(got), err, want[0])
+		}
+		return nil
 	})
 }

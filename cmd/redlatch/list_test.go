@@ -194,6 +194,7 @@ func TestNamesAndValuesStayOnOneLine(t *testing.T) {
 }
 
 func TestLongValuesAreCut(t *testing.T) {
+	t.Setenv("REDLATCH_NODE_TIMEOUT", "1m") // miniredis is slow with such values, especially on a busy machine
 	long := strings.Repeat("\x01", 100_000)
 	for _, value := range []string{long, valueOf(long)} {
 		for _, args := range []string{"status job", "status --json job", "list --values", "list --values --json", "break --yes --now job", "break --yes --now --json job"} {

@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -10,7 +11,9 @@ import (
 func TestConformance(t *testing.T) {
 	t.Run("node", func(t *testing.T) { pooltest.Run(t, NewServer(t).Node(t)) })
 	t.Run("fencing tokens and the restart guard", func(t *testing.T) { pooltest.RunFences(t, NewServer(t).Node(t)) })
-	t.Run("wait queue", func(t *testing.T) { pooltest.RunQueue(t, NewServer(t).Node(t)) })
+	t.Run("wait queue", func(t *testing.T) { // in virtual time, because a reservation lasts a second at most
+		synctest.Test(t, func(t *testing.T) { pooltest.RunQueue(t, NewServer(t).Node(t)) })
+	})
 	t.Run("registrations", func(t *testing.T) { pooltest.RunRegistrar(t, NewServer(t).Node(t)) })
 	t.Run("registrations on a server that has lost its name", func(t *testing.T) { pooltest.RunRegistrarKnown(t, NewServer(t).Node(t)) })
 }

@@ -14,7 +14,9 @@ import (
 
 func TestConformance(t *testing.T) { pooltest.Run(t, memory.New()) }
 
-func TestQueue(t *testing.T) { pooltest.RunQueue(t, memory.New()) }
+func TestQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { pooltest.RunQueue(t, memory.New()) })
+}
 
 func TestFences(t *testing.T) { pooltest.RunFences(t, memory.New()) }
 
