@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/otel
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261226235802-969b2f0f7a45
+	github.com/redlatch/redlatch v0.0.0-20261227125226-6ad8c80cbc8e
 	go.opentelemetry.io/otel v1.43.0
 	go.opentelemetry.io/otel/metric v1.43.0
 	go.opentelemetry.io/otel/sdk v1.43.0

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20261226235802-969b2f0f7a45
+	github.com/redlatch/redlatch v0.0.0-20261227125226-6ad8c80cbc8e
 )
 
 require golang.org/x/sys v0.31.0 // indirect

@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/pool/valkeygo
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261226235802-969b2f0f7a45
+	github.com/redlatch/redlatch v0.0.0-20261227125226-6ad8c80cbc8e
 	github.com/valkey-io/valkey-go v1.0.60
 )
 
