@@ -174,6 +174,7 @@ func (p *Proxy) Accept(t testing.TB) {
 		if time.Now().After(deadline) {
 			t.Fatal(err)
 		}
+		time.Sleep(time.Millisecond) // leaves the processor to that child
 	}
 }
 
