@@ -164,8 +164,10 @@ func TestCommandsOutliveTheContext(t *testing.T) {
 	})
 }
 
-// Concurrent calls of Extend do not wait for each other, even if nodes have lost the key.
+// Concurrent calls of Extend do not wait for each other, even if nodes have lost the key. A failed call can wait briefly for
+// a remaining node, because a later extension can replace the call's request in that node's lane.
 func TestConcurrentExtends(t *testing.T) {
+	const remainingWait = 20 * time.Millisecond
 	for _, n := range []int{3, 5} {
 		locktest.Run(t, n, func(w *locktest.World) {
 			m := w.Lock(locktest.WithShufflePools())
@@ -174,7 +176,7 @@ func TestConcurrentExtends(t *testing.T) {
 				node.Clear()
 			}
 			for range 2000 {
-				w.WantDuration(0, func() {
+				w.WantWithin(remainingWait, func() {
 					var group sync.WaitGroup
 					for range 2 {
 						group.Go(func() { w.WantErr(m.Extend(w.Context()), redlatch.ErrLost) })

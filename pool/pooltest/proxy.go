@@ -174,7 +174,7 @@ func (p *Proxy) Accept(t testing.TB) {
 		if time.Now().After(deadline) {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Millisecond) // leaves the processor to that child
+		time.Sleep(time.Millisecond) // so that the child process can run
 	}
 }
 

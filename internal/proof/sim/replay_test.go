@@ -9,9 +9,8 @@ import (
 	"github.com/redlatch/redlatch/internal/proof/history"
 )
 
-// A seed determines its history, except that the simulator does not control the scheduler: if two goroutines race at the
-// same moment, such as a request and its cancellation, a replay can differ. That is rare, whereas a source of randomness
-// that ignores the seed changes many histories.
+// A seed determines its history. The simulator does not control the scheduler, so a replay can differ if two goroutines act
+// at the same moment. Such races change few histories, whereas randomness that ignores the seed usually changes many.
 func TestSeedsReplay(t *testing.T) {
 	const seeds, tolerated = 60, 5
 	var differences []string
