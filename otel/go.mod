@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/otel
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261227211451-a10a8571169b
+	github.com/redlatch/redlatch v0.0.0-20261228012550-1bc8f5845c3d
 	go.opentelemetry.io/otel v1.43.0
 	go.opentelemetry.io/otel/metric v1.43.0
 	go.opentelemetry.io/otel/sdk v1.43.0

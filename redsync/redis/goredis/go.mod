@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis v6.15.9+incompatible
-	github.com/redlatch/redlatch v0.0.0-20261227211451-a10a8571169b
-	github.com/redlatch/redlatch/redsync v0.0.0-20261227211451-a10a8571169b
+	github.com/redlatch/redlatch v0.0.0-20261228012550-1bc8f5845c3d
+	github.com/redlatch/redlatch/redsync v0.0.0-20261228012550-1bc8f5845c3d
 )
 
 require (
