@@ -43,7 +43,11 @@ func (l *Locker) DoAll(ctx context.Context, names []string, fn func(context.Cont
 	if err := g.acquire(call); err != nil {
 		return err
 	}
-	return newGroupContext(call.Work(), call, g.locks).run(fn)
+	c, err := newGroupContext(call.Work(), call, g.locks)
+	if err != nil {
+		return err
+	}
+	return c.run(fn)
 }
 
 // HoldAll acquires the locks with all given names like [Locker.DoAll], and renews them until [Held.Release] is called.
@@ -58,7 +62,7 @@ func (l *Locker) HoldAll(ctx context.Context, names []string, options ...Option)
 		if err := g.acquire(call); err != nil {
 			return nil, err
 		}
-		return newGroupContext(context.WithoutCancel(ctx), call, g.locks), nil
+		return newGroupContext(context.WithoutCancel(ctx), call, g.locks)
 	})
 }
 

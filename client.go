@@ -34,6 +34,7 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 		n.Only = count == 1
 		l.nodes.Scopes = append(l.nodes.Scopes, &c.server.Keys)
 		l.nodes.All[i] = n
+		l.rehashes = l.rehashes || described.Rehashes
 		pools[i], lines[i], registries[i] = described.Pool, &c.line, &c.registry
 		if inspector, ok := described.Pool.(pool.Inspector); ok {
 			l.guards.Nodes = append(l.guards.Nodes, guard.Node{Pool: inspector, ID: described.ID, Client: &c.guard})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/renewer"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
@@ -61,8 +62,14 @@ func lockContextOf(ctx context.Context) *lockContext {
 	return c
 }
 
-// newLockContext begins to renew the lock l, which the call has just acquired. The result is derived from ctx.
-func newLockContext(ctx context.Context, call *scope.Call, l *lease) *lockContext {
+// newLockContext begins to renew the lock l, which the call has just acquired. The result is derived from ctx. An
+// error means that the start delay was cut short, and that the lock is released.
+func newLockContext(ctx context.Context, call *scope.Call, l *lease) (*lockContext, error) {
+	if l.mutex.startDelay > 0 {
+		k := new(renewedLock)
+		k.start(call, l, nil)
+		return newGroupContext(ctx, call, []*renewedLock{k})
+	}
 	var one struct { // a single allocation
 		lockContext
 		lock renewedLock
@@ -73,17 +80,29 @@ func newLockContext(ctx context.Context, call *scope.Call, l *lease) *lockContex
 	one.Context, one.caller, one.locks = inner, ctx, one.list[:]
 	one.call = call
 	one.lock.start(call, l, cancel)
-	return &one.lockContext
+	return &one.lockContext, nil
 }
 
-// newGroupContext returns one context for locks that are already being renewed.
-func newGroupContext(ctx context.Context, call *scope.Call, locks []*renewedLock) *lockContext {
+// newGroupContext is like newLockContext, but for locks that are already being renewed.
+func newGroupContext(ctx context.Context, call *scope.Call, locks []*renewedLock) (*lockContext, error) {
 	inner, cancel := context.WithCancelCause(ctx)
-	locks[0].attach(cancel)
-	for _, k := range locks[1:] {
-		k.attach(cancel)
+	c := &lockContext{Context: inner, caller: ctx, call: call, locks: locks}
+	m := locks[0].lease.mutex
+	if m.startDelay > 0 {
+		c.attach(renewer.Work{Cancel: cancel})
+		if err := c.awaitStart(); err != nil {
+			return nil, err
+		}
 	}
-	return &lockContext{Context: inner, caller: ctx, call: call, locks: locks}
+	c.attach(renewer.Work{Cancel: cancel, MaxHold: m.maxHold})
+	return c, nil
+}
+
+// attach makes the loss of any lock cancel the work.
+func (c *lockContext) attach(w renewer.Work) {
+	for _, k := range c.locks {
+		k.renewal.Attach(w)
+	}
 }
 
 // find returns the lock with the given key, or nil.

@@ -80,7 +80,11 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	if err != nil {
 		return err
 	}
-	c, returned := newLockContext(call.Work(), call, l), false
+	c, err := newLockContext(call.Work(), call, l)
+	if err != nil {
+		return err
+	}
+	returned := false
 	defer func() { err = c.joinErrors(c.end(returned && err == nil), err) }()
 	if !c.isLost() {
 		err = fn(c)

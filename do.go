@@ -55,7 +55,7 @@ func (l *Locker) Do(ctx context.Context, name string, fn func(context.Context) e
 	return err
 }
 
-// do implements Do. It also returns the context of fn, or nil if the lock was not acquired.
+// do implements Do. It also returns the context of fn, or nil if the call has failed before the work could begin.
 func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*lockContext, error) {
 	if fn == nil {
 		return nil, m.failed(badConfig("the function is nil"))
@@ -69,7 +69,10 @@ func (m *Mutex) do(ctx context.Context, fn func(context.Context) error) (*lockCo
 	if err != nil {
 		return nil, err
 	}
-	c := newLockContext(call.Work(), call, l)
+	c, err := newLockContext(call.Work(), call, l)
+	if err != nil {
+		return nil, err
+	}
 	return c, c.run(fn)
 }
 
@@ -79,10 +82,7 @@ func (c *lockContext) run(fn func(context.Context) error) (err error) {
 	defer func() {
 		reasons := c.end(returned && err == nil)
 		if returned { // otherwise fn has panicked or called runtime.Goexit, and Do does not return
-			// Do does not return an error for an unconfirmed release, because the work was done while the lock was
-			// held. The hooks still receive the error, and the lock expires on its own.
-			reasons = slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(reason, ErrNotReleased) })
-			err = c.joinErrors(reasons, err)
+			err = c.joinErrors(withoutNotReleased(reasons), err)
 		}
 	}()
 	if !c.isLost() {
@@ -90,4 +90,10 @@ func (c *lockContext) run(fn func(context.Context) error) (err error) {
 	}
 	returned = true
 	return err
+}
+
+// withoutNotReleased removes the error of an unconfirmed release, which does not affect the caller's work. The hooks still
+// receive that error, and the lock expires on its own.
+func withoutNotReleased(reasons []error) []error {
+	return slices.DeleteFunc(reasons, func(reason error) bool { return errors.Is(reason, ErrNotReleased) })
 }

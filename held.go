@@ -39,7 +39,7 @@ func (l *Locker) Hold(ctx context.Context, name string, options ...Option) (*Hel
 		if err != nil {
 			return nil, err
 		}
-		return newLockContext(context.WithoutCancel(ctx), call, acquired), nil
+		return newLockContext(context.WithoutCancel(ctx), call, acquired)
 	})
 }
 

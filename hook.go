@@ -61,6 +61,8 @@ type Event struct {
 	// only in the first Lost, Released, Retained or ReleaseFailed event of each acquisition.
 	Held time.Duration
 
+	Delay time.Duration // for Delaying: the duration of WithStartDelay
+
 	Node int   // for NodeFailed and NodeRecovered: the index of the server
 	Err  error // the reason for a failure
 
@@ -112,11 +114,15 @@ const (
 	// ConfigurationConflict means that this client and another client can hold the same lock at the same time, because
 	// their configurations conflict. Err names both configurations. See [Locker.Check].
 	ConfigurationConflict
+	// Delaying means that the call holds the lock, and waits for the duration of [WithStartDelay] before the work begins.
+	// It follows the Acquired event. DoAll and HoldAll cause one such event, for the name that sorts first.
+	Delaying
 )
 
 var eventKinds = [...]string{
 	"nothing", "waiting", "acquired", "acquire failed", "extended", "extend failed", "lost",
 	"released", "retained", "release failed", "node failed", "node recovered", "degraded", "configuration conflict",
+	"delaying",
 }
 
 // String returns the kind in lower case: "acquired".

@@ -42,6 +42,8 @@ type servers struct {
 	nodes round.Nodes
 	err   error // why the configuration is invalid, or nil
 
+	rehashes bool // a client moves names between servers: see pool.Rehasher
+
 	line       *line.Line
 	renewals   renewer.Group
 	guards     guard.Group
@@ -252,7 +254,7 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 		Locks: m.keysToCheck(names),
 		Pools: pools, Rule: l.nodes.Rule, Names: l.registry.Names(),
 		Expiry: m.expiry, NodeTimeout: m.timeout(), Patience: m.patience(node.MaxPatience),
-		Guard: m.guard, MinHold: m.minHold, Fence: m.fenced,
+		Guard: m.guard, StartDelay: m.startDelay, MinHold: m.minHold, Fence: m.fenced,
 		Go: l.background.Go,
 	})
 	if slices.ContainsFunc(report.Nodes, func(n check.NodeReport) bool { return n.Guard.State == check.AbilityYes }) {

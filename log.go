@@ -16,17 +16,17 @@ import (
 // at the time of the event. The levels are
 //
 //	Debug  Waiting, Acquired, Extended, Released, Retained
-//	Info   AcquireFailed, NodeRecovered
+//	Info   AcquireFailed, NodeRecovered, Delaying
 //	Warn   ExtendFailed, ReleaseFailed, NodeFailed, Degraded
 //	Error  Lost, ConfigurationConflict
 //
 // There are two exceptions for AcquireFailed. It is logged at Debug if another client held the lock and the call did
 // not wait. It is logged at Error if the configuration is invalid.
 //
-// The "lock" attribute is the name of the lock. The attributes "hold", "fence", "node", "took", "held", "until" and
-// "error" contain the other fields of the event, unless they are zero. The value of a lock is never logged, because any
-// client could release the lock with it. A name is cut after 1,024 bytes, and is written as a quoted Go string if it is
-// not valid UTF-8.
+// The "lock" attribute is the name of the lock. The attributes "hold", "fence", "node", "took", "held", "delay",
+// "until" and "error" contain the other fields of the event, unless they are zero. The value of a lock is never logged,
+// because any client could release the lock with it. A name is cut after 1,024 bytes, and is written as a quoted Go string
+// if it is not valid UTF-8.
 //
 // ExtendFailed, Degraded, NodeFailed and NodeRecovered events are logged at most once every ten seconds. For NodeFailed
 // and NodeRecovered events, this limit applies to each server separately. The "unlogged" attribute counts the events
@@ -73,6 +73,7 @@ var messages = map[EventKind]string{
 	NodeRecovered:         "lock node has recovered",
 	Degraded:              "lock nodes fail, but a quorum is left",
 	ConfigurationConflict: "other clients use a conflicting configuration",
+	Delaying:              "lock acquired, waiting for the start delay",
 }
 
 func (e *Event) level() slog.Level {
@@ -81,7 +82,7 @@ func (e *Event) level() slog.Level {
 		return slog.LevelDebug
 	case Lost, ConfigurationConflict:
 		return slog.LevelError
-	case NodeRecovered:
+	case NodeRecovered, Delaying:
 		return slog.LevelInfo
 	case AcquireFailed:
 		switch {
@@ -112,6 +113,9 @@ func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
 	}
 	if e.Held != 0 {
 		attrs = append(attrs, slog.Duration("held", e.Held))
+	}
+	if e.Delay != 0 {
+		attrs = append(attrs, slog.Duration("delay", e.Delay))
 	}
 	if !e.Until.IsZero() {
 		attrs = append(attrs, slog.Time("until", e.Until))

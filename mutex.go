@@ -134,6 +134,9 @@ func (m *Mutex) lockCall(ctx context.Context, tries int) error {
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
+	if m.startDelay != 0 {
+		return m.reportFailure(call, m.clock(), false, m.failed(errDelayOnMutex))
+	}
 	_, err := m.lock(call, tries)
 	return err
 }
@@ -178,6 +181,8 @@ func (m *Mutex) Extend(ctx context.Context) error {
 	case err != nil:
 	case l == nil:
 		err = m.failed(ErrNotHeld)
+	case l.id == 0 && m.startDelay > 0: // the lock comes from WithValue, and Extend would take it over without a delay
+		err = m.failed(errDelayOnMutex)
 	default:
 		until, err = l.extend(ctx, start, l.patience(node.MaxPatience))
 	}
@@ -264,7 +269,10 @@ func (m *Mutex) problem() error {
 	if err := m.unusable(); err != nil {
 		return err
 	}
-	return m.check()
+	if err := m.check(); err != nil {
+		return err
+	}
+	return m.checkStartDelay()
 }
 
 // unusable returns an error if a configuration problem, such as a nil pool, affects every method of m. It does not

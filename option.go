@@ -52,6 +52,7 @@ type settings struct {
 	maxHold     time.Duration // 0: no limit
 	grace       time.Duration // how long before the expiry the function's context is cancelled
 	guard       time.Duration // 0: no restart guard
+	startDelay  time.Duration // 0: the work begins at once
 	fenced      bool
 	counterTTL  time.Duration // 0: a day
 	deprecated  deprecatedOptions

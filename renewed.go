@@ -42,11 +42,6 @@ func (k *renewedLock) start(ctx context.Context, l *lease, cancel context.Cancel
 	}
 }
 
-// attach begins the work for a lock that start has received without a cancel function.
-func (k *renewedLock) attach(cancel context.CancelCauseFunc) {
-	k.renewal.Attach(renewer.Work{Cancel: cancel, MaxHold: k.lease.mutex.maxHold})
-}
-
 // stop ends the renewal, and cancels the context of the work. It returns ErrMaxHold and ErrLost if they apply.
 func (k *renewedLock) stop() (reasons []error) {
 	m := k.lease.mutex

@@ -18,7 +18,7 @@ type State string
 
 // These are the states of a lock.
 const (
-	StateHeld      State = "held"      // one client holds the lock on a quorum of the servers
+	StateHeld      State = "held"      // one client holds the lock on a quorum of the servers, even during its start delay
 	StateRetained  State = "retained"  // the work is done, but WithMinHold keeps the lock taken
 	StateFree      State = "free"      // a quorum of the servers has no key for the lock
 	StateUndecided State = "undecided" // the servers disagree, or the lock is changing hands

@@ -35,6 +35,7 @@ type Setup struct {
 	NodeTimeout time.Duration // how long to wait for each answer of a node
 	Patience    time.Duration // replaces a shorter NodeTimeout until a quorum of the nodes has answered all tests
 	Guard       time.Duration // the duration of the restart guard; 0 if the locks do not use the guard
+	StartDelay  time.Duration // the duration of WithStartDelay, or 0
 	Fence       bool          // whether the locks use fencing tokens
 
 	Go func(task func()) // runs a task in a goroutine; the task can still be running when Run returns

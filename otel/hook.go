@@ -66,6 +66,8 @@ func (h *hook) handle(ctx context.Context, e redlatch.Event) {
 	case redlatch.Extended, redlatch.ExtendFailed:
 		h.extend.Record(ctx, e.Took.Seconds(), h.with(lock.failed(e.Err)))
 		h.extended(e)
+	case redlatch.Delaying:
+		h.delaying(e)
 	case redlatch.Released, redlatch.Retained, redlatch.ReleaseFailed:
 		h.release.Record(ctx, e.Took.Seconds(), h.with(lock.failed(e.Err)))
 	case redlatch.Lost:
@@ -133,6 +135,15 @@ func (h *hook) begin(ctx context.Context, e redlatch.Event, now time.Time, acqui
 		e.Kind, e.Err = 0, redlatch.ErrLost
 		h.end(context.WithoutCancel(ctx), e)
 	})}
+}
+
+// delaying marks the redlatch.hold span of a lock whose work begins after a start delay.
+func (h *hook) delaying(e redlatch.Event) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if hold := h.holds[e.HoldID]; hold != nil {
+		hold.span.SetAttributes(attribute.Float64("redlatch.start_delay", e.Delay.Seconds()))
+	}
 }
 
 // extended handles an Extended or ExtendFailed event.

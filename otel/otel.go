@@ -43,6 +43,7 @@
 //
 // The spans have the same attributes as the metrics. They also have the name of the lock, and the attribute
 // redlatch.fence with the fencing token. In a redlatch.hold span, the attribute redlatch.outcome can also be "expired".
+// With redlatch.WithStartDelay, that span includes the delay, and the attribute redlatch.start_delay has its seconds.
 // If a call fails because another client holds the lock, its span is not marked as failed.
 //
 // In spans and metrics, a name is cut after 1,024 bytes. A name is written as a quoted Go string if it contains invalid

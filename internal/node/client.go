@@ -19,6 +19,7 @@ type Client struct {
 	Shared any
 
 	Bounded     bool // see pool.Bounded
+	Rehashes    bool // see pool.Rehasher
 	Connections int  // see pool.Limited
 
 	poolSize int        // the most connections to one server; 0 if there is no known limit
@@ -55,6 +56,9 @@ func Describe(p pool.Pool) Client {
 	}
 	if p, ok := p.(pool.Bounded); ok {
 		c.Bounded = p.Bounded()
+	}
+	if p, ok := p.(pool.Rehasher); ok {
+		c.Rehashes = p.Rehashes()
 	}
 	if p, ok := p.(pool.Limited); ok {
 		c.Connections = p.Connections()

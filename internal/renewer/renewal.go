@@ -79,7 +79,7 @@ func (r *Renewal) Start() {
 	r.setTimer()
 }
 
-// Attach begins the work if Init has received none. The caller must not hold mu.
+// Attach begins the work if Init has received none. A later call can add a limit of WithMaxHold. The caller must not hold mu.
 func (r *Renewal) Attach(w Work) {
 	r.mu.Lock()
 	r.beginWork(w)

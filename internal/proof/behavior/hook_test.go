@@ -267,21 +267,22 @@ func TestHookWithNilContext(t *testing.T) {
 
 func TestEventKindString(t *testing.T) {
 	for kind, want := range map[redlatch.EventKind]string{
-		0:                                  "nothing",
-		redlatch.Waiting:                   "waiting",
-		redlatch.Acquired:                  "acquired",
-		redlatch.AcquireFailed:             "acquire failed",
-		redlatch.Extended:                  "extended",
-		redlatch.ExtendFailed:              "extend failed",
-		redlatch.Lost:                      "lost",
-		redlatch.Released:                  "released",
-		redlatch.Retained:                  "retained",
-		redlatch.ReleaseFailed:             "release failed",
-		redlatch.NodeFailed:                "node failed",
-		redlatch.NodeRecovered:             "node recovered",
-		redlatch.Degraded:                  "degraded",
-		redlatch.ConfigurationConflict:     "configuration conflict",
-		redlatch.ConfigurationConflict + 1: "EventKind(14)",
+		0:                              "nothing",
+		redlatch.Waiting:               "waiting",
+		redlatch.Acquired:              "acquired",
+		redlatch.AcquireFailed:         "acquire failed",
+		redlatch.Extended:              "extended",
+		redlatch.ExtendFailed:          "extend failed",
+		redlatch.Lost:                  "lost",
+		redlatch.Released:              "released",
+		redlatch.Retained:              "retained",
+		redlatch.ReleaseFailed:         "release failed",
+		redlatch.NodeFailed:            "node failed",
+		redlatch.NodeRecovered:         "node recovered",
+		redlatch.Degraded:              "degraded",
+		redlatch.ConfigurationConflict: "configuration conflict",
+		redlatch.Delaying:              "delaying",
+		redlatch.Delaying + 1:          "EventKind(15)",
 	} {
 		if got := kind.String(); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -83,6 +83,6 @@ func (w *World) WantEvents(r *Recorder, want ...redlatch.Event) {
 
 // Describe returns all fields of e as text.
 func Describe(e redlatch.Event) string {
-	return fmt.Sprintf("%v by %s hold %d until %v took %v waited %v held %v fence %d node %d error %v",
-		e.Kind, e.Configuration, e.HoldID, e.Until, e.Took, e.Waited, e.Held, e.Fence, e.Node, e.Err)
+	return fmt.Sprintf("%v by %s hold %d until %v took %v waited %v held %v delay %v fence %d node %d error %v",
+		e.Kind, e.Configuration, e.HoldID, e.Until, e.Took, e.Waited, e.Held, e.Delay, e.Fence, e.Node, e.Err)
 }

@@ -1,0 +1,80 @@
+package redlatch
+
+import (
+	"errors"
+	"time"
+)
+
+// WithStartDelay lets the work begin only after the lock has been held for the duration d. If the key of an earlier holder
+// has vanished, that holder has stopped by then. It does not matter why the key has vanished: a restart, a failover, a
+// network split, an eviction or FLUSHDB. Unlike [WithRestartGuard], the option needs no feature of the servers. Each turn
+// takes d longer, so use the option for leaders, cron jobs and migrations. The default, 0, means no delay.
+//
+// All clients of the lock must use this option. The duration must exceed the longest expiry of these clients, plus the
+// time for which an old master can go on serving after a failover: see docs/operating.md. With default settings, 16 s
+// suffice on a Redis Cluster. The delay does not protect a key that [WithMinHold] retains, so finished work can be repeated.
+//
+// [Locker.Do], [Locker.DoAll] and [Locker.Lead] call their function after the delay, and [Locker.Hold] and
+// [Locker.HoldAll] return after it. The delay begins when the last lock is granted, and is never skipped, even with
+// [WithValue]. Meanwhile, the lock is renewed, and [Locker.Status] reports it as held. Hooks receive a [Delaying] event.
+// [WithMaxWait] does not count the delay, [WithMaxHold] begins after it, and [WithMinHold] includes it.
+//
+// If the caller's context ends, the Locker is closed or the lock is lost during the delay, the work does not begin, and the
+// lock is released. The error then matches the error of the context, [ErrClosed] or [ErrLost].
+//
+// Calls return [ErrConfig] if d is shorter than the expiry, or if the client moves names between servers, as a Ring and a
+// MultiDBClient of go-redis do. A Mutex from [Locker.NewMutex] also returns ErrConfig, because it does not renew its lock.
+func WithStartDelay(d time.Duration) Option { return func(m *Mutex) { m.startDelay = d } }
+
+var (
+	errDelayOnMutex = badConfig("WithStartDelay needs a lock that is renewed, which a Mutex is not: use Do, Lead or Hold, or pass WithStartDelay(0)")
+	errNotStarted   = errors.New("the start delay had not passed, so the work has not begun")
+)
+
+// checkStartDelay returns an error if the start delay cannot keep its promise.
+func (m *Mutex) checkStartDelay() error {
+	switch {
+	case m.startDelay == 0:
+		return nil
+	case m.startDelay < m.expiry:
+		return badConfig("the start delay is %v: it must be at least the expiry, %v", m.startDelay, m.expiry)
+	case m.locker.rehashes:
+		return badConfig("WithStartDelay does not work with a client that moves names between servers, such as a Ring or a MultiDBClient: " +
+			"use a client for one server, or pass one pool for each server to New")
+	}
+	return nil
+}
+
+// awaitStart waits until the start delay has passed. If the work must not begin, awaitStart releases the locks and returns
+// the error of the call.
+func (c *lockContext) awaitStart() (err error) {
+	l := c.locks[0].lease
+	var reasons []error
+	passed := false
+	defer func() { // also runs if a hook panics
+		if !passed {
+			reasons = append(reasons, errNotStarted)
+			err = c.joinErrors(withoutNotReleased(c.end(false)), l.failed(reasons...))
+		}
+	}()
+	over := time.NewTimer(l.mutex.startDelay) // on the monotonic clock: a step of the wall clock must not shorten the delay
+	defer over.Stop()
+	e := Event{Kind: Delaying, Delay: l.mutex.startDelay}
+	e.setLock(l)
+	l.mutex.notify(c.call, e)
+	select {
+	case <-over.C:
+	case <-c.Done():
+	case <-c.call.Done(): // the context of a Held does not end with the caller's
+	case <-l.mutex.locker.closed:
+	}
+	switch { // several events can coincide, and the end of the delay counts last
+	case c.call.Err() != nil:
+		reasons = ended(c.call)
+	case l.mutex.locker.isClosed():
+		reasons = []error{ErrClosed}
+	default:
+		passed = c.Context.Err() == nil
+	}
+	return nil
+}
