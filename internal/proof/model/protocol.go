@@ -36,6 +36,7 @@ var protocol = []rule{
 	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toPreviousConfig},
 	{"{client} asks the nodes for the lock", "acquire.go ask", (*step).ask},
 	{"{client} HOLDS the lock", "lease.go setLease", (*step).holdLock},
+	{"{client} BEGINS its work after the start delay", "delay.go awaitStart", (*step).beginWork},
 	{"{client} asks the nodes to extend the lock", "extend.go extend", (*step).askToExtend},
 	{"{client} has extended the lock", "extend.go prolong", (*step).extended},
 	{"{client} finishes its work, and asks the nodes to retain the lock", "context.go end", (*step).askToRetain},
@@ -103,6 +104,8 @@ type client struct {
 	until         int8 // ticks until the lock expires, starting when the client sends its request
 	nextUntil     int8 // the next value of client.until, if a quorum confirms the latest request
 	extends       bool // the client has asked the nodes to extend the lock
+	delaying      bool // the client holds the lock, but has not begun its work: see WithStartDelay
+	delay         int8 // ticks until the client may begin its work
 	token         int8 // the fencing token of the client's lock
 	previousToken int8 // the greatest fencing token of all holders when the client first asked for the lock
 }
@@ -155,6 +158,8 @@ func (s *step) grant() bool {
 	switch {
 	case s.client.phase == idle, !s.usesNode(), s.node.dataAge < s.Guards[s.clientID-1], s.acquireIsOver():
 		return false
+	case s.NoLateAcquires && s.client.phase != asking:
+		return false
 	case s.node.owner != 0 && !s.hasKey():
 		s.answer().yes = true
 		return s.CountsAnyKey && s.client.phase == asking
@@ -200,7 +205,7 @@ func (s *step) takeToken() bool {
 }
 
 // holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step,
-// refuseExtension and checkKeys detect violations of the lock's guarantees.
+// beginWork, refuseExtension and checkKeys detect violations of the lock's guarantees.
 func (s *step) holdLock() bool {
 	switch {
 	case s.client.phase == asking && s.Tokens == 0 && s.quorum(nil):
@@ -208,14 +213,10 @@ func (s *step) holdLock() bool {
 	default:
 		return false
 	}
-	for _, other := range s.clients {
-		switch {
-		case s.Overlap:
-		case other.phase == holding, other.phase == retaining:
-			s.broken = TwoHolders
-		case other.phase == retained:
-			s.broken = NotRetained
-		}
+	if s.Delays[s.clientID-1] > 0 {
+		s.beginDelay()
+	} else {
+		s.checkOtherHolders()
 	}
 	if s.Tokens > 0 && (s.client.token <= s.client.previousToken || s.client.token <= s.lastToken && !s.Overlap) {
 		s.broken = TokenFalls
@@ -223,6 +224,19 @@ func (s *step) holdLock() bool {
 	s.client.phase, s.lastToken = holding, max(s.lastToken, s.client.token)
 	s.forgetAnswers()
 	return true
+}
+
+// checkOtherHolders sets s.broken if the client must not begin its work now.
+func (s *step) checkOtherHolders() {
+	for _, other := range s.clients {
+		switch {
+		case s.Overlap, other.delaying:
+		case other.phase == holding, other.phase == retaining:
+			s.broken = TwoHolders
+		case other.phase == retained:
+			s.broken = NotRetained
+		}
+	}
 }
 
 // These constants describe the violations that holdLock detects.
@@ -266,7 +280,7 @@ func (s *step) extended() bool {
 }
 
 func (s *step) askToRetain() bool {
-	if !s.Retains || s.client.phase != holding {
+	if !s.Retains || s.client.phase != holding || s.client.delaying {
 		return false
 	}
 	s.client.phase, s.client.nextUntil = retaining, s.expiry()+minHold-expiry
@@ -303,6 +317,10 @@ func (s *step) extend() bool {
 // client uses WithSetNXOnExtend, an option of the drop-in for redsync. The request is an acquire.
 func (s *step) restore() bool {
 	guarded := s.node.dataAge < s.Guards[s.clientID-1] && !s.UnguardedRepair
+	alone := !s.Configurations[s.client.config].has(1) // no other node can have extended the lock
+	if alone && !s.SetNXOnExtend {
+		return false
+	}
 	if !s.client.extends || !s.usesNode() || s.node.owner != 0 || guarded || s.acquireIsOver() {
 		return false
 	}
@@ -439,6 +457,7 @@ func (s *step) tick() bool {
 	for i := range s.clients {
 		c := &s.clients[i]
 		c.until, c.nextUntil = max(0, c.until-1), max(0, c.nextUntil-1)
+		c.delay = max(0, c.delay-1)
 		if c.until == 0 && c.phase != idle && !(s.IgnoresUntil && c.phase == holding) {
 			s.client, s.clientID = c, int8(i+1)
 			s.endLock()

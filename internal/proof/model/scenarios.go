@@ -24,6 +24,8 @@ func Selected(scenarios []Scenario) (selected []Scenario) {
 
 func guards(ticks int8) [3]int8 { return [3]int8{ticks, ticks, ticks} }
 
+func delays(ticks int8) [3]int8 { return [3]int8{ticks, ticks, ticks} }
+
 var restarts = []rule{restart, restartEmpty, promote}
 
 // Promises lists worlds in which all guarantees of the lock must hold.
@@ -59,6 +61,10 @@ var Promises = []Scenario{
 	{"one node, late renewals and acquires, restart guard", false, World{Clients: 2, Configurations: one, Thirds: true, Guards: guards(expiry + 1), OldKeys: true, Faults: restarts}, ""},
 	{"three nodes, late renewals", false, World{Clients: 2, Configurations: three, Thirds: true, Retains: true, AcquiresInOrder: true, ChecksRelease: true, ChecksRetention: true}, ""},
 	{"three nodes, late renewals and acquires", false, World{Clients: 2, Configurations: three, Thirds: true, Retains: true, ChecksRetention: true}, ""},
+	{"one node, start delay, keys vanish at any time", false, World{Clients: 3, Configurations: one, Delays: delays(expiry), NoLateAcquires: true, Faults: []rule{loseData}}, ""},
+	{"one node, start delay, late requests", false, World{Clients: 3, Configurations: one, Thirds: true, Delays: delays(expiry + 1), Faults: []rule{loseDataBetweenDelays}}, ""},
+	{"one node, start delay covers the old master", true, World{Clients: 3, Configurations: one, OldMasterServes: 2, ServesPastKey: true, RepeatsRelease: true, Delays: delays(expiry + 2), Faults: failover}, ""},
+	{"three nodes, start delay", false, World{Clients: 2, Configurations: three, Delays: delays(expiry), Faults: []rule{loseDataBetweenDelays}}, ""},
 }
 
 // Assumptions lists worlds in which one of redlatch's assumptions does not hold. In each of these worlds, the search
@@ -82,6 +88,10 @@ var Assumptions = []Scenario{
 	{"A key is extended on the new master and expires on the old one, despite the restart guard", false, World{Clients: 2, Configurations: one, OldMasterServes: 1, ServesPastKey: true, Guards: guards(expiry + 1), Faults: failover}, TwoHolders},
 	{"An old master that still serves lacks a key of the new master", false, World{Clients: 1, Configurations: one, Faults: failoverWithRefusals}, LostNeedlessly},
 	{"The first copy of an acquire arrives after the release", false, World{Clients: 1, Configurations: one, Thirds: true, ChecksRelease: true}, Revived},
+	{"One client does not use the start delay", false, World{Clients: 2, Configurations: one, Delays: [3]int8{expiry, 0}, NoLateAcquires: true, Faults: []rule{loseData}}, TwoHolders},
+	{"The start delay covers the expiry, but not the time for which an old master serves", false, World{Clients: 2, Configurations: one, OldMasterServes: 2, Delays: delays(expiry), Faults: failover}, TwoHolders},
+	{"A retained key vanishes, despite the start delay", false, World{Clients: 2, Configurations: one, Retains: true, Delays: delays(expiry), NoLateAcquires: true, Faults: []rule{loseData}}, NotRetained},
+	{"The key vanishes again during the start delay, and a late acquire restores the old key", false, World{Clients: 2, Configurations: one, Thirds: true, Delays: delays(expiry + 1), Faults: []rule{loseData}}, TwoHolders},
 }
 
 // Errors lists worlds in which the protocol has a deliberate error. Redlatch itself has none of these errors.
@@ -103,4 +113,5 @@ var Errors = []Scenario{
 	{"the answer to a renewal counts for a later renewal", false, World{Clients: 2, Configurations: one, Thirds: true, CountsFromLastRenewal: true}, TwoHolders},
 	{"the validity counts from the second copy of an acquire", false, World{Clients: 2, Configurations: one, Thirds: true, CountsFromLastCopy: true}, TwoHolders},
 	{"a copy of an acquire takes the key of another client for its own", false, World{Clients: 2, Configurations: one, Thirds: true, CountsAnyKey: true}, TwoHolders},
+	{"the start delay counts from the request", false, World{Clients: 2, Configurations: one, Delays: delays(expiry), DelaysFromRequest: true, NoLateAcquires: true, Faults: []rule{loseData}}, TwoHolders},
 }

@@ -11,6 +11,7 @@ type World struct {
 	Tokens               int8    // the greatest fencing token that the search explores; 0: clients do not use WithFence
 	Retains              bool    // clients use WithMinHold
 	Guards               [3]int8 // the duration of each client's restart guard, in ticks
+	Delays               [3]int8 // the duration of each client's start delay, in ticks
 	SetNXOnExtend        bool    // clients use this option of the drop-in for redsync: see restore
 	OldKeys              bool    // nodes have replicas or snapshots that lack the latest writes
 	ReleasesWhileWaiting bool    // a client can delete its keys while it waits, and use the same value again
@@ -24,6 +25,7 @@ type World struct {
 	ChecksRelease   bool // the key of a released lock must not return: see checkKeys
 	ChecksRetention bool // the key of a retained lock must not expire early: see checkKeys
 	AcquiresInOrder bool // no acquire arrives after the release, as is certain if the node has answered each copy
+	NoLateAcquires  bool // no copy of an acquire arrives after the client has acquired the lock
 
 	// Setting one of these fields simulates a situation that redlatch assumes never happens.
 	SameValue    bool // all clients use the same value
@@ -53,6 +55,7 @@ type World struct {
 	CountsFromAnswer      bool // the validity counts from the answer to a renewal
 	CountsFromLastRenewal bool // the validity counts from the latest renewal, although an earlier one was answered
 	CountsFromLastCopy    bool // the validity counts from the latest copy of an acquire, although an earlier one was answered
+	DelaysFromRequest     bool // the start delay counts from the request for the lock, and not from the answer
 	CountsAnyKey          bool // if a copy of an acquire finds a key, the client assumes that another copy has set it
 }
 

@@ -268,6 +268,7 @@ var eventFunctions = map[string]func(*modelReplay, model.Event){
 	"{client} uses {configuration}":                                     doNothing, // see ask
 	"{client} asks the nodes for the lock":                              (*modelReplay).ask,
 	"{client} HOLDS the lock":                                           (*modelReplay).checkHolder,
+	"{client} BEGINS its work after the start delay":                    (*modelReplay).checkHolder,
 	"{client} asks the nodes to extend the lock":                        (*modelReplay).extend,
 	"{client} has extended the lock":                                    func(s *modelReplay, e model.Event) { s.answer(e, extends) },
 	"{client} finishes its work, and asks the nodes to retain the lock": (*modelReplay).release,
@@ -292,6 +293,7 @@ var eventFunctions = map[string]func(*modelReplay, model.Event){
 	"the old master of {node} receives the release of its key, and reserves the lock for {client}":  onOldMaster((*modelReplay).handOver),
 
 	"{node} restarts without its data":                         (*modelReplay).restartWithoutData,
+	"{node} loses its data without a restart":                  (*modelReplay).loseData,
 	"the clock of {node} is set forward by half of the expiry": func(s *modelReplay, e model.Event) { s.servers[e.Node].offset += modelTick },
 	"both clocks of {client} stop for half of the expiry":      func(s *modelReplay, e model.Event) { s.client(e).clocksBehind.Add(int64(modelTick)) },
 }
@@ -324,13 +326,15 @@ func (s *modelReplay) ask(e model.Event) {
 	if guard > 0 {
 		expiry, retains = min(expiry, guard), retains && guard >= modelMinHold
 	}
+	delay := time.Duration(s.Delays[e.Client-1]) * modelTick
 	limit := redlatch.WithNodeTimeout(expiry)
 	if s.Thirds {
 		expiry, limit = patientExpiry, func(*redlatch.Mutex) {}
+		delay = time.Duration(s.Delays[e.Client-1]) * patientTick
 		defer s.awaitSecondCopy(e)
 	}
 	options := []redlatch.Option{
-		redlatch.WithExpiry(expiry), limit, redlatch.WithRestartGuard(guard),
+		redlatch.WithExpiry(expiry), limit, redlatch.WithRestartGuard(guard), redlatch.WithStartDelay(delay),
 		func(m *redlatch.Mutex) {
 			internals := dropin.Of(m)
 			*internals.Machine = c
@@ -411,6 +415,12 @@ func (s *modelReplay) restartWithoutData(e model.Event) {
 		n.offset -= time.Minute
 	}
 	n.guardTimeLeft(s.now(), 1) // start the restart guard's waiting time, as a request from another client would
+}
+
+func (s *modelReplay) loseData(e model.Event) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.servers[e.Node].loseData(s.now(), snapshot{}, true)
 }
 
 // end delivers all commands, releases all locks and closes all Lockers.

@@ -31,7 +31,7 @@ var compositeMutants = []mutant{
 	},
 	{
 		"only first loss cancels", "only the loss of the first name cancels the context",
-		[]edit{{"context.go", "\t\tk.attach(cancel)\n", "\t\tk.attach(func(error) {})\n"}}, 5000,
+		[]edit{{"context.go", "k.renewal.Attach(w)", "k.renewal.Attach(w)\n\t\tw.Cancel = func(error) {}"}}, 5000,
 	},
 	{
 		"only first name renewed", "a call for several names renews only the first name",
