@@ -20,6 +20,10 @@ var ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as With
 // errAbandoned explains why a lock has expired after [Renewal.Abandon].
 var errAbandoned = errors.New("its Held was garbage collected, which stopped the renewals (keep the Held, and not only its context, until you call Release)")
 
+// slowestPace is the longest mean time between two tries of a renewal. It does not grow with the expiry, because the pace of
+// waiting clients does not: if a server returns without the key, the holder must notice as soon as they do.
+const slowestPace = 100 * time.Millisecond
+
 // A Group contains the state that the renewals of one Locker share.
 type Group struct {
 	Gate       Gate
@@ -231,7 +235,7 @@ func (r *Renewal) renew() {
 	since := r.lease.Term().Since
 	superfluous := r.cause != nil && ctx.Err() != nil || !alone && since.After(start)
 	if err != nil && !superfluous {
-		pace := max(limits.Timeout/2, time.Millisecond)
+		pace := min(max(limits.Timeout/2, time.Millisecond), slowestPace)
 		r.err, r.retry = err, r.now().Add(pace/2+r.machine.N(pace))
 	}
 	r.setTimer()

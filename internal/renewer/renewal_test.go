@@ -134,6 +134,29 @@ func TestRenewalCarriesTheFencingToken(t *testing.T) {
 	})
 }
 
+// If the nodes return without the key, the holder notices that no later than the slowest waiting client asks for the lock.
+func TestLossIsNoticedSoonAfterAnOutage(t *testing.T) {
+	const slowestWaiter = 250 * time.Millisecond
+	for _, expiry := range []time.Duration{2 * time.Second, 30 * time.Second, time.Hour} {
+		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+			for range 20 {
+				held, err := w.Locker.Hold(w.Context(), locktest.Name, redlatch.WithExpiry(expiry))
+				w.Must(err)
+				w.LoseData(w.Nodes)
+				for _, faulty := range w.Faulty {
+					faulty.Refuse(locktest.ErrDown)
+				}
+				time.Sleep(expiry/3 + time.Second)
+				for _, faulty := range w.Faulty {
+					faulty.Refuse(nil)
+				}
+				w.WantWithin(slowestWaiter, func() { <-held.Context().Done() })
+				w.WantErr(held.Release(), redlatch.ErrLost)
+			}
+		})
+	}
+}
+
 // If a renewal fails, it is retried. The lock is kept if a retry succeeds before the lock expires.
 func TestFailedRenewalIsRetried(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
@@ -145,8 +168,8 @@ func TestFailedRenewalIsRetried(t *testing.T) {
 					faulty.Refuse(locktest.ErrDown)
 				}
 				time.Sleep(locktest.Validity - time.Second - locktest.NodeTimeout)
-				if sent := len(w.Sent(0)); sent < 10 || sent > 40 {
-					t.Errorf("the renewal was tried %d times, want 10 to 40", sent)
+				if sent := len(w.Sent(0)); sent < 10 || sent > 100 {
+					t.Errorf("the renewal was tried %d times, want 10 to 100", sent)
 				}
 				for _, faulty := range w.Faulty {
 					faulty.Refuse(nil)
