@@ -33,7 +33,8 @@
 //     as long as two of them keep the key.
 //
 // A server can forget a lock in a restart or a failover. [WithRestartGuard] prevents such a server from granting the
-// lock to a second client.
+// lock to a second client. Where that guard does not work, [WithStartDelay] lets the second client begin its work only
+// after the first one has stopped.
 //
 // Clients acquire the lock in the order in which they began to wait. With several servers, and after failures, the
 // order can differ. A client that receives no notifications polls. Other clients can overtake it, but it does not

@@ -159,8 +159,9 @@ func WithCounterTTL(d time.Duration) Option {
 // [pool.ErrQuarantined]. With several servers, clients can acquire locks as long as the other servers form a quorum.
 // Clients can always extend and release the locks that they hold, but see [WithValue]. The guard detects restarts by the
 // run ID in a server's reply to INFO, so a server that reports no run ID does not count toward the quorum. The guard does
-// not work on a Redis Cluster, with a redis.Ring, or if scripts may not run INFO and TIME. If no quorum is left for
-// these reasons, calls return [ErrConfig] at once.
+// not work with a Ring or a MultiDBClient of go-redis, or if scripts may not run INFO and TIME. On a Redis Cluster, it
+// works only for names with the hash tag {redlatch}, as with WithPrefix("app:{redlatch}:"). If no quorum is left for
+// these reasons, calls return [ErrConfig] at once. See also [WithStartDelay].
 //
 // The waiting period begins with the first guarded request after the restart or failover. From its first guarded call
 // or [Locker.Check] until it is closed or garbage collected, a Locker sends such a request to each server every d/2,

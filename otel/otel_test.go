@@ -291,6 +291,18 @@ func TestAttributes(t *testing.T) {
 	})
 }
 
+func TestSpanOfAStartDelay(t *testing.T) {
+	inWorld(t, []pool.Pool{memory.New()}, nil, func(w *world) {
+		nothing := func(context.Context) error { return nil }
+		w.must(w.locker.Do(w.Context(), "a", nothing, w.hooks, redlatch.WithStartDelay(16*time.Second)))
+		hold := w.spans.Ended()[1]
+		attributes := attribute.NewSet(hold.Attributes()...)
+		if got, _ := attributes.Value("redlatch.start_delay"); got.AsFloat64() != 16 {
+			t.Errorf("got a start delay of %v in %s, want 16", got.AsInterface(), hold.Name())
+		}
+	})
+}
+
 func TestSpans(t *testing.T) {
 	inWorld(t, []pool.Pool{memory.New()}, nil, func(w *world) {
 		tracer := trace.NewTracerProvider(trace.WithSpanProcessor(w.spans)).Tracer("")
