@@ -69,7 +69,7 @@ func (s tlsSite) start(name string, settings servers.Local) *servers.Server {
 // print the cause.
 func (s tlsSite) want(cause, list string, flags ...string) {
 	s.Helper()
-	for _, command := range []string{"run -n job true", "status job", "break --yes job", "check job"} {
+	for _, command := range []string{"run -n job true", "status job", "list", "break --yes job", "check job"} {
 		cmd := exec.Command(s.program, slices.Insert(strings.Fields(command), 1, append(flags, "--node-timeout=4")...)...)
 		cmd.Env = append(os.Environ(), "REDLATCH_REDIS="+list)
 		out, err := cmd.CombinedOutput()
@@ -130,6 +130,7 @@ func TestCommandNamesCauseOfWrongAddress(t *testing.T) {
 	s.want("remove cluster=true", "redis://"+master.Addr()+"?cluster=1")
 	s.want("use rediss://", master.TLSAddr())
 	s.want("answers without TLS", "rediss://"+master.Addr())
+	s.want("answers without TLS: remove --cacert to turn TLS off", master.Addr(), "--cacert="+s.trusted)
 	s.want("--cacert", "rediss://"+master.TLSAddr())
 
 	_, err = master.Do("CONFIG", "SET", "tls-ca-cert-file", "/tmp/tls.pem", "tls-auth-clients", "yes")

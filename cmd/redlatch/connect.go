@@ -197,7 +197,7 @@ func (c *connection) open() (*servers.Configuration, error) {
 	if err != nil {
 		return nil, err
 	}
-	access := servers.Access{CA: c.value("cacert"), Certificate: c.value("cert"), Key: c.value("key"), Warn: c.warn}
+	access := servers.Access{CA: c.value("cacert"), Certificate: c.value("cert"), Key: c.value("key"), Source: c.source, Warn: c.warn}
 	if access.Password, err = c.password(); err != nil {
 		return nil, err
 	}

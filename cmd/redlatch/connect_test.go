@@ -2,8 +2,14 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
+	"encoding/pem"
 	"fmt"
+	"io"
+	"net"
+	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -181,6 +187,109 @@ func TestSeconds(t *testing.T) {
 		var s seconds
 		if err := s.Set(text); (err != nil) != (want < 0) || err == nil && time.Duration(s) != want {
 			t.Errorf("%q: got %v, %v, want %v", text, time.Duration(s), err, want)
+		}
+	}
+}
+
+// serve calls handle for each connection to the address until the test ends, and returns the actual address.
+func serve(t *testing.T, network, address string, handle func(net.Conn)) string {
+	t.Helper()
+	listener, err := net.Listen(network, address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go func() {
+				defer conn.Close()
+				handle(conn)
+			}()
+		}
+	}()
+	return listener.Addr().String()
+}
+
+// runSubcommand runs redlatch in a process of its own, with a node timeout that a busy machine does not reach.
+func runSubcommand(t *testing.T, args string, environment ...string) (status int, stdout, stderr string) {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out, errOut strings.Builder
+	cmd := exec.Command(self, slices.Insert(strings.Fields(args), 1, "--node-timeout=10")...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), environment...), &out, &errOut
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return cmd.ProcessState.ExitCode(), out.String(), errOut.String()
+}
+
+// A machine can set the TLS variables for all its jobs, although some jobs use a Unix socket. The files are not read.
+func TestTLSFlagsBesideSocket(t *testing.T) {
+	t.Chdir(t.TempDir())
+	server := miniredis.RunT(t).Addr()
+	serve(t, "unix", "socket", func(client net.Conn) {
+		if conn, err := net.Dial("tcp", server); err == nil {
+			defer conn.Close()
+			go io.Copy(client, conn)
+			io.Copy(conn, client)
+		}
+	})
+	path, err := filepath.Abs("socket")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct{ environment, args, named string }{
+		{"REDLATCH_CACERT=missing", "run -n --expiry 60 job true", "REDLATCH_CACERT"},
+		{"REDLATCH_CERT=missing", "status --json job", "REDLATCH_CERT"},
+		{"REDLATCH_KEY=missing", "list --json", "REDLATCH_KEY"},
+		{"REDLATCH_CACERT=missing", "break --yes --json --cacert missing job", "--cacert"},
+		{"REDLATCH_CACERT=missing", "check --json --cert missing", "REDLATCH_CACERT and --cert"},
+	} {
+		wantStatus, _, _ := runSubcommand(t, test.args, test.environment, "REDLATCH_REDIS=unix://"+path+"?tls=false")
+		status, stdout, stderr := runSubcommand(t, test.args, test.environment, "REDLATCH_REDIS=unix://"+path)
+		warning := "redlatch: warning: " + path + " does not use TLS, despite " + test.named + ": "
+		if status != wantStatus || status > statusFailure || strings.Count(stderr, warning) != 1 {
+			t.Errorf("%s: got status %d and %q, want success and %q once", test.args, status, stderr, warning)
+		}
+		if stdout != "" && !json.Valid([]byte(stdout)) {
+			t.Errorf("%s: got the output %q, want JSON", test.args, stdout)
+		}
+	}
+}
+
+// If a server without TLS rejects the handshake, each subcommand names the setting that has turned TLS on.
+func TestTLSFlagsWithPlainServer(t *testing.T) {
+	t.Chdir(t.TempDir())
+	authority := httptest.NewTLSServer(nil)
+	authority.Close()
+	if err := os.WriteFile("ca", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	closes := serve(t, "tcp", "127.0.0.1:0", func(net.Conn) {})
+	replies := serve(t, "tcp", "127.0.0.1:0", func(conn net.Conn) {
+		io.WriteString(conn, "-ERR Protocol error\r\n")
+		io.Copy(io.Discard, conn)
+	})
+	for _, server := range []string{closes, replies} {
+		for _, test := range []struct{ scheme, flag, remedy string }{
+			{"", "", "remove REDLATCH_CACERT to turn TLS off, or use the server's TLS port, or redis://host:port?tls=false"},
+			{"", "--cacert=ca", "remove --cacert to turn TLS off"},
+			{"rediss://", "", "use its TLS port, or redis://host:port?tls=false"},
+		} {
+			for _, format := range []string{"run %s -n --expiry 60 job true", "status %s job", "list %s", "break %s --yes job", "check %s"} {
+				args := fmt.Sprintf(format, test.flag)
+				status, stdout, stderr := runSubcommand(t, args, "REDLATCH_CACERT=ca", "REDLATCH_REDIS="+test.scheme+server)
+				if text := strings.Join(strings.Fields(stdout+stderr), " "); status == 0 || !strings.Contains(text, test.remedy) {
+					t.Errorf("%s: got status %d and %q, want a failure and %q", args, status, text, test.remedy)
+				}
+			}
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -24,6 +25,10 @@ type Access struct {
 	// its key. If one of them is set, a server that is given as host:port uses TLS.
 	CA, Certificate, Key string
 
+	// Source returns the name that messages use for a flag such as "cacert": the flag itself, or the variable that
+	// provides its value. If Source is nil, messages name the flag.
+	Source func(flag string) string
+
 	NodeTimeout time.Duration // a hard limit for each request to a server, or 0: see redlatch.WithNodeTimeout
 
 	Warn func(text string) // receives a text for each setting that has no effect; can be nil
@@ -37,13 +42,39 @@ func (a Access) warnf(format string, args ...any) {
 
 func (a Access) hasCertificates() bool { return a.CA+a.Certificate+a.Key != "" }
 
+func (a Access) source(flag string) string {
+	if a.Source == nil {
+		return "--" + flag
+	}
+	return a.Source(flag)
+}
+
+// tlsFlags names the TLS flags and variables that are set, as in "REDLATCH_CACERT and --cert".
+func (a Access) tlsFlags() string {
+	var names []string
+	for _, f := range []struct{ flag, file string }{{"cacert", a.CA}, {"cert", a.Certificate}, {"key", a.Key}} {
+		if f.file != "" {
+			names = append(names, a.source(f.flag))
+		}
+	}
+	return strings.Join(names, " and ")
+}
+
+// plainRemedy tells what to do if the client uses TLS for an address, and the server does not.
+func (a Access) plainRemedy(address address) string {
+	if address.requiresTLS() {
+		return "use its TLS port, or redis://host:port?tls=false"
+	}
+	return "remove " + a.tlsFlags() + " to turn TLS off, or use the server's TLS port, or redis://host:port?tls=false"
+}
+
 // server returns the server at an address, without a client. It warns about each part of the address that has no effect.
 func (a Access) server(address address) (*Server, error) {
 	if a.OnCommandLine && address.hasPassword() {
 		return nil, errors.New("passwords on the command line are visible to all users of this machine: use --password-file, or the variable REDLATCH_PASSWORD or REDLATCH_REDIS")
 	}
 	r := reading{address: address, taken: make(map[string]bool)}
-	s := &Server{options: &redis.UniversalOptions{}}
+	s := &Server{options: &redis.UniversalOptions{}, plainRemedy: a.plainRemedy(address)}
 	r.location(s.options)
 	s.Name = nameOf(s.options)
 	r.credentials(s.options, a.Password)

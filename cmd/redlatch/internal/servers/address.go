@@ -193,6 +193,9 @@ func isPort(port string) bool {
 	return err == nil && number > 0
 }
 
+// requiresTLS reports whether the address itself turns TLS on.
+func (a address) requiresTLS() bool { return a.url.Scheme == "rediss" || a.isOn("tls") }
+
 // hasPassword reports whether the address contains a password, even an empty one.
 func (a address) hasPassword() bool {
 	_, has := a.url.User.Password()

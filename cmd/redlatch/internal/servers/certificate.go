@@ -12,20 +12,26 @@ import (
 	"github.com/redlatch/redlatch/internal/display"
 )
 
+const chooseTLS = "use rediss://, or add tls=false to the URL"
+
 // configureTLS gives the certificates to the servers that use TLS. If certificates are set, a server without TLS is an
-// error, unless its URL has tls=false. In a mixed list, such a server is tolerated if no password crosses the network.
+// error, unless its URL has tls=false. A Unix socket causes only a warning. So does a server in a mixed list, if no
+// password crosses the network.
 func (c *Configuration) configureTLS(a Access) error {
 	used := slices.ContainsFunc(c.Servers, func(s *Server) bool { return s.transport.encrypted })
 	for _, s := range c.Servers {
 		if !a.hasCertificates() || s.transport.encrypted || s.transport.plain {
 			continue
 		}
-		text := display.Text(s.Name) + " does not use TLS, although --cacert, --cert or --key is set: use rediss://, or add tls=false to the URL"
-		exposed := s.options.Password+s.options.SentinelPassword != "" && !strings.HasPrefix(s.options.Addrs[0], "/")
-		if !used || exposed {
-			return errors.New(text)
+		text := display.Text(s.Name) + " does not use TLS, despite " + a.tlsFlags()
+		switch {
+		case s.usesOnlySocket():
+			a.warnf("%s: for a Unix socket, add tls=false to the URL to turn this warning off", text)
+		case used && s.options.Password+s.options.SentinelPassword == "":
+			a.warnf("%s: %s", text, chooseTLS)
+		default:
+			return errors.New(text + ": " + chooseTLS)
 		}
-		a.warnf("%s", text)
 	}
 	if !used {
 		return nil
@@ -37,11 +43,17 @@ func (c *Configuration) configureTLS(a Access) error {
 	return err
 }
 
+// usesOnlySocket reports whether all requests go through a Unix socket. A Sentinel or a Cluster names further servers,
+// which are on the network.
+func (s *Server) usesOnlySocket() bool {
+	return strings.HasPrefix(s.options.Addrs[0], "/") && s.options.MasterName == "" && !s.options.IsClusterMode
+}
+
 // loadCertificates reads the files for TLS. It reads each file once, so a file can be a pipe.
 func (a Access) loadCertificates() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if a.CA != "" {
-		text, err := readPEM("--cacert", a.CA)
+		text, err := readPEM(a.source("cacert"), a.CA)
 		if err != nil {
 			return nil, err
 		}
@@ -63,18 +75,18 @@ func (a Access) loadCertificates() (*tls.Config, error) {
 
 func (a Access) loadClientCertificate() (tls.Certificate, error) {
 	if a.Certificate == "" {
-		return tls.Certificate{}, errors.New("--key needs --cert")
+		return tls.Certificate{}, errors.New(a.source("key") + " needs --cert")
 	}
-	certificate, err := readPEM("--cert", a.Certificate)
+	certificate, err := readPEM(a.source("cert"), a.Certificate)
 	key := certificate
 	if err == nil && cmp.Or(a.Key, a.Certificate) != a.Certificate {
-		key, err = readPEM("--key", a.Key)
+		key, err = readPEM(a.source("key"), a.Key)
 	}
 	switch {
 	case err != nil:
 		return tls.Certificate{}, err
 	case a.Key == "" && !strings.Contains(key, "PRIVATE KEY-----"):
-		return tls.Certificate{}, errors.New("the file of --cert contains no private key: add --key")
+		return tls.Certificate{}, errors.New("the file of " + a.source("cert") + " contains no private key: add --key")
 	case strings.Contains(key, "BEGIN ENCRYPTED PRIVATE KEY"), strings.Contains(key, "Proc-Type: 4,ENCRYPTED"):
 		return tls.Certificate{}, errors.New("the private key is encrypted: remove its passphrase with openssl pkey")
 	}

@@ -23,11 +23,20 @@ func content(t *testing.T, file string) string {
 
 func TestCertificatesDecideOnTLS(t *testing.T) {
 	ca, _ := newCertificate(t, "ca")
-	const refused = "a:1 does not use TLS, although --cacert, --cert or --key is set..."
+	const refused = "a:1 does not use TLS, despite --cacert: use rediss://, or add tls=false to the URL"
+	const socket = "warning: /s does not use TLS, despite --cacert: for a Unix socket, add tls=false to the URL to turn this warning off"
 	wantDescriptions(t, Access{CA: ca}, map[string]string{
 		"a:1,tcp://b:1,rediss://c:1":            "a:1 TLS; b:1 TLS; c:1 TLS",
 		"redis://a:1":                           "error: " + refused,
-		"unix:///s":                             "error: /s does not use TLS...",
+		"unix:///s":                             "/s; " + socket,
+		"unix://:p@/s":                          "/s :p; " + socket,
+		"unix:///s?tls=false":                   "/s",
+		"unix://:p@/s,a:1,rediss://b:1":         "/s :p; a:1 TLS; b:1 TLS; " + socket,
+		"unix:///s => b:1":                      "/s; b:1 TLS; " + socket,
+		"unix:///s,redis://a:1":                 "error: " + refused,
+		"unix://:p@/s?master_name=m":            "error: m does not use TLS...",
+		"unix://:p@/s?cluster=true":             "error: cluster /s does not use TLS...",
+		"a:1 => rediss://a:1":                   "a:1 TLS",
 		"redis://:p@a:1,rediss://b:1":           "error: " + refused,
 		"redis://:p@a:1 => rediss://b:1":        "error: " + refused,
 		"redis://a:1,rediss://b:1":              "a:1; b:1 TLS; warning: " + refused,

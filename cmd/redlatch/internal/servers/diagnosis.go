@@ -24,6 +24,7 @@ type diagnosis struct {
 	hasSentinelPassword bool
 	database            int
 	encrypted           bool
+	plainRemedy         string // see Access.plainRemedy
 
 	answered   atomic.Bool // the server has sent a reply
 	isSentinel atomic.Bool // according to the reply to HELLO
@@ -93,15 +94,13 @@ func (d *diagnosis) explainSentinels(err error) error {
 	return d.explainTransport(oneLine{err})
 }
 
-const useTLSPort = "use its TLS port, or redis://host:port?tls=false"
-
 // explainTransport explains the errors that a wrong setting of TLS causes.
 func (d *diagnosis) explainTransport(err error) error {
 	var invalid *tls.CertificateVerificationError
 	closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 	switch text := err.Error(); {
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return explain(err, "the server does not use TLS on this port", useTLSPort)
+		return explain(err, "the server does not use TLS on this port", d.plainRemedy)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return explain(err, "the TLS certificate of the server is signed by an unknown authority", "name the certificate of that authority with --cacert")
 	case errors.As(err, &invalid) && errors.As(err, new(x509.HostnameError)):
@@ -113,7 +112,7 @@ func (d *diagnosis) explainTransport(err error) error {
 	case d.answered.Load() || !closed:
 		return err
 	case d.encrypted:
-		return explain(err, "the TLS connection ended before the first reply", "if it requires a client certificate, see --cert and --key")
+		return explain(err, "the TLS connection ended before the first reply", "if it requires a client certificate, see --cert and --key; if it does not use TLS, "+d.plainRemedy)
 	}
 	return explain(err, "the connection ended before the first reply", "if it requires TLS, use rediss://")
 }

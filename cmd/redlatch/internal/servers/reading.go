@@ -134,7 +134,7 @@ func (r *reading) transport(a Access) (transport, error) {
 	r.take("tls")
 	r.take("skip_verify")
 	t := transport{
-		encrypted:  r.url.Scheme == "rediss" || r.isOn("tls") || r.bare && a.hasCertificates() && !r.isOff("tls"),
+		encrypted:  r.requiresTLS() || (r.bare && a.hasCertificates() && !r.isOff("tls")),
 		plain:      r.isOff("tls"),
 		skipVerify: r.isOn("skip_verify"),
 		serverName: r.take("tls_server_name"),
@@ -143,7 +143,7 @@ func (r *reading) transport(a Access) (transport, error) {
 	case !t.encrypted && (t.skipVerify || t.serverName != ""):
 		return t, errors.New("skip_verify and tls_server_name need TLS: use rediss://")
 	case t.skipVerify && a.CA != "":
-		r.warn("--cacert is ignored, because skip_verify accepts any certificate")
+		r.warn(a.source("cacert") + " is ignored, because skip_verify accepts any certificate")
 	}
 	return t, nil
 }

@@ -24,10 +24,11 @@ type Server struct {
 	Name string // such as "10.0.0.1:6379"; contains no password
 	Pool pool.Pool
 
-	options    *redis.UniversalOptions
-	transport  transport
-	clientName string
-	client     redis.UniversalClient
+	options     *redis.UniversalOptions
+	transport   transport
+	plainRemedy string // see Access.plainRemedy
+	clientName  string
+	client      redis.UniversalClient
 }
 
 // A Configuration contains the servers of a lock, and the rule for how many of them must grant the lock.
@@ -83,9 +84,9 @@ func (c *Configuration) open(access Access) error {
 func (c *Configuration) createClients(access Access) {
 	for _, s := range c.Servers {
 		var warned sync.Once
-		s.client = newClient(*s.options, s.transport, c.Patience(), func(addr string) {
+		s.client = newClient(*s.options, s.transport, s.plainRemedy, c.Patience(), func(addr string) {
 			warned.Do(func() {
-				access.warnf("%s has not answered the TLS handshake, but answers without TLS: %s", display.Text(addr), useTLSPort)
+				access.warnf("%s has not answered the TLS handshake, but answers without TLS: %s", display.Text(addr), s.plainRemedy)
 			})
 		})
 		s.Pool = goredis.NewPool(s.client)
