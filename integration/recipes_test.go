@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/go-co-op/gocron/v2"
+	"github.com/hibiken/asynq"
 
 	"github.com/redlatch/redlatch/integration/recipes"
 	"github.com/redlatch/redlatch/integration/servers"
@@ -63,12 +64,13 @@ func TestSchedulerRecipe(t *testing.T) {
 		const period = 400 * time.Millisecond
 		runs, start := make(chan struct{}, 1000), time.Now()
 		for range 5 {
-			s, err := recipes.NewScheduler(locker(t, nodes), period)
+			s, err := gocron.NewScheduler()
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer s.Shutdown()
-			if _, err := s.NewJob(gocron.DurationJob(period), gocron.NewTask(func() { runs <- struct{}{} }), gocron.WithName("report")); err != nil {
+			task := recipes.NewTask(locker(t, nodes), "report", period, func(context.Context) error { runs <- struct{}{}; return nil })
+			if _, err := s.NewJob(gocron.DurationJob(period), task); err != nil {
 				t.Fatal(err)
 			}
 			s.Start()
@@ -79,6 +81,40 @@ func TestSchedulerRecipe(t *testing.T) {
 				t.Errorf("%d runs took %v, want at least %v", n, time.Since(start), least)
 			}
 		}
+	})
+}
+
+// The lock and asynq's queues are on the same server. When the leader stops, the next replica enqueues the tasks.
+func TestAsynqRecipe(t *testing.T) {
+	onNodesOf(t, oldestAndNewest, []int{1}, func(t *testing.T, nodes []*servers.Server) {
+		server, options := asynq.RedisClientOpt{Addr: nodes[0].Addr()}, &asynq.SchedulerOpts{LogLevel: asynq.WarnLevel}
+		var group sync.WaitGroup
+		defer group.Wait()
+		start := func(queue string) (stop func()) {
+			ctx, stop := context.WithCancel(t.Context())
+			l := locker(t, nodes).With(longTimeout)
+			group.Go(func() {
+				recipes.LeadAsynq(ctx, l, server, options, func(s *asynq.Scheduler) error {
+					_, err := s.Register("@every 1s", asynq.NewTask("report", nil), asynq.Queue(queue))
+					return err
+				})
+			})
+			return stop
+		}
+		tasks := func(queue string) int64 { return do(t, nodes[0], "LLEN", "asynq:{"+queue+"}:pending").(int64) }
+
+		stopFirst := start("first")
+		defer stopFirst()
+		eventually(t, "a task of the first replica", func() bool { return tasks("first") > 0 })
+		stopSecond := start("second")
+		defer stopSecond()
+		before := tasks("first")
+		eventually(t, "two more tasks", func() bool { return tasks("first") >= before+2 })
+		if n := tasks("second"); n > 0 {
+			t.Errorf("the second replica has enqueued %d tasks while the first one leads", n)
+		}
+		stopFirst()
+		eventually(t, "a task of the second replica", func() bool { return tasks("second") > 0 })
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
-	"github.com/go-co-op/gocron/v2"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redlatch/redlatch"
@@ -77,37 +76,7 @@ func newLocker(servers []*memory.Node) *redlatch.Locker {
 	return redlatch.New(pools...)
 }
 
-// Three replicas schedule a job that takes 10 ms and is due every second. The clocks of the replicas differ by up to
-// 150 ms. The job runs five times in five seconds, even though one replica stops during this time.
-func TestSchedulers(t *testing.T) {
-	for _, servers := range [][]*memory.Node{{memory.New()}, {memory.New(), memory.New(), memory.New()}} {
-		synctest.Test(t, func(t *testing.T) {
-			runs := make(chan time.Time, 100)
-			for replica := range 3 {
-				s, err := NewScheduler(newLocker(servers), time.Second)
-				if err != nil {
-					t.Fatal(err)
-				}
-				job := gocron.NewTask(func() { runs <- time.Now(); time.Sleep(10 * time.Millisecond) })
-				if _, err := s.NewJob(gocron.DurationJob(time.Second), job, gocron.WithName("report")); err != nil {
-					t.Fatal(err)
-				}
-				s.Start()
-				defer s.Shutdown()
-				if replica == 0 {
-					time.AfterFunc(2500*time.Millisecond, func() { s.StopJobs() })
-				}
-				time.Sleep(75 * time.Millisecond)
-			}
-			time.Sleep(5*time.Second + 200*time.Millisecond)
-			if len(runs) != 5 {
-				t.Errorf("%d servers: the job has run %d times, want 5", len(servers), len(runs))
-			}
-		})
-	}
-}
-
-// One replica is the leader, and runs the jobs. When it shuts down, another replica immediately becomes the leader.
+// One replica is the leader. When it shuts down, another replica immediately becomes the leader.
 func TestLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, replicas := memory.New(), make([]Leader, 2)
@@ -131,12 +100,54 @@ func TestLeader(t *testing.T) {
 				health := httptest.NewRecorder()
 				replicas[i].ServeHTTP(health, nil)
 				leads := health.Body.String() == "{\"leader\": true}\n"
-				if leads != (i == leader) || leads != (replicas[i].IsLeader(t.Context()) == nil) {
+				if leads != (i == leader) {
 					t.Errorf("replica %d reports %s, but replica %d leads", i, health.Body, leader)
 				}
 			}
 			stop[leader]()
 			synctest.Wait()
 		}
+	})
+}
+
+// The health endpoint reports a leader only when its work begins. If the server loses the key, the start delay lets
+// the old leader stop first.
+func TestLeaderWithDelay(t *testing.T) {
+	inService(t, startDelay, func(s *service) {
+		var leaders [2]Leader
+		var replicas [2]*replica
+		for i := range leaders {
+			replicas[i] = s.add(func(r *replica) { leaders[i].Run(r.ctx, r.locker, s.job(r, time.Hour)) })
+		}
+		if leaders[0].Leads() || leaders[1].Leads() {
+			s.Error("a replica leads during the delay")
+		}
+		s.sleepUntil(time.Minute)
+		replicas[0].disconnect()
+		s.server.Clear()
+		s.sleepUntil(2 * time.Minute)
+		if leaders[0].Leads() || !leaders[1].Leads() {
+			s.Errorf("the replicas report %t and %t, want only the second one to lead", leaders[0].Leads(), leaders[1].Leads())
+		}
+		s.wantRuns(run{replicas[0], 0, false}, run{replicas[1], time.Minute + expiry, false})
+	})
+}
+
+// The other replicas skip the job during the start delay, and after the job.
+func TestCleanUpWithDelay(t *testing.T) {
+	inService(t, startDelay, func(s *service) {
+		cleanUp := func(r *replica) {
+			if err := CleanUp(r.ctx, r.locker, s.job(r, time.Second)); err != nil {
+				s.Error(err)
+			}
+		}
+		first := s.add(cleanUp)
+		s.add(cleanUp)
+		s.sleepUntil(time.Minute)
+		s.add(cleanUp)
+		s.sleepUntil(10 * time.Minute)
+		next := s.add(cleanUp)
+		s.sleepUntil(11 * time.Minute)
+		s.wantRuns(run{first, 0, true}, run{next, 10 * time.Minute, true})
 	})
 }

@@ -10,27 +10,30 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// NewScheduler returns a scheduler that runs each job in one replica per period.
-func NewScheduler(locker *redlatch.Locker, period time.Duration) (gocron.Scheduler, error) {
-	once := locker.With(redlatch.WithNoWait(), redlatch.WithMinHold(period/2))
-	return gocron.NewScheduler(gocron.WithDistributedLocker(jobLocker{once}))
+// NewTask returns a task that runs the job in one replica per period, and cancels the job if the lock is lost.
+func NewTask(locker *redlatch.Locker, name string, period time.Duration, job func(context.Context) error) gocron.Task {
+	return gocron.NewTask(func(ctx context.Context) error {
+		err := locker.Do(ctx, "lock:job:"+name, job, redlatch.WithNoWait(), redlatch.WithMinHold(period/2))
+		if errors.Is(err, redlatch.ErrTaken) {
+			return nil // another replica runs the job, or has already run it
+		}
+		return err
+	})
 }
 
-type jobLocker struct{ *redlatch.Locker }
-
-func (l jobLocker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
-	held, err := l.Hold(ctx, job)
-	return jobLock{held}, err
-}
-
-type jobLock struct{ *redlatch.Held }
-
-func (l jobLock) Unlock(context.Context) error { return l.Release() }
-
-// IsLeader implements gocron.Elector. With gocron.WithDistributedElector, the leader runs all jobs.
-func (l *Leader) IsLeader(context.Context) error {
-	if !l.Leads() {
-		return errors.New("another replica leads")
-	}
-	return nil
+// LeadGocron runs all jobs in one replica at a time, until ctx ends. It calls addJobs at the start of each term.
+func LeadGocron(ctx context.Context, locker *redlatch.Locker, addJobs func(gocron.Scheduler) error) error {
+	return locker.Lead(ctx, "lock:gocron", func(ctx context.Context) error {
+		scheduler, err := gocron.NewScheduler(gocron.WithStopTimeout(time.Hour))
+		if err != nil {
+			return err
+		}
+		defer scheduler.Shutdown() // cancels the contexts of the jobs, and waits until the jobs have returned
+		if err := addJobs(scheduler); err != nil {
+			return err
+		}
+		scheduler.Start()
+		<-ctx.Done()
+		return nil
+	})
 }
