@@ -24,10 +24,12 @@ func (c *Configuration) configureTLS(a Access) error {
 			continue
 		}
 		text := display.Text(s.Name) + " does not use TLS, despite " + a.tlsFlags()
+		socket := strings.HasPrefix(s.options.Addrs[0], "/")
+		exposed := s.options.Password+s.options.SentinelPassword != "" && !socket
 		switch {
-		case s.usesOnlySocket():
+		case socket && s.options.MasterName == "" && !s.options.IsClusterMode: // or further servers are on the network
 			a.warnf("%s: for a Unix socket, add tls=false to the URL to turn this warning off", text)
-		case used && s.options.Password+s.options.SentinelPassword == "":
+		case used && !exposed:
 			a.warnf("%s: %s", text, chooseTLS)
 		default:
 			return errors.New(text + ": " + chooseTLS)
@@ -41,12 +43,6 @@ func (c *Configuration) configureTLS(a Access) error {
 		s.transport.config = config
 	}
 	return err
-}
-
-// usesOnlySocket reports whether all requests go through a Unix socket. A Sentinel or a Cluster names further servers,
-// which are on the network.
-func (s *Server) usesOnlySocket() bool {
-	return strings.HasPrefix(s.options.Addrs[0], "/") && s.options.MasterName == "" && !s.options.IsClusterMode
 }
 
 // loadCertificates reads the files for TLS. It reads each file once, so a file can be a pipe.
