@@ -1,10 +1,10 @@
 package pool
 
-// A Rehasher is a [Pool] or a [Commander] whose client might spread names over several servers.
+// A Rehasher is a [Pool] or a [Commander] whose client might use several servers.
 type Rehasher interface {
 	// Rehashes reports whether the client moves names to another server, without their keys, when a
-	// server fails. A redis.Ring of go-redis does that. A lock can then have two holders, and the
-	// restart guard cannot notice the move.
+	// server fails. The Ring and the MultiDBClient of go-redis do that. A lock can then have two
+	// holders, which neither the restart guard nor the start delay prevents.
 	Rehashes() bool
 }
 
@@ -58,6 +58,15 @@ var (
 func (r *Redis) Rehashes() bool {
 	c, ok := r.commander.(Rehasher)
 	return ok && c.Rehashes()
+}
+
+// spreads reports whether the client is known to use several servers at a time. A [Rehasher] does
+// that, unless its driver knows that the client only switches from one server to another.
+func (r *Redis) spreads() bool {
+	if c, ok := r.commander.(interface{ Spreads() bool }); ok {
+		return c.Spreads()
+	}
+	return r.Rehashes()
 }
 
 // Connections implements [Limited]. It returns 0 unless the Commander implements Limited.

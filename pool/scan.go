@@ -78,7 +78,7 @@ func (r *Redis) locate(ctx context.Context, req Request) (added string, shards [
 			return added, shards, err
 		}
 	}
-	if reply[1] == int64(1) || r.Rehashes() {
+	if reply[1] == int64(1) || r.spreads() {
 		return "", nil, errUnknownShards
 	}
 	return added, []Commander{r.commander}, nil

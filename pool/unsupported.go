@@ -26,7 +26,7 @@ func (e *unsupported) Is(target error) bool { return target == ErrUnsupported }
 
 // errGuardOnRing is the error of a request with the restart guard if the client is a [Rehasher].
 var errGuardOnRing = NotSent(&unsupported{
-	errors.New("pool: the restart guard does not work with a client that moves names between servers, such as a redis.Ring"),
+	errors.New("pool: the restart guard does not work with a client that moves names between servers, such as a redis.Ring or a redis.MultiDBClient"),
 	"use a client for one server, or pass one pool for each server to New",
 })
 

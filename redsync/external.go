@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"reflect"
 	"regexp"
 	"time"
 
@@ -29,9 +28,10 @@ import (
 type externalNode struct {
 	pool    redis.Pool
 	id      any
-	shared  any  // see [pool.Sharer]
-	resends bool // the client library might send a SET NX twice without reporting it
-	known   bool // the pool comes from the original redsync, so it talks to a real Redis server
+	own     []any // the clients of a known library that id consists of
+	shared  any   // see [pool.Sharer]
+	resends bool  // the client library might send a SET NX twice without reporting it
+	known   bool  // the pool comes from the original redsync, so it talks to a real Redis server
 
 	state    *driver.State
 	recovery driver.Recovery
@@ -48,9 +48,8 @@ var (
 // two nodes with the same client have the same ID.
 func newExternalNode(p redis.Pool) pool.Pool {
 	n := &externalNode{pool: p, id: p, resends: true}
-	var own []any
 	if wrapper, ok := wrapperOf(p); ok {
-		n.id, own = clientOf(wrapper)
+		n.id, n.own = clientOf(wrapper)
 		if n.id == nil {
 			return nil
 		}
@@ -58,7 +57,7 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
 		n.recovery.Use(n.id)
 	}
-	n.shared = driver.SharedClient(n.id, own)
+	n.shared = driver.SharedClient(n.id, n.own)
 	n.state = driver.StateOf(n.shared)
 	n.recovery.Share(n.state)
 	return n
@@ -77,11 +76,10 @@ func (n *externalNode) Idle() int { return driver.Idle(n.id) }
 func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
 
 // Spreads is like [driver.Node.Spreads].
-func (n *externalNode) Spreads() bool { return n.recovery.Reload != nil || n.Rehashes() }
+func (n *externalNode) Spreads() bool { return n.recovery.Reload != nil || driver.HasRing(n.own) }
 
-// Rehashes implements [pool.Rehasher]. It compares the name of the client's type, because this module imports no version
-// of go-redis.
-func (n *externalNode) Rehashes() bool { return reflect.TypeOf(n.id).String() == "*redis.Ring" }
+// Rehashes implements [pool.Rehasher].
+func (n *externalNode) Rehashes() bool { return driver.HasRing(n.own) || driver.HasMultiDB(n.own) }
 
 // retries returns how many times Ask repeats a request whose connection was closed: see [pool.Redis.Ask].
 func (n *externalNode) retries() int {

@@ -3,6 +3,7 @@ package driver
 import (
 	"context"
 	"reflect"
+	"slices"
 )
 
 // This file reads exported fields and methods of the clients of redigo and of all versions of go-redis. It uses reflection,
@@ -43,6 +44,22 @@ func Idle(client any) int {
 		return AssumedIdle
 	}
 	return number(result(v.MethodByName("PoolStats")), "IdleConns")
+}
+
+// HasRing reports whether one of the clients is a Ring of go-redis, which spreads names over its live servers.
+func HasRing(clients []any) bool { return hasGoRedis(clients, "Ring") }
+
+// HasMultiDB reports whether one of the clients is a MultiDBClient of go-redis, or the AutoPipeliner of one. Such a
+// client sends all commands to one of several independent servers, and switches between them.
+func HasMultiDB(clients []any) bool { return hasGoRedis(clients, "MultiDBClient") }
+
+// hasGoRedis finds a client by the name of its type, because not every version of go-redis has the type. The clients
+// come from [Unwrap] or [UnwrapAny].
+func hasGoRedis(clients []any, name string) bool {
+	return slices.ContainsFunc(clients, func(c any) bool {
+		t := reflect.TypeOf(Pipelined(c))
+		return t.Kind() == reflect.Pointer && t.Elem().Name() == name && ofGoRedis(t.Elem())
+	})
 }
 
 // reloader returns the function that reloads the slots of a cluster client of go-redis, or nil for other clients.

@@ -31,6 +31,7 @@ func original(client any) any {
 //
 // Without the field, the calls that wait through an AutoPipeliner poll, and the driver does not notice that the client is
 // that of a Redis Cluster. Scripts with several keys then use the shared pipelines, and List reads only one master.
+// Nor does the driver notice a MultiDBClient, so it accepts the restart guard and the start delay, which cannot work there.
 func Pipelined(client any) any {
 	if behind := pipelinerField.of(client); behind != nil {
 		return behind

@@ -53,7 +53,7 @@ type Client struct {
 	// Cluster means that the client follows the redirections of a Redis Cluster.
 	Cluster bool
 
-	Rehashes    bool // see [pool.Rehasher]
+	Rehashes    bool // the client is a Ring; a MultiDBClient is found in Own
 	Connections int  // see [pool.Limited]
 
 	// Dial tests whether the server is reachable by opening a connection and closing it again. Dial may be nil.
@@ -101,7 +101,7 @@ func (c *commander) node(front pool.Commander) *driver.Node {
 	if len(c.client.Own) == 0 {
 		n.Recovery.Use(c.client.ID)
 	}
-	n.Several = c.client.Cluster || c.client.Rehashes || c.client.Masters != nil
+	n.Several = c.Spreads()
 	if c.client.Masters != nil {
 		n.Masters = c.client.masters
 	}
@@ -148,7 +148,12 @@ var (
 func (c *commander) HidesResends() bool { return !c.client.Direct || c.markLost.Load() }
 
 // Rehashes implements [pool.Rehasher].
-func (c *commander) Rehashes() bool { return c.client.Rehashes }
+func (c *commander) Rehashes() bool { return c.client.Rehashes || driver.HasMultiDB(c.client.Own) }
+
+// Spreads implements a method that package pool looks for. It reports whether the client uses several servers at a time.
+func (c *commander) Spreads() bool {
+	return c.client.Cluster || c.client.Rehashes || c.client.Masters != nil
+}
 
 // Connections implements [pool.Limited].
 func (c *commander) Connections() int { return c.client.Connections }

@@ -46,7 +46,10 @@ import (
 // to the server, or to each master of a Redis Cluster. All pools of a client share these connections,
 // which do not count towards PoolSize. A wrapper receives notifications if it has exactly one client
 // of go-redis in its fields. With a single server, the pool calls the wrapper's method Subscribe.
-// With other wrappers and with a *redis.Ring, waiting Lockers poll the server.
+// With other wrappers, a *redis.Ring or a *redis.MultiDBClient, waiting Lockers poll the server.
+//
+// A *redis.Ring and a *redis.MultiDBClient move names to another server without their keys, so a lock
+// can have two holders. Calls with the restart guard or the start delay fail with ErrConfig.
 //
 // Do not use go-redis v9.17.0 or v9.17.1. After a timeout, their connection pool can block all
 // further calls: https://github.com/redis/go-redis/issues/3623.
