@@ -20,6 +20,14 @@ func (n *Node) Read(ctx context.Context, req pool.Request) (pool.Entry, error) {
 	return entry, err
 }
 
+// Guard implements [pool.Inspector]. It helps the client to recover, as Ask does. Otherwise, an idle client of a Redis
+// Cluster would keep asking a dead master, and the waiting period of the new master would begin late.
+func (n *Node) Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error {
+	err := n.Redis.Guard(ctx, timeout, name, d)
+	n.Recovery.observe(ctx, err)
+	return err
+}
+
 // Shards implements [pool.Sharded] with a function that might ignore its context.
 func Shards(ctx context.Context, timeout time.Duration, list func(context.Context) ([]pool.Commander, error)) ([]pool.Commander, error) {
 	bounded, cancel := WithTimeout(ctx, timeout)

@@ -43,3 +43,25 @@ func TestRecoveryReloadsAtALimitedRate(t *testing.T) {
 		})
 	}
 }
+
+// A deadMaster is a client whose server refuses connections.
+type deadMaster struct{}
+
+func (deadMaster) Idle() int { return 0 }
+
+func (deadMaster) Do(context.Context, time.Duration, ...any) (any, bool, error) {
+	return nil, false, pool.NotSent(syscall.ECONNREFUSED)
+}
+
+func TestVisitOfTheGuardReloadsSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var reloads atomic.Int32
+		n := driver.NewNode(nil, nil, new(driver.State), deadMaster{})
+		n.Recovery.Reload = func(context.Context) { reloads.Add(1) }
+		err := n.Guard(t.Context(), time.Second, "", time.Minute)
+		synctest.Wait()
+		if err == nil || reloads.Load() != 1 {
+			t.Errorf("got %v and %d reloads, want an error and 1", err, reloads.Load())
+		}
+	})
+}
