@@ -234,7 +234,8 @@ func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 //
 // Check uses the options of the Locker: see [Locker.With]. It does not change any lock. However, Check counts as a use
 // of [WithRestartGuard]. A server grants no locks for a while after the first use of that option, so an early Check
-// lets this time pass before clients need locks. From then on, the Locker also watches for restarts and failovers.
+// lets this time pass before clients need locks. From then on, the Locker also watches for restarts and failovers. On a
+// Redis Cluster, only names with the hash tag {redlatch} can use the guard, and the report describes their master.
 //
 // Check returns when all servers have answered, or when ctx has ended. If a server does not answer in time (see
 // [WithNodeTimeout]), the report contains a [check.Finding] about this server. A nil ctx means context.Background.
@@ -250,17 +251,13 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	for i, n := range l.nodes.All {
 		pools[i] = n.Pool
 	}
-	report := check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
+	return check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
 		Locks: m.keysToCheck(names),
 		Pools: pools, Rule: l.nodes.Rule, Names: l.registry.Names(),
 		Expiry: m.expiry, NodeTimeout: m.timeout(), Patience: m.patience(node.MaxPatience),
 		Guard: m.guard, StartDelay: m.startDelay, MinHold: m.minHold, Fence: m.fenced,
-		Go: l.background.Go,
+		Go: l.background.Go, Guarded: func() { m.watchGuard(ctx, "") },
 	})
-	if slices.ContainsFunc(report.Nodes, func(n check.NodeReport) bool { return n.Guard.State == check.AbilityYes }) {
-		m.watchGuard(ctx, "")
-	}
-	return report
 }
 
 // keysToCheck returns the arguments of Check with the prefix of m.

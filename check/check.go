@@ -11,6 +11,7 @@ package check
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -39,6 +40,9 @@ type Setup struct {
 	Fence       bool          // whether the locks use fencing tokens
 
 	Go func(task func()) // runs a task in a goroutine; the task can still be running when Run returns
+
+	// Guarded is called before Run returns if the restart guard works for at least one lock on one node. It may be nil.
+	Guarded func()
 }
 
 // timeout returns the longest time to wait for an answer.
@@ -71,6 +75,9 @@ func Run(ctx context.Context, s Setup) Report {
 	r.Findings = findings(&r, &s, targets, style)
 	r.Conclusion = conclusion(&r, &s, targets)
 	r.Misconfigured = s.misconfigured(r.Nodes, targets)
+	if s.Guarded != nil && slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.guard.State == AbilityYes }) {
+		s.Guarded()
+	}
 	return r
 }
 

@@ -50,7 +50,7 @@ func (s *server) DryRun(ctx context.Context, req pool.Request) error {
 }
 
 func (s *server) Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error {
-	return cmp.Or(s.refuses(pool.Request{Guard: max(d, 1)}), s.Node.Guard(ctx, timeout, name, d))
+	return cmp.Or(s.refuses(pool.Request{Name: name, Guard: max(d, 1)}), s.Node.Guard(ctx, timeout, name, d))
 }
 
 func (s *server) refuses(req pool.Request) error {
@@ -227,7 +227,7 @@ func TestLocks(t *testing.T) {
 		}, []string{`error #0: clients cannot use locks named "a*": MOVED 1 b:1; this client knows only one server of a Redis Cluster: use a cluster client`}, "2 of 3"},
 		{"one server of a cluster, without names", nil, func(s []*server) {
 			s[0].facts.Mode, s[0].refuse = "cluster", refuses(moved, acquires("{c}"))
-		}, []string{"error #0: clients cannot use locks: MOVED", "warning #0: this is a Redis Cluster"}, "2 of 3"},
+		}, []string{"error #0: clients cannot use locks: MOVED", "warning #0: this is a Redis Cluster", "note leaders"}, "2 of 3"},
 		{"the server of a cluster that has the lock", []string{"a"}, func(s []*server) {
 			s[0].facts.Mode, s[0].refuse = "", refuses(moved, acquires("{c}"))
 		}, []string{`warning #0: clients can use the lock "a" only until the Redis Cluster moves it to another server; this client knows`}, "3 of 3"},
@@ -408,12 +408,13 @@ majority(#0)                              conflicting  #0
 
 error    clients use majority(#0), registered on #0, which conflicts with majority(#0,#1,#2): both can hold the same lock at the same time; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md
 warning  #0 #1: the server stores nothing on disk: a restart loses every lock; use WithRestartGuard(8s) or longer
-warning  #1: with maxmemory-policy allkeys-lru, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere
+warning  #1: with maxmemory-policy allkeys-lru, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere; until then, use WithStartDelay(8s) or longer
 warning  #2: the server does not answer: connection refused
 note     #1: the server's clock is 3.2s behind the clock of this machine: that does not affect when locks expire
 note     #0: the server's clock is 3.2s ahead of that of #1: after a loss of data, fencing tokens may go backwards; synchronize the clocks
 note     clients use joint(majority(#0),majority(#0,#1,cccc)), registered on #0, which may name these servers by earlier names: check again in five minutes
 note     this version cannot read the configuration "what?", registered on #0: check with the version that its clients use
+note     leaders, cron jobs and migrations need a protection against a second holder; short locks on records need none, or fencing tokens if a second writer does harm: see https://github.com/redlatch/redlatch/blob/main/docs/operating.md#choosing-a-protection
 
 Clients can acquire locks, but see the errors: 2 of 3 servers can vote; if one of them fails, clients cannot acquire locks.
 `

@@ -29,7 +29,7 @@ func (s *Setup) vote(n *NodeReport, target int) Ability {
 		a = worse(a, n.targets[target].fences)
 	}
 	if s.Guard > 0 {
-		a = worse(a, n.guarded())
+		a = worse(a, n.guarded(target))
 	}
 	return a
 }

@@ -34,6 +34,7 @@ func findings(r *Report, s *Setup, targets []target, style message.Style) []Find
 	f.quorum()
 	f.clocks()
 	f.configurations()
+	f.guide()
 	rank := map[Severity]int{SeverityError: 0, SeverityWarning: 1, SeverityNote: 2}
 	slices.SortStableFunc(f.found, func(a, b Finding) int { return cmp.Compare(rank[a.Severity], rank[b.Severity]) })
 	return f.found
@@ -45,6 +46,8 @@ type finder struct {
 	targets []target
 	style   message.Style
 	found   []Finding
+
+	unprotected bool // a finding is about a loss of locks that the options do not cover
 }
 
 // add adds a finding about a node, or about the whole configuration if node is -1. If several nodes have the same
@@ -93,15 +96,22 @@ func (f *finder) independence(n *NodeReport) {
 	}
 }
 
-// ring adds a finding if the client of n moves names between servers.
+// ring adds a finding if the client of n moves names between servers. A client with one server at a time does so only in
+// a failover, so its finding is a warning, as for a server with replicas.
 func (f *finder) ring(n *NodeReport) {
-	if n.rehashes {
-		f.add(SeverityError, n.Node, "the client, such as a redis.Ring, moves names to another server when a server fails or returns: a lock can then have two holders, and the restart guard does not work; %s", message.Constant(onePoolEach))
+	if !n.rehashes {
+		return
 	}
+	s, example := SeverityError, "redis.Ring"
+	if n.switches {
+		s, example = SeverityWarning, "redis.MultiDBClient"
+	}
+	f.unprotected = true
+	f.add(s, n.Node, "the client, such as a %s, moves names to another server when a server fails or returns: a lock can then have two holders, and neither the restart guard nor the start delay works; %s", example, message.Constant(onePoolEach))
 }
 
 // locks is a step of the check that adds a finding for each lock that this client cannot use, or can use only without a
-// wait queue or fencing tokens.
+// wait queue, fencing tokens or the restart guard.
 func (f *finder) locks(n *NodeReport) {
 	for i, t := range f.targets {
 		has := n.targets[i]
@@ -133,6 +143,10 @@ func (f *finder) locks(n *NodeReport) {
 			}
 			f.add(s, n.Node, "the server issues no fencing tokens for %s: %s; %s%v", t, has.fences.Why, then, advice)
 		}
+		if has.untagged && f.setup.Guard > 0 {
+			advice, _ := withGuard.remedy(needsTag)
+			f.add(f.failing(), n.Node, "the restart guard does not work for %s: %s%v", t, needsTag, advice)
+		}
 	}
 }
 
@@ -147,15 +161,15 @@ func (f *finder) features(n *NodeReport) {
 		advice, _ := remedy(n.Registrations.Why)
 		f.add(SeverityNote, n.Node, "this report does not list the configurations of other clients on this server: %s%v", n.Registrations.Why, advice)
 	}
-	advice, _ := remedy(n.Guard.Why)
-	switch {
-	case n.Guard.State == AbilityYes && n.Guard.Why != "":
-		f.add(f.failing(), n.Node, "the server grants no locks yet: %s", n.Guard.Why)
-	case n.Guard.State == AbilityNo && f.setup.Guard > 0:
-		advice, _ = withGuard.remedy(n.Guard.Why)
-		f.add(f.failing(), n.Node, "the restart guard does not work: %s; a lock that uses WithRestartGuard counts this server as failed%v", n.Guard.Why, advice)
-	case n.Guard.State == AbilityNo && n.Mode != "cluster" && !n.rehashes: // f.role and f.ring report these cases
-		f.add(SeverityNote, n.Node, "the restart guard does not work: %s; locks cannot use WithRestartGuard here%v", n.Guard.Why, advice)
+	switch guard := n.guard; {
+	case guard.State == AbilityYes && guard.Why != "":
+		f.add(f.failing(), n.Node, "the server grants no locks yet: %s", guard.Why)
+	case guard.State == AbilityNo && f.setup.Guard > 0:
+		advice, _ := withGuard.remedy(guard.Why)
+		f.add(f.failing(), n.Node, "the restart guard does not work: %s; a lock that uses WithRestartGuard counts this server as failed%v", guard.Why, advice)
+	case guard.State == AbilityNo && !n.rehashes && f.setup.StartDelay == 0: // f.ring reports such a client
+		advice, _ := remedy(guard.Why)
+		f.add(SeverityNote, n.Node, "the restart guard does not work: %s; locks can use WithStartDelay instead%v", guard.Why, advice)
 	}
 }
 

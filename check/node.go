@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,14 +35,16 @@ var unknown = Ability{State: AbilityUnknown}
 func (p *probe) run() {
 	r := &p.report
 	r.Uptime, r.Replicas, r.Memory.Used, r.Memory.Max = -1, -1, -1, -1
-	r.Registrations, r.Notifications, r.Guard = unknown, unknown, unknown
+	r.Registrations, r.Notifications, r.guard = unknown, unknown, unknown
 	r.targets = make([]targetReport, len(p.targets))
 	for i := range r.targets {
 		r.targets[i] = targetReport{lock: unknown, queue: unknown, fences: unknown}
 	}
 	defer r.summarize()
 	if client, ok := p.pool.(pool.Rehasher); ok && client.Rehashes() {
-		r.rehashes, r.Guard = true, Ability{AbilityNo, onRing}
+		r.rehashes, r.guard = true, Ability{AbilityNo, onRing}
+		driver, ok := client.(interface{ Spreads() bool })
+		r.switches = ok && !driver.Spreads()
 	}
 
 	first := pool.Request{Op: pool.Check, Name: p.targets[0].name, Value: "check", Timeout: p.setup.timeout()}
@@ -52,12 +55,15 @@ func (p *probe) run() {
 		p.fail(err)
 		return
 	}
-	p.inspect()
+	if inspector, ok := p.pool.(pool.Inspector); ok {
+		p.inspect(inspector.Inspect)
+	}
 	p.readRegistrations()
 	for i, t := range p.targets {
 		r.targets[i] = p.tryTarget(t)
 	}
 	p.tryGuard()
+	p.inspectMaster()
 	if _, ok := p.pool.(pool.Inspector); !ok {
 		p.tryWithoutInspector()
 	}
@@ -113,16 +119,12 @@ func (p *probe) acquire(name string) pool.Request {
 const inspections = 10
 
 // inspect asks the node for its version, role and settings. A proxy in front of the node can hide all of them.
-func (p *probe) inspect() {
-	inspector, ok := p.pool.(pool.Inspector)
-	if !ok {
-		return
-	}
+func (p *probe) inspect(ask func(context.Context, time.Duration) (pool.Inspection, error)) {
 	i, _ := inTime(p, inspections, func(ctx context.Context) (*pool.Inspection, error) {
-		i, err := inspector.Inspect(ctx, p.setup.timeout())
+		i, err := ask(ctx, p.setup.timeout())
 		return &i, err
 	})
-	if i == nil {
+	if i == nil || (i.Mode == "" && p.report.Mode != "") { // a failure must not erase an earlier result
 		return
 	}
 	if i.RoundTrip == 0 {
@@ -135,6 +137,22 @@ func (p *probe) inspect() {
 		*text = display.Sentence(*text)
 	}
 	p.report.Inspection = *i
+}
+
+// inspectMaster makes the report of a Redis Cluster describe the master of a checked lock, because a cluster client
+// sends INFO to any server. It prefers a lock that can use the restart guard.
+func (p *probe) inspectMaster() {
+	cluster, ok := p.pool.(interface {
+		InspectMaster(ctx context.Context, timeout time.Duration, name string) (pool.Inspection, error)
+	})
+	if !ok || p.report.Mode != "cluster" || p.unresponsive {
+		return
+	}
+	tagged := slices.IndexFunc(p.report.targets, func(t targetReport) bool { return t.lock.State == AbilityYes && !t.untagged })
+	name := p.targets[max(tagged, 0)].name
+	p.inspect(func(ctx context.Context, timeout time.Duration) (pool.Inspection, error) {
+		return cluster.InspectMaster(ctx, timeout, name)
+	})
 }
 
 // readRegistrations reads the configurations that clients have stored on the node. It does not add the configuration
@@ -192,18 +210,18 @@ func (p *probe) dryRun(req pool.Request) Ability {
 func (p *probe) tryTarget(t target) targetReport {
 	lock := p.tryLock(t)
 	if lock.State != AbilityYes {
-		return targetReport{lock, Ability{State: lock.State}, Ability{State: lock.State}}
+		return targetReport{lock: lock, queue: Ability{State: lock.State}, fences: Ability{State: lock.State}}
 	}
 	no := Ability{AbilityNo, noHelperKeys}
 	wait, fenced := p.acquire(t.name), p.acquire(t.name)
 	wait.Wait, fenced.Fenced = true, true
 	switch {
 	case pool.HasHelperKeys(t.name):
-		return targetReport{lock, p.dryRun(wait), p.dryRun(fenced)}
+		return targetReport{lock: lock, queue: p.dryRun(wait), fences: p.dryRun(fenced)}
 	case pool.CanFence(t.name):
-		return targetReport{lock, no, p.dryRun(fenced)}
+		return targetReport{lock: lock, queue: no, fences: p.dryRun(fenced)}
 	}
-	return targetReport{lock, no, no}
+	return targetReport{lock: lock, queue: no, fences: no}
 }
 
 // tryLock tests whether this client can acquire, extend and release the locks of a target.
@@ -239,25 +257,32 @@ func (p *probe) tryGuard() {
 	if p.report.rehashes {
 		return
 	}
-	if p.report.Mode == "cluster" {
-		p.report.Guard = Ability{AbilityNo, onCluster}
-		return
-	}
-	name, usable := "", false
 	for i, t := range p.targets {
-		switch p.report.targets[i].lock.State {
-		case AbilityYes:
-			name, usable = t.name, true
-		case AbilityUnknown:
-			usable = true
+		switch state := p.report.targets[i].lock.State; {
+		case state == AbilityYes:
+			p.report.noteGuard(i, p.testGuard(t.name))
+		case state == AbilityUnknown && p.report.Mode != "cluster": // in a Redis Cluster, the result depends on the name
+			p.report.noteGuard(i, p.testGuard(""))
 		}
 	}
-	if !usable {
-		return
-	}
-	p.report.Guard = p.test(func(ctx context.Context, i pool.Inspector) error {
+}
+
+// testGuard tests the restart guard with the name of a lock, or without one. Only the server can tell whether the lock
+// is in the slot of the guard's record, because a hook of the client can change both keys.
+func (p *probe) testGuard(name string) Ability {
+	return p.test(func(ctx context.Context, i pool.Inspector) error {
 		return i.Guard(ctx, p.setup.timeout(), name, p.setup.Guard)
 	})
+}
+
+// noteGuard records the result of a test of the restart guard for a target.
+func (n *NodeReport) noteGuard(target int, a Ability) {
+	switch {
+	case crossSlot.MatchString(a.Why):
+		n.targets[target].untagged = true
+	case a.State != AbilityUnknown || n.guard.State == AbilityUnknown:
+		n.guard = a
+	}
 }
 
 // tryNotifications subscribes to a channel, and ends the subscription when the server has confirmed it.

@@ -13,12 +13,16 @@ import (
 const (
 	unsupported  = "the driver does not support it"
 	notProvided  = "the pool refuses it: " // the pool's own error follows
-	onCluster    = "this is a Redis Cluster"
-	onRing       = "the client moves names between servers"
+	needsTag     = "on a Redis Cluster, it requires the hash tag {redlatch} in the name of the lock"
+	onRing       = "the client " + movesNames
 	noHelperKeys = "the name is empty, longer than 1024 bytes, or has a brace but no hash tag such as {user}"
 )
 
-const onePoolEach = "use a client for one server, or pass one pool for each server to New"
+const (
+	movesNames  = "moves names between servers" // also part of the error of such a pool
+	onePoolEach = "use a client for one server, or pass one pool for each server to New"
+	addTag      = `make {redlatch} the first hash tag of each name, as WithPrefix("app:{redlatch}:") does`
+)
 
 // An advice tells how to fix the error of a server.
 type advice struct {
@@ -64,24 +68,27 @@ func (n *NodeReport) remedy() (a advice, permanent bool) {
 // crossSlot matches the error code CROSSSLOT, but not a name that the server has quoted in its reply.
 var crossSlot = regexp.MustCompile(`(^|^ERR |: )CROSSSLOT\b`)
 
-// An option is the name of an option that a server must support before its vote counts.
+// An option is the name of an option of a lock.
 type option string
 
 const (
 	withFence option = "WithFence"
 	withGuard option = "WithRestartGuard"
+	withDelay option = "WithStartDelay"
 )
 
 // remedy is like the function remedy, for the reason why a node does not support the option.
 func (o option) remedy(why string) (a advice, permanent bool) {
 	leaveOut := "leave out " + message.Constant(o)
-	spansSlots := crossSlot.MatchString(why)
+	if o == withGuard {
+		leaveOut += " and use WithStartDelay"
+	}
 	switch {
-	case why == onCluster, spansSlots && o == withGuard:
-		return advice{text: "keep the locks on a server without cluster mode, or use WithFence instead of WithRestartGuard"}, true
-	case spansSlots:
+	case why == needsTag:
+		return advice{text: addTag + ", or " + leaveOut}, true
+	case crossSlot.MatchString(why):
 		return advice{text: "if the client adds a prefix to keys, give the lock a name with a hash tag such as {job}"}, true
-	case why == onRing:
+	case why == onRing, strings.HasPrefix(why, notProvided) && strings.Contains(why, movesNames):
 		return advice{text: onePoolEach}, true
 	case why == noHelperKeys:
 		return advice{text: "use another name"}, true
@@ -118,6 +125,6 @@ func (s *Setup) neverVotes(n *NodeReport, target int) bool {
 	_, client := n.remedy()
 	_, lock := remedy(n.targets[target].lock.Why)
 	_, fences := withFence.remedy(n.targets[target].fences.Why)
-	_, guard := withGuard.remedy(n.Guard.Why)
+	_, guard := withGuard.remedy(n.guarded(target).Why)
 	return client || lock || fences && s.Fence || guard && s.Guard > 0
 }

@@ -20,6 +20,21 @@ type ring struct{ *server }
 
 func (ring) Rehashes() bool { return true }
 
+// A multiDB is like a ring, but uses one server at a time.
+type multiDB struct{ ring }
+
+func (multiDB) Spreads() bool { return false }
+
+// A ringCommander is a client that moves names. Its server has no keys.
+type ringCommander struct{}
+
+func (ringCommander) Rehashes() bool { return true }
+func (ringCommander) Idle() int      { return 0 }
+
+func (ringCommander) Do(context.Context, time.Duration, ...any) (any, bool, error) {
+	return []any{int64(-1), int64(0)}, false, nil
+}
+
 // A wrapper hides all optional interfaces of a pool.
 type wrapper struct{ pool.Pool }
 
@@ -48,8 +63,7 @@ func TestOptionsThatCannotWork(t *testing.T) {
 	noFence := refusing("f", func(r pool.Request) bool { return r.Fenced })
 	nothing := refusing("n", func(pool.Request) bool { return true })
 	denied := refusal("NOPERM no")
-	cluster := goodServer("c")
-	cluster.facts.Mode = "cluster"
+	cluster := clusterServer()
 	for _, test := range []struct {
 		name    string
 		pools   pools
@@ -57,14 +71,17 @@ func TestOptionsThatCannotWork(t *testing.T) {
 		want    string // a part of the error
 		config  bool
 	}{
-		{"guard on a cluster", pools{cluster}, options{guard}, "without cluster mode", true},
-		{"guard on a hidden cluster", pools{noGuard(refusal("CROSSSLOT no"))}, options{guard}, "without cluster mode", true},
+		{"guard on a cluster", pools{cluster}, options{guard}, "hash tag", true},
+		{"guard on a hidden cluster", pools{noGuard(refusal("CROSSSLOT no"))}, options{guard}, "and use WithStartDelay", true},
 		{"tokens on a cluster", pools{cluster}, options{fence}, "<nil>", false},
 		{"tokens in another slot", pools{noFence(refusal("CROSSSLOT no"))}, options{fence}, "a name with a hash tag", true},
 		{"guard on a ring", pools{ring{goodServer("a")}}, options{guard}, "one pool for each server", true},
 		{"a ring", pools{ring{goodServer("a")}}, nil, "two holders", false},
+		{"guard on a client that switches", pools{multiDB{ring{goodServer("a")}}}, options{guard}, "one pool for each server", true},
+		{"a client that switches", pools{multiDB{ring{goodServer("a")}}}, nil, "<nil>", false},
+		{"guard on a hidden ring", pools{wrapper{pool.NewRedis(ringCommander{})}}, options{guard}, "one pool for each server", true},
 		{"a ring that is down", pools{ring{nothing(errors.New("down"))}}, nil, "two holders", false},
-		{"no INFO", pools{noGuard(denied)}, options{guard}, "scripts do this, leave out WithRestartGuard", true},
+		{"no INFO", pools{noGuard(denied)}, options{guard}, "scripts do this, leave out WithRestartGuard and use WithStartDelay", true},
 		{"no INFO, only tokens", pools{noGuard(denied)}, options{fence}, "<nil>", false},
 		{"no TIME", pools{noFence(denied)}, options{fence}, "leave out WithFence", true},
 		{"no TIME, no tokens", pools{noFence(denied)}, nil, "<nil>", false},

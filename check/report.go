@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redlatch/redlatch/internal/config"
@@ -18,7 +19,7 @@ type Report struct {
 	Conclusion    string          `json:"conclusion"`     // a sentence that says whether clients can acquire locks
 
 	// Misconfigured means that clients cannot acquire a lock until the options or the servers are changed. For example,
-	// the password is wrong, or the lock uses the restart guard on a Redis Cluster.
+	// the password is wrong, or the lock uses the restart guard on a server that denies INFO.
 	Misconfigured bool `json:"misconfigured"`
 }
 
@@ -39,7 +40,7 @@ type NodeReport struct {
 	Fences Ability `json:"fences"` // the node supports WithFence
 
 	Notifications Ability `json:"notifications"` // the node notifies the next client in the queue
-	Guard         Ability `json:"guard"`         // the node supports WithRestartGuard
+	Guard         Ability `json:"guard"`         // the node supports WithRestartGuard for every checked lock
 	Registrations Ability `json:"registrations"` // the configurations of other clients can be read
 
 	// Lines is like Queue, but is also "no" if the user may not run a command in Denied.
@@ -58,17 +59,31 @@ type NodeReport struct {
 	targets  []targetReport // one report for each checked lock name or prefix
 	moved    bool           // this client knows only one server of a Redis Cluster
 	rehashes bool           // see pool.Rehasher
+	switches bool           // the client rehashes, but uses only one server at a time
+	guard    Ability        // the restart guard, for the targets that are not untagged
 }
 
 // A targetReport tells which features one node supports for one lock name or prefix.
-type targetReport struct{ lock, queue, fences Ability }
+type targetReport struct {
+	lock, queue, fences Ability
+	untagged            bool // the lock is not in the slot of the restart guard's record
+}
 
-// summarize sets each of n.Locks, n.Queue and n.Fences to the worst result among the checked locks.
+// summarize sets each of n.Locks, n.Queue, n.Fences and n.Guard to the worst result among the checked locks.
 func (n *NodeReport) summarize() {
 	n.Locks, n.Queue, n.Fences = n.targets[0].lock, n.targets[0].queue, n.targets[0].fences
 	for _, t := range n.targets[1:] {
 		n.Locks, n.Queue, n.Fences = worse(n.Locks, t.lock), worse(n.Queue, t.queue), worse(n.Fences, t.fences)
 	}
+	n.Guard = n.guard
+	if slices.ContainsFunc(n.targets, func(t targetReport) bool { return t.untagged }) {
+		n.Guard = Ability{AbilityNo, needsTag}
+	}
+}
+
+// inCluster reports whether n belongs to a Redis Cluster. A server that denies INFO shows that by refusing the guard.
+func (n *NodeReport) inCluster() bool {
+	return n.Mode == "cluster" || (n.Mode == "" && n.Guard.Why == needsTag)
 }
 
 func worse(a, b Ability) Ability {
@@ -78,14 +93,17 @@ func worse(a, b Ability) Ability {
 	return a
 }
 
-// guarded reports whether the node currently grants locks that use WithRestartGuard. It returns "no" while the node
-// must wait, for example after a restart. The field n.Guard is "yes" even then, because that field only says whether
-// the node supports the option.
-func (n *NodeReport) guarded() Ability {
-	if n.Guard.State == AbilityYes && n.Guard.Why != "" {
-		return Ability{AbilityNo, n.Guard.Why}
+// guarded reports whether the node currently grants the locks of a target with WithRestartGuard. It returns "no" while
+// the node must wait, for example after a restart. The field n.Guard is "yes" even then, because that field only says
+// whether the node supports the option.
+func (n *NodeReport) guarded(target int) Ability {
+	switch {
+	case n.targets[target].untagged:
+		return Ability{AbilityNo, needsTag}
+	case n.guard.State == AbilityYes && n.guard.Why != "":
+		return Ability{AbilityNo, n.guard.Why}
 	}
-	return n.Guard
+	return n.guard
 }
 
 // An Ability tells whether a node supports a feature.

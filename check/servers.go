@@ -8,45 +8,6 @@ import (
 // Two clocks must differ by at least clockTolerance before the check reports the difference.
 const clockTolerance = time.Second
 
-// unguarded returns the severity to report if n could lose locks in a restart or a failover. That is only a note if
-// WithRestartGuard protects the locks on n. Without this protection, it is a warning.
-func (f *finder) unguarded(n *NodeReport) Severity {
-	if f.protects(n) {
-		return SeverityNote
-	}
-	return SeverityWarning
-}
-
-// guardAdvice returns the advice about WithRestartGuard for a node that could lose locks in a restart or a failover.
-func (f *finder) guardAdvice(n *NodeReport) string {
-	switch {
-	case n.Guard.State == AbilityNo:
-		return "the restart guard, which protects locks from that, does not work here"
-	case n.Guard.State == AbilityUnknown:
-		return "it is not known whether the restart guard works here"
-	case f.protects(n):
-		return "the restart guard protects locks from that"
-	}
-	return f.useGuard(n)
-}
-
-// protects reports whether the locks use the restart guard, and the check has seen the guard work on n.
-func (f *finder) protects(n *NodeReport) bool {
-	return f.setup.Guard > 0 && n.Guard.State == AbilityYes
-}
-
-// useGuard returns the advice on how long the restart guard must be for n.
-func (f *finder) useGuard(n *NodeReport) string {
-	d := f.setup.lifetime()
-	if n.Replicas > 0 {
-		if n.MinReplicas == nil || n.MinReplicas.MaxLag == 0 {
-			return f.style.Sprintf("use WithRestartGuard with at least %v plus min-replicas-max-lag", d+lagMargin)
-		}
-		d = f.setup.guardFor(n.MinReplicas)
-	}
-	return f.style.Sprintf("use WithRestartGuard(%v) or longer", d)
-}
-
 // memory is a step of the check that adds a finding if the server might evict locks, or reject them because its memory
 // is full.
 func (f *finder) memory(n *NodeReport) {
@@ -55,11 +16,11 @@ func (f *finder) memory(n *NodeReport) {
 	evicts := strings.HasPrefix(policy, "allkeys-") || strings.HasPrefix(policy, "volatile-")
 	switch {
 	case evicts && n.Memory.Max != 0: // an unknown limit is negative
-		f.add(SeverityWarning, n.Node, "with maxmemory-policy %s, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere", policy)
+		f.risk(SeverityWarning, n, eviction, "with maxmemory-policy %s, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere; until then,", policy)
 	case evicts:
 		f.add(SeverityNote, n.Node, "the server would evict locks (maxmemory-policy %s) if it had a maxmemory: set the policy to noeviction first", policy)
 	case policy == "" && n.Server != "" && n.Memory.Max != 0:
-		f.add(SeverityWarning, n.Node, "the server does not report maxmemory-policy: unless that is noeviction, the server may evict locks when its memory is full")
+		f.risk(SeverityWarning, n, eviction, "the server does not report maxmemory-policy: unless that is noeviction, the server may evict locks when its memory is full;")
 	case policy == "noeviction" && n.Memory.Max > 0 && n.Memory.Used > n.Memory.Max/10*9:
 		f.add(SeverityWarning, n.Node, "the server's memory is almost full, and a full server refuses every lock: raise maxmemory, or keep other data elsewhere")
 	}
@@ -71,19 +32,19 @@ func (f *finder) persistence(n *NodeReport) {
 	switch {
 	case p.Log == "yes" && p.Fsync == "always", n.Server == "memory":
 	case p.Log == "yes" && p.Fsync == "":
-		f.add(SeverityNote, n.Node, "the server does not report appendfsync: unless that is always, a crash of the machine loses the latest locks; %s", f.guardAdvice(n))
+		f.risk(SeverityNote, n, restart, "the server does not report appendfsync: unless that is always, a crash of the machine loses the latest locks;")
 	case p.Log == "yes":
-		f.add(f.unguarded(n), n.Node, "the server answers before its log is on disk (appendfsync %s): a crash of the machine loses the latest locks; %s", p.Fsync, f.guardAdvice(n))
+		f.risk(SeverityWarning, n, restart, "the server answers before its log is on disk (appendfsync %s): a crash of the machine loses the latest locks;", p.Fsync)
 	case n.Server == "":
-		f.add(SeverityNote, n.Node, "the check cannot read the server's INFO, so this report does not cover the version, replication, eviction and persistence: the user, the driver and any proxy must allow the command")
+		f.risk(SeverityNote, n, failover, "the check cannot read the server's INFO, so this report does not cover the version, replication, eviction and persistence: the user, the driver and any proxy must allow the command; if the server can lose locks,")
 	case p.Log == "":
-		f.add(SeverityNote, n.Node, "the server does not report its persistence: a restart may lose locks; %s", f.guardAdvice(n))
+		f.risk(SeverityNote, n, restart, "the server does not report its persistence: a restart may lose locks;")
 	case p.Snapshots == "no":
-		f.add(f.unguarded(n), n.Node, "the server stores nothing on disk: a restart loses every lock; %s", f.guardAdvice(n))
+		f.risk(SeverityWarning, n, restart, "the server stores nothing on disk: a restart loses every lock;")
 	case p.Snapshots == "":
-		f.add(f.unguarded(n), n.Node, "the server writes no log, and the check cannot read whether it saves snapshots: a restart loses some or all locks; %s", f.guardAdvice(n))
+		f.risk(SeverityWarning, n, restart, "the server writes no log, and the check cannot read whether it saves snapshots: a restart loses some or all locks;")
 	default:
-		f.add(f.unguarded(n), n.Node, "the server stores snapshots and no log: a restart loses every lock since the last snapshot; %s", f.guardAdvice(n))
+		f.risk(SeverityWarning, n, restart, "the server stores snapshots and no log: a restart loses every lock since the last snapshot;")
 	}
 }
 

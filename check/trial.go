@@ -20,9 +20,13 @@ func (p *probe) tryWithoutInspector() {
 			p.report.targets[i].fences = worse(p.report.targets[i].fences, fences)
 		}
 	}
-	if p.setup.Guard > 0 && p.report.Guard.State == AbilityUnknown {
-		req.Guard = p.setup.Guard
-		p.report.Guard = p.trial(req)
+	if p.setup.Guard == 0 || p.report.rehashes {
+		return
+	}
+	for i, t := range p.targets {
+		guarded := p.acquire(t.otherSlots[0]) // the hash tag of the target, if it has one, comes first
+		guarded.Guard = p.setup.Guard
+		p.report.noteGuard(i, p.trial(guarded))
 	}
 }
 

@@ -243,7 +243,7 @@ func TestCheckOfDependentServers(t *testing.T) {
 		must(t, nodes[2].Pause())
 		r := l.With(shortTimeout, redlatch.WithRestartGuard(time.Minute)).Check(context.Background())
 		t.Logf("\n%v", r)
-		wantFindings(t, r, "error a master and its replica", "error this server is a replica", "error no answer within", "error the restart guard does not work: this is a Redis Cluster", "warning this is a Redis Cluster")
+		wantFindings(t, r, "error a master and its replica", "error this server is a replica", "error no answer within", "error requires the hash tag {redlatch}", "warning this is a Redis Cluster")
 		// Even the healthy master does not count, because the restart guard does not let it grant locks yet.
 		if !strings.Contains(r.Conclusion, "0 of 4 servers can vote, which is not a quorum") {
 			t.Error(r.Conclusion)
@@ -270,7 +270,7 @@ func TestCheckOfMasterWithOneReplica(t *testing.T) {
 			lock(t, locker(t, s[1:]).NewMutex("lock", longTimeout, redlatch.WithFence()))
 			return
 		}
-		wantFindings(t, report(locker(t, s[:1])), "warning min-replicas-max-lag 100,", "warning use WithRestartGuard(2m42s)", "warning all locking stops")
+		wantFindings(t, report(locker(t, s[:1])), "warning the restart guard is too short", "warning use WithRestartGuard(2m42s)", "warning all locking stops")
 		wantFindings(t, report(userLocker(t, s[0], "locks")), "warning cannot read min-replicas-to-write", "note cannot read whether it saves snapshots")
 
 		must(t, s[1].Promote())

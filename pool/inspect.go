@@ -45,7 +45,7 @@ type Inspector interface {
 	// measurement.
 	//
 	// The name argument can be empty. If it is not, it must be the name of a lock that this client
-	// is allowed to access.
+	// is allowed to access. A Redis Cluster refuses a name in another slot than the guard's record.
 	Guard(ctx context.Context, timeout time.Duration, name string, d time.Duration) error
 }
 
@@ -65,6 +65,8 @@ type Inspection struct {
 
 	Replicas    int          `json:"replicas"`               // the number of connected replicas
 	MinReplicas *MinReplicas `json:"min_replicas,omitempty"` // nil if unknown
+
+	ClusterTimeout time.Duration `json:"cluster_timeout_ns,omitempty"` // cluster-node-timeout; 0 if unknown, or without a cluster
 
 	RoundTrip time.Duration `json:"round_trip_ns"`   // shortest of several round trips; 0 if the node has not replied
 	Clock     *Clock        `json:"clock,omitempty"` // nil if unknown
@@ -118,6 +120,19 @@ func (r *Redis) Inspect(ctx context.Context, timeout time.Duration) (Inspection,
 	i.info()
 	i.config()
 	return i.Inspection, i.err
+}
+
+// InspectMaster is like Inspect for the master of a Redis Cluster that stores the named lock. If the
+// driver cannot name that master, InspectMaster is the same as Inspect, which asks any server.
+func (r *Redis) InspectMaster(ctx context.Context, timeout time.Duration, name string) (Inspection, error) {
+	added, shards, _ := r.locate(ctx, Request{Name: name, Timeout: timeout})
+	for _, shard := range shards {
+		master := NewRedis(shard)
+		if master.inspect(ctx, timeout, "lock", []any{added + name}, 0) == nil { // the others reply MOVED
+			return master.Inspect(ctx, timeout)
+		}
+	}
+	return r.Inspect(ctx, timeout)
 }
 
 // inspecting holds the state of a running Inspect.
@@ -267,6 +282,11 @@ func (i *inspecting) config() {
 	if replicas, ok := number("min-replicas-to-write"); ok {
 		if seconds, ok := number("min-replicas-max-lag"); ok {
 			i.MinReplicas = &MinReplicas{ToWrite: int(replicas), MaxLag: ttlOf(seconds * 1000)}
+		}
+	}
+	if i.Mode == "cluster" {
+		if milliseconds, ok := number("cluster-node-timeout"); ok {
+			i.ClusterTimeout = ttlOf(milliseconds)
 		}
 	}
 }

@@ -81,7 +81,7 @@ var remedies = []struct {
 	{"ERR", "ACL failure in script", true, givePermissions},
 	{"DENIED", "", true, "the server accepts only local clients while it has no password"},
 	{"MOVED", "", true, "this client knows only one server of a Redis Cluster: use a cluster client"},
-	{"CROSSSLOT", "", true, "even a cluster client needs all keys of a lock in one slot: leave out WithRestartGuard, and use a name with a hash tag such as {job} if the client adds a prefix to keys"},
+	{"CROSSSLOT", "", true, "even a cluster client needs all keys of a lock in one slot: use a name with the hash tag {redlatch} for WithRestartGuard, or else with a hash tag such as {job} if the client adds a prefix to keys"},
 	{"ERR", "SELECT is not allowed in cluster mode", true, "a Redis Cluster has only the database 0"},
 	{"ERR", "DB index is out of range", true, "the server has no such database"},
 	{"ERR", "cluster support disabled", true, noCluster},

@@ -30,23 +30,26 @@ var errGuardOnRing = NotSent(&unsupported{
 	"use a client for one server, or pass one pool for each server to New",
 })
 
+// useDelay is the remedy if a server cannot keep the restart guard.
+const useDelay = "leave out WithRestartGuard and use WithStartDelay"
+
 // whyRefused adds an explanation to err if the server refused a request that needs a fencing token
 // or the restart guard. If permissions are missing, the explanation lists the commands and keys
 // that the server must allow.
 func (c *call) whyRefused(err error) error {
 	needs := c.required()
-	var why, option string
+	var why, otherwise string
 	switch {
 	case needs == 0 || err == nil:
 		return err
 	case refusedWith(err, "QUARANTINE"):
 		return quarantined(err)
 	case refusedWith(err, "UNGUARDED"):
-		return &unsupported{err, "use another server, or leave out WithRestartGuard"}
+		return &unsupported{err, "use another server, or " + useDelay}
 	case needs&withGuard != 0 && spansSlots(err):
 		return &unsupported{
-			message.Errorf("pool: the restart guard does not work on a Redis Cluster: %w", err),
-			"keep the locks on a server without cluster mode, or use WithFence instead of WithRestartGuard",
+			message.Errorf("pool: on a Redis Cluster, the restart guard requires the hash tag {redlatch} in the name of the lock: %w", err),
+			`make {redlatch} the first hash tag of each name, as WithPrefix("app:{redlatch}:") does, or ` + useDelay,
 		}
 	case spansSlots(err):
 		return &unsupported{
@@ -56,15 +59,15 @@ func (c *call) whyRefused(err error) error {
 	case !denied(err):
 		return err
 	case needs == withGuard:
-		why, option = fmt.Sprintf("the restart guard requires the commands INFO and TIME and the key %q", guardKey), "WithRestartGuard"
+		why, otherwise = fmt.Sprintf("the restart guard requires the commands INFO and TIME and the key %q", guardKey), useDelay
 	case needs == withCounter:
-		why, option = fmt.Sprintf("a fencing token requires the command TIME and the key %s", display.Quoted(counterKey(c.Name))), "WithFence"
+		why, otherwise = fmt.Sprintf("a fencing token requires the command TIME and the key %s", display.Quoted(counterKey(c.Name))), "leave out WithFence"
 	default:
 		why = fmt.Sprintf("the restart guard and a fencing token require the commands INFO and TIME and the keys %q and %s",
 			guardKey, display.Quoted(counterKey(c.Name)))
-		option = "WithRestartGuard or WithFence"
+		otherwise = useDelay + "; without TIME, also leave out WithFence"
 	}
-	return &unsupported{message.Errorf("pool: %s: %w", why, err), givePermissions + "; if the server does not let scripts do this, leave out " + option}
+	return &unsupported{message.Errorf("pool: %s: %w", why, err), givePermissions + "; if the server does not let scripts do this, " + otherwise}
 }
 
 // spansSlots reports whether a server or a proxy has refused a command because its keys belong to

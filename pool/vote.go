@@ -1,8 +1,8 @@
 package pool
 
 // guardKey is the key in which the restart guard tracks how long the server has run without losing
-// data. In a Redis Cluster, this key and the keys of the locks are in different slots, so the
-// restart guard does not work there.
+// data. In a Redis Cluster, a script can use this key only together with keys in the same slot, so
+// the restart guard works only for locks with the hash tag {redlatch}.
 const guardKey = serverKeys + "guard"
 
 // around returns the variant of script s that supports fencing tokens or the restart guard. The

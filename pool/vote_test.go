@@ -134,11 +134,11 @@ func TestWhyRefused(t *testing.T) {
 		want    string
 	}{
 		{guarded, noInfo, `INFO and TIME and the key "{redlatch}:guard"`},
-		{guarded, crossSlot, "the restart guard does not work on a Redis Cluster"},
+		{guarded, crossSlot, "on a Redis Cluster, the restart guard requires the hash tag {redlatch}"},
 		{fenced, noPerm, `command TIME and the key "k:redlatch:{k}:fence"`},
 		{fenced, crossSlot, `the key "k:redlatch:{k}:fence"`},
 		{both, noPerm, `the keys "{redlatch}:guard" and "k:redlatch:{k}:fence"`},
-		{both, crossSlot, "does not work on a Redis Cluster"},
+		{both, crossSlot, "the hash tag {redlatch}"},
 		{guarded, wrong, "WRONGTYPE"},
 	} {
 		_, err := NewRedis(&scripted{t: t, replies: []any{test.refusal}}).Ask(context.Background(), test.req)

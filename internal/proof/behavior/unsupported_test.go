@@ -37,11 +37,12 @@ func TestFeatureThatCannotWorkIsRefusedAtOnce(t *testing.T) {
 		advice string // empty if a retry can succeed
 	}{
 		{refusingClient{ring: true}, guard, "use a client for one server"},
-		{refusingClient{reply: "CROSSSLOT Keys in request don't hash to the same slot"}, guard, "without cluster mode"},
+		{refusingClient{reply: "CROSSSLOT Keys in request don't hash to the same slot"}, guard, `WithPrefix("app:{redlatch}:") does, or leave out WithRestartGuard and use WithStartDelay`},
 		{refusingClient{reply: "CROSSSLOT Keys in request don't hash to the same slot"}, fence, "hash tag"},
-		{refusingClient{reply: "UNGUARDED this server does not report its run id"}, guard, "leave out WithRestartGuard"},
+		{refusingClient{reply: "UNGUARDED this server does not report its run id"}, guard, "leave out WithRestartGuard and use WithStartDelay"},
 		{refusingClient{reply: "NOPERM No permissions to access a key"}, guard, "{redlatch}:guard"},
 		{refusingClient{reply: "ERR Unknown Redis command called from script"}, guard, "INFO"},
+		{refusingClient{reply: "ERR Unknown Redis command called from script"}, guard, "use WithStartDelay"},
 		{refusingClient{reply: "ERR ACL failure in script: User u has no permissions to run the 'time' command"}, fence, "leave out WithFence"},
 		{refusingClient{reply: redis6 + "The user executing the script can't run this command"}, fence, "TIME"},
 		{refusingClient{reply: redis6 + "-OOM command not allowed when used memory > 'maxmemory'."}, fence, ""},

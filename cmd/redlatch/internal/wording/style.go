@@ -14,13 +14,13 @@ var Style = message.Style{Terms: words, Duration: libraryDuration}
 var words = strings.NewReplacer(
 	// There is no flag for WithFence, because redlatch run always uses fencing tokens.
 	"leave out WithFence", "use another server",
-	"or WithFence", "or use another server", // after "leave out WithRestartGuard"
-	"use WithFence instead", "use REDLATCH_FENCE instead",
 	"WithFence does not", "fencing tokens do not",
 	"WithFence", "fencing tokens",
 
 	"WithRestartGuard(%v)", "--restart-guard %v",
 	"WithRestartGuard", "--restart-guard",
+	"WithStartDelay(%v)", "--start-delay %v",
+	"WithStartDelay", "--start-delay",
 	"WithExpiry", "--expiry",
 	"WithGrace", "--grace",
 	"WithMaxHold", "--max-hold",
@@ -30,6 +30,7 @@ var words = strings.NewReplacer(
 	"WithNoWait", "--nonblock",
 	"WithPermits", "--permits",
 
+	`as WithPrefix("app:{redlatch}:") does`, "as in 'app:{redlatch}:job'", // the command has no prefix
 	"use a Sentinel client with the name of the master", "name its master in the URL: redis://host:port?master_name=NAME",
 	"leave out the name of the master", "leave out master_name",
 	"do not use a cluster client", "leave out cluster=true",

@@ -1,0 +1,162 @@
+package check_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// clusterServer returns a master of a Redis Cluster, which refuses the guard for locks in another slot than its record.
+func clusterServer() *server {
+	s := goodServer("c")
+	s.facts.Mode = "cluster"
+	s.refuse = refuses(refusal("CROSSSLOT no"), func(r pool.Request) bool {
+		return r.Guard > 0 && r.Name != "" && slot(r.Name) != slot("{redlatch}")
+	})
+	return s
+}
+
+func TestProtection(t *testing.T) {
+	const s = time.Second
+	changed := func(server *server, change func(*pool.Inspection)) *server {
+		change(&server.facts)
+		return server
+	}
+	forgets := func(i *pool.Inspection) { i.Persistence = pool.Persistence{Log: "no", Snapshots: "no"} }
+	hides := func(i *pool.Inspection) { *i = pool.Inspection{Replicas: -1} }
+	replicated := func(toWrite int) *server {
+		return changed(goodServer("a"), func(i *pool.Inspection) {
+			i.Replicas, i.MinReplicas = 2, &pool.MinReplicas{ToWrite: toWrite, MaxLag: 10 * s}
+		})
+	}
+	noGuard := func(server *server) *server {
+		server.refuse = refuses(refusal("UNGUARDED no"), func(r pool.Request) bool { return r.Guard > 0 })
+		return server
+	}
+	volatile := changed(goodServer("a"), forgets)
+	evicts := changed(goodServer("a"), func(i *pool.Inspection) { i.Memory = pool.Memory{Max: 100, Policy: "allkeys-lru"} })
+	cluster := clusterServer()
+	slowCluster := changed(clusterServer(), func(i *pool.Inspection) { i.ClusterTimeout = time.Minute })
+	const tagged = "app:{redlatch}:job"
+
+	for _, test := range []struct {
+		name         string
+		pool         pool.Pool
+		lock         string
+		guard, delay time.Duration // the expiry is 8s
+		warnings     []string      // a part of each warning
+		note         string        // a part of one note
+	}{
+		{"no persistence", volatile, "job", 0, 0, []string{"use WithRestartGuard(8s)"}, "#choosing-a-protection"},
+		{"no persistence, delay", volatile, "job", 0, 8 * s, nil, "the start delay prevents"},
+		{"no persistence, no guard", noGuard(changed(goodServer("a"), forgets)), "job", 0, 0, []string{"use WithStartDelay(8s)"}, "#choosing-a-protection"},
+		{"no INFO", noGuard(changed(goodServer("a"), hides)), "job", 0, 0, nil, "use WithStartDelay with at least 8s plus the time"},
+		{"no INFO, delay", noGuard(changed(goodServer("a"), hides)), "job", 0, 20 * s, nil, "the start delay prevents a second holder if"},
+		{"eviction, guard", evicts, "job", time.Hour, 0, []string{"noeviction, and keep other data elsewhere; until then, use WithStartDelay(8s)"}, "#choosing-a-protection"},
+		{"eviction, delay", evicts, "job", 0, 8 * s, nil, "the start delay prevents"},
+		{"replicas, delay", replicated(1), "job", 0, 20 * s, nil, "the start delay prevents"},
+		{"replicas, short delay", replicated(1), "job", 0, 19 * s, []string{"expire: use WithStartDelay(20s)"}, ""},
+		{"replicas, short guard and delay", replicated(1), "job", 8 * s, 20 * s, nil, "the start delay prevents"},
+		{"replicas, no guard", noGuard(replicated(1)), "job", 0, 0, []string{"use WithStartDelay(20s)"}, ""},
+		{"a cut-off master, delay", noGuard(replicated(0)), "job", 0, time.Hour, []string{"nor the start delay can prevent: set min-replicas-to-write 1"}, ""},
+		{"cluster", cluster, "job", 0, 0, []string{"use WithStartDelay(16s) or longer, or WithRestartGuard(16s) or longer with all locks on one shard: make {redlatch}"}, "#choosing-a-protection"},
+		{"cluster, delay", cluster, "job", 0, 16 * s, nil, "and assumes 15s"},
+		{"cluster, short delay", cluster, "job", 0, 15 * s, []string{"expire: use WithStartDelay(16s)"}, ""},
+		{"cluster, long node timeout", slowCluster, "job", 0, 16 * s, []string{"expire: use WithStartDelay(38s)"}, ""},
+		{"cluster without INFO", changed(clusterServer(), hides), "job", 0, 8 * s, []string{"expire: use WithStartDelay(16s)"}, ""},
+		{"cluster, tag", cluster, tagged, 0, 0, []string{"locks; use WithRestartGuard(16s)"}, ""},
+		{"cluster, tag, guard", cluster, tagged, 16 * s, 0, nil, "the restart guard prevents"},
+		{"cluster, tag, short guard", cluster, tagged, 8 * s, 0, []string{"expire: use WithRestartGuard(16s)"}, ""},
+		{"a client that switches", multiDB{ring{volatile}}, "job", 0, 0, []string{"MultiDBClient, moves names", "no option prevents"}, "#choosing-a-protection"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := check.Run(t.Context(), check.Setup{
+					Locks: []string{test.lock}, Pools: []pool.Pool{test.pool}, Rule: quorum.Majority(1), Names: make([][]string, 1),
+					Expiry: 8 * s, Guard: test.guard, StartDelay: test.delay, NodeTimeout: s, Go: func(task func()) { go task() },
+				})
+				warnings := slices.DeleteFunc(findings(r), func(f string) bool { return !strings.HasPrefix(f, "warning") })
+				noted := slices.ContainsFunc(findings(r), func(f string) bool { return strings.HasPrefix(f, "note") && strings.Contains(f, test.note) })
+				if !slices.EqualFunc(warnings, test.warnings, strings.Contains) || !noted || r.Err() != nil {
+					t.Errorf("got\n%v\nwant the warnings %q, the note %q and no error", r, test.warnings, test.note)
+				}
+			})
+		})
+	}
+}
+
+func TestGuardOnClusterDependsOnTheName(t *testing.T) {
+	for _, test := range []struct {
+		prefix  string
+		names   []string
+		refused []string // the locks that have an error
+	}{
+		{"", []string{"app:{redlatch}:job", "job{redlatch}", "app:{redlatch}*"}, nil},
+		{"app:{redlatch}:", nil, nil},
+		{"app:{redlatch}:", []string{"{user}", "a*"}, nil},
+		{"", nil, []string{"locks"}},
+		{"", []string{"a", "a{redlatch}", "b"}, []string{`the lock "a"`, `the lock "b"`}},
+		{"", []string{"app:{redlatch*"}, []string{`locks named "app:{redlatch*"`}},
+		{"{app}:", []string{"{redlatch}"}, []string{`the lock "{app}:{redlatch}"`}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			for _, p := range []pool.Pool{clusterServer(), wrapper{explaining{clusterServer()}}} {
+				l := redlatch.New(p).With(redlatch.WithPrefix(test.prefix), redlatch.WithRestartGuard(time.Minute))
+				defer l.Close(t.Context())
+				r := l.Check(t.Context(), test.names...)
+				failures := slices.DeleteFunc(findings(r), func(f string) bool { return !strings.HasPrefix(f, "error") })
+				namesLock := func(f, lock string) bool { return strings.Contains(f, "does not work for "+lock+": ") }
+				works := test.refused == nil
+				if !slices.EqualFunc(failures, test.refused, namesLock) || errors.Is(r.Err(), redlatch.ErrConfig) == works || (r.Nodes[0].Guard.State == check.AbilityYes) != works {
+					t.Errorf("%T, prefix %q, names %q: got\n%v\nwant errors for %q", p, test.prefix, test.names, r, test.refused)
+				}
+			}
+		})
+	}
+}
+
+// An explaining server words its refusals as a [pool.Redis] does.
+type explaining struct{ *server }
+
+func (e explaining) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	a, err := e.server.Ask(ctx, req)
+	if err != nil {
+		return a, fmt.Errorf("%w: %w", pool.ErrUnsupported, err)
+	}
+	return a, nil
+}
+
+// After a check, the Locker watches the guard of a Redis Cluster if at least one of the locks can use it.
+func TestCheckOnClusterStartsTheWatcher(t *testing.T) {
+	for names, want := range map[string]int32{"a{redlatch}": 4, "a{redlatch} b": 4, "b": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			s := clusterServer()
+			l := redlatch.New(s).With(redlatch.WithRestartGuard(time.Minute))
+			defer l.Close(t.Context())
+			var visits atomic.Int32
+			refuse := s.refuse
+			s.refuse = func(r pool.Request) error {
+				if r.Guard > 0 && r.Name == "" {
+					visits.Add(1)
+				}
+				return refuse(r)
+			}
+			l.Check(t.Context(), strings.Fields(names)...)
+			time.Sleep(2*time.Minute + time.Second)
+			if got := visits.Load(); got != want {
+				t.Errorf("%s: got %d visits, want %d", names, got, want)
+			}
+		})
+	}
+}
