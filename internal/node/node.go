@@ -61,9 +61,10 @@ func New(c Client, s *Server, background *tasks.Group) *Node {
 //   - The client does not support clusters, but the server belongs to a cluster.
 //   - The server forbids scripts, and has never run a script for this client.
 //   - The node cannot provide a fencing token or the restart guard, and has never provided it for this client.
+//   - The name of the lock is in another slot than the key that such a feature requires.
 func (n *Node) Permanent(req *pool.Request, err error) bool {
 	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, ErrNoVote) {
-		return req.Guard > 0 && !n.guarded.Load() || req.Fenced && !n.fenced.Load()
+		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || refusedWith(err, "crossslot ")
 	}
 	if _, permanent := pool.Remedy(err); !permanent {
 		return false

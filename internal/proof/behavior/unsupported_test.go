@@ -76,6 +76,24 @@ func TestFeatureThatHasWorkedIsRetried(t *testing.T) {
 	}
 }
 
+// On a Redis Cluster, a feature can work for some names, and never for others.
+func TestNameInAnotherSlotIsRefusedAtOnce(t *testing.T) {
+	crossSlot := pool.NewRedis(refusingClient{reply: "CROSSSLOT Keys in request don't hash to the same slot"})
+	for _, option := range []redlatch.Option{redlatch.WithRestartGuard(time.Minute), redlatch.WithFence()} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				if req.Name == "untagged" {
+					return crossSlot.Ask(ctx, req)
+				}
+				return w.Nodes[0].Ask(ctx, req)
+			}))
+			w.Must(w.Lock(option).Unlock(w.Context()))
+			m := w.Locker.NewMutex("untagged", option, redlatch.WithMaxWait(time.Second))
+			w.WantErr(m.Lock(w.Context()), redlatch.ErrConfig)
+		})
+	}
+}
+
 func TestPoolThatIgnoresAFeatureIsRefusedAtOnce(t *testing.T) {
 	for _, option := range []redlatch.Option{redlatch.WithRestartGuard(time.Minute), redlatch.WithFence()} {
 		locktest.Run(t, 1, func(w *locktest.World) {
