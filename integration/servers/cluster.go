@@ -43,8 +43,12 @@ func FormCluster(masters []*Server, replicas ...*Server) error {
 		if err := s.send(commands...); err != nil {
 			return err
 		}
+		meet := []any{"CLUSTER", "MEET", host, port}
+		if s.busPort != "" {
+			meet = append(meet, s.busPort)
+		}
 		for _, earlier := range all[:i] {
-			if err := earlier.send([]any{"CLUSTER", "MEET", host, port}); err != nil {
+			if err := earlier.send(meet); err != nil {
 				return err
 			}
 		}

@@ -36,6 +36,7 @@ type Server struct {
 	image     string
 	port      string
 	tlsPort   string            // empty if the server has no certificate
+	busPort   string            // the port of the proxy for the cluster bus; empty without a proxy
 	local     bool              // the server uses the host network
 	settings  map[string]string // the original settings; the keys are the parameters of CONFIG
 
