@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	goredis9 "github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/integration/servers"
@@ -56,6 +58,39 @@ func TestLocksInAMovingSlot(t *testing.T) {
 		must(t, err)
 		for _, m := range held {
 			unlock(t, m)
+		}
+	})
+}
+
+// Calls with the restart guard wait while a Redis Cluster moves their slot. The new master begins a waiting period,
+// although it has received the guard's record.
+func TestRestartGuardInAMovingSlot(t *testing.T) {
+	skipIfShort(t)
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		nodes := g.Cluster(t, 2)
+		from, to := nodes[1], nodes[0]
+		setUserInGuide(t, nodes...)
+		must(t, awaitVote(t, from, guardedPrefix+"before", time.Millisecond))
+		pools := poolsOfUser(t, []string{from.Addr(), to.Addr()}, "")
+		var calls errgroup.Group
+		call := func() {
+			for _, driver := range clusterDrivers {
+				l := closingLocker(t, redlatch.New(pools[driver])).With(shortGuard, redlatch.WithPrefix("nightly-{redlatch}:"))
+				hook, waits := waitingHook()
+				ctx := testContext(t)
+				calls.Go(func() error { return l.Lead(ctx, driver, noWork, hook) })
+				select {
+				case <-waits:
+				case <-ctx.Done():
+					t.Errorf("%s: the call does not wait: %v", driver, calls.Wait())
+				}
+			}
+		}
+		slot, moved := do(t, from, "CLUSTER", "KEYSLOT", guardKey).(int64), clockOf(t, from)
+		must(t, from.MoveSlot(int(slot), to, 1, sync.OnceFunc(call)))
+		must(t, calls.Wait())
+		if since := dataKeptSince(t, to); since <= moved {
+			t.Errorf("the guard counts from %d ms before the move, want a time after it", moved-since)
 		}
 	})
 }
