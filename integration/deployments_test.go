@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"errors"
 	"net"
 	"os"
@@ -92,10 +93,11 @@ func poolsOfUser(t *testing.T, addrs []string, master string) map[string]pool.Po
 }
 
 // A deploymentRow contains the first word of each answer in a row of docs/deployments.md, such as "yes".
-type deploymentRow struct{ lock, notifications, tokens, guard check.AbilityState }
+type deploymentRow struct{ lock, notifications, tokens, guard, delay check.AbilityState }
 
-// rowInGuide returns the row whose title begins with the given text.
-func rowInGuide(t *testing.T, title string) deploymentRow {
+// rowInGuide returns the row whose title begins with the given text. The row applies to names without a hash tag. The
+// second result is the answer for the restart guard with the hash tag {redlatch}.
+func rowInGuide(t *testing.T, title string) (deploymentRow, check.AbilityState) {
 	text, err := os.ReadFile("../docs/deployments.md")
 	must(t, err)
 	_, row, found := strings.Cut(string(text), "\n| "+title)
@@ -106,20 +108,24 @@ func rowInGuide(t *testing.T, title string) deploymentRow {
 	answer := func(i int) check.AbilityState {
 		return check.AbilityState(strings.Trim(strings.Fields(cells[i])[0], "*,"))
 	}
-	return deploymentRow{answer(1), answer(2), answer(3), answer(4)}
+	untagged := deploymentRow{answer(1), answer(2), answer(3), answer(4), answer(5)}
+	if strings.Contains(cells[4], "{redlatch}") {
+		untagged.guard = check.AbilityNo
+	}
+	return untagged, answer(4)
 }
 
 // wantRow compares a row of the guide with the report of Check and with the results of lock calls.
 func wantRow(t *testing.T, title string, pools map[string]pool.Pool) {
 	for driver, p := range pools {
 		t.Run(title+"/"+driver, func(t *testing.T) {
-			want := rowInGuide(t, title)
+			want, taggedGuard := rowInGuide(t, title)
 			if driver == "go-redis 8" {
 				want.notifications = check.AbilityNo
 			}
 			l := closingLocker(t, redlatch.New(p)).With(longTimeout)
 			r := l.Check(t.Context(), "nightly-*")
-			got := deploymentRow{r.Nodes[0].Locks.State, r.Nodes[0].Notifications.State, r.Nodes[0].Fences.State, r.Nodes[0].Guard.State}
+			got := deploymentRow{r.Nodes[0].Locks.State, r.Nodes[0].Notifications.State, r.Nodes[0].Fences.State, r.Nodes[0].Guard.State, tryStartDelay(t, l)}
 			if r.Err() != nil && got.lock == check.AbilityYes {
 				got.lock = "unsafe"
 			}
@@ -130,8 +136,34 @@ func wantRow(t *testing.T, title string, pools map[string]pool.Pool) {
 			wantHandoff(t, l, "nightly-{b}")
 			wantOption(t, l.With(redlatch.WithFence()), want.tokens, nil)
 			wantOption(t, l.With(redlatch.WithRestartGuard(time.Hour)), want.guard, pool.ErrQuarantined)
+			tagged := l.With(redlatch.WithPrefix("nightly-{redlatch}:"), redlatch.WithRestartGuard(time.Hour))
+			err := tagged.NewMutex("report").TryLock(testContext(t))
+			if errors.Is(err, pool.ErrQuarantined) != (taggedGuard == check.AbilityYes) {
+				t.Errorf("TryLock with the hash tag: got %v for a guard that works: %s", err, taggedGuard)
+			}
 		})
 	}
+}
+
+// tryStartDelay reports whether a call acquires its lock and begins the start delay, or returns ErrConfig.
+func tryStartDelay(t *testing.T, l *redlatch.Locker) check.AbilityState {
+	t.Helper()
+	ctx, cancel := context.WithCancel(testContext(t))
+	defer cancel()
+	cancelDelay := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+		if e.Kind == redlatch.Delaying {
+			cancel()
+		}
+	})
+	err := l.Do(ctx, "nightly-delayed", noWork, redlatch.WithStartDelay(time.Hour), cancelDelay)
+	switch {
+	case errors.Is(err, context.Canceled):
+		return check.AbilityYes
+	case errors.Is(err, redlatch.ErrConfig):
+		return check.AbilityNo
+	}
+	t.Errorf("Do with a start delay: got %v, want the delay or ErrConfig", err)
+	return check.AbilityUnknown
 }
 
 // wantHandoff checks that a second client waits for a lock, and acquires the lock after its release.
