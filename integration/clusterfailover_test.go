@@ -147,7 +147,7 @@ func TestOneHolderAfterACrashInACluster(t *testing.T) {
 func TestRestartGuardOfAnIdleClusterClient(t *testing.T) {
 	skipIfShort(t)
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
-		for i, driver := range clusterDrivers[1:] {
+		for i, driver := range clusterDrivers {
 			if g.Image() != oldestAndNewest[i%2] {
 				continue
 			}

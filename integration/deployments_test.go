@@ -137,10 +137,7 @@ func wantRow(t *testing.T, title string, pools map[string]pool.Pool) {
 			wantOption(t, l.With(redlatch.WithFence()), want.tokens, nil)
 			wantOption(t, l.With(redlatch.WithRestartGuard(time.Hour)), want.guard, pool.ErrQuarantined)
 			tagged := l.With(redlatch.WithPrefix("nightly-{redlatch}:"), redlatch.WithRestartGuard(time.Hour))
-			err := tagged.NewMutex("report").TryLock(testContext(t))
-			if errors.Is(err, pool.ErrQuarantined) != (taggedGuard == check.AbilityYes) {
-				t.Errorf("TryLock with the hash tag: got %v for a guard that works: %s", err, taggedGuard)
-			}
+			wantOption(t, tagged, taggedGuard, pool.ErrQuarantined)
 		})
 	}
 }
