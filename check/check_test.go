@@ -227,7 +227,7 @@ func TestLocks(t *testing.T) {
 		}, []string{`error #0: clients cannot use locks named "a*": MOVED 1 b:1; this client knows only one server of a Redis Cluster: use a cluster client`}, "2 of 3"},
 		{"one server of a cluster, without names", nil, func(s []*server) {
 			s[0].facts.Mode, s[0].refuse = "cluster", refuses(moved, acquires("{c}"))
-		}, []string{"error #0: clients cannot use locks: MOVED", "warning #0: this is a Redis Cluster", "note leaders"}, "2 of 3"},
+		}, []string{"error #0: clients cannot use locks: MOVED", "warning #0: this is a Redis Cluster", "note if a rare"}, "2 of 3"},
 		{"the server of a cluster that has the lock", []string{"a"}, func(s []*server) {
 			s[0].facts.Mode, s[0].refuse = "", refuses(moved, acquires("{c}"))
 		}, []string{`warning #0: clients can use the lock "a" only until the Redis Cluster moves it to another server; this client knows`}, "3 of 3"},
@@ -414,7 +414,7 @@ note     #1: the server's clock is 3.2s behind the clock of this machine: that d
 note     #0: the server's clock is 3.2s ahead of that of #1: after a loss of data, fencing tokens may go backwards; synchronize the clocks
 note     clients use joint(majority(#0),majority(#0,#1,cccc)), registered on #0, which may name these servers by earlier names: check again in five minutes
 note     this version cannot read the configuration "what?", registered on #0: check with the version that its clients use
-note     leaders, cron jobs and migrations need a protection against a second holder; short locks on records need none, or fencing tokens if a second writer does harm: see https://github.com/redlatch/redlatch/blob/main/docs/operating.md#choosing-a-protection
+note     if a rare second holder does no harm, locks need no protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see https://github.com/redlatch/redlatch/blob/main/docs/operating.md#choosing-a-protection
 
 Clients can acquire locks, but see the errors: 2 of 3 servers can vote; if one of them fails, clients cannot acquire locks.
 `

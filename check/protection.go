@@ -114,6 +114,6 @@ func (n *NodeReport) overlap() (d time.Duration, unknown string) {
 // guide is a step of the check that points to the table of protections if another step has found an unprotected risk.
 func (f *finder) guide() {
 	if f.unprotected {
-		f.add(SeverityNote, -1, "leaders, cron jobs and migrations need a protection against a second holder; short locks on records need none, or fencing tokens if a second writer does harm: see %s", protectionGuide)
+		f.add(SeverityNote, -1, "if a rare second holder does no harm, locks need no protection; the start delay suits leaders, cron jobs and migrations, and short locks can use the restart guard or fencing tokens: see %s", protectionGuide)
 	}
 }
