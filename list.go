@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/survey"
 )
 
@@ -17,6 +18,9 @@ import (
 // List cannot tell the locks of other libraries from other data. It reports every string key with the prefix as held,
 // but with an empty Owner. Unlike [Locker.Status], it reports a reservation for a waiting client as held, with a TTL of
 // at most 300 ms. A lock that changes hands during the call can be missing, or be reported as undecided.
+//
+// A stored secret can have the form of a lock's value. List therefore reports only an Owner that is a process
+// ("HOST/PID"), an address or a short name, and leaves any other Owner empty. Locker.Status reports these owners too.
 //
 // List scans all keys of each master before it yields the first lock, so its cost grows with the size of the database.
 // The Redis user needs the permission +scan. If a hook of the client adds a prefix to keys, List takes that into
@@ -75,7 +79,11 @@ func (m *Mutex) scan(ctx context.Context, prefix string) ([]Status, []error) {
 	}
 	var found []Status
 	for key, lock := range survey.Locks(nodes.Rule, replies) {
-		found = append(found, statusOf(strings.TrimPrefix(key, m.prefix), lock))
+		status := statusOf(strings.TrimPrefix(key, m.prefix), lock)
+		if owner.InListing(lock.Value) == owner.Hidden {
+			status.Owner = ""
+		}
+		found = append(found, status)
 	}
 	slices.SortFunc(found, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
 	return found, nil

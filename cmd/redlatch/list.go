@@ -49,9 +49,11 @@ The table has these columns:
     WAITING    the length of the wait queue
     HOLDER     the host and the process, or the owner that a program has set
 
-List cannot tell the locks of other libraries from other data. It shows each
-string key whose value names no holder with the holder "unknown". With --values,
-it shows the values of these keys, which can be private data.
+List cannot tell the locks of other libraries from other data. So that it shows
+no secrets, it names only a holder that is a process, an address or a short
+name. Each other string key has the holder "unknown". With --values, list shows
+the values of these keys, which can be private data. redlatch status NAME shows
+the value of one key.
 
 List scans all keys of each master, so the Redis user needs the permission +scan
 and the right to all keys with the prefix.
@@ -76,7 +78,7 @@ the output could not be written.`,
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.sort, "sort", "name", "sort by this `column`: name, or held or waiting, which put the greatest first")
-	flags.BoolVar(&f.values, "values", false, "show the values of keys that name no holder")
+	flags.BoolVar(&f.values, "values", false, "show the values of keys with an unknown holder")
 	addJSON(flags, &f.json, "print a JSON object for each lock")
 	f.connection.add(flags)
 	return cmd
@@ -103,10 +105,15 @@ func (f *listFlags) run(cmd *cobra.Command, prefix string) error {
 		fmt.Fprintf(errOut, "redlatch: warning: the list comes from the other servers: %s\n", configuration.ErrorTexts(listing.Errors))
 	}
 	rows := listing.Rows
+	if !f.values {
+		for i := range rows {
+			rows[i].Redact()
+		}
+	}
 	slices.SortStableFunc(rows, order)
 	switch {
 	case f.json:
-		return status.WriteJSON(out, rows, f.values)
+		return status.WriteJSON(out, rows)
 	case len(rows) == 0 && prefix == "":
 		fmt.Fprintln(errOut, "No lock is held.")
 		return nil
@@ -117,8 +124,8 @@ func (f *listFlags) run(cmd *cobra.Command, prefix string) error {
 	if err := status.WriteTable(out, rows, f.values); err != nil {
 		return err
 	}
-	if !f.values && slices.ContainsFunc(rows, status.Row.Foreign) {
-		fmt.Fprintln(errOut, "A key with an unknown holder is a lock of another program, or other data. --values shows its value.")
+	if !f.values && slices.ContainsFunc(rows, status.Row.Unnamed) {
+		fmt.Fprintln(errOut, "A key with an unknown holder is a lock of another program or with an unusual owner, or other data. --values or redlatch status NAME shows its value.")
 	}
 	return nil
 }

@@ -95,6 +95,33 @@ func TestListHidesData(t *testing.T) {
 	}
 }
 
+// A secret can have the exact form of a lock's value. Only --values and status show such a value.
+func TestListHidesUnusualOwners(t *testing.T) {
+	for _, value := range []string{
+		valueOf("Bearer Secret1"), valueOf("user:Secret1"), valueOf("{SSHA}Secret1"), valueOf("user:Secret1") + "/retained",
+		"totp:Secret/42/ABCDEFGHIJKLMNOPQRSTUVWXYZ",
+	} {
+		setLock(useServer(t), "key", value)
+		wantMatch(t, outputOf(t, 0, "list"), "NAME.+\nkey .+ unknown\nA key with an unknown holder .+ --values or redlatch status NAME .+\n")
+		for args, shown := range map[string]bool{
+			"list": false, "list --json": false, "list --values": true, "list --values --json": true, "status key": true, "status --json key": true,
+		} {
+			got := outputOf(t, 0, strings.Fields(args)...)
+			if strings.Contains(got, "Secret") != shown || strings.Contains(got, "ABCDEFGH") != shown {
+				t.Errorf("%s: got %q for %q, want the value to be shown: %v", args, got, value, shown)
+			}
+		}
+	}
+}
+
+// The name "api" can also be the start of a token of 20 bytes, so the rest of the value stays hidden.
+func TestListShowsOnlyTheStartOfAPossibleToken(t *testing.T) {
+	setLock(useServer(t), "job", valueOf("api"))
+	wantMatch(t, outputOf(t, 0, "list"), "NAME.+\njob .+ 0  api\n")
+	wantMatch(t, outputOf(t, 0, "list", "--json"), `{"name":"job","verdict":"held","holder":"api","retained":false,"left_ms":60000,"waiting":0}`+"\n")
+	wantMatch(t, outputOf(t, 0, "list", "--values"), "NAME.+\njob .+ 0  api (ABCDEFGH...)\n")
+}
+
 func TestStatusShowsAgeAndHolder(t *testing.T) {
 	server := useIncident(t)
 	wantMatch(t, outputOf(t, 0, "status", "app:report"), "app:report: held by report-2456s, process 7 (ABCDEFGH...), 1m left, acquired 2h.+ago\n")

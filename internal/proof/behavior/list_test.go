@@ -2,8 +2,10 @@ package behavior_test
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -43,6 +45,39 @@ func TestListShowsLocksButNoHelperKeys(t *testing.T) {
 		wantList(w, w.Locker.With(redlatch.WithPrefix("app:")), "b", "b held me")
 		wantList(w, w.Locker, "app*")
 	})
+}
+
+// One in 64 of these secrets has the form of a lock's value.
+func TestListShowsNoSecretAsOwner(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{1})
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var want []string
+		for i := range 1000 {
+			secret := make([]byte, 32)
+			random.Read(secret)
+			before := []string{"Bearer ", "user:", "{SSHA}", "pbkdf2_sha256$600000$salt$"}[i%4]
+			store(w, fmt.Sprint(1000+i), before+base64.StdEncoding.EncodeToString(secret), time.Hour, 0)
+			want = append(want, fmt.Sprint(1000+i, " held"))
+		}
+		wantList(w, w.Locker, "", want...)
+	})
+}
+
+func TestListShowsOnlyOrdinaryOwners(t *testing.T) {
+	for text, listed := range map[string]bool{
+		owner.Process(): true, "10.0.0.7:8080": true, "[::1]:443": true, "api": true, "worker-1": true,
+		"Bearer abc": false, `{"pod":"web-1"}`: false,
+	} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			w.Lock(redlatch.WithOwner(text))
+			wantStatus(w, w.Locker, redlatch.StateHeld, text)
+			want := locktest.Name + " held"
+			if listed {
+				want += " " + text
+			}
+			wantList(w, w.Locker, "", want)
+		})
+	}
 }
 
 func TestListMergesByQuorum(t *testing.T) {

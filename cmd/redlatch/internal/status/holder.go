@@ -9,10 +9,6 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// oldValue matches the values that the command of release 0.1.0 writes: the host, the process ID and 26 random
-// characters. The host must be printable, because the value comes from another client.
-var oldValue = regexp.MustCompile(`^([^/\pC]*)/(\d+)/([A-Z2-7]{8})[A-Z2-7]{18}$`)
-
 // randomValue matches the values of redsync, and those of redlatch without an owner.
 var randomValue = regexp.MustCompile(`^[A-Za-z0-9+/]{22}[A-Za-z0-9+/=]=(/retained)?$`)
 
@@ -20,8 +16,8 @@ var randomValue = regexp.MustCompile(`^[A-Za-z0-9+/]{22}[A-Za-z0-9+/=]=(/retaine
 // the command of release 0.1.0. A hand-written value usually names its holder in some way, so Describe shows that value.
 func Describe(value string) string {
 	switch {
-	case len(value) <= display.Limit && oldValue.MatchString(value):
-		return oldValue.ReplaceAllString(value, "$1, process $2 ($3...)")
+	case len(value) <= display.Limit && owner.OldValue.MatchString(value):
+		return owner.OldValue.ReplaceAllString(value, "$1, process $2 ($3...)")
 	case owner.Name(value) != "" || randomValue.MatchString(value):
 		return owner.Describe(value)
 	}
@@ -29,7 +25,9 @@ func Describe(value string) string {
 }
 
 // NamesHolder reports whether the value of a key names the holder of a lock.
-func NamesHolder(value string) bool { return owner.Name(value) != "" || oldValue.MatchString(value) }
+func NamesHolder(value string) bool {
+	return owner.Name(value) != "" || owner.OldValue.MatchString(value)
+}
 
 // holderOf returns the text with which the holder of l names itself, by default "HOST/PID". It returns "" unless the key
 // has the exact form of a lock of redlatch, so that the result is never a part of other data.
@@ -40,7 +38,7 @@ func holderOf(l survey.Lock) string {
 	if text, _ := owner.Text(l.Value); text != "" {
 		return text
 	}
-	if groups := oldValue.FindStringSubmatch(l.Value); groups != nil {
+	if groups := owner.OldValue.FindStringSubmatch(l.Value); groups != nil {
 		return groups[1] + "/" + groups[2]
 	}
 	return ""

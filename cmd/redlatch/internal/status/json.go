@@ -34,15 +34,12 @@ func (l Lock) ForJSON() Lock {
 	return l
 }
 
-// WriteJSON writes an object for each row. The objects contain the values of foreign keys only if the last argument is
-// true.
-func WriteJSON(out io.Writer, rows []Row, values bool) error {
+// WriteJSON writes an object for each row.
+func WriteJSON(out io.Writer, rows []Row) error {
 	return writeLines(out, len(rows), func(lines io.Writer, i int) {
 		r := rows[i]
 		if r.Foreign() {
-			if r.Owner = r.value(); !values {
-				r.Owner = ""
-			}
+			r.Owner = r.value()
 		}
 		r.Name, r.NameBase64 = nameForJSON(r.Name)
 		r.Owner, r.Holder = display.Cut(r.Owner), display.Cut(r.Holder)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -26,7 +27,20 @@ type Row struct {
 }
 
 // Foreign reports whether the key of r names no holder. It can be a lock of another program, or other data.
-func (r Row) Foreign() bool { return r.Verdict == Held && r.Holder == "" && !r.Retained }
+func (r Row) Foreign() bool { return r.Unnamed() && !r.Retained }
+
+// Unnamed reports whether r is held or retained, but does not name a holder.
+func (r Row) Unnamed() bool { return r.Verdict == Held && r.Holder == "" }
+
+// Redact removes the parts of the key's value that might be a secret.
+func (r *Row) Redact() {
+	switch visibility := owner.InListing(r.Owner); {
+	case r.Holder == "", visibility == owner.Hidden:
+		r.Owner, r.Holder = "", ""
+	case visibility == owner.TextOnly:
+		r.Owner = ""
+	}
+}
 
 // A Listing is the result of [List].
 type Listing struct {

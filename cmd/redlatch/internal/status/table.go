@@ -13,8 +13,7 @@ import (
 // maxColumn is the greatest width of the column of names. A longer name shifts only its own row.
 const maxColumn = 60
 
-// WriteTable writes one line for each row, below a heading. The table shows the values of foreign keys only if the last
-// argument is true.
+// WriteTable writes one line for each row, below a heading. The last argument is false if the rows are redacted.
 func WriteTable(out io.Writer, rows []Row, values bool) error {
 	width := len("NAME")
 	for _, r := range rows {
@@ -60,11 +59,20 @@ func (r Row) holderText(values bool) string {
 	case r.Verdict != Held:
 		return "no client has a majority"
 	case r.Retained:
-		return Holder(r.Owner)
-	case !r.Foreign():
-		return Describe(r.Owner)
-	case values:
+		return retainedAfter + r.who()
+	case r.Foreign() && values:
 		return "value " + display.Text(r.value())
+	}
+	return r.who()
+}
+
+// who names the holder, as far as [Row.Redact] has left its name.
+func (r Row) who() string {
+	switch {
+	case r.Owner != "":
+		return Describe(r.Owner)
+	case r.Holder != "":
+		return display.Text(r.Holder)
 	}
 	return "unknown"
 }

@@ -61,12 +61,14 @@ func (n Node) answer() string {
 	return fmt.Sprintf("%s, %v", Holder(n.Owner), n.TTL)
 }
 
+const retainedAfter = "retained after the work of "
+
 // Holder describes the holder of a lock, such as "held by web-1, process 42 (Pf2iQm3k...)". The argument is the value
 // of the lock's key. If the work is done but WithMinHold keeps the lock taken, the text names the last holder, as in
 // "retained after the work of web-1, process 42 (Pf2iQm3k...)".
 func Holder(value string) string {
 	if isRetained(value) {
-		return "retained after the work of " + Describe(value)
+		return retainedAfter + Describe(value)
 	}
 	return "held by " + Describe(value)
 }

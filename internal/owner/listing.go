@@ -1,0 +1,73 @@
+package owner
+
+import (
+	"regexp"
+	"strings"
+)
+
+// A Visibility tells how much of a stored value a listing may show.
+type Visibility int
+
+// These are the results of [InListing].
+const (
+	Hidden   Visibility = iota // nothing: the value might be other data
+	TextOnly                   // the text that names the holder, but not the rest, which might be a secret
+	Visible                    // the whole value
+)
+
+// OldValue matches the values that the command of release 0.1.0 writes: the host, the process ID and 26 random
+// characters. The host must be printable, because the value comes from another client.
+var OldValue = regexp.MustCompile(`^([^/\pC]*)/(\d+)/([A-Z2-7]{8})[A-Z2-7]{18}$`)
+
+// These are the parts of ordinary owners. Random base64 rarely forms a word, because it changes case at every second
+// letter.
+const (
+	word       = `(?:[\p{Ll}\p{Lo}\d]+|[A-Z\d]+|\p{Lu}?\p{Ll}+(?:[A-Z][a-z]{2,}){0,2}\d*)` // x2k4p, WEB01, MyHost1
+	simpleWord = `(?:\d+|[a-z]+\d*|[A-Z]?[a-z]{3,}(?:[A-Z][a-z]{2,}){0,2}\d*)`             // 17, db1, Billing
+	host       = `(?:[\pL\pN_.-]*[_.-])?(?:` + word + `|[\pL\pN]{1,15})\.?`                // SQLServer01, but no long random end
+
+	maxName = 100 // in bytes
+)
+
+var (
+	processForm = regexp.MustCompile(`^(?:redlatch break on )?` + host + `/\d{1,10}$`)
+	addressForm = regexp.MustCompile(`^(?:[a-z]+://)?(?:` + host + `|\[[\w:.%]+\])?:\d{1,5}/?$|^[a-z]+://` + host + `/?$`)
+	ipv6Form    = regexp.MustCompile(`^[0-9a-f:]*::[0-9a-f:]*$|^(?:[0-9a-f]{1,4}:){7}[0-9a-f]{1,4}$`)
+	nameForm    = regexp.MustCompile(`^(?:` + word + `[-_./@# ]+)*` + word + `$`)
+	simpleForm  = regexp.MustCompile(`^(?:(?:` + simpleWord + `|[a-z\d]{1,10})[-_./])*` + simpleWord + `$`)
+
+	// tokenStart finds the end of a text that would form whole groups of base64 with the slash and the random part.
+	tokenStart = regexp.MustCompile(`(?:^|[^A-Za-z\d+])((?:[A-Za-z\d+/]{4})*[A-Za-z\d+/]{3})$`)
+)
+
+// InListing tells how much of a value a listing of all keys may show, unless the user has asked for the values.
+//
+// Of the secrets that end in base64 with one "=", such as "Bearer TOKEN" or a password hash, one in 64 has the exact
+// form of a value. InListing therefore accepts only ordinary owners: a process, an address or a short name. If the end
+// of the owner can be the start of such a token, the rules are stricter.
+func InListing(value string) Visibility {
+	text, _ := Text(value)
+	if groups := OldValue.FindStringSubmatch(value); groups != nil {
+		text = groups[1] + "/" + groups[2]
+	}
+	if text == "" {
+		return Hidden
+	}
+	isProcess := processForm.MatchString(text)
+	isAddress := addressForm.MatchString(text) || ipv6Form.MatchString(text)
+	isName := len(text) <= maxName && nameForm.MatchString(text)
+	start := tokenStart.FindStringSubmatch(text)
+	switch {
+	case !Time(value).IsZero():
+		return Visible
+	case start == nil && (isProcess || isAddress || isName):
+		return Visible
+	case start == nil || !nameForm.MatchString(strings.TrimSuffix(start[1], "/")):
+		return Hidden
+	case isProcess:
+		return Visible
+	case isAddress, isName && simpleForm.MatchString(text):
+		return TextOnly
+	}
+	return Hidden
+}
