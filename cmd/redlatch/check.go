@@ -18,8 +18,8 @@ import (
 
 func newCheck() *cobra.Command {
 	var c connection
-	var asJSON, strict bool
-	var guard seconds
+	var asJSON, strict, noFence bool
+	var guard, delay seconds
 	expiry := seconds(defaultExpiry)
 	cmd := &cobra.Command{
 		Use:   "check [flags] [NAME...]",
@@ -38,7 +38,11 @@ your command holds it.
 Before you add --restart-guard to your commands, run check with this flag, which
 starts the guard on the servers. For the given time, the servers then grant no
 locks to commands that use the guard. The report has an error during this time,
-and also if the guard cannot work, as on a Redis Cluster.
+and also if the guard cannot work. On a Redis Cluster, the guard needs names
+with the hash tag {redlatch}.
+
+Pass the same --expiry, --start-delay and --no-fence as to redlatch run, so that
+the report applies to your commands.
 
 Check reads the settings with INFO and CONFIG GET. If a server denies these
 commands, the report says which risks it cannot rule out.
@@ -57,6 +61,9 @@ Otherwise it is 0.`,
 			if err := checkDurations(expiry, 0, guard); err != nil {
 				return err
 			}
+			if err := checkStartDelay(expiry, delay); err != nil {
+				return err
+			}
 			configuration, err := c.open()
 			if err != nil {
 				return err
@@ -65,9 +72,13 @@ Otherwise it is 0.`,
 			if timeout := seconds(configuration.NodeTimeout()); timeout > expiry {
 				return usageErrorf("--node-timeout %v is longer than --expiry %v: use --node-timeout %v", &timeout, &expiry, &expiry)
 			}
-			report := configuration.Locker().With(redlatch.WithFence(),
-				redlatch.WithExpiry(time.Duration(expiry)), redlatch.WithRestartGuard(time.Duration(guard)),
-			).Check(message.WithStyle(cmd.Context(), configuration.Style()), names...)
+			locker := configuration.Locker().With(
+				redlatch.WithExpiry(time.Duration(expiry)), redlatch.WithRestartGuard(time.Duration(guard)), redlatch.WithStartDelay(time.Duration(delay)),
+			)
+			if !noFence {
+				locker = locker.With(redlatch.WithFence())
+			}
+			report := locker.Check(message.WithStyle(cmd.Context(), configuration.Style()), names...)
 			if cmd.Context().Err() != nil {
 				return context.Cause(cmd.Context())
 			}
@@ -94,6 +105,8 @@ Otherwise it is 0.`,
 	flags.BoolVar(&strict, "strict", false, "also exit with status 1 if the report has a warning")
 	flags.Var(&expiry, "expiry", "check locks that expire after this many `seconds` unless they are renewed")
 	flags.Var(&guard, "restart-guard", "check locks that use a restart guard of this many `seconds` (default: no guard)")
+	flags.Var(&delay, "start-delay", "check locks that use a start delay of this many `seconds` (default: no delay)")
+	flags.BoolVar(&noFence, "no-fence", false, "check locks that use no fencing tokens")
 	addJSON(flags, &asJSON, "print the report as a JSON object")
 	c.add(flags)
 	return cmd

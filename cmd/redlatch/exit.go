@@ -29,7 +29,7 @@ itself fails, the exit status is
      64    invalid flags or arguments
      69    too few servers can grant the lock; without -n, redlatch first
            retries for up to the time of --expiry, unless no retry can help
-     75    the lock was lost, and the command was ended
+     75    the lock was lost, and the command was ended or not started
     124    the command was ended after --max-hold
     126    the command cannot be run
     127    the command was not found`

@@ -28,6 +28,14 @@ func checkDurations(expiry, minHold, guard seconds) error {
 	return nil
 }
 
+// checkStartDelay returns a *usageError if --start-delay is shorter than --expiry.
+func checkStartDelay(expiry, delay seconds) error {
+	if delay != 0 && delay < expiry {
+		return usageErrorf("--start-delay %v is shorter than --expiry %v: use --start-delay %[2]v, or more if a server has replicas", &delay, &expiry)
+	}
+	return nil
+}
+
 // checkLock returns an error that matches redlatch.ErrConfig if the library rejects the name or the options of a lock.
 // It sends nothing to the servers.
 func checkLock(l *redlatch.Locker, name string, options ...redlatch.Option) error {

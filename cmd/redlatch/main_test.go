@@ -75,6 +75,9 @@ func TestUsage(t *testing.T) {
 		{"run --restart-guard 5 a true", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30"},
 		{"run --restart-guard 60 --min-hold 300 a true", "--restart-guard 60 is shorter than --min-hold 300: use --restart-guard 300"},
 		{"check --restart-guard 5", "--restart-guard 5 is shorter than --expiry 30: use --restart-guard 30"},
+		{"run --start-delay 16 a true", "--start-delay 16 is shorter than --expiry 30: use --start-delay 30, or more if a server has replicas"},
+		{"check --start-delay 1m --expiry 90", "--start-delay 60 is shorter than --expiry 90: use --start-delay 90, or more if a server has replicas"},
+		{"run --start-delay -1 a true", `invalid argument "-1" for "--start-delay" flag: invalid duration: use 90 or 1m30s`},
 		{"run --node-timeout 10 a true", "--expiry 30 is too short for --grace 5 and --node-timeout 10: use --expiry 51"},
 		{"check --node-timeout 31", "--node-timeout 31 is longer than --expiry 30: use --node-timeout 30"},
 		{"demo --node-timeout soon", `--node-timeout "soon": invalid duration: use 90 or 1m30s`},
@@ -168,7 +171,7 @@ func TestOutputWithoutGoNames(t *testing.T) {
 		t.Setenv("REDLATCH_REDIS", server.Addr())
 		for _, args := range []string{
 			"status night", "check", "check --json night", "check --restart-guard 60 night", "break --yes night", "run -n -v night true",
-			"run -n --restart-guard 60 night true", "run -n --max-hold 0.01 night sleep 60",
+			"run -n --restart-guard 60 night true", "run -n --max-hold 0.01 night sleep 60", "check --start-delay 60 night",
 		} {
 			var out bytes.Buffer
 			execute(t.Context(), strings.Fields(args), &out, &out)

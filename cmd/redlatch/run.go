@@ -32,7 +32,8 @@ type runFlags struct {
 	wait              seconds
 	expiry, grace     seconds
 	minHold, maxHold  seconds
-	guard             seconds
+	guard, delay      seconds
+	noFence           bool
 	shell             string
 }
 
@@ -75,7 +76,7 @@ The environment of the command contains these variables:
 
     REDLATCH_NAME     the name of the lock
     REDLATCH_FENCE    a fencing token: a number that is greater for each new
-                      holder of the lock
+                      holder of the lock; not set with --no-fence
     REDLATCH_PERMIT   the number of the permit, from 0 to K-1; 0 without
                       --permits
     REDLATCH_VALUE    the value of the lock's key, which identifies the holder
@@ -87,8 +88,19 @@ command. If the command itself uses redlatch, set REDLATCH_PASSWORD_FILE, which
 redlatch does not remove.
 
 For the fencing token, the servers must let scripts call TIME. --restart-guard
-also needs INFO, and does not work on a Redis Cluster. If the servers cannot
-provide the token or the guard, redlatch exits at once with the status 69.
+also needs INFO. On a Redis Cluster, the guard works only if NAME has the hash
+tag {redlatch}, as in app:{redlatch}:report. If the servers cannot provide the
+token or the guard, redlatch exits at once with the status 69. If the command
+does not use the token, --no-fence lets it run without TIME.
+
+With --start-delay, redlatch holds the lock for the given time before it starts
+the command. If a failover, a restart or an eviction has removed the key of an
+earlier holder, that holder has stopped by then. The delay needs neither INFO
+nor TIME, but all clients of the lock must use it. It must exceed the longest
+--expiry of these clients, plus the time for which an old master goes on
+serving after a failover. With the default settings, use 38 on a Redis Cluster.
+-n, -w and --max-hold do not count the delay. A signal during the delay releases
+the lock, and the command does not start.
 
 The waiting period of --restart-guard begins when a client first uses the guard
 after a restart or a failover. With -n, that first run fails with the status 69,
@@ -110,6 +122,9 @@ longer than --expiry: see the report of redlatch check.
   # Run once, although the crontabs of several hosts start it every 10 minutes.
   redlatch run -n --min-hold 300 clean-up -- ./clean-up.sh
 
+  # Run one migration at a time, even through a failover of a Redis Cluster.
+  redlatch run --start-delay 38 schema -- ./migrate.sh
+
   # Run on at most three machines at a time.
   redlatch run --permits 3 export -- ./export.sh
 
@@ -130,6 +145,8 @@ longer than --expiry: see the report of redlatch check.
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
 	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
 	flags.Var(&f.guard, "restart-guard", "after a restart or a failover, a server grants no locks for this many `seconds` (default: no guard)")
+	flags.Var(&f.delay, "start-delay", "hold the lock for this many `seconds` before the command starts (default: no delay)")
+	flags.BoolVar(&f.noFence, "no-fence", false, "do not set REDLATCH_FENCE, so that the servers need not allow TIME")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log the events of the lock to stderr")
 	recordFlags(flags, valueFlags...)
 	recordFlags(flags, "command")
@@ -219,6 +236,9 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 	if err := checkDurations(f.expiry, f.minHold, f.guard); err != nil {
 		return hold.Config{}, err
 	}
+	if err := checkStartDelay(f.expiry, f.delay); err != nil {
+		return hold.Config{}, err
+	}
 	watchdog, err := newWatchdog()
 	if err != nil {
 		return hold.Config{}, err
@@ -229,7 +249,7 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithMaxHold(time.Duration(f.maxHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
 			allowReservedName,
 		},
-		Watchdog: watchdog,
+		StartDelay: time.Duration(f.delay), NoFence: f.noFence, Watchdog: watchdog,
 	}, nil
 }
 
@@ -273,6 +293,8 @@ func (f *runFlags) status(ended syscall.WaitStatus, err error) error {
 	switch {
 	case errors.Is(err, redlatch.ErrMaxHold):
 		return &statusError{statusMaxHold, fmt.Errorf("the command was ended after --max-hold %s", wording.Duration(time.Duration(f.maxHold)))}
+	case errors.Is(err, hold.ErrNotStarted):
+		return &statusError{statusLost, err}
 	case errors.Is(err, redlatch.ErrLost): // must precede ErrNoQuorum, because an error can match both
 		return &statusError{statusLost, fmt.Errorf("the command was ended: %w", err)}
 	case errors.Is(err, redlatch.ErrTaken):

@@ -30,3 +30,13 @@ func TestValueContainsTime(t *testing.T) {
 		t.Errorf("got %s, want the prefix %s", value, want)
 	}
 }
+
+// With --no-fence, the command must not take the token of an outer redlatch run for its own.
+func TestNoFence(t *testing.T) {
+	server := newServer(t)
+	t.Setenv("REDLATCH_FENCE", "1")
+	out, err := exec.Command(os.Args[0], "run", "--redis", server.Addr(), "--no-fence", "night", "-c", "echo ${REDLATCH_FENCE-unset}").Output()
+	if err != nil || string(out) != "unset\n" || len(server.Keys()) > 0 {
+		t.Errorf("got %q, %v and the keys %q, want no token and no counter", out, err, server.Keys())
+	}
+}

@@ -224,6 +224,22 @@ func TestTerminalShowsRetainedLock(t *testing.T) {
 	wantFree(t, server, "night")
 }
 
+// During --start-delay, the terminal and redlatch status tell when the command starts. Ctrl-C releases the lock, even
+// with --min-hold.
+func TestTerminalShowsStartDelay(t *testing.T) {
+	server := newServer(t)
+	server.Set("night", "old")
+	s := startTerminal(t, server, os.Args[0], "run", "--start-delay", "1h", "--min-hold", "1d", "night", "--", "true")
+	s.waitFor("waiting for night: held by old")
+	outputOf(t, 0, "break", "--redis", server.Addr(), "--yes", "--now", "night")
+	s.waitFor(`acquired night: the command starts in 59m\S*, after --start-delay`)
+	wantMatch(t, outputOf(t, 0, "status", "--redis", server.Addr(), "night"), `night: held by .+, process \d+ .+ ago, starts its command in 5.+`+"\n")
+	wantMatch(t, outputOf(t, 0, "status", "--redis", server.Addr(), "--json", "night"), `.+"starts_in_ms":3\d+}`+"\n")
+	s.typeText(ctrlC)
+	s.wantExit("exit status 130")
+	wantFree(t, server, "night")
+}
+
 // The command receives the input of the terminal. It also receives Ctrl-C, and can ignore it.
 func TestTerminalInput(t *testing.T) {
 	server := newServer(t)

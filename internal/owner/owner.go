@@ -130,10 +130,11 @@ func Random(value string) string {
 func split(value string) (text, random string) {
 	text, random = fields(value)
 	text, _ = cutTime(text)
+	text, _ = cutDelay(text)
 	return text, random
 }
 
-// fields is like split, but does not remove the time of [WithTime] from the text.
+// fields is like split, but does not remove the fields of [WithTime] and [WithDelay] from the text.
 func fields(value string) (text, random string) {
 	value = strings.TrimSuffix(value, retained)
 	at := len(value) - encoded

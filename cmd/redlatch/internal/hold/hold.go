@@ -11,6 +11,8 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -40,6 +42,9 @@ type Config struct {
 	Grace   time.Duration     // the time between SIGTERM and SIGKILL
 	Options []redlatch.Option // further options of the lock
 
+	StartDelay time.Duration // how long to hold the lock before the command starts; not a part of Wait
+	NoFence    bool          // do not ask for a fencing token
+
 	Signals  <-chan os.Signal // the signals that Run forwards to the command
 	Watchdog *exec.Cmd        // starts the watchdog process, which must call [job.Watch]
 
@@ -52,6 +57,8 @@ var (
 	ErrNoQuorum = errors.New("too few servers can grant the lock")
 	// ErrNotRun means that the command cannot be run.
 	ErrNotRun = errors.New("the command cannot be run")
+	// ErrNotStarted means that the start delay was cut short, usually because the lock was lost.
+	ErrNotStarted = errors.New("the command was not started")
 )
 
 // Run waits for the lock, and runs the command with the standard input and output of this process. It releases the lock
@@ -63,7 +70,7 @@ var (
 //
 // If the command was not started, Run returns one of these errors:
 //
-//   - an error that matches ErrNoQuorum or ErrNotRun
+//   - an error that matches ErrNoQuorum, ErrNotRun or ErrNotStarted
 //   - context.Cause(ctx), if ctx was cancelled
 //   - the error of redlatch.Locker.Hold
 //
@@ -78,9 +85,10 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	w := c.newWaiter(ctx)
 	defer w.cancel(nil)
 	extended := make(chan struct{}, 1) // one message is enough, even if the lock was extended several times
+	holder := owner.WithTime(owner.WithDelay(owner.Process(), c.StartDelay), time.Now())
 	options := append([]redlatch.Option{
-		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithFence(),
-		redlatch.WithOwner(owner.WithTime(owner.Process(), time.Now())), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers,
+		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithStartDelay(c.StartDelay),
+		redlatch.WithOwner(holder), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers,
 		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {
 				select {
@@ -90,6 +98,9 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 			}
 		}),
 	}, c.Options...)
+	if !c.NoFence {
+		options = append(options, redlatch.WithFence())
+	}
 	switch {
 	case c.Wait == 0:
 		options = append(options, redlatch.WithNoWait())
@@ -105,6 +116,8 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	case ctx.Err() != nil: // ctx was cancelled while Hold was acquiring the lock
 		held.Release()
 		err = context.Cause(ctx)
+	case w.delaying && held.Context().Err() != nil: // for example, this process was suspended until after the delay
+		err = w.errorOf(held.Release())
 	default:
 		r := &run{Config: c, lock: held, extended: extended}
 		err = r.release(r.run(p))
@@ -141,13 +154,7 @@ func (r *run) run(p program.Program) error {
 	watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
 
 	held := r.lock.Context()
-	environment := append(r.Environment,
-		"REDLATCH_NAME="+r.Name,
-		fmt.Sprint("REDLATCH_FENCE=", r.lock.Fence()),
-		fmt.Sprint("REDLATCH_PERMIT=", redlatch.Permit(held)),
-		"REDLATCH_VALUE="+redlatch.FromContext(held).Value(),
-		fmt.Sprint("REDLATCH_UNTIL=", r.lock.Until().Unix()),
-	)
+	environment := r.environment()
 	var j *job.Job
 	err = p.Start(func(cmd *exec.Cmd) (err error) {
 		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
@@ -188,6 +195,22 @@ func (r *run) run(p program.Program) error {
 			return nil
 		}
 	}
+}
+
+// environment returns the environment of the command.
+func (r *run) environment() []string {
+	const fence = "REDLATCH_FENCE="
+	held := r.lock.Context()
+	variables := append(slices.Clone(r.Environment),
+		"REDLATCH_NAME="+r.Name,
+		fmt.Sprint("REDLATCH_PERMIT=", redlatch.Permit(held)),
+		"REDLATCH_VALUE="+redlatch.FromContext(held).Value(),
+		fmt.Sprint("REDLATCH_UNTIL=", r.lock.Until().Unix()),
+	)
+	if r.NoFence { // the token of an outer redlatch run belongs to another lock
+		return slices.DeleteFunc(variables, func(v string) bool { return strings.HasPrefix(v, fence) })
+	}
+	return append(variables, fmt.Sprint(fence, r.lock.Fence()))
 }
 
 // A command can switch to another user at any time, as sudo does when it starts. Redlatch therefore checks repeatedly

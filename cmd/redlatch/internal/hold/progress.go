@@ -38,12 +38,8 @@ func (w *waiter) watchProgress() *progress {
 	p := &progress{stop, make(chan struct{})}
 	go func() {
 		defer close(p.ended)
-		holder, since, shown, reported := "", time.Now(), false, false
-		defer func() {
-			if shown {
-				io.WriteString(w.Terminal, terminal.ClearLine)
-			}
-		}()
+		defer w.removeLine()
+		holder, since, reported := "", time.Now(), false
 		for pause := w.pauseAfter(0); ; pause = w.pauseAfter(pause) {
 			select {
 			case <-time.After(pause):
@@ -66,10 +62,40 @@ func (w *waiter) watchProgress() *progress {
 				w.printf("%s: %s", w.subject(), obstacle)
 			}
 			if w.Terminal != nil {
-				shown = true
 				w.showLine(w.describe(l, time.Since(since)))
 			}
 			w.mu.Unlock()
+		}
+	}()
+	return p
+}
+
+// countDown tells when the command starts. On a terminal, it updates a status line until progress.end is called.
+// Elsewhere, it prints one line, and returns nil.
+func (w *waiter) countDown(delay time.Duration) *progress {
+	text := func(left time.Duration) string {
+		return fmt.Sprintf("acquired %s: the command starts in %s, after --start-delay", display.Text(w.Name), wording.Duration(left))
+	}
+	if w.Terminal == nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.printf("%s", text(delay))
+		return nil
+	}
+	ctx, stop := context.WithCancel(w.ctx)
+	p, start := &progress{stop, make(chan struct{})}, time.Now().Add(delay)
+	go func() {
+		defer close(p.ended)
+		defer w.removeLine()
+		for {
+			w.mu.Lock()
+			w.showLine(text(max(0, time.Until(start).Round(time.Second))))
+			w.mu.Unlock()
+			select {
+			case <-time.After(nextProgress):
+			case <-ctx.Done():
+				return
+			}
 		}
 	}()
 	return p
@@ -92,11 +118,23 @@ const (
 	wrapOn  = "\x1b[?7h"
 )
 
-// showLine replaces the status line. The line must not wrap, even if some characters take two columns.
+// showLine replaces the status line. The line must not wrap, even if some characters take two columns. The caller
+// holds mu.
 func (w *waiter) showLine(line string) {
+	w.lineShown = true
 	text := []rune(terminal.Escape(line))
 	width, _, _ := term.GetSize(int(w.Terminal.Fd())) // width is 0 after an error
 	io.WriteString(w.Terminal, terminal.ClearLine+wrapOff+string(text[:min(len(text), max(0, width-1))])+wrapOn)
+}
+
+// removeLine removes the status line, if there is one.
+func (w *waiter) removeLine() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.lineShown {
+		w.lineShown = false
+		io.WriteString(w.Terminal, terminal.ClearLine)
+	}
 }
 
 // subject returns the beginning of a message about the wait.

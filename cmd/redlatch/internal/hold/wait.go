@@ -28,11 +28,13 @@ type waiter struct {
 	detach   func() bool // keeps a later signal from ending ctx, which would shorten the wait for the release
 	start    time.Time
 	progress *progress // nil if Run does not wait
+	delaying bool      // the lock was acquired, and the start delay has begun
 
 	mu          sync.Mutex
 	ended       bool        // the wait has ended; guarded by mu
 	errs        []error     // an error for each failing server, and nil for each other server; guarded by mu
 	quorumTimer *time.Timer // cancels ctx when it fires; nil while enough servers work; guarded by mu
+	lineShown   bool        // the terminal shows a status line; guarded by mu
 	warned      bool        // the user was warned about a conflicting configuration; guarded by mu
 
 	guardEnds     []time.Time // when the restart guard of each server ends, or zero; guarded by mu
@@ -51,9 +53,15 @@ func (c Config) newWaiter(ctx context.Context) *waiter {
 	return w
 }
 
-// end stops the waiter and removes the line that shows the progress. Call it when the wait for the lock has ended.
+// end stops the waiter and removes the line that shows the progress. Call it when the call that acquires the lock
+// has returned.
 func (w *waiter) end() {
 	w.detach()
+	w.stopWatching()
+}
+
+// stopWatching is like end, but a signal still cancels ctx.
+func (w *waiter) stopWatching() {
 	w.mu.Lock()
 	w.ended = true
 	if w.quorumTimer != nil {
@@ -64,8 +72,14 @@ func (w *waiter) end() {
 }
 
 // onEvent is the hook that receives the lock's events. It warns the user if another client has a conflicting
-// configuration.
+// configuration, and reports the start delay.
 func (w *waiter) onEvent(_ context.Context, e redlatch.Event) {
+	if e.Kind == redlatch.Delaying { // comes from the goroutine of Run
+		w.stopWatching() // from now on, the renewal judges the servers
+		w.delaying = true
+		w.progress = w.countDown(e.Delay)
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if e.Kind == redlatch.ConfigurationConflict && !w.warned {
@@ -124,7 +138,7 @@ func (w *waiter) reportNoQuorum(timer *time.Timer) {
 
 // printf writes a line to Err. The caller holds mu.
 func (w *waiter) printf(format string, args ...any) {
-	if w.Terminal != nil && !w.ended {
+	if w.lineShown {
 		io.WriteString(w.Terminal, terminal.ClearLine)
 	}
 	fmt.Fprintln(w.Err, "redlatch: "+strings.TrimPrefix(fmt.Sprintf(format, args...), "redlatch: "))
@@ -161,6 +175,8 @@ func (w *waiter) errorOf(err error) error {
 	switch {
 	case cause != nil && cause != ErrNoQuorum: // the caller's context is done
 		return cause
+	case w.delaying:
+		return fmt.Errorf("%w: %w", ErrNotStarted, w.Servers.Explain(err))
 	case w.noQuorum() && (errors.Is(err, redlatch.ErrNoQuorum) || !errors.Is(err, redlatch.ErrConfig)):
 		return w.reason()
 	}

@@ -18,7 +18,7 @@ func (l Lock) String() string {
 	var b strings.Builder
 	switch name := display.Text(l.Name); {
 	case l.Verdict == Held && l.Held != nil:
-		fmt.Fprintf(&b, "%s: %s, %v, acquired %s ago\n", name, Holder(l.Owner), l.TTL, wording.Duration(l.Age.Duration()))
+		fmt.Fprintf(&b, "%s: %s, %v, acquired %s ago%s\n", name, Holder(l.Owner), l.TTL, wording.Duration(l.Age.Duration()), l.startText())
 	case l.Verdict == Held:
 		fmt.Fprintf(&b, "%s: %s, %v\n", name, Holder(l.Owner), l.TTL)
 	case l.Permits > 0:
