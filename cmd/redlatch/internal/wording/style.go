@@ -12,8 +12,8 @@ var Style = message.Style{Terms: words, Duration: libraryDuration}
 
 // words maps parts of the library's constant texts to the words of the command. The first matching entry applies.
 var words = strings.NewReplacer(
-	// There is no flag for WithFence, because redlatch run always uses fencing tokens.
-	"leave out WithFence", "use another server",
+	// The command uses fencing tokens by default.
+	"leave out WithFence", "add --no-fence, or use another server",
 	"WithFence does not", "fencing tokens do not",
 	"WithFence", "fencing tokens",
 
