@@ -10,7 +10,7 @@ import (
 // network split, an eviction or FLUSHDB. Unlike [WithRestartGuard], the option needs no feature of the servers. Each turn
 // takes d longer, so use the option for leaders, cron jobs and migrations. The default, 0, means no delay.
 //
-// All clients of the lock must use this option. The duration must exceed the longest expiry of these clients, plus the
+// All clients of the lock must use this option. The duration must cover the longest expiry of these clients, plus the
 // time for which an old master can go on serving after a failover: see docs/operating.md. With default settings, 16 s
 // suffice on a Redis Cluster. The delay does not protect a key that [WithMinHold] retains, so finished work can be repeated.
 //
@@ -74,7 +74,7 @@ func (c *lockContext) awaitStart() (err error) {
 	case l.mutex.locker.isClosed():
 		reasons = []error{ErrClosed}
 	default:
-		passed = c.Context.Err() == nil
+		passed = c.Err() == nil
 	}
 	return nil
 }

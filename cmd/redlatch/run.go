@@ -96,7 +96,7 @@ does not use the token, --no-fence lets it run without TIME.
 With --start-delay, redlatch holds the lock for the given time before it starts
 the command. If a failover, a restart or an eviction has removed the key of an
 earlier holder, that holder has stopped by then. The delay needs neither INFO
-nor TIME, but all clients of the lock must use it. It must exceed the longest
+nor TIME, but all clients of the lock must use it. It must cover the longest
 --expiry of these clients, plus the time for which an old master goes on
 serving after a failover. With the default settings, use 38 on a Redis Cluster.
 -n, -w and --max-hold do not count the delay. A signal during the delay releases

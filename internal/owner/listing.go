@@ -3,6 +3,7 @@ package owner
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // A Visibility tells how much of a stored value a listing may show.
@@ -17,7 +18,7 @@ const (
 
 // OldValue matches the values that the command of release 0.1.0 writes: the host, the process ID and 26 random
 // characters. The host must be printable, because the value comes from another client.
-var OldValue = regexp.MustCompile(`^([^/\pC]*)/(\d+)/([A-Z2-7]{8})[A-Z2-7]{18}$`)
+var OldValue = pattern(`^([^/\pC]*)/(\d+)/([A-Z2-7]{8})[A-Z2-7]{18}$`)
 
 // These are the parts of ordinary owners. Random base64 rarely forms a word, because it changes case at every second
 // letter.
@@ -30,15 +31,20 @@ const (
 )
 
 var (
-	processForm = regexp.MustCompile(`^(?:redlatch break on )?` + host + `/\d{1,10}$`)
-	addressForm = regexp.MustCompile(`^(?:[a-z]+://)?(?:` + host + `|\[[\w:.%]+\])?:\d{1,5}/?$|^[a-z]+://` + host + `/?$`)
-	ipv6Form    = regexp.MustCompile(`^[0-9a-f:]*::[0-9a-f:]*$|^(?:[0-9a-f]{1,4}:){7}[0-9a-f]{1,4}$`)
-	nameForm    = regexp.MustCompile(`^(?:` + word + `[-_./@# ]+)*` + word + `$`)
-	simpleForm  = regexp.MustCompile(`^(?:(?:` + simpleWord + `|[a-z\d]{1,10})[-_./])*` + simpleWord + `$`)
+	processForm = pattern(`^(?:redlatch break on )?` + host + `/\d{1,10}$`)
+	addressForm = pattern(`^(?:[a-z]+://)?(?:` + host + `|\[[\w:.%]+\])?:\d{1,5}/?$|^[a-z]+://` + host + `/?$`)
+	ipv6Form    = pattern(`^[0-9a-f:]*::[0-9a-f:]*$|^(?:[0-9a-f]{1,4}:){7}[0-9a-f]{1,4}$`)
+	nameForm    = pattern(`^(?:` + word + `[-_./@# ]+)*` + word + `$`)
+	simpleForm  = pattern(`^(?:(?:` + simpleWord + `|[a-z\d]{1,10})[-_./])*` + simpleWord + `$`)
 
 	// tokenStart finds the end of a text that would form whole groups of base64 with the slash and the random part.
-	tokenStart = regexp.MustCompile(`(?:^|[^A-Za-z\d+])((?:[A-Za-z\d+/]{4})*[A-Za-z\d+/]{3})$`)
+	tokenStart = pattern(`(?:^|[^A-Za-z\d+])((?:[A-Za-z\d+/]{4})*[A-Za-z\d+/]{3})$`)
 )
+
+// pattern compiles a regular expression at its first use. Otherwise, each program would start some milliseconds later.
+func pattern(expression string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
+}
 
 // InListing tells how much of a value a listing of all keys may show, unless the user has asked for the values.
 //
@@ -47,26 +53,26 @@ var (
 // of the owner can be the start of such a token, the rules are stricter.
 func InListing(value string) Visibility {
 	text, _ := Text(value)
-	if groups := OldValue.FindStringSubmatch(value); groups != nil {
+	if groups := OldValue().FindStringSubmatch(value); groups != nil {
 		text = groups[1] + "/" + groups[2]
 	}
 	if text == "" {
 		return Hidden
 	}
-	isProcess := processForm.MatchString(text)
-	isAddress := addressForm.MatchString(text) || ipv6Form.MatchString(text)
-	isName := len(text) <= maxName && nameForm.MatchString(text)
-	start := tokenStart.FindStringSubmatch(text)
+	isProcess := processForm().MatchString(text)
+	isAddress := addressForm().MatchString(text) || ipv6Form().MatchString(text)
+	isName := len(text) <= maxName && nameForm().MatchString(text)
+	start := tokenStart().FindStringSubmatch(text)
 	switch {
 	case !Time(value).IsZero():
 		return Visible
 	case start == nil && (isProcess || isAddress || isName):
 		return Visible
-	case start == nil || !nameForm.MatchString(strings.TrimSuffix(start[1], "/")):
+	case start == nil || !nameForm().MatchString(strings.TrimSuffix(start[1], "/")):
 		return Hidden
 	case isProcess:
 		return Visible
-	case isAddress, isName && simpleForm.MatchString(text):
+	case isAddress, isName && simpleForm().MatchString(text):
 		return TextOnly
 	}
 	return Hidden

@@ -7,11 +7,13 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/machine"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -329,6 +331,30 @@ func TestStartDelayThatCannotWork(t *testing.T) {
 		w.WantErr(w.NewMutex(delayed).TryLock(w.Context()), redlatch.ErrConfig)
 		if sent := w.Sent(0); len(sent) != 0 {
 			w.Errorf("got the requests %v, want none", sent)
+		}
+	})
+}
+
+// A jumping machine has clocks that a test sets forward. No timer fires, as in a process that has just resumed.
+type jumping struct {
+	machine.Real
+	ahead atomic.Int64
+}
+
+func (m *jumping) Now() time.Time                 { return time.Now().Add(time.Duration(m.ahead.Load())) }
+func (m *jumping) Left(t time.Time) time.Duration { return t.Sub(m.Now()) }
+
+func TestLockExpiresInAPauseAtTheEndOfTheStartDelay(t *testing.T) {
+	forEachStarter(t, func(w *locktest.World, name string, start starter) {
+		if name == "Lead" { // would try again
+			return
+		}
+		clocks := new(jumping)
+		time.AfterFunc(startDelay-time.Nanosecond, func() { clocks.ahead.Store(int64(locktest.Expiry)) })
+		err := start(w.Context(), w.Locker.With(delayed, locktest.OnMachine(clocks)), mustNotStart(w))
+		w.WantErr(err, redlatch.ErrLost)
+		if !strings.Contains(err.Error(), "the work has not begun") {
+			w.Errorf("got %q, want an error that says that the work has not begun", err)
 		}
 	})
 }

@@ -116,8 +116,6 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	case ctx.Err() != nil: // ctx was cancelled while Hold was acquiring the lock
 		held.Release()
 		err = context.Cause(ctx)
-	case w.delaying && held.Context().Err() != nil: // for example, this process was suspended until after the delay
-		err = w.errorOf(held.Release())
 	default:
 		r := &run{Config: c, lock: held, extended: extended}
 		err = r.release(r.run(p))
