@@ -26,7 +26,8 @@ const maxNames = 10_000
 //
 // The context of fn is cancelled as soon as one of the locks is lost. Use [FenceOf] for the fencing token of each lock.
 // [WithMaxWait] limits the whole wait. [WithMinHold] and [WithMaxHold] count from the moment at which all locks are
-// held. With [WithValue] or several permits, DoAll returns [ErrConfig].
+// held, and so does [WithStartDelay], which postpones WithMaxHold. With [WithValue] or several permits, DoAll returns
+// [ErrConfig].
 //
 // Hooks receive the events of each lock, even if the call has to release the lock and acquire it again. A failed call
 // causes one [AcquireFailed] event. Hooks can run in other goroutines than the caller's, where a panic ends the program.

@@ -12,7 +12,8 @@ import (
 //
 // All clients of the lock must use this option. The duration must cover the longest expiry of these clients, plus the
 // time for which an old master can go on serving after a failover: see docs/operating.md. With default settings, 16 s
-// suffice on a Redis Cluster. The delay does not protect a key that [WithMinHold] retains, so finished work can be repeated.
+// cover the automatic failover of a Redis Cluster. The delay does not protect a key that [WithMinHold] retains, so finished
+// work can be repeated.
 //
 // [Locker.Do], [Locker.DoAll] and [Locker.Lead] call their function after the delay, and [Locker.Hold] and
 // [Locker.HoldAll] return after it. The delay begins when the last lock is granted, and is never skipped, even with
@@ -37,7 +38,7 @@ func (m *Mutex) checkStartDelay() error {
 	case m.startDelay == 0:
 		return nil
 	case m.startDelay < m.expiry:
-		return badConfig("the start delay is %v: it must be at least the expiry, %v", m.startDelay, m.expiry)
+		return badConfig("the start delay is %v: it must be at least the expiry, %v, and longer if a server has replicas", m.startDelay, m.expiry)
 	case m.locker.rehashes:
 		return badConfig("WithStartDelay does not work with a client that moves names between servers, such as a Ring or a MultiDBClient: " +
 			"use a client for one server, or pass one pool for each server to New")

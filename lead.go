@@ -15,6 +15,9 @@ import (
 // return, and then tries to acquire the lock again. If ctx has ended by then, Lead returns an error that matches both the
 // error of ctx and [ErrLost] or [ErrMaxHold].
 //
+// If the server loses the lock's key, as in a failover, two processes can lead at the same time. To prevent that, use
+// [WithRestartGuard] or [WithStartDelay].
+//
 // To find out whether this process is still the leader, fn can call the Err method of its context. This method checks
 // the clock, and returns an error as soon as the lock has expired.
 //

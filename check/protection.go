@@ -24,6 +24,7 @@ type protection struct {
 	option   option
 	length   time.Duration // 0 if the locks do not use the option
 	lifetime time.Duration // how long a forgotten lock can remain valid
+	most     time.Duration // the longest life of an old master that the option can cover, whatever its length
 }
 
 // risk adds a finding that n can lose locks. The finding is a note if the options prevent a second holder. If they do
@@ -43,20 +44,21 @@ func (f *finder) protection(n *NodeReport, l loss) (text string, protected bool)
 	if n.rehashes {
 		return "no option prevents a second holder with this client", false
 	}
-	guard := protection{"the restart guard", withGuard, f.setup.Guard, max(f.setup.Expiry, f.setup.MinHold)}
-	delay := protection{"the start delay", withDelay, f.setup.StartDelay, f.setup.Expiry}
+	// If a holder moves to the new master, its key expires on the old one, which the guard does not stop.
+	keyLasts := (f.setup.Expiry * 2 / 3).Truncate(100 * time.Millisecond)
+	guard := protection{"the restart guard", withGuard, f.setup.Guard, max(f.setup.Expiry, f.setup.MinHold), keyLasts}
+	delay := protection{"the start delay", withDelay, f.setup.StartDelay, f.setup.Expiry, f.setup.StartDelay}
 	usable := []protection{delay} // the first one is the best
 	if n.Guard.State == AbilityYes && l != eviction {
 		usable = []protection{guard, delay}
 	}
-	overlap, condition := time.Duration(0), ""
-	if l == failover {
-		overlap, _ = n.overlap()
-		condition = " if an old master stops in time"
-	}
 	for _, p := range usable {
-		if p.length > 0 && p.length >= p.lifetime+overlap {
-			return p.name + " prevents a second holder" + condition, true
+		switch margin := p.length - p.lifetime; {
+		case p.length == 0, margin < 0:
+		case l != failover:
+			return p.name + " prevents a second holder", true
+		case n.stopsWithin(margin):
+			return f.style.Sprintf("%s prevents a second holder if an old master stops within %v of the promotion", p.name, min(margin, p.most)), true
 		}
 	}
 	for _, p := range usable {
@@ -68,7 +70,7 @@ func (f *finder) protection(n *NodeReport, l loss) (text string, protected bool)
 	case l == eviction:
 	case n.Guard.State == AbilityUnknown && guard.length > 0:
 		return f.style.Sprintf("it is not known whether the restart guard works here: if it does not, use %v", delay.enoughFor(n)), false
-	case n.Guard.Why == needsTag && l == failover:
+	case n.Guard.Why == needsTag && l == failover && n.Server != "": // the guard also needs INFO
 		return f.style.Sprintf("use %v, or %v with all locks on one shard: %v", delay.enoughFor(n), guard.enoughFor(n), message.Constant(addTag)), false
 	}
 	return f.style.Sprintf("use %v", usable[0].enoughFor(n)), false
@@ -109,6 +111,12 @@ func (n *NodeReport) overlap() (d time.Duration, unknown string) {
 		return lagMargin, "min-replicas-max-lag"
 	}
 	return n.MinReplicas.MaxLag + lagMargin, ""
+}
+
+// stopsWithin reports whether n can be expected to stop within the given time after a replica has replaced it.
+func (n *NodeReport) stopsWithin(margin time.Duration) bool {
+	overlap, unknown := n.overlap()
+	return margin >= overlap && (margin > 0 || unknown == "")
 }
 
 // guide is a step of the check that points to the table of protections if another step has found an unprotected risk.

@@ -31,7 +31,7 @@ func checkDurations(expiry, minHold, guard seconds) error {
 // checkStartDelay returns a *usageError if --start-delay is shorter than --expiry.
 func checkStartDelay(expiry, delay seconds) error {
 	if delay != 0 && delay < expiry {
-		return usageErrorf("--start-delay %v is shorter than --expiry %v: use --start-delay %[2]v, or more if a server has replicas", &delay, &expiry)
+		return usageErrorf("--start-delay %v is shorter than --expiry %v: shorten --expiry, or use --start-delay %[2]v, and more if a server has replicas", &delay, &expiry)
 	}
 	return nil
 }

@@ -32,10 +32,11 @@ const (
 
 var (
 	processForm = pattern(`^(?:redlatch break on )?` + host + `/\d{1,10}$`)
+	longPIDForm = pattern(`^(?:redlatch break on )?[\w.-]{1,253}/[1-9]\d{3,6}$`) // any host: base64 hardly ever has such an end
 	addressForm = pattern(`^(?:[a-z]+://)?(?:` + host + `|\[[\w:.%]+\])?:\d{1,5}/?$|^[a-z]+://` + host + `/?$`)
 	ipv6Form    = pattern(`^[0-9a-f:]*::[0-9a-f:]*$|^(?:[0-9a-f]{1,4}:){7}[0-9a-f]{1,4}$`)
 	nameForm    = pattern(`^(?:` + word + `[-_./@# ]+)*` + word + `$`)
-	simpleForm  = pattern(`^(?:(?:` + simpleWord + `|[a-z\d]{1,10})[-_./])*` + simpleWord + `$`)
+	simpleForm  = pattern(`^(?:(?:` + simpleWord + `|[a-z\d]{1,10})[-_./@])*` + simpleWord + `$`)
 
 	// tokenStart finds the end of a text that would form whole groups of base64 with the slash and the random part.
 	tokenStart = pattern(`(?:^|[^A-Za-z\d+])((?:[A-Za-z\d+/]{4})*[A-Za-z\d+/]{3})$`)
@@ -64,7 +65,7 @@ func InListing(value string) Visibility {
 	isName := len(text) <= maxName && nameForm().MatchString(text)
 	start := tokenStart().FindStringSubmatch(text)
 	switch {
-	case !Time(value).IsZero():
+	case !Time(value).IsZero(), longPIDForm().MatchString(text):
 		return Visible
 	case start == nil && (isProcess || isAddress || isName):
 		return Visible

@@ -78,6 +78,7 @@ func TestInListing(t *testing.T) {
 	for want, texts := range map[Visibility][]string{
 		Visible: {
 			"web-1/4711", "MixedCaseHost1/4711", "MyHost/4711", "DESKTOP-AB12CD3/123", "Johns-MacBook-Pro.local/1", "SQLServer01/4711",
+			"AppSrvEU01/4312", "iZbp1fz8q0ljh2v3k9ab1cZ/1234",
 			"redlatch break on web-1/4711", WithTime("any Host+/7", time.Unix(1e9, 0)),
 			"10.0.0.7:8080", ":8080", "[::1]:80", "[fe80::1%eth0]:8080", "2001:db8::1", "grpc://web-1:9000", "https://example.com/",
 			"a", "worker-1", "scheduler", "orderService", "eu/web-1/4711", "worker #0", "another host", "celery@web-1", "größe",
@@ -85,7 +86,7 @@ func TestInListing(t *testing.T) {
 		},
 		TextOnly: {
 			"api", "db1", "billing", "Billing", "worker-123", "billing/nightly", "db.example.com", "web-1:443", "https://example.com",
-			"https://example.io/",
+			"https://example.io/", "alice@example.com",
 		},
 		Hidden: {
 			"", "Bearer abc", "user:abc", "{SHA}abc", "aBc", "x9Kq2Lm", "user:secret@web-1:80", "redis://user:secret@web-1:6379",

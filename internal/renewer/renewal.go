@@ -20,9 +20,13 @@ var ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as With
 // errAbandoned explains why a lock has expired after [Renewal.Abandon].
 var errAbandoned = errors.New("its Held was garbage collected, which stopped the renewals (keep the Held, and not only its context, until you call Release)")
 
-// slowestPace is the longest mean time between two tries of a renewal. It does not grow with the expiry, because the pace of
-// waiting clients does not: if a server returns without the key, the holder must notice as soon as they do.
-const slowestPace = 100 * time.Millisecond
+// A failed renewal is retried after retryPace on average, as often as waiting clients ask. If a server returns without the
+// key, the holder thus notices that as soon as they do. With many locks, the retries would burden the server and the
+// program, so each lock of the Locker counts for retryShare.
+const (
+	retryPace  = 100 * time.Millisecond
+	retryShare = 500 * time.Microsecond
+)
 
 // A Group contains the state that the renewals of one Locker share.
 type Group struct {
@@ -30,6 +34,13 @@ type Group struct {
 	Background *tasks.Group // runs the requests; must not change after the first use
 
 	renewer Renewer
+}
+
+// pace returns the mean time between two tries of a renewal with the given node timeout.
+func (g *Group) pace(timeout time.Duration) time.Duration {
+	wanted := max(retryPace, time.Duration(g.renewer.Len())*retryShare)
+	longest := max(timeout/2, time.Millisecond) // a short expiry must leave time for several tries
+	return min(wanted, longest)
 }
 
 // A Renewal keeps an acquired lock alive in the background, and cancels a context before the lock expires. Call
@@ -235,7 +246,7 @@ func (r *Renewal) renew() {
 	since := r.lease.Term().Since
 	superfluous := r.cause != nil && ctx.Err() != nil || !alone && since.After(start)
 	if err != nil && !superfluous {
-		pace := min(max(limits.Timeout/2, time.Millisecond), slowestPace)
+		pace := r.group.pace(limits.Timeout)
 		r.err, r.retry = err, r.now().Add(pace/2+r.machine.N(pace))
 	}
 	r.setTimer()

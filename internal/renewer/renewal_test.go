@@ -157,6 +157,25 @@ func TestLossIsNoticedSoonAfterAnOutage(t *testing.T) {
 	}
 }
 
+func TestManyLocksRetrySlowly(t *testing.T) {
+	const locks, expiry = 1000, time.Minute
+	locktest.Run(t, 1, func(w *locktest.World) {
+		for i := range locks {
+			held, err := w.Locker.Hold(w.Context(), fmt.Sprint(i), redlatch.WithExpiry(expiry))
+			w.Must(err)
+			defer held.Release()
+		}
+		w.Faulty[0].Refuse(locktest.ErrDown)
+		defer w.Faulty[0].Refuse(nil)
+		time.Sleep(expiry/3 + time.Second)
+		w.Sent(0)
+		time.Sleep(time.Second)
+		if sent := len(w.Sent(0)); sent < locks || sent > 3*locks {
+			w.Errorf("got %d retries in a second, want %d to %d", sent, locks, 3*locks)
+		}
+	})
+}
+
 // If a renewal fails, it is retried. The lock is kept if a retry succeeds before the lock expires.
 func TestFailedRenewalIsRetried(t *testing.T) {
 	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {

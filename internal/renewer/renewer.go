@@ -70,6 +70,13 @@ func (r *Renewer) Remove(l *Lock) {
 	}
 }
 
+// Len returns the number of locks of the Renewer.
+func (r *Renewer) Len() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.locks)
+}
+
 // Due makes the Renewer run l's callback after the given delay. It does nothing if l was not added.
 func (r *Renewer) Due(l *Lock, left time.Duration) {
 	r.mu.Lock()
