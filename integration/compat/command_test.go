@@ -45,6 +45,13 @@ var (
 		s.hold(v)
 		s.text(s.nodes[0], "MSET", "bad\xff", "script", "pool:redlatch:{pool}:permit:1", "script")
 	}}
+	delayed = state{name: "delayed", servers: 1, since: "0.4.0", before: func(s *site, v version) {
+		s.redlatch(v, "run --start-delay 3600 job true")
+		s.until("a holder", func() bool { return len(s.list(s.nodes[0], "KEYS", "job")) > 0 })
+	}}
+	cluster = state{name: "cluster", since: "0.4.0", before: func(s *site, _ version) {
+		s.addresses = []string{s.group.Cluster(s.T, 1)[0].Addr()}
+	}}
 	blind   = state{name: "blind", servers: 1, since: "0.3.0", before: func(s *site, _ version) { s.restrict("-scan") }}
 	endless = state{name: "endless", servers: 1, before: overwrite}
 	split   = state{name: "split", servers: 2, before: overwrite}
@@ -84,6 +91,7 @@ var situations = []situation{
 	{split, "status --json job", 0},
 	{degraded, "status --json job", 0},
 	{dead, "status --json job", 69},
+	{delayed, "status --json job", 0},
 
 	{various, "status --json job j* pool bad\xff", 0},
 	{blind, "status --json j*", 0},
@@ -108,6 +116,7 @@ var situations = []situation{
 	{conflict, "check --json", 1},
 	{degraded, "check --json", 0},
 	{dead, "check --json", 1},
+	{cluster, "check --json --start-delay 38", 0},
 
 	{free, "demo --replicas 0", 64},
 }

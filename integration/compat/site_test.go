@@ -21,6 +21,7 @@ const (
 // A site is a set of servers on which processes of any version use the lock "job".
 type site struct {
 	*testing.T
+	group     *servers.Group
 	nodes     []*servers.Server
 	addresses []string // the servers that new processes use
 	env       []string // additional environment variables of new commands
@@ -29,7 +30,8 @@ type site struct {
 // newSite returns n empty servers. Without Docker, it skips the test.
 func newSite(t *testing.T, n int) *site {
 	needServers(t)
-	s := &site{T: t, nodes: engine.Lease(t, image).Nodes(t, n)}
+	group := engine.Lease(t, image)
+	s := &site{T: t, group: group, nodes: group.Nodes(t, n)}
 	for _, node := range s.nodes {
 		s.addresses = append(s.addresses, node.Addr())
 	}
