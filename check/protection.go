@@ -63,7 +63,7 @@ func (f *finder) protection(n *NodeReport, l loss) (text string, protected bool)
 	}
 	for _, p := range usable {
 		if p.length > 0 {
-			return f.style.Sprintf("%s is too short for an old master to stop and its locks to expire: use %v", p.name, p.enoughFor(n)), false
+			return f.style.Sprintf("%s is too short for an old master to stop%s and its locks to expire: use %v", p.name, n.stopsAfter(), p.enoughFor(n)), false
 		}
 	}
 	switch {
@@ -111,6 +111,17 @@ func (n *NodeReport) overlap() (d time.Duration, unknown string) {
 		return lagMargin, "min-replicas-max-lag"
 	}
 	return n.MinReplicas.MaxLag + lagMargin, ""
+}
+
+// stopsAfter names the setting that determines the overlap of n, in parentheses. It returns "" if there is none.
+func (n *NodeReport) stopsAfter() string {
+	switch {
+	case n.inCluster():
+		return " (see cluster-node-timeout)"
+	case n.Replicas > 0:
+		return " (see min-replicas-max-lag)"
+	}
+	return ""
 }
 
 // stopsWithin reports whether n can be expected to stop within the given time after a replica has replaced it.
