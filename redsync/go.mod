@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/go-redsync/redsync/v4 v4.11.0
-	github.com/redlatch/redlatch v0.0.0-20261228043402-5aa087995760
+	github.com/redlatch/redlatch v0.0.0-20261228052447-4d1e472ce5cd
 )
 
 require github.com/gomodule/redigo v1.9.3
