@@ -103,7 +103,7 @@ func (c *lockContext) attach(w renewer.Work) {
 	for _, k := range c.locks {
 		k.renewal.Attach(w)
 	}
-	c.nextCheck.Store(nil) // the limit of WithMaxHold can be earlier
+	c.nextCheck.Store(nil) // the limit of WithMaxHold can precede the stored time
 }
 
 // find returns the lock with the given key, or nil.

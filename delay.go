@@ -24,7 +24,7 @@ import (
 // lock is released. The error then matches the error of the context, [ErrClosed] or [ErrLost].
 //
 // Calls return [ErrConfig] if d is shorter than the expiry, or if the client moves names between servers, as a Ring and a
-// MultiDBClient of go-redis do. A Mutex from [Locker.NewMutex] also returns ErrConfig, because it does not renew its lock.
+// MultiDBClient of go-redis do. [Mutex.Lock] and [Mutex.TryLock] also return ErrConfig, because they do not renew the lock.
 func WithStartDelay(d time.Duration) Option { return func(m *Mutex) { m.startDelay = d } }
 
 var (

@@ -44,7 +44,7 @@ func (f *finder) protection(n *NodeReport, l loss) (text string, protected bool)
 	if n.rehashes {
 		return "no option prevents a second holder with this client", false
 	}
-	// If a holder moves to the new master, its key expires on the old one, which the guard does not stop.
+	// If a holder moves to the new master, its key expires on the old master. The guard does not stop that server.
 	keyLasts := (f.setup.Expiry * 2 / 3).Truncate(100 * time.Millisecond)
 	guard := protection{"the restart guard", withGuard, f.setup.Guard, max(f.setup.Expiry, f.setup.MinHold), keyLasts}
 	delay := protection{"the start delay", withDelay, f.setup.StartDelay, f.setup.Expiry, f.setup.StartDelay}

@@ -21,8 +21,8 @@ var ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as With
 var errAbandoned = errors.New("its Held was garbage collected, which stopped the renewals (keep the Held, and not only its context, until you call Release)")
 
 // A failed renewal is retried after retryPace on average, as often as waiting clients ask. If a server returns without the
-// key, the holder thus notices that as soon as they do. With many locks, the retries would burden the server and the
-// program, so each lock of the Locker counts for retryShare.
+// key, the holder thus notices the loss about when the next client acquires the lock. With many locks, that pace would burden
+// the server and the program, so the pause is at least retryShare times the number of the Locker's locks.
 const (
 	retryPace  = 100 * time.Millisecond
 	retryShare = 500 * time.Microsecond
