@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/go-redis/v9 v9.0.0
-	github.com/redlatch/redlatch v0.0.0-20261228052447-4d1e472ce5cd
+	github.com/redlatch/redlatch v0.0.0-20261228064319-8326d81bfa0f
 )
 
 require (
