@@ -67,43 +67,52 @@ func (t *Ticket) Released(ctx context.Context, permit int, took time.Duration) {
 // is closed when the nodes have answered.
 func (t *Ticket) leave(ctx context.Context, held, released int) <-chan struct{} {
 	done := make(chan struct{})
-	queued, late := t.Claim.Entries()
-	if !queued {
+	if !t.Claim.MayHaveEntry() {
 		close(done)
 		return done
 	}
-	scope.AddCleanup(ctx, done, t.line.nodes.Linger(node.ForCleanup, t.Request.Timeout))
+	linger := t.line.nodes.Linger(node.ForCleanup, t.Request.Timeout)
+	until := time.Now().Add(linger)
+	scope.AddCleanup(ctx, done, linger)
 	ctx = context.WithoutCancel(ctx)
 	t.line.nodes.Background.Go(func() {
-		t.passOn(ctx, held, released)
-		close(done)
-		if late && released < 0 {
-			time.Sleep(min(node.Reordered, t.Request.Timeout))
-			t.passOn(ctx, held, -1)
+		defer close(done)
+		tally, r := t.sendLeave(ctx, released)
+		t.passOn(ctx, tally.Answers, held, released)
+		gaveUp := held == noPermit && released == noPermit
+		if gaveUp && r != nil { // the program may exit when the call returns
+			r.WaitForRemaining(ctx, &tally, until)
 		}
 	})
 	return done
 }
 
-// passOn implements leave.
-func (t *Ticket) passOn(ctx context.Context, held, released int) {
+// sendLeave removes the client from the wait queues. The nodes then offer the given permit, unless it is noPermit.
+func (t *Ticket) sendLeave(ctx context.Context, permit int) (round.Tally, *round.Round) {
+	q := t.Request
+	q.Permits = &pool.PermitRequest{Permits: t.Permits, Leave: true}
+	q.Again = permit == noPermit
+	if permit != noPermit {
+		q.Permits.First, q.Permits.Count = permit, 1
+	}
+	tally, r := t.line.nodes.Ask(ctx, t.Claim, q)
+	if r != nil {
+		r.WaitForPeers(ctx, &tally)
+	}
+	return tally, r
+}
+
+// passOn lets the nodes offer a permit to other clients if the answers show that this client has dropped its offer.
+func (t *Ticket) passOn(ctx context.Context, answers []pool.Answer, held, released int) {
 	seen := map[int]bool{held: true, released: true}
-	for permits := []int{released}; len(permits) > 0; permits = permits[1:] {
-		q := t.Request
-		q.Permits = &pool.PermitRequest{Permits: t.Permits, Leave: true}
-		q.Again = permits[0] < 0
-		if permits[0] >= 0 {
-			q.Permits.First, q.Permits.Count = permits[0], 1
+	for _, a := range answers {
+		if a.Permits == nil {
+			continue
 		}
-		tally, r := t.line.nodes.Ask(ctx, t.Claim, q)
-		if r != nil {
-			r.WaitForPeers(ctx, &tally)
-		}
-		for _, a := range tally.Answers {
-			for i := 0; a.Permits != nil && i < len(a.Permits.Offers); i++ {
-				if permit := a.Permits.Offers[i].Permit; !seen[permit] && permit < t.Permits {
-					seen[permit], permits = true, append(permits, permit)
-				}
+		for _, o := range a.Permits.Offers {
+			if !seen[o.Permit] && o.Permit < t.Permits {
+				seen[o.Permit] = true
+				t.sendLeave(ctx, o.Permit)
 			}
 		}
 	}

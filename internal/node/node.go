@@ -106,7 +106,7 @@ func (n *Node) Misleads(ctx context.Context, req *pool.Request, shared bool) boo
 // harmless reports whether req is a release that is sent even before the client's first answer. That requires an earlier
 // command that has passed the hooks, and a value that no other lock has.
 func (n *Node) harmless(req *pool.Request, shared bool) bool {
-	return req.Op == pool.Release && !shared && n.reached.Load()
+	return CleansUp(req) && !shared && n.reached.Load()
 }
 
 // scopeOf returns the scope of ctx for the client of n.

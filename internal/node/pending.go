@@ -53,6 +53,16 @@ const (
 	Thrice Confirmations = 3
 )
 
+// CleansUp reports whether req is a release, or removes a client from the wait queue of permits. Both are owed to the node
+// until it confirms them, and both are called releases here.
+func CleansUp(req *pool.Request) bool {
+	return req.Op == pool.Release || (req.Permits != nil && req.Permits.Leave && req.Again)
+}
+
+// Found reports whether the answer to a release shows that an earlier request with its value has arrived. The wait queue of
+// permits does not tell whether it had an entry to remove.
+func Found(a pool.Answer) bool { return a.State == pool.Yes && a.Permits == nil }
+
 // A Pending is a release request for [Node.Release].
 type Pending struct {
 	pool.Request
@@ -335,10 +345,10 @@ func (r *release) recordAnswer(a pool.Answer, err error, early bool, now time.Ti
 	case err != nil, a.Queued && !r.final: // the server may be loading, busy, or not yet a master
 		r.backOff(now)
 		return false
-	case r.times <= Once, a.State == pool.Yes && !r.req.Reused:
+	case r.times <= Once, Found(a) && !r.req.Reused:
 		r.backOff(now)
 		return !early
-	case a.State == pool.Yes: // other acquires of the value may still take effect
+	case Found(a): // other acquires of the value may still take effect
 		r.due = now.Add(soon)
 		return false
 	}

@@ -74,15 +74,11 @@ func (c *Claim) open() {
 
 // ask sends q to node i, and keeps the ledger.
 func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *Request, caller node.Caller) (pool.Answer, error) {
-	if q.Op == pool.Release {
+	if q.cleansUp() {
 		return c.release(ctx, n, i, *q, caller)
 	}
 	if !q.leavesTraces() {
-		a, err := q.send(ctx, n, caller)
-		if err != nil && q.dropsTicket() {
-			c.postpone(ctx, n, i, *q)
-		}
-		return a, err
+		return q.send(ctx, n, caller)
 	}
 	before := c.update(i, func(l ledger) ledger { return l.asking(&q.Request) })
 	a, err := q.send(ctx, n, caller)
@@ -93,8 +89,8 @@ func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *Request, caller
 // leavesTraces reports whether q can set a key or join a wait queue.
 func (q *Request) leavesTraces() bool { return q.Op == pool.Acquire || joins(&q.Request) }
 
-// dropsTicket reports whether q removes an entry from the wait queue of permits. Such a request is owed like a release.
-func (q *Request) dropsTicket() bool { return q.Permits != nil && q.Permits.Leave && q.Again }
+// cleansUp reports whether q removes such traces: see [node.CleansUp].
+func (q *Request) cleansUp() bool { return node.CleansUp(&q.Request) }
 
 // release sends the release q to node i, and leaves the rest of the debt to the node's pending releases.
 func (c *Claim) release(ctx context.Context, n *node.Node, i int, q Request, caller node.Caller) (pool.Answer, error) {
@@ -148,14 +144,13 @@ func (c *Claim) Granted() quorum.Set {
 	return granted
 }
 
-// Entries reports whether the value may be in a wait queue, and whether a request that has ended can still add it there.
-func (c *Claim) Entries() (possible, late bool) {
+// MayHaveEntry reports whether the value may be in a wait queue, now or after the requests in the lanes.
+func (c *Claim) MayHaveEntry() bool {
+	possible := c.Lanes != nil && c.Awaited() != 0 // read first, because a lane updates the ledger before it ends
 	for i := range max(len(c.Lanes), 1) {
-		l := c.ledger(i)
-		possible = possible || l.entry
-		late = late || (l.key == looming && c.Lanes == nil) // otherwise the lanes keep the order
+		possible = possible || c.ledger(i).entry
 	}
-	return possible || (c.Lanes != nil && c.Awaited() != 0), late
+	return possible
 }
 
 // Needs implements [node.Caller] for a Locker's only node.

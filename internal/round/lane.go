@@ -49,7 +49,7 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	// If the lane is busy, a release joins the queue even if the node does not respond. The request that acquires the
 	// lock may still be queued or under way, so it is too early to tell whether there is a key to delete. That is
 	// checked when the release reaches the front of the queue.
-	if !l.busy || r.q.Op != pool.Release {
+	if !l.busy || !r.q.cleansUp() {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
 		}
@@ -149,7 +149,7 @@ func (r *Round) reasonNotToSend(i int) error {
 	}
 	if err != nil {
 		r.skip(i)
-	} else if limit := r.limit(); r.q.Op != pool.Release && time.Since(r.start) >= limit {
+	} else if limit := r.limit(); !r.q.cleansUp() && time.Since(r.start) >= limit {
 		err = pool.NotSent(pool.NoAnswer(limit)) // the request has waited in the lane until now
 	}
 	return err
@@ -159,7 +159,7 @@ func (r *Round) reasonNotToSend(i int) error {
 func (r *Round) ask(i int, waited bool) (pool.Answer, error) {
 	l, n := &r.claim.Lanes[i], r.nodes.All[i]
 	if waited && n.Misleads(r.ctx, &r.q.Request, r.q.Shared) {
-		if r.q.Op == pool.Release {
+		if r.q.cleansUp() {
 			r.claim.postpone(r.ctx, n, i, r.q)
 		}
 		return pool.Answer{}, errCallOver

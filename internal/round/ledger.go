@@ -95,7 +95,7 @@ func receiptOf(q *Request, a pool.Answer, err error) receipt {
 		return unconfirmed
 	case a.Queued && !q.Final: // an entry is not worth the risk of a repetition: see Request.Final
 		return stillQueued
-	case a.State == pool.Yes:
+	case node.Found(a):
 		return deleted
 	}
 	return notFound

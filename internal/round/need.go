@@ -107,12 +107,9 @@ func (r *Round) insist(t *Tally, also quorum.Set) {
 func (r *Round) skip(i int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.q.Op == pool.Release && (!r.needs.Load() || r.q.Shared) { // a later acquire of a shared value must find the release pending
+	if r.q.cleansUp() && (!r.needs.Load() || r.q.Shared) { // a later acquire of a shared value must find the release pending
 		r.claim.postpone(r.ctx, r.nodes.All[i], i, r.q)
 		return
-	}
-	if r.q.dropsTicket() {
-		r.claim.postpone(r.ctx, r.nodes.All[i], i, r.q)
 	}
 	r.skipped = r.skipped.With(i)
 }
@@ -122,7 +119,7 @@ func (r *Round) dismiss() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.needs.Store(false)
-	if r.q.Op != pool.Release {
+	if !r.q.cleansUp() {
 		return
 	}
 	for _, i := range r.skipped.Nodes() {

@@ -23,6 +23,14 @@ var returnMutants = []mutant{
 		[]edit{{"internal/node/pending.go", "if !r.safe &&", "if false &&"}}, byRootTests,
 	},
 	{
+		"leave not owed", "a client stays in the permits' wait queue of a slow server",
+		[]edit{{"internal/node/pending.go", "req.Permits.Leave && req.Again", "false"}}, byRootTests,
+	},
+	{
+		"leave not repeated", "a client stays in the permits' wait queue if its request to join arrives last",
+		[]edit{{"internal/node/pending.go", " && a.Permits == nil", ""}}, byRootTests,
+	},
+	{
 		"panic keeps the key", "the lock stays taken after a hook has panicked on Acquired",
 		[]edit{{"hook.go", "if !returned {", "if false && !returned {"}}, byRootTests,
 	},
