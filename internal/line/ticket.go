@@ -53,18 +53,18 @@ func disagree(t *round.Tally) bool {
 // client's process as frozen. So the client drops its offer first, unless Released will drop the offer in time.
 func (t *Ticket) Releasing(ctx context.Context, permit int, retains bool) {
 	if since := t.keepsOffer.Load(); since != nil && (retains || time.Since(*since) > pool.Reservation/2) {
-		t.await(ctx, t.leave(ctx, permit, -1), nearby)
+		t.await(ctx, t.leave(ctx, permit, noPermit), nearby)
 	}
 }
 
 // Released is called after the permit with the given number was released, which has taken the given time.
 func (t *Ticket) Released(ctx context.Context, permit int, took time.Duration) {
-	t.await(ctx, t.leave(ctx, -1, permit), took) // the program may exit when the release returns
+	t.await(ctx, t.leave(ctx, noPermit, permit), took) // the program may exit when the release returns
 }
 
 // leave leaves the wait queues in the background, and passes the offers to this client on to other clients. The
-// arguments are the permit that the client holds, and a permit that it has released. Each can be -1. The returned channel
-// is closed when the nodes have answered.
+// arguments are the permit that the client holds, and a permit that it has released. Each can be noPermit. The returned
+// channel is closed when the nodes have answered.
 func (t *Ticket) leave(ctx context.Context, held, released int) <-chan struct{} {
 	done := make(chan struct{})
 	if !t.Claim.MayHaveEntry() {
@@ -74,13 +74,15 @@ func (t *Ticket) leave(ctx context.Context, held, released int) <-chan struct{} 
 	linger := t.line.nodes.Linger(node.ForCleanup, t.Request.Timeout)
 	until := time.Now().Add(linger)
 	scope.AddCleanup(ctx, done, linger)
+	// A cancelled call also waits for a distant minority, because its program may exit. Another call would keep its seat
+	// during that wait.
+	cancelled := released == noPermit && ctx.Err() != nil
 	ctx = context.WithoutCancel(ctx)
 	t.line.nodes.Background.Go(func() {
 		defer close(done)
 		tally, r := t.sendLeave(ctx, released)
 		t.passOn(ctx, tally.Answers, held, released)
-		gaveUp := held == noPermit && released == noPermit
-		if gaveUp && r != nil { // the program may exit when the call returns
+		if cancelled && r != nil {
 			r.WaitForRemaining(ctx, &tally, until)
 		}
 	})
@@ -91,7 +93,7 @@ func (t *Ticket) leave(ctx context.Context, held, released int) <-chan struct{} 
 func (t *Ticket) sendLeave(ctx context.Context, permit int) (round.Tally, *round.Round) {
 	q := t.Request
 	q.Permits = &pool.PermitRequest{Permits: t.Permits, Leave: true}
-	q.Again = permit == noPermit
+	q.Again = permit == noPermit // only this request is retried: see node.CleansUp
 	if permit != noPermit {
 		q.Permits.First, q.Permits.Count = permit, 1
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // eachQueue runs f for the wait queue of a plain lock, and for that of permits. The function giveUp makes a call that
@@ -32,14 +33,22 @@ func eachQueue(t *testing.T, sizes []int, f func(w *locktest.World, giveUp func(
 	}
 }
 
-// interceptLast replaces the Locker of w by one whose last node calls before ahead of each request.
+// An intercepted pool calls a function before each request.
+type intercepted struct {
+	*pooltest.Faulty
+	before func(ctx context.Context, req pool.Request)
+}
+
+func (p *intercepted) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	p.before(ctx, req)
+	return p.Faulty.Ask(ctx, req)
+}
+
+// interceptLast replaces the Locker of w by one whose last pool is intercepted.
 func interceptLast(w *locktest.World, before func(ctx context.Context, req pool.Request)) {
 	pools := w.Pools(w.All()...)
 	last := len(pools) - 1
-	pools[last] = locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-		before(ctx, req)
-		return w.Faulty[last].Ask(ctx, req)
-	})
+	pools[last] = &intercepted{w.Faulty[last], before}
 	w.Locker = redlatch.New(pools...)
 }
 
@@ -88,30 +97,48 @@ func TestCallLeavesAQueueThatItJoinsLate(t *testing.T) {
 	})
 }
 
-// In a traffic peak, calls skip a server that has many requests under way.
+// In a traffic peak, calls skip a server that has many requests under way. The request to join may be among them.
 func TestCallLeavesTheQueueOfASkippedServer(t *testing.T) {
-	eachQueue(t, []int{3}, func(w *locktest.World, giveUp func()) {
-		var busy atomic.Bool
-		interceptLast(w, func(_ context.Context, req pool.Request) {
-			if busy.Load() && (joinsQueue(req) || req.Name != locktest.Name) {
-				time.Sleep(300 * time.Millisecond)
+	for _, joinTakes := range []time.Duration{0, 370 * time.Millisecond} {
+		eachQueue(t, []int{3}, func(w *locktest.World, giveUp func()) {
+			interceptLast(w, func(_ context.Context, req pool.Request) {
+				switch {
+				case req.Name != locktest.Name:
+					time.Sleep(300 * time.Millisecond)
+				case joinsQueue(req):
+					time.Sleep(joinTakes)
+				}
+			})
+			var peak sync.WaitGroup
+			for _, name := range "abcdefghij" {
+				peak.Go(func() {
+					time.Sleep(3 * time.Millisecond)
+					w.Must(w.Locker.Do(w.Context(), string(name), nothing))
+				})
 			}
+			giveUp()
+			peak.Wait()
 		})
-		giveUp()
-		busy.Store(true)
-		var peak sync.WaitGroup
-		for _, name := range "abcdefghij" {
-			peak.Go(func() { w.Must(w.Locker.Do(w.Context(), string(name), nothing)) })
-		}
-		giveUp()
-		peak.Wait()
-	})
+	}
 }
 
 func TestCallHasLeftTheQueueOfADistantServerWhenItReturns(t *testing.T) {
 	eachQueue(t, []int{3}, func(w *locktest.World, giveUp func()) {
 		w.Faulty[0].Delay(time.Millisecond, time.Millisecond)
 		giveUp()
+		w.WantNoQueues()
+	})
+}
+
+func TestRefusalOfAPermitDoesNotWaitForADistantServer(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		held := holdPermits(w, w.Locker, 2)
+		defer releaseAll(w, held)
+		w.Faulty[0].Delay(35*time.Millisecond, 35*time.Millisecond)
+		w.WantDuration(0, func() {
+			w.WantErr(w.Locker.Do(w.Context(), locktest.Name, nothing, redlatch.WithPermits(2), redlatch.WithNoWait()), redlatch.ErrTaken)
+		})
+		time.Sleep(time.Second)
 		w.WantNoQueues()
 	})
 }
