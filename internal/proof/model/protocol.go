@@ -72,6 +72,8 @@ type data struct {
 	ttl      int8 // ticks until the key expires
 	dataAge  int8 // the age of the node's data in ticks, according to the restart guard
 	token    int8 // the counter of fencing tokens; 0 if there is none
+
+	readers [3]int8 // ticks until the entry of each reader expires
 }
 
 // A node is a server as the clients see it. A failover replaces the server, but not the node.
@@ -103,6 +105,7 @@ type client struct {
 	config        int8 // an index into World.Configurations
 	until         int8 // ticks until the lock expires, starting when the client sends its request
 	nextUntil     int8 // the next value of client.until, if a quorum confirms the latest request
+	reads         bool // the client uses WithShared
 	extends       bool // the client has asked the nodes to extend the lock
 	delaying      bool // the client holds the lock, but has not begun its work: see WithStartDelay
 	delay         int8 // ticks until the client may begin its work
@@ -156,6 +159,8 @@ func (s *step) ask() bool {
 // client, or may have received another copy of the request. A copy can arrive even after the client's release.
 func (s *step) grant() bool {
 	switch {
+	case s.client.reads:
+		return s.join()
 	case s.client.phase == idle, !s.usesNode(), s.node.dataAge < s.Guards[s.clientID-1], s.acquireIsOver():
 		return false
 	case s.NoLateAcquires && s.client.phase != asking:
@@ -230,7 +235,9 @@ func (s *step) holdLock() bool {
 func (s *step) checkOtherHolders() {
 	for _, other := range s.clients {
 		switch {
-		case s.Overlap, other.delaying:
+		case s.Overlap, other.delaying, other.reads && s.client.reads:
+		case other.phase == holding && other.reads != s.client.reads:
+			s.broken = WriterBesideReader
 		case other.phase == holding, other.phase == retaining:
 			s.broken = TwoHolders
 		case other.phase == retained:
@@ -305,6 +312,8 @@ func (s *step) extend() bool {
 	switch {
 	case !s.client.extends || old:
 		return false
+	case s.client.reads:
+		return s.stay()
 	case s.hasKey(), s.ExtendsMissingKey && s.node.owner == 0:
 		s.setOwnKey()
 		return s.confirm()
@@ -318,7 +327,7 @@ func (s *step) extend() bool {
 func (s *step) restore() bool {
 	guarded := s.node.dataAge < s.Guards[s.clientID-1] && !s.UnguardedRepair
 	alone := !s.Configurations[s.client.config].has(1) // no other node can have extended the lock
-	if alone && !s.SetNXOnExtend {
+	if s.client.reads || (alone && !s.SetNXOnExtend) {
 		return false
 	}
 	if !s.client.extends || !s.usesNode() || s.node.owner != 0 || guarded || s.acquireIsOver() {
@@ -376,7 +385,7 @@ func (s *step) giveUp() bool {
 // endLock ends the client's attempt to acquire the lock, or its use of the lock. The client's keys remain on the nodes
 // until the releases arrive, or until the keys expire.
 func (s *step) endLock() bool {
-	*s.client = client{phase: ended, config: s.client.config, extends: s.client.extends}
+	*s.client = client{phase: ended, config: s.client.config, reads: s.client.reads, extends: s.client.extends}
 	s.forgetAnswers()
 	return true
 }
@@ -385,6 +394,9 @@ func (s *step) endLock() bool {
 // while it waits for the lock. Afterwards, the client uses the same value again.
 func (s *step) release() bool {
 	waits := s.ReleasesWhileWaiting && s.client.phase == asking
+	if s.hasEntry() && (s.client.phase == ended || waits) {
+		return s.depart(waits)
+	}
 	if s.client.phase != ended && !waits || s.node.owner == 0 || s.node.owner != s.clientID && !s.ReleasesAny || !s.confirmRelease() {
 		return false
 	}
@@ -401,7 +413,7 @@ func (s *step) release() bool {
 // handOver reserves the lock for a client that waits. The reservation expires after a tick if the client has not
 // acquired the lock by then.
 func (s *step) handOver() bool {
-	if s.client.phase != asking || s.node.owner == 0 || s.node.retained || s.clients[s.node.owner-1].phase != ended || !s.confirmRelease() {
+	if s.client.phase != asking || s.node.owner == 0 || s.node.owner == marker || s.node.retained || s.clients[s.node.owner-1].phase != ended || !s.confirmRelease() {
 		return false
 	}
 	s.recordRelease()
@@ -477,6 +489,9 @@ func (w *World) expiry() int8 {
 
 // tick reduces the time to live of the key by a tick.
 func (d *data) tick() {
+	for i, ttl := range d.readers {
+		d.readers[i] = max(0, ttl-1)
+	}
 	if d.ttl = max(0, d.ttl-1); d.ttl == 0 {
 		d.deleteKey()
 	}

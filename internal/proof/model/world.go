@@ -57,6 +57,11 @@ type World struct {
 	CountsFromLastCopy    bool // the validity counts from the latest copy of an acquire, although an earlier one was answered
 	DelaysFromRequest     bool // the start delay counts from the request for the lock, and not from the answer
 	CountsAnyKey          bool // if a copy of an acquire finds a key, the client assumes that another copy has set it
+
+	UnguardedJoin   bool // the restart guard does not apply when a reader joins other readers
+	JoinsWithoutSet bool // a reader joins a marker although the set of readers is missing
+	ReaderFreesLock bool // the release of a reader frees the lock although other readers hold it
+	CountsMarker    bool // the renewal of a reader extends only the marker, and not the reader's entry
 }
 
 // A Configuration lists groups of nodes. A client needs a majority of every group. For example, {"abc"} stands for
@@ -122,5 +127,5 @@ func (s *step) replace() bool {
 
 func (n *node) loseData() {
 	n.deleteKey()
-	n.token = 0
+	n.token, n.readers = 0, [3]int8{}
 }
