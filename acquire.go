@@ -20,6 +20,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return m.acquirePermit(ctx, tries)
 	case tries == 1 && m.resolvesSplitVotes():
 		return m.try(ctx, true)
+	case m.shared: // waiting goroutines do not show that a reader must wait
 	case tries > 1 && (m.reusesValues() || m.locker.line.Busy(m.key)):
 		return m.wait(ctx, tries, nil, nil)
 	}

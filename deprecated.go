@@ -76,6 +76,9 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
+	if m.shared {
+		return m.reportFailure(call, m.clock(), false, m.failed(errSharedMutex))
+	}
 	l, err := m.lock(call, m.limitedTries())
 	if err != nil {
 		return err

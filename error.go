@@ -221,7 +221,7 @@ func nodeErrors(t *round.Tally, nodes quorum.Set) []error {
 		case t.Other.Has(i):
 			e := &NodeError{Node: i, Err: dropin.ErrOther}
 			if t.Answers != nil {
-				e.Owner = owner.Name(t.Answers[i].Owner)
+				e.Owner = holderName(t.Answers[i])
 			}
 			reasons = append(reasons, e)
 		case t.Absent.Has(i):
@@ -231,6 +231,17 @@ func nodeErrors(t *round.Tally, nodes quorum.Set) []error {
 		}
 	}
 	return reasons
+}
+
+// holderName names the holder of the lock, given the answer of a node that has refused an acquire.
+func holderName(a pool.Answer) string {
+	switch {
+	case a.Owner != pool.ReadersMarker:
+		return owner.Name(a.Owner)
+	case a.Next != "":
+		return "readers, and a writer waits"
+	}
+	return "readers"
 }
 
 // silentNodes returns a NodeError for each node that has been silent for a node timeout, or nil if the other nodes are a

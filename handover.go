@@ -17,13 +17,13 @@ import (
 // Hooks receive a [Retained] event.
 //
 // The error matches [ErrLost], [ErrMaxHold], [ErrNotHeld] or [ErrNoQuorum]. The lock is then released, or expires.
-// Detach returns [ErrConfig] for the locks of [Locker.HoldAll], for a permit, and before the time of [WithMinHold] has
-// passed. These locks stay held.
+// Detach returns [ErrConfig] for the locks of [Locker.HoldAll], for a permit, for a reader, and before the time of
+// [WithMinHold] has passed. These locks stay held.
 func (h *Held) Detach() (value string, err error) {
 	k := h.ctx.locks[0]
 	m := k.lease.mutex
-	if len(h.ctx.locks) > 1 || m.permits > 1 {
-		return "", m.failed(badConfig("Detach applies to a single lock, not to several names or a permit"))
+	if len(h.ctx.locks) > 1 || m.permits > 1 || m.shared {
+		return "", m.failed(badConfig("Detach applies to a single lock, not to several names, a permit or a reader"))
 	}
 	if k.lease.remainingMinHold() > 0 {
 		return "", m.failed(badConfig("Detach cannot keep the promise of WithMinHold: pass that option to the next holder instead"))

@@ -50,6 +50,7 @@ type Event struct {
 	Until  time.Time // for Acquired and Extended: see Mutex.Until
 	Fence  uint64    // the fencing token, with WithFence
 	Permit int       // the number of the permit, with WithPermits
+	Shared bool      // the call is that of a reader: see WithShared
 
 	// Took is the time from the start of the call to the event.
 	Took time.Duration
@@ -145,6 +146,7 @@ func WithHooks(hooks ...Hook) Option {
 // notify calls the hooks. The caller must not hold any sync.Mutex, because a hook may call back into this package.
 func (m *Mutex) notify(ctx context.Context, e Event) {
 	e.Name, e.Configuration, e.Hold = m.name, m.locker.configuration, e.HoldID
+	e.Shared = m.shared
 	ctx = scope.Caller(ctx)
 	for _, hook := range m.hooks {
 		if hook != nil { // a nil hook makes the call fail with ErrConfig; the other hooks still receive that event

@@ -34,6 +34,9 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 		// Use a new Mutex each time. With a shared Mutex, code that still has the context of an earlier call of fn
 		// could read the new fencing token through FromContext.
 		m := l.NewMutex(name, options...)
+		if m.shared {
+			m.err = errSharedLeader
+		}
 		if !first {
 			m.lease = nil // a value from WithValue applies only to the first attempt
 		}

@@ -83,6 +83,9 @@ func (m *Mutex) tryLease() (*lease, error) {
 	if err != nil {
 		return nil, m.failed(err)
 	}
+	if m.shared {
+		value = readerValue(value)
+	}
 	return m.newLease(value), nil
 }
 
@@ -110,6 +113,7 @@ func (m *Mutex) request(op pool.Op, l *lease) (q round.Request) {
 	q.Op, q.Name, q.Value, q.Expiry, q.Timeout = op, l.key(), l.Value, m.keyExpiry(), m.timeout()
 	q.Restore, q.RestoreGuard = m.countsRestoredKeys(), m.guard
 	q.Patience, q.Shared, q.First = m.patience(node.MaxPatience), m.reusesValues(), m.firstNode(len(m.locker.nodes.All))
+	q.AsReader = m.shared
 	switch op {
 	case pool.Acquire:
 		q.Patience = m.patience(min(node.MaxPatience, m.validity()-m.grace))
@@ -118,6 +122,8 @@ func (m *Mutex) request(op pool.Op, l *lease) (q round.Request) {
 	case pool.Extend:
 		q.Fence = l.fence
 		q.CounterTTL = m.counterTTL // for the counters that the extension raises or restores
+	case pool.Release:
+		q.HandOver = m.shared // even the entry of a failed attempt can be the last one that a writer waits for
 	}
 	return q
 }

@@ -23,7 +23,7 @@ import (
 // There are two exceptions for AcquireFailed. It is logged at Debug if another client held the lock and the call did
 // not wait. It is logged at Error if the configuration is invalid.
 //
-// The "lock" attribute is the name of the lock. The attributes "hold", "fence", "node", "took", "held", "delay",
+// The "lock" attribute is the name of the lock. The attributes "hold", "shared", "fence", "node", "took", "held", "delay",
 // "until" and "error" contain the other fields of the event, unless they are zero. The value of a lock is never logged,
 // because any client could release the lock with it. A name is cut after 1,024 bytes, and is written as a quoted Go string
 // if it is not valid UTF-8.
@@ -101,6 +101,9 @@ func (e *Event) attrs(attrs []slog.Attr) []slog.Attr {
 	attrs = append(attrs, slog.String("lock", loggedName(e.Name)))
 	if e.HoldID != 0 {
 		attrs = append(attrs, slog.Uint64("hold", e.HoldID))
+	}
+	if e.Shared {
+		attrs = append(attrs, slog.Bool("shared", true))
 	}
 	if e.Fence != 0 {
 		attrs = append(attrs, slog.Uint64("fence", e.Fence))

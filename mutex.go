@@ -1,6 +1,7 @@
 package redlatch
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -134,6 +135,9 @@ func (m *Mutex) lockCall(ctx context.Context, tries int) error {
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
+	if m.shared {
+		return m.reportFailure(call, m.clock(), false, m.failed(errSharedMutex))
+	}
 	if m.startDelay != 0 {
 		return m.reportFailure(call, m.clock(), false, m.failed(errDelayOnMutex))
 	}
@@ -290,7 +294,7 @@ func (m *Mutex) unusable() error {
 	case m.fenced && !pool.CanFence(m.key):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
-	return m.checkPermits()
+	return cmp.Or(m.checkPermits(), m.checkShared())
 }
 
 // begin returns the context for a call of the API. The argument may be nil. The caller must call End before it returns.

@@ -54,6 +54,7 @@ type settings struct {
 	guard       time.Duration // 0: no restart guard
 	startDelay  time.Duration // 0: the work begins at once
 	fenced      bool
+	shared      bool
 	counterTTL  time.Duration // 0: a day
 	deprecated  deprecatedOptions
 	hooks       []Hook

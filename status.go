@@ -18,7 +18,7 @@ type State string
 
 // These are the states of a lock.
 const (
-	StateHeld      State = "held"      // one client holds the lock on a quorum of the servers, even during its start delay
+	StateHeld      State = "held"      // one client or readers hold the lock on a quorum of the servers, even during a start delay
 	StateRetained  State = "retained"  // the work is done, but WithMinHold keeps the lock taken
 	StateFree      State = "free"      // a quorum of the servers has no key for the lock
 	StateUndecided State = "undecided" // the servers disagree, or the lock is changing hands
@@ -39,7 +39,12 @@ type Status struct {
 	// expires.
 	TTL time.Duration
 
-	Waiting int // the length of the wait queue on the servers; all waiting goroutines of a Locker take one place
+	// Waiting is the length of the wait queue on the servers. All waiting goroutines of a Locker take one place, but
+	// readers take at least one place of their own.
+	Waiting int
+
+	// Readers is how many readers hold the lock: see [WithShared]. Owner is then empty, and TTL is that of the last reader.
+	Readers int
 }
 
 const (
@@ -71,7 +76,7 @@ func (l *Locker) Status(ctx context.Context, name string) (Status, error) {
 
 // statusOf returns the part of a lock's state that other clients may see.
 func statusOf(name string, lock survey.Lock) Status {
-	s := Status{Name: name, State: State(lock.Verdict), TTL: lock.TTL, Waiting: lock.Waiting}
+	s := Status{Name: name, State: State(lock.Verdict), TTL: lock.TTL, Waiting: lock.Waiting, Readers: lock.Readers}
 	switch text, retained := owner.Text(lock.Value); {
 	case lock.TTL == pool.NoExpiry: // each key of redlatch expires
 	case retained:
@@ -114,7 +119,7 @@ func (m *Mutex) read(ctx context.Context) (survey.Lock, error) {
 		Nodes: len(nodes.All), Rule: nodes.Rule, Patience: reader.Limit(), Responds: m.responds,
 		Request: func(ctx context.Context, i int) (pool.Entry, error) { return reader.Read(ctx, nodes.All[i], m.key) },
 		Decided: func(replies []survey.Reply[pool.Entry]) bool {
-			return survey.Judge(nodes.Rule, replies).Verdict.Decided()
+			return survey.Judge(nodes.Rule, replies).Settled()
 		},
 	}.Run(ctx)
 	lock := survey.Judge(nodes.Rule, replies)

@@ -14,8 +14,8 @@ import (
 const watchPoll = 250 * time.Millisecond
 
 // Watch yields the present [Locker.Status] of a lock, and then each change that it sees: of the state, of the holder or
-// of the number of waiting clients. A change of the TTL alone is not reported. Watch polls every 250 ms, so it can miss
-// a shorter state.
+// of the number of readers or waiting clients. A change of the TTL alone is not reported. Watch polls every 250 ms, so it
+// can miss a shorter state.
 //
 // If too few servers answer, Watch yields [StateUnknown] with the error once, and keeps polling. The sequence ends
 // without an error when ctx ends. It ends with [ErrClosed] when the Locker is closed, and with [ErrConfig] if no retry
@@ -35,7 +35,7 @@ func (l *Locker) Watch(ctx context.Context, name string) iter.Seq2[Status, error
 				return
 			}
 			status := statusOf(name, lock)
-			lock.TTL = 0
+			lock.TTL, lock.Partial = 0, false
 			if (final || lock != last) && !yield(status, err) || final {
 				return
 			}

@@ -67,7 +67,7 @@ type Answer struct {
 
 	// Next identifies the first client in the wait queue after a successful Acquire with
 	// ReportNext. It can be used as Request.Next in a later Release. It is empty if no client
-	// waits.
+	// waits. For a reader, see Request.AsReader.
 	Next string
 
 	// Fence is the fencing token that an Acquire with Fenced has received. After an Extend that

@@ -13,13 +13,17 @@ const (
 	withQueue   helpers = 1 << iota // the wait queue
 	withCounter                     // the counter of fencing tokens
 	withGuard                       // the state of the restart guard
+	withReaders                     // the set of readers
 )
 
 // helpers returns all helper keys that the request can use. Some of them are optional: see
 // [Request.required].
 func (req *Request) helpers() helpers {
 	var h helpers
-	if req.Op == Acquire && req.Wait || req.Op == Release && (req.HandOver || req.Again || req.RetainAs != "") || req.Permits != nil {
+	if req.AsReader {
+		h |= withReaders
+	}
+	if req.Op == Acquire && (req.Wait || req.AsReader) || req.Op == Release && (req.HandOver || req.Again || req.RetainAs != "") || req.Permits != nil {
 		h |= withQueue
 	}
 	if req.Op == Acquire && req.Fenced || (req.Op == Acquire || req.Op == Extend) && req.Fence > 0 {
@@ -35,14 +39,14 @@ func (req *Request) helpers() helpers {
 // them, the request must fail.
 func (req *Request) required() helpers {
 	if req.Op != Acquire {
-		return 0
+		return req.helpers() & withReaders
 	}
 	return req.helpers() &^ withQueue
 }
 
 // NeedsFenceOrGuard reports whether the request requires a fencing token or the restart guard. If
 // the node lacks a required feature, the request must fail.
-func (req *Request) NeedsFenceOrGuard() bool { return req.required() != 0 }
+func (req *Request) NeedsFenceOrGuard() bool { return req.required()&^withReaders != 0 }
 
 // command selects the script that serves the request, and builds the EVALSHA command for this
 // script. The command includes only the helper keys in h.
@@ -60,13 +64,21 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	if h&withGuard != 0 {
 		c = append(c, guardKey)
 	}
+	if h&withReaders != 0 {
+		c = append(c, helperKey(k.name, readersKind))
+	}
 	c[2] = int64(len(c) - 3)
 	c = append(c, req.Value)
 	var s *Script
+	if req.AsReader {
+		s, c = req.readerCommand(c, h)
+		c[1] = s.hash
+		return s, c
+	}
 	switch {
 	case req.Op == Acquire && req.Wait:
 		s = &waitScript
-		c = append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h))
+		c = req.appendWait(c, h)
 	case req.Op == Acquire:
 		s = &acquireScript
 		c = append(c, req.milliseconds())
@@ -103,9 +115,14 @@ const queueLasts = QueueTTL - 300*time.Millisecond
 
 func (req *Request) milliseconds() int64 { return int64(req.Expiry / time.Millisecond) }
 
+// appendWait appends the arguments of wait.lua that follow the value.
+func (req *Request) appendWait(c []any, h helpers) []any {
+	return append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h))
+}
+
 func (req *Request) waitFlags(h helpers) string {
 	flags := ""
-	if h&withQueue != 0 {
+	if h&withQueue != 0 && req.Wait {
 		flags = "queue "
 	}
 	if req.Listens {
@@ -148,8 +165,9 @@ func (req *Request) handoverFlags() string {
 //
 // QueueScript returns false if the request does not use the wait queue, or if the lock cannot have
 // a wait queue: see [HasHelperKeys]. It also returns false if the request requires a fencing token
-// or the restart guard.
+// or the restart guard. It ignores AsReader.
 func (req Request) QueueScript() (s Script, keysAndArgs []any, ok bool) {
+	req.AsReader = false
 	k := keysOf(req.Name)
 	if k.queue == nil || req.helpers() != withQueue || req.Permits != nil {
 		return Script{}, nil, false

@@ -13,6 +13,7 @@ const (
 
 	permitsKind = "permits" // the wait queue of the permits
 	offersKind  = "offers"  // the permits that are on offer
+	readersKind = "readers" // the readers that hold the lock
 )
 
 // serverKeys is the prefix of all keys that belong to a server and not to a lock. Because of the
@@ -78,7 +79,7 @@ func IsHelperKey(name string) bool {
 	if !strings.Contains(name, ":redlatch:") {
 		return false
 	}
-	for _, kind := range []string{queueKind, fenceKind, permitsKind, offersKind} {
+	for _, kind := range []string{queueKind, fenceKind, permitsKind, offersKind, readersKind} {
 		before, found := strings.CutSuffix(name, ":"+kind)
 		if !found {
 			continue

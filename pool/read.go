@@ -15,6 +15,7 @@ type Entry struct {
 	Value   string        // the value of the key, or a digest if the value is long and names no holder
 	TTL     time.Duration // the key's time to live; [NoExpiry] if the key never expires, 0 if unknown
 	Waiting int           // the length of the wait queue; 0 unless the key exists
+	Readers ReaderIDs     // the readers that have not expired, if Value is [ReadersMarker]
 }
 
 // A Reader is a [Pool] that can report the locks of all clients. Its methods change nothing, and fail on a replica.
@@ -44,7 +45,7 @@ var entryText string
 //go:embed scripts/read.lua
 var readText string
 
-var readScript = script("07e454ba221d28cd8c71601c5dd77122de8af52d", replicaText+entryText+readText)
+var readScript = script("dd61fa6525ee697faa5f96f3d75bb6b73c2f7dc5", replicaText+holdersText+entryText+readText)
 
 var _ Reader = (*Redis)(nil)
 
@@ -78,13 +79,13 @@ func entryOf(name string, fields []any) (Entry, bool) {
 	if len(fields) != 3 {
 		return Entry{}, false
 	}
-	value, ok1 := fields[0].(string)
+	value, readers, ok1 := holdersOf(fields[0])
 	ttl, ok2 := fields[1].(int64)
 	waiting, ok3 := fields[2].(int64)
 	if ttl == 0 { // the key is about to expire; a TTL of 0 would mean unknown
 		ttl = 1
 	}
-	return Entry{Name: name, Held: true, Value: value, TTL: ttlOf(ttl), Waiting: int(waiting)}, ok1 && ok2 && ok3
+	return Entry{Name: name, Held: true, Value: value, TTL: ttlOf(ttl), Waiting: int(waiting), Readers: NewReaderIDs(readers)}, ok1 && ok2 && ok3
 }
 
 // malformed returns the error for an unexpected reply. It does not quote the reply, which might contain a lock's value.

@@ -23,6 +23,8 @@ type Record struct {
 
 	Token   int64 // if Held, the greatest fencing token that the node has issued for the lock; 0 if unknown
 	Permits int   // unless Held, how many of the lock's other permits are held
+
+	Readers []string // the values of the readers that have not expired, if Owner is [ReadersMarker]
 }
 
 // A Waiter is a client in the wait queue of a lock.
@@ -47,7 +49,7 @@ var recordText string
 var forceText string
 
 var (
-	recordScript = script("cc7663aebca44b89de0df768858213c5d7589306", recordText)
+	recordScript = script("2a1093abb335790636a8ac1ce173f6a7e03f27e3", holdersText+recordText)
 	forceScript  = script("c15214bc8b5d139c75ed624677c5f3b476e9a009", replicaText+forceText)
 )
 
@@ -81,7 +83,7 @@ func recordOf(reply any) (Record, bool) {
 		return Record{}, false
 	}
 	held, ok1 := r[0].(int64)
-	owner, ok2 := r[1].(string)
+	owner, readers, ok2 := holdersOf(r[1])
 	ttl, ok3 := r[2].(int64)
 	waiting, ok4 := r[3].(int64)
 	token, ok5 := r[4].(string)
@@ -89,7 +91,7 @@ func recordOf(reply any) (Record, bool) {
 	if !ok1 || !ok2 || !ok3 || !ok4 || !ok5 || !ok6 {
 		return Record{}, false
 	}
-	record := Record{Held: held == 1, Owner: owner, TTL: ttlOf(ttl), Waiting: int(waiting), Token: tokenOf(token), Permits: int(permits)}
+	record := Record{Held: held == 1, Owner: owner, Readers: readers, TTL: ttlOf(ttl), Waiting: int(waiting), Token: tokenOf(token), Permits: int(permits)}
 	for r = r[6:]; len(r) > 0; r = r[3:] {
 		value, ok1 := r[0].(string)
 		waited, ok2 := r[1].(int64)

@@ -165,7 +165,7 @@ type call struct {
 }
 
 func (c *call) ask() (Answer, error) {
-	if c.Op == Acquire && !c.Wait && !c.Explain && !c.NeedsFenceOrGuard() {
+	if c.Op == Acquire && !c.Wait && !c.Explain && c.required() == 0 {
 		return c.set()
 	}
 	c.PrepareRetain()
@@ -254,12 +254,12 @@ func Forbidden(err error) bool {
 // set of helper keys that the script used.
 func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 	fence := int64(0)
-	if used&(withCounter|withGuard) != 0 {
+	if used&(withCounter|withGuard) != 0 && !c.AsReader {
 		if reply, fence, err = c.cutFence(reply); err != nil {
 			return Answer{}, err
 		}
 	}
-	if c.Wait {
+	if c.Wait || c.AsReader {
 		a, err = c.waitAnswer(reply)
 	} else {
 		a, err = c.explained(reply)

@@ -189,6 +189,18 @@ type Request struct {
 	// fields Waited, Inbox, Listens and TestInbox apply. The answer is Yes, and has the field Permits.
 	// A node without such a queue answers like for any other Check.
 	Permits *PermitRequest
+
+	// AsReader makes the client one of any number of readers. Value must end with [ReaderSuffix]. The
+	// lock's key holds [ReadersMarker] until the last reader has released the lock or has expired.
+	// The answer is Yes only if the node has an unexpired entry for this reader. Without the entry,
+	// an Extend or a Check answers Absent, unless a writer holds the lock.
+	//
+	// An Acquire fails if a live writer in the wait queue has waited for longer than Waited, even
+	// without Wait. Answer.Next is then the value of that writer. A successful Acquire reserves entries
+	// for the readers that are next in line, and notifies them. Guard also applies beside other readers.
+	//
+	// A node may ignore this field in all requests, and then grants the lock to one reader at a time.
+	AsReader bool
 }
 
 // maxFence is the greatest fencing token that a request may contain. Lua numbers are exact up to
@@ -253,6 +265,8 @@ func (req *Request) validate() error {
 		problem = "RetainAs must differ from Value"
 	case req.Permits != nil && (req.Op != Check || !req.Permits.valid()):
 		problem = "invalid request for permits"
+	case req.AsReader && !req.validForReader():
+		problem = "invalid request of a reader"
 	case req.helpers()&withCounter != 0 && !CanFence(req.Name):
 		problem = fmt.Sprintf("a lock named %.100q cannot have a fencing token", req.Name)
 	case req.helpers()&withCounter != 0 && req.Fence > maxFence:

@@ -112,5 +112,6 @@ func Scripts() map[string]Script {
 		"counterttl+vote+acquire": shortAcquireScript, "counterttl+vote+wait": shortWaitScript, "counterttl+raise+extend": shortExtendScript,
 		"register": registerScript, "inspect": inspectScript, "record": recordScript, "forcerelease": forceScript,
 		"read": readScript, "scan": scanScript,
+		"join+wait": joinScript, "stay": stayScript, "depart+handover": departHandoverScript, "depart+release": departReleaseScript,
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/redlatch/redlatch/internal/message"
 )
 
-// ErrUnsupported is returned by Ask, possibly wrapped, if the request requires a fencing token or
-// the restart guard, and the node cannot provide that feature. The request had no effect. The text
-// of the error names the cause.
+// ErrUnsupported is returned by Ask, possibly wrapped, if the request requires a fencing token, the
+// restart guard or readers, and the node cannot provide that feature. The request had no effect. The
+// text of the error names the cause.
 var ErrUnsupported = errors.New("this server does not support a feature that the lock requires")
 
 // unsupported wraps an error so that it also matches ErrUnsupported.
@@ -33,15 +33,20 @@ var errGuardOnRing = NotSent(&unsupported{
 // useDelay is the remedy if a server cannot keep the restart guard.
 const useDelay = "leave out WithRestartGuard and use WithStartDelay"
 
-// whyRefused adds an explanation to err if the server refused a request that needs a fencing token
-// or the restart guard. If permissions are missing, the explanation lists the commands and keys
-// that the server must allow.
+// whyRefused adds an explanation to err if the server refused a request that needs a fencing token,
+// the restart guard or readers. If permissions are missing, the explanation lists the commands and
+// keys that the server must allow.
 func (c *call) whyRefused(err error) error {
 	needs := c.required()
+	if needs == 0 || err == nil {
+		return err
+	}
+	feature, option, key := "a fencing token", "WithFence", display.Quoted(counterKey(c.Name))
+	if c.AsReader {
+		feature, option, key = "a shared lock", "WithShared", display.Quoted(helperKey(c.Name, readersKind))
+	}
 	var why, otherwise string
 	switch {
-	case needs == 0 || err == nil:
-		return err
 	case refusedWith(err, "QUARANTINE"):
 		return quarantined(err)
 	case refusedWith(err, "UNGUARDED"):
@@ -53,19 +58,18 @@ func (c *call) whyRefused(err error) error {
 		}
 	case spansSlots(err):
 		return &unsupported{
-			message.Errorf("pool: a fencing token requires the key %s in the slot of the lock: %w", display.Quoted(counterKey(c.Name)), err),
+			message.Errorf("pool: %s requires the key %s in the slot of the lock: %w", feature, key, err),
 			"if the client adds a prefix to keys, give the lock a name with a hash tag such as {job}",
 		}
 	case !denied(err):
 		return err
 	case needs == withGuard:
 		why, otherwise = fmt.Sprintf("the restart guard requires the commands INFO and TIME and the key %q", guardKey), useDelay
-	case needs == withCounter:
-		why, otherwise = fmt.Sprintf("a fencing token requires the command TIME and the key %s", display.Quoted(counterKey(c.Name))), "leave out WithFence"
+	case needs&withGuard == 0:
+		why, otherwise = fmt.Sprintf("%s requires the command TIME and the key %s", feature, key), "leave out "+option
 	default:
-		why = fmt.Sprintf("the restart guard and a fencing token require the commands INFO and TIME and the keys %q and %s",
-			guardKey, display.Quoted(counterKey(c.Name)))
-		otherwise = useDelay + "; without TIME, also leave out WithFence"
+		why = fmt.Sprintf("the restart guard and %s require the commands INFO and TIME and the keys %q and %s", feature, guardKey, key)
+		otherwise = useDelay + "; without TIME, also leave out " + option
 	}
 	return &unsupported{message.Errorf("pool: %s: %w", why, err), givePermissions + "; if the server does not let scripts do this, " + otherwise}
 }

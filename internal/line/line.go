@@ -1,6 +1,7 @@
 // Package line contains the code that waits for locks. Within a process, the goroutines that wait for the same lock
 // form a queue. Only those that have a seat in this queue also join the wait queues on the lock servers, which are called
-// nodes. A plain lock has one seat, and a lock with permits has at most one for each permit.
+// nodes. A plain lock has one seat, and a lock with permits has at most one for each permit. Readers have a queue of
+// their own, with one seat until it is their turn.
 //
 // [waiter.run] is the only loop that waits. Each [kind] of waiting tells it when the next request is due.
 //
@@ -121,15 +122,27 @@ type Settings struct {
 	Permits int // 0 for a plain lock
 	Seats   int // how many goroutines of the Locker may ask for permits at a time
 
+	// Readers is 0 unless the call is that of a reader. When a reader has acquired the lock, this number of waiting readers
+	// may ask at a time.
+	Readers int
+
 	Shares bool // from time to time, the call lets polling clients acquire the lock first
 
 	Random func(n time.Duration) time.Duration // returns a random duration from 0 up to n
 }
 
-// queueName returns the name of the call's queue in the process. Each number of permits has its own.
+// queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
 func (s *Settings) queueName() string {
 	if s.Permits == 0 {
-		return s.Name
+		return s.Name + s.mode()
 	}
 	return pool.PermitKey(s.Name, s.Permits) + "\x00"
+}
+
+// mode returns a suffix that keeps the queues of readers apart from those of writers.
+func (s *Settings) mode() string {
+	if s.Readers > 0 {
+		return "\x00readers"
+	}
+	return ""
 }

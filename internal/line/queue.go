@@ -9,6 +9,7 @@ import (
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // A processQueue contains the goroutines that wait for locks of one Locker, with a [lockQueue] for each lock.
@@ -93,12 +94,12 @@ func (q *processQueue) enter(ctx context.Context, s *Settings, holder string) *p
 // add appends p to the queue for its scope or for the given holder, or else to a new queue. The caller holds mu.
 func (q *processQueue) add(p *place, holder string) {
 	m := q.byScope[p.scopedName]
-	switch same := q.byValue[holder]; {
+	switch same := q.byValue[holder+p.mode()]; {
 	case m.queue != nil:
 	case same != nil && same.seated.first().name == p.name:
 		m.queue = same
 	default:
-		m.queue = &lockQueue{name: p.Name, seats: max(p.Seats, 1)}
+		m.queue = &lockQueue{name: p.Name, mode: p.mode(), seats: max(p.Seats, 1)}
 	}
 	m.count++
 	q.byScope[p.scopedName] = m
@@ -152,9 +153,13 @@ func (q *processQueue) turnOf(p *place) turn {
 	return turn{rank: p.rank, first: p == l.seated.first()}
 }
 
-// holderOf returns a value that a node has found in the lock's key, or "".
+// holderOf returns a value that a node has found in the lock's key, or "". The marker of readers is equal for all locks, so
+// the writer that a reader waits for takes its place.
 func holderOf(t *round.Tally) string {
 	for _, a := range t.Answers {
+		if a.Owner == pool.ReadersMarker {
+			return a.Next
+		}
 		if a.Owner != "" {
 			return a.Owner
 		}
@@ -178,8 +183,8 @@ func (q *processQueue) recordValues(p *place, values ...string) {
 // remember adds a value to those of l. It ignores values that other libraries or the user have generated, because they
 // might occur in several locks. The caller holds mu.
 func (q *processQueue) remember(l *lockQueue, value string) {
-	if owner.IsOurs(value) && q.byValue[value] == nil {
-		q.byValue[value], l.values = l, append(l.values, value)
+	if key := value + l.mode; owner.IsOurs(value) && q.byValue[key] == nil {
+		q.byValue[key], l.values = l, append(l.values, key)
 		q.forget(l, 2+2*l.seats) // enough for the holder, the seated goroutines, and the predecessors of all
 	}
 }
@@ -218,6 +223,7 @@ func (q *processQueue) leave(p *place, won bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if l := p.queue; won {
+		l.fillSeats(p.Readers+1, overload{}, time.Now()) // p still has its seat
 		l.patientsTurn = q.overloads.of(l.name).presses(p.Span)
 		if l.patientsTurn {
 			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())

@@ -8,7 +8,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// queued is the kind of a goroutine that waits for a plain lock in the wait queues of the nodes. It asks at these times:
+// queued is the kind of a goroutine that waits for a plain lock in the wait queues of the nodes, as a writer or as a reader.
+// It asks at these times:
 //
 //	when                                                why
 //	a node has notified it                              the node has handed the lock to it
@@ -42,7 +43,7 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 	if first != nil {
 		k.adopt(first)
 	}
-	if l.queue.ambiguous(ctx, s.Name) {
+	if l.queue.ambiguous(ctx, s.queueName()) {
 		if done, err := k.findHolder(ctx); done {
 			return err
 		}

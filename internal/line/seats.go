@@ -18,6 +18,7 @@ import (
 //     goroutine waits either, it moves to the end of the nodes' queues.
 type lockQueue struct {
 	name  string // of the lock
+	mode  string // see Settings.mode
 	seats int
 
 	seated  places
@@ -126,7 +127,7 @@ func (l *lockQueue) add(p *place, o overload) {
 // assignSeats fills the free seats, and takes the seats of stale goroutines.
 func (l *lockQueue) assignSeats(o overload, now time.Time) {
 	first := l.seated.first()
-	l.fillSeats(o, now)
+	l.fillSeats(l.seats, o, now)
 	if !o.over(now) {
 		l.replaceStale(o, now)
 	}
@@ -135,8 +136,9 @@ func (l *lockQueue) assignSeats(o overload, now time.Time) {
 	}
 }
 
-func (l *lockQueue) fillSeats(o overload, now time.Time) {
-	for l.seated.Len() < l.seats {
+// fillSeats seats goroutines until the given number of them has a seat.
+func (l *lockQueue) fillSeats(seats int, o overload, now time.Time) {
+	for l.seated.Len() < seats {
 		l.sort(o, now)
 		patient, pressed := l.patient.first(), cmp.Or(l.fresh.first(), placeIn(l.late.Back()))
 		next := cmp.Or(pressed, patient)

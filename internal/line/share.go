@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
@@ -56,6 +57,9 @@ func (w *waiter) leaveFree(ctx context.Context) bool {
 // library for such a client, because programs can generate the values of redsync themselves.
 func (l *Line) recordPoller(name string, shares bool, t *round.Tally) {
 	for _, a := range t.Answers {
+		if a.Owner == pool.ReadersMarker {
+			continue
+		}
 		if owner.IsRedsync(a.Owner) || shares && a.Owner != "" && !owner.IsOurs(a.Owner) {
 			l.observation(name).polled.Store(time.Now().Add(pollerTTL).UnixNano())
 		}

@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
@@ -145,6 +146,8 @@ const (
 // standingOf ranks a client against its competitors, given its lock value and the nodes that have voted for it. The
 // client with the most votes ranks first. If several clients have the most votes, the one with the lowest random value
 // ranks first. After a split vote, all clients usually compute the same ranking, so only one of them keeps its votes.
+//
+// The marker of readers does not show which reader has a vote. Readers therefore rank behind all writers.
 func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) standing {
 	switch {
 	case t.Answers == nil: // the first try does not request the values of other clients
@@ -161,10 +164,16 @@ func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) 
 		owners[other] = owners[other].With(i)
 	}
 	result := leads
+	if reads(value) {
+		result = behind
+	}
 	unanswered := quorum.First(len(ns.All)) &^ (mine | t.Votes.No)
 	for other, nodes := range owners {
 		if ns.Rule.Judge(quorum.Votes{Yes: nodes | unanswered}) == quorum.Won {
 			return taken
+		}
+		if reads(other) {
+			continue
 		}
 		n := nodes.Len()
 		// Values can begin with a host name. Compare only their random parts, because otherwise the same host would
@@ -174,4 +183,9 @@ func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) 
 		}
 	}
 	return result
+}
+
+// reads reports whether the value of a key belongs to one or more readers.
+func reads(value string) bool {
+	return value == pool.ReadersMarker || strings.HasSuffix(value, pool.ReaderSuffix)
 }

@@ -60,11 +60,12 @@ func New(c Client, s *Server, background *tasks.Group) *Node {
 //   - The client was closed.
 //   - The client does not support clusters, but the server belongs to a cluster.
 //   - The server forbids scripts, and has never run a script for this client.
-//   - The node cannot provide a fencing token or the restart guard, and has never provided it for this client.
+//   - The node cannot provide a fencing token, the restart guard or readers, and has never done so for this client.
 //   - The name of the lock is in another slot than the key that such a feature requires.
 func (n *Node) Permanent(req *pool.Request, err error) bool {
 	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, ErrNoVote) {
-		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || refusedWith(err, "crossslot ")
+		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || (req.AsReader && !n.shares.Load()) ||
+			refusedWith(err, "crossslot ")
 	}
 	if _, permanent := pool.Remedy(err); !permanent {
 		return false
@@ -125,6 +126,9 @@ func (n *Node) send(ctx context.Context, req *Request) (pool.Answer, error) {
 	}
 	if a.Fence > 0 && !n.fenced.Load() {
 		n.fenced.Store(true)
+	}
+	if req.AsReader && err == nil {
+		n.shares.Store(true)
 	}
 	switch {
 	case !req.Wait || err != nil:

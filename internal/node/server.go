@@ -22,6 +22,7 @@ type Server struct {
 	scripted atomic.Bool // the node has run a script
 	guarded  atomic.Bool // the node's restart guard has worked
 	fenced   atomic.Bool // the node has issued a fencing token
+	shares   atomic.Bool // the node has served a reader
 
 	mu       sync.Mutex
 	silence  silence       // guarded by mu

@@ -14,10 +14,10 @@ import (
 // or a queue entry, even if the caller's context has ended. With several nodes, Abort waits for the answers until the
 // given time, or until ctx ends. A call that fails then waits for the rest with [scope.AwaitCleanup].
 //
-// If handOver is true, or if there is only one node, each node hands the lock to the first client in its wait queue.
+// With handOver or q.HandOver, or if there is only one node, each node hands the lock to the first client in its queue.
 // Otherwise, the nodes only delete the key. This avoids the risk that each node hands the lock to a different client.
 func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally, until time.Time, handOver bool) {
-	q.Reused, q.HandOver, q.Again = c.Reused, handOver || ns.Direct, true
+	q.Reused, q.HandOver, q.Again = c.Reused, q.HandOver || handOver || ns.Direct, true
 	c.releaseStrays(ctx, q)
 	if ns.Direct {
 		if d, own := c.owe(0, q); d.times > 0 {

@@ -216,6 +216,9 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 	return r.sendInLane(i, &q)
 }
 
+// seniority puts a reader that already holds the lock before all waiting writers.
+const seniority = 365 * 24 * time.Hour
+
 // restoreRequest returns the request that sets a missing key again. The request contains the fencing token of the lock,
 // as an extend request does, and does not ask for a new token.
 //
@@ -225,6 +228,7 @@ func (q *Request) restoreRequest() Request {
 	req := *q
 	req.Op, req.Guard, req.Fenced = pool.Acquire, q.RestoreGuard, false
 	req.restores = true
+	req.Waited = seniority
 	return req
 }
 

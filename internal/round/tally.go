@@ -25,12 +25,13 @@ type Tally struct {
 
 	fences []uint64      // the fencing tokens that the nodes have issued; nil if no tokens were requested
 	guard  time.Duration // the restart guard of the request
+	reader bool          // the request is that of a reader
 	rule   quorum.Rule
 	nodes  int
 }
 
 func (ns *Nodes) newTally(req *pool.Request) Tally {
-	t := Tally{Verdict: quorum.Pending, guard: req.Guard, rule: ns.Rule, nodes: len(ns.All)}
+	t := Tally{Verdict: quorum.Pending, guard: req.Guard, reader: req.AsReader, rule: ns.Rule, nodes: len(ns.All)}
 	if req.Wait || req.Explain || req.Permits != nil {
 		t.Answers = make([]pool.Answer, t.nodes)
 	}
@@ -112,7 +113,7 @@ func (t *Tally) NoOtherQuorum() bool { return t.noQuorumWithout((t.Votes.Yes | t
 func (ns *Nodes) Permanent(t *Tally) bool {
 	var permanent quorum.Set
 	for i, err := range t.Errs {
-		if err != nil && ns.All[i].Permanent(&pool.Request{Guard: t.guard, Fenced: t.fences != nil}, err) {
+		if err != nil && ns.All[i].Permanent(&pool.Request{Guard: t.guard, Fenced: t.fences != nil, AsReader: t.reader}, err) {
 			permanent = permanent.With(i)
 		}
 	}

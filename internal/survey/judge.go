@@ -26,7 +26,12 @@ type Lock struct {
 	Value   string        // the value of the key, if the lock is held
 	TTL     time.Duration // how much longer a quorum has that key: see [pool.Entry]
 	Waiting int           // the length of the longest wait queue
+	Readers int           // how many readers hold the lock
+	Partial bool          // other readers have entries on too few of the nodes that have answered
 }
+
+// Settled reports whether further answers can change neither the verdict nor the number of readers.
+func (l Lock) Settled() bool { return l.Verdict.Decided() && !l.Partial }
 
 // Judge derives the state of a lock from the reply of each node.
 func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
@@ -50,6 +55,9 @@ func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 		case l.Verdict != Held || longer(e.TTL, l.TTL):
 			l.Verdict, l.Value, l.TTL = Held, e.Value, e.TTL
 		}
+	}
+	if l.Value == pool.ReadersMarker {
+		return l.withReaders(rule, replies)
 	}
 	return l
 }

@@ -23,7 +23,7 @@ func Settled(rule quorum.Rule, scans []Reply[Scan]) bool {
 		return false
 	}
 	for _, lock := range Locks(rule, scans) {
-		if lock.Verdict == Undecided {
+		if !lock.Settled() {
 			return false
 		}
 	}

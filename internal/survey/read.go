@@ -22,7 +22,7 @@ func (r Reader) Limit() time.Duration { return max(r.Timeout, r.Patience) }
 // After ctx has ended, the request continues for the node timeout, because a cancellation can cost a connection.
 func (r Reader) Read(ctx context.Context, n *node.Node, name string) (pool.Entry, error) {
 	a, err := r.ask(ctx, n, name)
-	return pool.Entry{Name: name, Held: a.State == pool.Other, Value: a.Owner, TTL: a.TTL, Waiting: a.Place}, err
+	return pool.Entry{Name: name, Held: a.State == pool.Other, Value: a.Owner, TTL: a.TTL, Waiting: a.Place, Readers: pool.ReaderIDs(a.Next)}, err
 }
 
 // ask implements Read, and returns the answer of a [reading].
@@ -83,7 +83,7 @@ func (r reading) Ask(ctx context.Context, req pool.Request) (pool.Answer, error)
 	if !e.Held {
 		return pool.Answer{State: pool.Absent}, err
 	}
-	return pool.Answer{State: pool.Other, Owner: e.Value, TTL: e.TTL, Place: e.Waiting}, err
+	return pool.Answer{State: pool.Other, Owner: e.Value, TTL: e.TTL, Place: e.Waiting, Next: string(e.Readers)}, err
 }
 
 // A caller needs an answer until its context ends.

@@ -1,5 +1,5 @@
-// Package waitqueue implements in Go what the scripts wait.lua, handover.lua and retain.lua do with a wait queue. The
-// simulated servers use it. It does not simulate denied commands, or clients of release 0.2.0.
+// Package waitqueue implements in Go what the scripts wait.lua, handover.lua, retain.lua and join.lua do with a wait
+// queue. The simulated servers use it. It does not simulate denied commands, or clients of release 0.2.0.
 //
 // Invariant: no method changes the elements of a Queue in place, so a copy of a Queue is a snapshot.
 package waitqueue
@@ -167,12 +167,8 @@ func (q *Queue) HandOver(s Server, req pool.Request) (value string, ttl time.Dur
 
 // choose removes the client that receives the lock. The results are those of HandOver.
 func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) {
-	heard := func(e Entry) bool {
-		q.remove(e.Member())
-		return s.Publish(e.Inbox, e.Value) > 0
-	}
 	if i := q.index(next); i >= 0 {
-		if e := (*q)[i]; !e.polls() && heard(e) {
+		if e := (*q)[i]; !e.polls() && q.take(s, e) {
 			return e.Value, pool.Reservation
 		}
 	}
@@ -192,7 +188,7 @@ func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) 
 		}
 		shorter = false
 		for _, e := range front {
-			if !e.polls() && heard(e) {
+			if !e.polls() && q.take(s, e) {
 				return e.Value, pool.Reservation
 			}
 			shorter = shorter || !e.polls()

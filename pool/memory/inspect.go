@@ -31,8 +31,8 @@ func (n *Node) DryRun(ctx context.Context, req pool.Request) error {
 func (n *Node) Guard(ctx context.Context, _ time.Duration, _ string, d time.Duration) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if left := time.Until(n.cleared.Add(d)); d > 0 && left > 0 {
-		return pool.Quarantined(left)
+	if err := n.quarantine(d, time.Now()); err != nil {
+		return err
 	}
 	return answers(ctx)
 }

@@ -29,8 +29,9 @@ type Node struct {
 }
 
 type key struct {
-	value string
-	ends  time.Time
+	value   string
+	ends    time.Time
+	readers waitqueue.Readers // nil unless readers hold the lock
 }
 
 var (
@@ -52,7 +53,14 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	now := time.Now()
+	if req.AsReader {
+		return n.serveReader(req, time.Now())
+	}
+	return n.serve(req, time.Now())
+}
+
+// serve serves a request as that of a writer. The caller holds mu.
+func (n *Node) serve(req pool.Request, now time.Time) (pool.Answer, error) {
 	if req.Op == pool.Acquire {
 		return n.acquire(req, now)
 	}
@@ -104,8 +112,8 @@ func (n *Node) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 	k, found := n.find(req.Name, now)
 	mine := found && k.value == req.Value
-	if left := n.cleared.Add(req.Guard).Sub(now); (!found || mine) && req.Guard > 0 && left > 0 {
-		return pool.Answer{}, pool.Quarantined(left)
+	if err := n.quarantine(req.Guard, now); err != nil && (!found || mine) {
+		return pool.Answer{}, err
 	}
 	switch {
 	case req.Wait && req.OwnKey && !mine:
@@ -139,6 +147,14 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		return pool.Answer{State: pool.Other, TTL: k.left(now), Owner: k.value}, nil
 	}
 	return pool.Answer{State: pool.Other}, nil
+}
+
+// quarantine returns an error if a restart guard with the given duration refuses new locks. The caller holds mu.
+func (n *Node) quarantine(guard time.Duration, now time.Time) error {
+	if left := n.cleared.Add(guard).Sub(now); guard > 0 && left > 0 {
+		return pool.Quarantined(left)
+	}
+	return nil
 }
 
 // Bounded implements [pool.Bounded].
@@ -176,15 +192,19 @@ func (n *Node) find(name string, now time.Time) (key, bool) {
 		delete(n.keys, name)
 		return key{}, false
 	}
+	k.readers.Prune(now)
 	return k, found
 }
 
 // set sets a key. The caller holds mu.
-func (n *Node) set(name, value string, ends time.Time) {
+func (n *Node) set(name, value string, ends time.Time) { n.store(name, key{value: value, ends: ends}) }
+
+// store replaces a key. The caller holds mu.
+func (n *Node) store(name string, k key) {
 	if n.keys == nil {
 		n.keys = make(map[string]key)
 	}
-	n.keys[name] = key{value, ends}
+	n.keys[name] = k
 }
 
 // ends returns the expiry time of a key that req sets at the given time.

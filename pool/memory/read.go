@@ -2,6 +2,8 @@ package memory
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,5 +49,8 @@ func (n *Node) entry(name string, now time.Time) pool.Entry {
 	if !found {
 		return pool.Entry{Name: name}
 	}
-	return pool.Entry{Name: name, Held: true, Value: k.value, TTL: max(k.left(now), time.Millisecond), Waiting: len(n.queues[name])}
+	return pool.Entry{
+		Name: name, Held: true, Value: k.value, TTL: max(k.left(now), time.Millisecond), Waiting: len(n.queues[name]),
+		Readers: pool.NewReaderIDs(slices.Sorted(maps.Keys(k.readers))),
+	}
 }

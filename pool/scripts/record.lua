@@ -7,7 +7,7 @@
 --
 -- Reply: {held, owner, ttl, waiting, token, permits, value, waited, listens, value, ...}
 --   held     1 if there is a key, else 0
---   owner    the value that the key holds, or empty
+--   owner    the value that the key holds, or empty; for readers, see holders.lua
 --   ttl      the key's time to live, in milliseconds: -1 if it never expires, -2 if the user may not
 --            run PTTL
 --   waiting  the length of the wait queue; if it is empty, that of the queue in permit.lua
@@ -18,7 +18,7 @@
 
 local owner = redis.call('GET', KEYS[1])
 local ttl = owner and redis.pcall('PTTL', KEYS[1]) or 0
-local reply = { owner and 1 or 0, owner or '', type(ttl) == 'number' and ttl or -2, 0, '', 0 }
+local reply = { owner and 1 or 0, holders(owner or '', KEYS[2]), type(ttl) == 'number' and ttl or -2, 0, '', 0 }
 if not KEYS[2] then
 	return reply
 end

@@ -1,0 +1,33 @@
+package survey
+
+import (
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// Readers returns the IDs of the readers that have an entry on a quorum of the nodes. The second result tells whether a
+// node has reported any other reader.
+func Readers(rule quorum.Rule, replies []Reply[pool.Entry]) (ids []string, partial bool) {
+	votes := make(map[string]quorum.Set)
+	for i, r := range replies {
+		for _, id := range r.Value.Readers.List() {
+			votes[id] = votes[id].With(i)
+		}
+	}
+	for id, nodes := range votes {
+		if rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won {
+			ids = append(ids, id)
+		}
+	}
+	return ids, len(ids) < len(votes)
+}
+
+// withReaders completes the state of a lock that has the marker on a quorum of the nodes.
+func (l Lock) withReaders(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
+	ids, partial := Readers(rule, replies)
+	if len(ids) == 0 && partial {
+		return Lock{Verdict: Undecided, Waiting: l.Waiting}
+	}
+	l.Readers, l.Partial = len(ids), partial
+	return l
+}

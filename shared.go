@@ -1,0 +1,64 @@
+package redlatch
+
+import (
+	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// WithShared makes the caller a reader. Any number of readers can hold a lock at the same time, but never together with a
+// writer. Every holder without this option is a writer, including redsync and all earlier releases of redlatch. Each
+// reader has its own expiry and renewals, and its context is cancelled if it loses the lock.
+//
+// A reader waits behind a writer that began to wait earlier, even while other readers hold the lock. With [WithNoWait], the
+// reader then fails with [ErrTaken]. Readers that are next in line acquire the lock together. A writer that does not use the
+// wait queue, such as redsync, can starve beside readers that overlap all the time.
+//
+// The option works with [Locker.Do], [Locker.Hold], [Locker.DoAll] and [Locker.HoldAll]. [Locker.Lead], [Mutex.Lock],
+// [Mutex.TryLock] and [Held.Detach] return [ErrConfig]. So do calls with several permits, [WithFence], [WithMinHold] or
+// [WithValue], and nested calls for the same lock: a reader cannot become a writer.
+//
+// Readers need a name that [pool.HasHelperKeys] accepts, and servers whose scripts may run TIME and use the helper key.
+// Otherwise, calls return ErrConfig. A pool that does not support readers grants the lock to one reader at a time.
+func WithShared() Option { return func(m *Mutex) { m.shared = true } }
+
+// maxReaderSeats limits the readers of one Locker and lock that take their turn at the same time. If a writer comes first,
+// each of them stays in the wait queues of the servers.
+const maxReaderSeats = 256
+
+var (
+	errSharedMutex  = badConfig("WithShared does not work with a Mutex, which has one holder at a time: use Locker.Do or Locker.Hold")
+	errSharedLeader = badConfig("WithShared would let all candidates lead at the same time: leave it out, or use Do")
+)
+
+// checkShared returns an error if WithShared conflicts with another option, or with the name.
+func (m *Mutex) checkShared() error {
+	if !m.shared {
+		return nil
+	}
+	var option message.Constant
+	switch l := m.current(); {
+	case !pool.HasHelperKeys(m.key):
+		return badConfig("WithShared does not support this name: it is empty, longer than 1024 bytes, or has a brace but no hash tag such as {user}")
+	case m.permits > 1:
+		option = "WithPermits"
+	case m.fenced:
+		option = "WithFence"
+	case m.minHold > 0:
+		option = "WithMinHold"
+	case l != nil && l.takenOver:
+		option = "WithValue"
+	case m.generatesValues():
+		option = "WithGenValueFunc"
+	case m.countsRestoredKeys():
+		option = "WithSetNXOnExtend"
+	default:
+		return nil
+	}
+	return badConfig("WithShared cannot be combined with %s: leave out one of them", option)
+}
+
+// readerValue turns a new value into that of a reader. The suffix replaces the end of the random part, so that earlier
+// releases still recognize the value. 102 random bits remain.
+func readerValue(value string) string {
+	return value[:len(value)-len(pool.ReaderSuffix)] + pool.ReaderSuffix
+}
