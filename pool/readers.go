@@ -47,10 +47,10 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script("b5be9ad6d4d9a27a0666df6e120e16f99b597660", around(waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
-	stayScript           = script("493fbc7b73e80d9c050b05320ebed42fed896563", replicaText+readersText+stayText)
-	departHandoverScript = script("7a5180d82110f9a98d574e57aab6c94e39bd19d1", around(unawaitedText+deadlineText+handoverText, replicaText+readersText, departText))
-	departReleaseScript  = script("7a88ba79ffb7a3202839ce349834ae2d653e93d4", around(releaseText, replicaText+readersText, departText))
+	joinScript           = script("f3b8ed4d585844af283ef94f929c82671ae4b8da", around(waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
+	stayScript           = script("2a5a9c7973576f264fbc7529c950c7f42d4c425c", replicaText+readersText+stayText)
+	departHandoverScript = script("9f005c88a6b1ccb23a13887e4e05c04bcfa1976b", around(unawaitedText+deadlineText+handoverText, replicaText+readersText, departText))
+	departReleaseScript  = script("2bc57ee770528b3c091098e67830ee09edc58678", around(releaseText, replicaText+readersText, departText))
 )
 
 // readerCommand selects the script for a reader's request, and appends the arguments that follow the value.

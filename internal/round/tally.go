@@ -3,6 +3,7 @@ package round
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/node"
@@ -126,7 +127,8 @@ func (t *Tally) noQuorumWithout(nodes quorum.Set) bool {
 }
 
 // Next returns the client to which the nodes should hand the lock next. Each node reports the first client in its wait
-// queue, and Next picks the client reported most often.
+// queue, and Next picks the client reported most often. It names no reader, which could then overtake a writer that
+// has waited in the queue of its process.
 func (t *Tally) Next() string {
 	most, next := 0, ""
 	for i := range t.Answers {
@@ -139,6 +141,9 @@ func (t *Tally) Next() string {
 		if t.Answers[i].Next != "" && n > most {
 			most, next = n, t.Answers[i].Next
 		}
+	}
+	if strings.HasSuffix(next, pool.ReaderSuffix) {
+		return ""
 	}
 	return next
 }

@@ -17,7 +17,7 @@ local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local holder = redis.call('GET', KEYS[1])
 
 -- If the set was evicted, its readers may still work. The marker then counts as the key of another client.
-local shared = holder == marker and redis.call('EXISTS', readers) == 1
+local shared = redis.call('ZRANGE', readers, 0, 0)[1] ~= nil and holder == marker
 
 -- This write comes first, because a server with full memory accepts it, and then the other writes too.
 local expired = redis.pcall('ZREMRANGEBYSCORE', readers, '-inf', string.format('(%.0f', now))
@@ -26,7 +26,8 @@ if type(expired) ~= 'number' then
 end
 
 -- expires is the score of this reader, or false if the reader does not hold the lock.
-local expires = shared and redis.call('ZSCORE', readers, reader)
+local expires = redis.call('ZSCORE', readers, reader) -- even on a free lock, so that a missing permission shows at once
+expires = shared and expires
 
 -- after returns the score of a reader that expires after the given milliseconds.
 local function after(milliseconds)

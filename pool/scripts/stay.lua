@@ -11,7 +11,8 @@ elseif shared or not holder or holder == reader then
 	state = -1
 end
 if not ARGV[2] then
-	return { state, expires and tonumber(expires) - now or 0 }
+	local ttl = state == 0 and redis.pcall('PTTL', KEYS[1]) or (expires or now) - now
+	return { state, type(ttl) == 'number' and ttl or -2 }
 end
 if expires then
 	redis.call('ZADD', readers, after(ARGV[2]), reader)

@@ -1,0 +1,164 @@
+package scripts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/memory"
+)
+
+const readersKey = "k:redlatch:{k}:readers"
+
+// asReader is like request for the reader with the given name.
+func asReader(op pool.Op, name string) pool.Request {
+	req := request(op, name+pool.ReaderSuffix)
+	req.AsReader = true
+	return req
+}
+
+// wantsState sends a request and checks the state of the answer.
+func (w *world) wantsState(want pool.State, req pool.Request) {
+	w.Helper()
+	if got, err := w.node.Ask(w.Context(), req); got.State != want || err != nil {
+		w.Errorf("%v by %q: got %v, %v, want %v", req.Op, req.Value, got.State, err, want)
+	}
+}
+
+func TestMarkerLastsAsLongAsTheLastReader(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		long := asReader(pool.Acquire, "long")
+		long.Expiry = time.Minute
+		w.wantsState(pool.Yes, long)
+		w.wantsState(pool.Yes, asReader(pool.Acquire, "short"))
+		time.Sleep(time.Second)
+		w.wantsState(pool.Yes, asReader(pool.Extend, "short"))
+		w.wantsKeys("k = redlatch:readers, 59s", readersKey+` = "short+reads=" 946684802500, "long+reads=" 946684860000, 59s`)
+		w.wantsState(pool.Yes, asReader(pool.Release, "long"))
+		w.wantsState(pool.Absent, asReader(pool.Extend, "long"))
+		w.wantsKeys("k = redlatch:readers, 1.5s", readersKey+` = "short+reads=" 946684802500, 1.5s`)
+		w.wantsState(pool.Yes, asReader(pool.Release, "short"))
+		w.wantsKeys()
+	})
+}
+
+func TestReadersWithoutTheMarkerDoNotCount(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		w.wantsState(pool.Yes, asReader(pool.Acquire, "old"))
+		w.Del("k")
+		w.wantsState(pool.Absent, asReader(pool.Extend, "old"))
+		w.wantsState(pool.Yes, request(pool.Acquire, "writer"))
+		w.wantsState(pool.Other, asReader(pool.Extend, "old"))
+		w.wantsState(pool.Yes, request(pool.Release, "writer"))
+		w.wantsState(pool.Yes, asReader(pool.Acquire, "new"))
+		w.wantsState(pool.Absent, asReader(pool.Extend, "old"))
+	})
+}
+
+func TestMarkerWithoutItsReadersExcludesAllClients(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		w.wantsState(pool.Yes, asReader(pool.Acquire, "old"))
+		w.Del(readersKey)
+		w.wantsState(pool.Other, asReader(pool.Acquire, "new"))
+		w.wantsState(pool.Other, asReader(pool.Extend, "old"))
+		w.wantsState(pool.Other, asReader(pool.Release, "old"))
+		w.wantsKeys("k = redlatch:readers, 1.5s")
+	})
+}
+
+func TestGuardRefusesEachWayOfAReader(t *testing.T) {
+	for name, before := range map[string]pool.Request{
+		"a free lock":   request(pool.Check, "other"),
+		"other readers": asReader(pool.Acquire, "other"),
+		"its entry":     asReader(pool.Acquire, "a"),
+		"a hand-over":   request(pool.Acquire, "a"+pool.ReaderSuffix),
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(w *world) {
+				w.node.Ask(w.Context(), before)
+				req := asReader(pool.Acquire, "a")
+				req.Guard = time.Second
+				if _, err := w.node.Ask(w.Context(), req); !errors.Is(err, pool.ErrQuarantined) {
+					w.Errorf("got %v, want %v", err, pool.ErrQuarantined)
+				}
+				time.Sleep(time.Second)
+				if a, err := w.node.Ask(w.Context(), req); !a.Guarded {
+					w.Errorf("got %+v, %v after the waiting period, want the lock", a, err)
+				}
+			})
+		})
+	}
+}
+
+func TestReaderWithoutPermission(t *testing.T) {
+	for _, command := range []string{"TIME", "ZADD", "ZREMRANGEBYSCORE", "ZRANGE", "ZSCORE"} {
+		t.Run(command, func(t *testing.T) {
+			inVirtualTime(t, func(w *world) {
+				w.Deny(command)
+				_, err := redlatch.New(w.node).Hold(w.Context(), "k", redlatch.WithShared(), redlatch.WithMaxWait(time.Minute))
+				if !errors.Is(err, redlatch.ErrConfig) || !strings.Contains(err.Error(), "WithShared") {
+					w.Errorf("got %v, want ErrConfig with advice", err)
+				}
+				w.wantsKeys()
+			})
+		})
+	}
+}
+
+// The tests of the lock's behavior use package memory, so the scripts must answer like that package.
+func TestReaderScriptsAgreeWithMemory(t *testing.T) {
+	for seed := range uint64(8) {
+		inVirtualTime(t, func(w *world) {
+			random, double := rand.New(rand.NewPCG(seed, 0)), memory.New()
+			in, messages := w.listen("inbox"), make(chan string, 100)
+			ctx, cancel := context.WithCancel(w.Context())
+			defer cancel()
+			go double.Listen(ctx, "inbox", func() {}, func(value string) { messages <- value })
+			for step := range 200 {
+				time.Sleep(time.Duration(1+random.IntN(3)) * 70 * time.Millisecond) // never the exact time of an expiry
+				req := randomRequest(random)
+				if got, want := outcome(w, w.node, req), outcome(w, double, req); got != want {
+					w.Fatalf("seed %d, step %d, %+v:\ngot  %s\nwant %s", seed, step, req, got, want)
+				}
+				synctest.Wait()
+				var want []string
+				for len(messages) > 0 {
+					want = append(want, <-messages)
+				}
+				in.wants(want...)
+			}
+		})
+	}
+}
+
+// randomRequest returns a request of one of two writers and four readers. One writer and one reader poll.
+func randomRequest(random *rand.Rand) pool.Request {
+	client := random.IntN(6)
+	op := []pool.Op{pool.Acquire, pool.Acquire, pool.Acquire, pool.Extend, pool.Release, pool.Release, pool.Check}[random.IntN(7)]
+	req := asReader(op, fmt.Sprint(client))
+	if client < 2 {
+		req = request(op, fmt.Sprint(client))
+	}
+	req.Inbox, req.Listens = "inbox", client%5 != 0
+	req.Again, req.HandOver, req.Explain = true, random.IntN(4) > 0, true
+	req.Wait = op == pool.Acquire && (client < 2 || random.IntN(4) > 0)
+	return req
+}
+
+// outcome sends a request, and describes its answer and the state of the lock.
+func outcome(w *world, node pool.Reader, req pool.Request) string {
+	a, askErr := node.Ask(w.Context(), req)
+	e, readErr := node.Read(w.Context(), request(pool.Check, "read"))
+	if err := errors.Join(askErr, readErr); err != nil {
+		w.Fatal(err)
+	}
+	return fmt.Sprintf("%+v, key %q for %v, %d waiting, readers %q", a, e.Value, e.TTL, e.Waiting, slices.Sorted(slices.Values(e.Readers.List())))
+}
