@@ -20,7 +20,7 @@ CONCURRENT := . pool/goredis pool/rueidis redsync
 HEAVY := TestTemporaryRefusal TestSaturatedPermits TestErrorsAndLogsKeepText TestInvalidCallsSendNothing \
 	TestBrokenSubscriptionIsRenewed TestPollingClientsAcquireTheLock TestQueueReturnsAfterPollingClients \
 	TestDefaultCallsShareWithRedsync TestCallsOnAHungNodeLeaveNothing TestNewLockersAddNoWorkForAHungNode \
-	TestRenewalsOnDistantServers TestScenarios TestSeedsReplay TestErrorsOfTheModel
+	TestRenewalsOnDistantServers TestScenarios TestSeedsReplay TestErrorsOfTheModel TestWriterBesideBusyReaders
 HEAVY_PACKAGES := . $(addprefix ./internal/,line node renewer proof/behavior proof/model proof/sim)
 heavy = '^($(subst $() ,|,$(HEAVY)))$$'
 

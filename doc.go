@@ -12,9 +12,9 @@
 // starts the job. [Locker.Lead] elects a leader. Use [Locker.Hold] if one function acquires the lock and another
 // function releases it. Use a [Mutex] to acquire, extend and release a lock step by step.
 //
-// [WithPermits] lets several clients hold a lock at a time. [Locker.DoAll] holds several locks without a risk of
-// deadlock. [Locker.Status], [Locker.Watch] and [Locker.List] report the holders of locks. [Held.Detach] and [WithValue]
-// hand a lock to another process.
+// [WithPermits] lets several clients hold a lock at a time. [WithShared] admits any number of readers, but no writer
+// beside them. [Locker.DoAll] holds several locks without a risk of deadlock. [Locker.Status], [Locker.Watch] and
+// [Locker.List] report the holders of locks. [Held.Detach] and [WithValue] hand a lock to another process.
 //
 // [New] returns a Locker for one server, or for several independent servers. With several servers, a majority must
 // grant each lock (Redlock). Use [NewJoint] to move a running service from one server to several.

@@ -32,6 +32,33 @@ func ExampleWithPermits() {
 	// Output: exporting with permit 1
 }
 
+// Any number of processes read the catalog at the same time, but never while another process writes it.
+func readCatalog(ctx context.Context, locker *redlatch.Locker) error {
+	return locker.Do(ctx, "catalog", func(ctx context.Context) error {
+		fmt.Println("reading; writers wait")
+		return nil
+	}, redlatch.WithShared())
+}
+
+func ExampleWithShared() {
+	ctx, locker := context.Background(), redlatch.New(memory.New())
+	defer locker.Close(ctx)
+
+	other, err := locker.Hold(ctx, "catalog", redlatch.WithShared())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer other.Release()
+	if err := readCatalog(ctx, locker); err != nil { // does not wait for the other reader
+		log.Fatal(err)
+	}
+	_, err = locker.Hold(ctx, "catalog", redlatch.WithNoWait()) // a writer
+	fmt.Println(err)
+	// Output:
+	// reading; writers wait
+	// redlatch: lock "catalog": another client holds the lock: readers
+}
+
 // Transfers in opposite directions cannot deadlock.
 func transfer(ctx context.Context, locker *redlatch.Locker, from, to string) error {
 	return locker.DoAll(ctx, []string{from, to}, func(ctx context.Context) error {
