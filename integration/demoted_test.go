@@ -31,6 +31,9 @@ func TestDemotedMasterNeverSaysNo(t *testing.T) {
 			{Op: pool.Release},
 			{Op: pool.Release, HandOver: true, Again: true},
 			{Op: pool.Release, RetainAs: "retained", RetainUntil: time.Now().Add(time.Hour)},
+			{Op: pool.Acquire, AsReader: true, Wait: true},
+			{Op: pool.Extend, AsReader: true},
+			{Op: pool.Release, AsReader: true, HandOver: true},
 		} {
 			for _, req.Name = range []string{"missing", "outdated"} {
 				req.Value, req.Expiry = "v", time.Minute

@@ -22,8 +22,8 @@ import (
 
 const batchingDriver = "go-redis 9 with batches"
 
-// A setup describes servers and clients on which permits, DoAll, Detach and WithPrefix must work. All clients are the
-// user in docs/operating.md.
+// A setup describes servers and clients on which permits, DoAll, Detach, readers and WithPrefix must work. All clients
+// are the user in docs/operating.md.
 type setup struct {
 	nodes   []*servers.Server // the running servers
 	killed  bool              // one of three servers is dead
@@ -43,6 +43,8 @@ type setupUser struct {
 	ctx    context.Context
 	a, b   *redlatch.Locker
 	prefix string // the text before a lock's name in its key
+
+	readers [2]*redlatch.Locker // a and b with WithShared, and without fencing tokens
 }
 
 func goredisOfUser(t *testing.T, addrs []string) goredis9.UniversalClient {
@@ -117,7 +119,8 @@ func (s *setup) each(t *testing.T, a, b map[string]*redlatch.Locker, test func(u
 				t.Run(driver+tenant, func(t *testing.T) {
 					ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), tenantKey{}, tenant), 3*testTimeout)
 					defer cancel()
-					u := setupUser{t, s, ctx, a[driver], b[driver], s.prefixOf(driver)}
+					u := setupUser{T: t, setup: s, ctx: ctx, a: a[driver], b: b[driver], prefix: s.prefixOf(driver)}
+					u.readers = [2]*redlatch.Locker{u.a.With(redlatch.WithShared()), u.b.With(redlatch.WithShared())}
 					if s.hook != nil {
 						u.prefix = s.hook(ctx) + u.prefix
 					}
@@ -136,7 +139,9 @@ func (s *setup) run(t *testing.T) {
 	for _, node := range s.nodes {
 		do(t, node, "ACL", "LOG", "RESET") // the subtests of a Redis Cluster share its servers
 	}
-	s.each(t, s.lockers(t), s.lockers(t), setupUser.useAll)
+	a, b := s.lockers(t), s.lockers(t)
+	s.each(t, a, b, setupUser.useAll)
+	s.listReaders(t, a, b)
 	for _, node := range s.nodes {
 		if denied := fmt.Sprintf("%s", do(t, node, "ACL", "LOG", 128)); !s.polls && strings.Contains(denied, "reason command context lua") {
 			t.Errorf("the server has denied a command of a script: %s", denied)
@@ -150,6 +155,8 @@ func (u setupUser) useAll() {
 	u.useSeveralNames()
 	u.wantKeys()
 	u.handOver()
+	u.wantKeys()
+	u.useReaders()
 	u.wantKeys()
 }
 
@@ -268,6 +275,7 @@ func TestFeaturesOnThreeServers(t *testing.T) {
 		setUserInGuide(t, s.nodes...)
 		a, b := s.lockers(t), s.lockers(t)
 		s.each(t, a, b, setupUser.useAll)
+		s.listReaders(t, a, b)
 		var survivors sync.Map // a function for each prefix, which ends its locks
 		s.each(t, a, b, func(u setupUser) {
 			permit, err := u.a.Hold(u.ctx, "export", redlatch.WithPermits(2))
@@ -277,7 +285,11 @@ func TestFeaturesOnThreeServers(t *testing.T) {
 			single, err := u.a.Hold(u.ctx, "job")
 			must(u.T, err)
 			u.wantKeys(u.permitKey(redlatch.Permit(permit.Context())), "a", "b", "job")
+			reader := u.read(0)
+			u.wantReaders(1)
 			survivors.Store(u.prefix, func(u setupUser) {
+				u.extendReader(reader)
+				must(u.T, reader.Release())
 				must(u.T, permit.Release())
 				must(u.T, several.Release())
 				value, err := single.Detach()
