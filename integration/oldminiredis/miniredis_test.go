@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -159,5 +160,19 @@ func TestStrangerChangesNoLock(t *testing.T) {
 		if err := client.Del(t.Context(), "job").Err(); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// Without atomic scripts, a reader could overwrite the key of a writer.
+func TestReadersAreRefused(t *testing.T) {
+	server := start(t)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	err := do(redlatch.WithShared())(ctx, connect(t, server), func(context.Context) error { return nil })
+	if !errors.Is(err, redlatch.ErrConfig) || !strings.Contains(err.Error(), "in the middle of a script") || ctx.Err() != nil {
+		t.Errorf("got %v, want ErrConfig with the reason, before the deadline", err)
+	}
+	if keys := server.Keys(); len(keys) > 0 {
+		t.Errorf("got the keys %q, want none", keys)
 	}
 }
