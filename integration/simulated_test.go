@@ -21,13 +21,18 @@ import (
 // The simulator's server and a real server send the same replies to random commands. The test uses all kinds of
 // commands that package pool sends for a plain lock.
 func TestSimulatedServerMatchesRealServer(t *testing.T) {
-	compareWithRealServer(t, func(testing.TB) double { return sim.NewServer() })
+	compareWithRealServer(t, randomCommand, func(testing.TB) double { return sim.NewServer() })
+}
+
+// The simulator's server and a real server send the same replies to readers and writers. No client subscribes.
+func TestSimulatedReadersMatchRealServer(t *testing.T) {
+	compareWithRealServer(t, readerOrWriterCommand, func(testing.TB) double { return sim.NewServer() })
 }
 
 // The server of package scripts and a real server send the same replies to random commands. The test uses all kinds of
 // commands that package pool sends for a plain lock.
 func TestScriptsMatchRealServer(t *testing.T) {
-	compareWithRealServer(t, func(t testing.TB) double { return scriptServer{scripts.NewServer(t).Node(t).Commander()} })
+	compareWithRealServer(t, randomCommand, func(t testing.TB) double { return scriptServer{scripts.NewServer(t).Node(t).Commander()} })
 }
 
 // The simulator's server and a real server offer the same permits to the same clients. No client subscribes.
@@ -108,14 +113,14 @@ func (s scriptServer) Flush() { s.Do("SCRIPT", "FLUSH") }
 // compareWithRealServer sends the same random commands to a real server and to a double, and compares the replies. The
 // rounds are short, because a reservation or the deadline of a polling client would lapse on one server before the
 // other. Package scripts tests such lapses in virtual time.
-func compareWithRealServer(t *testing.T, newDouble func(testing.TB) double) {
+func compareWithRealServer(t *testing.T, command func(*rand.Rand) []any, newDouble func(testing.TB) double) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		c := &twoServers{T: t, real: g.Nodes(t, 1)[0], newDouble: newDouble}
 		for round := range uint64(50) {
 			c.begin()
 			r := rand.New(rand.NewPCG(1, round))
 			for i := 0; i < 40 && !c.mayHaveLapsed(); i++ {
-				args := randomCommand(r)
+				args := command(r)
 				if c.do(args) == "NOSCRIPT" {
 					c.do(withScriptText(args))
 				}
@@ -261,6 +266,24 @@ func randomCommand(r *rand.Rand) []any {
 		return append([]any{"EVAL", s.Text, int64(2)}, args...)
 	}
 	return append([]any{"EVALSHA", s.Hash, int64(2)}, args...)
+}
+
+// readerOrWriterCommand returns a random command of a reader, or of a writer of the same lock. The readers' expiries differ,
+// so the replies show which reader determines the marker's time to live.
+func readerOrWriterCommand(r *rand.Rand) []any {
+	req := queueRequest(r, sim.Locks()[0], "writer")
+	req.RetainAs = ""
+	if r.IntN(4) == 0 {
+		return recordedCommand(req, false)
+	}
+	req.AsReader, req.Value = true, values[r.IntN(len(values))]+pool.ReaderSuffix
+	req.Expiry *= time.Duration(1 + r.IntN(3))
+	if r.IntN(2) == 0 {
+		req.Op = []pool.Op{pool.Acquire, pool.Extend, pool.Check, pool.Release}[r.IntN(4)]
+		req.Wait, req.Listens, req.Again, req.HandOver = false, false, false, false
+	}
+	req.Guard = []time.Duration{0, 0, time.Millisecond, 1000 * time.Hour}[r.IntN(4)]
+	return recordedCommand(req, false)
 }
 
 // fencedOrGuardedCommand returns a random command with a fencing token or the restart guard.

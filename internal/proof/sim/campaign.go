@@ -44,6 +44,7 @@ type totals struct {
 	retained                   int // locks that WithMinHold kept locked after the function had returned
 	fenced, quarantined        int // locks with a fencing token, and requests that the restart guard refused
 	permits, groups, takeOvers int // composite calls that have begun their work
+	readers, readerOverlaps    int // readers that have begun their work, and the pairs that held a lock together
 	// These fields count the violations that an injected fault explains: two clients held a lock at the same time, or a
 	// fencing token did not increase.
 	excused, clocksBehind int
@@ -148,6 +149,7 @@ func (c *campaign) add(seed uint64, o outcome) {
 		for _, k := range w.judge.compositeCalls {
 			c.totals.addComposite(k)
 		}
+		c.totals.readerOverlaps += w.judge.readerOverlaps
 		c.totals.quarantined += w.judge.quarantined
 		c.totals.excused += w.judge.excusedOverlaps
 		c.totals.clocksBehind += w.judge.clocksBehind
@@ -163,6 +165,8 @@ func (c *campaign) add(seed uint64, o outcome) {
 func (s *totals) addComposite(k *compositeCall) {
 	switch {
 	case k.locks == nil:
+	case k.cycle.plan.reads:
+		s.readers++
 	case k.cycle.plan.permits > 0:
 		s.permits++
 	case k.cycle.plan.names != nil:
@@ -194,6 +198,7 @@ func (s *totals) String() string {
 	row("calls that failed", "%d", s.failed)
 	row("functions run", "%d, %d of which lost the lock", s.functions, s.lostLocks)
 	row("composite calls", "%d with a permit, %d with several names, %d with a given value", s.permits, s.groups, s.takeOvers)
+	row("readers", "%d; %d pairs held a lock together", s.readers, s.readerOverlaps)
 	row("locks retained", "%d", s.retained)
 	row("fencing tokens", "%d; %d pairs do not rise, because a clock was behind", s.fenced, s.clocksBehind)
 	row("refused by restart guard", "%d", s.quarantined)

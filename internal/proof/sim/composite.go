@@ -34,19 +34,24 @@ type compositePlan struct {
 	names      []int // the locks of DoAll or HoldAll, in the order of the argument
 	takesOver  bool  // the call takes lock 0 over, if another call has left a value
 	detaches   bool  // the call ends with Detach
+	reads      bool  // the call uses WithShared: see readers.go
 	maxWait    time.Duration
 	persistent bool // the timeout of the cycle outlasts all faults and all work, so the call must succeed
 }
 
 // handsOver reports whether the call uses lock 0 alone, and leaves its value for another call.
-func (p *compositePlan) handsOver() bool { return p.permits == 0 && p.names == nil }
+func (p *compositePlan) handsOver() bool { return p.permits == 0 && p.names == nil && !p.reads }
 
 // addCompositeCalls converts clients of s, so that they make composite calls.
 func (g *generator) addCompositeCalls(s *scenario) {
 	s.composite = true
 	plan := pick(g, g.permitPlan, g.permitPlan, g.groupPlan, g.groupPlan, g.handOverPlan, g.anyPlan)
+	rare, readers := g.outdatedKey, s.seed >= firstReaderSeed
+	if readers {
+		plan, rare = g.readerPlan, g.staleMarker
+	}
 	for i := range s.nodes {
-		s.nodes[i].refusesPermits = g.chance(0.1)
+		s.nodes[i].refusesPermits = !readers && g.chance(0.1)
 	}
 	for i := range s.clients {
 		if c := &s.clients[i]; i == 0 || g.chance(0.75) {
@@ -59,7 +64,10 @@ func (g *generator) addCompositeCalls(s *scenario) {
 		}
 	}
 	if s.guarded && !s.reconfigures && len(s.clients) >= 3 && len(s.faults) > 0 && g.chance(0.2) {
-		g.outdatedKey(s)
+		rare(s)
+	}
+	if readers {
+		g.adaptToReaders(s)
 	}
 	if s.letsCallsSucceed() {
 		g.makePersistent(s)
@@ -164,7 +172,7 @@ func (g *generator) makePersistent(s *scenario) {
 		}
 	}
 	for _, c := range s.clients {
-		if (c.fenced || c.guard > 0) && slices.ContainsFunc(s.faults, func(f fault) bool { return f.kind == refuseHelpers }) {
+		if c.needsHelperKeys() && slices.ContainsFunc(s.faults, func(f fault) bool { return f.kind == refuseHelpers }) {
 			return // a call ends at once if the nodes deny access to the keys that it requires
 		}
 		for _, w := range c.workers {

@@ -37,6 +37,9 @@ type heldLock struct {
 // String describes the call.
 func (k *compositeCall) String() string {
 	p, text := &k.cycle.plan, k.client.name+"'s "+k.cycle.method.String()
+	if p.reads {
+		text = k.client.name + "'s shared " + k.cycle.method.String()
+	}
 	switch {
 	case p.permits > 0:
 		return fmt.Sprintf("%s with %d permits", text, p.permits)
@@ -145,6 +148,9 @@ func (k *compositeCall) option(made *redlatch.Mutex) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k.mutexes[lock] = m
+	if cy.plan.reads {
+		k.makeReader(m)
+	}
 }
 
 // work is the function of the call. It works until its time is over, or its context is cancelled.

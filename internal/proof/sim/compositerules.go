@@ -12,6 +12,8 @@ import (
 // rule returns the rule that the call breaks if it works without holding its locks alone.
 func (k *compositeCall) rule() string {
 	switch p := &k.cycle.plan; {
+	case p.reads:
+		return ruleReaders
 	case p.permits > 0:
 		return rulePermits
 	case p.names != nil:
@@ -95,6 +97,9 @@ func (j *judge) compositeReturned(k *compositeCall, err error) {
 	if plan.permits > 0 && !c.spec.noWait && s.isCalm() {
 		j.checkPermitsUsed(k, waited)
 	}
+	if plan.reads && plan.names == nil && !c.spec.noWait && s.isCalm() {
+		j.checkReaderAdmitted(k, waited)
+	}
 }
 
 // keptByQuorum reports whether a quorum of the nodes had the key that k takes over, during the whole call.
@@ -155,6 +160,9 @@ func (j *judge) compositeHolds() (holds []history.Hold) {
 // ruleOf returns the rule that two simultaneous holders of a lock break. At most k clients hold k permits if each permit
 // has at most one holder.
 func (j *judge) ruleOf(o history.Overlap) string {
+	if isReader(o.First.Value) || isReader(o.Second.Value) {
+		return ruleReaders
+	}
 	for _, h := range []history.Hold{o.Second, o.First} {
 		if k := j.compositeValues[h.Value]; k != nil {
 			return k.rule()

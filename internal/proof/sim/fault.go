@@ -77,8 +77,9 @@ type fault struct {
 	chance float64       // the probability that the fault affects a message or a step; 0: it always does
 	extent time.Duration // the longest delay or pause, the age of old data, a clock change, or how long an old master serves
 
-	lock        int // the lock whose key is evicted
-	connections int // how many idle connections of each client are dropped
+	lock         int  // the lock whose key is evicted
+	sparesMarker bool // if readers hold that lock, only their set is evicted
+	connections  int  // how many idle connections of each client are dropped
 }
 
 func (f *fault) end() time.Duration { return f.at + f.d }
@@ -95,7 +96,7 @@ func (f *fault) concerns(c *client, node int) bool {
 	case loseNotifications, refuseSubscriptions, closeSubscriptions, newReplID, loseFences, loseSubscriptions:
 		return false
 	case refuseHelpers:
-		return f.affects(node) && (c.spec.fenced || c.spec.guard > 0)
+		return f.affects(node) && c.spec.needsHelperKeys()
 	case partition:
 		return f.affects(node) && (f.client < 0 || f.client == c.id)
 	}
@@ -125,6 +126,9 @@ func (f *fault) String() string {
 	}
 	if f.extent != 0 {
 		text += fmt.Sprintf(", by %v", f.extent.Round(time.Microsecond))
+	}
+	if f.sparesMarker {
+		text += ", except for a marker"
 	}
 	if f.connections > 0 {
 		text += fmt.Sprintf(", %d connections", f.connections)

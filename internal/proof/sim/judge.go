@@ -31,11 +31,13 @@ type judge struct {
 
 	compositeCalls  []*compositeCall          // the calls that have returned
 	compositeValues map[string]*compositeCall // the latest call that has generated a value or taken it over
+	readers         map[string]*compositeCall // by the owner in their values
 
 	granted, extended, failed int
 	mostPending               int
 	lostLocks, quarantined    int
 	excusedOverlaps           int // how often two clients held a lock at once because of an injected fault
+	readerOverlaps            int // how often two readers held a lock at once
 	clocksBehind              int // how often a fencing token did not rise because a clock was behind
 }
 
@@ -102,7 +104,10 @@ type answer struct {
 }
 
 func newJudge(w *world) *judge {
-	return &judge{world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration), compositeValues: make(map[string]*compositeCall)}
+	return &judge{
+		world: w, tries: make(map[string]*try), killedAt: make(map[string]time.Duration),
+		compositeValues: make(map[string]*compositeCall), readers: make(map[string]*compositeCall),
+	}
 }
 
 // report records a violation of a rule. The format and its arguments describe the violation.
@@ -160,6 +165,9 @@ func (j *judge) tryFailed(t *try, now time.Duration) bool {
 // requestSent records and checks a request that a client sends to a node.
 func (j *judge) requestSent(l *link, req pool.Request, key, now time.Duration) {
 	j.checkPendingRequests(l)
+	if isReader(req.Value) {
+		j.compositeValues[req.Value] = j.readers[readerOwner(req.Value)]
+	}
 	t := j.tries[req.Value]
 	if t != nil && req.RetainAs != "" {
 		j.checkRetainRequest(t)

@@ -58,7 +58,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	}
 	req = w.replaceRetainedValue(req)
 	w.judge.checkCaller(ctx, l, req)
-	key := l.requestKey(withReproducibleTicket(ctx, req))
+	key := l.requestKey(withReproducibleValue(ctx, req))
 	c.maybePause(key, 1)
 	w.mu.Lock()
 	l.countRequest(req, 1)
@@ -113,11 +113,13 @@ func (w *world) replaceRetainedValue(req pool.Request) pool.Request {
 	return req
 }
 
-// withReproducibleTicket returns req with a value that is the same in each replay, if req concerns the wait queue of the
-// permits.
-func withReproducibleTicket(ctx context.Context, req pool.Request) pool.Request {
+// withReproducibleValue returns req with a value that is the same in each replay, if req concerns the wait queue of the
+// permits, or a reader.
+func withReproducibleValue(ctx context.Context, req pool.Request) pool.Request {
 	if strings.HasPrefix(req.Value, ticketOwner) {
 		req.Value = callerOf(ctx).String()
+	} else if isReader(req.Value) {
+		req.Value = readerOwner(req.Value)
 	}
 	return req
 }

@@ -82,10 +82,15 @@ func (s *server) handOver(t time.Duration, args []any) int64 {
 		return s.release(k, req.Value, t)
 	}
 	s.recordRelease(k, t)
-	s.set(lock, to, ttl.Milliseconds(), t)
+	s.reserve(lock, to, ttl, t)
+	return 1
+}
+
+// reserve sets a lock's key for a waiting client.
+func (s *server) reserve(lock int, value string, ttl, t time.Duration) {
+	s.set(lock, value, ttl.Milliseconds(), t)
 	s.keys[lock].reserved = true
 	s.changes[len(s.changes)-1].reserved = true
-	return 1
 }
 
 // retain simulates the script retain.lua.

@@ -28,7 +28,12 @@ const (
 	// released lock must not lead to a second holder, even if a promoted replica still has its key.
 	ruleHandOver = "wrong hand-over"
 
-	// A call for a permit or for several names must succeed if it waits until all faults and all other work have ended.
+	// Readers may hold a lock together, but never at the same time as a writer. A reader's context must be cancelled before
+	// its lock expires.
+	ruleReaders = "writer beside a reader"
+
+	// A reader, or a call for a permit or for several names, must succeed if it waits until all faults and all other work
+	// have ended.
 	ruleDeadlock = "deadlock"
 
 	// If Lock or Extend succeeds, the lock must still be valid when the call returns.
@@ -523,11 +528,13 @@ func (j *judge) checkQueuesEmpty() {
 	}
 }
 
-// checkExclusion checks that two clients never held the same lock at the same time. A violation is not reported if node
-// faults explain it: see judge.excused.
+// checkExclusion checks that two clients never held the same lock at the same time, unless both were readers. A
+// violation is not reported if node faults explain it: see judge.excused.
 func (j *judge) checkExclusion(holds []history.Hold) {
 	for _, o := range history.Overlaps(holds) {
-		if !j.excused(o) {
+		if isReader(o.First.Value) && isReader(o.Second.Value) {
+			j.readerOverlaps++
+		} else if !j.excused(o) {
 			j.report(j.ruleOf(o), "%v", o)
 		} else {
 			j.excusedOverlaps++

@@ -81,6 +81,7 @@ type clientSpec struct {
 	maxHold   time.Duration // the time limit of WithMaxHold; 0: none
 	closes    closePlan
 	composite bool // all cycles of the client have a plan
+	reads     bool // some of these plans are those of readers
 
 	poolSize       int  // the most connections to each node: see connectionPool; 0: no limit
 	limitsRenewals bool // the pools report poolSize through pool.Limited, and not only through pool.Sized
@@ -89,6 +90,9 @@ type clientSpec struct {
 // setsNodeTimeout reports whether the client sets its timeout with WithNodeTimeout. Half of the clients that have a hard
 // limit use the timeout factor of the drop-in instead.
 func (c *clientSpec) setsNodeTimeout() bool { return c.timeout > 0 && c.part%2 == 1 }
+
+// needsHelperKeys reports whether calls of the client fail on a node that refuses helper keys.
+func (c *clientSpec) needsHelperKeys() bool { return c.fenced || c.guard > 0 || c.reads }
 
 // longestDelay returns the longest time between two tries of a Lock.
 func (c *clientSpec) longestDelay() time.Duration {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,8 @@ type key struct {
 	expires int64  // when the key expires, in milliseconds on the server's clock
 
 	reserved bool // the server set the key for a waiting client, which has not yet acquired the lock
+
+	readers *readerSet // nil unless the value is pool.ReadersMarker
 }
 
 type snapshot struct {
@@ -71,6 +74,7 @@ type scriptSet [len(scriptNames)]bool
 var scriptNames = [...]string{
 	"acquire", "extend", "release", "check", "wait", "handover", "retain", "vote+acquire", "vote+wait", "raise+extend", "inspect", "permit",
 	"counterttl+vote+acquire", "counterttl+vote+wait", "counterttl+raise+extend",
+	"join+wait", "stay", "depart+handover", "depart+release",
 }
 
 // scriptHashes are the scripts' hashes, in the order of scriptNames.
@@ -119,6 +123,9 @@ func (s *server) trueTime(ms int64) time.Duration {
 // find returns the key of a lock. If the key has expired, it is deleted first.
 func (s *server) find(lock int, t time.Duration) *key {
 	k := &s.keys[lock]
+	if k.readers != nil {
+		s.expireReaders(k, t)
+	}
 	if k.value != "" && s.milliseconds(t) > k.expires {
 		s.keyGone(*k, s.trueTime(k.expires+1))
 		*k = key{}
@@ -144,12 +151,17 @@ func (s *server) saveSnapshot(t time.Duration) {
 func (s *server) loseData(t time.Duration, data snapshot, byRestart bool) {
 	s.helpers = data.helpers
 	for lock := range s.keys {
-		old := *s.find(lock, t)
+		before := s.find(lock, t).holders()
 		s.keys[lock] = data.keys[lock]
-		if *s.find(lock, t) != old {
-			s.changes = append(s.changes, keyChange{at: t, lock: lock, lost: old.value, byRestart: byRestart})
-			if v := s.keys[lock].value; v != "" {
-				s.changes = append(s.changes, keyChange{at: t, lock: lock, value: v, until: s.trueTime(s.keys[lock].expires), isNew: true})
+		after := s.find(lock, t).holders()
+		for _, k := range before {
+			if !slices.Contains(after, k) {
+				s.changes = append(s.changes, keyChange{at: t, lock: lock, lost: k.value, byRestart: byRestart})
+			}
+		}
+		for _, k := range after {
+			if k.value != "" && !slices.Contains(before, k) {
+				s.changes = append(s.changes, keyChange{at: t, lock: lock, value: k.value, until: s.trueTime(k.expires), isNew: true})
 			}
 		}
 	}
@@ -218,7 +230,14 @@ func (s *server) runScript(t time.Duration, name string, args []any) (any, error
 	if inner, ok := strings.CutPrefix(name, "counterttl+"); ok {
 		return s.withCounterTTL(t, inner, args)
 	}
+	if inner, ok := strings.CutPrefix(name, "depart+"); ok {
+		return s.depart(t, inner, args)
+	}
 	switch name {
+	case "join+wait":
+		return s.join(t, args)
+	case "stay":
+		return s.stay(t, args), nil
 	case "wait":
 		return s.wait(t, args), nil
 	case "handover":

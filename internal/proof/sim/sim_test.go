@@ -14,6 +14,7 @@ var (
 	simFor       = flag.Duration("sim.for", 0, "how long to play random seeds")
 	simSeeds     = flag.Int("sim.seeds", 200, "how many fixed seeds to play, from 1 on")
 	simComposite = flag.Int("sim.composite", -1, "how many fixed seeds with composite calls to play; by default a quarter of -sim.seeds")
+	simReaders   = flag.Int("sim.readers", -1, "how many fixed seeds with readers to play; by default an eighth of -sim.seeds")
 	simSeed      = flag.Uint64("sim.seed", 0, "play only this seed, and print its events")
 	simDrop      = flag.String("sim.drop", "", "parts of -sim.seed to leave out, as printed for a failure")
 	simBrief     = flag.Bool("sim.brief", false, "print only the seed of a failure")
@@ -37,8 +38,12 @@ func TestSim(t *testing.T) {
 	if *simComposite < 0 {
 		*simComposite = *simSeeds / 4
 	}
+	if *simReaders < 0 {
+		*simReaders = *simSeeds / 8
+	}
 	playFixedSeeds(t, "fixed seeds", 0, *simSeeds)
 	playFixedSeeds(t, "fixed seeds with composite calls", firstCompositeSeed, *simComposite)
+	playFixedSeeds(t, "fixed seeds with readers", firstReaderSeed, *simReaders)
 	if t.Failed() || *simFor == 0 {
 		return
 	}
@@ -49,7 +54,9 @@ func TestSim(t *testing.T) {
 	end := time.Now().Add(*simFor)
 	playSeeds(t, fmt.Sprintf("random seeds from %d on", first), func() (uint64, bool) {
 		seed := next.Add(1)
-		if seed%4 == 0 || *simSeeds == 0 && *simComposite > 0 {
+		if seed%8 == 1 || (*simSeeds == 0 && *simReaders > 0) {
+			seed += firstReaderSeed
+		} else if seed%4 == 0 || *simSeeds == 0 && *simComposite > 0 {
 			seed += firstCompositeSeed
 		}
 		return seed, time.Now().Before(end)

@@ -113,9 +113,12 @@ func (w *world) beginFault(f *fault, now time.Duration) {
 		}
 	case evict:
 		s := w.servers[f.node]
-		if s.find(f.lock, now).value != "" {
+		if k := s.find(f.lock, now); k.value != "" {
 			data := snapshot{keys: s.keys, helpers: s.helpers}
 			data.keys[f.lock] = key{}
+			if f.sparesMarker && k.shared() {
+				data.keys[f.lock] = key{value: k.value, expires: k.expires, readers: &readerSet{entries: k.holders(), evicted: true}}
+			}
 			s.loseData(now, data, false)
 			s.queues[f.lock] = nil
 			w.countFault(evict)
@@ -276,6 +279,7 @@ func (w *world) logEvent(now time.Duration, column, format string, args ...any) 
 // legible returns text without the random parts of names and values.
 func legible(text string) string {
 	text = ticketValues.ReplaceAllString(text, ticketOwner)
+	text = readerOwners.ReplaceAllString(text, "$1")
 	return randomParts.ReplaceAllString(channelNames.ReplaceAllString(text, "channel"), "")
 }
 
