@@ -92,6 +92,8 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 		return findInTests(root, overlay, "^Test(Old|ShortCounter)", "./integration/scripts")
 	case byQueueTests:
 		return findInTests(root, overlay, queueTests, "./integration/scripts", "./integration/oldminiredis")
+	case byReaderTests:
+		return findInTests(root, overlay, "Reader|Marker", "./integration/scripts")
 	case byLineTests:
 		return findInTests(root, overlay, "^Test", "./internal/line")
 	case byPoolTests:
@@ -109,12 +111,14 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", "", "", fmt.Errorf("the mutant does not compile:\n%s", out)
 	}
-	ordinary, composite := m.limit, 0
+	ordinary, composite, readers := m.limit, 0, 0
 	if m.needsCompositeCalls() {
 		ordinary, composite = 0, m.limit
+	} else if m.needsReaders() {
+		ordinary, readers = 0, m.limit
 	}
 	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0",
-		fmt.Sprintf("-sim.seeds=%d", ordinary), fmt.Sprintf("-sim.composite=%d", composite))
+		fmt.Sprintf("-sim.seeds=%d", ordinary), fmt.Sprintf("-sim.composite=%d", composite), fmt.Sprintf("-sim.readers=%d", readers))
 	sim.Dir = root
 	out, err := sim.CombinedOutput()
 	var exit *exec.ExitError

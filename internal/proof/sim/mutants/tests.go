@@ -14,8 +14,9 @@ const (
 	byPoolTests
 	byRoundTests
 	byLineTests
-	byQueueTests // the tests of the scripts for the wait queue
-	byRootTests  // the tests of package redlatch, in the root and in internal/proof/behavior
+	byQueueTests  // the tests of the scripts for the wait queue
+	byRootTests   // the tests of package redlatch, in the root and in internal/proof/behavior
+	byReaderTests // the tests of the scripts for readers
 )
 
 // queueTests matches the tests that byQueueTests stands for.

@@ -1,0 +1,60 @@
+package main
+
+import "slices"
+
+// needsReaders reports whether the limit of m counts the seeds with readers, instead of the ordinary seeds.
+func (m *mutant) needsReaders() bool {
+	return slices.ContainsFunc(readerMutants, func(other mutant) bool { return other.name == m.name })
+}
+
+// simulatedReaders is the simulator's version of the readers' scripts.
+const simulatedReaders = "internal/proof/sim/readerset.go"
+
+// readerMutants contains bugs in WithShared. The simulator runs no Lua, so a bug in a script has two mutants. The first one
+// edits the simulated server, and shows that the judge notices the consequences. The second one edits the script.
+var readerMutants = []mutant{
+	{
+		"reader without guard", "a reader does not ask for the restart guard",
+		[]edit{{"pool/readers.go", "req.Guard.Milliseconds()", "min(req.Guard.Milliseconds(), 1)"}}, 2000,
+	},
+	{
+		"readers share a value", "all readers of a process have the same value",
+		[]edit{
+			{"lease.go", "value = readerValue(value)", "first, _ := readerValues.LoadOrStore([2]any{m.locker, m.key}, readerValue(value))\n\t\tvalue = first.(string)"},
+			{"shared.go", "import (\n", "import (\n\t\"sync\"\n"},
+			{"shared.go", "func readerValue(", "var readerValues sync.Map\n\nfunc readerValue("},
+		}, 2000,
+	},
+	{
+		"unguarded reader joins", "a reader joins an outdated marker despite the restart guard",
+		[]edit{{simulatedReaders, "if left > 0 {", "if left > 0 && !k.shared() {"}}, 2000,
+	},
+	{
+		"unguarded reader, Lua", "a reader joins an outdated marker despite the restart guard",
+		[]edit{{"pool/scripts/join.lua", "if left > 0 then", "if left > 0 and not shared then"}}, byReaderTests,
+	},
+	{
+		"first reader frees", "the first reader that leaves releases the lock",
+		[]edit{{simulatedReaders, "if len(others) == 0 {", "if true {"}}, 500,
+	},
+	{
+		"first reader frees, Lua", "the first reader that leaves releases the lock",
+		[]edit{{"pool/scripts/depart.lua", " and not mark()", ""}}, byReaderTests,
+	},
+	{
+		"latest reader's TTL", "the marker lasts only as long as the reader of the latest request",
+		[]edit{{simulatedReaders, "max(marker.expires, e.expires)", "e.expires"}}, 2000,
+	},
+	{
+		"latest reader's TTL, Lua", "the marker lasts only as long as the reader of the latest request",
+		[]edit{{"pool/scripts/readers.lua", "local last = ", "local last = redis.call('ZSCORE', readers, reader) or "}}, byReaderTests,
+	},
+	{
+		"reader revived", "a renewal creates the missing entry of a reader",
+		[]edit{{simulatedReaders, "\tif state == 1 {\n", "\tif state != 0 {\n\t\tstate = 1\n"}}, 2000,
+	},
+	{
+		"reader revived, Lua", "a renewal creates the missing entry of a reader",
+		[]edit{{"pool/scripts/stay.lua", "if expires then\n\tredis", "if state ~= 0 then\n\tredis"}}, byReaderTests,
+	},
+}
