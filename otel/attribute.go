@@ -16,6 +16,7 @@ import (
 type series struct {
 	configuration, lock, node string
 	outcome, errorType        string
+	shared                    bool // false adds no attribute
 }
 
 // attributes returns the common attributes, followed by the attributes of the series.
@@ -32,12 +33,15 @@ func (s series) attributes(common []attribute.KeyValue) []attribute.KeyValue {
 			all = append(all, attribute.String(a.key, a.value))
 		}
 	}
+	if s.shared {
+		all = append(all, attribute.Bool("redlatch.shared", true))
+	}
 	return all
 }
 
 // ofLock returns the metric attributes that identify the lock in e.
 func (c *config) ofLock(e redlatch.Event) series {
-	s := series{configuration: e.Configuration}
+	s := series{configuration: e.Configuration, shared: e.Shared}
 	if c.lockName != nil {
 		s.lock = nameAttribute(c.lockName(e.Name))
 	}

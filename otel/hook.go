@@ -117,7 +117,7 @@ func (h *hook) describe(span trace.Span, e redlatch.Event) {
 	if !span.IsRecording() {
 		return
 	}
-	span.SetAttributes(series{configuration: e.Configuration, lock: nameAttribute(e.Name)}.ended(e).attributes(h.attributes)...)
+	span.SetAttributes(series{configuration: e.Configuration, lock: nameAttribute(e.Name), shared: e.Shared}.ended(e).attributes(h.attributes)...)
 	if e.Fence != 0 {
 		span.SetAttributes(attribute.Int64("redlatch.fence", int64(e.Fence)))
 	}

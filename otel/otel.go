@@ -24,6 +24,7 @@
 //
 //	redlatch.configuration  the nodes of the Locker: majority(#0,#1,#2)
 //	redlatch.lock.name      the name of the lock, only with WithLockName
+//	redlatch.shared         true for a reader (see redlatch.WithShared); absent for a writer
 //	redlatch.outcome        how a call or a hold has ended: see below
 //	redlatch.node           the index of the node
 //	error.type              the reason for a failure: see below
@@ -33,7 +34,8 @@
 //
 // After a failure, a node counts as failing until a call finds that the node works again. That can take a long time if
 // the program rarely uses locks. A lock that is neither extended nor released counts as held until a second after its
-// expiry. Once the work is done, a lock no longer counts as held, even if the servers keep it for WithMinHold.
+// expiry. Once the work is done, a lock no longer counts as held, even if the servers keep it for WithMinHold. Each
+// reader counts as one held lock.
 //
 // # Traces
 //
