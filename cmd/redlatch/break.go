@@ -41,6 +41,8 @@ With --now, break releases the lock at once, although the holder may still work.
 Use --now for a lock that never expires, such as a key that a script has set
 with SETNX.
 
+If readers hold the lock, as with redlatch run --shared, all of them lose it.
+
 With redlatch run --min-hold, a lock can remain after the command has ended.
 Break releases such a lock at once. Another client can then run the command
 again.
@@ -123,6 +125,8 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 		switch {
 		case broken && lock.Retained:
 			printf("%s is no longer retained.\n", display.Text(name))
+		case broken && lock.Shared():
+			printf("%s was released. All its readers have lost the lock.\n", display.Text(name))
 		case broken:
 			printf("%s was released. Its holder was %s.\n", display.Text(name), status.Describe(lock.Owner))
 		}
@@ -148,6 +152,8 @@ func (f *breakFlags) confirm(cmd *cobra.Command, lock status.Lock) error {
 	switch {
 	case lock.Retained:
 		question = "Release it, so that another client can run the command again?"
+	case f.now && lock.Shared():
+		question = "Release it at once, although its readers may still work?"
 	case f.now:
 		question = "Release it at once, although its holder may still work?"
 	}

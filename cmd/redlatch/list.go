@@ -47,7 +47,8 @@ The table has these columns:
     HELD       for how long the holder has held the lock; only for redlatch run
     LEFT       the time until the lock expires, unless it is renewed
     WAITING    the length of the wait queue
-    HOLDER     the host and the process, or the owner that a program has set
+    HOLDER     the host and the process, the owner that a program has set, or
+               the number of readers
 
 List cannot tell the locks of other libraries from other data. So that it shows
 no secrets, it names only a holder that is a process, an address or a short

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -33,7 +34,7 @@ type runFlags struct {
 	expiry, grace     seconds
 	minHold, maxHold  seconds
 	guard, delay      seconds
-	noFence           bool
+	noFence, shared   bool
 	shell             string
 }
 
@@ -50,6 +51,8 @@ redlatch. It runs without a shell, unless you use -c or a script without #!.
 Redlatch forwards the signals INT, TERM, HUP and QUIT to the command. When the
 command has ended, redlatch ends all processes that are left in the group, and
 releases the lock.
+
+` + sharedHelp + `
 
 With --permits K, up to K commands run at the same time. Each permit is a lock
 of its own, with its own fencing tokens and its own --min-hold.
@@ -76,10 +79,10 @@ The environment of the command contains these variables:
 
     REDLATCH_NAME     the name of the lock
     REDLATCH_FENCE    a fencing token: a number that is greater for each new
-                      holder of the lock; not set with --no-fence
+                      holder of the lock; not set with --no-fence or --shared
     REDLATCH_PERMIT   the number of the permit, from 0 to K-1; 0 without
                       --permits
-    REDLATCH_VALUE    the value of the lock's key, which identifies the holder
+    REDLATCH_VALUE    the value that identifies this holder on the servers
     REDLATCH_UNTIL    the time at which the lock expires unless redlatch renews
                       it, in seconds since 1970
 
@@ -125,6 +128,9 @@ longer than --expiry: see the report of redlatch check.
   # Run one migration at a time, even through a failover of a Redis Cluster.
   redlatch run --start-delay 38 schema -- ./migrate.sh
 
+  # Run beside other readers, but never beside a run without -s.
+  redlatch run -s catalog -- ./read.sh
+
   # Run on at most three machines at a time.
   redlatch run --permits 3 export -- ./export.sh
 
@@ -139,6 +145,7 @@ longer than --expiry: see the report of redlatch check.
 	flags.VarP(&f.wait, "wait", "w", "wait for a holder for at most this many `seconds` (default: no limit)")
 	flags.VarP(&integer{&f.conflict, 0, 255}, "conflict-exit-code", "E", "the exit `status` if another client holds the lock")
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
+	flags.BoolVarP(&f.shared, "shared", "s", false, "hold the lock as a reader, together with other readers")
 	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
 	flags.Var(&f.grace, "grace", "end the command by SIGTERM, and by SIGKILL this many `seconds` later")
 	flags.Var(&f.expiry, "expiry", "the lock expires after this many `seconds` unless redlatch renews it")
@@ -151,7 +158,7 @@ longer than --expiry: see the report of redlatch check.
 	recordFlags(flags, valueFlags...)
 	recordFlags(flags, "command")
 	f.connection.add(flags)
-	addFlockFlags(flags)
+	addFlockFlags(flags, &f.shared)
 	addVersionFlag(cmd)
 	return cmd
 }
@@ -171,7 +178,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if version, _ := cmd.Flags().GetBool("version"); version {
 		return printVersion(cmd)
 	}
-	if err := checkFlockFlags(cmd.Flags(), f.permits); err != nil {
+	if err := cmp.Or(f.checkShared(args[0]), checkFlockFlags(cmd.Flags(), f.permits)); err != nil {
 		return err
 	}
 	config, err := f.config(args[0], cmd.Flags().Args())
@@ -249,7 +256,7 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithMaxHold(time.Duration(f.maxHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
 			allowReservedName,
 		},
-		StartDelay: time.Duration(f.delay), NoFence: f.noFence, Watchdog: watchdog,
+		StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared, Watchdog: watchdog,
 	}, nil
 }
 

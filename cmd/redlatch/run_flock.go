@@ -10,9 +10,9 @@ import (
 
 // flockHelp is the part of the manual of redlatch run about the flags of flock(1).
 const flockHelp = `The flags of flock(1) work too: --nb and --nonblocking mean -n, and --timeout
-means -w. The flags -x, -e, --exclusive, -o and --close change nothing, because
-a lock is exclusive by default, and the command does not inherit it. Redlatch
-rejects -s, -u, -F and file descriptors.`
+means -w. A lock is exclusive by default, so -x, -e and --exclusive only
+override an earlier -s. The flags -o and --close change nothing, because the
+command never inherits the lock. Redlatch rejects -u, -F and file descriptors.`
 
 // flockSpellings maps long names of flock(1) to those of redlatch run.
 var flockSpellings = map[string]string{"nb": "nonblock", "nonblocking": "nonblock", "timeout": "wait"}
@@ -25,13 +25,13 @@ var flockSwitches = []struct {
 	{"exclusive", "x", ""},
 	{"e", "e", ""}, // a flag cannot have two shorthands
 	{"close", "o", ""},
-	{"shared", "s", "redlatch has no shared locks: to let K commands run at the same time, use --permits K"},
 	{"unlock", "u", "redlatch releases the lock when the command ends: to release the lock of another process, use redlatch break NAME"},
 	{"no-fork", "F", "redlatch must keep running to renew the lock: leave out -F, since redlatch forwards signals and the exit status"},
 }
 
-// addFlockFlags makes flags accept the flags of flock(1), without listing them in the help.
-func addFlockFlags(flags *pflag.FlagSet) {
+// addFlockFlags makes flags accept the flags of flock(1), without listing them in the help. The flags for an exclusive
+// lock reset shared.
+func addFlockFlags(flags *pflag.FlagSet, shared *bool) {
 	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if own, found := flockSpellings[name]; found {
 			name = own
@@ -41,6 +41,10 @@ func addFlockFlags(flags *pflag.FlagSet) {
 	for _, s := range flockSwitches {
 		flags.BoolP(s.name, s.shorthand, false, "")
 		flags.Lookup(s.name).Hidden = true
+	}
+	for _, name := range []string{"exclusive", "e"} {
+		flag := flags.Lookup(name)
+		flag.Value = exclusive{flag.Value, shared}
 	}
 }
 

@@ -28,6 +28,7 @@ func newStatus() *cobra.Command {
 waiting clients. It does not change the lock.
 
 If the holder is redlatch run, status also shows how long it has held the lock.
+If readers hold the lock, status shows their number, and names the first five.
 
 NAME is an exact name. If it is free and looks like a pattern, such as 'app:*',
 status also names the locks that match. For their details, use redlatch list.
@@ -132,9 +133,9 @@ func (v *printer) watch(ctx context.Context, c *servers.Configuration, names []s
 func withoutTimes(locks []status.Lock) string {
 	var b strings.Builder
 	for _, l := range locks {
-		fmt.Fprintln(&b, l.Verdict, l.Owner, l.Waiting, l.Permits)
+		fmt.Fprintln(&b, l.Verdict, l.Owner, l.Waiting, l.Permits, l.ReaderValues)
 		for _, n := range l.Nodes {
-			fmt.Fprintln(&b, n.Owner, n.Error)
+			fmt.Fprintln(&b, n.Owner, n.Error, n.Readers)
 		}
 	}
 	return b.String()

@@ -44,6 +44,7 @@ type Config struct {
 
 	StartDelay time.Duration // how long to hold the lock before the command starts; not a part of Wait
 	NoFence    bool          // do not ask for a fencing token
+	Shared     bool          // hold the lock as a reader; requires NoFence
 
 	Signals  <-chan os.Signal // the signals that Run forwards to the command
 	Watchdog *exec.Cmd        // starts the watchdog process, which must call [job.Watch]
@@ -98,6 +99,9 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 			}
 		}),
 	}, c.Options...)
+	if c.Shared {
+		options = append(options, redlatch.WithShared())
+	}
 	if !c.NoFence {
 		options = append(options, redlatch.WithFence())
 	}

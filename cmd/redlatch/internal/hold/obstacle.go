@@ -27,12 +27,18 @@ func (w *waiter) obstacle(l status.Lock) string {
 	case w.blocks(endless|w.failing()) && !w.noQuorum():
 		return "its key never expires: see redlatch status, and remove a stale key with redlatch break --now"
 	case l.Verdict != status.Held:
-	case slices.Contains(w.Environment, "REDLATCH_VALUE="+l.Owner):
+	case w.Shared && l.Shared() && !behindWriter(l.Queue): // this reader can join the others
+	case w.startedBy(l.Owner), slices.ContainsFunc(l.ReaderValues, w.startedBy):
 		return "the redlatch run that has started this process holds the lock, and locks are not reentrant"
 	case l.Retained && l.TTL.Duration() > w.Expiry:
-		return fmt.Sprintf("%s, %v", status.Holder(l.Owner), l.TTL)
+		return fmt.Sprintf("%s, %v", l.HeldBy(), l.TTL)
 	}
 	return ""
+}
+
+// startedBy reports whether the value is that of the redlatch run that has started this process.
+func (w *waiter) startedBy(value string) bool {
+	return slices.Contains(w.Environment, "REDLATCH_VALUE="+value)
 }
 
 // guardLeft returns how long the restart guard leaves too few servers to grant the lock. It returns 0 if the guard is

@@ -154,9 +154,9 @@ func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
 	}
 	switch {
 	case l.Retained:
-		text += fmt.Sprintf(": %s, %v", status.Holder(l.Owner), l.TTL)
+		text += fmt.Sprintf(": %s, %v", l.HeldBy(), l.TTL)
 	case l.Verdict == status.Held:
-		text += fmt.Sprintf(": %s for at least %s", status.Holder(l.Owner), wording.Duration(heldFor.Round(time.Second)))
+		text += fmt.Sprintf(": %s for at least %s", l.HeldBy(), wording.Duration(heldFor.Round(time.Second)))
 	case w.guardLeft() > 0:
 		text += ": the restart guard ends in " + wording.Duration(w.guardLeft().Round(time.Second))
 	case w.Permits > 1:
@@ -168,7 +168,16 @@ func (w *waiter) describe(l status.Lock, heldFor time.Duration) string {
 	case position > 1:
 		text += fmt.Sprintf("; number %d in the queue", position)
 	}
+	if w.Shared && behindWriter(l.Queue) {
+		text += ", behind a writer"
+	}
 	return text
+}
+
+// behindWriter reports whether this process is in the wait queue, and a writer waits before it.
+func behindWriter(queue []status.Waiter) bool {
+	before := queue[:max(0, positionIn(queue)-1)]
+	return slices.ContainsFunc(before, func(waiter status.Waiter) bool { return !waiter.Shared })
 }
 
 // positionIn returns the position of this process in a wait queue, counted from 1, or 0 if the process is not in the

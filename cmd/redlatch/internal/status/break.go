@@ -21,11 +21,16 @@ func extraTTL(c *servers.Configuration) time.Duration { return max(5*time.Second
 // lock, and the lock expires a little later. The options apply to the release.
 func Break(ctx context.Context, c *servers.Configuration, l Lock, now bool, options ...redlatch.Option) error {
 	value := l.Owner
-	if !now {
+	// Later readers use the same marker, so a repeated release of the marker could end their lock. A unique value
+	// replaces it first, which is possible only if the key has a known expiry.
+	if !now || (l.Shared() && l.TTL > 0) {
 		value = owner.NewSource("redlatch break on " + owner.Process()).Next()
 		ttl, err := forceRelease(ctx, c, l, value)
 		if err != nil {
 			return err
+		}
+		if now {
+			ttl = 0
 		}
 		select {
 		case <-time.After(ttl):

@@ -24,17 +24,19 @@ type Row struct {
 	TTL        TTL            `json:"left_ms,omitempty"`
 	Age
 	Waiting int `json:"waiting"`
+	Readers int `json:"readers,omitempty"`
 }
 
 // Foreign reports whether the key of r names no holder. It can be a lock of another program, or other data.
 func (r Row) Foreign() bool { return r.Unnamed() && !r.Retained }
 
-// Unnamed reports whether r is held or retained, but does not name a holder.
-func (r Row) Unnamed() bool { return r.Verdict == Held && r.Holder == "" }
+// Unnamed reports whether r is held or retained, but has neither a named holder nor readers.
+func (r Row) Unnamed() bool { return r.Verdict == Held && r.Holder == "" && !r.Shared() }
 
 // Redact removes the parts of the key's value that might be a secret.
 func (r *Row) Redact() {
 	switch visibility := owner.InListing(r.Owner); {
+	case r.Shared():
 	case r.Holder == "", visibility == owner.Hidden:
 		r.Owner, r.Holder = "", ""
 	case visibility == owner.TextOnly:
@@ -92,7 +94,7 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 		}
 		l.Rows = append(l.Rows, Row{
 			Name: name, Verdict: lock.Verdict, Owner: lock.Value, Holder: holderOf(lock), Retained: isRetained(lock.Value),
-			TTL: ttlOf(lock.TTL), Age: ageOf(lock, tokens, now), Waiting: lock.Waiting,
+			TTL: ttlOf(lock.TTL), Age: ageOf(lock, tokens, now), Waiting: lock.Waiting, Readers: lock.Readers,
 		})
 	}
 	slices.SortFunc(l.Rows, func(a, b Row) int { return strings.Compare(a.Name, b.Name) })

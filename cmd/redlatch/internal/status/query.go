@@ -23,7 +23,7 @@ func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
 
 func ask(ctx context.Context, c *servers.Configuration, request servers.Request[pool.Record]) []servers.Reply[pool.Record] {
 	return servers.Ask(ctx, c, request, func(replies []servers.Reply[pool.Record]) bool {
-		return judge(c, replies).Verdict.Decided()
+		return judge(c, replies).Settled()
 	})
 }
 

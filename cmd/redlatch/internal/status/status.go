@@ -2,6 +2,7 @@
 package status
 
 import (
+	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
@@ -35,6 +36,9 @@ type Lock struct {
 	Age
 	Permits int      `json:"other_permits,omitempty"` // if the lock is free, how many of its other permits are held
 	Matches *Matches `json:"matches,omitempty"`       // see Search
+
+	Readers      int      `json:"readers,omitempty"` // how many readers hold the lock
+	ReaderValues []string `json:"-"`                 // their values, sorted
 }
 
 // A Node is the answer of one server.
@@ -44,22 +48,31 @@ type Node struct {
 	Held   bool   `json:"held"`
 	Owner  string `json:"owner,omitempty"` // the value of the key on this server
 	TTL    TTL    `json:"left_ms,omitempty"`
+
+	Readers int `json:"readers,omitempty"` // how many readers have an entry on this server
 }
 
 // A Waiter is a client that waits for the lock.
 type Waiter struct {
 	Owner  string `json:"owner"`
 	Waited int64  `json:"waited_ms"`
+	Shared bool   `json:"shared,omitempty"` // the client is a reader
 }
 
 // judge derives the verdict on a lock from the replies of the servers.
 func judge(c *servers.Configuration, replies []servers.Reply[pool.Record]) survey.Lock {
+	return survey.Judge(c.Rule(), entriesOf(replies))
+}
+
+// entriesOf converts the replies of the servers for package survey.
+func entriesOf(replies []servers.Reply[pool.Record]) []survey.Reply[pool.Entry] {
 	entries := make([]survey.Reply[pool.Entry], len(replies))
 	for i, reply := range replies {
 		r := reply.Value
-		entries[i] = survey.Reply[pool.Entry]{Value: pool.Entry{Held: r.Held, Value: r.Owner, TTL: r.TTL}, Err: reply.Err}
+		entry := pool.Entry{Held: r.Held, Value: r.Owner, TTL: r.TTL, Readers: pool.NewReaderIDs(r.Readers)}
+		entries[i] = survey.Reply[pool.Entry]{Value: entry, Err: reply.Err}
 	}
-	return survey.Judge(c.Rule(), entries)
+	return entries
 }
 
 // lockOf derives the state of a lock from the replies of the servers.
@@ -75,7 +88,7 @@ func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.
 		if judged.Verdict == Free {
 			l.Permits = max(l.Permits, r.Permits)
 		}
-		l.Nodes[i] = Node{Server: c.Servers[i].Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r.TTL)}
+		l.Nodes[i] = Node{Server: c.Servers[i].Name, Held: r.Held, Owner: r.Owner, TTL: ttlOf(r.TTL), Readers: len(r.Readers)}
 		if reply.Err != nil {
 			l.Nodes[i].Error = servers.ErrorText(reply.Err)
 		}
@@ -84,11 +97,12 @@ func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.
 		}
 		l.Waiting, l.Queue = r.Waiting, nil
 		for _, w := range r.Queue {
-			l.Queue = append(l.Queue, Waiter{w.Value, w.Waited.Milliseconds()})
+			l.Queue = append(l.Queue, Waiter{w.Value, w.Waited.Milliseconds(), strings.HasSuffix(w.Value, pool.ReaderSuffix)})
 		}
 	}
 	l.Verdict, l.Owner, l.TTL, l.Retained = judged.Verdict, judged.Value, ttlOf(judged.TTL), isRetained(judged.Value)
 	l.Line, l.Holder, l.Age = l.Queue, holderOf(judged), ageOf(judged, tokens, time.Now())
+	l.Readers, l.ReaderValues = judged.Readers, readerValues(c, replies)
 	return l
 }
 

@@ -68,7 +68,7 @@ func TestText(t *testing.T) {
 	l := Lock{
 		Name: "night", Verdict: Held, Owner: holder, TTL: 12340, Waiting: 7,
 		Nodes: []Node{{Server: "a:1", Held: true, Owner: holder, TTL: 12340}, {Server: "bb:1"}, {Server: "c:1", Error: "refused"}},
-		Queue: []Waiter{{"short", 1500}, {"another program's value", 0}, {"x", 0}, {"x", 0}, {"x", 0}, {"x", 0}},
+		Queue: []Waiter{{Owner: "short", Waited: 1500}, {Owner: "another program's value"}, {Owner: "x"}, {Owner: "x"}, {Owner: "x"}, {Owner: "x"}},
 	}
 	want := `night: held by web-1, process 42 (ABCDEFGH...), 12.3s left
   a:1   held by web-1, process 42 (ABCDEFGH...), 12.3s left

@@ -58,6 +58,8 @@ func (r Row) holderText(values bool) string {
 	switch {
 	case r.Verdict != Held:
 		return "no client has a majority"
+	case r.Shared():
+		return readersText(r.Readers)
 	case r.Retained:
 		return retainedAfter + r.who()
 	case r.Foreign() && values:

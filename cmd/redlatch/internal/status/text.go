@@ -7,9 +7,10 @@ import (
 
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/pool"
 )
 
-// maxShown is the maximum number of waiting clients that String lists.
+// maxShown is the maximum number of readers, and of waiting clients, that String lists.
 const maxShown = 5
 
 // String describes the state of the lock in several lines. The lines name the holder and the waiting clients. If there
@@ -18,9 +19,9 @@ func (l Lock) String() string {
 	var b strings.Builder
 	switch name := display.Text(l.Name); {
 	case l.Verdict == Held && l.Held != nil:
-		fmt.Fprintf(&b, "%s: %s, %v, acquired %s ago%s\n", name, Holder(l.Owner), l.TTL, wording.Duration(l.Age.Duration()), l.startText())
+		fmt.Fprintf(&b, "%s: %s, %v, acquired %s ago%s\n", name, l.HeldBy(), l.TTL, wording.Duration(l.Age.Duration()), l.startText())
 	case l.Verdict == Held:
-		fmt.Fprintf(&b, "%s: %s, %v\n", name, Holder(l.Owner), l.TTL)
+		fmt.Fprintf(&b, "%s: %s, %v\n", name, l.HeldBy(), l.TTL)
 	case l.Permits > 0:
 		fmt.Fprintf(&b, "%s: permit 0 is free, but other permits are held: use redlatch list\n", name)
 	case l.looksLikePattern():
@@ -41,8 +42,13 @@ func (l Lock) String() string {
 			fmt.Fprintf(&b, "  %-*s  %s\n", width, n.Server, n.answer())
 		}
 	}
+	b.WriteString(l.readerLines())
 	for i, w := range l.Queue[:min(len(l.Queue), maxShown)] {
-		fmt.Fprintf(&b, "  %d. waiting for %s: %s\n", i+1, wording.Duration(time.Duration(w.Waited)*time.Millisecond), Describe(w.Owner))
+		mode := ""
+		if w.Shared {
+			mode = " as a reader"
+		}
+		fmt.Fprintf(&b, "  %d. waiting for %s%s: %s\n", i+1, wording.Duration(time.Duration(w.Waited)*time.Millisecond), mode, Describe(w.Owner))
 	}
 	if more := l.Waiting - maxShown; more > 0 {
 		fmt.Fprintf(&b, "  and %d more\n", more)
@@ -58,15 +64,21 @@ func (n Node) answer() string {
 	case !n.Held:
 		return "free"
 	}
-	return fmt.Sprintf("%s, %v", Holder(n.Owner), n.TTL)
+	return fmt.Sprintf("%s, %v", heldBy(n.Owner, n.Readers), n.TTL)
 }
 
 const retainedAfter = "retained after the work of "
 
-// Holder describes the holder of a lock, such as "held by web-1, process 42 (Pf2iQm3k...)". The argument is the value
-// of the lock's key. If the work is done but WithMinHold keeps the lock taken, the text names the last holder, as in
-// "retained after the work of web-1, process 42 (Pf2iQm3k...)".
-func Holder(value string) string {
+// HeldBy describes the holder of the lock, such as "held by web-1, process 42 (Pf2iQm3k...)" or "held by 3 readers". If
+// the work is done but WithMinHold keeps the lock taken, the text names the last holder, as in "retained after the work
+// of web-1, process 42 (Pf2iQm3k...)".
+func (l Lock) HeldBy() string { return heldBy(l.Owner, l.Readers) }
+
+// heldBy implements [Lock.HeldBy] for the value of a key.
+func heldBy(value string, readers int) string {
+	if value == pool.ReadersMarker {
+		return "held by " + readersText(readers)
+	}
 	if isRetained(value) {
 		return retainedAfter + Describe(value)
 	}

@@ -29,6 +29,7 @@ var words = strings.NewReplacer(
 	"WithNodeTimeout", "--node-timeout",
 	"WithNoWait", "--nonblock",
 	"WithPermits", "--permits",
+	"WithShared", "--shared",
 
 	`as WithPrefix("app:{redlatch}:") does`, "as in 'app:{redlatch}:job'", // the command has no prefix
 	"use a Sentinel client with the name of the master", "name its master in the URL: redis://host:port?master_name=NAME",
