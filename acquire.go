@@ -28,6 +28,7 @@ func (m *Mutex) acquire(ctx context.Context, tries int) (l *lease, waited bool, 
 		return nil, false, err
 	}
 	q := m.request(pool.Acquire, l) // a plain SET NX, which usually succeeds
+	q.Explain = m.shared            // a reader runs a script in any case
 	if q.Decides = tries == 1; !q.Decides {
 		m.expectRetry(&q, m.maxWait)
 	}

@@ -98,8 +98,8 @@ func (m *Mutex) acquirePermit(ctx context.Context, tries int) (*lease, bool, err
 	return c.result(m.locker.line.WaitForPermit(ctx, c, s))
 }
 
-// connections returns how many goroutines may ask for one lock at a time, for permits or as readers. They must leave
-// connections for renewals and for the application.
+// connections returns how many waiting goroutines may ask for one lock at a time, for permits or as readers. They must
+// leave connections for renewals and for the application.
 func (l *servers) connections() int {
 	if limit := l.renewals.Gate.Limit; limit > 0 {
 		return max(1, limit/2, limit-max(limit/4, 4))

@@ -22,7 +22,7 @@ import (
 func WithShared() Option { return func(m *Mutex) { m.shared = true } }
 
 // maxReaderSeats limits the readers of one Locker and lock that take their turn at the same time. If a writer comes first,
-// each of them stays in the wait queues of the servers.
+// each of them stays in the wait queues of the servers, but only the first one keeps asking.
 const maxReaderSeats = 256
 
 var (

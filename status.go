@@ -39,8 +39,8 @@ type Status struct {
 	// expires.
 	TTL time.Duration
 
-	// Waiting is the length of the wait queue on the servers. All waiting goroutines of a Locker take one place, but
-	// readers take at least one place of their own.
+	// Waiting is the length of the wait queue on the servers. All waiting goroutines of a Locker take one place. If the
+	// lock has readers, the goroutines can take more places.
 	Waiting int
 
 	// Readers is how many readers hold the lock: see [WithShared]. Owner is then empty, and TTL is that of the last reader.

@@ -56,8 +56,7 @@ func (w *waitingCall) wait(ctx context.Context, tries int, first *line.Outcome) 
 		CustomDelays: m.hasCustomDelays(), KeepsValue: m.generatesValues(), Shares: m.yieldsToPollers(), Random: m.machine.N,
 	}
 	if m.shared {
-		w.span = line.SpanOf(context.Background(), elapsed) // readers cannot overload a lock, so deadlines never change their order
-		s.Span, s.Readers = w.span, min(maxReaderSeats, m.locker.connections())
+		s.Readers = min(maxReaderSeats, m.locker.connections())
 	}
 	if m.reusesValues() { // other clients may use the same value, so the value cannot identify a client in the queue
 		return w.result(m.locker.line.Poll(ctx, w, s))

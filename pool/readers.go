@@ -47,10 +47,10 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script("f3b8ed4d585844af283ef94f929c82671ae4b8da", around(waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
-	stayScript           = script("2a5a9c7973576f264fbc7529c950c7f42d4c425c", replicaText+readersText+stayText)
-	departHandoverScript = script("9f005c88a6b1ccb23a13887e4e05c04bcfa1976b", around(unawaitedText+deadlineText+handoverText, replicaText+readersText, departText))
-	departReleaseScript  = script("2bc57ee770528b3c091098e67830ee09edc58678", around(releaseText, replicaText+readersText, departText))
+	joinScript           = script("46587f7e0c9bedaaa50a718b97297e605315dfde", around(waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
+	stayScript           = script("cef1b7a3e9d67c90d3ef91e934644c816a0a7dac", replicaText+readersText+stayText)
+	departHandoverScript = script("195bb232bc5ad53e7df862cae5562fbb9a9ae2e9", around(unawaitedText+deadlineText+handoverText, replicaText+readersText, departText))
+	departReleaseScript  = script("a9c71199e7f7d58b6e59340da833e63b8819fad4", around(releaseText, replicaText+readersText, departText))
 )
 
 // readerCommand selects the script for a reader's request, and appends the arguments that follow the value.

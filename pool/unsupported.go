@@ -51,6 +51,8 @@ func (c *call) whyRefused(err error) error {
 		return quarantined(err)
 	case refusedWith(err, "UNGUARDED"):
 		return &unsupported{err, "use another server, or " + useDelay}
+	case refusedWith(err, "NOTATOMIC"):
+		return &unsupported{err, "WithShared needs miniredis 2.16.0 or later, or package pool/memory"}
 	case needs&withGuard != 0 && spansSlots(err):
 		return &unsupported{
 			message.Errorf("pool: on a Redis Cluster, the restart guard requires the hash tag {redlatch} in the name of the lock: %w", err),

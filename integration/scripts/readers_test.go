@@ -113,6 +113,18 @@ func TestReaderWithoutPermission(t *testing.T) {
 	}
 }
 
+func TestWorkOfAReaderDoesNotGrowWithPollingReaders(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		for i := range 500 {
+			w.ZAdd(queueKey, bubbleStart-1, fmt.Sprint(" ", i, pool.ReaderSuffix))
+		}
+		w.wantsState(pool.Yes, asReader(pool.Acquire, "new"))
+		if got := len(w.Commands()); got > 50 {
+			w.Errorf("the script has run %d commands, want at most 50", got)
+		}
+	})
+}
+
 // The tests of the lock's behavior use package memory, so the scripts must answer like that package.
 func TestReaderScriptsAgreeWithMemory(t *testing.T) {
 	for seed := range uint64(8) {

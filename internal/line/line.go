@@ -1,7 +1,7 @@
 // Package line contains the code that waits for locks. Within a process, the goroutines that wait for the same lock
 // form a queue. Only those that have a seat in this queue also join the wait queues on the lock servers, which are called
 // nodes. A plain lock has one seat, and a lock with permits has at most one for each permit. Readers have a queue of
-// their own, with one seat until it is their turn.
+// their own, which has one seat until one of them acquires the lock.
 //
 // [waiter.run] is the only loop that waits. Each [kind] of waiting tells it when the next request is due.
 //
@@ -58,8 +58,8 @@ func (l *Line) Busy(name string) bool { return l.contended(name) || l.queue.has(
 // Awaited reports whether goroutines of the Locker wait for a lock with the given name.
 func (l *Line) Awaited(name string) bool { return l.queue.has(name) }
 
-// Released is called after the Locker has released the lock with the given value. If a goroutine of the Locker polls for
-// this lock, it asks the nodes at once.
+// Released is called after the Locker has released the lock with the given value. If a writer of the Locker polls for
+// a key with this value, the writer asks the nodes at once.
 func (l *Line) Released(value string) { l.queue.released(value) }
 
 // Close ends the subscriptions that no other Locker uses. After that, this Line begins no new subscription.

@@ -1,6 +1,7 @@
 package line
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -158,7 +159,7 @@ func (q *processQueue) turnOf(p *place) turn {
 func holderOf(t *round.Tally) string {
 	for _, a := range t.Answers {
 		if a.Owner == pool.ReadersMarker {
-			return a.Next
+			return cmp.Or(a.Next, a.Owner)
 		}
 		if a.Owner != "" {
 			return a.Owner
@@ -175,6 +176,7 @@ func (q *processQueue) recordValues(p *place, values ...string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.regroup()
+	p.behindReaders = slices.Contains(values, pool.ReadersMarker)
 	for _, value := range values {
 		q.remember(p.queue, value)
 	}
@@ -223,13 +225,15 @@ func (q *processQueue) leave(p *place, won bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if l := p.queue; won {
-		l.fillSeats(p.Readers+1, overload{}, time.Now()) // p still has its seat
 		l.patientsTurn = q.overloads.of(l.name).presses(p.Span)
 		if l.patientsTurn {
 			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())
 		}
 	}
 	q.remove(p)
+	if won && p.Readers > 0 {
+		p.queue.callReaders(p.Readers, q.overloads.of(p.Name))
+	}
 }
 
 // remove removes the place from its queue. The caller holds mu.

@@ -43,7 +43,7 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 	if first != nil {
 		k.adopt(first)
 	}
-	if l.queue.ambiguous(ctx, s.queueName()) {
+	if w.last.Answers == nil && l.queue.ambiguous(ctx, s.queueName()) {
 		if done, err := k.findHolder(ctx); done {
 			return err
 		}
@@ -190,6 +190,9 @@ func (k *queued) try(ctx context.Context) (done bool, err error) {
 func (k *queued) next() plan {
 	if k.view.at.IsZero() {
 		return plan{at: atOnce}
+	}
+	if !k.turn.first { // the first reader of the process watches the lock for the others
+		return plan{at: k.view.soon}
 	}
 	at := k.view.next(k.Expiry, k.CustomDelays)
 	if k.Shares {

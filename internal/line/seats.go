@@ -47,6 +47,8 @@ type place struct {
 	list  *places       // the list of queue that contains the place; nil after the place was removed
 	entry *list.Element // in list
 	rank  time.Time     // see turn.rank
+
+	behindReaders bool // the goroutine is a writer, and readers held the lock at its latest request
 }
 
 // A turn tells a goroutine what it may do.
@@ -97,9 +99,10 @@ func (p *place) setRank(rank time.Time) {
 	}
 }
 
-// stale reports whether the goroutine must give way to others.
+// stale reports whether the goroutine must give way to others. A writer that waits for readers stays, because further
+// readers would enter at once, and the next writer would have to wait for them.
 func (p *place) stale(o overload, now time.Time) bool {
-	return o.presses(p.Span) && !p.KeepsValue && !now.Before(p.Span.halfway())
+	return o.presses(p.Span) && !p.KeepsValue && !p.behindReaders && !now.Before(p.Span.halfway())
 }
 
 func (l *lockQueue) len() int { return l.seated.Len() + l.patient.Len() + l.fresh.Len() + l.late.Len() }
@@ -150,6 +153,14 @@ func (l *lockQueue) fillSeats(seats int, o overload, now time.Time) {
 		}
 		l.seat(next, o)
 	}
+}
+
+// callReaders makes up to the given number of readers ask the nodes, because one of them has acquired the lock.
+func (l *lockQueue) callReaders(seats int, o overload) {
+	for p := l.seated.first(); p != nil; p = p.next() {
+		signal(p.prompt)
+	}
+	l.fillSeats(seats, o, time.Now())
 }
 
 func (l *lockQueue) replaceStale(o overload, now time.Time) {

@@ -30,53 +30,58 @@ func (e Entry) reads() bool { return strings.HasSuffix(e.Value, pool.ReaderSuffi
 
 // WriterBefore returns the value of a writer that waits before the reader of req, or "". It removes dead clients on its way.
 func (q *Queue) WriterBefore(s Server, req pool.Request) string {
-	for _, e := range *q {
-		switch {
+	for place := 0; place < min(len(*q), reach); {
+		switch e := (*q)[place]; {
 		case e.Value == req.Value, e.since.After(s.Now.Add(-req.Waited)):
 			return ""
-		case q.dead(s, e):
+		case !e.polls() && !s.Subscribed(e.Inbox):
 			q.remove(e.Member())
-		case !e.reads():
+		case e.polls() && place == 0 && q.stoppedPolling(s.Now):
+			q.removeFunc(Entry.polls)
+		case e.reads():
+			place++
+		default:
 			return e.Value
 		}
 	}
 	return ""
 }
 
-// dead reports whether a client is known to be gone. If the first client polls and has no deadline, it receives one.
-func (q *Queue) dead(s Server, e Entry) bool {
-	switch {
-	case !e.polls():
-		return !s.Subscribed(e.Inbox)
-	case e.Member() != q.First():
-		return false
-	case e.deadline.IsZero():
-		q.setDeadline(s.Now, pool.Overdue+grace, true)
-		return false
+// stoppedPolling reports whether the first client has missed its deadline. A client without a deadline receives one.
+func (q *Queue) stoppedPolling(now time.Time) bool {
+	if (*q)[0].deadline.IsZero() {
+		q.setDeadline(now, pool.Overdue+grace, true)
 	}
-	return e.deadline.Sub(s.Now) < time.Millisecond
+	return (*q)[0].deadline.Sub(now) < time.Millisecond
 }
 
-// TakeFirst removes and notifies the first client, for which the caller then reserves the lock. It returns the client's value.
+// TakeFirst removes and notifies the first client, for which the caller then reserves the lock. It returns the client's
+// value. If that client polls, TakeFirst removes all clients that poll.
 func (q *Queue) TakeFirst(s Server) string {
 	first := (*q)[0]
-	q.take(s, first)
+	if first.polls() {
+		q.removeFunc(Entry.polls)
+	} else {
+		q.take(s, first)
+	}
 	return first.Value
 }
 
-// take removes a client, and reports whether the client has received a notification.
+// take removes a client that listens, and reports whether the client has received a notification.
 func (q *Queue) take(s Server, e Entry) bool {
 	q.remove(e.Member())
-	return !e.polls() && s.Publish(e.Inbox, e.Value) > 0
+	return s.Publish(e.Inbox, e.Value) > 0
 }
 
 // Invite reserves entries in r for the readers that listen before the first writer, and notifies them.
 func (q *Queue) Invite(s Server, r Readers) {
-	for _, e := range *q {
-		if !e.reads() {
+	for place := 0; place < min(len(*q), reach); {
+		switch e := (*q)[place]; {
+		case !e.reads():
 			return
-		}
-		if !e.polls() && q.take(s, e) && r[e.Value].IsZero() {
+		case e.polls():
+			place++
+		case q.take(s, e) && r[e.Value].IsZero():
 			r[e.Value] = s.Now.Add(pool.Reservation)
 		}
 	}

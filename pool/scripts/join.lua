@@ -11,6 +11,7 @@
 
 local guard = tonumber(ARGV[7])
 local queue = #KEYS == (guard > 0 and 4 or 3) and KEYS[2]
+local reach = 16 -- the script looks past fewer waiting readers than this, to limit its work
 
 -- at returns the member at a place of the queue, counted from 0, with its inbox, its value and its score.
 local function at(place)
@@ -23,6 +24,16 @@ end
 
 local function reads(value)
 	return string.sub(value, -7) == '+reads='
+end
+
+-- removePollers removes all clients that poll, so that dead ones do not cost a turn each. Live clients regain their
+-- places with their next poll.
+local function removePollers()
+	for _, member in ipairs(redis.call('ZRANGE', queue, 0, -1)) do
+		if string.sub(member, 1, 1) == ' ' then
+			redis.call('ZREM', queue, member)
+		end
+	end
 end
 
 -- stoppedPolling reports whether the first member has missed its deadline. A member without a deadline receives one, which
@@ -38,12 +49,14 @@ end
 -- writerBefore returns the value of a writer that waits before the client, or nil. It removes dead clients on its way.
 local function writerBefore()
 	local place, since = 0, time[1] * 1000000 + time[2] - ARGV[4]
-	while true do
+	while place < reach do
 		local member, inbox, value, score = at(place)
 		if not member or value == reader or score > since then
 			return nil
-		elseif (inbox ~= '' and unsubscribed(inbox)) or (inbox == '' and place == 0 and stoppedPolling(member, score)) then
+		elseif inbox ~= '' and unsubscribed(inbox) then
 			redis.call('ZREM', queue, member)
+		elseif inbox == '' and place == 0 and stoppedPolling(member, score) then
+			removePollers()
 		elseif reads(value) then
 			place = place + 1
 		else
@@ -54,14 +67,18 @@ end
 
 -- take removes a member for which the lock is about to be reserved. It returns the number of notified clients.
 local function take(member, inbox, value)
+	if inbox == '' then
+		removePollers()
+		return 0
+	end
 	redis.call('ZREM', queue, member)
-	return inbox ~= '' and redis.pcall('PUBLISH', inbox, value) or 0
+	return redis.pcall('PUBLISH', inbox, value)
 end
 
 -- invite reserves entries for the readers before the first writer, and notifies them. Readers that poll join by themselves.
 local function invite()
 	local place = 0
-	while true do
+	while place < reach do
 		local member, inbox, value = at(place)
 		if not member or not reads(value) then
 			return

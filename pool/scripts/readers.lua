@@ -8,7 +8,7 @@
 -- A replica replies with an error: see replica.lua.
 
 if not atomic then
-	return redis.error_reply('ERR this server runs other commands in the middle of a script')
+	return redis.error_reply('NOTATOMIC this server runs other commands in the middle of a script')
 end
 
 local marker, readers, reader = 'redlatch:readers', KEYS[#KEYS], ARGV[1]
