@@ -90,7 +90,7 @@ func (s *site) enqueue(v version) {
 // queue returns the members of the lock's wait queue, whose key depends on the version.
 func (s *site) queue(node *servers.Server) (members []string) {
 	for _, key := range s.list(node, "KEYS", "*job*") {
-		if s.text(node, "TYPE", key) == "zset" {
+		if key != readersKey && s.text(node, "TYPE", key) == "zset" {
 			members = append(members, s.list(node, "ZRANGE", key, 0, -1)...)
 		}
 	}
