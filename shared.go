@@ -11,7 +11,7 @@ import (
 //
 // A reader waits behind a writer that began to wait earlier, even while other readers hold the lock. With [WithNoWait], the
 // reader then fails with [ErrTaken]. Readers that are next in line acquire the lock together. A writer that does not use the
-// wait queue, such as redsync, can starve beside readers that overlap all the time.
+// wait queue, such as redsync, can starve beside readers that overlap all the time: see docs/formats.md.
 //
 // The option works with [Locker.Do], [Locker.Hold], [Locker.DoAll] and [Locker.HoldAll]. [Locker.Lead], [Mutex.Lock],
 // [Mutex.TryLock] and [Held.Detach] return [ErrConfig]. So do calls with several permits, [WithFence], [WithMinHold] or

@@ -10,7 +10,7 @@ func (m *mutant) needsReaders() bool {
 // simulatedReaders is the simulator's version of the readers' scripts.
 const simulatedReaders = "internal/proof/sim/readerset.go"
 
-// readerMutants contains bugs in WithShared. The simulator runs no Lua, so a bug in a script has two mutants. The first one
+// readerMutants contains bugs in WithShared. The simulator runs no Lua, so a bug in a script can have two mutants. The first
 // edits the simulated server, and shows that the judge notices the consequences. The second one edits the script.
 var readerMutants = []mutant{
 	{
@@ -56,5 +56,41 @@ var readerMutants = []mutant{
 	{
 		"reader revived, Lua", "a renewal creates the missing entry of a reader",
 		[]edit{{"pool/scripts/stay.lua", "if expires then\n\tredis", "if state ~= 0 then\n\tredis"}}, byReaderTests,
+	},
+	{
+		"reader without the set", "a reader joins a marker whose set was evicted, and then frees the lock",
+		[]edit{{"pool/scripts/readers.lua", "redis.call('ZRANGE', readers, 0, 0)[1] ~= nil and holder", "redis.call('ZRANGE', readers, 0, 0) and holder"}}, byReaderTests,
+	},
+	{
+		"broken reader returns", "the first reader does not empty the set",
+		[]edit{{"pool/scripts/join.lua", "if not shared then", "if false then"}}, byReaderTests,
+	},
+	{
+		"dead reader stays", "a reader that has expired still counts",
+		[]edit{{"pool/scripts/readers.lua", "'(%.0f', now", "'(%.0f', 0"}}, byReaderTests,
+	},
+	{
+		"readers starve writers", "a reader overtakes a waiting writer",
+		[]edit{{"pool/scripts/join.lua", "if writer then", "if false then"}}, byReaderTests,
+	},
+	{
+		"readers not invited", "a reader does not notify the readers behind it",
+		[]edit{{"pool/scripts/join.lua", "\tinvite()\n", ""}}, byReaderTests,
+	},
+	{
+		"readers one by one", "the readers of a process enter one after the other",
+		[]edit{{"internal/line/queue.go", "won && p.Readers > 0", "false"}}, byRootTests,
+	},
+	{
+		"readers starve the drop-in", "the drop-in takes the marker for a value of redsync, and leaves the queue",
+		[]edit{{"internal/line/share.go", "a.Owner == pool.ReadersMarker", "a.Owner == pool.ReaderSuffix"}}, byRootTests,
+	},
+	{
+		"writer yields to readers", "a pressed writer gives up its place while it waits for readers",
+		[]edit{{"internal/line/seats.go", " && !p.behindReaders", ""}}, byRootTests,
+	},
+	{
+		"reader not restored", "a reader cannot regain a node while a writer waits",
+		[]edit{{"internal/round/lane.go", "req.Waited = seniority", ""}}, byRootTests,
 	},
 }
