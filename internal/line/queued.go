@@ -25,6 +25,8 @@ type queued struct {
 	claim  *round.Claim // nil if the next request needs a new value
 	splits int          // how often in a row the vote was split
 
+	yielded time.Time // when a reader last gave up its rank after a split vote, or the zero time
+
 	holder      string    // the value of the holder in the latest answers
 	holderSince time.Time // when the nodes first reported that value
 }
@@ -135,7 +137,7 @@ func (k *queued) request() round.Request {
 	q.ReportNext = len(k.line.nodes.All) > 1
 	q.Listens = !k.line.polled(k.Name) // each node clears this field unless it has a subscription
 	q.Decides = k.tries.isLast()
-	q.Waited = k.claimedWait()
+	q.Waited = min(k.claimedWait(), time.Since(k.yielded))
 	if q.Waited >= pool.Overdue {
 		q.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
 	}

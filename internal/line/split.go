@@ -77,10 +77,13 @@ func (k *queued) resolve(ctx context.Context) {
 		return
 	}
 	standing := standingOf(&o.Tally, k.line.nodes, k.claim.Value, mine)
+	readerSplit := k.Readers > 0 && mine != 0 && standing != taken
 	switch {
+	case readerSplit && k.splits > 0: // after the first split, a release may only have been under way
+		k.yield(ctx)
 	case !k.reusable():
 		k.release(ctx, false)
-	case standing == leads && k.splits < maxSplits:
+	case readerSplit, standing == leads && k.splits < maxSplits:
 		k.splits++
 		k.view.soon = time.Now().Add(base/2 + k.Random(base))
 		return
@@ -92,6 +95,13 @@ func (k *queued) resolve(ctx context.Context) {
 		return
 	}
 	k.askSoon(base)
+}
+
+// yield makes a reader leave all queues, and count as a new arrival. With their old ranks, readers would keep entering on
+// one node while a writer keeps another one, and neither side would reach a quorum.
+func (k *queued) yield(ctx context.Context) {
+	k.release(ctx, true)
+	k.yielded = time.Now()
 }
 
 // askSoon makes the client ask the nodes again after a random delay. Because the delay is random, clients that have
@@ -116,14 +126,16 @@ func mayHaveGranted(t *round.Tally) bool {
 // A node with wait queues accepts an acquire even if the key already holds the value, and resets
 // the expiry. A node without wait queues would refuse the acquire, or report success without resetting the expiry. If
 // it is not yet known whether a node supports wait queues, the client reuses the value only if it is sure that it has
-// no key on that node.
+// no key on that node. A pool with notifications accepts such an acquire in any case, because hand-overs depend on that.
+// So if that pool's node is down, the client keeps its value, and thereby its place on the other nodes.
 func (k *queued) reusable() bool {
 	o := &k.last
 	for i, n := range k.line.nodes.All {
 		hasNot := o.Votes.No.Has(i) && (!o.Unknown.Has(i) || node.Refused(o.Errs[i]))
 		switch n.Queue() {
 		case node.QueueUnknown:
-			if !hasNot {
+			keepsPlace := n.Listens && !o.Unreachable()
+			if !hasNot && !keepsPlace {
 				return false
 			}
 		case node.QueueMissing:

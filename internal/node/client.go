@@ -19,6 +19,7 @@ type Client struct {
 	Shared any
 
 	Bounded     bool // see pool.Bounded
+	Listens     bool // see pool.Listener
 	Rehashes    bool // see pool.Rehasher
 	Connections int  // see pool.Limited
 
@@ -73,6 +74,7 @@ func Describe(p pool.Pool) Client {
 	if p, ok := p.(starter); ok && c.Bounded && p.CanStart() {
 		c.starter = p
 	}
+	_, c.Listens = p.(pool.Listener)
 	c.idler, _ = p.(pool.Idler)
 	c.late, _ = p.(lateSender)
 	return c

@@ -152,7 +152,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"votes not released", "after a split vote, no client releases its votes",
-		[]edit{{"internal/line/split.go", "case standing == leads && k.splits < maxSplits:", "case true:"}}, 10000,
+		[]edit{{"internal/line/split.go", "case readerSplit, standing == leads && k.splits < maxSplits:", "case true:"}}, 10000,
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",

@@ -93,4 +93,8 @@ var readerMutants = []mutant{
 		"reader not restored", "a reader cannot regain a node while a writer waits",
 		[]edit{{"internal/round/lane.go", "req.Waited = seniority", ""}}, byRootTests,
 	},
+	{
+		"split reader keeps its rank", "readers keep entering on one node while a writer keeps another one",
+		[]edit{{"internal/line/split.go", "k.yielded = time.Now()", ""}}, byRootTests,
+	},
 }
