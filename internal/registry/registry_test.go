@@ -164,7 +164,10 @@ func (d distant) Register(ctx context.Context, r pool.Registration) (pool.Regist
 
 func TestDistantClientsRegister(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
-		w.lock(redlatch.New(distant{w.nodes[0]}, distant{w.nodes[1]}, distant{w.nodes[2]}))
+		l := redlatch.New(distant{w.nodes[0]}, distant{w.nodes[1]}, distant{w.nodes[2]})
+		w.lock(l) // before its first answer, the slowest node can count as unresponsive
+		time.Sleep(time.Minute)
+		w.lock(l)
 		time.Sleep(time.Second)
 		for i := range w.nodes {
 			if seen := w.registered(i).Configurations; len(seen) != 1 {
