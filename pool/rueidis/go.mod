@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20261228073459-2ac7f795574d
+	github.com/redlatch/redlatch v0.0.0-20261228105035-b1ea2bbf675e
 )
 
 require golang.org/x/sys v0.31.0 // indirect

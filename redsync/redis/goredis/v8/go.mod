@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5
-	github.com/redlatch/redlatch v0.0.0-20261228073459-2ac7f795574d
-	github.com/redlatch/redlatch/redsync v0.0.0-20261228073459-2ac7f795574d
+	github.com/redlatch/redlatch v0.0.0-20261228105035-b1ea2bbf675e
+	github.com/redlatch/redlatch/redsync v0.0.0-20261228105035-b1ea2bbf675e
 )
 
 require (
