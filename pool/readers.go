@@ -47,10 +47,10 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script("46587f7e0c9bedaaa50a718b97297e605315dfde", around(waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
-	stayScript           = script("cef1b7a3e9d67c90d3ef91e934644c816a0a7dac", replicaText+readersText+stayText)
-	departHandoverScript = script("195bb232bc5ad53e7df862cae5562fbb9a9ae2e9", around(unawaitedText+deadlineText+handoverText, replicaText+readersText, departText))
-	departReleaseScript  = script("a9c71199e7f7d58b6e59340da833e63b8819fad4", around(releaseText, replicaText+readersText, departText))
+	joinScript           = script("fe7cc10f7d192260fd8143900f2b3f6f30779476", around(waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
+	stayScript           = script("f28543a6786d0b1d74a3d5d3ac2c4d0adad9e07d", replicaText+readersText+stayText)
+	departHandoverScript = script("f7a027d8e7b2189b50b639f892b6a1cdb31fa01f", around(unawaitedText+deadlineText+handoverText, replicaText+readersText, departText))
+	departReleaseScript  = script("d634951d1f1fc0a468054e72939702b9a55bd100", around(releaseText, replicaText+readersText, departText))
 )
 
 // readerCommand selects the script for a reader's request, and appends the arguments that follow the value.

@@ -150,6 +150,18 @@ type Request struct {
 	// to a successful Acquire that has Wait set.
 	ReportNext bool
 
+	// AsReader makes the client one of any number of readers. Value must end with [ReaderSuffix]. The
+	// lock's key holds [ReadersMarker] until the last reader has released the lock or has expired.
+	// The answer is Yes only if the node has an unexpired entry for this reader. Without the entry,
+	// an Extend or a Check answers Absent, unless a writer holds the lock.
+	//
+	// An Acquire fails if a live writer in the wait queue has waited for longer than Waited, even
+	// without Wait. Answer.Next is then the value of that writer. A successful Acquire reserves entries
+	// for the readers that are next in line, and notifies them. Guard also applies beside other readers.
+	//
+	// A node may ignore this field in all requests, and then grants the lock to one reader at a time.
+	AsReader bool
+
 	// Fenced makes a successful Acquire return a fencing token in Answer.Fence. The token is
 	// greater than all earlier tokens that the node has issued for Name. If the node cannot issue
 	// tokens, the Acquire fails.
@@ -189,18 +201,6 @@ type Request struct {
 	// fields Waited, Inbox, Listens and TestInbox apply. The answer is Yes, and has the field Permits.
 	// A node without such a queue answers like for any other Check.
 	Permits *PermitRequest
-
-	// AsReader makes the client one of any number of readers. Value must end with [ReaderSuffix]. The
-	// lock's key holds [ReadersMarker] until the last reader has released the lock or has expired.
-	// The answer is Yes only if the node has an unexpired entry for this reader. Without the entry,
-	// an Extend or a Check answers Absent, unless a writer holds the lock.
-	//
-	// An Acquire fails if a live writer in the wait queue has waited for longer than Waited, even
-	// without Wait. Answer.Next is then the value of that writer. A successful Acquire reserves entries
-	// for the readers that are next in line, and notifies them. Guard also applies beside other readers.
-	//
-	// A node may ignore this field in all requests, and then grants the lock to one reader at a time.
-	AsReader bool
 }
 
 // maxFence is the greatest fencing token that a request may contain. Lua numbers are exact up to

@@ -53,6 +53,8 @@ func (c *call) whyRefused(err error) error {
 		return &unsupported{err, "use another server, or " + useDelay}
 	case refusedWith(err, "NOTATOMIC"):
 		return &unsupported{err, "WithShared needs miniredis 2.16.0 or later, or package pool/memory"}
+	case refusedWith(err, "BADKEYS"):
+		return &unsupported{err, "for WithShared, a hook that changes keys must add the same prefix to all keys of a script"}
 	case needs&withGuard != 0 && spansSlots(err):
 		return &unsupported{
 			message.Errorf("pool: on a Redis Cluster, the restart guard requires the hash tag {redlatch} in the name of the lock: %w", err),

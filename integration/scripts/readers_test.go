@@ -113,6 +113,26 @@ func TestReaderWithoutPermission(t *testing.T) {
 	}
 }
 
+// A firstKeyHook adds a prefix to the first key of each script, but not to the other keys.
+type firstKeyHook struct{ pool.Commander }
+
+func (h firstKeyHook) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
+	args = slices.Clone(args)
+	args[3] = fmt.Sprint("tenant:", args[3])
+	return h.Commander.Do(ctx, timeout, args...)
+}
+
+func TestReaderBehindAHookThatChangesOneKey(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		l := redlatch.New(pool.NewRedis(firstKeyHook{w.node.Commander()}))
+		err := l.Do(w.Context(), "k", func(context.Context) error { return nil }, redlatch.WithShared())
+		if !errors.Is(err, redlatch.ErrConfig) || !strings.Contains(err.Error(), "all keys") {
+			w.Errorf("got %v, want ErrConfig with advice", err)
+		}
+		w.wantsKeys()
+	})
+}
+
 func TestWorkOfAReaderDoesNotGrowWithPollingReaders(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		for i := range 500 {

@@ -12,6 +12,10 @@ if not atomic then
 end
 
 local marker, readers, reader = 'redlatch:readers', KEYS[#KEYS], ARGV[1]
+if string.sub(readers, 1, #KEYS[1]) ~= KEYS[1] then -- the locks of two tenants might have the same set
+	return redis.error_reply('BADKEYS the key of the readers does not begin with the key of the lock')
+end
+
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local holder = redis.call('GET', KEYS[1])

@@ -97,4 +97,8 @@ var readerMutants = []mutant{
 		"split reader keeps its rank", "readers keep entering on one node while a writer keeps another one",
 		[]edit{{"internal/line/split.go", "k.yielded = time.Now()", ""}}, byRootTests,
 	},
+	{
+		"tenants share their readers", "a hook that changes only the lock's key makes two locks use one set",
+		[]edit{{"pool/scripts/readers.lua", "string.sub(readers, 1, #KEYS[1]) ~= KEYS[1]", "false"}}, byReaderTests,
+	},
 }
