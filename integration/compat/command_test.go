@@ -49,6 +49,13 @@ var (
 		s.redlatch(v, "run --start-delay 3600 job true")
 		s.until("a holder", func() bool { return len(s.list(s.nodes[0], "KEYS", "job")) > 0 })
 	}}
+	read = state{name: "read", servers: 1, since: "0.4.0", before: func(s *site, v version) {
+		s.redlatch(v, "run --shared job -c echo; cat").receive()
+		s.redlatch(v, "run job true")
+		s.awaitListeners(1)
+		s.redlatch(v, "run --shared job true")
+		s.awaitListeners(2)
+	}}
 	cluster = state{name: "cluster", since: "0.4.0", before: func(s *site, _ version) {
 		s.addresses = []string{s.group.Cluster(s.T, 1)[0].Addr()}
 	}}
@@ -92,11 +99,13 @@ var situations = []situation{
 	{degraded, "status --json job", 0},
 	{dead, "status --json job", 69},
 	{delayed, "status --json job", 0},
+	{read, "status --json job", 0},
 
 	{various, "status --json job j* pool bad\xff", 0},
 	{blind, "status --json j*", 0},
 
 	{various, "list --json", 0},
+	{read, "list --json", 0},
 	{blind, "list --json", 69},
 
 	{various, "break --json -y j*", 1},
