@@ -27,8 +27,8 @@ import (
 	dropingoredis8 "github.com/redlatch/redlatch/redsync/redis/goredis/v8"
 )
 
-// The rows of docs/deployments.md that are marked as run are true for each client library, and for the user in
-// docs/operating.md.
+// The table "Deployments that were run" in docs/operating.md is true for each client library, and for the user on that
+// page. The test does not run twemproxy.
 func TestDeployments(t *testing.T) {
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		s, cluster := g.Spare(t, 2), g.Cluster(t, 2)
@@ -92,17 +92,19 @@ func poolsOfUser(t *testing.T, addrs []string, master string) map[string]pool.Po
 	return pools
 }
 
-// A deploymentRow contains the first word of each answer in a row of docs/deployments.md, such as "yes".
+// A deploymentRow contains the first word of each answer in a row of docs/operating.md, such as "yes".
 type deploymentRow struct{ lock, notifications, tokens, guard, delay check.AbilityState }
 
 // rowInGuide returns the row whose title begins with the given text. The row applies to names without a hash tag. The
 // second result is the answer for the restart guard with the hash tag {redlatch}.
 func rowInGuide(t *testing.T, title string) (deploymentRow, check.AbilityState) {
-	text, err := os.ReadFile("../docs/deployments.md")
+	text, err := os.ReadFile("../docs/operating.md")
 	must(t, err)
-	_, row, found := strings.Cut(string(text), "\n| "+title)
+	_, section, _ := strings.Cut(string(text), "\n### Deployments that were run\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	_, row, found := strings.Cut(section, "\n| "+title)
 	if !found {
-		t.Fatalf("docs/deployments.md has no row %s", title)
+		t.Fatalf("docs/operating.md has no row %s among the deployments that were run", title)
 	}
 	cells := strings.Split(row, "|")
 	answer := func(i int) check.AbilityState {

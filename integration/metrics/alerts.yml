@@ -1,4 +1,4 @@
-# Alerts for locks. docs/operating.md explains what to do.
+# Alerts for locks. docs/troubleshooting.md explains what to do.
 #
 # A process exports a counter only after its first lock. The first value that Prometheus reads can then already be 1,
 # and Prometheus does not count a first value as an increase. So the alerts also look for new counters.

@@ -30,7 +30,8 @@ To collect the metrics and evaluate the alerts, run Prometheus in the root of th
 
     prometheus --config.file=integration/metrics/prometheus.yml --storage.tsdb.path=bin/prometheus
 
-To view the metrics, import integration/metrics/dashboard.json into Grafana.
+Prometheus shows the metrics and the alerts at http://127.0.0.1:9090.
+For a dashboard, import integration/metrics/dashboard.json into Grafana.
 `
 
 const (

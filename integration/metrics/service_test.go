@@ -56,15 +56,15 @@ func TestQueriesMatchMetrics(t *testing.T) {
 	}
 }
 
-// Every alert must be explained in docs/operating.md.
+// Every alert must be explained in docs/troubleshooting.md.
 func TestAlertsAreExplained(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/operating.md")
+	guide, err := os.ReadFile("../../docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, rule := range alerts(t) {
 		if !strings.Contains(string(guide), "| `"+rule.Alert+"` |") {
-			t.Errorf("docs/operating.md does not explain %s", rule.Alert)
+			t.Errorf("docs/troubleshooting.md does not explain %s", rule.Alert)
 		}
 	}
 }
