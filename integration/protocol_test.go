@@ -14,20 +14,20 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// docs/CONTRIBUTING.md lists the commands that a server receives while two clients acquire a lock in turn. The test
+// docs/design.md lists the commands that a server receives while two clients acquire a lock in turn. The test
 // compares this list with the commands that a real server receives.
 func TestCommandsInGuide(t *testing.T) {
 	onImages(t, oldestAndNewest[:1], func(t *testing.T, g *servers.Group) {
-		text, err := os.ReadFile("../docs/CONTRIBUTING.md")
+		text, err := os.ReadFile("../docs/design.md")
 		if err != nil {
 			t.Fatal(err)
 		}
 		shown := regexp.MustCompile("(?s)```text\n(A: .*?)```").FindStringSubmatch(string(text))
 		if shown == nil {
-			t.Fatal("docs/CONTRIBUTING.md does not show the commands")
+			t.Fatal("docs/design.md does not show the commands")
 		}
 		if got := receivedCommands(t, g.Nodes(t, 1)[0]); got != shown[1] {
-			t.Errorf("the server receives\n%s\nand docs/CONTRIBUTING.md shows\n%s", got, shown[1])
+			t.Errorf("the server receives\n%s\nand docs/design.md shows\n%s", got, shown[1])
 		}
 	})
 }
