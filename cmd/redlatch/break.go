@@ -32,7 +32,8 @@ func newBreak() *cobra.Command {
 lock. The next waiting client can then acquire it.
 
 NAME is the exact name of one lock. Break never releases locks by pattern. If
-locks match NAME as a pattern, such as 'app:*', break names them and fails.
+locks match NAME as a pattern, such as 'app:*', break names them and fails. It
+also fails if it cannot search for a NAME that contains an asterisk.
 
 The holder notices the loss only when it tries to renew the lock. Until then, it
 continues its work. So break first waits until the lock would have expired.
@@ -48,6 +49,8 @@ Break releases such a lock at once. Another client can then run the command
 again.
 
 ` + connectHelp + `
+
+Exit status:
 
 The exit status is 0 if the lock was released or free, 1 if it was not released,
 69 if too few servers have answered, and 64 for invalid flags or arguments. It

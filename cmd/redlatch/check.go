@@ -49,11 +49,13 @@ commands, the report says which risks it cannot rule out.
 
 ` + connectHelp + `
 
+Exit status:
+
 The exit status is 1 if the report has an error. An error means that two clients
 could hold the same lock, that no client can acquire a lock, or that a server
 refuses locks until you change its settings. With --strict, the exit status is
 also 1 if the report has a warning. It is 64 for invalid flags or arguments.
-Otherwise it is 0.`,
+Otherwise it is 0, or 74 if the output could not be written.`,
 		Example: `  redlatch check nightly-report 'app:*'
   redlatch check --redis 10.0.0.1:6379,10.0.0.2:6379,10.0.0.3:6379
   redlatch check --restart-guard 60 --expiry 30`,

@@ -15,8 +15,10 @@ import (
 const defaultServer = "127.0.0.1:6379"
 
 // connectHelp is the help text for the flags that select the servers.
-const connectHelp = `The flag --redis names the servers of the lock. Separate them by commas, or
-repeat the flag. A server is host:port, or one of
+const connectHelp = `Servers:
+
+The flag --redis names the servers. To use several independent masters, separate
+them by commas, or repeat the flag. A server is host:port, or one of
 
     redis://[user[:password]@]host[:port][/database]
     rediss://...                    over TLS
@@ -24,27 +26,23 @@ repeat the flag. A server is host:port, or one of
     redis://...?master_name=NAME    the master NAME; host is a Sentinel
     redis://...?cluster=true        a Redis Cluster; host is one of its servers
 
-To list more Sentinels, or more servers of the Cluster, append &addr=host:port.
-If the Sentinels have a password, append &sentinel_password=PASSWORD in
-REDLATCH_REDIS. With --cacert or --cert, host:port also uses TLS.
+For more parameters, TLS and timeouts, see
+https://github.com/redlatch/redlatch/blob/main/docs/connecting.md.
 
-With one server, locks stop working when this server fails. To prevent that, use
-three or five masters that do not replicate each other. A majority of them must
-grant each lock.
+If a server is in both --from and --to, the credentials in --from and the
+shorter timeouts apply. Both addresses must agree on TLS.
 
-By default, redlatch waits up to 3 seconds for a server that it needs, and for a
-renewal as long as the lock is valid. --node-timeout replaces these times by a
-hard limit for each request. In a URL, dial_timeout, read_timeout, write_timeout
-and pool_timeout limit single steps of a request to that server, as in
-redis://host?dial_timeout=500ms. The limit that is reached first applies.
+Each flag for the servers overrides a variable: REDLATCH_REDIS for --redis,
+REDLATCH_PASSWORD_FILE for --password-file, and so on. An empty variable counts
+as unset. However, an empty REDLATCH_REDIS never selects the default server,
+because each machine would then have a lock of its own.
 
-Instead of these flags, you can set environment variables: REDLATCH_REDIS for
---redis, REDLATCH_PASSWORD_FILE for --password-file, and so on. Flags take
-precedence.
-
-Write the password to a file and name the file with --password-file, or set the
-variable REDLATCH_PASSWORD. Redlatch rejects passwords on the command line,
-because all users of the machine can read them.`
+Redlatch rejects passwords on the command line, where all users can read them.
+It takes the password from the URL in a variable, from --password-file, from
+REDLATCH_PASSWORD or from REDLATCH_PASSWORD_FILE, in this order. Line breaks at
+the end of the file are ignored. If a server rejects the password, redlatch
+retries without a byte order mark (decoding UTF-16), surrounding spaces or
+quotes. Each rejected attempt appears in the server's ACL LOG.`
 
 // A connection contains the flags for the servers, their passwords and certificates, and the node timeout.
 // If a flag is not set, its environment variable is used. Warnings go to the output of the flag set.
@@ -67,8 +65,8 @@ func (c *connection) add(flags *pflag.FlagSet) {
 		{"password-file", "the `file` that contains the password, for servers whose URL has none"},
 		{"cacert", "use TLS, and trust the certificate authorities in this PEM `file` (default for rediss://: those of the system)"},
 		{"cert", "use TLS with the client certificate in this PEM `file`"},
-		{"key", "the PEM `file` with the private key for --cert (default: the file of --cert)"},
-		{"node-timeout", "wait for a server for at most this many `seconds` (default: 3, and longer for a renewal)"},
+		{"key", "the PEM `file` with the unencrypted private key for --cert (default: the file of --cert)"},
+		{"node-timeout", "limit each request to a server to this many `seconds` (default, or with 0: 3, and longer for a renewal)"},
 	} {
 		c.values[f.name] = flags.StringArray(f.name, nil, f.usage)
 	}

@@ -21,7 +21,9 @@ const (
 )
 
 // runStatuses is the part of the manual of redlatch run that lists the exit statuses.
-const runStatuses = `Redlatch returns the exit status of the command. If a signal has ended the
+const runStatuses = `Exit status:
+
+Redlatch returns the exit status of the command. If a signal has ended the
 command, the exit status is 128 plus the number of the signal. If redlatch
 itself fails, the exit status is
 

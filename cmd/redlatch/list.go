@@ -50,16 +50,24 @@ The table has these columns:
     HOLDER     the host and the process, the owner that a program has set, or
                the number of readers
 
-List cannot tell the locks of other libraries from other data. So that it shows
-no secrets, it names only a holder that is a process, an address or a short
-name. Each other string key has the holder "unknown". With --values, list shows
-the values of these keys, which can be private data. redlatch status NAME shows
-the value of one key.
+Permit 0 has the name of the lock, and counts the clients that wait for any
+permit. Other permits appear under their keys, which status and break accept.
+A text with control characters appears as a quoted Go string.
+
+List cannot tell the locks of other libraries from other data. To hide secrets,
+it names only a holder that is a process, an address without credentials or a
+path, or a name of up to 100 bytes that consists of words. Each other string key
+has the holder "unknown". With --values, list shows the values of these keys,
+which can be private data. redlatch status NAME shows the value of one key.
+A secret can still look like a holder, so list only the prefix of your locks.
 
 List scans all keys of each master, so the Redis user needs the permission +scan
-and the right to all keys with the prefix.
+and the right to all keys with the prefix. On a Redis Cluster, all masters must
+answer.
 
 ` + connectHelp + `
+
+Exit status:
 
 The exit status is 0 if enough servers have answered, even if no lock is held.
 It is 69 if too few have answered, 64 for invalid flags or arguments, and 74 if

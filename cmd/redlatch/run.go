@@ -46,34 +46,15 @@ func newRun() *cobra.Command {
 		Long: `Run waits for the lock NAME, runs the command, and releases the lock when the
 command has ended. So the command runs on one machine at a time.
 
-The command runs in its own process group, with the standard input and output of
-redlatch. It runs without a shell, unless you use -c or a script without #!.
-Redlatch forwards the signals INT, TERM, HUP and QUIT to the command. When the
-command has ended, redlatch ends all processes that are left in the group, and
-releases the lock.
-
-` + sharedHelp + `
-
-With --permits K, up to K commands run at the same time. Each permit is a lock
-of its own, with its own fencing tokens and its own --min-hold.
-
-Redlatch waits for a holder silently, except on a terminal. It reports any other
-reason to wait on stderr, such as the restart guard or a key that never expires.
-
 A duration is a number of seconds, such as 90 or 0.5, or has units, such as
-500ms, 1m30s, 1d12h or 1w.
+500ms, 1m30s, 1d12h or 1w. A day is 24 hours.
 
-While the command runs, redlatch renews the lock. If the lock is about to
-expire, or was lost, the process group receives SIGTERM, and SIGKILL after
---grace. So all processes of the group have ended before the lock expires.
+The command:
 
-If redlatch itself is killed, even by "pkill -9 -f redlatch", its watchdog
-process kills the group. The lock then expires within the time of --expiry.
-
-Redlatch has no permission to kill processes of another user, for example if the
-command uses sudo. Such a process may continue after the lock is lost, so
-redlatch prints a warning. Use "sudo redlatch run NAME -- COMMAND" instead of
-"redlatch run NAME -- sudo COMMAND".
+The command runs in its own process group, and without a shell unless you use -c
+or a script without #!. If PATH is not set, redlatch searches /usr/local/bin,
+/usr/bin and /bin. Redlatch forwards the signals INT, TERM, HUP and QUIT. When
+the command has ended, redlatch ends all processes that are left in the group.
 
 The environment of the command contains these variables:
 
@@ -86,30 +67,60 @@ The environment of the command contains these variables:
     REDLATCH_UNTIL    the time at which the lock expires unless redlatch renews
                       it, in seconds since 1970
 
+For the fencing token, the servers must let scripts call TIME. Otherwise,
+redlatch exits at once with the status 69, unless you use --no-fence.
+
 Redlatch removes the passwords of the servers from the environment of the
 command. If the command itself uses redlatch, set REDLATCH_PASSWORD_FILE, which
 redlatch does not remove.
 
-For the fencing token, the servers must let scripts call TIME. --restart-guard
-also needs INFO. On a Redis Cluster, the guard works only if NAME has the hash
-tag {redlatch}, as in app:{redlatch}:report. If the servers cannot provide the
-token or the guard, redlatch exits at once with the status 69. If the command
-does not use the token, --no-fence lets it run without TIME.
+Waiting:
 
-With --start-delay, redlatch holds the lock for the given time before it starts
-the command. If a failover, a restart or an eviction has removed the key of an
-earlier holder, that holder has stopped by then. The delay needs neither INFO
-nor TIME, but all clients of the lock must use it. It must cover the longest
---expiry of these clients, plus the time for which an old master goes on
-serving after a failover. With the default settings, use 38 on a Redis Cluster.
--n, -w and --max-hold do not count the delay. A signal during the delay releases
-the lock, and the command does not start.
+Redlatch waits for a holder silently, except on a terminal. It reports the
+restart guard and failing servers on stderr. Without --permits, it also reports
+a key that never expires, a long --min-hold, and a nested run.
 
-The waiting period of --restart-guard begins when a client first uses the guard
-after a restart or a failover. With -n, that first run fails with the status 69,
-even if the restart was long ago. To avoid this, run redlatch check with the
-same --restart-guard every minute. On a server with replicas, the guard must be
-longer than --expiry: see the report of redlatch check.
+Do not nest runs for one lock, because the inner run waits for the outer one.
+Even a reader inside a reader does so if a writer waits between them.
+
+Expiry and loss:
+
+While the command runs, redlatch renews the lock. If the lock is about to
+expire, or was lost, the process group receives SIGTERM, and SIGKILL after
+--grace. With the defaults, a command survives an outage of the servers of about
+13 seconds. If it needs more time to stop, raise --grace and --expiry together.
+Redlatch rejects an expiry that is too short for --grace or --node-timeout.
+
+If redlatch itself is killed, its watchdog process kills the group. Only root
+can kill the processes of another user, so use "sudo redlatch run NAME COMMAND"
+instead of "redlatch run NAME sudo COMMAND".
+
+Readers and permits:
+
+` + sharedHelp + `
+
+With --permits K, up to K commands run at the same time. Each permit is a lock
+of its own, with its own fencing tokens and its own --min-hold. Permit 0 is the
+plain lock. If hosts use different numbers, the greatest one is the limit.
+
+Restarts and failovers:
+
+A server that has lost a key can grant the lock to a second holder. To prevent
+that, give all clients of the lock --start-delay or --restart-guard. The time
+must cover their longest --expiry, plus the time for which an old master keeps
+serving after a failover. To test a value, pass it to redlatch check.
+
+With --start-delay, redlatch holds the lock for that time before it starts the
+command. -n, -w and --max-hold do not count the delay. --min-hold counts it, but
+the delay does not protect a retained lock. A signal during the delay releases
+the lock, and redlatch exits with 128 plus the number of the signal.
+
+--restart-guard must also cover the longest --min-hold. The guard needs INFO and
+TIME in scripts, and on a Redis Cluster a NAME with the hash tag {redlatch}, as
+in app:{redlatch}:report. Its waiting period begins when a client first uses the
+guard on a new, restarted or promoted server. With -n, that first run fails with
+the status 69, even if the restart was long ago. To avoid this, run redlatch
+check with the same --restart-guard every minute.
 
 ` + flockHelp + `
 

@@ -9,10 +9,18 @@ import (
 )
 
 // flockHelp is the part of the manual of redlatch run about the flags of flock(1).
-const flockHelp = `The flags of flock(1) work too: --nb and --nonblocking mean -n, and --timeout
-means -w. A lock is exclusive by default, so -x, -e and --exclusive only
-override an earlier -s. The flags -o and --close change nothing, because the
-command never inherits the lock. Redlatch rejects -u, -F and file descriptors.`
+const flockHelp = `Coming from flock:
+
+The flags of flock(1) work too, but long flags cannot be abbreviated.
+
+    --nb, --nonblocking    the same as -n, which overrides -w
+    --timeout              the same as -w; -w 0 means -n
+    -x, -e, --exclusive    the default; overrides an earlier -s
+    -c                     uses sh instead of $SHELL, and takes one text
+    -o, --close            no effect: the command never inherits the lock
+    -u, --unlock           rejected: use redlatch break
+    -F, --no-fork          rejected: redlatch must keep renewing the lock
+    a file descriptor      rejected: move the commands into a script or -c`
 
 // flockSpellings maps long names of flock(1) to those of redlatch run.
 var flockSpellings = map[string]string{"nb": "nonblock", "nonblocking": "nonblock", "timeout": "wait"}

@@ -11,8 +11,9 @@ import (
 // sharedHelp is the part of the manual of redlatch run about --shared.
 const sharedHelp = `With --shared, the command is a reader. Any number of readers run at the same
 time, but never together with a writer, which is any other holder. A reader
-waits behind a writer that began to wait earlier. Readers have no fencing token,
-cannot use --permits or --min-hold, and need the command TIME on the servers.`
+waits behind a writer that began to wait earlier, and with -n it then fails.
+Readers have no fencing token, cannot use --permits or --min-hold, and need the
+command TIME on the servers.`
 
 // An exclusive flag overrides an earlier --shared, as in flock(1).
 type exclusive struct {

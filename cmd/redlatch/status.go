@@ -28,10 +28,16 @@ func newStatus() *cobra.Command {
 waiting clients. It does not change the lock.
 
 If the holder is redlatch run, status also shows how long it has held the lock.
+This time is exact to a second if the clocks agree. It can include the holder's
+wait if the run is older than a day, uses --no-fence, or its token counter is
+not readable. Status then shows too little of a start delay, or none.
+
 If readers hold the lock, status shows their number, and names the first five.
+It shows neither their time held nor their start delay.
 
 NAME is an exact name. If it is free and looks like a pattern, such as 'app:*',
-status also names the locks that match. For their details, use redlatch list.
+status searches for up to 3 seconds, and names the locks that match. For their
+details, use redlatch list.
 
 With several servers, status also shows the answer of each server.
 
@@ -43,6 +49,8 @@ state when it has changed. So it can miss a short holder. In a terminal, it
 updates the output in place.
 
 ` + connectHelp + `
+
+Exit status:
 
 The exit status is 0 if enough servers have answered, 69 if too few have
 answered, 64 for invalid flags or arguments, and 74 if the output could not be
