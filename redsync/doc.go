@@ -15,8 +15,8 @@
 // These are the most important differences:
 //
 //   - a call does not hang, even if a server does;
-//   - a failed call leaves no keys on the servers;
+//   - a failed call leaves no keys on the servers that it can reach;
 //   - an invalid configuration causes an error.
 //
-// docs/from-redsync.md lists all differences.
+// docs/from-redsync.md describes the rollout and the other differences.
 package redsync

@@ -12,6 +12,10 @@ import (
 // A Mutex is a distributed lock. Among clients that use the same nodes and lock name, only one can hold the lock at a
 // time. Create a Mutex with [Redsync.NewMutex]. Like a [redlatch.Mutex], it is safe for concurrent use.
 //
+// Give each goroutine its own Mutex if the lock might expire before Unlock. With a shared Mutex, a late Unlock could
+// release the lock that another goroutine has since acquired. A Mutex is not reentrant: a second Lock waits as it does
+// for any other holder.
+//
 // The zero value is for tests that run without a server. Its Unlock and Valid methods return true, and all attempts to
 // acquire the lock fail.
 type Mutex struct {
@@ -77,7 +81,11 @@ func (m *Mutex) LockContext(ctx context.Context) error {
 func (m *Mutex) Unlock() (bool, error) { return m.UnlockContext(context.Background()) }
 
 // UnlockContext releases the lock on every node. It returns true if a quorum confirms that this client still held the
-// lock. Even if ctx is already done, UnlockContext sends the release, and waits briefly for the nodes.
+// lock. Even if ctx is already done, UnlockContext sends the release, and waits briefly for the nodes. If they do not
+// answer in that time, the release continues in the background.
+//
+// If a node has closed the connection, UnlockContext uses another one. If the first attempt has already deleted the
+// key, the result is true, unless the lock has expired.
 //
 // If another client holds the lock, the error is an [*ErrTaken]. For other failures, the error combines the errors of
 // the failed nodes with errors.Join. Each node's error is [ErrLockAlreadyExpired], an [*ErrNodeTaken] or a
@@ -96,7 +104,8 @@ func (m *Mutex) UnlockContext(ctx context.Context) (bool, error) {
 func (m *Mutex) Extend() (bool, error) { return m.ExtendContext(context.Background()) }
 
 // ExtendContext renews the lock for a full expiry period, starting from this call. It returns true if a quorum of the
-// nodes still had the lock's key and extended it.
+// nodes still had the lock's key and extended it. ExtendContext also restores the key on the other nodes. After the
+// time that [Mutex.Until] returns, the lock counts as expired even if its key still exists.
 //
 // If this Mutex does not hold the lock, the error is an [*ErrTaken]. This error also matches [ErrLockAlreadyExpired] if
 // the lock has expired or was released. If the lock expires during the call, the error is [ErrExtendFailed]. In all

@@ -64,8 +64,8 @@ func WithRetryDelayFunc(delayFunc DelayFunc) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().Delay = delayFunc })
 }
 
-// WithSetNXOnExtend makes Extend set the key again on nodes that have lost it. If the lock has expired, Extend acquires
-// it again, unless another client holds it.
+// WithSetNXOnExtend makes Extend acquire an expired lock again, unless another client holds it. Extend still
+// fails if the Mutex has never acquired the lock, or has released it.
 func WithSetNXOnExtend() Option {
 	return OptionFunc(func(m *Mutex) { m.settings().SetNXOnExtend = true })
 }

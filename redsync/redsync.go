@@ -19,7 +19,9 @@ type Redsync struct {
 // independent of each other, and a majority must grant each lock (Redlock).
 //
 // Packages such as github.com/redlatch/redlatch/redsync/redis/goredis/v9 create pools. New also accepts pools from the
-// original redsync, but those support fewer features.
+// original redsync, and your own pools, which need not store locks in Redis. Mutexes call the same methods of such a
+// pool's connections as the original does, with arguments of the same types, and also Get and PTTL. Waiting clients
+// then poll, and fencing tokens and the restart guard are not available.
 //
 // The list must contain 1 to 64 pools, all distinct and non-nil. Otherwise, every call that uses a lock returns an
 // error that matches [redlatch.ErrConfig].
@@ -51,7 +53,8 @@ func nodeOf(p redis.Pool) pool.Pool {
 	return newExternalNode(p)
 }
 
-// Redlatch returns a Locker for the same nodes. The Locker uses redlatch's defaults, not redsync's.
+// Redlatch returns a Locker for the same nodes. The Locker uses redlatch's defaults, not redsync's. On a saturated
+// lock, the Locker can starve processes that use the original redsync.
 func (r *Redsync) Redlatch() *redlatch.Locker { return r.locker }
 
 // NewMutex returns a Mutex for the lock with the given name. The lock's key on the nodes has the same name, byte for

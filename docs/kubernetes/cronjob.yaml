@@ -3,9 +3,7 @@
 # script fails, redlatch releases the lock, and the Job retries. A crash just after the work can repeat the work, so the
 # script must tolerate a second run.
 #
-# The image must contain the command redlatch. To copy it into the image, add this line to the Dockerfile:
-#
-#     COPY --from=registry.example.com/redlatch:0.3.0 /redlatch /usr/local/bin/
+# The image must contain the command redlatch. See "Installation" in docs/command.md.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

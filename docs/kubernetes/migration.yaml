@@ -2,9 +2,7 @@
 # migrates the schema at a time, even during a rolling update. The next replica then finds that the schema is up to
 # date.
 #
-# The image must contain the command redlatch. To copy it into the image, add this line to the Dockerfile:
-#
-#     COPY --from=registry.example.com/redlatch:0.3.0 /redlatch /usr/local/bin/
+# The image must contain the command redlatch. See "Installation" in docs/command.md.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Runs the same tests with redlatch run, flock, etcdctl lock and consul lock, and prints the results. The table in
-# docs/command.md shows these results.
+# docs/bench/comparison.md shows these results.
 #
 # The script needs these four commands, and socat. Redis, etcd and a Consul agent must listen on their default ports on
 # 127.0.0.1. The script takes some minutes, because Consul keeps a lost lock for up to 45 seconds.

@@ -11,7 +11,9 @@ type (
 	// ask them for connections.
 	Pool = redis.Pool
 
-	// A Conn is a connection to a server.
+	// A Conn is a connection to a server. The connections of redlatch's pools differ from the original ones in two
+	// ways. SetNX returns an error if the expiry is 0, instead of creating a key that never expires. With redigo, Eval
+	// returns text as a string instead of a byte slice.
 	Conn = redis.Conn
 
 	// A Script is a Lua script: its text, the SHA-1 of the text in hexadecimal, and the number of its keys.
