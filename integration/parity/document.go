@@ -16,6 +16,9 @@ import (
 //go:embed method.md
 var method string
 
+//go:embed causes.md
+var causes string
+
 // A column shows one figure of each contender.
 type column struct {
 	title string
@@ -36,13 +39,20 @@ var columns = []column{
 	{"closed", func(f figures) string { return fmt.Sprint(f.closed) }},
 }
 
+func (l load) columns() []column {
+	if l.hasDeadlines() {
+		return loadColumns
+	}
+	return columns
+}
+
 func milliseconds(d time.Duration) string {
 	return fmt.Sprint(d.Round(time.Millisecond).Milliseconds())
 }
 
 // cells returns one cell for each column. A cell contains the figures of all contenders that support the load.
-func (r run) cells(l load, columns []column) (cells []string) {
-	for _, column := range columns {
+func (r run) cells(l load) (cells []string) {
+	for _, column := range l.columns() {
 		var figures []string
 		for _, c := range l.contenders() {
 			figures = append(figures, column.cell(r.figures[c]))
@@ -68,40 +78,58 @@ func rowsTable(rows []row) string {
 			table = append(table, slices.Concat(label, make([]string, len(columns)+1), []string{result}))
 		}
 		for _, one := range r.runs {
-			table = append(table, slices.Concat(label, one.cells(r.Load, columns), []string{one.busy, result}))
+			table = append(table, slices.Concat(label, one.cells(r.Load), []string{one.busy, result}))
 			label, result = []string{"", "", "", "(repeated)"}, ""
 		}
 	}
 	return "Each cell shows redsync / the drop-in / `Do`.\n\n" + report.Table(table)
 }
 
-// summary returns the totals, the targets, and the rows that are worse or were not measured.
+// summary returns the number of rows with each verdict, the totals, and the rows that were not measured.
 func summary(rows []row) string {
 	var all row
 	count := make(map[verdict]int)
 	for _, r := range rows {
-		all.runs = append(all.runs, r.runs[:min(1, len(r.runs))]...)
+		if !r.Load.hasDeadlines() && !r.missing() {
+			all.runs = append(all.runs, r.runs[0])
+		}
 		count[r.verdict()]++
 	}
-	totals := [][]string{{"first run of all situations", "calls", "second holders", "failed calls", "lost locks", "GETs", "failed GETs"}}
+	totals := [][]string{{"first runs without deadlines", "calls", "second holders", "failed calls", "lost locks", "GETs", "failed GETs"}}
 	for c, f := range all.sum().figures {
 		totals = append(totals, []string{[...]string{"redsync", "the drop-in", "`Do`"}[c],
 			fmt.Sprint(f.calls), fmt.Sprint(f.secondHolders), fmt.Sprint(f.failed), fmt.Sprint(f.lost),
 			fmt.Sprint(len(f.getLatencies)), fmt.Sprint(len(f.getErrors))})
 	}
-	text := fmt.Sprintf("Situations: %d. Worse than redsync: %d. Worse within the noise: %d. Worse in one of two runs, but not in their sum: %d.\n\n%s",
-		len(rows), count[worse], count[withinNoise], count[worseOnce], report.Table(totals))
-	if targets := targetsTable(rows); targets != "" {
-		text += "\n" + targets
+	text := fmt.Sprintf("Situations: %d. Worse than redsync: %d. Worse within the noise: %d. Worse in one of two runs, but not in their sum: %d.\n",
+		len(rows), count[worse], count[withinNoise], count[worseOnce])
+	if n := len(worseIn(rows, connecting)); n > 0 {
+		text += fmt.Sprintf("Of the [worse situations](#where-redlatch-is-worse), %d differ only in their connections.\n", n)
 	}
-	others := slices.DeleteFunc(slices.Clone(rows), row.onlyConnections)
-	text += reasonsTable(others, notMeasured, worse, withinNoise)
-	if n := len(rows) - len(others); n > 0 {
-		connections := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !r.onlyConnections() })
-		text += fmt.Sprintf("\n<details><summary>Situations that are worse only in their connections: %d</summary>\n%s\n</details>\n",
-			n, reasonsTable(connections, worse, withinNoise))
+	if all.runs != nil {
+		text += "\n" + report.Table(totals)
 	}
-	return text
+	return text + overloadSummary(rows) + reasonsTable(rows, notMeasured)
+}
+
+func worseIn(rows []row, c concern) []row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.concern() != c })
+}
+
+// worseRows lists each row that is worse than redsync once, under its most important concern.
+func worseRows(rows []row) string {
+	table := func(c concern) string { return reasonsTable(worseIn(rows, c), worse, withinNoise) }
+	return section("### Second holders, lost locks, requests in time and GETs", table(outcomes)) +
+		section("### Failed calls, waits and turns", table(waiting)) +
+		section("### Only connections", table(connecting))
+}
+
+// section returns an empty line, a heading and its text. It is empty if the text is empty.
+func section(heading, text string) string {
+	if text == "" {
+		return ""
+	}
+	return "\n" + heading + "\n\n" + strings.TrimSpace(text) + "\n"
 }
 
 // reasonsTable returns an empty line and a table of the rows with the given verdicts. It is empty without such rows.
@@ -120,32 +148,39 @@ func reasonsTable(rows []row, verdicts ...verdict) string {
 	return "\n" + report.Table(table)
 }
 
+// results returns the sections with figures. The explanation follows the rows that are worse than redsync.
+func results(rows []row, explanation string) string {
+	text := section("## Summary", summary(rows)) +
+		section("## Where redlatch is worse", worseRows(rows)+explanation) +
+		section("## Requests with deadlines", loadResults(filter(rows, under(deadlineLoads...))))
+	if plain := filter(rows, func(s situation) bool { return !s.Load.hasDeadlines() }); len(plain) > 0 {
+		text += section("## Requests without deadlines", targetsTable(plain)+"\n"+rowsTable(plain))
+	}
+	return text
+}
+
+const introduction = "# Comparison with redsync\n\n" +
+	"redsync, the [drop-in](../from-redsync.md) and `Do` run side by side on real servers. A situation consists of a deployment,\n" +
+	"a client, a load and an event, such as a crash. The GETs stand for the program's other commands. See the [method](#method)\n" +
+	"for details, and the [benchmarks](results.md) for the speed.\n"
+
 // document returns the text of parity.md.
-func document(rows []row, took time.Duration) string {
+func document(rec record) string {
 	var rules strings.Builder
 	for _, rule := range exclusions {
 		fmt.Fprintf(&rules, "- %s\n", rule.reason)
 	}
-	return fmt.Sprintf("# Comparison with redsync\n\n`make parity` writes this page. The run took %.0f minutes. %s\n\n## Summary\n\n%s\n## Situations\n\n%s%s\n%s\nThese rules exclude the impossible pairs:\n\n%s",
-		took.Minutes(), machine(), summary(rows), rowsTable(rows), reasonsTable(rows, worseOnce), method, &rules)
-}
-
-// withSummary returns the text of a guide with a new summary between the markers of a page.
-func withSummary(guide, page, summary string) (string, error) {
-	summaryBegins, summaryEnds := "<!-- "+page+" begins -->", "<!-- "+page+" ends -->"
-	before, rest, _ := strings.Cut(guide, summaryBegins)
-	_, after, found := strings.Cut(rest, summaryEnds)
-	if !found {
-		return "", fmt.Errorf("the summary has no place: add the lines %s and %s", summaryBegins, summaryEnds)
-	}
-	return before + summaryBegins + "\n" + summary + "\n" + summaryEnds + after, nil
+	about := fmt.Sprintf("`make parity` writes this page. The run took %.0f minutes. %s\n\n", rec.Took.Minutes(), rec.Machine)
+	return introduction + results(rec.rows(), "\n"+causes) +
+		section("## Method", about+method+"\n"+rules.String()) +
+		section("### Loads with deadlines", loadMethod)
 }
 
 // details describes a run for a terminal. If verbose is true, it adds more times and the most frequent errors.
-func (r run) details(l load, columns []column, verbose bool) string {
+func (r run) details(l load, verbose bool) string {
 	var b strings.Builder
-	for i, cell := range r.cells(l, columns) {
-		fmt.Fprintf(&b, "  %s %s", columns[i].title, strings.ReplaceAll(cell, " ", ""))
+	for i, cell := range r.cells(l) {
+		fmt.Fprintf(&b, "  %s %s", l.columns()[i].title, strings.ReplaceAll(cell, " ", ""))
 	}
 	fmt.Fprintf(&b, "  CPU %s\n", r.busy)
 	if !verbose {

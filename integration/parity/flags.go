@@ -15,13 +15,14 @@ import (
 // settings contains the values of the flags.
 type settings struct {
 	situations []situation
-	loadOnly   bool
-	full       bool          // no flag changes how the situations of a page are measured, or omits some of them
+	render     bool
+	full       bool          // no flag changes how the situations are measured, or omits some of them
 	duration   time.Duration // 0 for the default of each situation
 	once       bool
 	list       bool
 	verbose    bool
 	docs       string
+	data       string
 	progress   io.Writer
 }
 
@@ -54,7 +55,8 @@ func parse(args []string, w io.Writer) (settings, error) {
 	})
 	flags.DurationVar(&s.duration, "for", 0, "the `duration` of each load, instead of 5 to 10 s")
 	flags.BoolVar(&s.once, "once", false, "do not repeat situations that look worse")
-	flags.BoolVar(&s.loadOnly, "load", false, "run only the situations of load.md, and update only their part of the docs")
+	flags.BoolVar(&s.render, "render", false, "measure nothing, and write the page from the raw data of the last full run")
+	flags.StringVar(&s.data, "data", "bin", "the `directory` for the raw data: "+fullRecord+" of a full run, "+partialRecord+" of other runs")
 	flags.BoolVar(&s.list, "list", false, "print the names of the situations, and run nothing")
 	flags.BoolVar(&s.verbose, "v", false, "also print medians and the most frequent errors")
 	flags.StringVar(&s.docs, "docs", "", "the `directory` of the docs, which a run does not update if it has arguments, -only, -for or -once")
@@ -67,12 +69,12 @@ func parse(args []string, w io.Writer) (settings, error) {
 	}
 	s.full = flags.NArg() == 0 && only == nil && s.duration == 0 && !s.once
 	rows := slices.Concat(allRows(), deadlineRows())
-	if s.loadOnly {
-		rows = append(deadlineRows(), longStallRow)
-	}
 	var err error
 	if s.situations, err = choose(rows, flags.Args(), only); err == nil && s.duration < 0 {
 		err = errors.New("the duration is negative: use a value such as 10s")
+	}
+	if s.render && (!s.full || s.docs == "") {
+		err = errors.New("-render writes the whole page: use it with -docs, and without situations, -only, -for and -once")
 	}
 	if err != nil {
 		fmt.Fprintln(w, "parity:", err)

@@ -2,7 +2,8 @@
 // redlatch is worse than redsync. See --help, and method.md for the method.
 //
 // The file cover.go selects the situations, measure.go schedules their runs, and play.go performs one run. The files
-// figures.go, verdict.go and targets.go evaluate the runs, and document.go and overload.go write the results.
+// figures.go, verdict.go and targets.go evaluate the runs, and record.go saves their raw data. The files document.go and
+// overload.go write the page, and causes.md explains the situations that are worse.
 package main
 
 import (
@@ -27,6 +28,9 @@ const (
 	guardVariable = "REDLATCH_PARITY_GUARD"
 
 	lifetime = time.Hour // if this program crashes, a later run can remove the containers after this time
+
+	// The files for the raw data. A partial run must not replace the data of the page.
+	fullRecord, partialRecord = "parity.json", "parity-partial.json"
 )
 
 func main() {
@@ -48,6 +52,10 @@ func main() {
 		}
 		return
 	}
+	if s.render {
+		exitIf(render(s))
+		return
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	exitIf(compare(ctx, s))
@@ -60,7 +68,7 @@ func exitIf(err error) {
 	}
 }
 
-// compare measures the situations, and prints the results. After a full run, it also writes them to the docs.
+// compare measures the situations, and prints and saves the results. After a full run, it also writes the page.
 func compare(ctx context.Context, s settings) (err error) {
 	began := time.Now()
 	engine, err := servers.Find(lifetime)
@@ -82,17 +90,9 @@ func compare(ctx context.Context, s settings) (err error) {
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
-	plain := filter(rows, func(s situation) bool { return !s.Load.hasDeadlines() })
-	if len(plain) > 0 && !s.loadOnly {
-		fmt.Printf("%s\n%s\n", rowsTable(plain), summary(plain))
-	}
-	if len(plain) < len(rows) || s.loadOnly {
-		fmt.Print(loadResults(rows))
-	}
-	if s.full && s.docs != "" {
-		if err := write(s, rows, time.Since(began)); err != nil {
-			return err
-		}
+	fmt.Print(results(rows, ""))
+	if err := publish(s, newRecord(rows, time.Since(began))); err != nil {
+		return err
 	}
 	if slices.ContainsFunc(rows, row.missing) {
 		return errors.New("some situations were not measured")
@@ -100,28 +100,27 @@ func compare(ctx context.Context, s settings) (err error) {
 	return nil
 }
 
-// write writes load.md and, unless only the load was measured, parity.md.
-func write(s settings, rows []row, took time.Duration) error {
-	if err := writePage(s.docs, "load", loadDocument(rows), loadSummary(rows)); err != nil || s.loadOnly {
-		return err
+// publish saves a record. Only the record of a full run changes the page.
+func publish(s settings, rec record) error {
+	if !s.full {
+		return rec.save(filepath.Join(s.data, partialRecord))
 	}
-	plain := filter(rows, func(s situation) bool { return !s.Load.hasDeadlines() })
-	return writePage(s.docs, "parity", document(plain, took), summary(plain))
+	return errors.Join(rec.save(filepath.Join(s.data, fullRecord)), writePage(s.docs, rec))
 }
 
-// writePage writes the page with the given name, and its summary in from-redsync.md.
-func writePage(docs, name, page, summary string) error {
-	if err := os.WriteFile(filepath.Join(docs, "bench", name+".md"), []byte(page), 0o644); err != nil {
-		return err
-	}
-	path := filepath.Join(docs, "from-redsync.md")
-	guide, err := os.ReadFile(path)
+// render writes the page from the record of the last full run.
+func render(s settings) error {
+	rec, err := readRecord(filepath.Join(s.data, fullRecord))
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: measure all situations first", err)
 	}
-	text, err := withSummary(string(guide), name, summary)
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+	return writePage(s.docs, rec)
+}
+
+// writePage writes parity.md. It does nothing if docs is empty.
+func writePage(docs string, rec record) error {
+	if docs == "" {
+		return nil
 	}
-	return os.WriteFile(path, []byte(text), 0o644)
+	return os.WriteFile(filepath.Join(docs, "bench", "parity.md"), []byte(document(rec)), 0o644)
 }

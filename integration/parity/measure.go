@@ -16,8 +16,7 @@ const (
 // idle reports whether the processes of a situation wait for the network most of the time.
 func (s situation) idle() bool { return s.Deployment == distantTLS && s.Load != manyNames }
 
-// measure plays each situation. It then plays the situations again that have failed or are worse. Situations with
-// deadlines have targets instead of a verdict, so they run again only after a failure.
+// measure plays each situation. It then plays the situations again that have failed or are worse.
 func measure(ctx context.Context, s settings, play func(situation) (run, error)) []row {
 	began := time.Now()
 	rows := make([]row, len(s.situations))
@@ -41,11 +40,7 @@ func measure(ctx context.Context, s settings, play func(situation) (run, error))
 			return
 		}
 		r.runs = append(r.runs, one)
-		if r.Load.hasDeadlines() {
-			fmt.Fprintf(s.progress, "%s\n%s", label, one.details(r.Load, loadColumns, s.verbose))
-			return
-		}
-		fmt.Fprintf(s.progress, "%s [%s] %s\n%s", label, r.verdict(), r.reason(), one.details(r.Load, columns, s.verbose))
+		fmt.Fprintf(s.progress, "%s [%s] %s\n%s", label, r.verdict(), r.reason(), one.details(r.Load, s.verbose))
 	}
 	pass := func(due func(row) bool, label string) {
 		for i, r := range rows {
@@ -68,7 +63,7 @@ func measure(ctx context.Context, s settings, play func(situation) (run, error))
 	pass(row.missing, "")
 	if !s.once {
 		pass(row.missing, "again: ")
-		pass(func(r row) bool { return r.verdict() == worse && !r.Load.hasDeadlines() }, "again: ")
+		pass(func(r row) bool { return r.verdict() == worse }, "again: ")
 	}
 	return rows
 }

@@ -32,16 +32,14 @@ type goal struct {
 	figure  func(run, contender) float64
 }
 
-var overloadGoals = []goal{
+var goals = []goal{
 	{"1.5 times the capacity: finished in time / redsync's", under(deadlines150), true, 1.1, inTimeRatio},
 	{"twice the capacity, one server: finished in time / redsync's", twiceOnOneServer, true, 1.1, inTimeRatio},
 	{"twice the capacity, three servers or polling: the same", twiceElsewhere, true, 1.1, inTimeRatio},
 	{"10 times the capacity: finished in time / redsync's", under(deadlines1000), true, 1, inTimeRatio},
 	{"permits at twice their capacity: finished in time / capacity", under(permits200), true, 0.8, inTimeShare},
-}
 
-// Below the capacity, the limits are the figures of release 0.3.0, with a margin for noise.
-var otherGoals = []goal{
+	// Below the capacity, the limits are the figures of release 0.3.0, with a margin for noise.
 	{"below the capacity: late or failed requests", belowCapacity, false, 0, lateRequests},
 	{"below the capacity: p99 wait / redsync's", belowCapacity, false, 0.6, p99Ratio},
 	{"below the capacity, notified: overtaken calls in %", notifiedBelowCapacity, false, 9, overtakenPercent},
@@ -110,7 +108,7 @@ func (g goal) worst(rows []row, c contender) (figure string, met bool) {
 }
 
 // goalsTable returns a table of the goals that apply to some of the rows. A goal with a missing row is not met.
-func goalsTable(goals []goal, rows []row) string {
+func goalsTable(rows []row) string {
 	table := [][]string{{"in the worst situation", "goal", "drop-in", "`Do`", "met"}}
 	for _, g := range goals {
 		own := filter(rows, g.applies)
@@ -142,34 +140,41 @@ var loadColumns = []column{
 		}
 		return fmt.Sprintf("%.1f", 1000*f.gap().Seconds())
 	}},
+	{"failed GETs", func(f figures) string { return fmt.Sprint(len(f.getErrors)) }},
 	{"p99 GET in ms", func(f figures) string { return milliseconds(f.getP99()) }},
 }
 
-// loadResults returns the goals and the figures of the situations with deadlines, and the target for a long stall.
+// loadResults returns the goals and the figures of rows with deadlines. It is empty without rows.
 func loadResults(rows []row) string {
+	if len(rows) == 0 {
+		return ""
+	}
 	table := [][]string{{"situation", "capacity"}}
 	for _, c := range loadColumns {
 		table[0] = append(table[0], c.title)
 	}
 	table[0] = append(table[0], "CPU")
-	for _, r := range filter(rows, under(deadlineLoads...)) {
+	for _, r := range rows {
 		for _, one := range r.runs {
 			line := []string{strings.Join(r.values(), ", "), fmt.Sprintf("%.0f", one.capacity)}
-			table = append(table, slices.Concat(line, one.cells(r.Load, loadColumns), []string{one.busy}))
+			table = append(table, slices.Concat(line, one.cells(r.Load), []string{one.busy}))
 		}
 	}
-	stalled := filter(rows, func(s situation) bool { return s == longStallRow })
-	return fmt.Sprintf("%s\n%s\nEach cell shows redsync / the drop-in / `Do`. With permits, a cell shows only `Do`.\n\n%s%s",
-		goalsTable(slices.Concat(overloadGoals, otherGoals), rows), targetsTable(stalled), report.Table(table), reasonsTable(rows, notMeasured))
+	return fmt.Sprintf("%s\nEach cell shows redsync / the drop-in / `Do`. With permits, a cell shows only `Do`.\n\n%s",
+		goalsTable(rows), report.Table(table))
 }
 
-// loadSummary returns the summary of load.md for from-redsync.md.
-func loadSummary(rows []row) string {
-	return "[Under overload](bench/load.md), a request counts only if its work finishes before its deadline.\n\n" + goalsTable(overloadGoals, rows)
-}
-
-// loadDocument returns the text of load.md.
-func loadDocument(rows []row) string {
-	return fmt.Sprintf("# Requests with deadlines\n\n`make parity` writes this page, and `make parity ARGS=-load` measures nothing else. %s\n\n## Results\n\n%s\n%s",
-		machine(), loadResults(rows), loadMethod)
+// overloadSummary returns a paragraph on the plain locks above their capacity. It is empty without such rows.
+func overloadSummary(rows []row) string {
+	var ratios []float64
+	for _, r := range filter(rows, under(deadlines150, deadlines200, deadlines1000)) {
+		if !r.missing() {
+			ratios = append(ratios, inTimeRatio(r.sum(), dropIn), inTimeRatio(r.sum(), do))
+		}
+	}
+	if ratios == nil {
+		return ""
+	}
+	return fmt.Sprintf("\nOn an [overloaded lock](#requests-with-deadlines), the drop-in and `Do` finish %s to %s times as many requests in time as redsync.\n",
+		number(slices.Min(ratios)), number(slices.Max(ratios)))
 }

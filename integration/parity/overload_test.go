@@ -89,13 +89,14 @@ func TestGoalsUseTheWorstRow(t *testing.T) {
 		}
 		return row{situation: situation{d, goRedis9, l, noEvent}, runs: []run{r}}
 	}
-	text := loadResults([]row{
+	text := results([]row{
 		finishing(oneServer, deadlines150, 100, 120, 130), finishing(threeServers, deadlines150, 100, 150, 105),
 		finishing(oneServer, deadlines200, 100, 110, 120), finishing(noChannels, deadlines200, 100, 108, 111),
 		finishing(oneServer, deadlines1000, 100, 100, 100), {situation: situation{noChannels, goRedis9, deadlines1000, noEvent}, err: errors.New("no server")},
 		finishing(oneServer, permits200, 0, 0, 170),
-	})
+	}, "")
 	for _, want := range []string{
+		"On an [overloaded lock](#requests-with-deadlines), the drop-in and `Do` finish 1 to 1.50 times as many requests in time as redsync.",
 		"| 1.5 times the capacity: finished in time / redsync's | ≥ 1.1 | 1.20 | 1.05 | **no** |",
 		"| twice the capacity, one server: finished in time / redsync's | ≥ 1.1 | 1.10 | 1.20 | yes |",
 		"| twice the capacity, three servers or polling: the same | ≥ 1.1 | 1.08 | 1.11 | **no** |",
@@ -105,6 +106,25 @@ func TestGoalsUseTheWorstRow(t *testing.T) {
 	} {
 		if !slices.Contains(lines(text), want) {
 			t.Errorf("the results lack %q:\n%s", want, text)
+		}
+	}
+}
+
+func TestVerdictWithDeadlines(t *testing.T) {
+	for _, c := range []struct {
+		load load
+		ours figures
+		want verdict
+	}{
+		{deadlines200, figures{inTime: 100, failed: 50, connections: 50}, notWorse},
+		{deadlines200, figures{inTime: 98}, withinNoise},
+		{deadlines200, figures{inTime: 97}, worse},
+		{deadlines200, figures{inTime: 100, getErrors: []string{"timeout"}}, worse},
+		{permits200, figures{}, notWorse}, // redsync has no permits
+	} {
+		one := run{figures: [contenders]figures{{inTime: 100}, {inTime: 100}, c.ours}}
+		if got := (row{situation: situation{Load: c.load}, runs: []run{one}}).verdict(); got != c.want {
+			t.Errorf("%s, %+v: got %q, want %q", c.load, c.ours, got, c.want)
 		}
 	}
 }

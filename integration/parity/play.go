@@ -41,6 +41,7 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 	start := soak.Clock() + 100*time.Millisecond
 	whole := span{start, start + duration}
 	deadline := whole.to + s.Deployment.budget() + 2*time.Second
+	seen := observation{Deadline: deadline}
 	var group errgroup.Group
 	for _, t := range teams {
 		for i, p := range t.members {
@@ -57,7 +58,7 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 		case <-time.After(duration):
 		case <-ctx.Done():
 		}
-		r.busy = readProcessors().busySince(before)
+		seen.Busy = readProcessors().busySince(before)
 		return nil
 	})
 	counted := span{whole.from + s.Load.warmUp(), whole.to}
@@ -83,11 +84,11 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 				logs[i].Crashed = true // the process has printed the reason
 			}
 		}
-		r.figures[t.contender] = evaluate(logs, max(1, demands[s.Load].permits), counted, deadline)
+		seen.Logs[t.contender] = logs
 	}
-	r.capacity = demands[s.Load].capacity(s.Deployment) * (counted.to - counted.from).Seconds()
-	r.allowance = (len(plans) - s.Load.onRedsync()) * len(site.masters)
-	return r, ctx.Err()
+	seen.From, seen.To = counted.from, counted.to
+	seen.Allowance = (len(plans) - s.Load.onRedsync()) * len(site.masters)
+	return seen.evaluate(s), ctx.Err()
 }
 
 // startTeams starts n processes for each contender, and the victims. It returns when all processes are connected.

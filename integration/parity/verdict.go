@@ -22,12 +22,14 @@ const maxChanges = 2
 
 // The shares of redsync's figures that chance can explain.
 const (
-	noise    = 0.1 // of the p99 wait and the connections
-	getNoise = 0.5 // of the p99 of the GETs, which depends on the slowest few of them
+	noise       = 0.1  // of the p99 wait and the connections
+	getNoise    = 0.5  // of the p99 of the GETs, which depends on the slowest few of them
+	inTimeNoise = 0.02 // of the requests that finish in time
 )
 
 // A run contains the results of playing a situation once, or the sum of several such results.
 type run struct {
+	raw       observation // empty in a sum
 	figures   [contenders]figures
 	allowance int     // how many more connections than redsync a contender may have: one for each client and server
 	capacity  float64 // how many requests with deadlines can finish in the counted time
@@ -60,49 +62,67 @@ func (r row) sum() (sum run) {
 	return sum
 }
 
+// A concern is a group of figures. A lower value matters more.
+type concern int
+
+const (
+	outcomes concern = iota + 1 // crashes, second holders, lost locks, requests in time, and GETs
+	waiting                     // failed calls, waits and turns
+	connecting
+)
+
 // A fault is a figure in which the drop-in or Do is worse than redsync.
 type fault struct {
 	contender contender
+	concern   concern
 	text      string
 	noise     bool // chance can explain the difference
 }
 
 // faults returns the faults of a run.
 func (r run) faults(s situation) (faults []fault) {
+	if !slices.Contains(s.Load.contenders(), original) {
+		return nil
+	}
 	theirs := r.figures[original]
 	for _, c := range []contender{dropIn, do} {
 		ours := r.figures[c]
-		add := func(noise bool, format string, args ...any) {
-			faults = append(faults, fault{c, fmt.Sprintf(format, args...), noise})
+		add := func(about concern, noise bool, format string, args ...any) {
+			if about == outcomes || !s.Load.hasDeadlines() { // under overload, many calls must fail
+				faults = append(faults, fault{c, about, fmt.Sprintf(format, args...), noise})
+			}
 		}
-		count := func(what string, ours, theirs int) {
+		count := func(about concern, what string, ours, theirs int) {
 			if more := ours - theirs; more > 0 {
-				add(theirs > 0 && more*more <= ours+theirs, "%s %d against %d", what, ours, theirs)
+				add(about, theirs > 0 && more*more <= ours+theirs, "%s %d against %d", what, ours, theirs)
 			}
 		}
 		changes := func(what string, ours, theirs int) {
 			if more := ours - maxChanges*theirs - r.allowance; more > 0 {
-				add(float64(more) <= noise*float64(theirs), "connections %s %d against %d × %d + %d", what, ours, maxChanges, theirs, r.allowance)
+				add(connecting, float64(more) <= noise*float64(theirs), "connections %s %d against %d × %d + %d", what, ours, maxChanges, theirs, r.allowance)
 			}
 		}
 		if ours.crashes > 0 {
-			add(false, "crashed processes %d", ours.crashes)
+			add(outcomes, false, "crashed processes %d", ours.crashes)
 		}
-		count("second holders", ours.secondHolders, theirs.secondHolders)
-		count("failed calls", ours.failed, theirs.failed)
-		count("lost locks", ours.lost, theirs.lost)
+		count(outcomes, "second holders", ours.secondHolders, theirs.secondHolders)
+		count(waiting, "failed calls", ours.failed, theirs.failed)
+		count(outcomes, "lost locks", ours.lost, theirs.lost)
+		if fewer := theirs.inTime - ours.inTime; fewer > 0 {
+			add(outcomes, float64(fewer) <= inTimeNoise*float64(theirs.inTime), "finished in time %d against %d", ours.inTime, theirs.inTime)
+		}
 		if more := ours.connections - theirs.connections - r.allowance; more > 0 {
-			add(float64(more) <= noise*float64(theirs.connections), "connections %d against %d + %d", ours.connections, theirs.connections, r.allowance)
+			add(connecting, float64(more) <= noise*float64(theirs.connections), "connections %d against %d + %d", ours.connections, theirs.connections, r.allowance)
 		}
 		if ratio := float64(ours.p99()) / float64(theirs.p99()); steadyShares[s.Load] > 0 && ratio > maxP99 {
-			add(ratio <= maxP99+noise, "p99 wait %s against %s", report.Duration(ours.p99()), report.Duration(theirs.p99()))
+			add(waiting, ratio <= maxP99+noise, "p99 wait %s against %s", report.Duration(ours.p99()), report.Duration(theirs.p99()))
 		}
 		if float64(ours.turns) < s.minTurns()*float64(theirs.turns) {
-			add(false, "turns %d against %d", ours.turns, theirs.turns)
+			add(waiting, false, "turns %d against %d", ours.turns, theirs.turns)
 		}
-		count("failed GETs", len(ours.getErrors), len(theirs.getErrors))
+		count(outcomes, "failed GETs", len(ours.getErrors), len(theirs.getErrors))
 		if more := ours.getP99() - theirs.getP99() - s.Deployment.getAllowance(); more > 0 {
-			add(float64(more) <= getNoise*float64(theirs.getP99()), "p99 GET %s against %s", report.Duration(ours.getP99()), report.Duration(theirs.getP99()))
+			add(outcomes, float64(more) <= getNoise*float64(theirs.getP99()), "p99 GET %s against %s", report.Duration(ours.getP99()), report.Duration(theirs.getP99()))
 		}
 		changes("opened", ours.opened, theirs.opened)
 		changes("closed", ours.closed, theirs.closed)
@@ -170,10 +190,14 @@ func (r row) verdict() verdict {
 	return notWorse
 }
 
-// onlyConnections reports whether the row is worse than redsync in its connections, and in nothing else.
-func (r row) onlyConnections() bool {
-	faults := r.sum().faults(r.situation)
-	return faults != nil && !slices.ContainsFunc(faults, func(f fault) bool { return !strings.HasPrefix(f.text, "connections") })
+// concern returns the most important group of figures in which the row is worse than redsync, or 0 if there is none.
+func (r row) concern() (first concern) {
+	for _, f := range r.sum().faults(r.situation) {
+		if first == 0 || f.concern < first {
+			first = f.concern
+		}
+	}
+	return first
 }
 
 // reason explains the verdict. It is empty if no run is worse or missing.

@@ -164,7 +164,7 @@ func TestSummary(t *testing.T) {
 		{situation: pollingRows[1], runs: []run{runWithFailures(6)}},
 		{situation: pollingRows[0], err: errors.New("no\nserver")},
 	}
-	text := summary(rows)
+	text := results(rows, "")
 	for _, want := range []string{
 		"Situations: 6. Worse than redsync: 1. Worse within the noise: 1. Worse in one of two runs, but not in their sum: 1.",
 		"| redsync | 1000 | 5 | 25 | 5 | 200 | 20 |",
@@ -180,7 +180,20 @@ func TestSummary(t *testing.T) {
 			t.Errorf("the summary lacks %q:\n%s", want, text)
 		}
 	}
-	if page := document(rows, time.Minute); !strings.Contains(page, "5 / 5 / 7") || !strings.Contains(page, "5 / 5 / 2") {
-		t.Errorf("the page lacks a run of the repeated row:\n%s", page)
+	if !strings.Contains(text, "5 / 5 / 7") || !strings.Contains(text, "5 / 5 / 2") {
+		t.Errorf("the page lacks a run of the repeated row:\n%s", text)
+	}
+}
+
+func TestWorseRowIsListedOnce(t *testing.T) {
+	for heading, change := range map[string]func(*figures){
+		"### Second holders":   func(f *figures) { f.failed, f.lost, f.connections = 50, 50, 50 },
+		"### Failed calls":     func(f *figures) { f.failed, f.connections = 50, 50 },
+		"### Only connections": func(f *figures) { f.connections = 50 },
+	} {
+		text := worseRows([]row{{situation: sixRow, runs: []run{runWith(change)}}})
+		if !strings.Contains(text, heading) || strings.Count(text, string(sixRedsync)) != 1 {
+			t.Errorf("got\n%s\nwant one row under %q", text, heading)
+		}
 	}
 }
