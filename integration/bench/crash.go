@@ -18,7 +18,7 @@ import (
 var crashDuel = duel{
 	what: "from the expiry of the key to the next holder", anchor: "crashed-holders", figure: "crash",
 	ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, redislock, rueidislock}, format: duration,
-	cause: "A waiter of redlatch asks for the lock only when the holder's key must have expired.",
+	cause: "A waiter of redlatch receives no notification when a key expires. It asks again when the holder's key is due to expire.",
 }
 
 // The function crash measures how soon after a lock has expired another process acquires it.

@@ -3,20 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
 	"github.com/redlatch/redlatch/integration/internal/report"
-)
-
-const (
-	crowdsSection = "crowds"
-
-	// In results.md, the part of the section begins with the first heading, and ends before the second.
-	crowdsHeading, afterCrowds = "## Many goroutines behind permits\n", "## Several names\n"
 )
 
 var crowdSizes = []int{3000, 30_000}
@@ -63,23 +54,10 @@ func crowdsPart(r report.Results) string {
 			report.Number(float64(n)), report.Number(r.Median(fmt.Sprint("crowd busy ", n))) + " %", report.Number(r.Median(fmt.Sprint("crowd commands ", n))),
 		})
 	}
-	return crowdsHeading + `
+	return `## Many goroutines behind permits
+
 Goroutines in one process compete for five permits on a server that is 40 ms away, and hold each permit for 200 ms. The
 figures come from one run of 7 s, which begins 2 s after the goroutines have started. A run without a turn counts as one turn.
 
 ` + report.Table(rows)
-}
-
-// rewriteCrowds replaces or adds the part of the section in results.md, and keeps the rest of the file.
-func rewriteCrowds(path string, r report.Results) error {
-	old, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	before, after, found := strings.Cut(string(old), afterCrowds)
-	if !found {
-		return fmt.Errorf("%s lacks the heading %q: measure all sections", path, strings.TrimSpace(afterCrowds))
-	}
-	before, _, _ = strings.Cut(before, crowdsHeading)
-	return os.WriteFile(path, []byte(before+crowdsPart(r)+"\n"+afterCrowds+after), 0o644)
 }

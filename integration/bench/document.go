@@ -78,7 +78,7 @@ once. The figures include the goroutine, its stack and its context.`, waiterScal
 	}
 	capacity, held := has(capacityFigure(capacityLocks[0])), has(key("held lost", batching))
 	if capacity || held {
-		part("## Held locks on a distant server", `The server is 100 ms away, and redlatch renews the locks. No peer was measured. Among them, only rueidislock renews locks.`)
+		part("## Held locks on a distant server", `The server is 100 ms away, and redlatch renews the locks. No peer was measured. Of the peers, only rueidislock renews locks.`)
 	}
 	if capacity {
 		part(`With ´NewPool´ and 10 connections of go-redis, five goroutines acquire the locks. The table shows how many locks are still
@@ -94,11 +94,16 @@ while its holder's function runs. A script counts as one command. No peer has pe
 	if has(fmt.Sprint("crowd commands ", crowdSizes[0])) {
 		part(crowdsPart(r))
 	}
+	if has(readCommands) {
+		part("## Readers and writers", fmt.Sprintf(`A free read is one ´Do´ with ´WithShared´ on a free lock. For the wait of a writer, %d readers acquire one lock without a
+pause, and a hold lasts %s on average. The writer and each reader have their own client and ´Locker´ in one process.
+No peer has readers.`, busyReaders, report.Duration(readerHold)), readersTable(r))
+	}
 	if someOf(severalDuel) {
 		part("## Several names", "One goroutine acquires and releases 100 free names with go-redis, on a server that is 1 ms away.", severalTable(r))
 	}
 	if has(task.All()[0].Name + " harm") {
-		part("## What needs no lock", `16 processes do [each task](../need-a-lock.md) as often as they can: in one step of Redis, and in several steps under a lock.
+		part("## What needs no lock", `16 processes do [each task](../using.md#do-you-need-a-lock) as often as they can: in one step of Redis, and in several steps under a lock.
 Without a lock, the same steps lose updates or do things twice. The last column is the share of such calls.`, tasksTable(r))
 	}
 	part("## Where redlatch loses", losses(r))

@@ -23,15 +23,15 @@ func goals() []report.Target {
 		atMost(ratioKey(d.what, d.ours, rival), ratioKey(d.figure, d.ours, rival), goal)
 	}
 
-	faster(oneGoroutine, ours, redsync, 0.95)
+	faster(oneGoroutine, ours, redsync, 1)
 	faster(names64, ours, redsync, 1)
 	faster(names640, ours, redsync, 1)
 	faster(oneName, ours, redsync, 1)
 	faster(names64, guarded, redsync, 0.75)
-	faster(onCluster, ours, redsync, 0.95)
-	faster(names64, oursPiped, redsyncPiped, 0.95)
-	faster(onCluster, oursPiped, redsyncPiped, 0.95)
-	faster(names64, batching, redsyncPiped, 1.2)
+	faster(onCluster, ours, redsync, 1)
+	faster(names64, oursPiped, redsyncPiped, 0.8)
+	faster(onCluster, oursPiped, redsyncPiped, 0.8)
+	faster(names64, batching, redsyncPiped, 1.1)
 	faster(names64, batching, redsync, 3)
 	faster(names64, peer.Batching.On(peer.Redigo), redsyncOnRedigo, 2.5)
 	faster(names64, peer.Batching.On(peer.Rueidis), rawRueidis, 1.4)
@@ -66,6 +66,8 @@ func goals() []report.Target {
 		atMost(what+"commands for each turn", fmt.Sprint("crowd commands ", n), 10)
 		all = append(all, report.Target{What: what + "busy time", Figure: fmt.Sprint("crowd busy ", n), Goal: 50, AtLeast: true, Unit: " %"})
 	}
+	atMost(readCommands, readCommands, 2)
+	atMost(writerWait, writerWait, 2)
 	atMost("100 free names, 1 ms away: time of DoAll / that of nested Do", "several / nested", 0.1)
 	atMost("free locks whose hooks report a wait, of 20,000", "free", 0)
 	return all

@@ -12,7 +12,8 @@ import (
 const (
 	preparesRenewal = "`Do` also schedules the lock's renewal, and creates a context that is cancelled if the lock is lost. redsync and redislock do neither."
 	sendsSingly     = "On a plain client, `NewPool` sends each command on its own, so that the client's hooks see the caller's context. " +
-		"A pipelining client or [`NewBatchingPool`](../using.md#client-hooks-and-batching) shares round trips among calls."
+		"A pipelining client or [`NewBatchingPool`](../reference.md#client-hooks-and-batching) shares round trips among calls. " +
+		"On a Cluster, only a pipelining client does."
 	usesScript  = "With fencing tokens and the restart guard, the server runs a script instead of a plain `SET`. redsync has neither feature."
 	keepsOrder  = "redlatch keeps its waiters in a queue, and serves them in order. The other libraries let any client win, even the previous holder."
 	otherClient = "The two sides use different clients."

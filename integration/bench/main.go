@@ -1,7 +1,8 @@
 // Command bench compares the speed of redlatch with the speed of other lock libraries for Redis. See --help.
 //
 // The file sections.go lists the measurements. The files document.go, losses.go and readme.go write the results for
-// users, and goals.go lists the goals that the command prints. The other files contain the measurements.
+// users, record.go saves them, and goals.go lists the goals that the command prints. The other files contain the
+// measurements.
 package main
 
 import (
@@ -12,7 +13,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -51,6 +51,8 @@ type settings struct {
 	only   []string // the names of the sections to measure; all sections if empty
 	out    string
 	readme string
+	data   string
+	render bool
 }
 
 func main() {
@@ -65,6 +67,10 @@ func main() {
 	}
 	if err != nil {
 		os.Exit(2) // parse has printed the reason
+	}
+	if s.render {
+		exitIf(render(s))
+		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -86,7 +92,9 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.BoolVar(&s.quick, "quick", false, "measure everything only once")
 	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and its picture; without it, no files are written")
 	flags.StringVar(&s.readme, "readme", "", "the `file` whose headline figures are rewritten together with results.md")
-	flags.Func("only", "measure only these `sections`, separated by commas; only crowds alone updates its part of results.md", func(names string) error {
+	flags.StringVar(&s.data, "data", "bin/bench.gob", "the `file` in which the raw figures of results.md are saved")
+	flags.BoolVar(&s.render, "render", false, "measure nothing, and write the files from the saved figures")
+	flags.Func("only", "measure only these `sections`, separated by commas, and write no files", func(names string) error {
 		s.only = strings.Split(names, ",")
 		for _, name := range s.only {
 			if !slices.ContainsFunc(sections, func(s section) bool { return s.name == name }) {
@@ -106,6 +114,10 @@ func parse(args []string, w io.Writer) (settings, error) {
 	err := flags.Parse(args)
 	if err == nil && flags.NArg() > 0 {
 		err = fmt.Errorf("unexpected argument %q: see --help", flags.Arg(0))
+		fmt.Fprintln(w, "bench:", err)
+	}
+	if err == nil && s.render && (s.out == "" || s.quick || s.only != nil) {
+		err = errors.New("-render writes the whole page: use it with -out, and without -quick and -only")
 		fmt.Fprintln(w, "bench:", err)
 	}
 	return s, err
@@ -144,19 +156,12 @@ func run(ctx context.Context, s settings) (err error) {
 	if err != nil {
 		return err
 	}
-	text := document(b.results, about(info, s.quick))
-	fmt.Print(text, "\n", report.Targets(goals(), b.results))
-	if s.out != "" && slices.Equal(s.only, []string{crowdsSection}) {
-		return rewriteCrowds(filepath.Join(s.out, "results.md"), b.results)
-	}
+	rec := record{About: about(info, s.quick), Results: b.results}
+	fmt.Print(document(rec.Results, rec.About), "\n", report.Targets(goals(), rec.Results))
 	if s.out == "" || s.only != nil {
 		return nil
 	}
-	return errors.Join(
-		os.WriteFile(filepath.Join(s.out, "results.md"), []byte(text), 0o644),
-		os.WriteFile(filepath.Join(s.out, "handoff.svg"), []byte(handoffPicture(b.results)), 0o644),
-		rewriteReadme(s.readme, b.results),
-	)
+	return errors.Join(rec.save(s.data), rec.write(s))
 }
 
 // measure runs the sections with the given names. Without names, it runs all sections.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -26,7 +27,7 @@ func TestParse(t *testing.T) {
 	if err != nil || !s.quick || len(s.only) != 2 {
 		t.Errorf("got %+v, %v, want quick and two sections", s, err)
 	}
-	for _, args := range [][]string{{"-only", "nothing"}, {"quick"}, {"-unknown"}} {
+	for _, args := range [][]string{{"-only", "nothing"}, {"quick"}, {"-unknown"}, {"-render"}, {"-render", "-out", "docs", "-quick"}} {
 		var printed strings.Builder
 		if _, err := parse(args, &printed); err == nil || printed.Len() == 0 {
 			t.Errorf("%q: got %v and printed %q, want an error and its reason", args, err, &printed)
@@ -121,25 +122,33 @@ func TestRewriteReadme(t *testing.T) {
 	}
 }
 
-func TestRewriteCrowds(t *testing.T) {
-	old, err := os.ReadFile("../../docs/bench/results.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, after, _ := strings.Cut(string(old), afterCrowds)
-	before, _, _ = strings.Cut(before, crowdsHeading)
-	path := filepath.Join(t.TempDir(), "results.md")
-	if err := os.WriteFile(path, []byte(before+afterCrowds+after), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	for _, commands := range []float64{850, 4} { // the first run adds the part, and the second replaces it
-		r := report.Results{"crowd commands 3000": {commands}}
-		err := rewriteCrowds(path, r)
-		if got, _ := os.ReadFile(path); err != nil || string(got) != before+crowdsPart(r)+"\n"+afterCrowds+after {
-			t.Errorf("got %v and\n%s\nwant the old page with one new part", err, got)
+func TestHeadlinesCoverAllFreeLocks(t *testing.T) {
+	r := rates(map[peer.Peer]float64{guarded: 700, oursPiped: 600, oursOnRedigo: 1000, redsyncOnRedigo: 2000, batching: 3000})
+	r[ratioKey(names640.title, ours, redsync)] = []float64{0.9}
+	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free
+	for _, want := range []string{"**0.50 to 1.00 times**", "0.90 to 1.00 on plain", ", 0.60 on `Auto", "and 0.70 with fencing", "**0.50 to 3.00**"} {
+		if text := headlines(r); !strings.Contains(text, want) {
+			t.Errorf("the headlines lack %q:\n%s", want, text)
 		}
-		if text := document(r, ""); !strings.Contains(text, crowdsPart(r)) {
-			t.Errorf("a full run writes another part:\n%s", text)
+	}
+}
+
+func TestRenderUsesTheSavedFigures(t *testing.T) {
+	s := settings{out: t.TempDir(), data: filepath.Join(t.TempDir(), "bin", "bench.gob")}
+	if err := render(s); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want a missing file", err)
+	}
+	r := rates(map[peer.Peer]float64{ours: 1234})
+	r.Add(readCommands, 2)
+	r.Add("crowd commands 3000", 4)
+	r.Add("a ratio", math.Inf(1))
+	if err := errors.Join(record{"the machine", r}.save(s.data), render(s)); err != nil {
+		t.Fatal(err)
+	}
+	got, err := os.ReadFile(filepath.Join(s.out, "results.md"))
+	for _, want := range []string{document(r, "the machine"), readersTable(r), crowdsPart(r)} {
+		if err != nil || !strings.Contains(string(got), want) {
+			t.Errorf("got %v and\n%s\nwant a page with\n%s", err, got, want)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (b *bench) several(ctx context.Context) error {
 
 var severalDuel = duel{
 	what: "time for 100 names", anchor: "several-names", figure: "several", ours: ours, peers: []peer.Peer{redislock}, format: duration,
-	cause: "redislock sets all keys in one script, so on a Cluster its names must share a slot. `DoAll` sends one command for each name.",
+	cause: "redislock sets all keys in one script, so on a Cluster its names must share a slot. `DoAll` acquires and releases each name with its own commands.",
 }
 
 func permitsTable(r report.Results) string {

@@ -25,7 +25,8 @@ var sections = []section{
 	{"capacity", "how many locks 10 connections keep on a server 100 ms away", 1, capacity},
 	{"held", "processes that hold 10,000 locks on a server 100 ms away", 1, held},
 	{"permits", "contended permits, and DoAll of 100 names", 5, permits},
-	{crowdsSection, "3,000 and 30,000 goroutines that wait for five permits 40 ms away", 1, crowds},
+	{"crowds", "3,000 and 30,000 goroutines that wait for five permits 40 ms away", 1, crowds},
+	{"readers", "a free read, and a writer beside busy readers", 5, readers},
 	{"tasks", "tasks that need no lock, with and without one", 5, tasks},
 	{"free", "free locks, some of which were contended before", 1, free},
 }

@@ -118,6 +118,8 @@ func (l load) fastestPeer(r report.Results) peer.Peer {
 	return best(r, l.title, rivals, higher)
 }
 
+func (l load) contended() bool { return l.names < l.goroutines }
+
 func (l load) anchor() string { return strings.ToLower(strings.ReplaceAll(l.title, " ", "-")) }
 
 func (l load) table(r report.Results) string {
@@ -161,7 +163,7 @@ func (l load) duels(r report.Results) (all []duel) {
 func (l load) cause(own, rival peer.Peer) string {
 	pipelines := rival.Client() == peer.AutoPipeline || rival.Client() == peer.Rueidis
 	switch {
-	case l.names < l.goroutines:
+	case l.contended():
 		return keepsOrder
 	case own == guarded:
 		return usesScript

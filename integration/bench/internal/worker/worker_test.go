@@ -143,3 +143,15 @@ func TestCosts(t *testing.T) {
 		})
 	}
 }
+
+func TestReaders(t *testing.T) {
+	w, server := new(Worker), miniredis.RunT(t).Addr()
+	var commands float64
+	if err := w.FreeReads(server, &commands); err != nil || commands < 2 || commands >= 3 { // a busy machine can cause probes
+		t.Errorf("got %v commands for a free read, %v, want about 2", commands, err)
+	}
+	var waits []time.Duration
+	if err := w.Writes(WriteArgs{Server: server, Readers: 2, Writes: 3, Hold: 2 * time.Millisecond}, &waits); err != nil || len(waits) != 3 {
+		t.Errorf("got %v, %v, want 3 waits", waits, err)
+	}
+}
