@@ -2,7 +2,6 @@ package redlatch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -204,34 +203,6 @@ func (given deprecatedOptions) check(s *dropin.Settings) error {
 	return nil
 }
 
-var (
-	// ErrFailed is matched by the error of every failed attempt to acquire a lock.
-	//
-	// Deprecated: Test for the reason, such as [ErrTaken] or [ErrNoQuorum].
-	ErrFailed = errors.New("redlatch: failed to acquire lock")
-
-	// ErrExtendFailed is matched by every error of [Mutex.Extend] and of a renewal.
-	//
-	// Deprecated: Test for the reason, such as [ErrLost] or [ErrNoQuorum].
-	ErrExtendFailed = errors.New("redlatch: failed to extend lock")
-
-	// ErrUnlockFailed is matched by the error of every failed release.
-	//
-	// Deprecated: Test for the reason, such as [ErrLost] or [ErrNotReleased].
-	ErrUnlockFailed = errors.New("redlatch: failed to unlock")
-
-	// ErrLockAlreadyExpired is matched by an error of Extend, Unlock, Valid or Do if the lock has expired, or if a
-	// server lacks the key. A missing key does not count if the keys of other clients leave no quorum.
-	//
-	// Deprecated: Use [ErrLost].
-	ErrLockAlreadyExpired = errors.New("redlatch: lock has already expired")
-
-	// ErrNotLocked is [ErrNotHeld].
-	//
-	// Deprecated: Use [ErrNotHeld].
-	ErrNotLocked = ErrNotHeld
-)
-
 // An ErrNodeTaken means that another client has the key on one server. errors.As finds it in the error of a call, as a
 // pointer or as a value, unless the keys of other clients leave no quorum.
 //
@@ -328,19 +299,7 @@ func (f *failure) anyNode(matches func(*NodeError) bool) bool {
 	})
 }
 
-const (
-	// Deprecated: Use [AcquireFailed].
-	Refused = AcquireFailed
-	// Deprecated: Use [NodeRecovered].
-	NodeBack = NodeRecovered
-	// Deprecated: Use [ConfigurationConflict].
-	Foreign = ConfigurationConflict
-
-	// HandedOver differs from the kind of every event. It occurred only with WithLocalHandover, which no longer exists.
-	//
-	// Deprecated: Use [Acquired], which reports every acquisition.
-	HandedOver EventKind = math.MaxUint8
-)
+// The following constants state their types, so that the documentation lists them under these types and not at its top.
 
 type (
 	// Ability has moved to package check.
@@ -379,23 +338,29 @@ type (
 
 const (
 	// Deprecated: Use [check.AbilityYes].
-	AbilityYes = check.AbilityYes
+	AbilityYes AbilityState = check.AbilityYes
 	// Deprecated: Use [check.AbilityNo].
-	AbilityNo = check.AbilityNo
+	AbilityNo AbilityState = check.AbilityNo
 	// Deprecated: Use [check.AbilityUnknown].
-	AbilityUnknown = check.AbilityUnknown
+	AbilityUnknown AbilityState = check.AbilityUnknown
+)
+
+const (
 	// Deprecated: Use [check.RelationSame].
-	RelationSame = check.RelationSame
+	RelationSame Relation = check.RelationSame
 	// Deprecated: Use [check.RelationCompatible].
-	RelationNeighbour = check.RelationCompatible
+	RelationNeighbour Relation = check.RelationCompatible
 	// Deprecated: Use [check.RelationConflicting].
-	RelationForeign = check.RelationConflicting
+	RelationForeign Relation = check.RelationConflicting
 	// Deprecated: Use [check.RelationUnknown].
-	RelationUnknown = check.RelationUnknown
+	RelationUnknown Relation = check.RelationUnknown
+)
+
+const (
 	// Deprecated: Use [check.SeverityError].
-	SeverityError = check.SeverityError
+	SeverityError Severity = check.SeverityError
 	// Deprecated: Use [check.SeverityWarning].
-	SeverityWarning = check.SeverityWarning
+	SeverityWarning Severity = check.SeverityWarning
 	// Deprecated: Use [check.SeverityNote].
-	SeverityNote = check.SeverityNote
+	SeverityNote Severity = check.SeverityNote
 )
