@@ -19,10 +19,15 @@ const maxNames = 10_000
 // does not matter, and duplicates count once. There must be 1 to 10,000 different names. In a Redis Cluster, the names
 // need no common hash tag.
 //
-// Calls of DoAll and HoldAll cannot deadlock with each other. A call acquires the lock whose name sorts first, and then
-// tries the other locks at the same time. Of simultaneous calls for the same free names, one thus succeeds, even with
-// [WithNoWait]. If a lock is taken, the call waits for it in its queue, and meanwhile keeps only the locks whose names
-// sort before it. If DoAll fails, it releases all locks.
+// Calls of DoAll and HoldAll cannot deadlock with each other, unless they are nested. A call acquires the lock whose
+// name sorts first, and then tries the other locks at the same time. Of simultaneous calls for the same free names, one
+// thus succeeds, even with [WithNoWait]. Calls with different first names can all fail with WithNoWait if they share
+// several other names. If a lock is taken, the call waits for it in its queue, and meanwhile keeps only the locks whose
+// names sort before it. If DoAll fails, it releases all locks.
+//
+// Calls use up to three quarters of the client's connections, or 32 and more if the size of the pool is unknown. If the
+// pool fails instead of waiting for a connection, other commands of the program can then fail. Each lock is renewed on
+// its own, so check the capacity in docs/operating.md before you hold thousands of names.
 //
 // The context of fn is cancelled as soon as one of the locks is lost. Use [FenceOf] for the fencing token of each lock.
 // [WithMaxWait] limits the whole wait. [WithMinHold] and [WithMaxHold] count from the moment at which all locks are

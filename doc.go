@@ -1,8 +1,8 @@
 // Package redlatch implements a distributed mutex backed by Redis or Valkey.
 //
 // [Locker.Do] acquires the lock, calls a function and releases the lock when the function returns. While the function
-// runs, Do renews the lock in the background. If the lock is lost, Do cancels the function's context before another
-// client can acquire the lock; the function must then return promptly.
+// runs, Do renews the lock in the background. If Do cannot renew the lock, it cancels the function's context before the
+// lock expires; the function must then return promptly.
 //
 //	locker := redlatch.New(goredis.NewPool(client))
 //	defer locker.Close(ctx)
@@ -22,35 +22,44 @@
 // A process that is paused for longer than the expiry can resume while another client holds the lock. No lock with a
 // timeout can prevent that. If a late write would do harm, use a fencing token: see [WithFence].
 //
+// [The guide] has an example for each task. The deprecated names in the index keep older programs working, and new code
+// needs none of them.
+//
 // # Guarantees
 //
-// No other client can acquire the lock before the time that [Mutex.Until] returns, provided that
+// Unless the holder releases the lock, no other client can acquire it before the time that [Mutex.Until] returns, or
+// before the context of the holder's function is cancelled, provided that
 //
 //   - all clients use the same servers. To move clients to other servers, use [NewJoint];
-//   - the clocks of clients and servers run at nearly the same rate: see [WithDriftFactor];
+//   - the clocks of clients and servers run at nearly the same rate ([WithDriftFactor]), and no server's clock jumps
+//     forward;
 //   - no server loses the lock's key before the key expires. A server can lose keys when it restarts without its data,
 //     when it fails over to a replica that lags behind, and when it evicts keys. With three servers, the lock is safe
 //     as long as two of them keep the key.
 //
-// A server can forget a lock in a restart or a failover. [WithRestartGuard] prevents such a server from granting the
-// lock to a second client. Where that guard does not work, [WithStartDelay] lets the second client begin its work only
-// after the first one has stopped.
+// If a server loses the key, a second client can acquire the lock before the holder notices the loss. After a restart
+// or a failover, [WithRestartGuard] prevents that. Where the guard does not work, [WithStartDelay] lets the second
+// client begin its work only after the context of the first one is cancelled. All clients of the lock must use the
+// option, with a sufficient duration.
 //
 // Clients acquire the lock in the order in which they began to wait. With several servers, and after failures, the
 // order can differ. A client that receives no notifications polls. Other clients can overtake it, but it does not
-// starve. Some clients, such as those of redsync, do not join the wait queue. They seldom acquire the lock while other
-// clients wait for notifications.
+// starve. Some names and servers allow no wait queue, and processes then acquire the lock in any order. Clients of
+// redsync do not join the wait queue, and can starve while other clients keep the lock busy.
 //
 // If a call misses the deadline of its context because it had to wait, the lock counts as overloaded for a few seconds.
 // The process then prefers calls that still have time to finish. Calls without a deadline keep their order, and no call
-// fails before its own deadline.
+// fails early because of the overload.
 //
 // # Failures
 //
-// A call returns soon after its context ends, and nothing reads that context afterwards. A call waits up to 3 s for a
-// server that it needs ([WithNodeTimeout]). With several servers, a call returns as soon as a majority has granted the
-// request, so a single server that hangs does not delay it. Before a failed call returns, it deletes its keys and leaves
-// the wait queues. On slow servers, this cleanup continues in the background.
+// A call returns soon after its context ends, but Do and Lead first wait for their function. Nothing reads the context
+// after the call has returned, except that a [Held] reads its values until the release. Before a failed call returns,
+// it deletes its keys and leaves the wait queues. On slow servers, this cleanup continues in the background.
+//
+// Each try waits up to 3 s for a server that it needs ([WithNodeTimeout]). With several servers, a call acquires the
+// lock as soon as a majority has granted it, even if the other servers hang. [The reference] lists all guarantees,
+// limits and timeouts.
 //
 // To find out why a call failed, use errors.Is with [ErrTaken], [ErrLost] and the other errors of this package. Use
 // errors.As with a *[NodeError] to find out why a particular server failed. Hooks report events to logs, metrics and
@@ -60,6 +69,9 @@
 //
 // On the servers, a lock is a string key with an expiry. The key is named after the lock. A redlatch client and a
 // client of github.com/go-redsync/redsync cannot hold the same lock at once.
+//
+// [The guide]: https://github.com/redlatch/redlatch/blob/main/docs/using.md
+// [The reference]: https://github.com/redlatch/redlatch/blob/main/docs/reference.md
 package redlatch
 
-// In the comments of this package, S1 to S16 refer to the rules of Redlock that docs/CONTRIBUTING.md lists.
+// In the comments of this package, S1 to S16 refer to the rules of Redlock that docs/design.md lists.

@@ -20,8 +20,13 @@ import (
 
 // These errors tell why a call has failed. Test for them with errors.Is. The returned error also contains the name of
 // the lock, and a [NodeError] for each server that has failed.
+//
+// An error can match several of them, and the error of the context. If the context ends while a call waits for another
+// holder, the error also matches ErrTaken. A program that skips its work after ErrTaken should therefore test for the
+// error of the context first. If a needed server has been silent for a node timeout when the context ends, the error
+// names that server and also matches ErrNoQuorum, or ErrNotReleased for a release. Hooks then receive [NodeFailed].
 var (
-	// ErrTaken means that the lock was not acquired because another client holds it.
+	// ErrTaken means that the lock was not acquired because another client holds it, or all permits are taken.
 	ErrTaken = errors.New("redlatch: another client holds the lock")
 
 	// ErrNoQuorum means that too few servers have granted or extended the lock. A retry can succeed, unless the error

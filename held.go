@@ -23,7 +23,8 @@ type Held struct {
 //
 // If ctx ends while Hold waits for the lock, Hold returns an error. Once the lock is acquired, the end of ctx only
 // shortens the wait of Release. The context of the Held has the values of ctx, but is not cancelled with ctx. These values
-// are read until Release, so ctx must not be a context that a framework reuses. A nil ctx means context.Background.
+// are read until Release, so ctx must not be a context that a framework reuses, such as a *gin.Context. A nil ctx
+// means context.Background.
 //
 // With [WithValue], Hold takes over a lock that another process has acquired, instead of waiting for it.
 //
@@ -69,7 +70,8 @@ func newHeld(call *scope.Call, acquire func() (*lockContext, error)) (held *Held
 }
 
 // Context returns a context that is cancelled when the lock is lost or released, or when the limit of [WithMaxHold] is
-// reached. If the lock is lost, the context is cancelled before another client can acquire the lock.
+// reached. If the lock is lost, the context is cancelled before another client can acquire the lock, under the
+// conditions that the package documentation lists.
 func (h *Held) Context() context.Context { return h.ctx }
 
 // Fence returns the fencing token of the lock: see [Mutex.Fence]. For several locks, use [FenceOf].

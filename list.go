@@ -13,7 +13,9 @@ import (
 )
 
 // List yields the [Status] of each lock whose name begins with prefix, sorted by name. The prefix is text, not a
-// pattern. List leaves out free locks and helper keys. Each held permit of WithPermits appears as a lock of its own.
+// pattern. List leaves out free locks and helper keys. Each held permit of WithPermits appears as a lock of its own,
+// under the name of its key, whose braces also contain the text of [WithPrefix]. The entry of permit 0 counts the
+// clients that wait for any permit.
 //
 // List cannot tell the locks of other libraries from other data. It reports every string key with the prefix as held,
 // but with an empty Owner. Unlike [Locker.Status], it reports a reservation for a waiting client as held, with a TTL of

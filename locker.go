@@ -31,6 +31,10 @@ import (
 // While a call waits for a lock, and for up to ten seconds afterwards, its Redis clients are subscribed to
 // notifications. A client uses one connection to each server for that, however many Lockers and calls are waiting.
 // Closing the client ends its subscription. [Locker.Close] ends the subscriptions that no other Locker uses.
+//
+// Commands in the background, such as pending releases, carry a copy of the context values that the Redis client was
+// seen to read. If a call ends before the client's first answer, the copy might lack a value such as a tenant, so the
+// command is dropped. Only a command that is already inside the client can miss a value in that case.
 type Locker struct {
 	*servers          // shared with the Lockers that Locker.With returns
 	defaults settings // the settings of new locks
@@ -281,6 +285,10 @@ func (m *Mutex) keysToCheck(names []string) (keys []string) {
 //
 // Without Close, a release that a slow server has not confirmed is lost when the program ends or closes its pools.
 // Use a context with a timeout, because Close waits for servers that cannot be reached.
+// If a server is down, Close waits until its keys must have expired. If a server hangs, Close can wait much longer.
+//
+// After the Redis client is closed, no goroutine of redlatch remains. A client of rueidis or valkey-go can hide that it
+// is closed, and its subscription then lasts for up to ten seconds. Call Close before you close such a client.
 func (l *Locker) Close(ctx context.Context) error {
 	if ctx == nil {
 		ctx = context.Background()

@@ -105,8 +105,8 @@ func WithMaxWait(d time.Duration) Option {
 // an error, a panic or the loss of the lock, another replica can acquire the lock and do the work at once. With
 // [Held.Release], the servers keep the lock if it is still valid.
 //
-// In each period, at most one call of Do returns nil. The work can still be done twice if a process crashes after its
-// work, but before the servers have confirmed that they will keep the lock.
+// As long as the servers keep the key, at most one call of Do returns nil in each period. The work can still be done
+// twice if a process crashes after its work, but before the servers have confirmed that they will keep the lock.
 //
 // [Locker.Close] does not release a lock that the servers keep in this way, and does not wait for it to expire. If
 // [WithRestartGuard] is used as well, its duration must be at least d.
@@ -144,6 +144,13 @@ func WithFence() Option { return func(m *Mutex) { m.fenced = true } }
 //
 // Clients of one lock can use different durations. A client never shortens the time that another client has set, so
 // each token is remembered for the duration of the client that has received it.
+//
+// An hour suits servers whose clocks are synchronized. The clocks of clients do not matter. If a token does fall, the
+// lock stays exclusive, but the resource rejects the new holders and accepts the old one until the clock has caught up.
+//
+// A counter stays while its lock is held. It stays for a day if the Redis user may not run PTTL, or if "redlatch run"
+// uses the lock. With this option, the scripts that acquire and renew a lock run up to five more commands. With several
+// servers, a lock whose counter has expired usually needs a second round trip.
 func WithCounterTTL(d time.Duration) Option {
 	if d == pool.MaxCounterTTL {
 		d = 0 // needs no further commands on the servers
@@ -170,7 +177,7 @@ func WithCounterTTL(d time.Duration) Option {
 // exceed the expiry by that time: see docs/operating.md.
 //
 // The guard cannot detect every loss of data, such as the eviction of a key when memory is low. See
-// docs/CONTRIBUTING.md for these cases and the precautions.
+// docs/design.md for these cases and the precautions.
 //
 // The first use of the guard on a server also blocks new locks on that server for the duration d. To avoid this
 // interruption, call [Locker.Check] with this option, and wait for the duration d before the service begins to use the
@@ -179,6 +186,10 @@ func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.guard 
 
 // WithOwner sets the name of the lock's holder. The errors of other clients and the command "redlatch status" show this
 // name. The default consists of the host name and the process id. If text is empty, the holder has no name.
+//
+// The name is part of the lock's value, so every client that may read the key sees it. [Locker.Status] reports a name
+// as empty if it looks like base64 data. That concerns some texts of 19 or more characters that mix upper and lower
+// case, and contain only letters, digits, + and /. It never concerns host:port or a URL.
 func WithOwner(text string) Option {
 	values := owner.NewSource(text)
 	return func(m *Mutex) { m.values = values }
@@ -187,6 +198,9 @@ func WithOwner(text string) Option {
 // WithPrefix puts a text before the name of each key of a lock, to keep the locks of several applications apart. The
 // default is no prefix. Events, errors and [Status] contain the name without the prefix. The records of the restart
 // guard and the registrations belong to the server, and have no prefix.
+//
+// A later prefix replaces an earlier one. With the prefix "billing:", the permission ~billing:* covers the keys of a
+// lock, except for the unusual names that docs/reference.md lists.
 func WithPrefix(prefix string) Option {
 	return func(m *Mutex) { m.prefix, m.key = prefix, prefix+m.name }
 }
@@ -197,6 +211,28 @@ func WithPrefix(prefix string) Option {
 // validity of the lock. A renewal waits as long as the lock is valid. The default node timeout applies only to servers
 // that the quorum can do without. It is a twentieth of the expiry, but at least 50 ms and at most 1 s, and never more
 // than half the expiry. With the default expiry of 8 s, it is 400 ms.
+//
+// Extend and Unlock return within about two node timeouts after they stop waiting for their quorum. Slow servers and
+// dead connections have these further limits:
+//
+//   - If a server stays slow, a call with a limited number of tries has its 3 s once, and then the node timeout for
+//     each try. A call that waits tries again rather than accept less than a third of the validity. A renewal needs its
+//     answer within about half the expiry, and within 3 s if the client runs out of connections.
+//   - The client may still send the command of a cancelled call. The key is then released. An unanswered command keeps
+//     a goroutine until the client gives it up. Go-redis 8 closes the connection of a cancelled command.
+//   - If dead connections nearly fill the client's pool, calls take seconds to get past them, and go-redis needs
+//     ContextTimeoutEnabled or its ReadTimeout. Rueidis and valkey-go wait for their own timeouts with a pool of the
+//     original redsync, with overridden commands of their adapter, with many idle connections for blocking commands, or
+//     if a master of a Redis Cluster is silent.
+//   - While a server is silent, probes occupy some of the client's connections. If the client fails instead of waiting
+//     for a connection, other commands of the program can fail. If a stall outlasts the read timeout or about 5 s (2 s
+//     with a small or nearly full pool), the client closes idle connections, and its circuit breaker sees failures.
+//   - A refused connection ends a try within half a second. Extend and Unlock wait for the client's own retries, which
+//     take about 2 s with go-redis. So does a try with a cluster client, an AutoPipeliner, a batching pool or a pool of
+//     the original redsync.
+//   - If a later lock can have the same value, as with [WithValue], TryLock and Unlock do not repeat an unanswered
+//     request, so a dead connection costs the full 3 s.
+//   - If the network delivers a repeated request late, a released lock can stay taken until it expires.
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.nodeTimeout = d } }
 
 // WithDriftFactor sets how much drift between the clocks of clients and servers a lock tolerates, as a fraction of the
@@ -218,6 +254,10 @@ func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.driftFac
 //
 // With [WithRestartGuard], a server in its waiting period does not count for the first extension, because its key might
 // be outdated. With several permits, calls return [ErrConfig].
+//
+// The value can also come from a Mutex of redsync. Without Detach, use the same expiry on both sides, because a delayed
+// Extend of the old holder would restore its own expiry. Pass [WithMinHold] only to the last holder. A hand-over can
+// leave a key on a stalled server until that key expires.
 func WithValue(value string) Option {
 	return func(m *Mutex) {
 		m.mu.Lock()

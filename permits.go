@@ -19,6 +19,13 @@ import (
 //
 // Several permits cannot be used with [Locker.DoAll], [Locker.HoldAll], [WithValue] or [Held.Detach], or with a limited
 // number of tries or a retry delay. Such calls return [ErrConfig].
+//
+// For each name, at most k goroutines of a Locker wait at the servers, and they use at most three quarters of a small
+// connection pool. The order is looser if clients poll, or if a round trip takes 100 ms or more.
+//
+// If the lock has no wait queue, or with a pool of the original redsync, each process tries one permit after the other.
+// There is then no order between processes, and a free permit can stay unused for up to 5 s. A call can exceed
+// [WithMaxWait] by two such passes of k round trips each.
 func WithPermits(k int) Option { return func(m *Mutex) { m.permits = k } }
 
 // Permit returns the number of the permit that ctx belongs to, from 0 to k-1: see [WithPermits]. No two holders have the

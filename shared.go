@@ -9,16 +9,25 @@ import (
 // writer. Every holder without this option is a writer, including redsync and all earlier releases of redlatch. Each
 // reader has its own expiry and renewals, and its context is cancelled if it loses the lock.
 //
-// A reader waits behind a writer that began to wait earlier, even while other readers hold the lock. With [WithNoWait], the
-// reader then fails with [ErrTaken]. Readers that are next in line acquire the lock together. A writer that does not use the
-// wait queue, such as redsync, can starve beside readers that overlap all the time: see docs/formats.md.
+// A reader waits behind a writer that began to wait earlier, even while other readers hold the lock. With [WithNoWait],
+// the reader then fails with [ErrTaken]. Readers that are next in line acquire the lock together, unless they poll. If
+// a waiting writer crashes, later readers wait for about two more seconds. If it freezes, they wait until the present
+// readers have finished. While one of several servers is down, a reader can lose a turn.
+//
+// A writer that does not use the wait queue can starve beside readers that overlap all the time. That applies to
+// redsync, and to the drop-in with WithGenValueFunc, with a pool of your own, or while it polls beside redsync. For
+// earlier releases, see docs/upgrading.md.
+//
+// A free read costs two commands. Each reader asks the servers itself, so a peak of reads can fill the client's
+// connection pool.
 //
 // The option works with [Locker.Do], [Locker.Hold], [Locker.DoAll] and [Locker.HoldAll]. [Locker.Lead], [Mutex.Lock],
 // [Mutex.TryLock] and [Held.Detach] return [ErrConfig]. So do calls with several permits, [WithFence], [WithMinHold] or
 // [WithValue], and nested calls for the same lock: a reader cannot become a writer.
 //
 // Readers need a name that [pool.HasHelperKeys] accepts, and servers whose scripts may run TIME and use the helper key.
-// Otherwise, calls return ErrConfig. A pool that does not support readers grants the lock to one reader at a time.
+// Otherwise, calls return ErrConfig. A pool that does not support readers, such as one of the original redsync, grants
+// the lock to one reader at a time.
 func WithShared() Option { return func(m *Mutex) { m.shared = true } }
 
 // maxReaderSeats limits the readers of one Locker and lock that take their turn at the same time. If a writer comes first,

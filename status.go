@@ -67,6 +67,10 @@ const (
 //
 // Of a lock with several permits, Status describes permit 0 alone. If the Locker has the option [WithPermits], Status
 // returns ErrConfig instead. [Locker.List] reports each permit.
+//
+// Any other string key counts as held, with an empty Owner. The reservation of a client that polls over a very slow
+// connection lasts up to a second, and can also appear as held. With several servers, a reader counts only if a quorum
+// reports it, so reads as short as a round trip can appear as [StateUndecided].
 func (l *Locker) Status(ctx context.Context, name string) (Status, error) {
 	ctx, cancel := l.untilClosed(ctx)
 	defer cancel()

@@ -33,7 +33,9 @@ import (
 //
 // With a wrapper or an AutoPipeliner, the pool cannot count the retries. A try that finds the lock taken
 // can then cost one more command, and an Unlock whose reply was lost can report that the lock is lost.
-// See docs/using.md for the other consequences.
+// A try that times out is always followed by releases. With WithGenValueFunc, the key of a try whose
+// reply was lost stays until it expires, because it might belong to another client. The same applies to
+// go-redis before version 8, and to rueidis and valkey-go with ConnLifetime, hooks or redirections.
 //
 // Each call returns by its deadline, even without ContextTimeoutEnabled, because a separate
 // goroutine sends the command. If the caller gives up, go-redis may still send the command. A Locker
