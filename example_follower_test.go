@@ -9,6 +9,10 @@ import (
 	"github.com/redlatch/redlatch/pool/memory"
 )
 
+func leadScheduler(ctx context.Context, locker *redlatch.Locker, schedule func(context.Context) error) error {
+	return locker.Lead(ctx, "scheduler", schedule, redlatch.WithOwner("10.0.0.7:8080"))
+}
+
 func findLeader(ctx context.Context, locker *redlatch.Locker) {
 	if status, err := locker.Status(ctx, "scheduler"); err == nil && status.State == redlatch.StateHeld {
 		fmt.Println("the leader is at", status.Owner)
@@ -29,7 +33,7 @@ func Example_follower() {
 	ctx, locker := context.Background(), redlatch.New(memory.New())
 	defer locker.Close(ctx)
 
-	err := locker.Lead(ctx, "scheduler", func(ctx context.Context) error {
+	err := leadScheduler(ctx, locker, func(ctx context.Context) error {
 		findLeader(ctx, locker) // usually in another process
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
@@ -38,7 +42,7 @@ func Example_follower() {
 			stop()
 		})
 		return nil
-	}, redlatch.WithOwner("10.0.0.7:8080"))
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

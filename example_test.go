@@ -10,6 +10,8 @@ import (
 	"os/signal"
 	"sync/atomic"
 	"syscall"
+	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -76,18 +78,52 @@ func checkConfiguration(ctx context.Context, a, b, c pool.Pool) error {
 	return report.Err() // if there is an error, do not use the servers
 }
 
-// This example runs the functions shown in the guides under docs/.
-func Example_guides() {
-	ctx, node := context.Background(), memory.New()
-	fmt.Println(nightlyReport(ctx, redlatch.New(node)))
-	fmt.Println(untilStopped(redlatch.New(node)))
-	fmt.Println("reports:", reports.Load())
-	fmt.Println(checkConfiguration(ctx, memory.New(), memory.New(), memory.New()))
-	// Output:
-	// <nil>
-	// <nil>
-	// reports: 1
-	// <nil>
+func forBilling(locker *redlatch.Locker) *redlatch.Locker {
+	return locker.With(
+		redlatch.WithPrefix("billing:"), // the lock "invoices" has the key "billing:invoices"
+		redlatch.WithHooks(redlatch.LogTo(slog.Default())),
+	)
+}
+
+var errBusy = errors.New("another order is being processed")
+
+func checkOut(ctx context.Context, locker *redlatch.Locker, placeOrder func(context.Context) error) error {
+	err := locker.Do(ctx, "cart:7", placeOrder, redlatch.WithMaxWait(5*time.Second))
+	if errors.Is(err, redlatch.ErrTaken) {
+		return errBusy
+	}
+	return err
+}
+
+func reportWithLimits(ctx context.Context, locker *redlatch.Locker) error {
+	return locker.Do(ctx, "nightly-report", writeReport,
+		redlatch.WithMaxHold(time.Hour),
+		redlatch.WithGrace(2*time.Second),
+	)
+}
+
+// This is a test and not an example, so that the package's documentation does not show it.
+func TestFunctionsInGuides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, locker := t.Context(), forBilling(redlatch.New(memory.New()))
+		defer locker.Close(ctx)
+		if err := reportWithLimits(ctx, locker); err != nil {
+			t.Error(err)
+		}
+		second := func(context.Context) error { return checkOut(ctx, locker, writeReport) }
+		if err := checkOut(ctx, locker, second); err != errBusy {
+			t.Errorf("a second order: got %v, want errBusy", err)
+		}
+	})
+
+	reports.Store(0)
+	ctx, node := t.Context(), memory.New()
+	if err := errors.Join(nightlyReport(ctx, redlatch.New(node)), untilStopped(redlatch.New(node))); err != nil || reports.Load() != 1 {
+		t.Errorf("got %d reports and %v, want one report", reports.Load(), err)
+	}
+	if err := checkConfiguration(ctx, memory.New(), memory.New(), memory.New()); err != nil {
+		t.Error(err)
+	}
 }
 
 // Tests can use a node in memory instead of a server.

@@ -151,7 +151,7 @@ func TestLinksInGuides(t *testing.T) {
 // The guides mention only code that exists. If the text of a link is an identifier, the link leads to the Go file that
 // declares the identifier. Every test that a guide mentions exists in this repository.
 func TestNamesInGuides(t *testing.T) {
-	link := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^)\\s]+\\.go)\\)")
+	link := regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^):\\s]+\\.go)\\)") // a target with a colon is a URL
 	mentioned := regexp.MustCompile("`(Test\\w+)`")
 	tests := testNames(t)
 	for _, g := range guides(t) {

@@ -21,7 +21,7 @@ import (
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// The code in docs/recipes.md works on real servers.
+// The code of package recipes works on real servers.
 func TestRecipes(t *testing.T) {
 	onNodes(t, oneAndThree, func(t *testing.T, nodes []*servers.Server) {
 		var group sync.WaitGroup

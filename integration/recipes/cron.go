@@ -1,4 +1,4 @@
-// Package recipes contains the code that docs/recipes.md shows.
+// Package recipes contains the code that the pages under docs/ show.
 package recipes
 
 import (

@@ -15,6 +15,10 @@ type Cache interface {
 }
 
 // Cached returns the value of the key. If the value is missing, one caller computes it while the other callers wait.
+//
+// If compute fails, only its caller receives the error, and the next caller computes the value. If the process dies,
+// the next caller takes over when the lock expires. Give ctx a deadline to limit the whole wait. If thousands of
+// callers wait for a slow computation, choose a longer WithMaxWait to reduce the load.
 func Cached(ctx context.Context, locker *redlatch.Locker, cache Cache, key string,
 	compute func(context.Context) (string, error)) (string, error) {
 	for ctx.Err() == nil {
