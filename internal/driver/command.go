@@ -51,9 +51,11 @@ func Script(args []any) (keys int, ok bool) {
 
 // SetNXOrScript reports whether [SetNX] or [Script] accepts a command.
 func SetNXOrScript(args []any) bool {
-	_, set := SetNX(args)
+	if _, set := SetNX(args); set {
+		return true
+	}
 	_, script := Script(args)
-	return set || script
+	return script
 }
 
 // Text returns an argument as the server receives it.

@@ -8,8 +8,11 @@ import (
 
 // send implements [driver.Sender.Send].
 func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) {
+	if c.client.Pipelined == nil || !driver.SetNXOrScript(call.Args) {
+		return c.sendAlone(call)
+	}
 	args := c.client.arguments(call.Args)
-	if c.client.Pipelined == nil || !driver.SetNXOrScript(args) || (c.client.ClusterPipelines && severalKeys(args)) {
+	if c.client.ClusterPipelines && severalKeys(args) {
 		return c.sendAlone(call)
 	}
 	return c.transfer(call, c.client.Pipelined(&call.Context, args), nil)
