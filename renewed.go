@@ -51,11 +51,11 @@ func (k *renewedLock) stop() (reasons []error) {
 	k.lease.renewal = nil
 	m.mu.Unlock()
 	k.renewal.CancelIfOver()
-	k.reportLoss()
 	if outcome.MaxHold {
 		reasons = append(reasons, ErrMaxHold)
 	}
 	if outcome.Lost != nil {
+		k.reportLoss()
 		reasons = append(reasons, outcome.Lost)
 	}
 	return reasons

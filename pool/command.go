@@ -54,7 +54,7 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	if req.Permits != nil && h&withQueue != 0 {
 		return &permitScript, req.permitCommand()
 	}
-	c := append(make([]any, 0, 9), "EVALSHA", nil, nil, k.lock)
+	c := append(make([]any, 0, req.arguments(h)), "EVALSHA", nil, nil, k.lock)
 	if h&withQueue != 0 {
 		c = append(c, k.queue)
 	}
@@ -107,6 +107,14 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	}
 	c[1] = s.hash
 	return s, c
+}
+
+// arguments estimates the length of the request's command, so that its slice need not grow.
+func (req *Request) arguments(h helpers) int {
+	if req.Wait || h&^withQueue != 0 {
+		return 12
+	}
+	return 9
 }
 
 // queueLasts is the time to live that wait.lua sets for a wait queue. Release 0.2.0 sets QueueTTL. A longer time to live

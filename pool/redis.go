@@ -422,6 +422,9 @@ func (c *call) left() (time.Duration, bool) {
 	if c.Timeout == 0 {
 		return 0, true
 	}
+	if c.wait > 0 { // Start has just read the clock
+		return c.Timeout, c.Timeout > 0
+	}
 	left := c.Timeout - time.Since(c.start)
 	return left, left > 0
 }

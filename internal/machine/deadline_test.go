@@ -3,6 +3,8 @@ package machine
 import (
 	"testing"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/proof/readings"
 )
 
 // A deadline has passed when one of the two clocks has reached it.
@@ -14,10 +16,10 @@ func TestDeadline(t *testing.T) {
 		d    Deadline
 		want bool
 	}{
-		{"neither clock", Deadline{mono: future, wall: future.Round(0)}, false},
-		{"the monotonic clock", Deadline{mono: past, wall: future.Round(0)}, true},
-		{"the wall clock", Deadline{mono: future, wall: past.Round(0)}, true},
-		{"both clocks", Deadline{mono: past, wall: past.Round(0)}, true},
+		{"neither clock", NewDeadline(readings.With(future, future)), false},
+		{"the monotonic clock", NewDeadline(readings.With(past, future)), true},
+		{"the wall clock", NewDeadline(readings.With(future, past)), true},
+		{"both clocks", NewDeadline(readings.With(past, past)), true},
 		{"at the deadline", NewDeadline(now), true},
 		{"just before", NewDeadline(future), false},
 		{"the zero deadline", Deadline{}, true},

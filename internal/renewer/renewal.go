@@ -89,10 +89,7 @@ func (r *Renewal) Init(caller context.Context, g *Group, l Lease, mu *sync.Mutex
 }
 
 // Start begins to renew the lock. The caller must hold mu.
-func (r *Renewal) Start() {
-	r.group.renewer.Add(&r.timer)
-	r.setTimer()
-}
+func (r *Renewal) Start() { r.group.renewer.Add(&r.timer, r.untilNextStep()) }
 
 // Attach begins the work if Init has received none. A later call can add a limit of WithMaxHold. The caller must not hold mu.
 func (r *Renewal) Attach(w Work) {
@@ -175,14 +172,17 @@ func (r *Renewal) due() time.Time {
 	return term.Since.Add(term.Expiry / 3)
 }
 
-// setTimer makes the Renewer call renewOrCancel when the next request is due, or when the context must be cancelled,
-// whichever is earlier. The caller must hold mu.
-func (r *Renewal) setTimer() {
+// setTimer schedules the next call of renewOrCancel. The caller must hold mu.
+func (r *Renewal) setTimer() { r.group.renewer.Due(&r.timer, r.untilNextStep()) }
+
+// untilNextStep returns the time until the next request is due, or the context must be cancelled, whichever is earlier.
+// The caller must hold mu.
+func (r *Renewal) untilNextStep() time.Duration {
 	left := r.untilCancellation()
 	if r.renews() {
 		left = min(left, r.left(r.due()))
 	}
-	r.group.renewer.Due(&r.timer, left)
+	return left
 }
 
 // untilCancellation returns the time until the lock counts as lost, or the limit of WithMaxHold is reached. The caller

@@ -47,12 +47,15 @@ func NewLock(m machine.Machine, callback func()) *Lock {
 	return &Lock{machine: m, callback: callback, index: -1}
 }
 
-// Add adds l to the locks of the Renewer. Until the next call of Due, its callback is due at once.
-func (r *Renewer) Add(l *Lock) {
+// Add adds l to the locks of the Renewer, which runs l's callback after the given delay.
+func (r *Renewer) Add(l *Lock, left time.Duration) {
+	now := time.Now() // read before waiting for mu, which must not postpone the callback
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.clock(l.machine).locks++
+	l.due = now.Add(left)
 	heap.Push(&r.locks, l)
+	r.set(now)
 }
 
 // Remove removes l from the locks of the Renewer. It does nothing if l was not added.
@@ -101,9 +104,9 @@ func (r *Renewer) set(now time.Time) {
 	case !r.at.IsZero() && !at.Before(r.at):
 		return
 	case r.timer == nil:
-		r.timer = time.AfterFunc(at.Sub(now), r.step)
+		r.timer = time.AfterFunc(time.Until(at), r.step)
 	default:
-		r.timer.Reset(at.Sub(now))
+		r.timer.Reset(time.Until(at))
 	}
 	r.at = at
 }

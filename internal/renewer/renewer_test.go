@@ -12,8 +12,7 @@ func TestLocksOfAMachineShareAClock(t *testing.T) {
 	var locks []*Lock
 	for range 3 {
 		l := NewLock(machine.Real{}, func() {})
-		r.Add(l)
-		r.Due(l, clockInterval)
+		r.Add(l, clockInterval)
 		locks = append(locks, l)
 	}
 	if len(r.clocks) != 1 {

@@ -101,17 +101,16 @@ func (c *Call) Done() <-chan struct{} { return c.done }
 
 // Err implements [context.Context].
 func (c *Call) Err() error {
-	if c.done == nil {
+	if !closed(c.done) {
 		return nil
 	}
-	isDone := closed(c.done) // read first, so that the caller's own error is set
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	err := c.err
 	if !c.ended {
 		err = c.caller.Err()
 	}
-	if err == nil && isDone { // the context has ended after the call, or a framework has reused it during a Hold
+	if err == nil { // the context has ended after the call, or a framework has reused it during a Hold
 		return context.Canceled
 	}
 	return err

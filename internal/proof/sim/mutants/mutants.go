@@ -43,11 +43,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"wall clock alone", "Until follows only the wall clock",
-		[]edit{{"internal/machine/deadline.go", "Deadline{mono: t, wall: t.Round(0)}", "Deadline{mono: t.Round(0), wall: t.Round(0)}"}}, 20000,
+		[]edit{{"internal/machine/deadline.go", "Deadline{at: t}", "Deadline{at: t.Round(0)}"}}, 20000,
 	},
 	{
 		"monotonic clock alone", "Until follows only the monotonic clock, which stops while a machine is suspended",
-		[]edit{{"internal/machine/deadline.go", "!now.Before(d.mono) || !now.Round(0).Before(d.wall)", "!now.Before(d.mono)"}}, 20000,
+		[]edit{{"internal/machine/deadline.go", "!now.Before(d.at) || !now.Round(0).Before(d.at)", "!now.Before(d.at)"}}, 20000,
 	},
 	{
 		"release by DEL", "a release deletes the key even if another client owns it",

@@ -27,7 +27,7 @@ var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`)
 // findInTests is like [mutant.find], but runs the tests of a package that match the pattern. It returns the name of a
 // failed test instead of a rule.
 func findInTests(root, overlay, pattern string, packages ...string) (seed, test, output string, err error) {
-	tests := exec.Command("go", append([]string{"test", "-vet=off", "-overlay", overlay, "-run", pattern}, packages...)...)
+	tests := exec.Command("go", append([]string{"test", "-vet=off", "-failfast", "-overlay", overlay, "-run", pattern}, packages...)...)
 	tests.Dir = root
 	out, err := tests.CombinedOutput()
 	if found := failedTest.FindSubmatch(out); found != nil {
