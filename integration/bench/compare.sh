@@ -52,7 +52,6 @@ row() { printf '%-9s %-50s %s\n' "$tool" "$1" "$2"; }
 # fresh: ends the processes of the previous test, and chooses a new lock for the next test.
 fresh() {
     pkill -KILL -f "$dir/script" 2>/dev/null
-    pkill -KILL -x socat 2>/dev/null
     rm -f "$dir"/alive "$dir"/next "$dir"/order
     lock=lock-$RANDOM$RANDOM
     export lock
@@ -81,11 +80,14 @@ for tool in $tools; do
         case $tool in redlatch) to=6379 ;; etcdctl) to=2379 ;; consul) to=8500 ;; esac
         for ignore in "" "trap '' TERM; "; do
             fresh
+            set -m # the proxy and its children form a process group
             socat tcp-listen:7000,fork,reuseaddr,bind=127.0.0.1 tcp:127.0.0.1:$to &
+            proxy=$!
+            set +m
             sleep 0.3
             (with "$tool" cut "$ignore$alive") &
             sleep 1.5
-            pkill -KILL -x socat
+            kill -KILL -- "-$proxy"
             row "network failure${ignore:+, and the command ignores SIGTERM}" "$(next)"
         done
     fi
