@@ -25,8 +25,17 @@ import (
 // ("HOST/PID"), an address or a short name, and leaves any other Owner empty. Locker.Status reports these owners too.
 //
 // List scans all keys of each master before it yields the first lock, so its cost grows with the size of the database.
-// The Redis user needs the permission +scan. If a hook of the client adds a prefix to keys, List takes that into
-// account. Behind a proxy or a wrapper that spreads keys over several servers, List might see only one of them.
+// The Redis user needs the permission +scan, and the right to all keys with the prefix. The servers must accept scripts
+// that declare no key. These limits apply:
+//
+//   - If a hook or a wrapper of the client adds a prefix to keys, List removes that prefix from the names. If it changes
+//     keys in another way, List returns [ErrConfig].
+//   - Behind a proxy or a wrapper that spreads keys over several servers, List fails, or sees only one of them.
+//   - A Redis Cluster counts as one failed server if any master does not answer. The locks of a moving slot can be
+//     missing. Of a Ring of go-redis, List scans the live servers.
+//   - On a cluster or a Ring, the scans use the client of each server, and can bypass the hooks of the outer client.
+//   - List returns ErrConfig if the client knows only one server of a cluster, or is a cluster client or a Ring of
+//     go-redis v7 or older.
 //
 // An error ends the sequence. It matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error of ctx. A nil ctx means
 // context.Background.

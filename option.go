@@ -174,10 +174,10 @@ func WithCounterTTL(d time.Duration) Option {
 // The waiting period begins with the first guarded request after the restart or failover. From its first guarded call
 // or [Locker.Check] until it is closed or garbage collected, a Locker sends such a request to each server every d/2,
 // but at least once a minute and at most twice a second. If an old master can go on serving after a failover, d must
-// exceed the expiry by that time: see docs/operating.md.
+// exceed the expiry by that time, and that time must be less than two thirds of the shortest expiry.
 //
 // The guard cannot detect every loss of data, such as the eviction of a key when memory is low. See
-// docs/design.md for these cases and the precautions.
+// docs/operating.md for these cases and the precautions.
 //
 // The first use of the guard on a server also blocks new locks on that server for the duration d. To avoid this
 // interruption, call [Locker.Check] with this option, and wait for the duration d before the service begins to use the

@@ -10,7 +10,7 @@ import (
 	"github.com/redlatch/redlatch/redsync/redis/goredis/v9"
 )
 
-// TestReport shows how to write a test with miniredis. It is an example in docs/from-redsync.md.
+// TestReport shows how to test a program that uses the drop-in with miniredis.
 func TestReport(t *testing.T) {
 	server := miniredis.RunT(t)
 	client := redis.NewClient(&redis.Options{Addr: server.Addr()})

@@ -55,6 +55,8 @@ func nodeOf(p redis.Pool) pool.Pool {
 
 // Redlatch returns a Locker for the same nodes. The Locker uses redlatch's defaults, not redsync's. On a saturated
 // lock, the Locker can starve processes that use the original redsync.
+//
+// Call Redlatch().Close before you close a client of rueidis or valkey-go: see [redlatch.Locker.Close].
 func (r *Redsync) Redlatch() *redlatch.Locker { return r.locker }
 
 // NewMutex returns a Mutex for the lock with the given name. The lock's key on the nodes has the same name, byte for

@@ -1,5 +1,5 @@
 // Package task contains tasks for which services often use a lock, although Redis can do them in one step. Each task
-// has a one-step version, and a multi-step version that needs a lock. docs/need-a-lock.md shows the versions with one
+// has a one-step version, and a multi-step version that needs a lock. docs/using.md links to the versions with one
 // step.
 package task
 
