@@ -16,7 +16,7 @@ import (
 
 const (
 	startAttempts = 10
-	startTimeout  = 30 * time.Second
+	startTimeout  = 2 * time.Minute // a busy machine needs long to set up a Redis Cluster
 	pollInterval  = 10 * time.Millisecond
 	adminTimeout  = 5 * time.Second
 
@@ -193,7 +193,7 @@ func (s *Server) Addr() string { return net.JoinHostPort("127.0.0.1", s.port) }
 // Do sends a command on a new connection and returns the reply, like the method Do of redigo. It times out after a few
 // seconds.
 func (s *Server) Do(command string, args ...any) (any, error) {
-	conn, err := s.dial()
+	conn, err := s.dial(adminTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -201,14 +201,15 @@ func (s *Server) Do(command string, args ...any) (any, error) {
 	return conn.Do(command, args...)
 }
 
-func (s *Server) dial() (redis.Conn, error) {
-	return redis.Dial("tcp", s.Addr(), redis.DialConnectTimeout(adminTimeout),
-		redis.DialReadTimeout(adminTimeout), redis.DialWriteTimeout(adminTimeout))
+func (s *Server) dial(timeout time.Duration) (redis.Conn, error) {
+	return redis.Dial("tcp", s.Addr(), redis.DialConnectTimeout(timeout),
+		redis.DialReadTimeout(timeout), redis.DialWriteTimeout(timeout))
 }
 
-// send sends commands, one after the other, until one fails.
+// send sends commands that set the server up, one after the other, until one fails. It waits longer than Do, because
+// some of these commands cannot be repeated.
 func (s *Server) send(commands ...[]any) error {
-	conn, err := s.dial()
+	conn, err := s.dial(startTimeout)
 	if err != nil {
 		return err
 	}
