@@ -11,21 +11,33 @@ FROZEN := redsync/redis/goredis redsync/redis/goredis/v7 redsync/redis/goredis/v
 # The modules that other projects can require.
 PUBLISHED := . cmd/redlatch redsync $(ADAPTERS)
 
-# The modules that start goroutines which share memory. `make test` runs only their tests with the race detector, which
-# makes tests 7 to 8 times as slow. With CI=true, all tests use the race detector.
-CONCURRENT := . pool/goredis pool/rueidis redsync
+# The modules that implement the lock and the shared code of the drivers. `make test` runs only their tests with the race
+# detector, which compiles all dependencies again and makes tests 7 to 8 times as slow. With CI=true, all tests use it.
+CONCURRENT := . redsync
 
 # These tests of the root module compute for many seconds with the race detector. `make test` runs them in full, but
 # without the detector. With CI=true, they use the detector too. HEAVY_PACKAGES must contain the package of each test.
 HEAVY := TestTemporaryRefusal TestSaturatedPermits TestErrorsAndLogsKeepText TestInvalidCallsSendNothing \
 	TestBrokenSubscriptionIsRenewed TestPollingClientsAcquireTheLock TestQueueReturnsAfterPollingClients \
 	TestDefaultCallsShareWithRedsync TestCallsOnAHungNodeLeaveNothing TestNewLockersAddNoWorkForAHungNode \
-	TestRenewalsOnDistantServers TestScenarios TestSeedsReplay TestErrorsOfTheModel TestWriterBesideBusyReaders
-HEAVY_PACKAGES := . $(addprefix ./internal/,line node renewer proof/behavior proof/model proof/sim)
+	TestRenewalsOnDistantServers TestScenarios TestSeedsReplay TestErrorsOfTheModel TestWriterBesideBusyReaders \
+	TestSim TestListingHidesSecrets TestListingShowsOrdinaryOwners TestWaitingUnderRandomFaults \
+	TestOverloadedLockFinishesRequests TestHoldTimesCountFromTheLastLock
+HEAVY_PACKAGES := $(addprefix ./internal/,line node owner renewer proof/behavior proof/model proof/sim)
 heavy = '^($(subst $() ,|,$(HEAVY)))$$'
 
-# All other packages whose tests need only Go.
-OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) $(wildcard $(addprefix integration/,bench internal metrics oldminiredis parity recipes scripts servers soak sqltest))
+# All other packages whose tests need only Go. The tests of the measuring tools, and those that need SQL databases or
+# the exporter for Prometheus, run only with CI=true.
+OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) \
+	$(addprefix integration/,oldminiredis recipes scripts servers soak $(if $(CI),bench internal metrics parity sqltest))
+
+# On a fresh machine, compiling takes most of the time of `make test`. Without CI=true, it saves time in these ways:
+#   - It compiles without debugging information, and compiles the client libraries without inlining.
+#   - It uses the settings of `make install`, which some tests run, so that the command is compiled only once.
+#   - It sets the build tag short, which leaves out the tests with the largest dependencies.
+SHORT_FLAGS := -trimpath -tags=short -gcflags=all=-dwarf=false '-gcflags=github.com/...=-dwarf=false -l' \
+	-gcflags=github.com/redlatch/...=-dwarf=false
+short_build = $(if $(CI),,CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) $(SHORT_FLAGS)")
 
 # The flag for the race detector. It is empty if cgo or a C compiler is missing. In CI, it is always set, so that the
 # tests fail without a compiler.
@@ -72,21 +84,29 @@ quick: ## run the tests of the root module in seconds, without race detector and
 
 # The tests of the drivers wait most of the time, so `make test` runs more packages at once than there are processors.
 # The container tests run last. At their end, they print which tests were skipped. go test shows this output of
-# successful tests only if it has no package argument. The target lint has already run vet.
+# successful tests only if it has no package argument. The linters have already run vet.
 .PHONY: test
-test: try-images lint ## run lint and most tests, in minutes; CI=true runs all tests
-	.ci/race go test -vet=off $(race) $(if $(CI),,-skip $(heavy)) -p 4 $(call packages,$(CONCURRENT))
-	$(if $(CI),,go test -vet=off -run $(heavy) $(HEAVY_PACKAGES))
-	.ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
+test: IMAGES = $(if $(CI),,-short)
+test: try-images ## run most linters and tests, in minutes; CI=true runs all of them
+	@$(short_build) $(MAKE) --no-print-directory $(if $(CI),lint,short-lint)
+	$(if $(race),,$(short_build)) .ci/race go test -vet=off $(race) $(if $(CI),,-skip $(heavy)) -p 4 $(call packages,$(CONCURRENT))
+	$(if $(CI),,$(short_build) go test -vet=off -run $(heavy) $(HEAVY_PACKAGES))
+	$(short_build) .ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
 	$(if $(CI),@$(MAKE) --no-print-directory model)
 	$(if $(CI),@$(MAKE) --no-print-directory compat)
-	cd integration && $(if $(no_images),REDLATCH_DOCKER=skip )go test -vet=off $(if $(CI),$(race),-short -skip '^TestDifferential') -timeout 30m
+	cd integration && $(if $(no_images),REDLATCH_DOCKER=skip )$(short_build) go test -vet=off $(if $(CI),$(race),-short) -timeout 30m
 	@$(if $(race),,echo "Left out: the race detector, which needs a C compiler. Install gcc or clang to use it.")
-	@$(if $(CI),,echo "Left to CI: $(LONG). Run them with: make test CI=true")
+	@$(if $(CI),,echo "Left to CI (make test CI=true):" && printf '  - %s\n' $(LONG))
 	@$(if $(no_images),echo "Left out: the container tests. $$(tail -n 1 $(NO_IMAGES))")
 
-LONG := the comparison with earlier releases, the comparison of the drop-in with redsync call by call, all but one server for each container test, the tests and variants that need the most containers, the oldest client libraries, the large worlds of the model, and the race detector for all modules and for the heaviest tests
+LONG := 'staticcheck, and vet outside the root module and redsync (make lint runs both)' \
+	'the race detector for the other modules and for the heaviest tests' \
+	'all but one server version for each container test, and the tests and variants that need the most containers' \
+	'the comparison with earlier releases, and the comparison of the drop-in with redsync call by call' \
+	'the tests with SQL databases, Gin, fasthttp and the Kubernetes manifests' \
+	'the tests of the programs behind make bench, make parity and make metrics' \
+	'the oldest client libraries, and the large worlds of the model'
 
 .PHONY: oldest
 oldest: ## test the drivers with the oldest version of each client library that they work with
@@ -162,11 +182,16 @@ fuzz: ## run all fuzz targets, one after the other; FUZZ_FOR=1m runs each for a 
 	done
 
 .PHONY: lint
-lint: imports linker ## run gofmt, vet, staticcheck and a spell checker, and check the imports, the linking and the language
+lint: short-lint ## run gofmt, vet, staticcheck and a spell checker, and check the imports, the linking and the language
+	go vet $(call packages,$(filter-out $(CONCURRENT),$(PUBLISHED)) integration)
+	$(STATICCHECK) $(call packages,$(PUBLISHED) integration)
+
+# The part of lint that `make test` always runs. The other part takes minutes, because it analyzes all dependencies.
+.PHONY: short-lint
+short-lint: imports linker
 	@./.ci/language
 	@unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt would change: $$unformatted"; exit 1; }
-	go vet $(call packages,$(PUBLISHED) integration)
-	$(STATICCHECK) $(call packages,$(PUBLISHED) integration)
+	go vet $(call packages,$(CONCURRENT))
 
 .PHONY: imports
 imports: ## check the dependencies between the packages
@@ -188,7 +213,7 @@ no_images = $(shell [ ! -e $(NO_IMAGES) ] || echo yes)
 .PHONY: try-images
 try-images:
 	@mkdir -p bin
-	@if integration/images.sh 2>$(NO_IMAGES); then rm -f $(NO_IMAGES); else \
+	@if integration/images.sh $(IMAGES) 2>$(NO_IMAGES); then rm -f $(NO_IMAGES); else \
 		cat $(NO_IMAGES) >&2; $(if $(CI)$(filter require,$(REDLATCH_DOCKER)),exit 1;) fi
 
 .PHONY: tidy

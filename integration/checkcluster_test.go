@@ -17,6 +17,7 @@ import (
 // On a Redis Cluster, Check and the calls agree on the names that can use the restart guard. The report describes the
 // master of the guard's record.
 func TestCheckOfGuardOnCluster(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oneIfShort(t, oldestAndNewest), func(t *testing.T, g *servers.Group) {
 		cluster := g.Cluster(t, 3)
 		setUserInGuide(t, cluster...)

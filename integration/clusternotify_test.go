@@ -132,6 +132,7 @@ func subscriptionsOn(t *testing.T, s *servers.Server) int {
 
 // The masters of a Redis Cluster notify waiting clients, even if slots move, masters are added or masters are replaced.
 func TestClusterNotifications(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		masters := g.Cluster(t, 3)
 		added := g.JoinCluster(t, masters, masters[1], masters[2], nil)

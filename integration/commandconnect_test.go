@@ -114,6 +114,7 @@ func TestCommandChecksEachCertificateInCluster(t *testing.T) {
 }
 
 func TestCommandNamesCauseOfWrongAddress(t *testing.T) {
+	skipIfShort(t)
 	s := newTLSSite(t)
 	master := s.start("127.0.0.1", servers.Local{})
 	sentinel := s.start("127.0.0.1", servers.Local{Monitor: master})

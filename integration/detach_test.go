@@ -44,6 +44,7 @@ func (u setupUser) handOver() {
 // A promoted replica has the key of a detached lock, but has missed its takeover and release. With the restart guard,
 // the value must not give a client the lock again.
 func TestStaleValueAfterAFailover(t *testing.T) {
+	skipIfShort(t)
 	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
 		p := &pair{group: g, primary: g.Spare(t, 1)[0]}
 		setUserInGuide(t, p.primary)

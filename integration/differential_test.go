@@ -363,6 +363,7 @@ var anyNodeCount = nodeCounts(1, 2, 3, 5)
 // TestDifferential runs every case with redsync and with its drop-in replacement on the same servers, and compares the
 // results. The test fails on any difference that is not listed in the map named differences.
 func TestDifferential(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	needServers(t)
 	g := engine.Lease(t, images[3])

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Makes sure that the local Docker engine has the images that the tests use.
+# Makes sure that the local Docker engine has the images that the tests use. With the argument -short, it gets only
+# the oldest and the newest server, which are enough for `go test -short`.
 #
 # The script pulls missing images. If it cannot pull an image, it builds an image with the same name and the same server
 # from Debian packages. It downloads these packages from the Debian mirror that this machine uses. To remove an image
@@ -147,7 +148,9 @@ image() {
 }
 
 image redis:6.0 bullseye redis
-image redis:7.0 bookworm redis
-image redis:8.0 trixie redis
-image valkey/valkey:8.1 trixie valkey
+if [ "${1-}" != -short ]; then
+    image redis:7.0 bookworm redis
+    image redis:8.0 trixie redis
+    image valkey/valkey:8.1 trixie valkey
+fi
 image valkey/valkey:9.1 sid valkey

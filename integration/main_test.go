@@ -107,7 +107,7 @@ func findEngine() (*servers.Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	return found, found.Need(images...)
+	return found, found.Need(usedImages()...)
 }
 
 const parallelTests = 8

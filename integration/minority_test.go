@@ -43,6 +43,7 @@ func TestMinorityKilled(t *testing.T) {
 }
 
 func TestMinorityRestarted(t *testing.T) {
+	skipIfShort(t)
 	testMinority(t, []int{3}, restarted, redigoPool)
 }
 

@@ -92,6 +92,7 @@ var testedCalls = map[string]func(context.Context, contextMutex) (any, error){
 // the two ways to use the drop-in replacement. The test fails if the results differ in any way that is not listed in
 // optionDifferences.
 func TestDifferentialOfOptions(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	needServers(t)
 	nodes := engine.Lease(t, images[len(images)-1]).Nodes(t, servers.Max)

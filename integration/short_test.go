@@ -9,13 +9,17 @@ import (
 
 // Most of the time of these tests goes into containers, because each server that a test interrupts is replaced. With
 // -short, a test that repeats an interruption in several variants runs only some of them. `make test` uses -short,
-// unless CI is set.
+// unless CI is set. It then also sets the build tag short, which leaves out the files that import Gin, fasthttp or
+// Kubernetes, because these libraries take long to compile.
+
+// usedImages returns the images that this run needs. `images.sh -short` gets the same images as -short.
+func usedImages() []string { return unlessShort(images, oldestAndNewest...) }
 
 // longTests lists the tests that were skipped because of -short.
 var longTests testList
 
-// skipIfShort skips a test with -short. Use it only for a test that needs several containers of its own, and only if
-// another test uses the same feature on real servers.
+// skipIfShort skips a test with -short. Use it only for a test that is slow or needs several containers of its own, and
+// only if another test uses the same feature on real servers.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
