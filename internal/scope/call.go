@@ -99,18 +99,20 @@ func (c *Call) Deadline() (time.Time, bool) {
 // Done implements [context.Context].
 func (c *Call) Done() <-chan struct{} { return c.done }
 
-// Err implements [context.Context].
+// Err implements [context.Context]. It asks the caller's context even while Done is open, because the context of an
+// outer lock then checks the clock.
 func (c *Call) Err() error {
-	if !closed(c.done) {
+	if c.done == nil {
 		return nil
 	}
+	isDone := closed(c.done) // read first, so that the caller's own error is set
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	err := c.err
 	if !c.ended {
 		err = c.caller.Err()
 	}
-	if err == nil { // the context has ended after the call, or a framework has reused it during a Hold
+	if err == nil && isDone { // the context has ended after the call, or a framework has reused it during a Hold
 		return context.Canceled
 	}
 	return err

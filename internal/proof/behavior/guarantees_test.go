@@ -93,3 +93,15 @@ func TestPollingClientDoesNotStarveBesideBusyClients(t *testing.T) {
 		})
 	}
 }
+
+// After a pause, no timer has cancelled the outer context yet. Only its method Err checks the clock.
+func TestNestedWorkDoesNotBeginAfterTheOuterLockHasExpired(t *testing.T) {
+	locktest.RunEach(t, locktest.Sizes, func(w *locktest.World) {
+		clocks := new(jumping)
+		err := w.Locker.Do(w.Context(), "outer", func(ctx context.Context) error {
+			clocks.ahead.Store(int64(locktest.Expiry))
+			return w.Locker.Do(ctx, "inner", mustNotStart(w))
+		}, locktest.OnMachine(clocks))
+		w.WantErr(err, redlatch.ErrLost)
+	})
+}
