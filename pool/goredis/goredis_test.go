@@ -59,7 +59,7 @@ var kinds = map[string]goredistest.Kind{
 	"RESP2":                 plain(resp2()),
 	"no retries":            plain(redis.UniversalOptions{MaxRetries: -1}),
 	// After PoolSize dials have failed, go-redis waits for a second before it dials again.
-	"limited": plain(redis.UniversalOptions{PoolSize: 1, PoolTimeout: time.Minute, MaxRetries: -1}),
+	"limited": plain(redis.UniversalOptions{PoolSize: 1, PoolTimeout: time.Minute, MaxRetries: -1, Dialer: goredistest.DialToTheEnd}),
 	"another's": func(t testing.TB, addr string) pool.Pool {
 		return opened(t, wrapped{redis.NewClient(&redis.Options{Addr: addr})})
 	},

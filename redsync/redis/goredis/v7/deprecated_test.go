@@ -46,11 +46,8 @@ var kinds = map[string]goredistest.Kind{
 	"plain":      plain(client.Options{}),
 	"retries":    plain(client.Options{MaxRetries: 3}),
 	"no retries": plain(client.Options{MaxRetries: -1}),
-	// After PoolSize failed dials, go-redis does not dial again for a second. It returns the last dial's error to other
-	// calls instead, so the dialer ignores the context, which can end during a dial on a busy machine.
-	"limited": plain(client.Options{PoolSize: 1, MaxRetries: -1, Dialer: func(_ context.Context, network, addr string) (net.Conn, error) {
-		return net.Dial(network, addr)
-	}}),
+	// After PoolSize failed dials, go-redis does not dial again for a second.
+	"limited": plain(client.Options{PoolSize: 1, MaxRetries: -1, Dialer: goredistest.DialToTheEnd}),
 	"ring": func(t testing.TB, addr string) pool.Pool {
 		return greeted(t, client.NewRing(&client.RingOptions{
 			Addrs: map[string]string{"shard": addr},

@@ -46,7 +46,7 @@ var kinds = map[string]goredistest.Kind{
 	"retries":    plain(client.Options{MaxRetries: 3}),
 	"no retries": plain(client.Options{MaxRetries: -1}),
 	// After PoolSize failed dials, go-redis does not dial again for a second.
-	"limited": plain(client.Options{PoolSize: 1, PoolTimeout: time.Minute, MaxRetries: -1}),
+	"limited": plain(client.Options{PoolSize: 1, PoolTimeout: time.Minute, MaxRetries: -1, Dialer: goredistest.DialToTheEnd}),
 	"batching": func(t testing.TB, addr string) pool.Pool {
 		return goredis.NewBatchingPool(newClient(t, addr)).(pool.Pool)
 	},
