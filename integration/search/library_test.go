@@ -1,0 +1,95 @@
+package search
+
+import (
+	"context"
+	"time"
+
+	"github.com/go-redsync/redsync/v4"
+	redsyncredis "github.com/go-redsync/redsync/v4/redis"
+	redsyncdriver "github.com/go-redsync/redsync/v4/redis/goredis/v9"
+	"github.com/redis/go-redis/v9"
+	dropin "github.com/redlatch/redlatch/redsync"
+	dropindriver "github.com/redlatch/redlatch/redsync/redis/goredis/v9"
+)
+
+// A mutex comes from redsync or from the drop-in.
+type mutex interface {
+	LockContext(context.Context) error
+	TryLockContext(context.Context) error
+	UnlockContext(context.Context) (bool, error)
+	Extend() (bool, error)
+	Valid() (bool, error)
+	Value() string
+	Until() time.Time
+}
+
+// A library connects one process to the servers.
+type library func(*setup, []*redis.Client) newMutex
+
+// A newMutex creates the mutexes of one process. Unless value is empty, the mutex takes over the lock with that value.
+type newMutex func(name, value string, generate generator) mutex
+
+type generator = func() (string, error)
+
+func withRedsync(s *setup, clients []*redis.Client) newMutex {
+	rs := redsync.New(pools(clients, redsyncdriver.NewPool)...)
+	all := options[redsync.Option, redsync.DelayFunc]{
+		redsync.WithExpiry, redsync.WithRetryDelay, redsync.WithRetryDelayFunc, redsync.WithTries,
+		redsync.WithDriftFactor, redsync.WithTimeoutFactor, redsync.WithFailFast, redsync.WithShufflePools,
+		redsync.WithGenValueFunc, redsync.WithValue, redsync.WithSetNXOnExtend,
+	}
+	return func(name, value string, generate generator) mutex {
+		return rs.NewMutex(name, all.choose(s, value, generate)...)
+	}
+}
+
+func withDropIn(s *setup, clients []*redis.Client) newMutex {
+	rs := dropin.New(pools(clients, dropindriver.NewPool)...)
+	all := options[dropin.Option, dropin.DelayFunc]{
+		dropin.WithExpiry, dropin.WithRetryDelay, dropin.WithRetryDelayFunc, dropin.WithTries,
+		dropin.WithDriftFactor, dropin.WithTimeoutFactor, dropin.WithFailFast, dropin.WithShufflePools,
+		dropin.WithGenValueFunc, dropin.WithValue, dropin.WithSetNXOnExtend,
+	}
+	return func(name, value string, generate generator) mutex {
+		return rs.NewMutex(name, all.choose(s, value, generate)...)
+	}
+}
+
+func pools(clients []*redis.Client, newPool func(redis.UniversalClient) redsyncredis.Pool) (all []redsyncredis.Pool) {
+	for _, c := range clients {
+		all = append(all, newPool(c))
+	}
+	return all
+}
+
+// options contains all options of a library.
+type options[Option any, DelayFunc ~func(int) time.Duration] struct {
+	expiry, delay     func(time.Duration) Option
+	delayFunc         func(DelayFunc) Option
+	tries             func(int) Option
+	drift, timeout    func(float64) Option
+	failFast, shuffle func(bool) Option
+	generate          func(generator) Option
+	value             func(string) Option
+	setNX             func() Option
+}
+
+func (o *options[Option, DelayFunc]) choose(s *setup, value string, generate generator) []Option {
+	chosen := []Option{o.expiry(s.expiry), o.failFast(s.failFast), o.shuffle(s.shuffle)}
+	addIf := func(wanted bool, option Option) {
+		if wanted {
+			chosen = append(chosen, option)
+		}
+	}
+	addIf(s.tries > 0, o.tries(s.tries))
+	addIf(s.delay > 0, o.delay(s.delay))
+	addIf(s.backoff, o.delayFunc(backoff))
+	addIf(s.driftFactor > 0, o.drift(s.driftFactor))
+	addIf(s.timeout > 0, o.timeout(s.timeout))
+	addIf(s.values != "random", o.generate(generate))
+	addIf(value != "", o.value(value))
+	addIf(s.setNX, o.setNX())
+	return chosen
+}
+
+func backoff(tries int) time.Duration { return 10 * time.Millisecond << min(tries, 6) }

@@ -1,0 +1,103 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// An observer counts what the users of a run can see.
+type observer struct {
+	start time.Time
+
+	mu     sync.Mutex // guards the fields below, and those of the visits
+	counts counts
+	visits map[string]map[*visit]bool // by lock name
+}
+
+// A visit lasts from the Lock of a request until the request certainly holds no lock.
+type visit struct {
+	*observer
+	worker, name string
+	met          bool      // another visit has had the same name at the same time
+	until        time.Time // the request relies on its lock until this time
+	workEnded    bool
+}
+
+func newObserver() *observer {
+	return &observer{start: time.Now(), visits: map[string]map[*visit]bool{}}
+}
+
+func (o *observer) trace(actor, event string) {
+	if *tracing {
+		fmt.Printf("%10.1f ms  %s %s\n", milliseconds(time.Since(o.start)), actor, event)
+	}
+}
+
+func (o *observer) arrive(worker, name string) *visit {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	v := &visit{observer: o, worker: worker, name: name}
+	for other := range o.visits[name] {
+		other.met = true
+		v.met = true
+	}
+	if o.visits[name] == nil {
+		o.visits[name] = map[*visit]bool{}
+	}
+	o.visits[name][v] = true
+	return v
+}
+
+func (v *visit) leave() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.visits[v.name], v)
+}
+
+// call counts a call of the library, and returns its result. Redsync can ignore that a context has ended, and succeed
+// later. The caller has left by then, so a late success counts as a failure, for both libraries.
+func (v *visit) call(ctx context.Context, kind callKind, f func() (bool, error)) bool {
+	start := time.Now()
+	ok, err := f()
+	took := time.Since(start)
+	inTime := ok && ctx.Err() == nil
+	v.trace(v.worker, fmt.Sprintf("%s of %s returns %v, %v after %v", callNames[kind], v.name, ok, err, took))
+
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.counts.calls[kind].record(inTime, took)
+	if kind == lockCall && !v.met {
+		v.counts.calls[freeLockCall].record(inTime, took)
+	}
+	return ok
+}
+
+// holdUntil records that the library has promised the lock until the given time.
+func (v *visit) holdUntil(until time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.workEnded {
+		return
+	}
+	hasHeld := v.holds() // then each overlap is already counted
+	v.until = until
+	for other := range v.visits[v.name] {
+		if !hasHeld && other != v && other.holds() {
+			v.counts.secondHolders++
+			v.trace(v.worker, "IS A SECOND HOLDER beside "+other.worker)
+		}
+	}
+}
+
+func (v *visit) holds() bool { return !v.workEnded && time.Now().Before(v.until) }
+
+func (v *visit) endWork(finishedInTime bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.workEnded = true
+	if finishedInTime {
+		v.counts.finished++
+	}
+}

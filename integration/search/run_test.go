@@ -1,0 +1,180 @@
+package search
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// commandsPerRequest limits the cost of a run. Beyond this budget, the first run of a pair ends early, and the second
+// run lasts equally long.
+const commandsPerRequest = 40
+
+// A run plays a scenario with one library.
+type run struct {
+	*setup
+	*observer
+	seed    uint64
+	over    chan struct{} // closed when the work stops, and no further request begins
+	running sync.WaitGroup
+	fleet   []*server
+	clients []*redis.Client
+}
+
+// play runs a scenario in virtual time for the given length. If that is 0, the scenario determines the length.
+func play(t *testing.T, s *setup, lib library, seed uint64, length time.Duration) (result counts) {
+	// Go-redis keeps timers in a sync.Pool, and a timer must not enter another bubble. Two collections empty the pool.
+	runtime.GC()
+	runtime.GC()
+	synctest.Test(t, func(*testing.T) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		time.Sleep(scale(time.Minute, random.Float64())) // the drop-in's gaps for redsync depend on the time of day
+		r := &run{setup: s, observer: newObserver(), seed: seed, over: make(chan struct{})}
+		r.startServers(random)
+		defer r.stop()
+		r.startProcesses(lib)
+		r.await(length)
+		result = r.finish()
+	})
+	return result
+}
+
+// gap returns the usual time between two requests of one worker.
+func (s *setup) gap() time.Duration {
+	hold := min(s.hold, 2*s.expiry)
+	if s.load > 0 {
+		return scale(max(hold, 10*time.Millisecond), float64(s.processes*s.workers)/s.load)
+	}
+	return s.pause + hold + 2*s.roundTrip
+}
+
+// length returns the planned duration of a run, apart from its stall.
+func (s *setup) length() time.Duration {
+	forRequests := s.gap() * time.Duration(s.requests) / time.Duration(s.processes*s.workers)
+	forExpiries := 4 * min(s.hold, s.expiry)
+	longest := time.Duration(s.requests) * 250 * time.Millisecond
+	return max(min(forRequests, longest), forExpiries, 2*time.Second)
+}
+
+func (r *run) startServers(random *rand.Rand) {
+	stallStart := r.start.Add(scale(r.length(), .2+.3*random.Float64()))
+	for i := range r.servers {
+		s := newServer(r.setup, func(event string) { r.trace(fmt.Sprint("server ", i), event) })
+		s.busySince = r.start.Add(-scale(r.busy, 1.25*random.Float64()))
+		if i == 0 || !r.stallsOne {
+			s.stallStart = stallStart
+			s.stallEnd = stallStart.Add(r.stall)
+		}
+		switch early := r.length() / 10; {
+		case i == 1:
+			s.roundTrip += r.far
+		case i == 2 && r.down == "dies":
+			time.AfterFunc(early, s.die)
+		case i == 2 && r.down == "hangs":
+			s.stallStart = r.start.Add(early)
+			s.stallEnd = r.start.AddDate(1, 0, 0)
+		}
+		r.fleet = append(r.fleet, s)
+	}
+}
+
+func (r *run) startProcesses(lib library) {
+	for p := range r.processes {
+		var clients []*redis.Client
+		for _, s := range r.fleet {
+			clients = append(clients, s.newClient(r.setup))
+		}
+		r.clients = append(r.clients, clients...)
+		connect := lib
+		if r.mixed && p%2 == 1 {
+			connect = withRedsync
+		}
+		mutexes := connect(r.setup, clients)
+		for i := range r.workers {
+			r.running.Go(r.newWorker(p, i, mutexes).loop)
+		}
+	}
+}
+
+// await blocks until the run has lasted long enough: see play.
+func (r *run) await(length time.Duration) {
+	if length > 0 {
+		time.Sleep(length)
+		return
+	}
+	for time.Since(r.start) < r.length()+r.stall && r.commands() < commandsPerRequest*r.requests {
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func (r *run) commands() (sum int) {
+	for _, s := range r.fleet {
+		sum += int(s.commands.Load())
+	}
+	return sum
+}
+
+// finish lets the requests under way return, and completes the counts.
+func (r *run) finish() counts {
+	length := time.Since(r.start)
+	close(r.over)
+	r.running.Wait()
+	c := r.counts
+	c.runs = 1
+	c.length = length
+	c.commands = r.commands()
+	c.clients = len(r.clients)
+	for _, s := range r.fleet {
+		c.dials += int(s.dials.Load())
+	}
+	if first := r.fleet[0]; passed(first.stallStart) {
+		sleep(nil, time.Until(first.stallEnd))
+	}
+	time.Sleep(500*time.Millisecond + 4*r.busy)
+	if r.unlock != "expiry" {
+		c.locksLeft, _ = r.keys()
+	}
+	time.Sleep(r.expiry + 2*time.Minute)
+	_, c.keysForGood = r.keys()
+	return c
+}
+
+// keys counts the keys of locks, without and with their helper keys. It leaves out a server that is down.
+func (r *run) keys() (locks, all int) {
+	for i, s := range r.fleet {
+		if i == 2 && r.down != "no" {
+			continue
+		}
+		for _, key := range s.Keys() {
+			if !strings.HasPrefix(key, prefix) {
+				continue
+			}
+			all++
+			if !strings.Contains(key, ":redlatch:") {
+				locks++
+			}
+		}
+	}
+	return locks, all
+}
+
+// stop closes the clients and the servers. If a goroutine outlives them, synctest fails the run.
+func (r *run) stop() {
+	for _, c := range r.clients {
+		c.Close()
+	}
+	for _, s := range r.fleet {
+		s.die()
+	}
+	time.Sleep(5 * time.Minute)
+	for _, s := range r.fleet {
+		s.Close()
+	}
+}

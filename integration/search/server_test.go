@@ -1,0 +1,159 @@
+package search
+
+import (
+	"bytes"
+	"context"
+	"math/rand/v2"
+	"net"
+	"os"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+	resp "github.com/alicebob/miniredis/v2/server"
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+)
+
+// A server is a miniredis at the end of a network with delays. It opens no socket.
+type server struct {
+	*miniredis.Miniredis
+	roundTrip            time.Duration
+	busy                 time.Duration // the duration of each slow command
+	busySince            time.Time
+	stallStart, stallEnd time.Time
+	trace                func(event string)
+
+	commands, dials atomic.Int64
+
+	mu    sync.Mutex
+	conns []*conn // guarded by mu
+	dead  bool    // guarded by mu
+}
+
+func newServer(s *setup, trace func(event string)) *server {
+	m := miniredis.NewMiniRedis()
+	m.ClockTTL(true)
+	first, err := m.Dial() // starts the server without a listener
+	if err != nil {
+		panic(err)
+	}
+	first.Close()
+	m.Server().SetPreHook(func(peer *resp.Peer, command string, _ ...string) bool {
+		denied := s.noChannels && (command == "SUBSCRIBE" || command == "PUBLISH")
+		if denied {
+			peer.WriteError("NOPERM No permissions to access a channel")
+		}
+		return denied
+	})
+	return &server{Miniredis: m, roundTrip: s.roundTrip, busy: s.busy, trace: trace}
+}
+
+func (s *server) newClient(set *setup) *redis.Client {
+	return redis.NewClient(&redis.Options{
+		Addr:                  "127.0.0.1:1",
+		Dialer:                s.dial,
+		PoolSize:              set.poolSize,
+		ContextTimeoutEnabled: set.contextTimeouts,
+		ReadBufferSize:        4096,
+		WriteBufferSize:       16384, // holds the longest script, so that each write begins with a command
+
+		// The handshake for these notifications waits under a mutex, which would stop the virtual time.
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+	})
+}
+
+func (s *server) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	if !sleep(ctx.Done(), s.roundTrip) {
+		return nil, netError("dial", ctx.Err())
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.dead {
+		return nil, netError("dial", os.NewSyscallError("connect", syscall.ECONNREFUSED))
+	}
+	s.dials.Add(1)
+	up, down := newWire(s.commandArrival), newWire(s.replyArrival)
+	remote := &conn{in: up, out: down}
+	s.conns = append(s.conns, remote)
+	s.Server().ServeConn(remote)
+	return &conn{in: down, out: up}, nil
+}
+
+// commandArrival counts the commands in data, and returns when the server runs them.
+func (s *server) commandArrival(data []byte) time.Time {
+	if len(data) > 0 {
+		s.commands.Add(int64(1 + bytes.Count(data, []byte("\r\n*"))))
+		s.traceCommand(data)
+	}
+	t := time.Now().Add(s.oneWay())
+	t = t.Add(s.blockedFor(t))
+	if t.After(s.stallStart) && t.Before(s.stallEnd) {
+		t = s.stallEnd
+	}
+	return t.Add(rand.N(reordering))
+}
+
+// reordering is the time within which a server that was blocked reads its connections, in any order.
+const reordering = 20 * time.Microsecond
+
+// replyArrival returns when a reply reaches the client. Redis sends replies only after all commands that it has read
+// together, so a command that has waited for one slow command can wait for another one.
+func (s *server) replyArrival([]byte) time.Time {
+	t := time.Now()
+	hasWaited := s.blockedFor(t.Add(-reordering)) > 0
+	if hasWaited && rand.N(2) == 0 {
+		t = t.Add(s.busy)
+	}
+	return t.Add(s.oneWay())
+}
+
+// blockedFor returns the remaining time of the slow command that runs at t, or 0.
+func (s *server) blockedFor(t time.Time) time.Duration {
+	if s.busy == 0 {
+		return 0
+	}
+	period := s.busy * 5 / 4
+	return max(0, s.busy-t.Sub(s.busySince)%period)
+}
+
+func (s *server) oneWay() time.Duration { return scale(s.roundTrip, .45+rand.Float64()/10) }
+
+func (s *server) traceCommand(data []byte) {
+	if !*tracing {
+		return
+	}
+	var text []byte
+	for line := range bytes.SplitSeq(data, []byte("\r\n")) {
+		if len(line) > 0 && line[0] != '*' && line[0] != '$' {
+			text = append(text, ' ')
+			text = append(text, line[:min(len(line), 14)]...)
+		}
+	}
+	s.trace("is sent" + string(text))
+}
+
+// die closes all connections, and makes the server refuse new ones.
+func (s *server) die() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dead = true
+	for _, c := range s.conns {
+		c.Close()
+	}
+}
+
+// sleep waits for the duration d, and returns false if stop is closed earlier.
+func sleep(stop <-chan struct{}, d time.Duration) bool {
+	if d <= 0 {
+		return true
+	}
+	select {
+	case <-time.After(d):
+		return true
+	case <-stop:
+		return false
+	}
+}
