@@ -22,7 +22,7 @@ func read(t *testing.T, file string) string {
 }
 
 func TestScenarios(t *testing.T) {
-	for _, sc := range Selected(slices.Concat(Promises, Assumptions, Errors, Readers)) {
+	for _, sc := range Selected(slices.Concat(Promises, Assumptions, Errors, Readers, Lapses)) {
 		t.Run(sc.Name, func(t *testing.T) {
 			result := sc.Search()
 			var events strings.Builder

@@ -121,6 +121,7 @@ const (
 	asking          // the client asks for the lock, once or repeatedly
 	raising         // a quorum has granted the lock, and the client sends its fencing token to the nodes
 	holding         // Lock has returned, or the function of Do runs
+	lapsed          // the validity has ended, but an extension can still succeed: see lapse.go
 	retaining       // the function of Do has returned; the client asks the nodes to apply WithMinHold
 	retained        // Do has returned, but the lock stays locked because of WithMinHold
 	ended           // the lock was released or lost, or the client has given up
@@ -211,7 +212,7 @@ func (s *step) takeToken() bool {
 }
 
 // holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step,
-// beginWork, refuseExtension and checkKeys detect violations of the lock's guarantees.
+// beginWork, checkResumed, refuseExtension and checkKeys detect violations of the lock's guarantees.
 func (s *step) holdLock() bool {
 	switch {
 	case s.client.phase == asking && s.Tokens == 0 && s.quorum(nil):
@@ -257,23 +258,26 @@ const (
 // askToExtend sends a renewal, even if earlier renewals are unanswered.
 func (s *step) askToExtend() bool {
 	s.client.extends, s.client.nextUntil = true, s.expiry()
-	return s.client.phase == holding
+	return s.client.mayExtend()
 }
 
-// extended accepts the answers to a renewal, which need not be the latest one. The lock must still be valid. The new
-// validity counts from the time at which the client has sent this renewal.
+// extended accepts the answers to a renewal, which need not be the latest one. The lock must be valid or lapsed. The
+// new validity counts from the time at which the client has sent this renewal.
 func (s *step) extended() bool {
 	c, until := s.client, s.client.nextUntil
 	for until > c.until && !s.quorum(func(a answer) bool { return a.until >= until }) {
 		until--
 	}
 	switch {
-	case until <= c.until, c.phase != holding && !(s.ExtendsAfterUnlock && c.phase == ended):
+	case until <= c.until, !c.mayExtend() && !(s.ExtendsAfterUnlock && c.phase == ended):
 		return false
 	case s.CountsFromAnswer:
 		until = s.expiry()
 	case s.CountsFromLastRenewal:
 		until = c.nextUntil
+	}
+	if c.phase == lapsed {
+		s.checkResumed()
 	}
 	c.phase, c.until = holding, until
 	if c.nextUntil <= until {
@@ -334,8 +338,12 @@ func (s *step) restore() bool {
 	if !s.client.extends || !s.usesNode() || s.node.owner != 0 || guarded || s.acquireIsOver() {
 		return false
 	}
+	tooLate := s.client.phase == lapsed && !s.RestoresLate
+	if tooLate && s.NoLateAcquires { // only a delayed request can arrive now
+		return false
+	}
 	s.setOwnKey()
-	return !s.SetNXOnExtend || s.confirm()
+	return !s.SetNXOnExtend || tooLate || s.confirm()
 }
 
 // setOwnKey sets the client's key on the node. The node also learns the fencing token of the lock.
@@ -352,7 +360,7 @@ func (s *step) confirm() bool {
 	switch c := s.client; {
 	case c.phase == raising:
 		*s.answer() = answer{yes: true, token: c.token}
-	case c.phase == holding && c.nextUntil > c.until:
+	case c.mayExtend() && c.nextUntil > c.until:
 		*s.answer() = answer{yes: true, until: c.nextUntil}
 	}
 	return true
@@ -376,7 +384,7 @@ func (s *step) unlock() bool {
 		s.client.phase = ended
 		return true
 	}
-	return s.client.phase == holding && s.endLock()
+	return s.client.mayExtend() && s.endLock()
 }
 
 func (s *step) giveUp() bool {
@@ -471,8 +479,13 @@ func (s *step) tick() bool {
 		c := &s.clients[i]
 		c.until, c.nextUntil = max(0, c.until-1), max(0, c.nextUntil-1)
 		c.delay = max(0, c.delay-1)
-		if c.until == 0 && c.phase != idle && !(s.IgnoresUntil && c.phase == holding) {
-			s.client, s.clientID = c, int8(i+1)
+		if c.until > 0 || c.phase == idle || s.IgnoresUntil && c.phase == holding {
+			continue
+		}
+		s.client, s.clientID = c, int8(i+1)
+		if s.ExtendsLate && c.mayExtend() {
+			c.phase = lapsed
+		} else {
 			s.endLock()
 		}
 	}

@@ -13,6 +13,7 @@ type World struct {
 	Guards               [3]int8 // the duration of each client's restart guard, in ticks
 	Delays               [3]int8 // the duration of each client's start delay, in ticks
 	SetNXOnExtend        bool    // clients use this option of the drop-in for redsync: see restore
+	ExtendsLate          bool    // clients use the drop-in's Extend: see lapse.go
 	OldKeys              bool    // nodes have replicas or snapshots that lack the latest writes
 	ReleasesWhileWaiting bool    // a client can delete its keys while it waits, and use the same value again
 	OldMasterServes      int8    // for how many ticks an old master serves after a failover; 0: only for a moment
@@ -55,6 +56,7 @@ type World struct {
 	ReleasesAfterReturn bool // a client sends the release of a recurring value after its call has returned
 
 	ExtendsMissingKey     bool // a renewal sets the key if there is none
+	RestoresLate          bool // a restored key counts although the validity has ended
 	ExtendsAnyKey         bool // a renewal sets the time to live of a key that has another value
 	ExtendsAfterUnlock    bool // the answer to a renewal counts although the client has unlocked meanwhile
 	CountsFromAnswer      bool // the validity counts from the answer to a renewal
