@@ -12,17 +12,26 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
+// An arbiter decides whether it is too late to extend a lock.
+type arbiter uint8
+
+const (
+	byClock   arbiter = iota // the lock must be valid and held until the answers have arrived (S11)
+	byServers                // a quorum must still have the key, as in redsync
+)
+
 // extend extends the lock, and returns the time until which the lock is then valid. The new expiry is measured from the
 // "start" argument, a time that the caller must read before this call.
-func (l *lease) extend(ctx context.Context, start time.Time, patience time.Duration) (machine.Deadline, error) {
+func (l *lease) extend(ctx context.Context, start time.Time, patience time.Duration, by arbiter) (machine.Deadline, error) {
 	m := l.mutex
 	m.mu.Lock()
 	old, held := l.until, l.held
+	tooLate := l.tooLate(start, by)
 	m.mu.Unlock()
 	switch {
 	case !held:
 		return machine.Deadline{}, m.failed(ErrNotHeld)
-	case !old.IsZero() && old.Passed(start): // an expired lock must not be extended (S11)
+	case tooLate:
 		return machine.Deadline{}, m.failed(ErrLost, dropin.ErrExpired)
 	}
 	until := m.validUntil(start)
@@ -30,6 +39,7 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 	if q.Patience = patience; old.IsZero() { // the lock comes from WithValue, so its key might be outdated
 		q.Guard = m.guard
 	}
+	q.Restore = q.Restore && !old.Passed(start)
 	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	if t.Verdict != quorum.Won {
 		err := m.extendError(ctx, &t)
@@ -39,11 +49,19 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 		}
 		return machine.Deadline{}, err
 	}
-	if err := l.prolong(start, until); err != nil {
+	if err := l.prolong(start, until, by); err != nil {
 		return machine.Deadline{}, m.failed(err)
 	}
 	m.registerConfiguration(ctx, start)
 	return until, nil
+}
+
+// tooLate reports whether no answer of the nodes can extend l at the given time. The caller holds mutex.mu.
+func (l *lease) tooLate(now time.Time, by arbiter) bool {
+	if by == byServers {
+		return l.forfeited
+	}
+	return !l.until.IsZero() && l.until.Passed(now)
 }
 
 // reacquire acquires an expired lock again, unless another client holds it: see [dropin.Mutex].
@@ -57,6 +75,7 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	old := m.lease
 	expired := old != nil && old.held && !old.until.IsZero() && old.until.Passed(m.machine.Now())
 	if expired {
+		old.forfeited = true
 		m.freed = old.Lanes // so that each node deletes the old key before it is asked for the lock again
 	}
 	m.mu.Unlock()
@@ -106,15 +125,17 @@ func (l *lease) lose(reason error) {
 }
 
 // prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
-// lock was lost or released meanwhile.
-func (l *lease) prolong(start time.Time, until machine.Deadline) error {
+// answers have come too late. A released lock stays released.
+func (l *lease) prolong(start time.Time, until machine.Deadline, by arbiter) error {
 	l.mutex.mu.Lock()
 	defer l.mutex.mu.Unlock()
 	now := l.mutex.machine.Now() // read after the last answer
 	switch {
+	case l.released && by == byServers: // the extension has reached the nodes before the release
+		return nil
 	case !l.held:
 		return errReleased
-	case !l.until.IsZero() && l.until.Passed(now), until.Passed(now): // the answers have arrived too late (S11)
+	case l.tooLate(now, by), until.Passed(now):
 		return fmt.Errorf("%w: %w", ErrLost, errTooLate)
 	case !start.Before(l.since): // skip the update if an Extend that started later has already succeeded
 		l.until, l.since = until, start

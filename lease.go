@@ -36,6 +36,10 @@ type lease struct {
 	extended bool // an extension has succeeded
 	released bool // a release has begun
 
+	// forfeited means that reacquire has sent a release for the expired lock. That release can still delete the key, so no
+	// later extension counts.
+	forfeited bool
+
 	takenOver bool // the value comes from WithValue; set before the first request
 }
 
@@ -135,9 +139,9 @@ func (m *Mutex) request(op pool.Op, l *lease) (q round.Request) {
 		q.CounterTTL = m.counterTTL // for the counters that the extension raises or restores
 	case pool.Release:
 		q.HandOver = m.shared // even the entry of a failed attempt can be the last one that a writer waits for
+		q.FailFast = m.failsFast()
 		if q.Recurs {
 			q.Linger = node.LastChance
-			q.FailFast = m.failsFast()
 		}
 	}
 	return q

@@ -39,7 +39,7 @@ type Mutex struct {
 func init() {
 	dropin.Of = func(mutex any) dropin.Mutex {
 		m := mutex.(*Mutex)
-		return dropin.Mutex{Settings: &m.redsync, Machine: &m.machine, Valid: m.valid, Reacquire: m.reacquire}
+		return dropin.Mutex{Settings: &m.redsync, Machine: &m.machine, Valid: m.valid, Extend: m.extendByServers, Reacquire: m.reacquire}
 	}
 }
 
@@ -175,7 +175,13 @@ func (m *Mutex) reportFailure(ctx context.Context, start time.Time, waited bool,
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNoQuorum], [ErrConfig], or the error of ctx. A failed Extend does not
 // change the result of Until. After ErrNoQuorum, a retry can succeed.
-func (m *Mutex) Extend(ctx context.Context) error {
+func (m *Mutex) Extend(ctx context.Context) error { return m.extendCall(ctx, byClock) }
+
+// extendByServers implements [dropin.Mutex.Extend].
+func (m *Mutex) extendByServers(ctx context.Context) error { return m.extendCall(ctx, byServers) }
+
+// extendCall extends the latest lock, and calls the hooks.
+func (m *Mutex) extendCall(ctx context.Context, by arbiter) error {
 	call := m.locker.begin(ctx)
 	defer call.End()
 	ctx = call
@@ -188,8 +194,10 @@ func (m *Mutex) Extend(ctx context.Context) error {
 		err = m.failed(ErrNotHeld)
 	case l.id == 0 && m.startDelay > 0: // the lock comes from WithValue, and Extend would take it over without a delay
 		err = m.failed(errDelayOnMutex)
+	case by == byServers: // an answer is useful until the new validity ends
+		until, err = l.extend(ctx, start, m.patience(min(node.MaxPatience, m.validity())), by)
 	default:
-		until, err = l.extend(ctx, start, l.patience(node.MaxPatience))
+		until, err = l.extend(ctx, start, l.patience(node.MaxPatience), by)
 	}
 	err = setOp(pool.Extend, err)
 	m.notifyExtend(ctx, start, l, until, err)
@@ -237,7 +245,7 @@ func (m *Mutex) valid(ctx context.Context) error {
 		return m.failed(ended(ctx)...)
 	}
 	q := m.request(pool.Check, l)
-	q.Patience = l.patience(node.MaxPatience)
+	q.Patience = l.answerPatience()
 	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
 	if t.Verdict == quorum.Won {
 		return nil

@@ -87,7 +87,7 @@ var errPermitTries = badConfig("WithPermits does not support a number of tries o
 // acquirePermit acquires any of the permits. It also reports whether the call had to wait.
 func (m *Mutex) acquirePermit(ctx context.Context, tries int) (*lease, bool, error) {
 	s := line.Settings{
-		Name: m.key, Span: line.SpanOf(ctx, 0), Timeout: m.timeout(), Tries: tries, Random: m.machine.N,
+		Name: m.key, Span: m.locker.line.SpanOf(ctx, m.key, 0), Timeout: m.timeout(), Tries: tries, Random: m.machine.N,
 		Permits: m.permits, Seats: min(m.permits, m.locker.connections()),
 	}
 	switch tries {

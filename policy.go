@@ -70,6 +70,9 @@ func (s *settings) valuesRecur() bool {
 // countsRestoredKeys reports whether a node that has lost the key can still vote for an extension.
 func (s *settings) countsRestoredKeys() bool { return s.redsync.SetNXOnExtend }
 
+// outwaitsValidity reports whether a release or a check keeps waiting for the nodes after the lock's validity has ended.
+func (s *settings) outwaitsValidity() bool { return s.redsync.OutwaitsValidity }
+
 // failsFast reports whether the user prefers a prompt return to a release on every node.
 func (s *settings) failsFast() bool { return s.redsync.FailFast }
 

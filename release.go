@@ -24,7 +24,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	if err := m.releasable(l); err != nil {
 		return m.failed(err)
 	}
-	patience := l.patience(node.MaxPatience)
+	patience := l.answerPatience()
 	wasLive := ctx.Err() == nil
 	repeated, current := l.endHold() // this cancels ctx if ctx comes from Do, Lead or Hold for this lock
 	if !current {
@@ -38,7 +38,11 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 		m.locker.line.Finished(m.key, *l.span, m.machine.Now().Sub(l.acquired))
 	}
 	q := m.request(pool.Release, l)
-	q.HandOver, q.Next, q.Reused = !m.yieldsToPollers() || m.locker.line.HandsOver(m.key), l.Next, l.Reused
+	q.HandOver = !m.yieldsToPollers() || m.locker.line.HandsOver(m.key, l.Next != "")
+	if len(m.locker.nodes.All) > 1 { // a single node knows best which client is first by now
+		q.Next = l.Next
+	}
+	q.Reused = l.Reused
 	q.Again, q.RollCall = true, l.Overtook
 	q.Linger = cmp.Or(q.Linger, node.ForCleanup)
 	if retain.afterWork {

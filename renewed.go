@@ -80,7 +80,7 @@ func (k *renewedLock) Limits() renewer.Limits {
 
 // Extend implements [renewer.Lease].
 func (k *renewedLock) Extend(ctx context.Context, start time.Time, patience time.Duration) (machine.Deadline, error) {
-	until, err := k.lease.extend(ctx, start, patience)
+	until, err := k.lease.extend(ctx, start, patience, byClock)
 	return until, k.lease.mutex.explainBacklog(setOp(pool.Extend, err))
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/internal/round"
 )
 
@@ -42,6 +43,14 @@ func (l *lease) patience(limit time.Duration) time.Duration {
 		limit = min(limit, m.machine.Left(l.until.Time()))
 	}
 	return m.patience(limit)
+}
+
+// answerPatience returns the patience for a release or a check of l.
+func (l *lease) answerPatience() time.Duration {
+	if l.mutex.outwaitsValidity() {
+		return l.mutex.patience(node.MaxPatience)
+	}
+	return l.patience(node.MaxPatience)
 }
 
 // expectRetry adapts the acquire q of a call that keeps trying for the given time. Such a call would rather try again

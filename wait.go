@@ -46,7 +46,7 @@ func (w *waitingCall) wait(ctx context.Context, tries int, first *line.Outcome) 
 		w.lease.span = &w.span
 		w.record(first)
 	}
-	w.span = line.SpanOf(ctx, elapsed)
+	w.span = m.locker.line.SpanOf(ctx, m.key, elapsed)
 	w.end = time.Now().Add(m.maxWait - w.spent)
 	if tries == math.MaxInt {
 		w.lastTry = w.end
@@ -87,7 +87,9 @@ func (w *waitingCall) Claim() (*round.Claim, error) {
 func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request(op, w.lease) }
 
 func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
-	q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))
+	spent := w.spent - min(w.spent, max(0, time.Until(w.lastTry)))
+	spendable := max(0, q.Patience-w.mutex.locker.nodes.Reach()) // the node timeout can be shorter than a round trip
+	q.Spend(min(spent, spendable))
 	w.mutex.expectRetry(&q, time.Until(w.end))
 	o := w.mutex.ask(ctx, w.lease, &q)
 	w.record(&o)

@@ -104,17 +104,20 @@ func (m *Mutex) UnlockContext(ctx context.Context) (bool, error) {
 func (m *Mutex) Extend() (bool, error) { return m.ExtendContext(context.Background()) }
 
 // ExtendContext renews the lock for a full expiry period, starting from this call. It returns true if a quorum of the
-// nodes still had the lock's key and extended it. ExtendContext also restores the key on the other nodes. After the
-// time that [Mutex.Until] returns, the lock counts as expired even if its key still exists.
+// nodes still had the lock's key and extended it. That can happen after the time that [Mutex.Until] returns, and while
+// another goroutine calls Unlock, which still releases the lock. Before that time, ExtendContext also restores the key on
+// the other nodes.
 //
 // If this Mutex does not hold the lock, the error is an [*ErrTaken]. This error also matches [ErrLockAlreadyExpired] if
-// the lock has expired or was released. If the lock expires during the call, the error is [ErrExtendFailed]. In all
+// the lock has expired or was released. If the answers take a whole expiry, the error is [ErrExtendFailed]. In all
 // other cases, the error joins the errors of the failed nodes, as in UnlockContext.
 func (m *Mutex) ExtendContext(ctx context.Context) (bool, error) {
 	ctx = orBackground(ctx)
-	err := m.inner().Extend(ctx)
-	if m.settings().SetNXOnExtend && errors.Is(err, redlatch.ErrLost) {
-		err = dropin.Of(m.mutex).Reacquire(ctx, err)
+	inner := dropin.Of(m.inner())
+	err := inner.Extend(ctx)
+	keyIsMissing := errors.Is(err, redlatch.ErrLost) || errors.Is(err, dropin.ErrAbsent)
+	if keyIsMissing && inner.Settings.SetNXOnExtend {
+		err = inner.Reacquire(ctx, err)
 	}
 	return err == nil, m.extendError(ctx, err)
 }

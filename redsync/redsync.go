@@ -39,7 +39,7 @@ var noOwner = redlatch.WithOwner("")
 
 // defaults is an option that applies the default settings of the original redsync.
 func defaults(m *redlatch.Mutex) {
-	*dropin.Of(m).Settings = dropin.Settings{Tries: 32, Shares: true, WholeValidity: true, AnyName: true}
+	*dropin.Of(m).Settings = dropin.Settings{Tries: 32, Shares: true, WholeValidity: true, OutwaitsValidity: true, AnyName: true}
 }
 
 // nodeOf returns p if it implements pool.Pool. Otherwise it returns a node that uses the connections of p.

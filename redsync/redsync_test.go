@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -319,7 +318,7 @@ func TestLostLockIsTaken(t *testing.T) {
 		{"no key is left on three nodes", 3, forget(0, 1, 2), "taken[0 1 2]", true},
 		{"a quorum has no key", 3, forget(0, 2), "taken[0 2]", true},
 		{"half of the nodes have no key", 2, forget(1), "node taken 1", true},
-		{"its time is over", 3, func(*world) { time.Sleep(time.Minute) }, "taken[]", true},
+		{"its time is over", 3, func(*world) { time.Sleep(time.Minute) }, "taken[0 1 2]", true},
 		{"the next client has it", 3, func(w *world) { forget(0, 1, 2)(w); w.take(0, 1, 2) }, "taken[0 1 2]", false},
 		{"the next client has a part of it", 3, func(w *world) { forget(0, 1, 2)(w); w.take(2) }, "taken[0 1 2]", true},
 	} {
@@ -331,9 +330,6 @@ func TestLostLockIsTaken(t *testing.T) {
 				for call, ask := range map[string]func() (bool, error){"Extend": m.Extend, "Valid": m.Valid} {
 					ok, err := ask()
 					got := shape(err)
-					if call == "Valid" && test.shape == "taken[]" { // unlike Extend, Valid asks the nodes
-						got = strings.Replace(got, "[0 1 2]", "[]", 1)
-					}
 					if ok || got != test.shape {
 						t.Errorf("%s: got %v, %s (%v), want %s", call, ok, got, err, test.shape)
 					}

@@ -23,6 +23,10 @@ type Mutex struct {
 	// same kind of error as Extend.
 	Valid func(context.Context) error
 
+	// Extend is like the mutex's own Extend, but only the nodes decide. It succeeds if a quorum has extended the key, even
+	// after Until, or if Unlock has begun meanwhile. After Until, it restores no key.
+	Extend func(context.Context) error
+
 	// Reacquire acquires an expired lock again, unless another client holds it. Its second argument is the error from
 	// Extend. If the mutex has no expired lock to reacquire, Reacquire returns that argument unchanged.
 	Reacquire func(ctx context.Context, lost error) error
@@ -60,7 +64,10 @@ type Settings struct {
 	// the lock.
 	SetNXOnExtend bool
 
-	// FailFast makes the release of a generated value wait only briefly for the nodes outside its quorum.
+	// OutwaitsValidity makes Unlock and Valid wait for slow nodes even after Until, because the key can still exist.
+	OutwaitsValidity bool
+
+	// FailFast makes a release return without the nodes outside its quorum. That of a generated value waits briefly.
 	FailFast bool
 
 	// Shuffle makes each call send its first request to a random node.

@@ -53,7 +53,9 @@ func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
 
 // Busy reports whether the lock with the given name is probably taken. If it returns true, the caller should call Wait
 // at once, without first trying to acquire the lock.
-func (l *Line) Busy(name string) bool { return l.contended(name) || l.queue.has(name) }
+func (l *Line) Busy(name string) bool {
+	return l.contended(name) || l.leftFree(name) || l.queue.has(name)
+}
 
 // Awaited reports whether goroutines of the Locker wait for a lock with the given name.
 func (l *Line) Awaited(name string) bool { return l.queue.has(name) }
@@ -130,6 +132,9 @@ type Settings struct {
 
 	Random func(n time.Duration) time.Duration // returns a random duration from 0 up to n
 }
+
+// keepsDelays reports whether a call without notifications polls only after the user's delays.
+func (s *Settings) keepsDelays() bool { return s.Shares && s.CustomDelays }
 
 // queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
 func (s *Settings) queueName() string {

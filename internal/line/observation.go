@@ -5,11 +5,15 @@ import (
 	"time"
 )
 
-// An observation records what this process has recently found out about a lock. The fields are times in Unix
-// nanoseconds.
+// An observation records what this process has recently found out about a lock. Times are in Unix nanoseconds.
 type observation struct {
 	contended atomic.Int64 // until this time, the lock is probably taken
 	polled    atomic.Int64 // until this time, other clients probably poll for the lock
+
+	gap atomic.Pointer[gap] // the latest one, or nil
+
+	// outlived is the hash of a lock that a holder has released before its caller left: see Line.Finished.
+	outlived atomic.Uint32
 }
 
 // observations is indexed by a hash of the lock name. Names with the same hash share an element.
@@ -21,11 +25,15 @@ const contentionTTL = 10 * time.Second
 // observation returns the observation for the lock with the given name. The Locker has at least one node.
 func (l *Line) observation(name string) *observation {
 	all := &l.clients[0].observations
+	return &all[hashOf(name)%uint32(len(all))]
+}
+
+func hashOf(name string) uint32 {
 	hash := uint32(2166136261) // FNV-1a
 	for i := range len(name) {
 		hash = (hash ^ uint32(name[i])) * 16777619
 	}
-	return &all[hash%uint32(len(all))]
+	return hash
 }
 
 // contended reports whether a goroutine has recently had to wait for the lock.

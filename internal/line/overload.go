@@ -1,7 +1,6 @@
 package line
 
 import (
-	"context"
 	"sync"
 	"time"
 )
@@ -10,6 +9,8 @@ import (
 // deadline, so no call finishes in time. A process notices this when one of its calls misses its deadline. For a while,
 // calls with similar time limits are then "pressed": they are served while they have time left, and not in the order of
 // arrival. All other calls are "patient", and keep their order. [lockQueue] chooses between the two sorts.
+//
+// A caller that hangs up counts as a missed deadline: see [Line.SpanOf].
 const (
 	// An overload lasts for calm, plus one time limit, after the latest miss.
 	calm = 2 * time.Second
@@ -22,33 +23,11 @@ const (
 	maxShare = 4
 )
 
-// A Span is the time from the start of a call to the deadline of its context.
-type Span struct {
-	since    time.Time
-	deadline time.Time // zero if the call has none
-}
-
-// SpanOf returns the Span of a call that has begun the given time ago.
-func SpanOf(ctx context.Context, elapsed time.Duration) Span {
-	deadline, _ := ctx.Deadline()
-	return Span{time.Now().Add(-elapsed), deadline}
-}
-
-func (s Span) limit() time.Duration { return s.deadline.Sub(s.since) }
-
-// fresh reports whether the call has used less than a quarter of its time.
-func (s Span) fresh(now time.Time) bool { return now.Sub(s.since) < s.limit()/4 }
-
-// halfway returns when the call has used half of its time.
-func (s Span) halfway() time.Time { return s.since.Add(s.limit() / 2) }
-
-// missed reports whether the call has a deadline that has passed.
-func (s Span) missed(now time.Time) bool { return !s.deadline.IsZero() && !now.Before(s.deadline) }
-
 // An overload is a period in which the calls for one lock miss their deadlines. The zero value presses no call.
 type overload struct {
 	start, until time.Time
 	limit        time.Duration // the longest time limit that a call has missed
+	hangUp       time.Duration // how long the latest caller that has hung up had stayed, or 0
 
 	// since is how long the pressed calls have waited as a group. They claim this time in the queues of the nodes.
 	// Otherwise, none of them would stay there long enough to get past the patient calls of other processes.
@@ -57,16 +36,20 @@ type overload struct {
 
 // presses reports whether the call is pressed.
 func (o overload) presses(s Span) bool {
-	return !s.deadline.IsZero() && s.since.Before(o.until) && s.limit()/2 <= o.limit
+	return !s.deadline.IsZero() && s.since.Before(o.until) && (s.guessed || s.limit()/2 <= o.limit)
 }
 
-// afterMiss returns the overload after the call has missed its deadline.
+// afterMiss returns the overload after the call has missed its deadline, or its caller has hung up.
 func (o overload) afterMiss(s Span, now time.Time) overload {
 	if !s.since.Before(o.until) {
 		o = overload{start: now, since: s.since}
 	}
-	o.limit = max(o.limit, s.limit())
-	o.until = earliest(now.Add(calm), o.start.Add(maxOverload)).Add(o.limit)
+	if s.missed(now) {
+		o.limit = max(o.limit, s.limit())
+	} else {
+		o.hangUp = now.Sub(s.since)
+	}
+	o.until = earliest(now.Add(calm), o.start.Add(maxOverload)).Add(o.longest())
 	return o
 }
 
@@ -77,7 +60,9 @@ func (o overload) afterTurn(waiting int, now time.Time) overload {
 }
 
 // over reports whether the deadlines of all pressed calls have passed.
-func (o overload) over(now time.Time) bool { return now.Sub(o.until)/2 > o.limit }
+func (o overload) over(now time.Time) bool { return now.Sub(o.until)/2 > o.longest() }
+
+func (o overload) longest() time.Duration { return max(o.limit, o.hangUp) }
 
 // overloads contains the overload of each lock name. The zero value is ready for use.
 type overloads struct {
@@ -122,10 +107,23 @@ func (all *overloads) recordTurn(name string, waiting int) {
 // stops at the deadline frees the lock early, so under overload, it can happen that each call acquires the lock just in
 // time, and none finishes. This counts as a miss if the call has spent most of its time waiting. A release long after the
 // deadline is no miss: the deadline may have limited only the wait.
+//
+// Many programs always cancel their context before the release. A cancellation therefore counts only if the caller of an
+// earlier holder has outlived its lock.
 func (l *Line) Finished(name string, s Span, held time.Duration) {
 	now := time.Now()
-	cutShort := s.missed(now) && now.Sub(s.deadline) <= s.limit()/50
-	if cutShort && now.Add(-held).After(s.halfway()) {
+	outlived := &l.observation(name).outlived
+	var cutShort bool
+	switch {
+	case s.done == nil:
+	case s.missed(now):
+		cutShort = now.Sub(s.deadline) <= s.limit()/50 && now.Add(-held).After(s.halfway())
+	case !s.ended():
+		outlived.Store(hashOf(name))
+	case s.hungUp(now) && held < now.Sub(s.since)/2:
+		cutShort = outlived.CompareAndSwap(hashOf(name), 0)
+	}
+	if cutShort {
 		l.queue.overloads.recordMiss(name, s)
 	}
 }

@@ -11,7 +11,7 @@ func TestOldOverloadsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var all overloads
 		for i := range 10000 {
-			s := Span{time.Now(), time.Now().Add(100 * time.Millisecond)}
+			s := Span{since: time.Now(), deadline: time.Now().Add(100 * time.Millisecond)}
 			time.Sleep(s.limit())
 			all.recordMiss(strconv.Itoa(i), s)
 		}

@@ -22,14 +22,20 @@ func (l *Line) Poll(ctx context.Context, lock Lock, s Settings) error {
 	return w.run(ctx)
 }
 
-// mustPoll reports whether a goroutine that waits for a plain lock must leave all queues. This is the case if other
-// clients poll for the lock, and for the last try of a goroutine without a seat.
+// pollsFor reports whether a call waits exactly as redsync does: beside clients that only poll, or if the nodes refuse
+// notifications to a call that keeps its delays. In a queue, such a call would leave the lock idle during each delay.
+func (l *Line) pollsFor(s *Settings) bool {
+	return s.Shares && l.polled(s.Name) || s.keepsDelays() && l.subscriptions.refused()
+}
+
+// mustPoll reports whether a goroutine that waits for a plain lock must leave all queues. This is the case if
+// [Line.pollsFor] says so, and for the last try of a goroutine without a seat.
 func (w *waiter) mustPoll() bool {
 	switch {
 	case w.Permits > 0:
 		return false
 	case w.turn.seated():
-		return w.Shares && w.line.polled(w.Name)
+		return w.line.pollsFor(&w.Settings)
 	}
 	return w.tries.isLast()
 }
@@ -43,9 +49,6 @@ func (w *waiter) beginPolling(ctx context.Context) {
 
 // ask implements [kind].
 func (k *polling) ask(ctx context.Context) error {
-	if !k.leaveFree(ctx) {
-		return k.failed(ctx)
-	}
 	if _, err := k.lock.Claim(); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 //	the holder's key must have expired                  nodes send no notification when a key expires
 //	4 times a second, or at each try, if first in line  the holder may not use wait queues
 //	once a second, if further back                      a failover may have ended the subscription
-//	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it
+//	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it, and see Settings.keepsDelays
 //	its Locker has released the lock, or a call begins  only if the nodes cannot notify it
 //	a subscription has begun or ended                   notifications may have been lost
 //	one or two round trips after a split vote           no client has a quorum
@@ -35,7 +35,7 @@ type queued struct {
 // if the lock was acquired. If the caller has already tried to acquire the lock, it passes the claim and the outcome of
 // that try. Otherwise, it passes nil for both.
 func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, first *Outcome) error {
-	if first == nil && s.Shares && l.polled(s.Name) {
+	if first == nil && l.pollsFor(&s) {
 		return l.Poll(ctx, lock, s)
 	}
 	w := l.newWaiter(lock, s)
@@ -134,11 +134,11 @@ func (k *queued) ask(ctx context.Context) error {
 func (k *queued) request() round.Request {
 	q := k.lock.Request(pool.Acquire)
 	q.Wait, q.Again, q.Reused = true, k.claim.Queued, k.claim.Reused
-	q.ReportNext = len(k.line.nodes.All) > 1
-	q.Listens = !k.line.polled(k.Name) // each node clears this field unless it has a subscription
+	q.ReportNext = len(k.line.nodes.All) > 1 || k.Shares // see Claim.Next and Line.HandsOver
+	q.Listens = !k.line.polled(k.Name)                   // each node clears this field unless it has a subscription
 	q.Decides = k.tries.isLast()
 	q.Waited = min(k.claimedWait(), time.Since(k.yielded))
-	if q.Waited >= pool.Overdue {
+	if q.Waited >= pool.Overdue && !k.keepsDelays() {
 		q.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
 	}
 	return q
@@ -158,7 +158,9 @@ func (k *queued) observe(ctx context.Context, listens bool) {
 	if holder := holderOf(&o.Tally); holder != k.holder || k.holderSince.IsZero() {
 		k.holder, k.holderSince = holder, k.view.at
 	}
-	k.view.poll = k.pollDelay(k.view.at)
+	if !k.keepsDelays() {
+		k.view.poll = k.pollDelay(k.view.at)
+	}
 }
 
 // pollDelay returns how long the first client in a wait queue pauses between two polls, at the given time.

@@ -25,11 +25,28 @@ const (
 	pollerTTL = time.Minute
 )
 
-// HandsOver reports whether a release should hand the lock to the next client in the wait queue. If it returns false,
-// the release should leave the lock free. Only clients with Settings.Shares need this method.
-func (l *Line) HandsOver(name string) bool {
+// A gap is a period in which this process has left a lock free, although another client was in its wait queue.
+type gap struct {
+	name string
+	end  time.Time
+}
+
+// HandsOver is called before a release with Settings.Shares. It reports whether the release should hand the lock to the
+// next client in the wait queue, or else leave it free. The flag tells whether the holder has seen such a client.
+func (l *Line) HandsOver(name string, awaited bool) bool {
 	now := time.Now()
-	return !l.polled(name) && afterFree(now) == now
+	end := afterFree(now)
+	inGap := end.After(now)
+	if inGap && awaited {
+		l.observation(name).gap.Store(&gap{name, end})
+	}
+	return !inGap && !l.polled(name)
+}
+
+// leftFree reports whether the lock is in a gap of this process.
+func (l *Line) leftFree(name string) bool {
+	g := l.observation(name).gap.Load()
+	return g != nil && g.name == name && time.Now().Before(g.end)
 }
 
 // afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a contended lock. The
@@ -42,11 +59,12 @@ func afterFree(t time.Time) time.Time {
 }
 
 // leaveFree blocks a call with Settings.Shares during the short, recurring period in which the lock is left to polling
-// clients. If the call cannot wait until the period ends, leaveFree does not wait. It returns false if ctx has ended or
-// the Locker was closed meanwhile.
+// clients. It does so only if other calls are known to wait for this lock, and if the call can wait until the period
+// ends. It returns false if ctx has ended or the Locker was closed meanwhile.
 func (w *waiter) leaveFree(ctx context.Context) bool {
 	end := afterFree(time.Now())
-	if !w.Shares || earliest(w.tries.until, w.Span.deadline).Before(end) {
+	inDemand := w.waited || w.line.leftFree(w.Name)
+	if !w.Shares || !inDemand || earliest(w.tries.until, w.Span.deadline).Before(end) {
 		return true
 	}
 	return pause(ctx, w.line.closed, time.Until(end))

@@ -194,3 +194,48 @@ func TestUnlockSharesTheLock(t *testing.T) {
 		check("a minute later", true)
 	})
 }
+
+// untilGap waits until the next period begins in which a busy lock is left to polling clients.
+func untilGap() {
+	const period = 2500 * time.Millisecond
+	time.Sleep(period - time.Duration(time.Now().UnixNano())%period)
+}
+
+// The process has just waited for this lock, and has released it during a gap. No other client wants the lock.
+func TestNoPauseBeforeAFreeLock(t *testing.T) {
+	for name, test := range map[string]struct{ holder, caller []redlatch.Option }{
+		"after a wait": {nil, []redlatch.Option{sharing}},
+		"own values":   {nil, []redlatch.Option{sharing, polling}},
+		"rollout":      {[]redlatch.Option{polling}, []redlatch.Option{sharing}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				holder := w.Lock(test.holder...)
+				time.AfterFunc(time.Second, func() { w.Must(holder.Unlock(w.Context())) })
+				m := w.Lock(test.caller...)
+				untilGap()
+				w.Must(m.Unlock(w.Context()))
+				synctest.Wait()
+				w.WantDuration(0, func() { w.Must(m.Lock(w.Context())) })
+			})
+		})
+	}
+}
+
+func TestPollsKeepTheUsersDelays(t *testing.T) {
+	for _, reason := range []error{pool.ErrNoNotifications, locktest.ErrDown} {
+		locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+			const tries, delay = 10, 500 * time.Millisecond
+			w.Take(w.All()...)
+			for _, faulty := range w.Faulty {
+				faulty.FailListen(reason)
+			}
+			time.Sleep(time.Second)
+			m := w.NewMutex(sharing, locktest.WithTries(tries), locktest.WithRetryDelay(delay))
+			w.WantDuration((tries-1)*delay, func() { w.WantErr(m.Lock(w.Context()), redlatch.ErrTaken) })
+			if got, most := len(w.Sent(0)), tries+2; got > most { // one request joins the queue, and one leaves it
+				w.Errorf("%v: got %d requests, want at most %d", reason, got, most)
+			}
+		})
+	}
+}

@@ -32,6 +32,8 @@ type rest struct {
 type backoff struct {
 	next  time.Time     // the earliest time of the next attempt
 	delay time.Duration // the delay after that attempt, or 0 for minRetry
+
+	refused bool // the latest attempt has shown that the node sends no notifications
 }
 
 // A subscription receives the notifications for all goroutines that wait through one client. It begins when a goroutine
@@ -94,6 +96,17 @@ func (c *subscriber) inbox() string {
 		return c.recent().inbox
 	}
 	return c.current.Name
+}
+
+// refused reports whether the node has refused the client's latest subscription, and the next attempt is not due yet.
+func (c *subscriber) refused() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b := c.recent().backoff
+	if c.current != nil {
+		b = c.current.backoff
+	}
+	return b.refused && time.Now().Before(b.next)
 }
 
 // recent returns the rest of the previous subscription, or the zero value if that rest is outdated. The caller holds mu.
@@ -226,13 +239,14 @@ func (s *subscription) backOff(err error, wasStable bool) time.Time {
 	if delay == 0 || wasStable {
 		delay = minRetry
 	}
-	if errors.Is(err, pool.ErrNoNotifications) {
+	refused := errors.Is(err, pool.ErrNoNotifications)
+	if refused {
 		longest = refusedRetry
 		if node.Refused(err) {
 			delay = refusedRetry
 		}
 	}
-	s.backoff = backoff{next: time.Now().Add(delay), delay: min(2*delay, longest)}
+	s.backoff = backoff{next: time.Now().Add(delay), delay: min(2*delay, longest), refused: refused}
 	s.lingers = nil
 	s.endIfIdle()
 	return s.backoff.next

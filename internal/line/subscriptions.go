@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
 )
 
 // The subscriptions type connects the nodes of one Locker with the subscriptions of their clients. No subscription points
@@ -78,6 +79,15 @@ func (s *subscriptions) remove(value string) {
 			u.joined.remove(value)
 		}
 	}
+}
+
+// refused reports whether so many nodes refuse subscriptions that the others are not a quorum.
+func (s *subscriptions) refused() bool {
+	var votes quorum.Votes
+	for i, c := range s.clients {
+		votes.Cast(i, !c.subscriber.refused())
+	}
+	return s.nodes.Rule.Judge(votes) == quorum.Lost
 }
 
 // lost is called when node i has reported that it has no subscription to the inbox.

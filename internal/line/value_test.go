@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -170,6 +171,8 @@ func revivedKeyIsNotAVote(w *locktest.World, options ...redlatch.Option) {
 	ask(0, pool.Acquire, g.Value())
 	w.Nodes[1].Clear()
 	w.WantErr(g.Extend(w.Context()), redlatch.ErrNoQuorum, pool.ErrQuarantined)
+	time.Sleep(time.Until(g.Until())) // the nodes 0 and 2 still have their keys
+	w.WantErr(dropin.Of(g.Mutex).Extend(w.Context()), redlatch.ErrLost)
 	w.Must(g.Unlock(w.Context()))
 	w.WantNoKeys()
 }

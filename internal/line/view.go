@@ -46,7 +46,7 @@ type view struct {
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 
 	polls bool          // another client holds the plain lock, and the nodes do not notify this client
-	poll  time.Duration // the delay between two polls of the first client in the queue
+	poll  time.Duration // the delay between two polls of the first client in the queue; 0 if only retry delays count
 }
 
 // newView summarizes the answers in t. The second argument is the time at which the last answer arrived.
@@ -110,6 +110,7 @@ func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
 		earlier(v.at.Add(watchEvery))
 	case v.skipsTry(customDelays):
 		earlier(v.at.Add(tryEvery))
+	case v.poll == 0:
 	case v.place != 0 && !v.notified && v.soon.IsZero(): // polls must not cut short the random delay after a split vote
 		place := time.Duration(min(max(v.place, 1), 1000))
 		earlier(v.at.Add(min(v.poll*place*place, tryEvery)))

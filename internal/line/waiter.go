@@ -219,7 +219,9 @@ func (w *waiter) leaveProcess() {
 // finish leaves all queues. It is deferred, so it also runs if a callback of the user panics.
 func (w *waiter) finish(ctx context.Context) {
 	defer w.leaveProcess()
-	if w.waited && !w.won && w.Span.missed(time.Now()) {
+	now := time.Now()
+	callerLeft := w.Span.missed(now) || w.Span.hungUp(now)
+	if w.waited && !w.won && callerLeft {
 		w.line.queue.overloads.recordMiss(w.Name, w.Span)
 	}
 	w.line.recordWait(w.queueName(), w.waited)

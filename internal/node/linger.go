@@ -36,7 +36,7 @@ func (n *Node) Linger(why Linger, timeout time.Duration) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	short := min(max(3*n.latency(), minLinger), maxLinger, timeout)
+	short := min(max(3*n.Latency(), minLinger), maxLinger, timeout)
 	beforeRelease := min(short/2, maxLinger-short) // together with the wait for the release, at most maxLinger
 	switch {
 	case n.condition(now, timeout) == Unresponsive:

@@ -68,21 +68,21 @@ func (s *Server) condition(now time.Time, timeout time.Duration) Condition {
 	switch length := s.silence.length(now, timeout); {
 	case length > 0 && length >= s.usualTimeout(timeout):
 		return Unresponsive
-	case s.latency() > timeout && !s.silence.outdated(now, timeout):
+	case s.Latency() > timeout && !s.silence.outdated(now, timeout):
 		return Slow
-	case s.silence.requests >= minAsked && length > max(minSlow, slowFactor*s.latency()):
+	case s.silence.requests >= minAsked && length > max(minSlow, slowFactor*s.Latency()):
 		return Slow
 	}
 	return Answering
 }
 
-// latency returns the duration of the server's latest answer.
-func (s *Server) latency() time.Duration { return time.Duration(s.took.Load()) }
+// Latency returns the duration of the server's latest answer.
+func (s *Server) Latency() time.Duration { return time.Duration(s.took.Load()) }
 
 // usualTimeout returns the given timeout, or a longer one if the server's latest answer was slow. Without that, a slow
 // server would never confirm a request for which no call waits.
 func (s *Server) usualTimeout(timeout time.Duration) time.Duration {
-	return max(timeout, min(2*s.latency(), MaxPatience))
+	return max(timeout, min(2*s.Latency(), MaxPatience))
 }
 
 // begin records that req is about to be sent, and returns the number of requests that are then under way. If req must
@@ -176,7 +176,7 @@ func (n *Node) Unavailable(ctx context.Context, req *pool.Request) error {
 	n.mu.Unlock()
 	skipped := &Request{Request: *req}
 	switch {
-	case condition == Slow && n.latency() > req.Timeout:
+	case condition == Slow && n.Latency() > req.Timeout:
 		n.probe(ctx, skipped, spare)
 	case condition != Unresponsive:
 	case !clogged && now.Sub(state.sent) > skipped.spacing()+skipped.pace(): // a partition may have ended since then

@@ -67,5 +67,5 @@ func (c *Claim) restore(ctx context.Context, n *node.Node, q *Request, start tim
 		again.Op, again.Timeout = pool.Release, q.Timeout
 		c.postpone(ctx, n, 0, again)
 	}
-	return a, err
+	return c.restored(a), err
 }

@@ -175,7 +175,7 @@ func (r *Round) ask(i int, waited bool) (pool.Answer, error) {
 		// reasons. Either the node has handed the lock to this client, or it was replaced by a replica that missed the
 		// release. Such a replica may also be unaware that the old server has since granted the lock to another client.
 		// Therefore, first send an acquire request, which fails if the restart guard forbids the node to vote.
-		if a, err := r.restore(i); err != nil {
+		if a, err := r.restore(i); err != nil || a.State == pool.Absent {
 			return a, err
 		}
 	}
@@ -215,7 +215,17 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 	if !r.claim.Owner.Holds() || r.nodes.All[i].Misleads(r.ctx, &q.Request) {
 		return pool.Answer{State: pool.Absent}, nil
 	}
-	return r.sendInLane(i, &q)
+	a, err := r.sendInLane(i, &q)
+	return r.claim.restored(a), err
+}
+
+// restored returns the vote of a node that has answered a request to set the key again. If the validity has ended
+// meanwhile, another client may have held the lock before the request arrived, so the key still counts as missing.
+func (c *Claim) restored(a pool.Answer) pool.Answer {
+	if a.State == pool.Yes && !c.Owner.Valid() {
+		return pool.Answer{State: pool.Absent}
+	}
+	return a
 }
 
 // seniority puts a reader that already holds the lock before all waiting writers.

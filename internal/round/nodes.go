@@ -41,6 +41,18 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
+// maxReach limits the result of Reach, because the latest answer of a node that hangs may have been very slow.
+const maxReach = 500 * time.Millisecond
+
+// Reach returns how long a request needs if the nodes answer as they last did. It allows for loading a script.
+func (ns *Nodes) Reach() time.Duration {
+	var slowest time.Duration
+	for _, n := range ns.All {
+		slowest = max(slowest, n.Latency())
+	}
+	return min(3*slowest, maxReach)
+}
+
 // NewLanes returns an empty command queue for each node, or nil if Direct is true.
 func (ns *Nodes) NewLanes() Lanes {
 	if ns.Direct {
@@ -96,7 +108,7 @@ type Request struct {
 	// its key. Such a release never becomes pending, and is revoked when its call stops waiting for it.
 	Recurs bool
 
-	FailFast bool // a revocable release does not wait a whole node timeout for the nodes outside its quorum
+	FailFast bool // a release does not wait for the nodes outside its quorum, or only briefly if it is revocable
 
 	Retries bool // see [node.Request.Retries]
 

@@ -34,7 +34,7 @@ type Round struct {
 
 	// These fields are used only when the request extends a lock.
 	over bool       // the nodes have decided, or the caller has given up; guarded by mu
-	won  bool       // the nodes have extended the lock; guarded by mu
+	won  bool       // the nodes have extended the lock while it was valid; guarded by mu
 	lost quorum.Set // nodes that had no key; guarded by mu
 
 	// ctx has the values of the caller's context, but is not cancelled with it. A command that was sent therefore runs
@@ -83,7 +83,8 @@ func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *Request) (Tally, *Roun
 	t := r.send(ctx, quorum.First(len(ns.All)))
 	r.decide(ctx, &t)
 	if q.Op == pool.Extend {
-		for _, i := range r.end(t.Verdict == quorum.Won).Nodes() {
+		repairs := t.Verdict == quorum.Won && c.Owner.Holds() // a late extension restores no key
+		for _, i := range r.end(repairs).Nodes() {
 			r.repair(i)
 		}
 	}
@@ -140,9 +141,9 @@ func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time)
 }
 
 // WaitForPeers waits for the remaining nodes, but for at most twice as long as the round has taken. It does not wait
-// for nodes that are known to be slow, or for a request that is revoked.
+// for nodes that are known to be slow, for a request that is revoked, or with FailFast.
 func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
-	if r.ctx.Err() != nil {
+	if r.ctx.Err() != nil || r.q.FailFast {
 		return
 	}
 	now := time.Now()

@@ -299,7 +299,7 @@ func (c *client) runCycle(m *mutex, cy *cycle) {
 		ctx, cancel := m.withTimeout(a.timeout)
 		switch a.op {
 		case history.Extend:
-			err := c.call(ctx, m, value, history.Extend, m.Extend)
+			err := c.call(ctx, m, value, history.Extend, m.extend)
 			if !c.spec.setNX || c.spec.shared || !errors.Is(err, redlatch.ErrLost) || c.isKilled() {
 				break
 			}

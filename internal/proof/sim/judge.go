@@ -315,7 +315,8 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	case history.Extend:
 		if call.OK {
 			j.extended++
-			if t.until <= call.End && t.function == nil { // under Do, background renewals can make t.until out of date
+			expired := t.until <= call.End && t.function == nil // under Do, background renewals can make t.until out of date
+			if expired && !m.letsNodesDecide(call) {
 				j.report(ruleValidity, "%s's Extend of %s succeeded, although the lock had expired at %v", call.Client, call.Value, t.until)
 			}
 			t.until = call.Until

@@ -10,6 +10,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/proof/history"
 )
 
 // A mutex is a redlatch.Mutex with the state of the worker that uses it.
@@ -198,3 +199,22 @@ func (c *client) formatValue(text string) string {
 
 // valid returns nil if a quorum of the nodes has the lock.
 func (m *mutex) valid(ctx context.Context) error { return dropin.Of(m.Mutex).Valid(ctx) }
+
+// extend extends a lock that is not renewed.
+func (m *mutex) extend(ctx context.Context) error {
+	if m.client.extendsLate() {
+		return dropin.Of(m.Mutex).Extend(ctx)
+	}
+	return m.Extend(ctx)
+}
+
+// extendsLate reports whether the client uses the drop-in's Extend, which can succeed after Until. A client that changes
+// its configuration does not, because it could resume a lock of a configuration that it has left.
+func (c *client) extendsLate() bool {
+	return (c.spec.setNX || c.spec.shuffle) && !c.spec.shared && !c.world.s.reconfigures
+}
+
+// letsNodesDecide reports whether the call is the drop-in's Extend.
+func (m *mutex) letsNodesDecide(call history.Call) bool {
+	return call.Op == history.Extend && m.client.extendsLate() && m.client.world.judge.tries[call.Value].function == nil
+}

@@ -28,7 +28,7 @@ func (c *client) patience(valid time.Duration) time.Duration {
 // patienceOf returns how long one round of a call may wait for a node that its quorum needs.
 func (m *mutex) patienceOf(call history.Call) time.Duration {
 	c := m.client
-	if call.Op == history.Lock {
+	if call.Op == history.Lock || m.letsNodesDecide(call) {
 		return c.patience(c.validity())
 	}
 	if c.clockChanges() {

@@ -272,8 +272,12 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	decided := never // the time at which a quorum had confirmed the call
 	last := start + t.mutex.patienceOf(call) + slack + c.pausedFor(start, call.End)
 	for _, a := range t.answers {
+		restored := a.op == pool.Acquire && call.Op == history.Extend && c.spec.setNX
+		if restored && t.function == nil && a.at > t.untilAtCall && !c.spec.shared && !c.clockChanges() {
+			continue // after Until, only keys that still exist count
+		}
 		if a.yes && a.asked >= start && a.at <= last && (a.op != pool.Acquire || call.Op != history.Lock || a.round == round) &&
-			(a.op == ops[call.Op] || a.op == pool.Acquire && call.Op == history.Extend && c.spec.setNX) {
+			(a.op == ops[call.Op] || restored) {
 			yes = yes.With(a.node)
 			if rule.won(yes) {
 				decided = min(decided, a.at)

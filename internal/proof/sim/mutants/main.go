@@ -102,6 +102,8 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 		return findInTests(root, overlay, "^Test", "./internal/round")
 	case byRootTests:
 		return findInTests(root, overlay, "^Test", ".", "./internal/proof/behavior")
+	case byDropInTests:
+		return findInTests(root, overlay, "^Test", "./redsync")
 	case byNodeTests:
 		return findInTests(root, overlay, "^Test", "./internal/node")
 	}

@@ -14,7 +14,7 @@ type mutant struct {
 // An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants, delayMutants, readerMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants, delayMutants, readerMutants, dropInMutants)
 
 var lockMutants = []mutant{
 	{
@@ -35,7 +35,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from Extend reply", "after Extend, Until counts from the time of the replies",
-		[]edit{{"extend.go", "if err := l.prolong(start, until)", "start = m.machine.Now()\n\tuntil = m.validUntil(start)\n\tif err := l.prolong(start, until)"}}, 10000,
+		[]edit{{"extend.go", "if err := l.prolong(start, until, by)", "start = m.machine.Now()\n\tuntil = m.validUntil(start)\n\tif err := l.prolong(start, until, by)"}}, 10000,
 	},
 	{
 		"expired lock", "Lock returns a lock that has already expired",
@@ -94,10 +94,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Extend after Until", "Extend succeeds after Until",
-		[]edit{
-			{"extend.go", "case !old.IsZero() && old.Passed(start):", "case !old.IsZero() && old.Passed(start.Add(-time.Hour)):"},
-			{"extend.go", "case !l.until.IsZero() && l.until.Passed(now),", "case"},
-		}, 10000,
+		[]edit{{"extend.go", "return !l.until.IsZero() && l.until.Passed(now)", "return false"}}, 10000,
 	},
 	{
 		"Unlock without a key", "Unlock returns nil although the key no longer existed",
@@ -156,7 +153,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
-		[]edit{{"renewed.go", "until, err := k.lease.extend(ctx, start, patience)\n", "until, err := k.lease.extend(ctx, start, patience)\n\tif now := k.lease.mutex.machine.Now(); err == nil {\n\t\tk.lease.prolong(now, k.lease.mutex.validUntil(now))\n\t}\n"}}, 20000,
+		[]edit{{"renewed.go", "until, err := k.lease.extend(ctx, start, patience, byClock)\n", "until, err := k.lease.extend(ctx, start, patience, byClock)\n\tif now := k.lease.mutex.machine.Now(); err == nil {\n\t\tk.lease.prolong(now, k.lease.mutex.validUntil(now), byClock)\n\t}\n"}}, 20000,
 	},
 	{
 		"late timer", "the timer that cancels the function's context starts when the reply arrives, and runs for the whole expiry",

@@ -21,7 +21,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"limit of the wait is a miss", "calls lose their order because a deadline that limited only the wait has passed",
-		[]edit{{overloadFile, " && now.Sub(s.deadline) <= s.limit()/50", ""}}, byLineTests,
+		[]edit{{overloadFile, "now.Sub(s.deadline) <= s.limit()/50 && ", ""}}, byLineTests,
 	},
 	{
 		"overload never ends", "calls keep missing their deadlines only because they are served out of order",
@@ -29,7 +29,19 @@ var overloadMutants = []mutant{
 	},
 	{
 		"long limits are pressed", "calls with long deadlines lose their order, and starve those with short ones",
-		[]edit{{overloadFile, " && s.limit()/2 <= o.limit", ""}}, byLineTests,
+		[]edit{{overloadFile, " && (s.guessed || s.limit()/2 <= o.limit)", ""}}, byLineTests,
+	},
+	{
+		"hang-ups are no misses", "an overloaded lock finishes no request if callers hang up",
+		[]edit{{"internal/line/span.go", "o.hangUp == 0", "true"}}, byLineTests,
+	},
+	{
+		"any cancellation is a miss", "calls lose their order because the program cancels each context before the release",
+		[]edit{{overloadFile, "outlived.CompareAndSwap(hashOf(name), 0)", "true"}}, byLineTests,
+	},
+	{
+		"all callers may hang up", "calls that cannot be cancelled lose their order",
+		[]edit{{"internal/line/span.go", "s.done == nil || ", ""}}, byLineTests,
 	},
 	{
 		"patient calls starve", "fresh calls of the same process always come first",

@@ -19,7 +19,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Extend", "Extend ends after the node timeout",
-		[]edit{{"mutex.go", "l.extend(ctx, start, l.patience(node.MaxPatience))", "l.extend(ctx, start, 0)"}}, 5000,
+		[]edit{{"mutex.go", "l.extend(ctx, start, l.patience(node.MaxPatience), by)", "l.extend(ctx, start, 0, by)"}}, 5000,
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
@@ -32,7 +32,7 @@ var patienceMutants = []mutant{
 	{
 		"late renewal counts", "the answer to a renewal or an Extend counts although the lock has expired meanwhile",
 		[]edit{
-			{"extend.go", "case !l.until.IsZero() && l.until.Passed(now),", "case"},
+			{"extend.go", "case l.tooLate(now, by),", "case"},
 			{"timeout.go", "if !l.until.IsZero() {", "if false {"},
 		}, 5000,
 	},
@@ -100,7 +100,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"patience for each try", "each try of a Lock waits for 3 s",
-		[]edit{{"wait.go", "q.Spend(w.spent - min(w.spent, max(0, time.Until(w.lastTry))))", ""}}, 10000,
+		[]edit{{"wait.go", "q.Spend(min(spent, spendable))", "q.Spend(min(spent, spendable, 0))"}}, 10000,
 	},
 	{
 		"patience without end", "a call waits for a minute",

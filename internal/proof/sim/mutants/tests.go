@@ -17,6 +17,7 @@ const (
 	byQueueTests  // the tests of the scripts for the wait queue
 	byRootTests   // the tests of package redlatch, in the root and in internal/proof/behavior
 	byReaderTests // the tests of the scripts for readers
+	byDropInTests
 )
 
 // queueTests matches the tests that byQueueTests stands for.

@@ -26,7 +26,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		"witness leaves the queue", "a process that has seen a holder of redsync is starved by those that have not",
-		[]edit{{"internal/line/poll.go", "return w.Shares && w.line.polled", "return w.line.polled"}}, byLineTests,
+		[]edit{{"internal/line/poll.go", "return s.Shares && l.polled", "return l.polled"}}, byLineTests,
 	},
 	{
 		"value reused after repeat", "a repeated release of a split vote deletes the key of a later grant with the same value",

@@ -1,0 +1,120 @@
+package line_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+)
+
+// hangUpTraffic sends twice as many requests as the lock can serve, and returns how many finish before their callers hang
+// up. They arrive at regular times, so in the order of arrival, each one would acquire the lock just before that.
+func hangUpTraffic(parent context.Context, lockers []*redlatch.Locker, length time.Duration) int {
+	var requests sync.WaitGroup
+	var finished atomic.Int64
+	for i := range int(2 * length / workTime) {
+		time.Sleep(workTime / 2)
+		requests.Go(func() {
+			ctx, hangUp := context.WithCancel(parent)
+			time.AfterFunc(requestLimit, hangUp)
+			lockers[i%len(lockers)].Do(ctx, locktest.Name, func(ctx context.Context) error {
+				select {
+				case <-time.After(workTime):
+					finished.Add(1)
+				case <-ctx.Done():
+				}
+				return nil
+			})
+		})
+	}
+	requests.Wait()
+	return int(finished.Load())
+}
+
+func TestLockFinishesRequestsIfCallersHangUp(t *testing.T) {
+	const length = 12 * time.Second // includes a return to the order of arrival
+	for _, test := range []struct {
+		processes   int
+		farDeadline bool
+	}{{1, false}, {4, false}, {4, true}} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				parent, cancel := context.WithTimeout(w.Context(), time.Minute)
+				defer cancel()
+				if !test.farDeadline {
+					parent = w.Context()
+				}
+				lockers := replicas(w, test.processes, true)
+				if got, want := hangUpTraffic(parent, lockers, length), int(length/workTime)*3/4; got < want {
+					w.Errorf("%d requests have finished in time, want at least %d", got, want)
+				}
+				time.Sleep(2*time.Second + requestLimit)
+				wantOrder(w, lockers)
+			})
+		})
+	}
+}
+
+// wantWorkersInOrder lets 20 workers take turns for the given time. Each turn acquires the lock with the given function.
+func wantWorkersInOrder(w *locktest.World, l *redlatch.Locker, length time.Duration, lock func(*redlatch.Mutex) error) {
+	end := time.Now().Add(length)
+	var mu sync.Mutex
+	var starts []time.Time // of the calls, in the order of their turns
+	var workers sync.WaitGroup
+	for range 20 {
+		time.Sleep(time.Millisecond)
+		workers.Go(func() {
+			m := l.NewMutex(locktest.Name)
+			for start := time.Now(); start.Before(end); start = time.Now() {
+				w.Must(lock(m))
+				mu.Lock()
+				starts = append(starts, start)
+				mu.Unlock()
+				time.Sleep(workTime)
+				w.Must(m.Unlock(w.Context()))
+			}
+		})
+	}
+	workers.Wait()
+	if !slices.IsSortedFunc(starts, time.Time.Compare) {
+		w.Errorf("the workers have not kept their order")
+	}
+}
+
+func TestCallsThatCannotBeCancelledKeepTheirOrder(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		lockers := replicas(w, 1, true)
+		var traffic sync.WaitGroup
+		traffic.Go(func() { hangUpTraffic(w.Context(), lockers, 4*time.Second) })
+		wantWorkersInOrder(w, lockers[0], 4*time.Second, func(m *redlatch.Mutex) error { return m.Lock(context.Background()) })
+		traffic.Wait()
+	})
+}
+
+func TestCancellingAfterLockIsNoOverload(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		wantWorkersInOrder(w, replicas(w, 1, true)[0], 2*time.Second, func(m *redlatch.Mutex) error {
+			ctx, cancel := context.WithCancel(w.Context())
+			defer cancel()
+			return m.Lock(ctx)
+		})
+	})
+}
+
+func TestEarlyCancellationIsNoOverload(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		lockers := replicas(w, 1, true)
+		holder := w.Lock()
+		ctx, cancel := context.WithCancel(w.Context())
+		time.AfterFunc(10*time.Millisecond, cancel)
+		w.WantErr(lockers[0].NewMutex(locktest.Name).Lock(ctx), context.Canceled)
+		w.Must(holder.Unlock(w.Context()))
+		wantOrder(w, lockers)
+	})
+}

@@ -1,0 +1,70 @@
+package line
+
+import (
+	"context"
+	"time"
+)
+
+// A caller that cancels its context between these times has probably lost patience, as an HTTP client that hangs up. A
+// longer wait is that of a job or a standby.
+const (
+	minHangUp = 50 * time.Millisecond
+	maxHangUp = 2 * time.Minute
+)
+
+// A Span is the time from the start of a call until its caller leaves.
+type Span struct {
+	since    time.Time
+	deadline time.Time // zero if the call has none
+
+	// guessed means that deadline is not that of the context, but tells when the caller will probably hang up. A guess
+	// affects only the order of the calls.
+	guessed bool
+
+	done <-chan struct{} // of the call's context; nil if the call cannot be cancelled
+}
+
+// SpanOf returns the Span of a call that has begun the given time ago. While the callers of an overloaded lock hang up,
+// each new caller that can do so is expected to stay as long as the latest of them.
+func (l *Line) SpanOf(ctx context.Context, name string, elapsed time.Duration) Span {
+	s := Span{since: time.Now().Add(-elapsed), done: ctx.Done()}
+	s.deadline, _ = ctx.Deadline()
+	o := l.queue.overloads.of(name)
+	if s.done == nil || o.hangUp == 0 || !s.since.Before(o.until) {
+		return s
+	}
+	if s.deadline.IsZero() || o.hangUp < s.limit()/2 {
+		s.deadline = s.since.Add(o.hangUp)
+		s.guessed = true
+	}
+	return s
+}
+
+func (s Span) limit() time.Duration { return s.deadline.Sub(s.since) }
+
+// fresh reports whether the call has used less than a quarter of its time.
+func (s Span) fresh(now time.Time) bool { return now.Sub(s.since) < s.limit()/4 }
+
+// halfway returns when the call has used half of its time.
+func (s Span) halfway() time.Time { return s.since.Add(s.limit() / 2) }
+
+// missed reports whether the context has a deadline that has passed.
+func (s Span) missed(now time.Time) bool {
+	return !s.guessed && !s.deadline.IsZero() && !now.Before(s.deadline)
+}
+
+// ended reports whether the caller has left.
+func (s Span) ended() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// hungUp reports whether the caller has left after a long time, but before a deadline.
+func (s Span) hungUp(now time.Time) bool {
+	stayed := now.Sub(s.since)
+	return s.ended() && !s.missed(now) && minHangUp <= stayed && stayed <= maxHangUp
+}

@@ -1,0 +1,21 @@
+package main
+
+// dropInMutants contains bugs in the drop-in's Extend, which can succeed after Until.
+var dropInMutants = []mutant{
+	{
+		"late restore counts", "a key that was set again after Until counts, with its old fencing token",
+		[]edit{{"internal/round/lane.go", "a.State == pool.Yes && !c.Owner.Valid()", "false"}}, byDropInTests,
+	},
+	{
+		"forfeited key counts", "Extend counts a key whose release is still pending",
+		[]edit{{"extend.go", "return l.forfeited", "return false"}}, byDropInTests,
+	},
+	{
+		"revived key counts late", "after Until, Extend counts an old key despite the restart guard",
+		[]edit{{"internal/round/lane.go", "err != nil || a.State == pool.Absent {", "err != nil {"}}, byLineTests,
+	},
+	{
+		"Extend undoes Unlock", "an Extend that overlaps Unlock makes the lock valid for longer",
+		[]edit{{"extend.go", "before the release\n", "before the release\n\t\tl.held, l.until = true, until\n"}}, byDropInTests,
+	},
+}

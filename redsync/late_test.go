@@ -1,0 +1,170 @@
+package redsync_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/redsync"
+)
+
+// earlyUntil makes Until come after half of the time for which the nodes keep the key.
+var earlyUntil = redsync.WithDriftFactor(0.5)
+
+func onOneAndThree(t *testing.T, f func(w *world)) {
+	for _, n := range []int{1, 3} {
+		t.Run(fmt.Sprint("N=", n), func(t *testing.T) { inWorld(t, n, f) })
+	}
+}
+
+// delay delays the later requests to all nodes, and their answers.
+func (w *world) delay(request, answer time.Duration) {
+	synctest.Wait()
+	for _, faulty := range w.faulty {
+		faulty.Delay(request, answer)
+	}
+}
+
+func TestNodesDecideAfterUntil(t *testing.T) {
+	for _, offset := range []time.Duration{-time.Millisecond, time.Second} {
+		onOneAndThree(t, func(w *world) {
+			m := w.lock(earlyUntil)
+			w.delay(500*time.Millisecond, 500*time.Millisecond)
+			time.Sleep(time.Until(m.Until()) + offset)
+			want := time.Now().Add(expiry / 2)
+			w.wantTrue(m.Extend())
+			if !m.Until().Equal(want) {
+				w.Errorf("the lock is valid until %v, want %v", m.Until(), want)
+			}
+			time.Sleep(time.Until(m.Until()) + offset)
+			w.wantTrue(m.Valid())
+			w.wantTrue(m.Unlock())
+		})
+	}
+}
+
+func TestNativeExtendEndsAtUntil(t *testing.T) {
+	onOneAndThree(t, func(w *world) {
+		m := w.lock(earlyUntil)
+		time.Sleep(time.Until(m.Until()))
+		if err := m.Redlatch().Extend(w.Context()); !errors.Is(err, redlatch.ErrLost) {
+			w.Errorf("got %v, want ErrLost", err)
+		}
+	})
+}
+
+func TestLateExtendRestoresNoKey(t *testing.T) {
+	for _, options := range [][]redsync.Option{{earlyUntil}, {earlyUntil, redsync.WithSetNXOnExtend()}} {
+		inWorld(t, 3, func(w *world) {
+			m := w.lock(options...)
+			time.Sleep(time.Until(m.Until()))
+			w.nodes[0].Clear()
+			w.faulty[0].Delay(time.Millisecond, time.Millisecond) // it answers when the lock is valid again
+			for _, want := range []string{"", m.Value()} {
+				w.wantTrue(m.Extend())
+				time.Sleep(time.Second)
+				if got := w.nodes[0].Keys()[name]; got != want {
+					w.Errorf("node 0 has the key %q, want %q", got, want)
+				}
+			}
+		})
+	}
+}
+
+// The nodes report the missing key just before Until, and a request to set it again arrives after Until.
+func TestKeyThatReturnsAfterUntilNeedsANewToken(t *testing.T) {
+	onOneAndThree(t, func(w *world) {
+		m := w.lock(redsync.WithSetNXOnExtend(), redsync.WithRedlatch(redlatch.WithFence()))
+		old := m.Redlatch().Fence()
+		time.Sleep(time.Until(m.Until()) - 150*time.Millisecond)
+		for _, node := range w.nodes {
+			node.Clear()
+		}
+		w.delay(100*time.Millisecond, 0)
+		w.wantTrue(m.Extend())
+		if got := m.Redlatch().Fence(); got <= old {
+			w.Errorf("got the token %d, want more than %d", got, old)
+		}
+	})
+}
+
+func TestLateExtendAcquiresBesideADeadNode(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		m := w.lock(earlyUntil, redsync.WithSetNXOnExtend())
+		time.Sleep(time.Until(m.Until()))
+		w.nodes[0].Clear()
+		w.faulty[1].Refuse(errors.New("down"))
+		w.wantTrue(m.Extend())
+	})
+}
+
+// The first Extend fails to replace the expired lock, and leaves pending releases of its keys.
+func TestLateExtendCountsNoKeyWithAPendingRelease(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		m := w.lock(earlyUntil, redsync.WithSetNXOnExtend())
+		time.Sleep(time.Until(m.Until()))
+		w.nodes[0].Clear()
+		w.faulty[1].Refuse(errors.New("down"))
+		w.faulty[2].Refuse(errors.New("down"))
+		if ok, _ := m.Extend(); ok {
+			w.Fatal("Extend has succeeded without a quorum")
+		}
+		synctest.Wait()
+		w.faulty[1].Refuse(nil)
+		w.faulty[2].Refuse(nil)
+		w.wantTrue(m.Extend())
+		time.Sleep(2 * time.Second)
+		if w.rs.NewMutex(name).TryLock() == nil {
+			w.Error("the lock has a second holder")
+		}
+	})
+}
+
+func TestConfirmedExtendBesideUnlock(t *testing.T) {
+	onOneAndThree(t, func(w *world) {
+		m := w.lock()
+		until := m.Until()
+		time.Sleep(time.Second)
+		w.delay(0, 100*time.Millisecond)
+		time.AfterFunc(time.Millisecond, func() { w.wantTrue(m.Unlock()) })
+		w.wantTrue(m.Extend())
+		time.Sleep(time.Second)
+		if !m.Until().Equal(until) {
+			w.Errorf("the released lock is valid until %v, want %v", m.Until(), until)
+		}
+		w.lock(redsync.WithTries(1))
+	})
+}
+
+// The node timeout of these locks is shorter than a round trip.
+func TestTriesAfterAStallReachDistantNodes(t *testing.T) {
+	onOneAndThree(t, func(w *world) {
+		w.delay(40*time.Millisecond, 40*time.Millisecond)
+		for _, faulty := range w.faulty {
+			faulty.Hang()
+			time.AfterFunc(3500*time.Millisecond, faulty.Resume)
+		}
+		w.lock(redsync.WithExpiry(time.Second))
+	})
+}
+
+func TestFailFastUnlockTakesOneRoundTrip(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		const roundTrip = 20 * time.Millisecond
+		m := w.lock(redsync.WithFailFast(true))
+		w.delay(0, roundTrip)
+		w.faulty[2].Delay(time.Second/10, 0)
+		start := time.Now()
+		w.wantTrue(m.Unlock())
+		if took := time.Since(start); took != roundTrip {
+			w.Errorf("Unlock took %v, want %v", took, roundTrip)
+		}
+		time.Sleep(time.Second)
+		if value := w.nodes[2].Keys()[name]; value != "" {
+			w.Errorf("the slow node has the key %q, want none", value)
+		}
+	})
+}
