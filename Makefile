@@ -92,6 +92,7 @@ test: try-images ## run most linters and tests, in minutes; CI=true runs all of 
 	$(if $(race),,$(short_build)) .ci/race go test -vet=off $(race) $(if $(CI),,-skip $(heavy)) -p 4 $(call packages,$(CONCURRENT))
 	$(if $(CI),,$(short_build) go test -vet=off -run $(heavy) $(HEAVY_PACKAGES))
 	$(short_build) .ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
+	$(if $(CI),go test -vet=off ./integration/search)
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)
 	$(if $(CI),@$(MAKE) --no-print-directory model)
 	$(if $(CI),@$(MAKE) --no-print-directory compat)
@@ -105,7 +106,7 @@ LONG := 'staticcheck, and vet outside the root module and redsync (make lint run
 	'all but one server version for each container test, and the tests and variants that need the most containers' \
 	'the comparison with earlier releases, and the comparison of the drop-in with redsync call by call' \
 	'the tests with SQL databases, Gin, fasthttp and the Kubernetes manifests' \
-	'the tests of the programs behind make bench, make parity and make metrics' \
+	'the tests of the programs behind make bench, make parity and make metrics, and the regression tests of make search' \
 	'the oldest client libraries, and the large worlds of the model'
 
 .PHONY: oldest

@@ -60,3 +60,10 @@ func (s *settings) expectRetry(q *round.Request, wait time.Duration) {
 		q.Patience, q.Retries = limit, true
 	}
 }
+
+// maxReach limits the result of reach, because the latest answer of a node that hangs may have been very slow.
+const maxReach = 500 * time.Millisecond
+
+// reach returns how long a try needs if the nodes answer as they last did, and must load its script. On distant nodes, that
+// is longer than the node timeout of a short expiry.
+func (l *servers) reach() time.Duration { return min(3*l.nodes.RoundTrip(), maxReach) }

@@ -88,7 +88,7 @@ func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request
 
 func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
 	spent := w.spent - min(w.spent, max(0, time.Until(w.lastTry)))
-	spendable := max(0, q.Patience-w.mutex.locker.nodes.Reach()) // the node timeout can be shorter than a round trip
+	spendable := max(0, q.Patience-w.mutex.locker.reach())
 	q.Spend(min(spent, spendable))
 	w.mutex.expectRetry(&q, time.Until(w.end))
 	o := w.mutex.ask(ctx, w.lease, &q)

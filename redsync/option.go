@@ -53,7 +53,8 @@ func WithTries(tries int) Option {
 
 var errNoTries = fmt.Errorf("%w: %w: the number of tries must be at least 1", ErrFailed, redlatch.ErrConfig)
 
-// WithRetryDelay sets how long Lock waits between two tries. The default is a random time from 50 to 250 ms.
+// WithRetryDelay sets how long Lock waits between two tries. The default is a random time from 50 to 250 ms. If the nodes
+// notify a waiting call of a release, the call acquires the lock without this delay.
 func WithRetryDelay(delay time.Duration) Option {
 	return WithRetryDelayFunc(func(int) time.Duration { return delay })
 }
@@ -64,8 +65,9 @@ func WithRetryDelayFunc(delayFunc DelayFunc) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().Delay = delayFunc })
 }
 
-// WithSetNXOnExtend makes Extend acquire an expired lock again, unless another client holds it. Extend still
-// fails if the Mutex has never acquired the lock, or has released it.
+// WithSetNXOnExtend makes Extend acquire an expired lock again, unless another client holds it. If the keys are missing
+// after [Mutex.Until], the result is a new lock with a new [Mutex.Value]. Extend still fails
+// if the Mutex has never acquired the lock, or has released it.
 func WithSetNXOnExtend() Option {
 	return OptionFunc(func(m *Mutex) { m.settings().SetNXOnExtend = true })
 }
@@ -113,8 +115,9 @@ func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 // again later, its value changes.
 func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 
-// WithFailFast matters only with [WithGenValueFunc], because all other calls return as soon as enough nodes have answered
-// to determine the result. A release then waits only about 20 ms for the other nodes, and can leave its key on them.
+// WithFailFast makes Unlock return as soon as a quorum has confirmed the release, as the other calls always do. The release
+// continues in the background. With [WithGenValueFunc], Unlock instead waits about 20 ms for the other nodes, and can leave
+// its key on them.
 func WithFailFast(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().FailFast = b })
 }

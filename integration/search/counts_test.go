@@ -12,8 +12,9 @@ type counts struct {
 	commands      int
 	clients       int // one for each process and server
 	dials         int
-	locksLeft     int // keys of locks, shortly after the last call
-	keysForGood   int // keys of locks and their helper keys, minutes later
+	warmUp        time.Duration // what a handshake and loading a script cost all workers
+	locksLeft     int           // keys of locks, shortly after the last call
+	keysForGood   int           // keys of locks and their helper keys, minutes later
 }
 
 type callKind int
@@ -32,8 +33,9 @@ type calls struct{ succeeded, failed timed }
 
 // timed counts calls, and sums their durations.
 type timed struct {
-	n    int
-	took time.Duration
+	n        int
+	measured int // how many of the calls took contains
+	took     time.Duration
 }
 
 func (c *counts) add(other counts) {
@@ -43,6 +45,7 @@ func (c *counts) add(other counts) {
 	c.finished += other.finished
 	c.commands += other.commands
 	c.clients += other.clients
+	c.warmUp += other.warmUp
 	c.dials += other.dials
 	c.locksLeft += other.locksLeft
 	c.keysForGood += other.keysForGood
@@ -52,11 +55,15 @@ func (c *counts) add(other counts) {
 	}
 }
 
-func (c *calls) record(succeeded bool, took time.Duration) {
+func (c *counts) allCalls() int {
+	return c.calls[lockCall].total() + c.calls[extendCall].total() + c.calls[validCall].total() + c.calls[unlockCall].total()
+}
+
+func (c *calls) record(succeeded bool, t timed) {
 	if succeeded {
-		c.succeeded.add(timed{1, took})
+		c.succeeded.add(t)
 	} else {
-		c.failed.add(timed{1, took})
+		c.failed.add(t)
 	}
 }
 
@@ -64,11 +71,12 @@ func (c *calls) total() int { return c.succeeded.n + c.failed.n }
 
 func (t *timed) add(other timed) {
 	t.n += other.n
+	t.measured += other.measured
 	t.took += other.took
 }
 
 // mean returns the mean duration in milliseconds, or NaN without calls.
-func (t *timed) mean() float64 { return milliseconds(t.took) / float64(t.n) }
+func (t *timed) mean() float64 { return milliseconds(t.took) / float64(t.measured) }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 

@@ -10,8 +10,8 @@ const (
 	// A suspect must be worse in all but one of so many pairs, and so must each step of its shrinking.
 	votingPairs = 5
 
-	// The shrunk scenario must be worse in the sum of so many further pairs. Among thousands of seeds, some win a vote
-	// by chance.
+	// Without an excuse, the shrunk scenario must also be worse in the sum of so many further pairs. Among thousands of
+	// seeds, some lose a vote by chance.
 	confirmingPairs = 20
 )
 
@@ -61,8 +61,8 @@ func (j *judge) sum(s scenario, first, n int) (sum pair) {
 
 // examine returns a finding for each measure in which the drop-in is worse.
 func (j *judge) examine(s scenario) (findings []finding) {
-	if j.hasOwnSecondHolder(s, 1) {
-		small := shrink(s, func(s scenario) bool { return j.hasOwnSecondHolder(s, confirmingPairs) })
+	if j.hasOwnSecondHolder(s, 1, 5*confirmingPairs) {
+		small := shrink(s, func(s scenario) bool { return j.hasOwnSecondHolder(s, confirmingPairs, confirmingPairs) })
 		return []finding{j.finding(small, secondHolders, j.sum(small, 0, confirmingPairs))}
 	}
 	for _, m := range measures {
@@ -76,26 +76,32 @@ func (j *judge) examine(s scenario) (findings []finding) {
 	return findings
 }
 
-// hasOwnSecondHolder reports whether the drop-in has a second holder in one of n runs, and redsync in none of many.
-func (j *judge) hasOwnSecondHolder(s scenario, n int) bool {
-	return j.sum(s, 0, n).ours.secondHolders > 0 && j.sum(s, 0, 5*confirmingPairs).theirs.secondHolders == 0
+// hasOwnSecondHolder reports whether the drop-in has a second holder and redsync has none, in the given numbers of runs.
+func (j *judge) hasOwnSecondHolder(s scenario, ours, theirs int) bool {
+	return j.sum(s, 0, ours).ours.secondHolders > 0 && j.sum(s, 0, theirs).theirs.secondHolders == 0
 }
 
 // pursue shrinks and confirms a suspect.
-func (j *judge) pursue(s scenario, m *measure) (f finding, ok bool) {
-	losesVote := func(s scenario) bool { return j.losesVote(s, m) }
+func (j *judge) pursue(suspect scenario, m *measure) (f finding, ok bool) {
+	shows := func(s scenario) bool {
+		e := excuseFor(s, m.name)
+		gainsExcuse := e != nil && !suspect.hasAll(e.knobs) // a fault must not shrink into a stated difference
+		return !gainsExcuse && j.losesVote(s, m)
+	}
 	confirmation := func(s scenario) pair { return j.sum(s, 1+votingPairs, confirmingPairs) }
 	confirmed := func(s scenario) bool { return m.worse(confirmation(s)) }
-	if !losesVote(s) {
+	if !shows(suspect) {
 		return f, false
 	}
-	small := shrink(s, losesVote)
-	if !confirmed(small) {
-		if !confirmed(s) {
-			return f, false
-		}
-		// One step has succeeded by chance.
-		small = shrink(s, func(s scenario) bool { return losesVote(s) && confirmed(s) })
+	small := shrink(suspect, shows)
+	switch {
+	case excuseFor(small, m.name) != nil && !*control:
+		return j.finding(small, m, j.sum(small, 1, votingPairs)), true
+	case confirmed(small):
+	case confirmed(suspect): // a step of the shrinking has succeeded by chance
+		small = shrink(suspect, func(s scenario) bool { return shows(s) && confirmed(s) })
+	default:
+		return f, false
 	}
 	return j.finding(small, m, confirmation(small)), true
 }
@@ -115,18 +121,27 @@ func (j *judge) finding(s scenario, m *measure, p pair) finding {
 	return finding{j.seed, s, m.name, m.of(&p.theirs), m.of(&p.ours)}
 }
 
-// shrink resets knobs until each remaining one is needed to show the difference. The costly knobs are listed last, so
-// shrink begins there.
+// shrink resets knobs until each remaining one is needed to show the difference. Most knobs are not needed, so the first
+// pass resets several in each step.
 func shrink(s scenario, shows func(scenario) bool) scenario {
+	s = shrinkOnce(s, 3, shows)
 	for {
-		before := len(s)
-		for _, k := range slices.Backward(knobs) {
-			if s[k.name] != "" && shows(s.without(k.name)) {
-				s = s.without(k.name)
-			}
-		}
-		if len(s) == before {
+		smaller := shrinkOnce(s, 1, shows)
+		if len(smaller) == len(s) {
 			return s
 		}
+		s = smaller
 	}
+}
+
+// shrinkOnce tries to reset each knob, n at a time. It begins with the last knobs, which cost the most time.
+func shrinkOnce(s scenario, n int, shows func(scenario) bool) scenario {
+	names := s.names()
+	slices.Reverse(names)
+	for some := range slices.Chunk(names, n) {
+		if smaller := s.without(some); shows(smaller) {
+			s = smaller
+		}
+	}
+	return s
 }

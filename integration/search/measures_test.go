@@ -8,6 +8,12 @@ func (p *pair) add(other pair) {
 	p.ours.add(other.ours)
 }
 
+// extraTime returns how many more milliseconds the drop-in's successful calls have taken in all.
+func (p *pair) extraTime(kind callKind) float64 {
+	theirs, ours := p.theirs.calls[kind].succeeded, p.ours.calls[kind].succeeded
+	return (ours.mean() - theirs.mean()) * float64(ours.measured)
+}
+
 // A measure is a figure that a user can count. The drop-in is worse if the higher figure exceeds the lower one times
 // factor, plus slack. A figure without calls is NaN, which is never worse.
 type measure struct {
@@ -21,9 +27,10 @@ type measure struct {
 }
 
 func (m *measure) worse(p pair) bool {
-	if m.incomparable != nil && m.incomparable(&p) {
-		return false
-	}
+	return m.exceedsMargin(p) && (m.incomparable == nil || !m.incomparable(&p))
+}
+
+func (m *measure) exceedsMargin(p pair) bool {
 	low, high := m.of(&p.theirs), m.of(&p.ours)
 	if m.moreIsBetter {
 		low, high = high, low
@@ -70,10 +77,10 @@ var (
 		},
 	}
 	commands = &measure{
-		name:   "commands for a request",
-		of:     func(c *counts) float64 { return ratio(c.commands, c.calls[lockCall].total()) },
+		name:   "commands for a call",
+		of:     func(c *counts) float64 { return ratio(c.commands, c.allCalls()) },
 		factor: 2,
-		slack:  1,
+		slack:  .5,
 		incomparable: func(p *pair) bool { // the total is similar, apart from setting up each client
 			return p.ours.commands < 2*p.theirs.commands+15*p.ours.clients
 		},
@@ -119,8 +126,13 @@ func duration(kind callKind) *measure {
 		of:     func(c *counts) float64 { return c.calls[kind].succeeded.mean() },
 		factor: 1.5,
 		slack:  1,
-		incomparable: func(p *pair) bool { // a slow success is better than a failure
-			return p.ours.calls[kind].failed.n < p.theirs.calls[kind].failed.n || acquiresMore(p)
+		incomparable: func(p *pair) bool {
+			failsLess := p.ours.calls[kind].failed.n < p.theirs.calls[kind].failed.n // a slow success is better
+			extra := p.extraTime(kind)
+			if gain := -p.extraTime(lockCall); kind == unlockCall && gain > 0 { // either call can wait for a slow server
+				extra -= gain
+			}
+			return failsLess || acquiresMore(p) || extra < milliseconds(p.ours.warmUp)
 		},
 	}
 }

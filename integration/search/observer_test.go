@@ -11,6 +11,9 @@ import (
 type observer struct {
 	start time.Time
 
+	// A call that meets a stall of the majority takes as long as the stall happens to last, so its time does not count.
+	stallStart, stallEnd time.Time
+
 	mu     sync.Mutex // guards the fields below, and those of the visits
 	counts counts
 	visits map[string]map[*visit]bool // by lock name
@@ -65,13 +68,21 @@ func (v *visit) call(ctx context.Context, kind callKind, f func() (bool, error))
 	inTime := ok && ctx.Err() == nil
 	v.trace(v.worker, fmt.Sprintf("%s of %s returns %v, %v after %v", callNames[kind], v.name, ok, err, took))
 
+	call := timed{n: 1}
+	if start.After(v.stallEnd) || !passed(v.stallStart) {
+		call = timed{n: 1, measured: 1, took: took}
+	}
+	v.record(kind, inTime, call)
+	return ok
+}
+
+func (v *visit) record(kind callKind, succeeded bool, calls timed) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.counts.calls[kind].record(inTime, took)
+	v.counts.calls[kind].record(succeeded, calls)
 	if kind == lockCall && !v.met {
-		v.counts.calls[freeLockCall].record(inTime, took)
+		v.counts.calls[freeLockCall].record(succeeded, calls)
 	}
-	return ok
 }
 
 // holdUntil records that the library has promised the lock until the given time.

@@ -85,11 +85,17 @@ type request struct {
 }
 
 func (q *request) serve() {
+	q.begun.Add(1)
 	ctx, cancel := q.newContext()
 	defer cancel()
 	q.visit = q.arrive(q.id, q.name)
 	if !q.lock(ctx) {
 		q.visit.leave()
+		return
+	}
+	if q.isOver() { // without its work, the request would make the later calls look too good
+		q.visit.endWork(false)
+		q.mutex.UnlockContext(context.Background())
 		return
 	}
 	finished := q.workAndExtend(ctx)
@@ -120,10 +126,15 @@ func (q *request) lock(ctx context.Context) bool {
 	if q.tryLock {
 		lock = q.mutex.TryLockContext
 	}
+	start := time.Now()
 	acquired := q.visit.call(ctx, lockCall, func() (bool, error) {
 		err := lock(ctx)
 		return err == nil, err
 	})
+	if overdue := time.Since(start) - q.patience; ctx.Err() != nil && q.load == 0 {
+		// A Lock that ignores its context blocks the worker, so the requests that were due meanwhile have failed too.
+		q.visit.record(lockCall, false, timed{n: int(overdue / (q.patience + q.pause))})
+	}
 	if acquired {
 		q.visit.holdUntil(q.mutex.Until())
 	}
@@ -168,6 +179,7 @@ func (q *request) workFor(ctx context.Context, d time.Duration) bool {
 		return true
 	case <-callerLeft:
 	case <-q.over:
+		sleep(nil, q.work%time.Second) // otherwise all holders would call Unlock in the same instant
 	}
 	return false
 }

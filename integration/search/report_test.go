@@ -3,6 +3,7 @@ package search
 import (
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 )
 
@@ -24,7 +25,7 @@ func (r *report) add(findings []finding) {
 	defer r.mu.Unlock()
 	faulty := false
 	for _, f := range findings {
-		e := excuseFor(f)
+		e := excuseFor(f.Scenario, f.Measure)
 		if e == nil || *control {
 			faulty = true
 			r.print("FINDING", f)
@@ -60,7 +61,7 @@ func (r *report) summarize() {
 		if i == 0 || excuses[i-1].row != e.row {
 			fmt.Fprintln(r.out, e.row)
 		}
-		fmt.Fprintf(r.out, "%6d %5.2f %%  %s, with %s\n", r.covered[e], 100*ratio(r.covered[e], r.seeds), e.measure.name, e.knobs)
+		fmt.Fprintf(r.out, "%6d %5.2f %%  %s, with %s\n", r.covered[e], 100*ratio(r.covered[e], r.seeds), e.measure.name, strings.TrimSpace(e.knobs))
 	}
 	fmt.Fprintf(r.out, "\n%d seeds: %d with excused findings only, %d with a finding that has no excuse\n",
 		r.seeds, r.flagged-r.faulty, r.faulty)

@@ -6,16 +6,13 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
-
-// commandsPerRequest limits the cost of a run. Beyond this budget, the first run of a pair ends early, and the second
-// run lasts equally long.
-const commandsPerRequest = 40
 
 // A run plays a scenario with one library.
 type run struct {
@@ -24,6 +21,7 @@ type run struct {
 	seed    uint64
 	over    chan struct{} // closed when the work stops, and no further request begins
 	running sync.WaitGroup
+	begun   atomic.Int64 // the number of requests
 	fleet   []*server
 	clients []*redis.Client
 }
@@ -65,9 +63,13 @@ func (s *setup) length() time.Duration {
 
 func (r *run) startServers(random *rand.Rand) {
 	stallStart := r.start.Add(scale(r.length(), .2+.3*random.Float64()))
+	if r.stall > 0 && (!r.stallsOne || r.down != "no") {
+		r.stallStart = stallStart
+		r.stallEnd = stallStart.Add(r.stall)
+	}
 	for i := range r.servers {
 		s := newServer(r.setup, func(event string) { r.trace(fmt.Sprint("server ", i), event) })
-		s.busySince = r.start.Add(-scale(r.busy, 1.25*random.Float64()))
+		s.busySince = r.start.Add(-scale(r.busy, 2.5*random.Float64()))
 		if i == 0 || !r.stallsOne {
 			s.stallStart = stallStart
 			s.stallEnd = stallStart.Add(r.stall)
@@ -109,9 +111,23 @@ func (r *run) await(length time.Duration) {
 		time.Sleep(length)
 		return
 	}
-	for time.Since(r.start) < r.length()+r.stall && r.commands() < commandsPerRequest*r.requests {
+	for time.Since(r.start) < r.length()+r.stall && !r.overBudget() {
 		time.Sleep(100 * time.Millisecond)
 	}
+}
+
+func (r *run) isOver() bool {
+	select {
+	case <-r.over:
+		return true
+	default:
+		return false
+	}
+}
+
+// overBudget limits the cost of the first run of a pair. The second run lasts equally long.
+func (r *run) overBudget() bool {
+	return r.commands() > 25*r.requests || int(r.begun.Load()) > 3*r.requests
 }
 
 func (r *run) commands() (sum int) {
@@ -130,6 +146,7 @@ func (r *run) finish() counts {
 	c.runs = 1
 	c.length = length
 	c.commands = r.commands()
+	c.warmUp = time.Duration(4*r.processes*r.workers) * (r.roundTrip + r.busy)
 	c.clients = len(r.clients)
 	for _, s := range r.fleet {
 		c.dials += int(s.dials.Load())

@@ -68,10 +68,12 @@ func (s scenario) setup() (*setup, error) {
 	return result, nil
 }
 
-// without returns a copy of s in which the knob has its plainest value.
-func (s scenario) without(name string) scenario {
+// without returns a copy of s in which the given knobs have their plainest values.
+func (s scenario) without(names []string) scenario {
 	smaller := maps.Clone(s)
-	delete(smaller, name)
+	for _, name := range names {
+		delete(smaller, name)
+	}
 	smaller.dropIdleKnobs()
 	return smaller
 }
@@ -84,13 +86,21 @@ func (s scenario) dropIdleKnobs() {
 	}
 }
 
+// names returns the knobs of s in the order of their list.
+func (s scenario) names() (names []string) {
+	for _, k := range knobs {
+		if s[k.name] != "" {
+			names = append(names, k.name)
+		}
+	}
+	return names
+}
+
 // String returns a text such as "rtt=80ms servers=3".
 func (s scenario) String() string {
 	var choices []string
-	for _, k := range knobs {
-		if value := s[k.name]; value != "" {
-			choices = append(choices, k.name+"="+value)
-		}
+	for _, name := range s.names() {
+		choices = append(choices, name+"="+s[name])
 	}
 	return cmp.Or(strings.Join(choices, " "), "servers=1")
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"runtime/debug"
 	"testing"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -32,7 +31,6 @@ func TestMain(m *testing.M) {
 	// Miniredis creates an interpreter for each script that it runs, which takes most of the time.
 	lua.RegistrySize = 256
 	lua.CallStackSize = 16
-	debug.SetGCPercent(400)
 	m.Run()
 }
 
@@ -86,7 +84,7 @@ func search(t *testing.T) {
 func examineInChild(t *testing.T, seed uint64) (findings []finding, err error) {
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSearch$", "-test.timeout=20m", "-child",
 		fmt.Sprint("-from=", seed), fmt.Sprint("-control=", *control))
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400")
 	out, err := cmd.CombinedOutput()
 	if err == nil {
 		err = json.NewDecoder(bytes.NewReader(out)).Decode(&findings)
@@ -112,7 +110,7 @@ func show(t *testing.T, j *judge, text string) {
 	for _, m := range measures {
 		f := j.finding(s, m, sum)
 		verdict := ""
-		switch e := excuseFor(f); {
+		switch e := excuseFor(s, m.name); {
 		case !m.worse(sum):
 		case e != nil:
 			verdict = ": worse, as stated for: " + e.row

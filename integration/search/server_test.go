@@ -99,24 +99,23 @@ func (s *server) commandArrival(data []byte) time.Time {
 // reordering is the time within which a server that was blocked reads its connections, in any order.
 const reordering = 20 * time.Microsecond
 
-// replyArrival returns when a reply reaches the client. Redis sends replies only after all commands that it has read
-// together, so a command that has waited for one slow command can wait for another one.
+// replyArrival returns when a reply reaches the client.
 func (s *server) replyArrival([]byte) time.Time {
-	t := time.Now()
-	hasWaited := s.blockedFor(t.Add(-reordering)) > 0
-	if hasWaited && rand.N(2) == 0 {
-		t = t.Add(s.busy)
-	}
-	return t.Add(s.oneWay())
+	now := time.Now()
+	return now.Add(s.blockedFor(now) + s.oneWay())
 }
 
-// blockedFor returns the remaining time of the slow command that runs at t, or 0.
+// blockedFor returns the remaining time of the slow command that runs at t, or 0. Slow commands come in pairs. Like Redis,
+// the server runs the waiting commands between the two, but sends their replies only after the second one.
 func (s *server) blockedFor(t time.Time) time.Duration {
 	if s.busy == 0 {
 		return 0
 	}
-	period := s.busy * 5 / 4
-	return max(0, s.busy-t.Sub(s.busySince)%period)
+	phase := t.Sub(s.busySince) % (s.busy * 5 / 2)
+	if phase >= 2*s.busy {
+		return 0
+	}
+	return s.busy - phase%s.busy
 }
 
 func (s *server) oneWay() time.Duration { return scale(s.roundTrip, .45+rand.Float64()/10) }

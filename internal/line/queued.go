@@ -62,7 +62,7 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 	}
 	w.reportWait(ctx)
 	if !w.tries.isLast() {
-		w.tries.next(lock, false) // the first retry delay includes the time to join the queues
+		w.nextTry(false) // the first retry delay includes the time to join the queues
 	}
 	return w.run(ctx)
 }

@@ -43,17 +43,27 @@ func (t *tries) isLast() bool { return t.current >= t.limit }
 // over reports whether the call may not wait any longer.
 func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 
-// next begins the retry delay if needed, and returns when the next try is due. The last argument tells whether that try
+// nextTry begins the retry delay if needed, and returns when the next try is due. The argument tells whether that try
 // will send a request.
-func (t *tries) next(lock Lock, sends bool) time.Time {
+func (w *waiter) nextTry(sends bool) time.Time {
+	t := &w.tries
 	switch {
 	case !sends && !t.observable:
 		t.due = time.Time{}
 	case !t.due.IsZero():
 	case sends:
-		t.due = time.Now().Add(lock.RetryDelay(t.current))
+		t.due = time.Now().Add(w.lock.RetryDelay(t.current)).Add(w.saved(1))
 	default: // a delay of 0 without a request would be a busy loop
-		t.due = time.Now().Add(max(lock.RetryDelay(t.current), minPoll))
+		t.due = time.Now().Add(max(w.lock.RetryDelay(t.current), minPoll)).Add(w.saved(2))
 	}
 	return earliest(t.due, t.until)
+}
+
+// saved returns the time of the given number of round trips that a try saves. A failed try of redsync takes two, so without
+// this time, a call of the drop-in would give up earlier than one of redsync.
+func (w *waiter) saved(roundTrips time.Duration) time.Duration {
+	if !w.Shares {
+		return 0
+	}
+	return roundTrips * min(w.line.nodes.RoundTrip(), w.Timeout)
 }

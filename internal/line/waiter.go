@@ -104,7 +104,7 @@ func (w *waiter) wait(ctx context.Context) bool {
 		if due || (retry && next.retries) || w.tries.isLast() || w.agree(w.notices) {
 			return true
 		}
-		w.sleep(ctx, earliest(next.at, w.tries.next(w.lock, next.retries), w.staleAt()))
+		w.sleep(ctx, earliest(next.at, w.nextTry(next.retries), w.staleAt()))
 	}
 	return false
 }

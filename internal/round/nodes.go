@@ -41,16 +41,12 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
-// maxReach limits the result of Reach, because the latest answer of a node that hangs may have been very slow.
-const maxReach = 500 * time.Millisecond
-
-// Reach returns how long a request needs if the nodes answer as they last did. It allows for loading a script.
-func (ns *Nodes) Reach() time.Duration {
-	var slowest time.Duration
+// RoundTrip returns the longest time that a node has taken for its latest answer.
+func (ns *Nodes) RoundTrip() (longest time.Duration) {
 	for _, n := range ns.All {
-		slowest = max(slowest, n.Latency())
+		longest = max(longest, n.Latency())
 	}
-	return min(3*slowest, maxReach)
+	return longest
 }
 
 // NewLanes returns an empty command queue for each node, or nil if Direct is true.

@@ -1,0 +1,48 @@
+package search
+
+import "testing"
+
+// regressions contains shrunk scenarios of faults that the drop-in must not have. The knobs are set so that the fault would
+// exceed the measure's margin by far.
+var regressions = []struct {
+	fault    string
+	measure  *measure
+	scenario string
+}{
+	{"Extend gives up at Until on a busy server", failedExtends, "expiry=2s busy=400ms keepalive=joined every=0.5 hold=1h"},
+	{"Extend is refused after Until", failedExtends, "drift=0.3 keepalive=inline every=0.8 hold=1h"},
+	{"Unlock gives up at Until", failedUnlocks, "expiry=1s drift=0.3 rtt=80ms hold=0.5x"},
+	{"Valid gives up at Until", failedValids, "expiry=1s drift=0.3 rtt=80ms valid=yes hold=0.5x"},
+	{"Extend fails beside Unlock", failedExtends, "expiry=2s rtt=80ms keepalive=unjoined hold=0.6x workers=3 requests=400"},
+	{"tries after a stall are too short", failedFreeLocks, "expiry=1s rtt=80ms stall=3.5s pause=1s workers=8"},
+	{"tries without a request end too soon", failedLocks, "delay=10ms far=80ms servers=3 hold=300ms names=one workers=3"},
+	{"calls with own values pause before free locks", freeLockTime, "values=request"},
+	{"polls ignore the user's delay", commands, "delay=500ms nochannels=yes hold=300ms names=one processes=2"},
+	{"callers hang up", finished, "ctx=cancellation stops=yes load=2 hold=50ms names=one processes=2 requests=300"},
+	{"Unlock waits for a dead server despite WithFailFast", unlockTime, "failfast=yes rtt=20ms down=dies servers=3"},
+}
+
+func TestRegressions(t *testing.T) {
+	for _, r := range regressions {
+		t.Run(r.fault, func(t *testing.T) {
+			s := mustParse(t, r.scenario)
+			if e := excuseFor(s, r.measure.name); e != nil {
+				t.Errorf("the excuse for %q covers this fault", e.row)
+			}
+			sum := newJudge(t, 1, withDropIn).sum(s, 0, confirmingPairs)
+			t.Logf("%s: redsync %.2f, drop-in %.2f", r.measure.name, r.measure.of(&sum.theirs), r.measure.of(&sum.ours))
+			if r.measure.exceedsMargin(sum) || sum.ours.secondHolders > 0 {
+				t.Errorf("the drop-in is worse: make search SCENARIO='%v'", s)
+			}
+		})
+	}
+}
+
+func mustParse(t *testing.T, text string) scenario {
+	t.Helper()
+	s, err := parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
