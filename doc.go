@@ -47,7 +47,7 @@
 // redsync do not join the wait queue, and can starve while other clients keep the lock busy.
 //
 // If a call misses the deadline of its context because it had to wait, the lock counts as overloaded for a few seconds.
-// A cancellation after a long wait has the same effect. The process then prefers calls that still have time to finish.
+// Repeated cancellations after long waits have the same effect. The process then prefers calls that still have time.
 // Calls that cannot be cancelled keep their order, and no call fails early because of the overload.
 //
 // # Failures

@@ -27,11 +27,12 @@ func (l *lease) extend(ctx context.Context, start time.Time, patience time.Durat
 	m.mu.Lock()
 	old, held := l.until, l.held
 	tooLate := l.tooLate(start, by)
+	keyExpired := !old.IsZero() && start.Sub(l.answered) > m.keyExpiry()
 	m.mu.Unlock()
 	switch {
 	case !held:
 		return machine.Deadline{}, m.failed(ErrNotHeld)
-	case tooLate:
+	case tooLate, keyExpired && l.recurs(): // a key with a recurring value would then be that of another holder
 		return machine.Deadline{}, m.failed(ErrLost, dropin.ErrExpired)
 	}
 	until := m.validUntil(start)
@@ -139,6 +140,7 @@ func (l *lease) prolong(start time.Time, until machine.Deadline, by arbiter) err
 		return fmt.Errorf("%w: %w", ErrLost, errTooLate)
 	case !start.Before(l.since): // skip the update if an Extend that started later has already succeeded
 		l.until, l.since = until, start
+		l.answered = now
 		l.extended = true
 		if l.renewal != nil {
 			l.renewal.Renewed()

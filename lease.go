@@ -27,17 +27,18 @@ type lease struct {
 	acquired time.Time
 
 	// The fields below are guarded by mutex.mu.
-	held    bool             // neither released nor known to be lost
-	until   machine.Deadline // zero if unknown
-	since   time.Time        // when the latest successful request to acquire or extend the lock was sent
-	renewal *renewer.Renewal // nil if the lock is not renewed
-	ended   bool             // an event has reported how long the lock was held
+	held     bool             // neither released nor known to be lost
+	until    machine.Deadline // zero if unknown
+	since    time.Time        // when the latest successful request to acquire or extend the lock was sent
+	answered time.Time        // when a quorum had confirmed that request
+	renewal  *renewer.Renewal // nil if the lock is not renewed
+	ended    bool             // an event has reported how long the lock was held
 
 	extended bool // an extension has succeeded
 	released bool // a release has begun
 
-	// forfeited means that reacquire has sent a release for the expired lock. That release can still delete the key, so no
-	// later extension counts.
+	// forfeited means that a request has released or restored the key after the validity had ended. A release can still
+	// delete the key, and a restored key hides another client's turn, so no later extension counts.
 	forfeited bool
 
 	takenOver bool // the value comes from WithValue; set before the first request
@@ -71,6 +72,14 @@ func (l *lease) Holds() bool {
 	l.mutex.mu.Lock()
 	defer l.mutex.mu.Unlock()
 	return l.held && (l.until.IsZero() || !l.until.Passed(l.mutex.machine.Now()))
+}
+
+// Restored implements [round.Owner].
+func (l *lease) Restored() (holds bool) {
+	l.mutex.mu.Lock()
+	defer l.mutex.mu.Unlock()
+	l.forfeited = l.forfeited || l.tooLate(l.mutex.machine.Now(), byClock)
+	return l.held && !l.forfeited
 }
 
 // Valid implements [round.Owner].
@@ -110,6 +119,7 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 	before := m.lease
 	m.lease = l
 	l.held, l.since, l.until = true, since, until
+	l.answered = l.acquired
 	var r *renewer.Renewal
 	if before != nil {
 		r, before.renewal = before.renewal, nil

@@ -216,8 +216,9 @@ func WithPrefix(prefix string) Option {
 // Extend and Unlock return within about two node timeouts after they stop waiting for their quorum. Slow servers and
 // dead connections have these further limits:
 //
-//   - If a server stays slow, a call with a limited number of tries has its 3 s once, and then the node timeout for
-//     each try. A call that waits tries again rather than accept less than a third of the validity. A renewal needs its
+//   - If a server stays slow, a call with a limited number of tries has its 3 s once, and then the node timeout or
+//     three round trips for each try.
+//   - A call that waits tries again rather than accept less than a third of the validity. A renewal needs its
 //     answer within about half the expiry, and within 3 s if the client runs out of connections.
 //   - The client may still send the command of a cancelled call. The key is then released. An unanswered command keeps
 //     a goroutine until the client gives it up. Go-redis 8 closes the connection of a cancelled command.

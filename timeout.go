@@ -66,4 +66,7 @@ const maxReach = 500 * time.Millisecond
 
 // reach returns how long a try needs if the nodes answer as they last did, and must load its script. On distant nodes, that
 // is longer than the node timeout of a short expiry.
-func (l *servers) reach() time.Duration { return min(3*l.nodes.RoundTrip(), maxReach) }
+func (l *servers) reach() time.Duration {
+	_, longest := l.nodes.RoundTrips()
+	return min(3*longest, maxReach)
+}

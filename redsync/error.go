@@ -30,8 +30,8 @@ var ErrLockAlreadyExpired = errors.New("redsync: failed to unlock, lock was alre
 // [ErrLockAlreadyExpired] if the lock has expired or was released.
 type ErrTaken struct {
 	// Nodes lists the nodes on which the lock is taken or has expired. Each node is identified by its index in the list
-	// of pools passed to New. The indices are in ascending order. Nodes is empty if Extend was called without a lock
-	// or after Unlock, because Extend does not ask the nodes in this case.
+	// of pools passed to New. The indices are in ascending order. Nodes is empty if Extend has failed without asking the
+	// nodes, as it does after Unlock.
 	Nodes []int
 
 	reason reason
@@ -68,6 +68,8 @@ func (err ErrTaken) Error() string {
 		return "lock not held: this mutex has not acquired it, or has released it"
 	case err.reason != expired:
 		return fmt.Sprintf("lock already taken, locked nodes: %v", err.Nodes)
+	case len(err.Nodes) == 0:
+		return "lock already expired"
 	}
 	return fmt.Sprintf("lock already expired, nodes without it: %v", err.Nodes)
 }

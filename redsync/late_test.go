@@ -1,6 +1,7 @@
 package redsync_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -119,6 +120,46 @@ func TestLateExtendCountsNoKeyWithAPendingRelease(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		if w.rs.NewMutex(name).TryLock() == nil {
 			w.Error("the lock has a second holder")
+		}
+	})
+}
+
+// The first Extend sets the missing key again, but gives up on the answer after Until.
+func TestLateExtendCountsNoKeyOfAnAbandonedRestore(t *testing.T) {
+	onOneAndThree(t, func(w *world) {
+		m := w.lock(redsync.WithSetNXOnExtend())
+		old := m.Value()
+		time.Sleep(time.Until(m.Until()) - 200*time.Millisecond)
+		for _, node := range w.nodes {
+			node.Clear()
+		}
+		w.delay(50*time.Millisecond, 100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(w.Context(), 210*time.Millisecond)
+		defer cancel()
+		if ok, _ := m.ExtendContext(ctx); ok {
+			w.Fatal("Extend has succeeded without an answer")
+		}
+		w.delay(0, 0)
+		w.wantTrue(m.Extend())
+		time.Sleep(time.Second)
+		if second := w.rs.NewMutex(name).TryLock() == nil; second || m.Value() == old {
+			w.Errorf("Extend has resumed the old lock; a second holder has acquired it: %v", second)
+		}
+	})
+}
+
+func TestLateExtendWithARecurringValue(t *testing.T) {
+	onOneAndThree(t, func(w *world) {
+		host := redsync.WithGenValueFunc(func() (string, error) { return "host", nil })
+		m := w.lock(host, earlyUntil)
+		for range 2 {
+			time.Sleep(expiry - time.Second)
+			w.wantTrue(m.Extend())
+		}
+		time.Sleep(expiry + time.Millisecond)
+		w.lock(host)
+		if ok, err := m.Extend(); ok || !errors.Is(err, redsync.ErrLockAlreadyExpired) {
+			w.Errorf("got %v, %v beside the next holder, want ErrLockAlreadyExpired", ok, err)
 		}
 	})
 }

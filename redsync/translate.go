@@ -13,10 +13,11 @@ import (
 
 // findings holds the per-node results that were extracted from a redlatch error.
 type findings struct {
-	taken  []int         // the nodes on which another client has the key
-	quorum bool          // other clients might have the key on a quorum
-	absent []int         // the nodes that no longer have the key
-	failed []*RedisError // the errors of the other nodes
+	taken   []int         // the nodes on which another client has the key
+	quorum  bool          // other clients might have the key on a quorum
+	absent  []int         // the nodes that no longer have the key
+	failed  []*RedisError // the errors of the other nodes
+	expired bool          // no node was asked, because the lock had expired
 }
 
 // find extracts each node's result from err. The error must come from a call on m that used ctx.
@@ -45,6 +46,8 @@ func (f *findings) walk(err error) {
 		for _, err := range e.Unwrap() {
 			f.walk(err)
 		}
+	default:
+		f.expired = f.expired || err == dropin.ErrExpired
 	}
 }
 
@@ -208,7 +211,7 @@ func (m *Mutex) lostError(ctx context.Context, err error) error {
 	}
 	f := m.find(ctx, err)
 	nodes := slices.Sorted(slices.Values(slices.Concat(f.taken, f.absent)))
-	if !f.quorum && len(f.absent) > 0 && len(nodes) >= m.quorum() {
+	if f.expired || !f.quorum && len(f.absent) > 0 && len(nodes) >= m.quorum() {
 		return &ErrTaken{Nodes: nodes, reason: expired}
 	}
 	return f.join(lost, nodeExpired)

@@ -9,7 +9,7 @@ var regressions = []struct {
 	measure  *measure
 	scenario string
 }{
-	{"Extend gives up at Until on a busy server", failedExtends, "expiry=2s busy=400ms keepalive=joined every=0.5 hold=1h"},
+	{"Extend gives up at Until on a busy server", failedExtends, "expiry=1s busy=200ms keepalive=joined every=0.55 hold=1h workers=3"},
 	{"Extend is refused after Until", failedExtends, "drift=0.3 keepalive=inline every=0.8 hold=1h"},
 	{"Unlock gives up at Until", failedUnlocks, "expiry=1s drift=0.3 rtt=80ms hold=0.5x"},
 	{"Valid gives up at Until", failedValids, "expiry=1s drift=0.3 rtt=80ms valid=yes hold=0.5x"},

@@ -107,14 +107,21 @@ func TestCancellingAfterLockIsNoOverload(t *testing.T) {
 	})
 }
 
-func TestEarlyCancellationIsNoOverload(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
-		lockers := replicas(w, 1, true)
-		holder := w.Lock()
-		ctx, cancel := context.WithCancel(w.Context())
-		time.AfterFunc(10*time.Millisecond, cancel)
-		w.WantErr(lockers[0].NewMutex(locktest.Name).Lock(ctx), context.Canceled)
-		w.Must(holder.Unlock(w.Context()))
-		wantOrder(w, lockers)
-	})
+func TestSingleOrEarlyCancellationsAreNoOverload(t *testing.T) {
+	const early, late = 10 * time.Millisecond, 60 * time.Millisecond
+	for _, cancellations := range [][]time.Duration{{early, early, early}, {late}} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			lockers := replicas(w, 1, true)
+			for range 2 {
+				holder := w.Lock()
+				for _, after := range cancellations {
+					ctx, cancel := context.WithCancel(w.Context())
+					time.AfterFunc(after, cancel)
+					w.WantErr(lockers[0].NewMutex(locktest.Name).Lock(ctx), context.Canceled)
+				}
+				w.Must(holder.Unlock(w.Context()))
+				wantOrder(w, lockers)
+			}
+		})
+	}
 }

@@ -128,7 +128,8 @@ type Settings struct {
 	// may ask at a time.
 	Readers int
 
-	Shares bool // from time to time, the call lets polling clients acquire the lock first
+	Shares   bool // from time to time, the call lets polling clients acquire the lock first
+	FailFast bool // the user wants no try to last as long as the slowest node takes
 
 	Random func(n time.Duration) time.Duration // returns a random duration from 0 up to n
 }

@@ -12,8 +12,9 @@ type observation struct {
 
 	gap atomic.Pointer[gap] // the latest one, or nil
 
-	// outlived is the hash of a lock that a holder has released before its caller left: see Line.Finished.
-	outlived atomic.Uint32
+	// These fields contain the hash of a name, or 0: see Line.Finished.
+	outlived atomic.Uint32 // a holder of this lock has released it before its caller left
+	hungUp   atomic.Uint32 // the caller of the latest call that has waited for this lock has hung up
 }
 
 // observations is indexed by a hash of the lock name. Names with the same hash share an element.

@@ -112,20 +112,35 @@ func (all *overloads) recordTurn(name string, waiting int) {
 // earlier holder has outlived its lock.
 func (l *Line) Finished(name string, s Span, held time.Duration) {
 	now := time.Now()
-	outlived := &l.observation(name).outlived
-	var cutShort bool
+	seen, hash := l.observation(name), hashOf(name)
+	mostlyWaited := held < now.Sub(s.since)/2
 	switch {
-	case s.done == nil:
 	case s.missed(now):
-		cutShort = now.Sub(s.deadline) <= s.limit()/50 && now.Add(-held).After(s.halfway())
+		if now.Sub(s.deadline) <= s.limit()/50 && mostlyWaited {
+			l.queue.overloads.recordMiss(name, s)
+		}
 	case !s.ended():
-		outlived.Store(hashOf(name))
-	case s.hungUp(now) && held < now.Sub(s.since)/2:
-		cutShort = outlived.CompareAndSwap(hashOf(name), 0)
+		seen.outlived.Store(hash)
+		seen.hungUp.Store(0)
+	case s.hungUp(now) && mostlyWaited && seen.outlived.Load() == hash:
+		if l.recordHangUp(name, s) {
+			seen.outlived.Store(0)
+		}
+	default:
+		seen.hungUp.Store(0)
 	}
-	if cutShort {
-		l.queue.overloads.recordMiss(name, s)
+}
+
+// recordHangUp records that a caller has hung up, and reports whether that counts as a miss. A single impatient caller
+// says nothing about the others, so an overload begins only with two hang-ups in a row.
+func (l *Line) recordHangUp(name string, s Span) bool {
+	hash := hashOf(name)
+	inARow := l.observation(name).hungUp.Swap(hash) == hash
+	if !inARow && !s.guessed {
+		return false
 	}
+	l.queue.overloads.recordMiss(name, s)
+	return true
 }
 
 // earliest returns the earliest of the times that are not zero, or the zero time.

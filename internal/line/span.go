@@ -17,8 +17,8 @@ type Span struct {
 	since    time.Time
 	deadline time.Time // zero if the call has none
 
-	// guessed means that deadline is not that of the context, but tells when the caller will probably hang up. A guess
-	// affects only the order of the calls.
+	// guessed means that deadline is not that of the context, but tells when the caller will probably hang up. No call
+	// fails because of a guess.
 	guessed bool
 
 	done <-chan struct{} // of the call's context; nil if the call cannot be cancelled

@@ -65,5 +65,9 @@ func (w *waiter) saved(roundTrips time.Duration) time.Duration {
 	if !w.Shares {
 		return 0
 	}
-	return roundTrips * min(w.line.nodes.RoundTrip(), w.Timeout)
+	shortest, each := w.line.nodes.RoundTrips()
+	if w.FailFast {
+		each = shortest
+	}
+	return roundTrips * min(each, w.Timeout)
 }

@@ -219,10 +219,12 @@ func (w *waiter) leaveProcess() {
 // finish leaves all queues. It is deferred, so it also runs if a callback of the user panics.
 func (w *waiter) finish(ctx context.Context) {
 	defer w.leaveProcess()
-	now := time.Now()
-	callerLeft := w.Span.missed(now) || w.Span.hungUp(now)
-	if w.waited && !w.won && callerLeft {
+	switch now := time.Now(); {
+	case !w.waited, w.won:
+	case w.Span.missed(now):
 		w.line.queue.overloads.recordMiss(w.Name, w.Span)
+	case w.Span.hungUp(now):
+		w.line.recordHangUp(w.Name, w.Span)
 	}
 	w.line.recordWait(w.queueName(), w.waited)
 	w.kind.leave(ctx)

@@ -63,9 +63,9 @@ func (c *Claim) restore(ctx context.Context, n *node.Node, q *Request, start tim
 		again.Timeout = max(1, q.Timeout-time.Since(start))
 	}
 	a, err := c.ask(ctx, n, 0, &again, c)
-	if !c.Owner.Holds() { // Unlock was called meanwhile, and its release may have arrived before the key was set
+	if holds := c.Owner.Restored(); !holds { // even if Unlock was called, its release may have arrived before the key was set
 		again.Op, again.Timeout = pool.Release, q.Timeout
 		c.postpone(ctx, n, 0, again)
 	}
-	return c.restored(a), err
+	return a, err
 }

@@ -215,17 +215,8 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 	if !r.claim.Owner.Holds() || r.nodes.All[i].Misleads(r.ctx, &q.Request) {
 		return pool.Answer{State: pool.Absent}, nil
 	}
-	a, err := r.sendInLane(i, &q)
-	return r.claim.restored(a), err
-}
-
-// restored returns the vote of a node that has answered a request to set the key again. If the validity has ended
-// meanwhile, another client may have held the lock before the request arrived, so the key still counts as missing.
-func (c *Claim) restored(a pool.Answer) pool.Answer {
-	if a.State == pool.Yes && !c.Owner.Valid() {
-		return pool.Answer{State: pool.Absent}
-	}
-	return a
+	defer r.claim.Owner.Restored()
+	return r.sendInLane(i, &q)
 }
 
 // seniority puts a reader that already holds the lock before all waiting writers.

@@ -2,6 +2,7 @@ package round
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -41,12 +42,14 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
-// RoundTrip returns the longest time that a node has taken for its latest answer.
-func (ns *Nodes) RoundTrip() (longest time.Duration) {
+// RoundTrips returns the shortest and the longest time that a node has taken for its latest answer.
+func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
+	shortest = math.MaxInt64
 	for _, n := range ns.All {
+		shortest = min(shortest, n.Latency())
 		longest = max(longest, n.Latency())
 	}
-	return longest
+	return shortest, longest
 }
 
 // NewLanes returns an empty command queue for each node, or nil if Direct is true.
@@ -85,6 +88,10 @@ type Owner interface {
 	// Holds reports whether the client holds the lock. It returns false if the lock was released, or is known to have
 	// expired.
 	Holds() bool
+
+	// Restored is called after a request that may have set a missing key again. If the lock has expired by then, no
+	// extension makes it valid again, because another client may have held it before that request arrived.
+	Restored() (holds bool)
 
 	// Valid reports whether the lock is still valid. It returns false if the expiry is unknown.
 	Valid() bool

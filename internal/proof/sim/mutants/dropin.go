@@ -4,7 +4,11 @@ package main
 var dropInMutants = []mutant{
 	{
 		"late restore counts", "a key that was set again after Until counts, with its old fencing token",
-		[]edit{{"internal/round/lane.go", "a.State == pool.Yes && !c.Owner.Valid()", "false"}}, byDropInTests,
+		[]edit{{"lease.go", "l.forfeited || l.tooLate(l.mutex.machine.Now(), byClock)", "false"}}, byDropInTests,
+	},
+	{
+		"Extend takes a twin's key", "long after its own key has expired, Extend counts the key of a holder with the same value",
+		[]edit{{"extend.go", "keyExpired && l.recurs()", "keyExpired && false"}}, byDropInTests,
 	},
 	{
 		"forfeited key counts", "Extend counts a key whose release is still pending",

@@ -9,7 +9,7 @@ const (
 var overloadMutants = []mutant{
 	{
 		"miss in the queue unseen", "a call whose deadline passes while it waits does not count as a miss",
-		[]edit{{"internal/line/waiter.go", "if w.waited && !w.won &&", "if false &&"}}, byLineTests,
+		[]edit{{"internal/line/waiter.go", "case !w.waited, w.won:", "case true:"}}, byLineTests,
 	},
 	{
 		"miss at work unseen", "calls acquire the lock just before their deadlines, and none finishes",
@@ -17,7 +17,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"slow work is a miss", "calls lose their order because the work of a call has outlasted its deadline",
-		[]edit{{overloadFile, " && now.Add(-held).After(s.halfway())", ""}}, byLineTests,
+		[]edit{{overloadFile, "/50 && mostlyWaited", "/50"}}, byLineTests,
 	},
 	{
 		"limit of the wait is a miss", "calls lose their order because a deadline that limited only the wait has passed",
@@ -37,7 +37,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"any cancellation is a miss", "calls lose their order because the program cancels each context before the release",
-		[]edit{{overloadFile, "outlived.CompareAndSwap(hashOf(name), 0)", "true"}}, byLineTests,
+		[]edit{{overloadFile, " && seen.outlived.Load() == hash", ""}}, byLineTests,
 	},
 	{
 		"all callers may hang up", "calls that cannot be cancelled lose their order",
