@@ -20,76 +20,80 @@ const (
 	hardLimit   = "`WithTimeoutFactor` is set"
 	longStall   = "a server hangs"
 	probes      = "a server is silent for 5 % of the expiry or 400 ms"
+	lateAnswer  = "an answer takes two thirds of the expiry"
 	cancelled   = "`Lock` is cancelled"
+	handshake   = "a context ends before a new connection is ready"
 	fullPool    = "a peak of calls exhausts the client's connections"
 	generated   = "a call with `WithGenValueFunc` gives up on a slow server"
 	ownKey      = "`Lock` generates the value of a key that was never released"
 	failFast    = "`WithGenValueFunc` and `WithFailFast` are both set"
 	distant     = "a saturated lock is on a distant or busy server"
+	longWork    = "the work takes about half of a request's time limit, or more"
+	unevenTries = "a lock stays taken, and a server is slow or down"
 	noChannels  = "the Redis user may not use channels"
-	skipped     = "one of several servers is slower than the node timeout"
+	skipped     = "one of several servers is much slower than the others"
 	reacquiring = "`WithSetNXOnExtend` finds no key"
 )
 
 // Several excuses use these knobs.
 const (
-	silent    = " stall|busy=200ms,400ms"
-	slow      = silent + "|rtt=20ms,80ms|far|busy=20ms"
-	contended = " names=one,four,mostly-unique|load"
+	silent = "stall|busy=200ms,400ms"
+	slow   = "stall|busy|rtt=20ms,80ms|far"
+	peak   = "load hold=,50ms busy=200ms,400ms|rtt=80ms|far|pool" // 10 to 200 requests a second
+	crowd  = "pool workers busy=200ms,400ms|rtt=80ms|far"
 )
 
-var excuses = []excuse{
-	{failedLocks, "timeout" + slow, hardLimit},
-	{failedFreeLocks, "timeout" + slow, hardLimit},
-	{failedExtends, "timeout" + slow, hardLimit},
-	{failedValids, "timeout" + slow, hardLimit},
-	{failedUnlocks, "timeout" + slow, hardLimit},
-	{finished, "timeout" + slow, hardLimit},
-	{freeLockTime, "timeout" + slow, hardLimit},
-	{commands, "timeout" + slow, hardLimit},
-	{dials, "timeout" + slow, hardLimit},
-	{locksLeft, "timeout" + slow, hardLimit},
+var excuses = slices.Concat(
+	each(hardLimit, "timeout "+slow, failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks),
+	each(hardLimit, "timeout "+slow, finished, freeLockTime, commands, dials, locksLeft),
 
-	{failedLocks, "stall=12s", longStall},
-	{failedLocks, "stall=2s,3.5s tries=1,3|trylock|delay=10ms", longStall},
-	{failedFreeLocks, "stall=12s", longStall},
-	{failedFreeLocks, "stall=2s,3.5s tries=1,3|trylock|delay=10ms", longStall},
-	{failedExtends, "stall=3.5s,12s", longStall},
-	{failedValids, "stall=3.5s,12s", longStall},
-	{failedUnlocks, "stall=3.5s,12s", longStall},
+	each(longStall, "stall=12s", failedLocks, failedFreeLocks),
+	each(longStall, "stall=2s,3.5s tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
+	each(longStall, "stall=3.5s,12s", failedExtends, failedValids, failedUnlocks),
+	each(longStall, "stall=2s expiry=1s,2s setnx", failedValids, failedUnlocks),
 
-	{dials, silent + "|down=hangs", probes},
-	{dials, "expiry=1s,2s rtt=80ms|far", probes},
-	{commands, silent + "|down=hangs", probes},
-	{commands, "expiry=1s,2s rtt=80ms|far", probes},
+	each(probes, silent+"|down=hangs", dials, commands),
+	each(probes, "expiry=1s,2s rtt=80ms|far", dials, commands),
+	each(probes, "expiry=1s,2s busy=200ms,400ms rtt=80ms|far|pool", finished, freeLockTime, unlockTime),
 
-	{failedLockTime, "ctx patience=100ms" + slow, cancelled},
-	{dials, "ctx patience=100ms rtt=20ms,80ms|far", cancelled},
+	each(lateAnswer, "expiry=1s busy=400ms", failedLocks, failedFreeLocks, finished, freeLockTime),
 
-	{unlockTime, "load|pool busy=200ms,400ms|rtt=80ms", fullPool},
-	{locksLeft, "load|pool ctx" + slow, fullPool},
+	each(cancelled, "ctx patience=100ms "+slow, failedLockTime),
 
-	{locksLeft, "values" + silent, generated},
-	{failedLocks, "values" + silent, generated},
-	{failedFreeLocks, "values" + silent, generated},
-	{finished, "values" + silent, generated},
+	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials),
 
-	{failedLocks, "values=worker unlock=expiry", ownKey},
-	{finished, "values=worker unlock=expiry", ownKey},
+	each(fullPool, peak, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
+	each(fullPool, crowd, failedLocks, failedFreeLocks, failedUnlocks, unlockTime, locksLeft),
 
-	{unlockTime, "values failfast servers", failFast},
-	{locksLeft, "values failfast servers", failFast},
-	{finished, "values failfast far|down", failFast},
+	each(generated, "values "+silent, locksLeft, failedLocks, failedFreeLocks, finished),
 
-	{finished, "rtt=20ms,80ms|busy" + contended, distant},
-	{failedLocks, "rtt=20ms,80ms|busy" + contended, distant},
+	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
 
-	{commands, "nochannels delay= backoff=", noChannels},
+	each(failFast, "values failfast servers", unlockTime, locksLeft),
+	each(failFast, "values failfast far|down", finished),
 
-	{failedExtends, "expiry=1s far stallone|down", skipped},
-	{failedUnlocks, "expiry=1s far stallone|down", skipped},
+	each(distant, "names hold=,50ms,300ms rtt=20ms,80ms|busy", finished, failedLocks),
 
-	{extendTime, "setnx keepalive" + slow, reacquiring},
+	each(longWork, "names ctx hold=300ms,0.6x,2.5x", finished),
+	each(longWork, "names ctx patience=100ms hold=50ms", finished),
+
+	each(unevenTries, "names "+slow+"|down", failedLockTime),
+	each(unevenTries, "names busy=200ms,400ms|down", failedLocks),
+	each(unevenTries, "names expiry=1s rtt=80ms|far", failedLocks),
+
+	each(noChannels, "nochannels delay= backoff=", commands),
+
+	each(skipped, "far stallone|down", failedExtends, failedValids, failedUnlocks, finished),
+
+	each(reacquiring, "setnx keepalive "+slow, extendTime),
+)
+
+// each returns one excuse for each of the measures.
+func each(row, knobs string, measures ...*measure) (all []excuse) {
+	for _, m := range measures {
+		all = append(all, excuse{m, knobs, row})
+	}
+	return all
 }
 
 // excuseFor returns the first excuse that covers a measure of a shrunk scenario, or nil.

@@ -68,6 +68,9 @@ func (v *visit) call(ctx context.Context, kind callKind, f func() (bool, error))
 	inTime := ok && ctx.Err() == nil
 	v.trace(v.worker, fmt.Sprintf("%s of %s returns %v, %v after %v", callNames[kind], v.name, ok, err, took))
 
+	if kind == unlockCall && ctx.Err() != nil { // no caller waits for the result, and locksLeft shows the effect
+		return ok
+	}
 	call := timed{n: 1}
 	if start.After(v.stallEnd) || !passed(v.stallStart) {
 		call = timed{n: 1, measured: 1, took: took}

@@ -9,7 +9,8 @@ var regressions = []struct {
 	measure  *measure
 	scenario string
 }{
-	{"Extend gives up at Until on a busy server", failedExtends, "expiry=1s busy=200ms keepalive=joined every=0.55 hold=1h workers=3"},
+	{"Extend gives up at Until on a busy server", failedExtends, "expiry=2s drift=0.1 busy=400ms keepalive=joined every=0.55 hold=1h"},
+	{"Extend loses its place in the queue for connections", failedExtends, "rtt=200ms pool=4 keepalive=joined every=0.1 hold=1h pause=5s workers=54 requests=30"},
 	{"Extend is refused after Until", failedExtends, "drift=0.3 keepalive=inline every=0.8 hold=1h"},
 	{"Unlock gives up at Until", failedUnlocks, "expiry=1s drift=0.3 rtt=80ms hold=0.5x"},
 	{"Valid gives up at Until", failedValids, "expiry=1s drift=0.3 rtt=80ms valid=yes hold=0.5x"},

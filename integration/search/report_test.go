@@ -3,7 +3,6 @@ package search
 import (
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 )
 
@@ -61,7 +60,7 @@ func (r *report) summarize() {
 		if i == 0 || excuses[i-1].row != e.row {
 			fmt.Fprintln(r.out, e.row)
 		}
-		fmt.Fprintf(r.out, "%6d %5.2f %%  %s, with %s\n", r.covered[e], 100*ratio(r.covered[e], r.seeds), e.measure.name, strings.TrimSpace(e.knobs))
+		fmt.Fprintf(r.out, "%6d %5.2f %%  %s, with %s\n", r.covered[e], 100*ratio(r.covered[e], r.seeds), e.measure.name, e.knobs)
 	}
 	fmt.Fprintf(r.out, "\n%d seeds: %d with excused findings only, %d with a finding that has no excuse\n",
 		r.seeds, r.flagged-r.faulty, r.faulty)

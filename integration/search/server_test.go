@@ -128,7 +128,7 @@ func (s *server) traceCommand(data []byte) {
 	for line := range bytes.SplitSeq(data, []byte("\r\n")) {
 		if len(line) > 0 && line[0] != '*' && line[0] != '$' {
 			text = append(text, ' ')
-			text = append(text, line[:min(len(line), 14)]...)
+			text = append(text, bytes.TrimSpace(line[:min(len(line), 14)])...)
 		}
 	}
 	s.trace("is sent" + string(text))

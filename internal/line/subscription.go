@@ -102,7 +102,7 @@ func (c *subscriber) inbox() string {
 func (c *subscriber) refused() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b := c.recent().backoff
+	b := c.rest.backoff
 	if c.current != nil {
 		b = c.current.backoff
 	}

@@ -178,10 +178,11 @@ func (n *Node) measure(sent time.Time, err error) {
 }
 
 // crowded reports whether a request must make room for probes, if it is one of so many requests under way. Renewals begin
-// to do so earlier, because they would keep their connections for as long as their locks are valid.
+// to do so earlier, because they would keep their connections for as long as their locks are valid. A request beyond
+// the size of the pool has no connection to give up, and would only lose its place in the client's queue.
 func (n *Node) crowded(op pool.Op, underWay int) bool {
-	if op == pool.Extend && n.poolSize > 0 && underWay > max(n.poolSize/2, 1) {
-		return true
+	if op == pool.Extend && underWay > max(n.poolSize/2, 1) {
+		return underWay <= n.poolSize
 	}
 	return underWay == n.poolSize
 }

@@ -64,12 +64,28 @@ func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
 		}
 	}
 	times := 1 + taken + won
+	reaching := c.reachingTime()
 	if m.rule().won(j.healthy(c, call.Start, call.End)) {
+		reaching = 0
 		if times = 0; c.spec.fenced { // the nodes that have granted the lock must also confirm the fencing token
 			times = won
 		}
 	}
-	return time.Duration(times)*m.patienceOf(call) + c.splitPatience() - c.world.s.nodeTimeout(c.id)
+	return time.Duration(times)*m.patienceOf(call) + reaching + c.splitPatience() - c.world.s.nodeTimeout(c.id)
+}
+
+// reachingTime returns by how much the later tries of a Lock may exceed their node timeouts in all. If a node has answered
+// slowly, each of them may wait for three such round trips, up to 500 ms. A node that merely hangs earns no such time.
+func (c *client) reachingTime() time.Duration {
+	if c.spec.tries == forever {
+		return 0
+	}
+	var slowest time.Duration
+	for _, l := range c.links {
+		slowest = max(slowest, l.slowest)
+	}
+	each := min(3*slowest, 500*time.Millisecond) - c.world.s.nodeTimeout(c.id)
+	return time.Duration(c.spec.tries-1) * max(0, each)
 }
 
 // splitPatience returns how long the only or last try of a Lock waits for the nodes that could decide a split vote.
