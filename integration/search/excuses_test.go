@@ -32,6 +32,7 @@ const (
 	unevenTries = "a lock stays taken, and a server is slow or down"
 	noChannels  = "the Redis user may not use channels"
 	skipped     = "one of several servers is much slower than the others"
+	overtaking  = "a mutex from `WithValue` unlocks just after `Lock`"
 	reacquiring = "`WithSetNXOnExtend` finds no key"
 )
 
@@ -62,7 +63,7 @@ var excuses = slices.Concat(
 
 	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials),
 
-	each(fullPool, peak, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
+	each(fullPool, peak, failedLockTime, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
 	each(fullPool, crowd, failedLocks, failedFreeLocks, failedUnlocks, unlockTime, locksLeft),
 
 	each(generated, "values "+silent, locksLeft, failedLocks, failedFreeLocks, finished),
@@ -86,6 +87,9 @@ var excuses = slices.Concat(
 	each(skipped, "far stallone|down", failedExtends, failedValids, failedUnlocks, finished),
 
 	each(reacquiring, "setnx keepalive "+slow, extendTime),
+	each(reacquiring, "setnx keepalive=unjoined "+slow, failedExtends, failedUnlocks),
+
+	each(overtaking, "unlock=WithValue servers "+slow, locksLeft, finished),
 )
 
 // each returns one excuse for each of the measures.

@@ -121,13 +121,13 @@ func (l *Line) Finished(name string, s Span, held time.Duration) {
 		}
 	case !s.ended():
 		seen.outlived.Store(hash)
-		seen.hungUp.Store(0)
+		seen.hungUp.CompareAndSwap(hash, 0)
 	case s.hungUp(now) && mostlyWaited && seen.outlived.Load() == hash:
 		if l.recordHangUp(name, s) {
 			seen.outlived.Store(0)
 		}
 	default:
-		seen.hungUp.Store(0)
+		seen.hungUp.CompareAndSwap(hash, 0)
 	}
 }
 
