@@ -20,7 +20,8 @@ const (
 	hardLimit   = "`WithTimeoutFactor` is set"
 	longStall   = "a server hangs"
 	probes      = "a server is silent for 5 % of the expiry or 400 ms"
-	lateAnswer  = "an answer takes two thirds of the expiry"
+	lateAnswer  = "an answer takes two thirds of the validity"
+	slowGrant   = "go-redis has `ContextTimeoutEnabled`, and a grant is slow"
 	cancelled   = "`Lock` is cancelled"
 	handshake   = "a context ends before a new connection is ready"
 	fullPool    = "a peak of calls exhausts the client's connections"
@@ -58,10 +59,13 @@ var excuses = slices.Concat(
 	each(probes, "expiry=1s,2s busy=200ms,400ms rtt=80ms|far|pool", finished, freeLockTime, unlockTime),
 
 	each(lateAnswer, "expiry=1s busy=400ms", failedLocks, failedFreeLocks, finished, freeLockTime),
+	each(lateAnswer, "expiry=1s,2s busy=200ms,400ms drift=0.1,0.3|rtt=80ms|far", failedLocks, failedFreeLocks),
+
+	each(slowGrant, "ctxtimeouts expiry=1s,2s busy=200ms,400ms", failedExtends, failedValids, failedUnlocks),
 
 	each(cancelled, "ctx patience=100ms "+slow, failedLockTime),
 
-	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials),
+	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials, locksLeft),
 
 	each(fullPool, peak, failedLockTime, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
 	each(fullPool, crowd, failedLocks, failedFreeLocks, failedUnlocks, unlockTime, locksLeft),
