@@ -83,11 +83,7 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 	if !expired {
 		return lost
 	}
-	q := m.request(pool.Release, old) // the nodes keep the key slightly beyond old.until, so it may still exist
-	// The key is about to expire, so the call keeps its patience for the acquire.
-	q.HandOver, q.Patience = true, m.patience(0)
-	q.Again = true
-	m.locker.nodes.Ask(ctx, &old.Claim, q)
+	old.releaseExpired(ctx)
 	l, err := m.lock(ctx, 1)
 	if err != nil {
 		return err
@@ -100,6 +96,19 @@ func (m *Mutex) reacquire(ctx context.Context, lost error) error {
 		return lost
 	}
 	return nil
+}
+
+// releaseExpired deletes the keys of an expired lock, which the nodes keep slightly beyond its validity.
+func (l *lease) releaseExpired(ctx context.Context) {
+	if l.recurs() { // a key with this value can belong to the next holder
+		return
+	}
+	m := l.mutex
+	q := m.request(pool.Release, l)
+	q.HandOver = true
+	q.Again = true
+	q.Patience = m.patience(0) // the key is about to expire, so the call keeps its patience for the acquire
+	m.locker.nodes.Ask(ctx, &l.Claim, q)
 }
 
 // extendError returns an error that tells why the nodes have not extended the lock.

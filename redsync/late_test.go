@@ -164,6 +164,21 @@ func TestLateExtendWithARecurringValue(t *testing.T) {
 	})
 }
 
+func TestReacquiringLeavesTheKeyOfAHolderWithTheSameValue(t *testing.T) {
+	onOneAndThree(t, func(w *world) {
+		host := redsync.WithGenValueFunc(func() (string, error) { return "host", nil })
+		expired := w.lock(host, redsync.WithSetNXOnExtend())
+		time.Sleep(expiry + time.Millisecond)
+		holder := w.lock(host)
+		synctest.Wait()
+		if ok, _ := expired.Extend(); ok {
+			w.Error("the lock has a second holder")
+		}
+		synctest.Wait()
+		w.wantTrue(holder.Valid())
+	})
+}
+
 func TestConfirmedExtendBesideUnlock(t *testing.T) {
 	onOneAndThree(t, func(w *world) {
 		m := w.lock()

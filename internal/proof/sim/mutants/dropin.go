@@ -11,6 +11,10 @@ var dropInMutants = []mutant{
 		[]edit{{"extend.go", "keyExpired && l.recurs()", "keyExpired && false"}}, byDropInTests,
 	},
 	{
+		"Extend deletes a twin's key", "before it acquires the lock again, Extend releases a holder with the same value",
+		[]edit{{"extend.go", "if l.recurs() {", "if false {"}}, byDropInTests,
+	},
+	{
 		"forfeited key counts", "Extend counts a key whose release is still pending",
 		[]edit{{"extend.go", "return l.forfeited", "return false"}}, byDropInTests,
 	},

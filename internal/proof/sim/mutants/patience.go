@@ -112,7 +112,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"reacquire waits twice", "the drop-in's Extend waits for 3 s to release an expired lock, and again to acquire it",
-		[]edit{{"extend.go", "q.HandOver, q.Patience = true, m.patience(0)", "q.HandOver = true"}}, byNodeTests,
+		[]edit{{"extend.go", "q.Patience = m.patience(0)", ""}}, byNodeTests,
 	},
 	{
 		"resent stray not released", "the client resends an overtaken acquire after the release, and its key remains",
