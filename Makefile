@@ -22,7 +22,7 @@ HEAVY := TestTemporaryRefusal TestSaturatedPermits TestErrorsAndLogsKeepText Tes
 	TestDefaultCallsShareWithRedsync TestCallsOnAHungNodeLeaveNothing TestNewLockersAddNoWorkForAHungNode \
 	TestRenewalsOnDistantServers TestScenarios TestSeedsReplay TestErrorsOfTheModel TestWriterBesideBusyReaders \
 	TestSim TestListingHidesSecrets TestListingShowsOrdinaryOwners TestWaitingUnderRandomFaults \
-	TestOverloadedLockFinishesRequests TestHoldTimesCountFromTheLastLock
+	TestOverloadedLockFinishesRequests TestHoldTimesCountFromTheLastLock TestLockFinishesRequestsIfCallersHangUp
 HEAVY_PACKAGES := $(addprefix ./internal/,line node owner renewer proof/behavior proof/model proof/sim)
 heavy = '^($(subst $() ,|,$(HEAVY)))$$'
 

@@ -125,3 +125,52 @@ func TestSingleOrEarlyCancellationsAreNoOverload(t *testing.T) {
 		})
 	}
 }
+
+// hangUp makes a call that is cancelled after 60 ms, unless it has finished by then.
+func hangUp(w *locktest.World, l *redlatch.Locker) error {
+	ctx, cancel := context.WithCancel(w.Context())
+	time.AfterFunc(60*time.Millisecond, cancel)
+	return l.Do(ctx, locktest.Name, func(context.Context) error { return nil })
+}
+
+func TestHangUpsFarApartAreNoOverload(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		lockers := replicas(w, 1, true)
+		for range 2 {
+			time.Sleep(time.Minute)
+			holder := w.Lock()
+			w.WantErr(hangUp(w, lockers[0]), context.Canceled)
+			w.Must(holder.Unlock(w.Context()))
+		}
+		wantOrder(w, lockers)
+	})
+}
+
+// The workers' context could be cancelled, as for a shutdown. In the order of arrival, each would wait for 450 ms.
+func TestPatientWorkersHaveTurnsWhileOthersHangUp(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		l := replicas(w, 1, true)[0]
+		end := time.Now().Add(6 * time.Second)
+		var all sync.WaitGroup
+		for range 10 {
+			all.Go(func() {
+				for start := time.Now(); start.Before(end); start = time.Now() {
+					w.Must(l.Do(w.Context(), locktest.Name, func(context.Context) error {
+						time.Sleep(50 * time.Millisecond)
+						return nil
+					}))
+					if took := time.Since(start); took > 2*time.Second {
+						w.Errorf("a worker's call took %v, want at most 2s", took)
+					}
+				}
+			})
+		}
+		for time.Now().Before(end) {
+			time.Sleep(510 * time.Millisecond)
+			for range 3 {
+				all.Go(func() { hangUp(w, l) })
+			}
+		}
+		all.Wait()
+	})
+}

@@ -9,6 +9,7 @@ import (
 type observation struct {
 	contended atomic.Int64 // until this time, the lock is probably taken
 	polled    atomic.Int64 // until this time, other clients probably poll for the lock
+	hungUpAt  atomic.Int64 // when a caller last hung up
 
 	gap atomic.Pointer[gap] // the latest one, or nil
 

@@ -36,7 +36,10 @@ type overload struct {
 
 // presses reports whether the call is pressed.
 func (o overload) presses(s Span) bool {
-	return !s.deadline.IsZero() && s.since.Before(o.until) && (s.guessed || s.limit()/2 <= o.limit)
+	if s.deadline.IsZero() || !s.since.Before(o.until) || s.misjudged() {
+		return false
+	}
+	return s.guessed || s.limit()/2 <= o.limit
 }
 
 // afterMiss returns the overload after the call has missed its deadline, or its caller has hung up.
@@ -134,8 +137,9 @@ func (l *Line) Finished(name string, s Span, held time.Duration) {
 // recordHangUp records that a caller has hung up, and reports whether that counts as a miss. A single impatient caller
 // says nothing about the others, so an overload begins only with two hang-ups in a row.
 func (l *Line) recordHangUp(name string, s Span) bool {
-	hash := hashOf(name)
-	inARow := l.observation(name).hungUp.Swap(hash) == hash
+	seen, hash := l.observation(name), hashOf(name)
+	previous := time.Unix(0, seen.hungUpAt.Swap(time.Now().UnixNano()))
+	inARow := seen.hungUp.Swap(hash) == hash && s.since.Sub(previous) < calm
 	if !inARow && !s.guessed {
 		return false
 	}

@@ -189,13 +189,16 @@ func (l *lockQueue) replace(p, successor *place, o overload) {
 	l.seat(successor, o)
 }
 
-// sort makes sure that the first patient goroutine is not pressed, and that the first fresh one is still fresh.
+// sort makes sure that the first goroutine of each list without seats still belongs there.
 func (l *lockQueue) sort(o overload, now time.Time) {
 	for p := l.patient.first(); p != nil && o.presses(p.Span); p = l.patient.first() {
 		p.moveTo(&l.fresh) // p has come before the process noticed the overload
 	}
 	for p := l.fresh.first(); p != nil && !p.Span.fresh(now); p = l.fresh.first() {
 		p.moveTo(&l.late)
+	}
+	for p := l.late.first(); p != nil && p.Span.misjudged(); p = l.late.first() {
+		p.moveTo(&l.patient)
 	}
 }
 

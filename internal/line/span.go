@@ -12,6 +12,9 @@ const (
 	maxHangUp = 2 * time.Minute
 )
 
+// A guess is wrong if the caller has stayed for so many times the guessed limit.
+const wrongGuess = 4
+
 // A Span is the time from the start of a call until its caller leaves.
 type Span struct {
 	since    time.Time
@@ -47,6 +50,9 @@ func (s Span) fresh(now time.Time) bool { return now.Sub(s.since) < s.limit()/4 
 
 // halfway returns when the call has used half of its time.
 func (s Span) halfway() time.Time { return s.since.Add(s.limit() / 2) }
+
+// misjudged reports whether the caller has proved to be much more patient than those who have hung up.
+func (s Span) misjudged() bool { return s.guessed && time.Since(s.since) > wrongGuess*s.limit() }
 
 // missed reports whether the context has a deadline that has passed.
 func (s Span) missed(now time.Time) bool {

@@ -29,7 +29,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"long limits are pressed", "calls with long deadlines lose their order, and starve those with short ones",
-		[]edit{{overloadFile, " && (s.guessed || s.limit()/2 <= o.limit)", ""}}, byLineTests,
+		[]edit{{overloadFile, "s.guessed || s.limit()/2 <= o.limit", "true"}}, byLineTests,
 	},
 	{
 		"hang-ups are no misses", "an overloaded lock finishes no request if callers hang up",
