@@ -14,8 +14,8 @@ import (
 //
 //   - Patient and pressed goroutines take turns.
 //   - Among the pressed ones, the oldest that is still fresh comes first. If none is fresh, the newest comes first.
-//   - A pressed goroutine that has used half of its time gives its seat to a fresh one. If there is none, and no patient
-//     goroutine waits either, it moves to the end of the nodes' queues.
+//   - A pressed goroutine that has used half of its time gives its seat to a patient one whose turn it is, or else to a
+//     fresh one. If neither sort waits, it moves to the end of the nodes' queues.
 type lockQueue struct {
 	name  string // of the lock
 	mode  string // see Settings.mode
@@ -172,6 +172,8 @@ func (l *lockQueue) replaceStale(o overload, now time.Time) {
 		}
 		l.sort(o, now)
 		switch {
+		case l.patientsTurn && l.patient.Len() > 0: // a pressed goroutine can still win just after losing its seat to p
+			l.replace(p, l.patient.first(), o)
 		case l.fresh.Len() > 0:
 			l.replace(p, l.fresh.first(), o)
 		case l.patient.Len() == 0:

@@ -39,6 +39,19 @@ func TestSeatUnderOverload(t *testing.T) {
 		}
 	})
 
+	t.Run("a stale call gives way to a patient one after the turn of a pressed one", func(t *testing.T) {
+		l := &lockQueue{seats: 1}
+		patient := call(l, 900*ms, false)
+		call(l, 600*ms, true)
+		l.assignSeats(o, now)
+		l.patientsTurn = true
+		call(l, 0, true)
+		l.assignSeats(o, now)
+		if l.seated.first() != patient {
+			t.Error("the patient call has no seat")
+		}
+	})
+
 	t.Run("a call at the end of the nodes' queues gives way to a patient one", func(t *testing.T) {
 		l := &lockQueue{seats: 1}
 		call(l, 600*ms, true)

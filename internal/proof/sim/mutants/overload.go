@@ -48,6 +48,10 @@ var overloadMutants = []mutant{
 		[]edit{{seatsFile, "if l.patientsTurn {", "if false {"}}, byLineTests,
 	},
 	{
+		"patient calls miss turns", "the seat passes from one pressed call to the next, and each acquires the lock",
+		[]edit{{seatsFile, "case l.patientsTurn && ", "case false && "}}, byLineTests,
+	},
+	{
 		"pressed calls starve", "patient calls of the same process always come first",
 		[]edit{{seatsFile, "if l.patientsTurn {", "if true {"}}, byLineTests,
 	},
