@@ -69,8 +69,9 @@ var excuses = slices.Concat(
 
 	each(fullPool, peak, failedLockTime, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
 	each(fullPool, crowd, failedLocks, failedFreeLocks, failedUnlocks, unlockTime, locksLeft),
+	each(fullPool, crowd+" expiry=1s", failedExtends),
 
-	each(generated, "values "+silent, locksLeft, failedLocks, failedFreeLocks, finished),
+	each(generated, "values "+silent+" stall=3.5s,12s|ctx|expiry=1s,2s", locksLeft, failedLocks, failedFreeLocks, finished),
 
 	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
 
@@ -84,6 +85,7 @@ var excuses = slices.Concat(
 
 	each(unevenTries, "names "+slow+"|down", failedLockTime),
 	each(unevenTries, "names busy=200ms,400ms|down", failedLocks),
+	each(unevenTries, "names busy servers delay=10ms", failedLocks),
 	each(unevenTries, "names expiry=1s rtt=80ms|far", failedLocks),
 
 	each(noChannels, "nochannels delay= backoff=", commands),

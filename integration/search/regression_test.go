@@ -17,6 +17,8 @@ var regressions = []struct {
 	{"Extend fails beside Unlock", failedExtends, "expiry=2s rtt=80ms keepalive=unjoined hold=0.6x workers=3 requests=400"},
 	{"tries after a stall are too short", failedFreeLocks, "expiry=1s rtt=80ms stall=3.5s pause=1s workers=8"},
 	{"tries without a request end too soon", failedLocks, "delay=10ms far=80ms servers=3 hold=300ms names=one workers=3"},
+	{"polls pause after a stall", finished, "expiry=30s delay=100ms stall=2s nochannels=yes names=one workers=8"},
+	{"calls with own values pause after a stall", finished, "expiry=30s delay=100ms stall=2s values=worker names=one workers=8"},
 	{"calls with own values pause before free locks", freeLockTime, "values=request"},
 	{"polls ignore the user's delay", commands, "delay=500ms nochannels=yes hold=300ms names=one processes=2"},
 	{"callers hang up", finished, "ctx=cancellation stops=yes load=2 hold=50ms names=one processes=2 requests=300"},

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// maxPadding limits how much [waiter.saved] delays a request. After a stall, the latest round trip says little about the next.
+const maxPadding = 100 * time.Millisecond
+
 // tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
 // Requests for other reasons do not count.
 type tries struct {
@@ -52,7 +55,7 @@ func (w *waiter) nextTry(sends bool) time.Time {
 		t.due = time.Time{}
 	case !t.due.IsZero():
 	case sends:
-		t.due = time.Now().Add(w.lock.RetryDelay(t.current)).Add(w.saved(1))
+		t.due = time.Now().Add(w.lock.RetryDelay(t.current)).Add(min(w.saved(1), maxPadding))
 	default: // a delay of 0 without a request would be a busy loop
 		t.due = time.Now().Add(max(w.lock.RetryDelay(t.current), minPoll)).Add(w.saved(2))
 	}
