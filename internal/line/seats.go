@@ -172,7 +172,9 @@ func (l *lockQueue) replaceStale(o overload, now time.Time) {
 		}
 		l.sort(o, now)
 		switch {
-		case l.patientsTurn && l.patient.Len() > 0: // a pressed goroutine can still win just after losing its seat to p
+		case l.patientsTurn && l.patient.Len() > 0 && l.seats == 1:
+			// A pressed goroutine can still win just after losing its seat to p. With permits, this one turn would give
+			// all stale seats to patient goroutines.
 			l.replace(p, l.patient.first(), o)
 		case l.fresh.Len() > 0:
 			l.replace(p, l.fresh.first(), o)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// maxPadding limits how much [waiter.saved] delays a request. After a stall, the latest round trip says little about the next.
-const maxPadding = 100 * time.Millisecond
+// paddingStep limits how much the padding grows with each try, because a single long round trip may have been a stall.
+const paddingStep = 100 * time.Millisecond
 
 // tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
 // Requests for other reasons do not count.
@@ -15,6 +15,8 @@ type tries struct {
 	limit   int
 	until   time.Time // when the last try is due, because of MaxWait
 	due     time.Time // when the next try is due; zero if its delay has not begun
+
+	padding time.Duration // how much longer than its retry delay the latest request was put off: see [waiter.saved]
 
 	// observable means that the user can tell how many tries there were. Otherwise, tries without a request are left out.
 	observable bool
@@ -55,7 +57,8 @@ func (w *waiter) nextTry(sends bool) time.Time {
 		t.due = time.Time{}
 	case !t.due.IsZero():
 	case sends:
-		t.due = time.Now().Add(w.lock.RetryDelay(t.current)).Add(min(w.saved(1), maxPadding))
+		t.padding = min(w.saved(1), t.padding+paddingStep)
+		t.due = time.Now().Add(w.lock.RetryDelay(t.current)).Add(t.padding)
 	default: // a delay of 0 without a request would be a busy loop
 		t.due = time.Now().Add(max(w.lock.RetryDelay(t.current), minPoll)).Add(w.saved(2))
 	}
