@@ -72,6 +72,7 @@ var excuses = slices.Concat(
 	each(fullPool, crowd+" expiry=1s", failedExtends),
 
 	each(generated, "values "+silent+" stall=3.5s,12s|ctx|expiry=1s,2s", locksLeft, failedLocks, failedFreeLocks, finished),
+	each(generated, "values stall stallone", locksLeft),
 
 	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
 
