@@ -70,6 +70,7 @@ var excuses = slices.Concat(
 	each(fullPool, peak, failedLockTime, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
 	each(fullPool, crowd, failedLocks, failedFreeLocks, failedUnlocks, unlockTime, locksLeft),
 	each(fullPool, crowd+" expiry=1s", failedExtends),
+	each(fullPool, "pool workers expiry=1s,2s rtt=20ms|busy", unlockTime),
 
 	each(generated, "values "+silent+" stall=3.5s,12s|ctx|expiry=1s,2s", locksLeft, failedLocks, failedFreeLocks, finished),
 	each(generated, "values stall stallone", locksLeft),
@@ -78,6 +79,7 @@ var excuses = slices.Concat(
 
 	each(failFast, "values failfast servers", unlockTime, locksLeft),
 	each(failFast, "values failfast far|down", finished),
+	each(failFast, "values failfast servers busy=200ms,400ms", finished, freeLockTime),
 
 	each(distant, "names hold=,50ms,300ms rtt=20ms,80ms|busy", finished, failedLocks),
 
