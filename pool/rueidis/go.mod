@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20261229040810-40a9d7529020
+	github.com/redlatch/redlatch v0.0.0-20261229190208-fbfba0729161
 )
 
 require golang.org/x/sys v0.31.0 // indirect
