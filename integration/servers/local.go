@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"runtime"
 	"strconv"
@@ -61,25 +62,13 @@ func (e *Engine) StartLocalWith(image string, l Local) (*Server, error) {
 	return s, s.await()
 }
 
-// reservePort returns a free port that the engine has not returned before. The port of the cluster bus is free too, and
-// is not an ephemeral port.
+// reservePort returns a free port that the engine has not returned before. It also reserves the port of the cluster bus,
+// which is not an ephemeral port.
 func (e *Engine) reservePort() (string, error) {
 	for range 1000 {
-		port, err := freePort()
-		if err != nil {
-			return "", err
-		}
-		number, _ := strconv.Atoi(port)
-		if number+clusterBus > maxPort {
-			continue
-		}
-		bus, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(number+clusterBus)))
-		if err != nil {
-			continue
-		}
-		bus.Close()
-		if _, taken := e.ports.LoadOrStore(port, true); !taken {
-			return port, nil
+		number := minPort + rand.IntN(maxPort-clusterBus-minPort)
+		if e.claim(number) && e.claim(number+clusterBus) {
+			return strconv.Itoa(number), nil
 		}
 	}
 	return "", errors.New("no free port")

@@ -135,28 +135,23 @@ func (e *Engine) retire(s *Server) error {
 // unusedPort returns a free port that is not assigned to a server.
 func (e *Engine) unusedPort() (string, error) {
 	for range 1000 {
-		port, err := freePort()
-		if err != nil {
-			return "", err
-		}
-		if _, taken := e.ports.LoadOrStore(port, true); !taken {
-			return port, nil
+		number := minPort + rand.IntN(maxPort-minPort)
+		if e.claim(number) {
+			return strconv.Itoa(number), nil
 		}
 	}
 	return "", errors.New("no free port")
 }
 
-// freePort returns a port of this machine that is not in use.
-func freePort() (string, error) {
-	var err error
-	for range 100 {
-		port := strconv.Itoa(minPort + rand.IntN(maxPort-minPort))
-		var l net.Listener
-		if l, err = net.Listen("tcp", net.JoinHostPort("127.0.0.1", port)); err == nil {
-			return port, l.Close()
-		}
+// claim marks a port as assigned, and reports whether it was free. It never listens on an assigned port, because the
+// server of that port would exit if it started at the same moment.
+func (e *Engine) claim(number int) bool {
+	port := strconv.Itoa(number)
+	if _, taken := e.ports.LoadOrStore(port, true); taken {
+		return false
 	}
-	return "", fmt.Errorf("no free port: %w", err)
+	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", port))
+	return err == nil && l.Close() == nil
 }
 
 func portTaken(err error) bool {
