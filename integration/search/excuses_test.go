@@ -31,6 +31,8 @@ const (
 	distant     = "a saturated lock is on a distant or busy server"
 	longWork    = "the work takes about half of a request's time limit, or more"
 	unevenTries = "a lock stays taken, and a server is slow or down"
+	requeuing   = "calls keep giving up on a taken lock"
+	inStep      = "calls poll with a fixed delay, and a server stalls"
 	noChannels  = "the Redis user may not use channels"
 	skipped     = "one of several servers is much slower than the others"
 	overtaking  = "a mutex from `WithValue` unlocks just after `Lock`"
@@ -74,6 +76,7 @@ var excuses = slices.Concat(
 
 	each(generated, "values "+silent+" stall=3.5s,12s|ctx|expiry=1s,2s", locksLeft, failedLocks, failedFreeLocks, finished),
 	each(generated, "values stall stallone", locksLeft),
+	each(generated, "values far expiry=1s", locksLeft),
 
 	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
 
@@ -90,6 +93,10 @@ var excuses = slices.Concat(
 	each(unevenTries, "names busy=200ms,400ms|down", failedLocks),
 	each(unevenTries, "names busy servers delay=10ms", failedLocks),
 	each(unevenTries, "names expiry=1s rtt=80ms|far", failedLocks),
+
+	each(requeuing, "names ctx patience=100ms hold=0.6x,2.5x,1h|unlock=expiry", commands),
+
+	each(inStep, "names ctxtimeouts stall delay=500ms,2s nochannels|values", finished),
 
 	each(noChannels, "nochannels delay= backoff=", commands),
 
