@@ -41,6 +41,7 @@ const (
 
 // Several excuses use these knobs.
 const (
+	shared = "names=one,four,mostly-unique"
 	silent = "stall|busy=200ms,400ms"
 	slow   = "stall|busy|rtt=20ms,80ms|far"
 	peak   = "load hold=,50ms busy=200ms,400ms|rtt=80ms|far|pool" // 10 to 200 requests a second
@@ -52,6 +53,7 @@ var excuses = slices.Concat(
 	each(hardLimit, "timeout "+slow, finished, freeLockTime, commands, dials, locksLeft),
 
 	each(longStall, "stall=12s", failedLocks, failedFreeLocks),
+	each(longStall, "stall=12s load", finished),
 	each(longStall, "stall=2s,3.5s tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
 	each(longStall, "stall=3.5s,12s", failedExtends, failedValids, failedUnlocks),
 	each(longStall, "stall=2s expiry=1s,2s setnx", failedValids, failedUnlocks),
@@ -68,6 +70,7 @@ var excuses = slices.Concat(
 	each(cancelled, "ctx patience=100ms "+slow, failedLockTime),
 
 	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials, locksLeft),
+	each(handshake, "ctx patience=100ms rtt=20ms busy=20ms", failedLocks, failedFreeLocks, dials),
 
 	each(fullPool, peak, failedLockTime, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
 	each(fullPool, crowd, failedLocks, failedFreeLocks, failedUnlocks, unlockTime, locksLeft),
@@ -76,33 +79,35 @@ var excuses = slices.Concat(
 
 	each(generated, "values "+silent+" stall=3.5s,12s|ctx|expiry=1s,2s", locksLeft, failedLocks, failedFreeLocks, finished),
 	each(generated, "values stall stallone", locksLeft),
-	each(generated, "values far expiry=1s", locksLeft),
+	each(generated, "values far expiry=1s|workers", locksLeft),
 
 	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
 
 	each(failFast, "values failfast servers", unlockTime, locksLeft),
 	each(failFast, "values failfast far|down", finished),
+	each(failFast, "values failfast far down", failedLocks, failedFreeLocks, freeLockTime),
 	each(failFast, "values failfast servers busy=200ms,400ms", finished, freeLockTime),
 
-	each(distant, "names hold=,50ms,300ms rtt=20ms,80ms|busy", finished, failedLocks),
+	each(distant, shared+" hold=,50ms,300ms rtt=20ms,80ms|busy", finished, failedLocks),
 
-	each(longWork, "names ctx hold=300ms,0.6x,2.5x", finished),
-	each(longWork, "names ctx patience=100ms hold=50ms", finished),
+	each(longWork, shared+" ctx hold=300ms,0.6x,2.5x", finished),
+	each(longWork, shared+" ctx patience=100ms hold=50ms", finished),
 
-	each(unevenTries, "names "+slow+"|down", failedLockTime),
-	each(unevenTries, "names busy=200ms,400ms|down", failedLocks),
-	each(unevenTries, "names busy servers delay=10ms", failedLocks),
-	each(unevenTries, "names expiry=1s rtt=80ms|far", failedLocks),
+	each(unevenTries, shared+" "+slow+"|down", failedLockTime),
+	each(unevenTries, shared+" busy=200ms,400ms|down", failedLocks),
+	each(unevenTries, shared+" busy servers delay=10ms", failedLocks),
+	each(unevenTries, shared+" expiry=1s rtt=80ms|far", failedLocks),
 
-	each(requeuing, "names ctx patience=100ms hold=0.6x,2.5x,1h|unlock=expiry", commands),
+	each(requeuing, shared+" ctx patience=100ms hold=0.6x,2.5x,1h|unlock=expiry", commands),
 
-	each(inStep, "names ctxtimeouts stall delay=500ms,2s nochannels|values", finished),
+	each(inStep, shared+" ctxtimeouts stall delay=500ms,2s nochannels|values", finished),
 
 	each(noChannels, "nochannels delay= backoff=", commands),
 
 	each(skipped, "far stallone|down", failedExtends, failedValids, failedUnlocks, finished),
 
 	each(reacquiring, "setnx keepalive "+slow, extendTime),
+	each(reacquiring, "setnx keepalive expiry=1s busy=400ms", failedExtends),
 	each(reacquiring, "setnx keepalive=unjoined "+slow, failedExtends, failedUnlocks),
 
 	each(overtaking, "unlock=WithValue servers "+slow, locksLeft, finished),
