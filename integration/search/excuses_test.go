@@ -27,6 +27,7 @@ const (
 	fullPool    = "a peak of calls exhausts the client's connections"
 	generated   = "a call with `WithGenValueFunc` gives up on a slow server"
 	ownKey      = "`Lock` generates the value of a key that was never released"
+	lateExtend  = "`Extend` with `WithGenValueFunc` begins a whole expiry after the last success"
 	failFast    = "`WithGenValueFunc` and `WithFailFast` are both set"
 	distant     = "a saturated lock is on a distant or busy server"
 	longWork    = "the work takes about half of a request's time limit, or more"
@@ -36,6 +37,7 @@ const (
 	noChannels  = "the Redis user may not use channels"
 	skipped     = "one of several servers is much slower than the others"
 	overtaking  = "a mutex from `WithValue` unlocks just after `Lock`"
+	firstValid  = "a server receives its first `Valid`"
 	reacquiring = "`WithSetNXOnExtend` finds no key"
 )
 
@@ -83,6 +85,8 @@ var excuses = slices.Concat(
 
 	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
 
+	each(lateExtend, "values keepalive expiry=1s busy=400ms", failedExtends),
+
 	each(failFast, "values failfast servers", unlockTime, locksLeft),
 	each(failFast, "values failfast far|down", finished),
 	each(failFast, "values failfast far down", failedLocks, failedFreeLocks, freeLockTime),
@@ -107,8 +111,10 @@ var excuses = slices.Concat(
 	each(skipped, "far stallone|down", failedExtends, failedValids, failedUnlocks, finished),
 
 	each(reacquiring, "setnx keepalive "+slow, extendTime),
-	each(reacquiring, "setnx keepalive expiry=1s busy=400ms", failedExtends),
 	each(reacquiring, "setnx keepalive=unjoined "+slow, failedExtends, failedUnlocks),
+
+	// One round trip decides which call of a periodic program meets the periodic slow commands.
+	each(firstValid, "valid ctx stops rtt=80ms busy=200ms,400ms", freeLockTime, unlockTime),
 
 	each(overtaking, "unlock=WithValue servers "+slow, locksLeft, finished),
 )
