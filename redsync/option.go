@@ -115,9 +115,9 @@ func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 // again later, its value changes.
 func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 
-// WithFailFast makes Unlock return as soon as a quorum has confirmed the release, as the other calls always do. The release
-// continues in the background. With [WithGenValueFunc], Unlock instead waits about 20 ms for the other nodes, and can leave
-// its key on them.
+// WithFailFast makes Unlock return as soon as a quorum has confirmed the release, as other successful calls always do. The
+// release continues in the background. With [WithGenValueFunc], Unlock instead waits about 20 ms for the other nodes, and can
+// leave its key on them. A failed Lock still waits briefly for slower nodes, to leave no key.
 func WithFailFast(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().FailFast = b })
 }

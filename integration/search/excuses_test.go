@@ -23,6 +23,7 @@ const (
 	lateAnswer  = "an answer takes two thirds of the validity"
 	slowGrant   = "go-redis has `ContextTimeoutEnabled`, and a grant is slow"
 	cancelled   = "`Lock` is cancelled"
+	earlyResult = "the result is certain early"
 	handshake   = "a context ends before a new connection is ready"
 	fullPool    = "a peak of calls exhausts the client's connections"
 	generated   = "a call with `WithGenValueFunc` gives up on a slow server"
@@ -43,7 +44,7 @@ const (
 
 // Several excuses use these knobs.
 const (
-	shared = "names=one,four,mostly-unique"
+	shared = "names=one,four,mostly-unique|load|unlock=expiry names" // calls can find their lock taken
 	silent = "stall|busy=200ms,400ms"
 	slow   = "stall|busy|rtt=20ms,80ms|far"
 	peak   = "load hold=,50ms busy=200ms,400ms|rtt=80ms|far|pool" // 10 to 200 requests a second
@@ -56,6 +57,7 @@ var excuses = slices.Concat(
 
 	each(longStall, "stall=12s", failedLocks, failedFreeLocks),
 	each(longStall, "stall=12s load", finished),
+	each(longStall, "stall=3.5s,12s delay=2s", finished),
 	each(longStall, "stall=2s,3.5s tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
 	each(longStall, "stall=3.5s,12s", failedExtends, failedValids, failedUnlocks),
 	each(longStall, "stall=2s expiry=1s,2s setnx", failedValids, failedUnlocks),
@@ -68,6 +70,8 @@ var excuses = slices.Concat(
 	each(lateAnswer, "expiry=1s,2s busy=200ms,400ms drift=0.1,0.3|rtt=80ms|far", failedLocks, failedFreeLocks),
 
 	each(slowGrant, "ctxtimeouts expiry=1s,2s busy=200ms,400ms", failedExtends, failedValids, failedUnlocks),
+
+	each(earlyResult, shared+" failfast far trylock|tries=1", failedLockTime),
 
 	each(cancelled, "ctx patience=100ms "+slow, failedLockTime),
 
@@ -90,7 +94,6 @@ var excuses = slices.Concat(
 	each(failFast, "values failfast servers", unlockTime, locksLeft),
 	each(failFast, "values failfast far|down", finished),
 	each(failFast, "values failfast far down", failedLocks, failedFreeLocks, freeLockTime),
-	each(failFast, "values failfast servers busy=200ms,400ms", finished, freeLockTime),
 
 	each(distant, shared+" hold=,50ms,300ms rtt=20ms,80ms|busy", finished, failedLocks),
 
@@ -109,6 +112,7 @@ var excuses = slices.Concat(
 	each(noChannels, "nochannels delay= backoff=", commands),
 
 	each(skipped, "far stallone|down", failedExtends, failedValids, failedUnlocks, finished),
+	each(skipped, "failfast servers busy=200ms,400ms", finished, freeLockTime),
 
 	each(reacquiring, "setnx keepalive "+slow, extendTime),
 	each(reacquiring, "setnx keepalive=unjoined "+slow, failedExtends, failedUnlocks),
