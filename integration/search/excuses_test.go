@@ -39,6 +39,7 @@ const (
 	skipped     = "one of several servers is much slower than the others"
 	overtaking  = "a mutex from `WithValue` unlocks just after `Lock`"
 	firstValid  = "a server receives its first `Valid`"
+	oldScript   = "redsync runs beside the drop-in, with `WithFailFast` and a distant server"
 	reacquiring = "`WithSetNXOnExtend` finds no key"
 )
 
@@ -104,6 +105,7 @@ var excuses = slices.Concat(
 	each(unevenTries, shared+" busy=200ms,400ms|down", failedLocks),
 	each(unevenTries, shared+" busy servers delay=10ms", failedLocks),
 	each(unevenTries, shared+" expiry=1s rtt=80ms|far", failedLocks),
+	each(unevenTries, shared+" stall=2s,3.5s hold=300ms,0.6x,2.5x", failedLocks),
 
 	each(requeuing, shared+" ctx patience=100ms hold=0.6x,2.5x,1h|unlock=expiry", commands),
 
@@ -119,6 +121,8 @@ var excuses = slices.Concat(
 
 	// One round trip decides which call of a periodic program meets the periodic slow commands.
 	each(firstValid, "valid ctx stops rtt=80ms busy=200ms,400ms", freeLockTime, unlockTime),
+
+	each(oldScript, "mixed failfast far ctx unlock=UnlockContext", locksLeft),
 
 	each(overtaking, "unlock=WithValue servers "+slow, locksLeft, finished),
 )
