@@ -40,6 +40,7 @@ const (
 	overtaking  = "a mutex from `WithValue` unlocks just after `Lock`"
 	firstValid  = "a server receives its first `Valid`"
 	oldScript   = "redsync runs beside the drop-in, with `WithFailFast` and a distant server"
+	splitVote   = "waiters have split the vote of distant servers, and one server dies"
 	reacquiring = "`WithSetNXOnExtend` finds no key"
 )
 
@@ -58,6 +59,7 @@ var excuses = slices.Concat(
 
 	each(longStall, "stall=12s", failedLocks, failedFreeLocks),
 	each(longStall, "stall=12s load", finished),
+	each(longStall, "stall=2s,3.5s load tries=1,3|trylock", finished),
 	each(longStall, "stall=3.5s,12s delay=2s", finished),
 	each(longStall, "stall=2s,3.5s tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
 	each(longStall, "stall=3.5s,12s", failedExtends, failedValids, failedUnlocks),
@@ -66,6 +68,7 @@ var excuses = slices.Concat(
 	each(probes, silent+"|down=hangs", dials, commands),
 	each(probes, "expiry=1s,2s rtt=80ms|far", dials, commands),
 	each(probes, "expiry=1s,2s busy=200ms,400ms rtt=80ms|far|pool", finished, freeLockTime, unlockTime),
+	each(probes, "expiry=1s busy=200ms,400ms rtt=80ms hold=0.6x", failedUnlocks),
 
 	each(lateAnswer, "expiry=1s busy=400ms", failedLocks, failedFreeLocks, finished, freeLockTime),
 	each(lateAnswer, "expiry=1s,2s busy=200ms,400ms drift=0.1,0.3|rtt=80ms|far", failedLocks, failedFreeLocks),
@@ -115,6 +118,8 @@ var excuses = slices.Concat(
 
 	each(skipped, "far stallone|down", failedExtends, failedValids, failedUnlocks, finished),
 	each(skipped, "failfast servers busy=200ms,400ms", finished, freeLockTime),
+
+	each(splitVote, shared+" setnx keepalive rtt=80ms down=dies", failedExtends, failedUnlocks),
 
 	each(reacquiring, "setnx keepalive "+slow, extendTime),
 	each(reacquiring, "setnx keepalive=unjoined "+slow, failedExtends, failedUnlocks),
