@@ -36,7 +36,7 @@ const (
 	requeuing   = "calls keep giving up on a taken lock"
 	inStep      = "calls poll with a fixed delay, and a server stalls"
 	noChannels  = "the Redis user may not use channels"
-	skipped     = "one of several servers is much slower than the others"
+	skipped     = "one of several servers is slower than the others, even briefly"
 	overtaking  = "a mutex from `WithValue` unlocks just after `Lock`"
 	firstValid  = "a server receives its first `Valid`"
 	oldScript   = "redsync runs beside the drop-in, with `WithFailFast` and a distant server"
@@ -59,8 +59,8 @@ var excuses = slices.Concat(
 
 	each(longStall, "stall=12s", failedLocks, failedFreeLocks),
 	each(longStall, "stall=12s load", finished),
-	each(longStall, "stall=2s,3.5s load tries=1,3|trylock", finished),
-	each(longStall, "stall=3.5s,12s delay=2s", finished),
+	each(longStall, "stall=2s,3.5s stall=3.5s|expiry=1s,2s load tries=1,3|trylock", finished),
+	each(longStall, "stall=3.5s,12s delay=2s nochannels= values=", finished),
 	each(longStall, "stall=2s,3.5s tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
 	each(longStall, "stall=3.5s,12s", failedExtends, failedValids, failedUnlocks),
 	each(longStall, "stall=2s expiry=1s,2s setnx", failedValids, failedUnlocks),
@@ -68,7 +68,7 @@ var excuses = slices.Concat(
 	each(probes, silent+"|down=hangs", dials, commands),
 	each(probes, "expiry=1s,2s rtt=80ms|far", dials, commands),
 	each(probes, "expiry=1s,2s busy=200ms,400ms rtt=80ms|far|pool", finished, freeLockTime, unlockTime),
-	each(probes, "expiry=1s busy=200ms,400ms rtt=80ms hold=0.6x", failedUnlocks),
+	each(probes, "expiry=1s busy=200ms,400ms rtt=80ms hold=0.6x workers", failedUnlocks),
 
 	each(lateAnswer, "expiry=1s busy=400ms", failedLocks, failedFreeLocks, finished, freeLockTime),
 	each(lateAnswer, "expiry=1s,2s busy=200ms,400ms drift=0.1,0.3|rtt=80ms|far", failedLocks, failedFreeLocks),
@@ -108,7 +108,6 @@ var excuses = slices.Concat(
 	each(unevenTries, shared+" busy=200ms,400ms|down", failedLocks),
 	each(unevenTries, shared+" busy servers delay=10ms", failedLocks),
 	each(unevenTries, shared+" expiry=1s rtt=80ms|far", failedLocks),
-	each(unevenTries, shared+" stall=2s,3.5s hold=300ms,0.6x,2.5x", failedLocks),
 
 	each(requeuing, shared+" ctx patience=100ms hold=0.6x,2.5x,1h|unlock=expiry", commands),
 

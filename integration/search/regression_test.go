@@ -17,6 +17,7 @@ var regressions = []struct {
 	{"Extend fails beside Unlock", failedExtends, "expiry=2s rtt=80ms keepalive=unjoined hold=0.6x workers=3 requests=400"},
 	{"tries after a stall are too short", failedFreeLocks, "expiry=1s rtt=80ms stall=3.5s pause=1s workers=8"},
 	{"tries without a request end too soon", failedLocks, "delay=10ms far=80ms servers=3 hold=300ms names=one workers=3"},
+	{"a stall uses up the tries of waiting calls", failedLocks, "stall=3.5s hold=300ms names=one workers=3 processes=4"},
 	{"polls of a distant server end too soon", failedLocks, "rtt=200ms delay=10ms nochannels=yes hold=1s names=one workers=8"},
 	{"polls pause after a stall", finished, "expiry=30s delay=100ms stall=2s nochannels=yes names=one workers=8"},
 	{"calls with own values pause after a stall", finished, "expiry=30s delay=100ms stall=2s values=worker names=one workers=8"},

@@ -8,6 +8,9 @@ import (
 // paddingStep limits how much the padding grows with each try, because a single long round trip may have been a stall.
 const paddingStep = 100 * time.Millisecond
 
+// stallStep is the shortest silence that counts as a stall, and the time by which a stall puts off a try.
+const stallStep = 100 * time.Millisecond
+
 // tries counts the tries of a call. A try is the end of a retry delay, whether or not the goroutine then sends a request.
 // Requests for other reasons do not count.
 type tries struct {
@@ -33,7 +36,7 @@ func (t *tries) count(now time.Time) bool {
 	switch {
 	case !now.Before(t.until):
 		t.current = t.limit
-	case !t.due.IsZero() && !now.Before(t.due):
+	case t.isDue(now):
 		t.current++
 	default:
 		return false
@@ -42,11 +45,23 @@ func (t *tries) count(now time.Time) bool {
 	return true
 }
 
+// isDue reports whether a retry delay has ended.
+func (t *tries) isDue(now time.Time) bool { return !t.due.IsZero() && !now.Before(t.due) }
+
 // isLast reports whether the call fails if its next request does not lead to the lock.
 func (t *tries) isLast() bool { return t.current >= t.limit }
 
 // over reports whether the call may not wait any longer.
 func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
+
+// countTry is like [tries.count]. But a try of redsync waits for the end of a stall, so a call of the drop-in does that too
+// while another goroutine sends the requests.
+func (w *waiter) countTry(now time.Time) bool {
+	if w.Shares && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep) {
+		w.tries.due = now.Add(stallStep)
+	}
+	return w.tries.count(now)
+}
 
 // nextTry begins the retry delay if needed, and returns when the next try is due. The argument tells whether that try
 // will send a request.

@@ -94,7 +94,7 @@ func (w *waiter) attempt(ctx context.Context) (done bool, err error) {
 // wait blocks until the next request is due. It returns false if ctx has ended, or the Locker was closed.
 func (w *waiter) wait(ctx context.Context) bool {
 	for !w.stopped(ctx) {
-		retry := w.tries.count(time.Now())
+		retry := w.countTry(time.Now())
 		w.takeTurn(ctx)
 		var next plan // without a seat, the goroutine only makes its last try
 		if w.turn.seated() {

@@ -42,6 +42,16 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
+// Stalled reports whether the quorum needs a node that has been silent for the given time, but not yet for so long that
+// calls give up.
+func (ns *Nodes) Stalled(now time.Time, atLeast time.Duration) bool {
+	silentFor := func(d time.Duration) bool {
+		_, silent := ns.slow(now, d)
+		return ns.Rule.Judge(quorum.Votes{No: silent}) == quorum.Lost
+	}
+	return silentFor(atLeast) && !silentFor(node.MaxPatience)
+}
+
 // RoundTrips returns the shortest and the longest time that a node has taken for its latest answer.
 func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
 	shortest = math.MaxInt64

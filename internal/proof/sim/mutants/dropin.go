@@ -23,6 +23,14 @@ var dropInMutants = []mutant{
 		[]edit{{"internal/round/lane.go", "err != nil || a.State == pool.Absent {", "err != nil {"}}, byLineTests,
 	},
 	{
+		"stall uses up tries", "calls that wait behind another goroutine give up during a short stall",
+		[]edit{{"internal/line/tries.go", "w.tries.due = now.Add(stallStep)", ""}}, byDropInTests,
+	},
+	{
+		"hang stops tries", "calls that wait behind another goroutine do not give up on a hung server",
+		[]edit{{"internal/round/nodes.go", " && !silentFor(node.MaxPatience)", ""}}, byDropInTests,
+	},
+	{
 		"Extend undoes Unlock", "an Extend that overlaps Unlock makes the lock valid for longer",
 		[]edit{{"extend.go", "before the release\n", "before the release\n\t\tl.held, l.until = true, until\n"}}, byDropInTests,
 	},
