@@ -54,7 +54,7 @@ func (w *waitingCall) wait(ctx context.Context, tries int, first *line.Outcome) 
 	s := line.Settings{
 		Name: m.key, Span: w.span, Expiry: m.expiry, Timeout: m.timeout(), Tries: tries, MaxWait: m.maxWait,
 		CustomDelays: m.hasCustomDelays(), KeepsValue: m.generatesValues(), Shares: m.yieldsToPollers(), Random: m.machine.N,
-		FailFast: m.failsFast(),
+		FailFast: m.failsFast(), Patience: m.patience(node.MaxPatience),
 	}
 	if m.shared {
 		s.Readers = min(maxReaderSeats, m.locker.connections())

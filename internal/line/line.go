@@ -113,6 +113,9 @@ type Settings struct {
 	Tries   int
 	MaxWait time.Duration // after this time, the call makes one last try
 
+	// Patience is how long a stall may put off the tries, or 0 if Timeout is a hard limit.
+	Patience time.Duration
+
 	// CustomDelays means that the user has set the delays between tries. If it is true, the first client in a wait
 	// queue sends a request after each delay instead of relying on notifications from the nodes.
 	CustomDelays bool

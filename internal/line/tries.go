@@ -57,7 +57,7 @@ func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 // countTry is like [tries.count]. But a try of redsync waits for the end of a stall, so a call of the drop-in does that too
 // while another goroutine sends the requests.
 func (w *waiter) countTry(now time.Time) bool {
-	if w.Shares && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep) {
+	if w.Shares && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, max(w.Patience, w.Timeout)) {
 		w.tries.due = now.Add(stallStep)
 	}
 	return w.tries.count(now)

@@ -42,14 +42,13 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
-// Stalled reports whether the quorum needs a node that has been silent for the given time, but not yet for so long that
-// calls give up.
-func (ns *Nodes) Stalled(now time.Time, atLeast time.Duration) bool {
+// Stalled reports whether the quorum needs a node that whose silence is between the two given lengths.
+func (ns *Nodes) Stalled(now time.Time, atLeast, limit time.Duration) bool {
 	silentFor := func(d time.Duration) bool {
 		_, silent := ns.slow(now, d)
 		return ns.Rule.Judge(quorum.Votes{No: silent}) == quorum.Lost
 	}
-	return silentFor(atLeast) && !silentFor(node.MaxPatience)
+	return silentFor(atLeast) && !silentFor(limit)
 }
 
 // RoundTrips returns the shortest and the longest time that a node has taken for its latest answer.

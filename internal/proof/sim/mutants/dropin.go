@@ -28,7 +28,11 @@ var dropInMutants = []mutant{
 	},
 	{
 		"hang stops tries", "calls that wait behind another goroutine do not give up on a hung server",
-		[]edit{{"internal/round/nodes.go", " && !silentFor(node.MaxPatience)", ""}}, byDropInTests,
+		[]edit{{"internal/round/nodes.go", " && !silentFor(limit)", ""}}, byDropInTests,
+	},
+	{
+		"stall ignores hard limit", "calls that wait behind another goroutine wait for 3 s despite WithTimeoutFactor",
+		[]edit{{"wait.go", "m.patience(node.MaxPatience)", "node.MaxPatience"}}, byDropInTests,
 	},
 	{
 		"Extend undoes Unlock", "an Extend that overlaps Unlock makes the lock valid for longer",
