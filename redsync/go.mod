@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/go-redsync/redsync/v4 v4.11.0
-	github.com/redlatch/redlatch v0.0.0-20261230003604-0b0f728cff19
+	github.com/redlatch/redlatch v0.0.0-20261230072312-ce2c0c9eddbe
 )
 
 require github.com/gomodule/redigo v1.9.3

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/go-redis/v9 v9.0.0
-	github.com/redlatch/redlatch v0.0.0-20261230003604-0b0f728cff19
+	github.com/redlatch/redlatch v0.0.0-20261230072312-ce2c0c9eddbe
 )
 
 require (

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20261230003604-0b0f728cff19
+	github.com/redlatch/redlatch v0.0.0-20261230072312-ce2c0c9eddbe
 )
 
 require golang.org/x/sys v0.31.0 // indirect
