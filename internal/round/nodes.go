@@ -42,7 +42,7 @@ func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive 
 	return slow, unresponsive
 }
 
-// Stalled reports whether the quorum needs a node that whose silence is between the two given lengths.
+// Stalled reports whether the quorum needs a node whose silence is between the two given lengths.
 func (ns *Nodes) Stalled(now time.Time, atLeast, limit time.Duration) bool {
 	silentFor := func(d time.Duration) bool {
 		_, silent := ns.slow(now, d)
