@@ -35,8 +35,8 @@ import (
 //
 // Commands in the background, such as pending releases, carry a copy of the context values that the Redis client was
 // seen to read. The copy has its own strings, but the data behind a pointer, a slice or a map must not change after the
-// call. If a call ends before the client's first answer, the copy might lack a value such as a tenant, so the command
-// is dropped. Only a command that is already inside the client can miss a value in that case.
+// call. If a hook stops the client's very first command, the copy can lack a value such as a tenant: see the limits in
+// docs/reference.md.
 type Locker struct {
 	*servers          // shared with the Lockers that Locker.With returns
 	defaults settings // the settings of new locks

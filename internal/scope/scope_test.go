@@ -20,8 +20,8 @@ func TestOnlyValuesThatWereReadCount(t *testing.T) {
 	defer cancel()
 	derived.Value(tenant)
 	derived.Value(tenant)
-	if k.Len() != 1 {
-		t.Fatalf("got %d keys, want 1", k.Len())
+	if len(k.all()) != 1 {
+		t.Fatalf("got %d keys, want 1", len(k.all()))
 	}
 	of := func(name string, request int) Scope {
 		return k.Of(context.WithValue(context.WithValue(t.Context(), tenant, name), unread, request))
@@ -53,7 +53,7 @@ func TestTooManyKeys(t *testing.T) {
 		k.Watch(t.Context()).Value(i)
 	}
 	s := k.Of(context.WithValue(t.Context(), key(9), "a"))
-	if k.Len() > maxKeys+1 || s == k.Of(t.Context()) || s.Context().Value(key(9)) != "a" {
-		t.Errorf("got %d keys and the scope %v, want a bounded number, and a scope with the recorded values", k.Len(), s)
+	if len(k.all()) > maxKeys+1 || s == k.Of(t.Context()) || s.Context().Value(key(9)) != "a" {
+		t.Errorf("got %d keys and the scope %v, want a bounded number, and a scope with the recorded values", len(k.all()), s)
 	}
 }

@@ -287,22 +287,29 @@ func TestHooksOfDoAllDoNotReadTheContextAfterTheCall(t *testing.T) {
 	})
 }
 
-// Behind a wrapper, a driver cannot tell that a circuit breaker has kept the first acquire from the hook for tenants.
-func TestReleaseWithoutTenantIsDropped(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
+// A circuit breaker keeps the client's first commands from the hook for tenants. A later release would lack the tenant, and
+// could delete another lock with the same value.
+func TestGeneratedValueIsNotReleasedWithoutTenant(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		var closed atomic.Bool
-		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-			if !closed.Load() {
-				return pool.Answer{}, errors.New("the circuit breaker is open")
-			}
-			if ctx.Value(tenantKey{}) == nil {
-				w.Errorf("%v has no tenant", req.Op)
-			}
-			return w.Nodes[0].Ask(ctx, req)
-		}))
+		var pools []pool.Pool
+		for _, node := range w.Nodes {
+			pools = append(pools, locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+				if !closed.Load() {
+					return pool.Answer{}, errors.New("the circuit breaker is open")
+				}
+				if ctx.Value(tenantKey{}) == nil {
+					w.Errorf("%v has no tenant", req.Op)
+				}
+				return node.Ask(ctx, req)
+			}))
+		}
+		l := redlatch.New(pools...).With(locktest.WithOneValue())
 		w.WantErr(l.NewMutex(locktest.Name).TryLock(ofTenant("a")), redlatch.ErrNoQuorum)
+		synctest.Wait()
 		closed.Store(true)
 		w.Must(l.NewMutex(locktest.Name).TryLock(ofTenant("b")))
+		time.Sleep(2 * time.Second)
 	})
 }
 

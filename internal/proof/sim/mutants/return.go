@@ -19,8 +19,8 @@ var returnMutants = []mutant{
 		[]edit{{"internal/scope/call.go", "c.clients.Of(c.caller).Context(), nil", "context.Background(), nil"}}, 1000,
 	},
 	{
-		"release without tenant", "a release is sent although the client's hooks have not read the tenant during the call",
-		[]edit{{"internal/node/pending.go", "if !r.safe &&", "if false &&"}}, byRootTests,
+		"release without tenant", "the release of a generated value outlasts its call, and can reach another tenant's key",
+		[]edit{{"internal/round/nodes.go", "return q.Recurs && q.Op == pool.Release", "return false"}}, byRootTests,
 	},
 	{
 		"leave not owed", "a client stays in the permits' wait queue of a slow server",
