@@ -23,7 +23,7 @@ HEAVY := TestTemporaryRefusal TestSaturatedPermits TestErrorsAndLogsKeepText Tes
 	TestRenewalsOnDistantServers TestScenarios TestSeedsReplay TestErrorsOfTheModel TestWriterBesideBusyReaders \
 	TestSim TestListingHidesSecrets TestListingShowsOrdinaryOwners TestWaitingUnderRandomFaults \
 	TestOverloadedLockFinishesRequests TestHoldTimesCountFromTheLastLock TestLockFinishesRequestsIfCallersHangUp
-HEAVY_PACKAGES := $(addprefix ./internal/,line node owner renewer proof/behavior proof/model proof/sim)
+HEAVY_PACKAGES := $(addprefix ./internal/,lock/line lock/node lock/renewer owner proof/behavior proof/model proof/sim)
 heavy = '^($(subst $() ,|,$(HEAVY)))$$'
 
 # All other packages whose tests need only Go. The tests of the measuring tools, and those that need SQL databases or

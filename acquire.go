@@ -3,9 +3,9 @@ package redlatch
 import (
 	"context"
 
-	"github.com/redlatch/redlatch/internal/line"
-	"github.com/redlatch/redlatch/internal/machine"
-	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/lock/line"
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )

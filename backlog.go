@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/renewer"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/renewer"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )

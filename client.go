@@ -3,11 +3,11 @@ package redlatch
 import (
 	"time"
 
-	"github.com/redlatch/redlatch/internal/guard"
-	"github.com/redlatch/redlatch/internal/line"
-	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/registry"
+	"github.com/redlatch/redlatch/internal/lock/line"
+	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/shared"
+	"github.com/redlatch/redlatch/internal/survey/guard"
+	"github.com/redlatch/redlatch/internal/survey/registry"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/machine"
-	"github.com/redlatch/redlatch/internal/renewer"
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/renewer"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/redlatch/redlatch/internal/config"
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/renewer"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/internal/renewer"
-	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )

@@ -4,12 +4,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/line"
-	"github.com/redlatch/redlatch/internal/machine"
-	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/lock/line"
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/renewer"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/internal/renewer"
-	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
-	"github.com/redlatch/redlatch/internal/round"
 	"github.com/redlatch/redlatch/pool"
 )
 

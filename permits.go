@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/redlatch/redlatch/internal/line"
+	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/pool"
 )
 

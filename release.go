@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"

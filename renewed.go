@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/machine"
-	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/renewer"
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/renewer"
 	"github.com/redlatch/redlatch/pool"
 )
 

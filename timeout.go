@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/round"
 )
 
 // timeout returns the node timeout: how long a call waits for a node that the quorum can do without.

@@ -6,9 +6,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/line"
-	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/round"
+	"github.com/redlatch/redlatch/internal/lock/line"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 )
 

@@ -24,8 +24,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/internal/registry"
 	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/internal/survey/registry"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )

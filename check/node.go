@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/display"
+	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/internal/node"
 	"github.com/redlatch/redlatch/pool"
 )
 

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/lock/machine"
 )
 
 // Of returns the internals of a *redlatch.Mutex. Package redlatch sets this variable, because package dropin cannot

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/node"
-	"github.com/redlatch/redlatch/internal/tasks"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/pool"
 )
 

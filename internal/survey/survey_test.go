@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/tasks"
+	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/quorum"
 )
 

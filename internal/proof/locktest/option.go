@@ -6,7 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/machine"
+	"github.com/redlatch/redlatch/internal/lock/machine"
 )
 
 // Redsync returns an option that calls the given function to change the mutex's redsync compatibility settings.

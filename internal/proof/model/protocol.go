@@ -46,9 +46,9 @@ var protocol = []rule{
 
 	// A message of a client arrives at a node.
 	{"{node} grants the lock to {client}", "pool/scripts/vote.lua", (*step).grant},
-	{"{client} takes the fencing token of {node}, and sends it to the other nodes", "internal/round/fence.go RaiseFence", (*step).takeToken},
+	{"{client} takes the fencing token of {node}, and sends it to the other nodes", "internal/lock/round/fence.go RaiseFence", (*step).takeToken},
 	{"{node} extends the lock of {client}", "pool/scripts/extend.lua", (*step).extend},
-	{"{node} lacks the key of {client}, which sets it again", "internal/round/lane.go restore", (*step).restore},
+	{"{node} lacks the key of {client}, which sets it again", "internal/lock/round/lane.go restore", (*step).restore},
 	{"{node} retains the lock for {client}", "pool/scripts/retain.lua", (*step).retain},
 	{"{node} receives the release of {client}", "pool/scripts/release.lua", (*step).release},
 	{"{node} receives the release of its key, and reserves the lock for {client}", "pool/scripts/handover.lua", (*step).handOver},

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"github.com/redlatch/redlatch/internal/node"
+	"github.com/redlatch/redlatch/internal/lock/node"
 )
 
 // limitTimeouts applies the timeouts of a URL to o. If o already has one of these timeouts, the shorter one remains.

@@ -8,15 +8,15 @@ var clientMutants = []mutant{
 	},
 	{
 		"release without values", "a pending release lacks the context values of its caller",
-		[]edit{{"internal/node/pending.go", "n.send(r.ctx, &req)", "n.send(context.Background(), &req)"}}, 1000,
+		[]edit{{"internal/lock/node/pending.go", "n.send(r.ctx, &req)", "n.send(context.Background(), &req)"}}, 1000,
 	},
 	{
 		"renewal without values", "a renewal lacks the context values of the holder",
-		[]edit{{"internal/renewer/renewal.go", "r.lease.Extend(ctx, start", "r.lease.Extend(context.Background(), start"}}, 1000,
+		[]edit{{"internal/lock/renewer/renewal.go", "r.lease.Extend(ctx, start", "r.lease.Extend(context.Background(), start"}}, 1000,
 	},
 	{
 		"Listen without values", "the subscription lacks the context values of a caller",
-		[]edit{{"internal/line/subscription.go", "once, cancel := context.WithCancel(ctx)", "once, cancel := context.WithCancel(context.Background())\n\t\tcontext.AfterFunc(ctx, cancel)"}}, 1000,
+		[]edit{{"internal/lock/line/subscription.go", "once, cancel := context.WithCancel(ctx)", "once, cancel := context.WithCancel(context.Background())\n\t\tcontext.AfterFunc(ctx, cancel)"}}, 1000,
 	},
 	{
 		"Register without values", "a registration lacks the context values of a caller",
@@ -24,10 +24,10 @@ var clientMutants = []mutant{
 	},
 	{
 		"Guard without values", "the Locker asks the restart guard without the context values that the client reads",
-		[]edit{{"internal/guard/guard.go", "u.Scope.Context()", "context.Background()"}}, 5000,
+		[]edit{{"internal/survey/guard/guard.go", "u.Scope.Context()", "context.Background()"}}, 5000,
 	},
 	{
 		"renewal keeps its turn", "a renewal does not pass its connection to the next renewal",
-		[]edit{{"internal/renewer/renewal.go", "\tr.group.Gate.Leave(turn, err == nil)\n", ""}}, 5000,
+		[]edit{{"internal/lock/renewer/renewal.go", "\tr.group.Gate.Leave(turn, err == nil)\n", ""}}, 5000,
 	},
 }

@@ -20,15 +20,15 @@ var dropInMutants = []mutant{
 	},
 	{
 		"revived key counts late", "after Until, Extend counts an old key despite the restart guard",
-		[]edit{{"internal/round/lane.go", "err != nil || a.State == pool.Absent {", "err != nil {"}}, byLineTests,
+		[]edit{{"internal/lock/round/lane.go", "err != nil || a.State == pool.Absent {", "err != nil {"}}, byLineTests,
 	},
 	{
 		"stall uses up tries", "calls that wait behind another goroutine give up during a short stall",
-		[]edit{{"internal/line/tries.go", "w.tries.due = now.Add(stallStep)", ""}}, byDropInTests,
+		[]edit{{"internal/lock/line/tries.go", "w.tries.due = now.Add(stallStep)", ""}}, byDropInTests,
 	},
 	{
 		"hang stops tries", "calls that wait behind another goroutine do not give up on a hung server",
-		[]edit{{"internal/round/nodes.go", " && !silentFor(limit)", ""}}, byDropInTests,
+		[]edit{{"internal/lock/round/nodes.go", " && !silentFor(limit)", ""}}, byDropInTests,
 	},
 	{
 		"stall ignores hard limit", "calls that wait behind another goroutine wait for 3 s despite WithTimeoutFactor",

@@ -5,9 +5,9 @@ var failoverMutants = []mutant{
 	{
 		"release on successor", "a client that notices a failover repeats its latest confirmed release on the new master",
 		[]edit{
-			{"internal/node/node.go", "\thealth health\n", "\thealth health\n\tRepeat atomic.Pointer[func()]\n"},
-			{"internal/node/node.go", "n.Await(ctx, *req)\n", "n.Await(ctx, *req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\trepeat := func() { n.Release(ctx, Pending{Request: req.Request}, Once, 0) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
-			{"internal/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
+			{"internal/lock/node/node.go", "\thealth health\n", "\thealth health\n\tRepeat atomic.Pointer[func()]\n"},
+			{"internal/lock/node/node.go", "n.Await(ctx, *req)\n", "n.Await(ctx, *req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\trepeat := func() { n.Release(ctx, Pending{Request: req.Request}, Once, 0) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
+			{"internal/lock/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
 		}, 10000,
 	},
 	{
@@ -16,7 +16,7 @@ var failoverMutants = []mutant{
 	},
 	{
 		"retry never final", "a release is repeated after the node has confirmed it in the background",
-		[]edit{{"internal/node/pending.go", "case r.final && err == nil && a.State == pool.Yes:", "case false:"}}, 20000,
+		[]edit{{"internal/lock/node/pending.go", "case r.final && err == nil && a.State == pool.Yes:", "case false:"}}, 20000,
 	},
 	{
 		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",

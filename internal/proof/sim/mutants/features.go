@@ -17,7 +17,7 @@ var featureMutants = []mutant{
 	},
 	{
 		"takeover sets the key", "a takeover with a fencing token acquires a lock that has expired meanwhile",
-		[]edit{{"internal/round/takeover.go", "pool.Acquire, true, true", "pool.Acquire, true, false"}}, byRootTests,
+		[]edit{{"internal/lock/round/takeover.go", "pool.Acquire, true, true", "pool.Acquire, true, false"}}, byRootTests,
 	},
 	{
 		"Detach keeps the value", "a late renewal of the old holder shortens the lock of the new holder",

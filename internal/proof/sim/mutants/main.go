@@ -95,17 +95,17 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	case byReaderTests:
 		return findInTests(root, overlay, "Reader|Marker", "./integration/scripts")
 	case byLineTests:
-		return findInTests(root, overlay, "^Test", "./internal/line")
+		return findInTests(root, overlay, "^Test", "./internal/lock/line")
 	case byPoolTests:
 		return findInTests(root, overlay, "^Test", "./pool")
 	case byRoundTests:
-		return findInTests(root, overlay, "^Test", "./internal/round")
+		return findInTests(root, overlay, "^Test", "./internal/lock/round")
 	case byRootTests:
 		return findInTests(root, overlay, "^Test", ".", "./internal/proof/behavior")
 	case byDropInTests:
 		return findInTests(root, overlay, "^Test", "./redsync")
 	case byNodeTests:
-		return findInTests(root, overlay, "^Test", "./internal/node")
+		return findInTests(root, overlay, "^Test", "./internal/lock/node")
 	}
 	program := filepath.Join(dir, "sim.test")
 	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./internal/proof/sim")

@@ -43,11 +43,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"wall clock alone", "Until follows only the wall clock",
-		[]edit{{"internal/machine/deadline.go", "Deadline{at: t}", "Deadline{at: t.Round(0)}"}}, 20000,
+		[]edit{{"internal/lock/machine/deadline.go", "Deadline{at: t}", "Deadline{at: t.Round(0)}"}}, 20000,
 	},
 	{
 		"monotonic clock alone", "Until follows only the monotonic clock, which stops while a machine is suspended",
-		[]edit{{"internal/machine/deadline.go", "!now.Before(d.at) || !now.Round(0).Before(d.at)", "!now.Before(d.at)"}}, 20000,
+		[]edit{{"internal/lock/machine/deadline.go", "!now.Before(d.at) || !now.Round(0).Before(d.at)", "!now.Before(d.at)"}}, 20000,
 	},
 	{
 		"release by DEL", "a release deletes the key even if another client owns it",
@@ -59,34 +59,34 @@ var lockMutants = []mutant{
 	},
 	{
 		"commands out of order", "a command does not wait for earlier commands to the same node",
-		[]edit{{"internal/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i, true)\n"}}, 1000,
+		[]edit{{"internal/lock/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i, true)\n"}}, 1000,
 	},
 	{
 		"no release after cancel", "a failed acquire is not released if the caller's context has ended",
-		[]edit{{"internal/round/abort.go", "q.Reused, q.HandOver, q.Again = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again = c.Reused"}}, 1000,
+		[]edit{{"internal/lock/round/abort.go", "q.Reused, q.HandOver, q.Again = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again = c.Reused"}}, 1000,
 	},
 	{
 		"release only after yes", "a failed acquire is released only on the nodes that have granted it",
-		[]edit{{"internal/round/ledger.go", "case l.key == looming:\n\t\treturn owedIfLooming(l, q, r, soon)", "case l.key == looming:\n\t\treturn debt{}"}}, 10000,
+		[]edit{{"internal/lock/round/ledger.go", "case l.key == looming:\n\t\treturn owedIfLooming(l, q, r, soon)", "case l.key == looming:\n\t\treturn debt{}"}}, 10000,
 	},
 	{
 		"lost reply is a no", "a node whose reply was lost counts as one that has refused, and receives no release",
-		[]edit{{"internal/round/ledger.go", "case node.NoEffect(err):", "case err != nil:"}}, 10000,
+		[]edit{{"internal/lock/round/ledger.go", "case node.NoEffect(err):", "case err != nil:"}}, 10000,
 	},
 	{
 		"release not retried", "a release without an answer is not retried",
-		[]edit{{"internal/round/ledger.go", "return unconfirmed", "return deleted"}}, 10000,
+		[]edit{{"internal/lock/round/ledger.go", "return unconfirmed", "return deleted"}}, 10000,
 	},
 	{
 		"late vote", "a node's vote counts even if it arrives after the node timeout",
 		[]edit{
 			{"quorum/quorum.go", "case v.Yes.Has(i) || v.No.Has(i):", "case v.Yes.Has(i):\n\tcase yes && v.No.Has(i):\n\t\tv.No &^= 1 << i\n\t\tv.Yes = v.Yes.With(i)\n\tcase v.No.Has(i):"},
-			{"internal/round/round.go", "for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {", "for {"},
+			{"internal/lock/round/round.go", "for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {", "for {"},
 		}, 20000,
 	},
 	{
 		"repair is a vote", "a node whose key Extend has restored counts as one that still had it",
-		[]edit{{"internal/round/lane.go", "&& r.q.Restore &&", "&&"}}, 10000,
+		[]edit{{"internal/lock/round/lane.go", "&& r.q.Restore &&", "&&"}}, 10000,
 	},
 	{
 		"Extend creates a key", "Extend sets a key that no longer exists",
@@ -98,19 +98,19 @@ var lockMutants = []mutant{
 	},
 	{
 		"Unlock without a key", "Unlock returns nil although the key no longer existed",
-		[]edit{{"internal/round/account.go", "a.State != pool.Yes && a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
+		[]edit{{"internal/lock/round/account.go", "a.State != pool.Yes && a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
 	},
 	{
 		"waits for all nodes", "a call waits for the answers of all nodes, not of a quorum",
-		[]edit{{"internal/round/round.go", "for r.undecided(t) && !t.Ended {", "for !t.complete() && !t.Ended {"}}, 1000,
+		[]edit{{"internal/lock/round/round.go", "for r.undecided(t) && !t.Ended {", "for !t.complete() && !t.Ended {"}}, 1000,
 	},
 	{
 		"no node timeout", "a call waits for a node for much longer than the node timeout",
-		[]edit{{"internal/round/round.go", "time.NewTimer(q.firstWait())", "time.NewTimer(100 * q.Timeout)"}}, 10000,
+		[]edit{{"internal/lock/round/round.go", "time.NewTimer(q.firstWait())", "time.NewTimer(100 * q.Timeout)"}}, 10000,
 	},
 	{
 		"asks only a majority", "Lock asks only a bare majority of the nodes",
-		[]edit{{"internal/round/round.go", "if some.Has(i) {", "if k > len(ns.All)/2 && r.q.Op == pool.Acquire {\n\t\t\terr = errSlow\n\t\t} else if some.Has(i) {"}}, 1000,
+		[]edit{{"internal/lock/round/round.go", "if some.Has(i) {", "if k > len(ns.All)/2 && r.q.Op == pool.Acquire {\n\t\t\terr = errSlow\n\t\t} else if some.Has(i) {"}}, 1000,
 	},
 	{
 		"Lock needs all nodes", "Lock fails if any node fails, although a quorum has granted the lock",
@@ -122,7 +122,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"node never asked again", "a node that did not answer once never receives a request again",
-		[]edit{{"internal/node/probe.go", "n.hear(err)", ""}}, 10000,
+		[]edit{{"internal/lock/node/probe.go", "n.hear(err)", ""}}, 10000,
 	},
 	{
 		"own key after resend", "an acquire that was sent twice counts as refused if the second one finds the client's own key",
@@ -130,26 +130,26 @@ var lockMutants = []mutant{
 	},
 	{
 		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",
-		[]edit{{"internal/node/pending.go", "if r.times > Once {\n\t\t\tr.until", "if false {\n\t\t\tr.until"}}, 20000,
+		[]edit{{"internal/lock/node/pending.go", "if r.times > Once {\n\t\t\tr.until", "if false {\n\t\t\tr.until"}}, 20000,
 	},
 	{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
 		[]edit{
-			{"internal/line/queued.go", "c := k.claim\n\tk.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tk.lock.ReportWait(ctx, nil)\n\t\treturn nil\n\t}\n\tc := k.claim\n\tk.listen("},
+			{"internal/lock/line/queued.go", "c := k.claim\n\tk.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tk.lock.ReportWait(ctx, nil)\n\t\treturn nil\n\t}\n\tc := k.claim\n\tk.listen("},
 			{"wait.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
 		}, 1000,
 	},
 	{
 		"no polling", "the first client in a wait queue asks the nodes only after a notification, or when the key must have expired",
-		[]edit{{"internal/line/queued.go", "!k.view.skipsTry(k.CustomDelays)}", "k.view.place == 0}"}}, 10000,
+		[]edit{{"internal/lock/line/queued.go", "!k.view.skipsTry(k.CustomDelays)}", "k.view.place == 0}"}}, 10000,
 	},
 	{
 		"stays in the queue", "a client that stops waiting remains in the nodes' wait queues",
-		[]edit{{"internal/round/abort.go", "handOver || ns.Direct, true", "handOver || ns.Direct, false"}}, 1000,
+		[]edit{{"internal/lock/round/abort.go", "handOver || ns.Direct, true", "handOver || ns.Direct, false"}}, 1000,
 	},
 	{
 		"votes not released", "after a split vote, no client releases its votes",
-		[]edit{{"internal/line/split.go", "case readerSplit, standing == leads && k.splits < maxSplits:", "case true:"}}, 10000,
+		[]edit{{"internal/lock/line/split.go", "case readerSplit, standing == leads && k.splits < maxSplits:", "case true:"}}, 10000,
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
@@ -157,11 +157,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"late timer", "the timer that cancels the function's context starts when the reply arrives, and runs for the whole expiry",
-		[]edit{{"internal/renewer/renewal.go", "left := r.left(r.deadline().Time())\n", "left := r.lease.Term().Expiry\n"}}, 20000,
+		[]edit{{"internal/lock/renewer/renewal.go", "left := r.left(r.deadline().Time())\n", "left := r.lease.Term().Expiry\n"}}, 20000,
 	},
 	{
 		"wall clock ignored", "the function's context is not cancelled if the wall clock has jumped ahead of the monotonic clock",
-		[]edit{{"internal/renewer/renewer.go", "if r.clocksLeapt() {", "if false {"}}, 20000,
+		[]edit{{"internal/lock/renewer/renewer.go", "if r.clocksLeapt() {", "if false {"}}, 20000,
 	},
 	{
 		"Err ignores the clocks", "after a pause, the Err method of the function's context does not check the clocks",
@@ -177,7 +177,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no WithMaxHold", "Do ignores WithMaxHold",
-		[]edit{{"internal/renewer/renewal.go", "w.MaxHold > 0", "false"}}, 10000,
+		[]edit{{"internal/lock/renewer/renewal.go", "w.MaxHold > 0", "false"}}, 10000,
 	},
 	{
 		"no release after panic", "Do does not release the lock if the function panics",
@@ -197,19 +197,19 @@ var lockMutants = []mutant{
 	},
 	{
 		"fence without key", "a node that no longer has the key counts as one that has learned the fencing token",
-		[]edit{{"internal/round/fence.go", "Yes: raised.Votes.Yes | upToDate, No", "Yes: raised.Votes.Yes | raised.Absent | raised.Other | upToDate, No"}}, 50000,
+		[]edit{{"internal/lock/round/fence.go", "Yes: raised.Votes.Yes | upToDate, No", "Yes: raised.Votes.Yes | raised.Absent | raised.Other | upToDate, No"}}, 50000,
 	},
 	{
 		"fence needs all nodes", "Lock fails if one node does not confirm the fencing token, although other nodes would",
-		[]edit{{"internal/round/fence.go", "behind = behind.With(i)\n\t\t\t\tsecond.sendToSkipped(i, &raised)", "_ = second.sendToSkipped"}}, 20000,
+		[]edit{{"internal/lock/round/fence.go", "behind = behind.With(i)\n\t\t\t\tsecond.sendToSkipped(i, &raised)", "_ = second.sendToSkipped"}}, 20000,
 	},
 	{
 		"fence of first node", "the fencing token is that of the first node, not the greatest one",
-		[]edit{{"internal/round/tally.go", "highest = max(highest, t.fences[i])", "if highest == 0 {\n\t\t\thighest = t.fences[i]\n\t\t}"}}, 10000,
+		[]edit{{"internal/lock/round/tally.go", "highest = max(highest, t.fences[i])", "if highest == 0 {\n\t\t\thighest = t.fences[i]\n\t\t}"}}, 10000,
 	},
 	{
 		"repair without guard", "Extend restores a key without the restart guard",
-		[]edit{{"internal/round/lane.go", "pool.Acquire, q.RestoreGuard, false", "pool.Acquire, 0, false"}}, 50000,
+		[]edit{{"internal/lock/round/lane.go", "pool.Acquire, q.RestoreGuard, false", "pool.Acquire, 0, false"}}, 50000,
 	},
 	{
 		"function without a lock", "Do runs the function to its end although another goroutine has unlocked the Mutex before the function began",
@@ -217,7 +217,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
-		[]edit{{"internal/line/queued.go", "q := k.lock.Request(pool.Acquire)\n", "q := k.lock.Request(pool.Acquire)\n\tq.Guard = 0\n"}}, 20000,
+		[]edit{{"internal/lock/line/queued.go", "q := k.lock.Request(pool.Acquire)\n", "q := k.lock.Request(pool.Acquire)\n\tq.Guard = 0\n"}}, 20000,
 	},
 	{
 		"retained by a minority", "Do returns nil if any node retains the lock",
@@ -248,13 +248,13 @@ var lockMutants = []mutant{
 		[]edit{
 			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := h.ctx.locks[0]\n\t\tk.renewal.DropWork(errReleased)\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{duration: k.lease.remainingMinHold()})"},
 			{"release.go", "r.Finish(errReleased)", "if r.HasWork() {\n\t\t\tr.Finish(errReleased)\n\t\t}"},
-			{"internal/renewer/renewal.go", "// Finish stops", "func (r *Renewal) DropWork(cause error) { r.cancel(cause); r.cancel = nil }\n\nfunc (r *Renewal) HasWork() bool { return r.cancel != nil }\n\n// Finish stops"},
+			{"internal/lock/renewer/renewal.go", "// Finish stops", "func (r *Renewal) DropWork(cause error) { r.cancel(cause); r.cancel = nil }\n\nfunc (r *Renewal) HasWork() bool { return r.cancel != nil }\n\n// Finish stops"},
 			{"extend.go", "!held:\n\t\treturn", "!held && old.IsZero():\n\t\treturn"},
 		}, 10000,
 	},
 	{
 		"no retry after split vote", "clients that do not wait fail after a split vote, so that none acquires the lock",
-		[]edit{{"internal/line/split.go", "if o.Ended || o.Verdict != quorum.Lost ||", "if true ||"}}, 20000,
+		[]edit{{"internal/lock/line/split.go", "if o.Ended || o.Verdict != quorum.Lost ||", "if true ||"}}, 20000,
 	},
 	{
 		"error of reacquire ignored", "the drop-in's Extend returns nil although it could not acquire an expired lock again",

@@ -1,15 +1,15 @@
 package main
 
 const (
-	overloadFile = "internal/line/overload.go"
-	seatsFile    = "internal/line/seats.go"
+	overloadFile = "internal/lock/line/overload.go"
+	seatsFile    = "internal/lock/line/seats.go"
 )
 
 // overloadMutants contains bugs that show when more calls want a lock than it can serve.
 var overloadMutants = []mutant{
 	{
 		"miss in the queue unseen", "a call whose deadline passes while it waits does not count as a miss",
-		[]edit{{"internal/line/waiter.go", "case !w.waited, w.won:", "case true:"}}, byLineTests,
+		[]edit{{"internal/lock/line/waiter.go", "case !w.waited, w.won:", "case true:"}}, byLineTests,
 	},
 	{
 		"miss at work unseen", "calls acquire the lock just before their deadlines, and none finishes",
@@ -33,7 +33,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"hang-ups are no misses", "an overloaded lock finishes no request if callers hang up",
-		[]edit{{"internal/line/span.go", "o.hangUp == 0", "true"}}, byLineTests,
+		[]edit{{"internal/lock/line/span.go", "o.hangUp == 0", "true"}}, byLineTests,
 	},
 	{
 		"any cancellation is a miss", "calls lose their order because the program cancels each context before the release",
@@ -41,7 +41,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"all callers may hang up", "calls that cannot be cancelled lose their order",
-		[]edit{{"internal/line/span.go", "s.done == nil || ", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/span.go", "s.done == nil || ", ""}}, byLineTests,
 	},
 	{
 		"patient calls starve", "fresh calls of the same process always come first",
@@ -61,7 +61,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"group never served", "pressed calls always pass the patient calls of other processes",
-		[]edit{{"internal/line/queue.go", "q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/queue.go", "q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())", ""}}, byLineTests,
 	},
 	{
 		"patient calls not stood in", "a patient call behind a pressed one is overtaken by later calls of other processes",
@@ -85,18 +85,18 @@ var overloadMutants = []mutant{
 	},
 	{
 		"traced calls join", "each goroutine with context values of its own joins the queue for permits, and leaves it again",
-		[]edit{{"internal/line/permitask.go", "\t\tk.readHead(ctx)\n", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/permitask.go", "\t\tk.readHead(ctx)\n", ""}}, byLineTests,
 	},
 	{
 		"traced calls wait alone", "each goroutine of a burst with context values of its own keeps asking the nodes",
-		[]edit{{"internal/line/permitask.go", `k.head != "" || ctx.Err() != nil`, "true"}}, byLineTests,
+		[]edit{{"internal/lock/line/permitask.go", `k.head != "" || ctx.Err() != nil`, "true"}}, byLineTests,
 	},
 	{
 		"last tries join", "each goroutine joins the queue for permits when its maximum wait ends",
-		[]edit{{"internal/line/permitask.go", "if k.turn.refused {", "if false {"}}, byLineTests,
+		[]edit{{"internal/lock/line/permitask.go", "if k.turn.refused {", "if false {"}}, byLineTests,
 	},
 	{
 		"scan ends early", "a call does not find a free permit beyond the first request of a scan",
-		[]edit{{"internal/line/permitask.go", "left > 0; left -= p.Count", "left > 0; left = 0"}}, byLineTests,
+		[]edit{{"internal/lock/line/permitask.go", "left > 0; left -= p.Count", "left > 0; left = 0"}}, byLineTests,
 	},
 }

@@ -4,7 +4,7 @@ package main
 var patienceMutants = []mutant{
 	{
 		"impatient renewal", "a renewal ends after the node timeout",
-		[]edit{{"internal/renewer/renewal.go", "r.lease.Extend(ctx, start, patience)", "r.lease.Extend(ctx, start, 0)"}}, 5000,
+		[]edit{{"internal/lock/renewer/renewal.go", "r.lease.Extend(ctx, start, patience)", "r.lease.Extend(ctx, start, 0)"}}, 5000,
 	},
 	{
 		"renewal ends like a call", "a renewal ends after 3 s, although the lock is still valid",
@@ -27,7 +27,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
-		[]edit{{"internal/round/lane.go", "if !r.insists.Load() {", "if true {"}}, 20000,
+		[]edit{{"internal/lock/round/lane.go", "if !r.insists.Load() {", "if true {"}}, 20000,
 	},
 	{
 		"late renewal counts", "the answer to a renewal or an Extend counts although the lock has expired meanwhile",
@@ -40,15 +40,15 @@ var patienceMutants = []mutant{
 		"Until from second copy", "after a repeated acquire, Until counts from the second copy",
 		[]edit{
 			{"pool/answer.go", "\tResent bool\n", "\tResent bool\n\tDelay time.Duration\n"},
-			{"internal/node/exchange.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
-			{"internal/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
-			{"internal/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
+			{"internal/lock/node/exchange.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
+			{"internal/lock/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
+			{"internal/lock/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
 			{"acquire.go", "\to.Elapsed = now", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to.Elapsed = now"},
 		}, 5000,
 	},
 	{
 		"copy refused by own key", "a repeated acquire counts as refused if it finds the key of the first copy",
-		[]edit{{"internal/node/exchange.go", "r.State == pool.Yes || e.copies == 1:", "true:"}}, byNodeTests,
+		[]edit{{"internal/lock/node/exchange.go", "r.State == pool.Yes || e.copies == 1:", "true:"}}, byNodeTests,
 	},
 	{
 		"copy unaware of the first", "a pool does not take the key of the first copy for the key of a repeated acquire",
@@ -60,27 +60,27 @@ var patienceMutants = []mutant{
 	},
 	{
 		"stray not released", "an overtaken acquire sets the key again after the release, and the client leaves that key",
-		[]edit{{"internal/round/account.go", "if anew {", "if false {"}}, 10000,
+		[]edit{{"internal/lock/round/account.go", "if anew {", "if false {"}}, 10000,
 	},
 	{
 		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
-		[]edit{{"internal/round/ledger.go", "(r == deleted || l.key == overtaken)", "r == deleted"}}, 5000,
+		[]edit{{"internal/lock/round/ledger.go", "(r == deleted || l.key == overtaken)", "r == deleted"}}, 5000,
 	},
 	{
 		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",
-		[]edit{{"internal/node/request.go", "hurried := n.crowded(", "hurried := false && n.crowded("}}, 2000,
+		[]edit{{"internal/lock/node/request.go", "hurried := n.crowded(", "hurried := false && n.crowded("}}, 2000,
 	},
 	{
 		"idle connections not tried", "a call gives up, although only the client's idle connections are dead",
-		[]edit{{"internal/node/probe.go", "idle = n.idle(underWay)", "idle = 0"}}, 5000,
+		[]edit{{"internal/lock/node/probe.go", "idle = n.idle(underWay)", "idle = 0"}}, 5000,
 	},
 	{
 		"released before it is sent", "the client library sends an abandoned acquire after its last release",
-		[]edit{{"internal/node/pending.go", "return !early", "return true"}}, byNodeTests,
+		[]edit{{"internal/lock/node/pending.go", "return !early", "return true"}}, byNodeTests,
 	},
 	{
 		"silence not reported", "a call whose context ends does not name the server that hangs",
-		[]edit{{"internal/node/silence.go", "if length < timeout {", "if true {"}}, byRootTests,
+		[]edit{{"internal/lock/node/silence.go", "if length < timeout {", "if true {"}}, byRootTests,
 	},
 	{
 		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",
@@ -92,11 +92,11 @@ var patienceMutants = []mutant{
 	},
 	{
 		"waits for hung minority", "after a split vote, Lock waits for a minority of hung nodes",
-		[]edit{{"internal/round/need.go", "t.Taken() {\n\t\t\tr.needs.Store(false)", "t.Taken() {"}}, byRoundTests,
+		[]edit{{"internal/lock/round/need.go", "t.Taken() {\n\t\t\tr.needs.Store(false)", "t.Taken() {"}}, byRoundTests,
 	},
 	{
 		"split vote not decided", "after a split vote, the last try does not wait for a slow node",
-		[]edit{{"internal/round/need.go", "if !r.q.Decides || t.Verdict == quorum.Won", "if true || t.Verdict == quorum.Won"}}, byRoundTests,
+		[]edit{{"internal/lock/round/need.go", "if !r.q.Decides || t.Verdict == quorum.Won", "if true || t.Verdict == quorum.Won"}}, byRoundTests,
 	},
 	{
 		"patience for each try", "each try of a Lock waits for 3 s",
@@ -104,7 +104,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"patience without end", "a call waits for a minute",
-		[]edit{{"internal/node/request.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
+		[]edit{{"internal/lock/node/request.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
 	},
 	{
 		"patience after validity", "a call keeps waiting although the lock has expired",
@@ -116,6 +116,6 @@ var patienceMutants = []mutant{
 	},
 	{
 		"resent stray not released", "the client resends an overtaken acquire after the release, and its key remains",
-		[]edit{{"internal/node/exchange.go", `r.Owner == "" && !e.Wait`, `r.Owner == "" && !e.Wait && !r.Resent`}}, byNodeTests,
+		[]edit{{"internal/lock/node/exchange.go", `r.Owner == "" && !e.Wait`, `r.Owner == "" && !e.Wait && !r.Resent`}}, byNodeTests,
 	},
 }

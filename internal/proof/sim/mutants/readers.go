@@ -83,23 +83,23 @@ var readerMutants = []mutant{
 	},
 	{
 		"readers one by one", "the readers of a process enter one after the other",
-		[]edit{{"internal/line/queue.go", "won && p.Readers > 0", "false"}}, byRootTests,
+		[]edit{{"internal/lock/line/queue.go", "won && p.Readers > 0", "false"}}, byRootTests,
 	},
 	{
 		"readers starve the drop-in", "the drop-in takes the marker for a value of redsync, and leaves the queue",
-		[]edit{{"internal/line/share.go", "a.Owner == pool.ReadersMarker", "a.Owner == pool.ReaderSuffix"}}, byRootTests,
+		[]edit{{"internal/lock/line/share.go", "a.Owner == pool.ReadersMarker", "a.Owner == pool.ReaderSuffix"}}, byRootTests,
 	},
 	{
 		"writer yields to readers", "a pressed writer gives up its place while it waits for readers",
-		[]edit{{"internal/line/seats.go", " && !p.behindReaders", ""}}, byRootTests,
+		[]edit{{"internal/lock/line/seats.go", " && !p.behindReaders", ""}}, byRootTests,
 	},
 	{
 		"reader not restored", "a reader cannot regain a node while a writer waits",
-		[]edit{{"internal/round/lane.go", "req.Waited = seniority", ""}}, byRootTests,
+		[]edit{{"internal/lock/round/lane.go", "req.Waited = seniority", ""}}, byRootTests,
 	},
 	{
 		"split reader keeps its rank", "readers keep entering on one node while a writer keeps another one",
-		[]edit{{"internal/line/split.go", "k.yielded = time.Now()", ""}}, byRootTests,
+		[]edit{{"internal/lock/line/split.go", "k.yielded = time.Now()", ""}}, byRootTests,
 	},
 	{
 		"tenants share their readers", "a hook that changes only the lock's key makes two locks use one set",

@@ -20,23 +20,23 @@ var returnMutants = []mutant{
 	},
 	{
 		"release without tenant", "the release of a generated value outlasts its call, and can reach another tenant's key",
-		[]edit{{"internal/round/nodes.go", "return q.Recurs && q.Op == pool.Release", "return false"}}, byRootTests,
+		[]edit{{"internal/lock/round/nodes.go", "return q.Recurs && q.Op == pool.Release", "return false"}}, byRootTests,
 	},
 	{
 		"leave not owed", "a client stays in the permits' wait queue of a slow server",
-		[]edit{{"internal/node/pending.go", "req.Permits.Leave && req.Again", "false"}}, byRootTests,
+		[]edit{{"internal/lock/node/pending.go", "req.Permits.Leave && req.Again", "false"}}, byRootTests,
 	},
 	{
 		"leave not repeated", "a client stays in the permits' wait queue if its request to join arrives last",
-		[]edit{{"internal/node/pending.go", " && a.Permits == nil", ""}}, byRootTests,
+		[]edit{{"internal/lock/node/pending.go", " && a.Permits == nil", ""}}, byRootTests,
 	},
 	{
 		"recurring release retried", "the release of a generated value is retried after its call has returned",
-		[]edit{{"internal/round/account.go", "d.times > 0 && !q.revocable()", "d.times > 0"}}, 2000,
+		[]edit{{"internal/lock/round/account.go", "d.times > 0 && !q.revocable()", "d.times > 0"}}, 2000,
 	},
 	{
 		"recurring release queued", "the release of a generated value leaves its lane after its call has returned",
-		[]edit{{"internal/round/round.go", "defer r.revoke()", ""}}, byRootTests,
+		[]edit{{"internal/lock/round/round.go", "defer r.revoke()", ""}}, byRootTests,
 	},
 	{
 		"given value is unique", "the release of a generated value is retried if the value comes from WithValue",
@@ -48,7 +48,7 @@ var returnMutants = []mutant{
 	},
 	{
 		"settled try released again", "each failed try releases a generated value, although another call may hold the lock with it",
-		[]edit{{"internal/round/account.go", "c.update(i, ledger.settled)", ""}}, byRootTests,
+		[]edit{{"internal/lock/round/account.go", "c.update(i, ledger.settled)", ""}}, byRootTests,
 	},
 	{
 		"name not copied", "a lock follows its caller's string when a framework reuses the bytes",
@@ -68,7 +68,7 @@ var returnMutants = []mutant{
 	},
 	{
 		"no early renewal", "a lock with a bare majority is lost if a server fails in the first third of the expiry",
-		[]edit{{"internal/renewer/renewal.go", "if term.Partial {", "if false {"}}, byRootTests,
+		[]edit{{"internal/lock/renewer/renewal.go", "if term.Partial {", "if false {"}}, byRootTests,
 	},
 	{
 		"panic keeps the key", "the lock stays taken after a hook has panicked on Acquired",

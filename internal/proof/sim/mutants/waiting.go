@@ -18,30 +18,30 @@ var waitingMutants = []mutant{
 	},
 	{
 		"poll never announced", "a polling client starves while other clients take turns",
-		[]edit{{"internal/line/queued.go", "q.Waited >= pool.Overdue", "false"}}, byLineTests,
+		[]edit{{"internal/lock/line/queued.go", "q.Waited >= pool.Overdue", "false"}}, byLineTests,
 	},
 	{
 		"redsync unnoticed", "calls without the settings of the drop-in starve clients of redsync",
-		[]edit{{"internal/line/share.go", "owner.IsRedsync(a.Owner) || ", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/share.go", "owner.IsRedsync(a.Owner) || ", ""}}, byLineTests,
 	},
 	{
 		"witness leaves the queue", "a process that has seen a holder of redsync is starved by those that have not",
-		[]edit{{"internal/line/poll.go", "return s.Shares && l.polled", "return l.polled"}}, byLineTests,
+		[]edit{{"internal/lock/line/poll.go", "return s.Shares && l.polled", "return l.polled"}}, byLineTests,
 	},
 	{
 		"value reused after repeat", "a repeated release of a split vote deletes the key of a later grant with the same value",
-		[]edit{{"internal/round/account.go", "a.Resent || rest.times > 0", "a.Resent"}}, byLineTests,
+		[]edit{{"internal/lock/round/account.go", "a.Resent || rest.times > 0", "a.Resent"}}, byLineTests,
 	},
 	{
 		"value reused after resend", "the first copy of a resent release deletes the key of a later grant with the same value",
-		[]edit{{"internal/round/account.go", "a.Resent || rest.times > 0", "rest.times > 0"}}, byLineTests,
+		[]edit{{"internal/lock/round/account.go", "a.Resent || rest.times > 0", "rest.times > 0"}}, byLineTests,
 	},
 	{
 		"late entry stays", "a request that was overtaken leaves an entry in the wait queue of a single node",
-		[]edit{{"internal/round/ledger.go", "queued && inOrder:", "(queued || inOrder):"}}, byLineTests,
+		[]edit{{"internal/lock/round/ledger.go", "queued && inOrder:", "(queued || inOrder):"}}, byLineTests,
 	},
 	{
 		"release repeated for the queue", "a final release is repeated for as long as the node refuses the wait queue",
-		[]edit{{"internal/node/pending.go", "a.Queued && !r.final", "a.Queued"}}, byLineTests,
+		[]edit{{"internal/lock/node/pending.go", "a.Queued && !r.final", "a.Queued"}}, byLineTests,
 	},
 }

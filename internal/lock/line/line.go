@@ -1,0 +1,157 @@
+// Package line contains the code that waits for locks. Within a process, the goroutines that wait for the same lock
+// form a queue. Only those that have a seat in this queue also join the wait queues on the lock servers, which are called
+// nodes. A plain lock has one seat, and a lock with permits has at most one for each permit. Readers have a queue of
+// their own, which has one seat until one of them acquires the lock.
+//
+// [waiter.run] is the only loop that waits. Each [kind] of waiting tells it when the next request is due.
+//
+// Invariant: when a goroutine stops waiting, it leaves all wait queues. If it has not acquired the lock, it also
+// releases its keys on all nodes that can be reached.
+package line
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Line manages all goroutines that are waiting to acquire a lock through the same Locker.
+type Line struct {
+	nodes         *round.Nodes
+	clients       []*Client // one for each node
+	closed        <-chan struct{}
+	queue         processQueue
+	subscriptions subscriptions
+	permitWaiters sync.Map // the *inbox for the value of each Ticket that listens
+}
+
+// A Client contains what the Lines over one Redis client share. The zero value is ready for use.
+type Client struct {
+	subscriber subscriber
+
+	// These fields belong to the Lockers whose first node has this client.
+	observations observations
+	overloads    overloads
+}
+
+// New returns a Line for a Locker that uses the given nodes and their clients. When the caller closes the given channel, all waiting
+// calls return an error.
+func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
+	l := &Line{
+		nodes: nodes, clients: clients, closed: closed,
+		queue:         processQueue{scopes: nodes.Scopes},
+		subscriptions: subscriptions{nodes: nodes, clients: clients},
+	}
+	if len(clients) > 0 {
+		l.queue.overloads = &clients[0].overloads
+	}
+	return l
+}
+
+// Busy reports whether the lock with the given name is probably taken. If it returns true, the caller should call Wait
+// at once, without first trying to acquire the lock.
+func (l *Line) Busy(name string) bool {
+	return l.contended(name) || l.leftFree(name) || l.queue.has(name)
+}
+
+// Awaited reports whether goroutines of the Locker wait for a lock with the given name.
+func (l *Line) Awaited(name string) bool { return l.queue.has(name) }
+
+// Released is called after the Locker has released the lock with the given value. If a writer of the Locker polls for
+// a key with this value, the writer asks the nodes at once.
+func (l *Line) Released(value string) { l.queue.released(value) }
+
+// Close ends the subscriptions that no other Locker uses. After that, this Line begins no new subscription.
+func (l *Line) Close() { l.subscriptions.close() }
+
+// A Lock represents a lock that a goroutine waits for. Only the waiting goroutine calls its methods.
+type Lock interface {
+	// Claim begins a new attempt to acquire the lock. The other methods apply to the latest attempt.
+	Claim() (*round.Claim, error)
+
+	// Request returns the request for the operation op, which is Acquire or Release.
+	Request(op pool.Op) round.Request
+
+	// Acquire sends q to the nodes, and returns the outcome.
+	Acquire(ctx context.Context, q round.Request) Outcome
+
+	// Abort releases the keys that the failed attempt may have set on the nodes, and returns the reason for the
+	// failure. The argument o is the outcome of the latest Acquire.
+	Abort(ctx context.Context, o *Outcome) error
+
+	// Failed returns the error for a goroutine that stops waiting because ctx has ended or the Locker was closed. The
+	// second argument is the error of the latest attempt, or nil if no attempt has failed yet.
+	Failed(ctx context.Context, last error) error
+
+	// ReportWait is called once, when the goroutine begins to wait. Its arguments are as for Failed.
+	ReportWait(ctx context.Context, last error)
+
+	// RetryDelay returns how long to wait after the try with the given number. The first try has the number 1.
+	RetryDelay(try int) time.Duration
+}
+
+// An Outcome is the result of an attempt to acquire a lock.
+type Outcome struct {
+	round.Tally
+	Round   *round.Round // nil if Nodes.Direct is true
+	Elapsed time.Duration
+	Won     bool  // the lock was acquired
+	Err     error // why the attempt has failed, if Won is false
+
+	Permanent bool // every retry would fail for the same reason
+}
+
+// Settings configures one call that waits for a lock.
+type Settings struct {
+	Name    string
+	Span    Span
+	Expiry  time.Duration
+	Timeout time.Duration // the node timeout
+	Tries   int
+	MaxWait time.Duration // after this time, the call makes one last try
+
+	// Patience is how long a stall may put off the tries, or 0 if Timeout is a hard limit.
+	Patience time.Duration
+
+	// CustomDelays means that the user has set the delays between tries. If it is true, the first client in a wait
+	// queue sends a request after each delay instead of relying on notifications from the nodes.
+	CustomDelays bool
+
+	// KeepsValue means that a new attempt may receive the same value again. The call then never gives up its seat,
+	// because a request to leave the wait queues could arrive late, and release the lock of the new attempt.
+	KeepsValue bool
+
+	Permits int // 0 for a plain lock
+	Seats   int // how many goroutines of the Locker may ask for permits at a time
+
+	// Readers is 0 unless the call is that of a reader. When a reader has acquired the lock, this number of waiting readers
+	// may ask at a time.
+	Readers int
+
+	Shares   bool // from time to time, the call lets polling clients acquire the lock first
+	FailFast bool // the user wants no try to last as long as the slowest node takes
+
+	Random func(n time.Duration) time.Duration // returns a random duration from 0 up to n
+}
+
+// keepsDelays reports whether a call without notifications polls only after the user's delays.
+func (s *Settings) keepsDelays() bool { return s.Shares && s.CustomDelays }
+
+// queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
+func (s *Settings) queueName() string {
+	if s.Permits == 0 {
+		return s.Name + s.mode()
+	}
+	return pool.PermitKey(s.Name, s.Permits) + "\x00"
+}
+
+// mode returns a suffix that keeps the queues of readers apart from those of writers.
+func (s *Settings) mode() string {
+	if s.Readers > 0 {
+		return "\x00readers"
+	}
+	return ""
+}

@@ -1,0 +1,225 @@
+package line
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A processQueue contains the goroutines that wait for locks of one Locker, with a [lockQueue] for each lock.
+//
+// A name does not identify a lock, because the client may derive the key from the caller's context. Two goroutines share
+// a queue only if their contexts have the same scope, or if the nodes have reported the same holder to both. Two queues
+// for one lock do no harm: they behave like two processes.
+type processQueue struct {
+	scopes    scope.Clients
+	overloads *overloads
+
+	mu      sync.Mutex
+	byName  map[string]int         // the number of waiting goroutines; guarded by mu
+	byScope map[scopedName]members // guarded by mu
+	byValue map[string]*lockQueue  // see lockQueue.values; guarded by mu
+}
+
+type scopedName struct {
+	name  string
+	scope scope.Scope
+}
+
+// members counts the goroutines with one name and scope. All of them are in the same queue.
+type members struct {
+	queue *lockQueue
+	count int
+}
+
+// has reports whether goroutines wait for a lock with this name.
+func (q *processQueue) has(name string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.byName[name] > 0
+}
+
+// released prompts the first goroutine that waits for the lock whose holder had the given value.
+func (q *processQueue) released(value string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if l := q.byValue[value]; l != nil {
+		signal(l.seated.first().prompt)
+	}
+}
+
+// signal sends on a channel, unless the channel is full.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// ambiguous reports whether goroutines wait for a lock with this name, but none of them has the scope of ctx.
+func (q *processQueue) ambiguous(ctx context.Context, name string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.byName[name] > 0 && q.byScope[scopedName{name, q.scopes.Of(ctx)}].count == 0
+}
+
+// enter adds a new place to the end of the lock's queue, and returns this place. The last argument is a value that
+// identifies the lock, such as that of its holder, or "".
+func (q *processQueue) enter(ctx context.Context, s *Settings, holder string) *place {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.byName == nil {
+		q.byName, q.byScope, q.byValue = make(map[string]int), make(map[scopedName]members), make(map[string]*lockQueue)
+	}
+	p := &place{
+		Settings: s, scopedName: scopedName{s.queueName(), q.scopes.Of(ctx)},
+		changed: make(chan struct{}, 1), prompt: make(chan struct{}, 1),
+	}
+	q.add(p, holder)
+	q.remember(p.queue, holder)
+	if first := p.queue.seated.first(); first != p {
+		signal(first.prompt) // the lock may be free, and p must not wait for the next poll of another goroutine
+	}
+	return p
+}
+
+// add appends p to the queue for its scope or for the given holder, or else to a new queue. The caller holds mu.
+func (q *processQueue) add(p *place, holder string) {
+	m := q.byScope[p.scopedName]
+	switch same := q.byValue[holder+p.mode()]; {
+	case m.queue != nil:
+	case same != nil && same.seated.first().name == p.name:
+		m.queue = same
+	default:
+		m.queue = &lockQueue{name: p.Name, mode: p.mode(), seats: max(p.Seats, 1)}
+	}
+	m.count++
+	q.byScope[p.scopedName] = m
+	q.byName[p.name]++
+	m.queue.add(p, q.overloads.of(p.Name))
+	q.assignSeats(m.queue)
+}
+
+// assignSeats brings the seats of l up to date. The caller holds mu.
+func (q *processQueue) assignSeats(l *lockQueue) { l.assignSeats(q.overloads.of(l.name), time.Now()) }
+
+// turnOf returns what the goroutine may do now.
+func (q *processQueue) turnOf(p *place) turn {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	l := p.queue
+	if p.list != &l.seated {
+		return turn{crowded: l.failure != nil || l.len() > p.Permits, refused: l.refused}
+	}
+	q.assignSeats(l) // p may have become stale
+	return turn{rank: p.rank, first: p == l.seated.first()}
+}
+
+// holderOf returns a value that a node has found in the lock's key, or "". The marker of readers is equal for all locks, so
+// the writer that a reader waits for takes its place.
+func holderOf(t *round.Tally) string {
+	for _, a := range t.Answers {
+		if a.Owner == pool.ReadersMarker {
+			return cmp.Or(a.Next, a.Owner)
+		}
+		if a.Owner != "" {
+			return a.Owner
+		}
+	}
+	return ""
+}
+
+// recordValues records values that belong to the lock for which p waits. p may be nil.
+func (q *processQueue) recordValues(p *place, values ...string) {
+	if p == nil {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p.behindReaders = slices.Contains(values, pool.ReadersMarker)
+	for _, value := range values {
+		q.remember(p.queue, value)
+	}
+}
+
+// remember adds a value to those of l. It ignores values that other libraries or the user have generated, because they
+// might occur in several locks. The caller holds mu.
+func (q *processQueue) remember(l *lockQueue, value string) {
+	if key := value + l.mode; owner.IsOurs(value) && q.byValue[key] == nil {
+		q.byValue[key], l.values = l, append(l.values, key)
+		q.forget(l, 2+2*l.seats) // enough for the holder, the seated goroutines, and the predecessors of all
+	}
+}
+
+// forget removes the oldest values of l, until only the given number is left. The caller holds mu.
+func (q *processQueue) forget(l *lockQueue, keep int) {
+	for len(l.values) > keep {
+		delete(q.byValue, l.values[0])
+		l.values = slices.Delete(l.values, 0, 1)
+	}
+}
+
+// recordFailure records the error of the latest attempt to acquire the lock. Goroutines without a seat send no requests
+// themselves, so they report this error when they give up. The last argument tells whether the nodes have answered.
+func (q *processQueue) recordFailure(p *place, err error, refused bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	l := p.queue
+	if l.failure == nil && l.seats < p.Permits { // see turn.crowded
+		for _, other := range l.all() {
+			signal(other.changed)
+		}
+	}
+	l.failure, l.refused = err, refused
+}
+
+// lastFailure returns the latest error that recordFailure has recorded, or nil if there is none.
+func (q *processQueue) lastFailure(p *place) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return p.queue.failure
+}
+
+// leave removes the place from its queue. The last argument tells whether the goroutine has acquired the lock.
+func (q *processQueue) leave(p *place, won bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if l := p.queue; won {
+		l.patientsTurn = q.overloads.of(l.name).presses(p.Span)
+		if l.patientsTurn {
+			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())
+		}
+	}
+	q.remove(p)
+	if won && p.Readers > 0 {
+		p.queue.callReaders(p.Readers, q.overloads.of(p.Name))
+	}
+}
+
+// remove removes the place from its queue. The caller holds mu.
+func (q *processQueue) remove(p *place) {
+	l := p.queue
+	if p == l.seated.first() && p.next() != nil {
+		signal(p.next().changed)
+	}
+	p.moveTo(nil)
+	q.assignSeats(l)
+	if l.len() == 0 {
+		q.forget(l, 0)
+	}
+	if q.byName[p.name]--; q.byName[p.name] == 0 {
+		delete(q.byName, p.name)
+	}
+	if m := q.byScope[p.scopedName]; m.count > 1 {
+		q.byScope[p.scopedName] = members{l, m.count - 1}
+	} else {
+		delete(q.byScope, p.scopedName)
+	}
+}

@@ -1,0 +1,91 @@
+package line
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Clients of redsync only poll. If other clients always hand a busy lock to the next client in the wait queue, clients
+// of redsync never find the lock free. These rules prevent that:
+//
+//   - In the first 100 ms of every 2.5 s, calls with Settings.Shares leave a contended lock free for other clients. By
+//     default, a call of redsync polls during about two of these periods before it fails.
+//   - If a client that only polls holds the lock, calls with Settings.Shares leave the queues and poll like redsync for
+//     the next minute, which gives every client the same chance to acquire the lock.
+//   - If a client of redsync holds the lock, other calls stay in the queues, but poll there for the next minute. The lock
+//     is then mostly released without a reservation. These calls must not leave the queues, because processes that have
+//     not seen that holder would starve them.
+const (
+	freeEvery = 2500 * time.Millisecond
+	freeFor   = 100 * time.Millisecond // clients of redsync poll every 50 to 250 ms
+	pollerTTL = time.Minute
+)
+
+// A gap is a period in which this process has left a lock free, although another client was in its wait queue.
+type gap struct {
+	name string
+	end  time.Time
+}
+
+// HandsOver is called before a release with Settings.Shares. It reports whether the release should hand the lock to the
+// next client in the wait queue, or else leave it free. The flag tells whether the holder has seen such a client.
+func (l *Line) HandsOver(name string, awaited bool) bool {
+	now := time.Now()
+	end := afterFree(now)
+	inGap := end.After(now)
+	if inGap && awaited {
+		l.observation(name).gap.Store(&gap{name, end})
+	}
+	return !inGap && !l.polled(name)
+}
+
+// leftFree reports whether the lock is in a gap of this process.
+func (l *Line) leftFree(name string) bool {
+	g := l.observation(name).gap.Load()
+	return g != nil && g.name == name && time.Now().Before(g.end)
+}
+
+// afterFree returns the earliest time at which a call with Settings.Shares is allowed to acquire a contended lock. The
+// result is never before t.
+func afterFree(t time.Time) time.Time {
+	if since := time.Duration(t.UnixNano()) % freeEvery; since < freeFor {
+		return t.Add(freeFor - since)
+	}
+	return t
+}
+
+// leaveFree blocks a call with Settings.Shares during the short, recurring period in which the lock is left to polling
+// clients. It does so only if other calls are known to wait for this lock, and if the call can wait until the period
+// ends. It returns false if ctx has ended or the Locker was closed meanwhile.
+func (w *waiter) leaveFree(ctx context.Context) bool {
+	end := afterFree(time.Now())
+	inDemand := w.waited || w.line.leftFree(w.Name)
+	if !w.Shares || !inDemand || earliest(w.tries.until, w.Span.deadline).Before(end) {
+		return true
+	}
+	return pause(ctx, w.line.closed, time.Until(end))
+}
+
+// recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait
+// queues. If so, it records this fact for the duration pollerTTL. A call with Settings.Shares takes each value of another
+// library for such a client, because programs can generate the values of redsync themselves.
+func (l *Line) recordPoller(name string, shares bool, t *round.Tally) {
+	for _, a := range t.Answers {
+		if a.Owner == pool.ReadersMarker {
+			continue
+		}
+		if owner.IsRedsync(a.Owner) || shares && a.Owner != "" && !owner.IsOurs(a.Owner) {
+			l.observation(name).polled.Store(time.Now().Add(pollerTTL).UnixNano())
+		}
+	}
+}
+
+// polled reports whether a client that only polls has held the lock in the last minute.
+func (l *Line) polled(name string) bool {
+	until := l.observation(name).polled.Load()
+	return until != 0 && time.Now().UnixNano() < until
+}

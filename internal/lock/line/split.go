@@ -1,0 +1,203 @@
+package line
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// A vote is split if several clients have acquired the lock on some nodes, but no client has a quorum. After a split
+// vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, Try
+// fails, and a waiting client releases the keys that it has set, even if it has more votes than any other client.
+const maxSplits = 8
+
+// Try acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
+// the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
+// most votes tries again at once, and the other clients try again after random delays.
+//
+// If last is true, the call makes no further try, so slow nodes must decide a split vote. Try also returns the
+// outcome of its last request.
+func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration, last bool) (Outcome, error) {
+	for splits := 1; ; splits++ {
+		c, err := lock.Claim()
+		if err != nil {
+			return Outcome{Permanent: true}, err
+		}
+		q := lock.Request(pool.Acquire)
+		q.Explain = true                // so that the answers contain the value of the holder
+		q.Decides = last && splits == 1 // a later try could find the key of this try on the slow node
+		o := lock.Acquire(ctx, q)
+		if o.Won {
+			return o, nil
+		}
+		err = lock.Abort(ctx, &o)
+		if o.Ended || o.Verdict != quorum.Lost || splits > maxSplits {
+			return o, err
+		}
+		var delay time.Duration
+		switch standingOf(&o.Tally, l.nodes, c.Value, o.Votes.Yes) {
+		case leads:
+		case behind:
+			base := max(o.Elapsed, minPoll)
+			delay = base + random(base*time.Duration(splits))
+		default: // another client may hold the lock, or too few nodes answer
+			return o, err
+		}
+		if !pause(ctx, l.closed, delay) {
+			return o, lock.Failed(ctx, err)
+		}
+	}
+}
+
+// resolve is called after a failed attempt to acquire the lock. It decides whether the client keeps or releases the
+// keys that the attempt has set, and whether the client soon asks the nodes again. If possible, the client keeps using
+// the same lock value. The wait queues identify clients by their values, so a client with a new value would have to
+// join them again.
+func (k *queued) resolve(ctx context.Context) {
+	o := &k.last
+	base := max(o.Elapsed, minPoll)
+	mine := o.Votes.Yes | k.claim.Granted() // a node may have granted the lock after the attempt had failed
+	switch {
+	// The lock was granted too late, or without the required fencing token or restart guard.
+	case o.Verdict == quorum.Won, k.line.nodes.Direct && o.NoVote != 0:
+		k.release(ctx, false)
+		return
+	case mine == 0 && k.reusable():
+		if mayHaveGranted(&o.Tally) {
+			k.askSoon(base)
+		} else {
+			k.splits = 0
+		}
+		return
+	}
+	standing := standingOf(&o.Tally, k.line.nodes, k.claim.Value, mine)
+	readerSplit := k.Readers > 0 && mine != 0 && standing != taken
+	switch {
+	case readerSplit && k.splits > 0: // after the first split, a release may only have been under way
+		k.yield(ctx)
+	case !k.reusable():
+		k.release(ctx, false)
+	case readerSplit, standing == leads && k.splits < maxSplits:
+		k.splits++
+		k.view.soon = time.Now().Add(base/2 + k.Random(base))
+		return
+	case !k.line.nodes.Release(ctx, k.claim, k.lock.Request(pool.Release), mine, round.RemainingDeadline(k.Timeout, o.Elapsed)):
+		k.release(ctx, false)
+	}
+	if standing == taken || mine == 0 {
+		k.splits = 0
+		return
+	}
+	k.askSoon(base)
+}
+
+// yield makes a reader leave all queues, and count as a new arrival. With their old ranks, readers would keep entering on
+// one node while a writer keeps another one, and neither side would reach a quorum.
+func (k *queued) yield(ctx context.Context) {
+	k.release(ctx, true)
+	k.yielded = time.Now()
+}
+
+// askSoon makes the client ask the nodes again after a random delay. Because the delay is random, clients that have
+// split a vote do not all ask again at the same time. The delay grows with each split vote.
+func (k *queued) askSoon(base time.Duration) {
+	k.splits++
+	k.view.soon = time.Now().Add(base + k.Random(base<<min(k.splits, 8)))
+}
+
+// mayHaveGranted reports whether any node may have granted the lock without its answer reaching the client.
+func mayHaveGranted(t *round.Tally) bool {
+	for _, i := range t.Unknown.Nodes() {
+		if !node.Refused(t.Errs[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// reusable reports whether the next attempt can use the same lock value as the last one. When it is called, acquire
+// requests with this value may still be under way, but all release requests have finished.
+// A node with wait queues accepts an acquire even if the key already holds the value, and resets
+// the expiry. A node without wait queues would refuse the acquire, or report success without resetting the expiry. If
+// it is not yet known whether a node supports wait queues, the client reuses the value only if it is sure that it has
+// no key on that node. A pool with notifications accepts such an acquire in any case, because hand-overs depend on that.
+// So if that pool's node is down, the client keeps its value, and thereby its place on the other nodes.
+func (k *queued) reusable() bool {
+	o := &k.last
+	for i, n := range k.line.nodes.All {
+		hasNot := o.Votes.No.Has(i) && (!o.Unknown.Has(i) || node.Refused(o.Errs[i]))
+		switch n.Queue() {
+		case node.QueueUnknown:
+			keepsPlace := n.Listens && !o.Unreachable()
+			if !hasNot && !keepsPlace {
+				return false
+			}
+		case node.QueueMissing:
+			return false
+		}
+	}
+	return true
+}
+
+// A standing is the rank of a client among the clients that try to acquire the same lock.
+type standing int
+
+const (
+	taken   standing = iota // another client may hold the lock, or too few nodes answer
+	leads                   // the vote is split, and this client ranks first
+	behind                  // the vote is split, and another client ranks first
+	unknown                 // the vote is split, and a node does not report which client it voted for
+)
+
+// standingOf ranks a client against its competitors, given its lock value and the nodes that have voted for it. The
+// client with the most votes ranks first. If several clients have the most votes, the one with the lowest random value
+// ranks first. After a split vote, all clients usually compute the same ranking, so only one of them keeps its votes.
+//
+// The marker of readers does not show which reader has a vote. Readers therefore rank behind all writers.
+func standingOf(t *round.Tally, ns *round.Nodes, value string, mine quorum.Set) standing {
+	switch {
+	case t.Answers == nil: // the first try does not request the values of other clients
+		return leads
+	case ns.Rule.Judge(quorum.Votes{Yes: mine | t.Other}) != quorum.Won: // the nodes that answer are not a quorum
+		return taken
+	}
+	owners := make(map[string]quorum.Set)
+	for _, i := range t.Other.Nodes() {
+		other := t.Answers[i].Owner
+		if other == "" {
+			return unknown
+		}
+		owners[other] = owners[other].With(i)
+	}
+	result := leads
+	if reads(value) {
+		result = behind
+	}
+	unanswered := quorum.First(len(ns.All)) &^ (mine | t.Votes.No)
+	for other, nodes := range owners {
+		if ns.Rule.Judge(quorum.Votes{Yes: nodes | unanswered}) == quorum.Won {
+			return taken
+		}
+		if reads(other) {
+			continue
+		}
+		n := nodes.Len()
+		// Values can begin with a host name. Compare only their random parts, because otherwise the same host would
+		// always win.
+		if n > mine.Len() || n == mine.Len() && owner.Random(other) < owner.Random(value) {
+			result = behind
+		}
+	}
+	return result
+}
+
+// reads reports whether the value of a key belongs to one or more readers.
+func reads(value string) bool {
+	return value == pool.ReadersMarker || strings.HasSuffix(value, pool.ReaderSuffix)
+}

@@ -1,0 +1,129 @@
+package line
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+const (
+	// If the nodes do not notify the first client in a wait queue, the client polls. The delay between two polls is the
+	// time for which the client has seen the same holder, divided by pollShare. The delay is at least minPoll and at most
+	// maxPoll. The client in place n pauses n² times as long, so the polls of a queue hardly grow with its length.
+	pollShare = 20
+	minPoll   = time.Millisecond
+	maxPoll   = 50 * time.Millisecond
+
+	// pollSlack is how much later than planned an announced poll may be: see [pool.Request.PollsWithin].
+	pollSlack = 50 * time.Millisecond
+
+	// tryEvery is how often the first client in a wait queue asks for the lock without being notified. This is needed
+	// because the nodes send no notification when the lock is released by a client that does not use wait queues, such
+	// as redsync.
+	tryEvery = 250 * time.Millisecond
+
+	// watchEvery is how often clients further back in the wait queue ask for the lock. Notifications can be lost, the
+	// clients ahead can be frozen, and after a failover, the subscription may still be connected to the old master.
+	watchEvery = time.Second
+
+	// maxWatch limits every delay between two requests, and so does the waiting client's lock expiry.
+	maxWatch = 10 * time.Second
+
+	// The first client in a wait queue asks for the lock as soon as the holder's key is due to expire. Each further
+	// client asks expiryEach later than the one before it, in case the clients ahead have stopped waiting.
+	expiryEach = 50 * time.Millisecond
+)
+
+// A view summarizes the latest answers of the nodes to a waiting client.
+type view struct {
+	at       time.Time // when the nodes answered; zero before the first request
+	place    int       // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
+	notified bool      // a quorum of the nodes notifies the client
+	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
+	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
+
+	polls bool          // another client holds the plain lock, and the nodes do not notify this client
+	poll  time.Duration // the delay between two polls of the first client in the queue; 0 if only retry delays count
+}
+
+// newView summarizes the answers in t. The second argument is the time at which the last answer arrived.
+func (l *Line) newView(t *round.Tally, now time.Time) view {
+	v := view{at: now}
+	var notifying, gone quorum.Set
+	type end struct {
+		node int
+		at   time.Time
+	}
+	var ends []end
+	for i, a := range t.Answers {
+		switch {
+		case t.Votes.Yes.Has(i):
+			gone = gone.With(i)
+		case a.State == pool.Other && a.TTL > 0:
+			// The node reports whole milliseconds, so the key can last up to a millisecond longer.
+			ends = append(ends, end{i, now.Add(a.TTL).Add(time.Millisecond)})
+		}
+		if a.State != pool.Other || a.Place == 0 {
+			continue
+		}
+		if l.nodes.All[i].Notifies() {
+			notifying = notifying.With(i)
+		}
+		if v.place == 0 || v.place == pool.Joined || a.Place > 0 && a.Place < v.place {
+			v.place = a.Place
+		}
+	}
+	rule := l.nodes.Rule
+	v.notified = rule.Judge(quorum.Votes{Yes: notifying}) == quorum.Won
+	slices.SortFunc(ends, func(a, b end) int { return a.at.Compare(b.at) })
+	for _, e := range ends {
+		gone = gone.With(e.node)
+		if rule.Judge(quorum.Votes{Yes: gone}) == quorum.Won {
+			v.free = e.at
+			break
+		}
+	}
+	return v
+}
+
+// skipsTry reports whether the client can rely on notifications instead of sending a request after each retry delay.
+// The lock can also become free without a notification, so the client still sends a request at the time given by
+// [view.next]. For customDelays, see [Settings].
+func (v *view) skipsTry(customDelays bool) bool {
+	return v.notified && (v.place > 1 || v.place == 1 && !customDelays)
+}
+
+// next returns the time at which the client must ask the nodes again, even if its retry delay has not passed.
+func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
+	next := v.at.Add(min(maxWatch, max(expiry, tryEvery)))
+	earlier := func(at time.Time) {
+		if !at.IsZero() && at.Before(next) {
+			next = at
+		}
+	}
+	earlier(v.soon)
+	switch {
+	case v.notified && v.place > 1:
+		earlier(v.at.Add(watchEvery))
+	case v.skipsTry(customDelays):
+		earlier(v.at.Add(tryEvery))
+	case v.poll == 0:
+	case v.place != 0 && !v.notified && v.soon.IsZero(): // polls must not cut short the random delay after a split vote
+		place := time.Duration(min(max(v.place, 1), 1000))
+		earlier(v.at.Add(min(v.poll*place*place, tryEvery)))
+	}
+	if !v.free.IsZero() { // clients further ahead in the queue ask first
+		earlier(v.free.Add(time.Duration(max(v.place-1, 0)) * expiryEach))
+	}
+	return next
+}
+
+// askWithin makes sure that the client sends its next request within the given duration.
+func (v *view) askWithin(after time.Duration) {
+	if at := time.Now().Add(after); v.soon.IsZero() || at.Before(v.soon) {
+		v.soon = at
+	}
+}

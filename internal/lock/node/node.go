@@ -1,0 +1,113 @@
+// Package node sends requests to one lock server. It records whether the server answers, and retries pending releases.
+//
+// Invariant: every key that a request may have set on the server is eventually released, or expires.
+package node
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/redlatch/redlatch/internal/lock/tasks"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Node sends requests to one lock server. All mutexes of a Locker share its Nodes, and all Lockers over one client
+// share a [Server]. A Node is safe for concurrent use.
+//
+// A server either answers, or has been silent since some time. Calls that can do without a silent server send no requests
+// to it, so no goroutines, connections or keys accumulate. Instead, a [prober] finds out when the server has recovered.
+type Node struct {
+	*Server
+	Client
+
+	Only bool // the Locker has no other node; set before the first request
+
+	queue atomic.Int32 // a QueueState
+
+	// Inbox is where the node notifies waiting clients of this process. It is nil until a client waits.
+	Inbox atomic.Pointer[Inbox]
+
+	// Borrowed counts the connections that the Locker uses only to serve calls with several locks faster.
+	Borrowed atomic.Int64
+
+	health health
+
+	listed     bool // the Node is in Server.users; guarded by the Server's mu
+	background *tasks.Group
+}
+
+// A QueueState tells whether a node supports wait queues. A Redis server may forbid the scripts that implement them, so
+// the state is unknown until the node has answered a waiting client.
+type QueueState int32
+
+const (
+	QueueUnknown QueueState = iota
+	QueueKept
+	QueueMissing
+)
+
+// New returns a Node for the client c. Background work runs in the given group.
+func New(c Client, s *Server, background *tasks.Group) *Node {
+	return &Node{Server: s, Client: c, background: background}
+}
+
+// Permanent reports whether err means that the node will refuse all further requests like req until the user solves the
+// problem. If the node has served this client before, most problems count as temporary, because an administrator may be
+// changing permissions or passwords. These problems are always permanent:
+//
+//   - The client was closed.
+//   - The client does not support clusters, but the server belongs to a cluster.
+//   - The server forbids scripts, and has never run a script for this client.
+//   - The node cannot provide a fencing token, the restart guard or readers, and has never done so for this client.
+//   - The name of the lock is in another slot than the key that such a feature requires.
+func (n *Node) Permanent(req *pool.Request, err error) bool {
+	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, ErrNoVote) {
+		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || (req.AsReader && !n.shares.Load()) ||
+			refusedWith(err, "crossslot ")
+	}
+	if _, permanent := pool.Remedy(err); !permanent {
+		return false
+	}
+	return !n.served.Load() || errors.Is(err, pool.ErrClientClosed) || refusedWith(err, "moved ") ||
+		!n.scripted.Load() && refusedWith(err, "eval")
+}
+
+// Queue reports whether the node supports wait queues, as far as this is known.
+func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
+
+// Ask sends req and returns the answer, like [pool.Pool.Ask].
+func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
+	n.address(&req.Request)
+	return n.send(ctx, &req)
+}
+
+// MayAcquire reports whether the client can still send an acquire with the given value, although its caller has given up.
+func (n *Node) MayAcquire(value string) bool { return n.late != nil && n.late.MayAcquire(value) }
+
+// send sends req, and records whether the node supports wait queues.
+func (n *Node) send(ctx context.Context, req *Request) (pool.Answer, error) {
+	a, err := n.Await(ctx, *req)
+	if err == nil && !n.scripted.Load() {
+		n.served.Store(true)
+		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
+	}
+	n.recordTest(&req.Request, a)
+	if !n.guarded.Load() && (a.Guarded || errors.Is(err, pool.ErrQuarantined)) {
+		n.guarded.Store(true)
+	}
+	if a.Fence > 0 && !n.fenced.Load() {
+		n.fenced.Store(true)
+	}
+	if req.AsReader && err == nil {
+		n.shares.Store(true)
+	}
+	switch {
+	case !req.Wait || err != nil:
+	case a.Place != 0:
+		n.queue.Store(int32(QueueKept))
+	default: // if wait queues have worked on this node before, assume that they will work again
+		n.queue.CompareAndSwap(int32(QueueUnknown), int32(QueueMissing))
+	}
+	return a, err
+}

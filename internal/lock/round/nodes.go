@@ -1,0 +1,169 @@
+package round
+
+import (
+	"context"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/tasks"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// Nodes contains the nodes of a Locker, and the rule that decides whether their votes are a quorum.
+type Nodes struct {
+	All        []*node.Node
+	Rule       quorum.Rule
+	Background *tasks.Group  // runs work that continues after a call has returned
+	Scopes     scope.Clients // the context values that the clients of the nodes read
+
+	// Direct is true if there is only one node, and calls to its pool never block past their timeout. Requests then
+	// go directly to the node, instead of through a lane.
+	Direct bool
+}
+
+// slow returns the slow nodes. If the other nodes are not enough for a quorum, it returns an empty set. The second
+// result contains the unresponsive nodes.
+func (ns *Nodes) slow(now time.Time, timeout time.Duration) (slow, unresponsive quorum.Set) {
+	for i, n := range ns.All {
+		switch n.Condition(now, timeout) {
+		case node.Slow:
+			slow = slow.With(i)
+		case node.Unresponsive:
+			unresponsive = unresponsive.With(i)
+		}
+	}
+	if ns.Rule.Judge(quorum.Votes{No: slow | unresponsive}) == quorum.Lost {
+		return 0, unresponsive
+	}
+	return slow, unresponsive
+}
+
+// Stalled reports whether the quorum needs a node whose silence is between the two given lengths.
+func (ns *Nodes) Stalled(now time.Time, atLeast, limit time.Duration) bool {
+	silentFor := func(d time.Duration) bool {
+		_, silent := ns.slow(now, d)
+		return ns.Rule.Judge(quorum.Votes{No: silent}) == quorum.Lost
+	}
+	return silentFor(atLeast) && !silentFor(limit)
+}
+
+// RoundTrips returns the shortest and the longest time that a node has taken for its latest answer.
+func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
+	shortest = math.MaxInt64
+	for _, n := range ns.All {
+		shortest = min(shortest, n.Latency())
+		longest = max(longest, n.Latency())
+	}
+	return shortest, longest
+}
+
+// NewLanes returns an empty command queue for each node, or nil if Direct is true.
+func (ns *Nodes) NewLanes() Lanes {
+	if ns.Direct {
+		return nil
+	}
+	return make(Lanes, len(ns.All))
+}
+
+// A Claim represents an attempt to acquire a lock. If the attempt succeeds, the Claim represents the lock until its
+// release. All requests of a Claim contain the same value. The fields of a Claim must not be modified while another
+// goroutine is using it.
+type Claim struct {
+	Owner Owner
+	Value string
+	Lanes Lanes
+
+	Next   string // the client to which the nodes hand the lock; "" if each node chooses one
+	Queued bool   // an acquire has asked to join the wait queues
+	Reused bool   // several acquires of the value may be under way
+
+	// Overtook is true if the client has asked without a notification, while other clients were ahead of it in the wait
+	// queue. If it has acquired the lock that way, those clients have missed their turn: see [pool.Request.RollCall].
+	Overtook bool
+
+	// resent is true if a request was sent to the Locker's only node more than once, so that it can have strays.
+	resent atomic.Bool
+
+	account account
+}
+
+// An Owner is the client that is acquiring or holding the lock that a [Claim] represents. Its methods are safe for
+// concurrent use.
+type Owner interface {
+	// Holds reports whether the client holds the lock. It returns false if the lock was released, or is known to have
+	// expired.
+	Holds() bool
+
+	// Restored is called after a request that may have set a missing key again. If the lock has expired by then, no
+	// extension makes it valid again, because another client may have held it before that request arrived.
+	Restored() (holds bool)
+
+	// Valid reports whether the lock is still valid. It returns false if the expiry is unknown.
+	Valid() bool
+
+	// Observe receives the result of op on node i. The error is nil if the node has served the request.
+	Observe(ctx context.Context, i int, op pool.Op, err error)
+}
+
+// A Request is a [pool.Request] together with options for sending it to all nodes.
+type Request struct {
+	pool.Request
+
+	// Patience is how long to wait for a node that the quorum needs. If it is 0, Timeout is a hard limit.
+	Patience time.Duration
+
+	// Recurs means that a later lock might have the same value, in any process, so that a delayed release could delete
+	// its key. Such a release never becomes pending, and is revoked when its call stops waiting for it.
+	Recurs bool
+
+	FailFast bool // a release does not wait for the nodes outside its quorum, or only briefly if it is revocable
+
+	Retries bool // see [node.Request.Retries]
+
+	// Decides means that the acquire waits for slow nodes after a split vote. A call sets it for one try at most.
+	Decides bool
+
+	// If Restore is true, an extend request sets the key again on a node that has lost it. The node then counts as
+	// having extended the lock.
+	Restore bool
+
+	// RestoreGuard is used as [pool.Request.Guard] when a lost key is set again.
+	RestoreGuard time.Duration
+
+	// Final means that a release is not repeated on a node that has found and released the key. After a failover, the
+	// repetition could reach a replica that has missed the release and the next acquire. The outdated key on that
+	// replica is all that excludes a second holder, unless the lock has the restart guard.
+	Final bool
+
+	// Linger tells why the request keeps waiting after the caller's context has ended: see [Nodes.Lingering].
+	Linger node.Linger
+
+	First int // the node that receives the request first
+
+	restores bool // the request is an acquire that serves an extension
+}
+
+// revocable reports whether q is a release that must not outlast its call: see Request.Recurs.
+func (q *Request) revocable() bool { return q.Recurs && q.Op == pool.Release }
+
+// forNode returns q in the form in which a node sends it.
+func (q *Request) forNode(caller node.Caller) node.Request {
+	single := q.restores || (q.Recurs && (q.Op == pool.Acquire || q.Op == pool.Release))
+	return node.Request{Request: q.Request, Patience: q.Patience, Caller: caller, Single: single, Retries: q.Retries, Linger: q.Linger}
+}
+
+// Spend deducts time from the Patience of q, but leaves the node timeout.
+func (q *Request) Spend(d time.Duration) {
+	if q.Patience > 0 {
+		q.Patience = max(q.Patience-d, q.Timeout)
+	}
+}
+
+// pending returns the release q in the form in which a node retries it.
+func (q *Request) pending() node.Pending {
+	return node.Pending{Request: q.Request, Final: q.Final}
+}

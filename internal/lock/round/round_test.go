@@ -1,0 +1,30 @@
+package round
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// On a busy machine, the time for the remaining nodes can be over before the caller reads their answers.
+func TestAnswersThatHaveArrivedCountAfterTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ns := &Nodes{All: make([]*node.Node, 3), Rule: quorum.Majority(0b111)}
+		r := ns.newRound(t.Context(), nil, Request{Request: pool.Request{Op: pool.Release, Timeout: time.Second}})
+		tally := ns.newTally(&r.q.Request)
+		r.answers <- answer{r, 0, pool.Answer{State: pool.Yes}, nil}
+		r.answers <- answer{r, 2, pool.Answer{State: pool.Yes}, nil}
+		start := time.Now()
+		r.WaitForRemaining(t.Context(), &tally, start)
+		if got, want := tally.Votes.Yes, quorum.Set(0).With(0).With(2); got != want {
+			t.Errorf("got the votes %v, want %v", got, want)
+		}
+		if waited := time.Since(start); waited != 0 {
+			t.Errorf("waited for %v, want no wait", waited)
+		}
+	})
+}
