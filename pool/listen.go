@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/linger"
+	"github.com/redlatch/redlatch/internal/driver/keepopen"
 )
 
 // Listen implements [Listener]. The error matches [ErrNoNotifications] if the client cannot
@@ -18,7 +18,7 @@ func (r *Redis) Listen(ctx context.Context, inbox string, up func(), handed func
 	if !ok {
 		return ErrNoNotifications
 	}
-	linger.Allow(ctx)
+	keepopen.Allow(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	var echo sync.WaitGroup
 	confirmed := false

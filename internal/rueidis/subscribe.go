@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/internal/linger"
+	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -36,7 +36,7 @@ func (c *commander) Subscribe(ctx context.Context, channel string, subscribed fu
 		return pool.ErrNoNotifications
 	}
 	if !c.clusterNode {
-		linger.While(ctx, c.isOpen)
+		keepopen.While(ctx, c.isOpen)
 	}
 	open := func() (driver.PubSubConn, error) { return c.open(channel) }
 	explained := func(err error) error { return c.explain(false, err) }
@@ -80,7 +80,7 @@ func (c *commander) subscribe(conn Dedicated, channel string) (err error) {
 
 // masters implements [driver.Masters].
 func (c *commander) masters(ctx context.Context) (all []pool.Subscriber, _ error) {
-	linger.While(ctx, c.isOpen) // the clients of the single servers do not know when the cluster client is closed
+	keepopen.While(ctx, c.isOpen) // the clients of the single servers do not know when the cluster client is closed
 	for _, node := range c.client.Nodes() {
 		master := newCommander(node)
 		master.clusterNode = true

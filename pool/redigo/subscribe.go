@@ -8,7 +8,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/internal/linger"
+	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/internal/nilable"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -27,7 +27,7 @@ func (c *commander) Subscribe(ctx context.Context, channel string, subscribed fu
 	}
 	// Closing p does not close this connection. A closed pool has no connections, and an open pool without connections
 	// dials for the next command anyway.
-	linger.While(ctx, func() bool { return p.ActiveCount() > 0 })
+	keepopen.While(ctx, func() bool { return p.ActiveCount() > 0 })
 	open := func() (driver.PubSubConn, error) { return subscribe(ctx, p, channel) }
 	err := driver.Subscribe(ctx, open, explain, subscribed, message)
 	if lacksTimeouts(err) {

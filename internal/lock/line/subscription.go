@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/linger"
+	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -38,7 +38,7 @@ type backoff struct {
 
 // A subscription receives the notifications for all goroutines that wait through one client. It begins when a goroutine
 // has to wait. It ends when the last goroutine has stopped waiting, or when all its Lockers are closed. If the driver
-// allows it, a subscription lingers for ten seconds after the last wait, but not after its connection has broken.
+// allows it, a subscription stays open for ten seconds after the last wait, but not after its connection has broken.
 type subscription struct {
 	*subscriber // its mu guards the fields below
 	node.Inbox
@@ -47,7 +47,7 @@ type subscription struct {
 	lockers   int                  // how many Lockers have used the subscription, and are not closed
 	idleSince time.Time            // when the last goroutine stopped waiting
 	idleTimer *time.Timer          // calls endIfIdle
-	lingers   func() bool          // see [linger.While]; nil without a permission, and between the calls of Listen
+	staysOpen func() bool          // see [keepopen.While]; nil without a permission, and between the calls of Listen
 	backoff   backoff
 	reconnect context.CancelFunc // closes the current connection; nil unless the inbox is open
 
@@ -123,16 +123,16 @@ func (c *subscriber) subscribe(ctx context.Context, l pool.Listener, inbox strin
 	previous := c.recent()
 	s := &subscription{subscriber: c, waiters: make(map[string]recipient), backoff: previous.backoff, done: make(chan struct{})}
 	s.Name = cmp.Or(previous.inbox, inbox)
-	ctx, s.stop = context.WithCancel(linger.With(pool.WithoutTestMessage(context.WithoutCancel(ctx)), s.allowLingering))
+	ctx, s.stop = context.WithCancel(keepopen.With(pool.WithoutTestMessage(context.WithoutCancel(ctx)), s.keepOpen))
 	c.current, c.rest = s, rest{}
 	go s.listen(ctx, l, previous.next)
 }
 
-// allowLingering implements [linger.While].
-func (s *subscription) allowLingering(open func() bool) {
+// keepOpen implements [keepopen.While].
+func (s *subscription) keepOpen(open func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lingers = open
+	s.staysOpen = open
 }
 
 // add registers the waiter with the given value for the notifications of its node i. The caller holds mu.
@@ -154,13 +154,13 @@ func (s *subscription) remove(value string) {
 	}
 }
 
-// endIfIdle ends the subscription if no goroutine waits, unless the subscription may linger. The caller holds mu.
+// endIfIdle ends the subscription if no goroutine waits, unless the subscription may stay open. The caller holds mu.
 func (s *subscription) endIfIdle() {
 	if len(s.waiters) > 0 || s.current != s {
 		return
 	}
 	left := idleTimeout - time.Since(s.idleSince)
-	if s.lingers == nil || left <= 0 {
+	if s.staysOpen == nil || left <= 0 {
 		s.rest = rest{s.idleSince, s.Name, s.backoff}
 		s.end()
 		return
@@ -175,8 +175,8 @@ func (s *subscription) endIfIdle() {
 func (s *subscription) checkClient() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.waiters) == 0 && s.lingers != nil && !s.lingers() {
-		s.lingers = nil
+	if len(s.waiters) == 0 && s.staysOpen != nil && !s.staysOpen() {
+		s.staysOpen = nil
 	}
 	s.endIfIdle()
 }
@@ -231,7 +231,7 @@ func (s *subscription) listen(ctx context.Context, l pool.Listener, next time.Ti
 }
 
 // backOff is called when Listen has failed. It returns the time of the next attempt. The subscription cannot notice a
-// closed client until then, so it stops lingering.
+// closed client until then, so it does not stay open.
 func (s *subscription) backOff(err error, wasStable bool) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -247,7 +247,7 @@ func (s *subscription) backOff(err error, wasStable bool) time.Time {
 		}
 	}
 	s.backoff = backoff{next: time.Now().Add(delay), delay: min(2*delay, longest), refused: refused}
-	s.lingers = nil
+	s.staysOpen = nil
 	s.endIfIdle()
 	return s.backoff.next
 }

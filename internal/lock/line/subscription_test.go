@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/linger"
+	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
@@ -44,7 +44,7 @@ func (l *listener) Ask(ctx context.Context, req pool.Request) (pool.Answer, erro
 func (l *listener) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	linger.While(ctx, func() bool { return !l.closed.Load() })
+	keepopen.While(ctx, func() bool { return !l.closed.Load() })
 	l.mu.Lock()
 	l.begun++
 	err, node := l.err, l.Node

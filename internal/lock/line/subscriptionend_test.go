@@ -86,7 +86,7 @@ func TestRefusedSubscriptionIsNotRetriedForEachWait(t *testing.T) {
 }
 
 // Waits that are shorter than the set-up of a connection share one subscription.
-func TestSubscriptionLingersWhileItConnects(t *testing.T) {
+func TestSubscriptionStaysOpenWhileItConnects(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		listeners[0].beginDelay = 5 * time.Second
 		for range 5 {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/linger"
+	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -71,7 +71,7 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *W
 		w := &World{T: t}
 		for range n {
 			node := memory.New()
-			w.Nodes, w.Faulty = append(w.Nodes, node), append(w.Faulty, wrap(lingering{node}))
+			w.Nodes, w.Faulty = append(w.Nodes, node), append(w.Faulty, wrap(subscribed{node}))
 		}
 		w.Locker = redlatch.New(w.Pools(w.All()...)...)
 		f(w)
@@ -84,11 +84,11 @@ func run(t *testing.T, n int, wrap func(pool.Pool) *pooltest.Faulty, f func(w *W
 	})
 }
 
-// A lingering node keeps an idle subscription open, as the drivers of real clients do.
-type lingering struct{ *memory.Node }
+// A subscribed node keeps an idle subscription open, as the drivers of real clients do.
+type subscribed struct{ *memory.Node }
 
-func (n lingering) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
-	linger.Allow(ctx)
+func (n subscribed) Listen(ctx context.Context, inbox string, up func(), handed func(value string)) error {
+	keepopen.Allow(ctx)
 	return n.Node.Listen(ctx, inbox, up, handed)
 }
 

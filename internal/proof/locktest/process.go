@@ -25,7 +25,7 @@ func (w *World) NewProcess() *Process {
 	p := &Process{}
 	var pools []pool.Pool
 	for _, node := range w.Nodes {
-		link := pooltest.Wrap(lingering{node})
+		link := pooltest.Wrap(subscribed{node})
 		p.Links, pools = append(p.Links, link), append(pools, link)
 	}
 	p.Locker = redlatch.New(pools...)

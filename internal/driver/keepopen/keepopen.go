@@ -1,9 +1,9 @@
-// Package linger lets a driver keep a subscription open while no goroutine waits, so that the next wait needs no new
+// Package keepopen lets a driver keep a subscription open while no goroutine waits, so that the next wait needs no new
 // connection. The permission travels in the context of Listen, and thus passes through the wrappers of a pool.
 //
 // Invariant: without a permission, a subscription ends with its last wait. A pool in memory gives none, because a
 // program cannot close such a pool.
-package linger
+package keepopen
 
 import "context"
 
