@@ -5,6 +5,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -62,7 +63,7 @@ func (m *Mutex) admit(ctx context.Context) error {
 
 // ask requests the lock from the nodes, and evaluates their answers. If the request has failed, some nodes may still
 // have set the key, so the caller must release the lock.
-func (m *Mutex) ask(ctx context.Context, l *lease, q *round.Request) (o line.Outcome) {
+func (m *Mutex) ask(ctx context.Context, l *lease, q *request.Request) (o line.Outcome) {
 	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
 	until := m.validUntil(start)
 	o.Tally, o.Round = m.locker.nodes.Ask(ctx, &l.Claim, *q)

@@ -8,6 +8,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/renewer"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
@@ -133,7 +134,7 @@ func (m *Mutex) setLease(l *lease, since time.Time, until machine.Deadline) {
 }
 
 // request returns the request that acquires, extends, releases or checks l.
-func (m *Mutex) request(op pool.Op, l *lease) (q round.Request) {
+func (m *Mutex) request(op pool.Op, l *lease) (q request.Request) {
 	q.Op, q.Name, q.Value, q.Expiry, q.Timeout = op, l.key(), l.Value, m.keyExpiry(), m.timeout()
 	q.Restore, q.RestoreGuard = m.countsRestoredKeys(), m.guard
 	q.Patience, q.First = m.patience(node.MaxPatience), m.firstNode(len(m.locker.nodes.All))
@@ -151,7 +152,7 @@ func (m *Mutex) request(op pool.Op, l *lease) (q round.Request) {
 		q.HandOver = m.shared // even the entry of a failed attempt can be the last one that a writer waits for
 		q.FailFast = m.failsFast()
 		if q.Recurs {
-			q.Linger = node.LastChance
+			q.Linger = request.LastChance
 		}
 	}
 	return q

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
@@ -16,7 +16,7 @@ import (
 type retention struct {
 	duration  time.Duration // 0 for an ordinary release
 	successor string        // the value for the next holder; "" if no client holds the lock meanwhile
-	afterWork bool          // see node.AfterWork
+	afterWork bool          // see request.AfterWork
 }
 
 // release releases the lock l, or retains it.
@@ -44,9 +44,9 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 	}
 	q.Reused = l.Reused
 	q.Again, q.RollCall = true, l.Overtook
-	q.Linger = cmp.Or(q.Linger, node.ForCleanup)
+	q.Linger = cmp.Or(q.Linger, request.ForCleanup)
 	if retain.afterWork {
-		q.Linger = node.AfterWork
+		q.Linger = request.AfterWork
 	}
 	q.Final = m.guard == 0
 	q.Patience = patience
@@ -84,7 +84,7 @@ func (m *Mutex) release(ctx context.Context, l *lease, retain retention) error {
 
 // releaseError returns an error that tells why the nodes have not confirmed the release request q. The "repeated"
 // argument is true if l was released before.
-func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q *round.Request, repeated bool, retain retention) error {
+func (m *Mutex) releaseError(ctx context.Context, t *round.Tally, l *lease, q *request.Request, repeated bool, retain retention) error {
 	switch {
 	case t.Gone() && repeated:
 		return m.tallyError(ctx, t, ErrNotHeld)

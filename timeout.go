@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
-	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/lock/request"
 )
 
 // timeout returns the node timeout: how long a call waits for a node that the quorum can do without.
@@ -55,7 +55,7 @@ func (l *lease) answerPatience() time.Duration {
 
 // expectRetry adapts the acquire q of a call that keeps trying for the given time. Such a call would rather try again
 // than return a lock that is about to expire, so each try leaves a third of the validity.
-func (s *settings) expectRetry(q *round.Request, wait time.Duration) {
+func (s *settings) expectRetry(q *request.Request, wait time.Duration) {
 	if limit := s.patience(min(q.Patience, (s.validity()-s.grace)*2/3)); wait > limit {
 		q.Patience, q.Retries = limit, true
 	}

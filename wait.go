@@ -8,6 +8,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -85,12 +86,12 @@ func (w *waitingCall) Claim() (*round.Claim, error) {
 	return &l.Claim, nil
 }
 
-func (w *waitingCall) Request(op pool.Op) round.Request { return w.mutex.request(op, w.lease) }
+func (w *waitingCall) Request(op pool.Op) request.Request { return w.mutex.request(op, w.lease) }
 
-func (w *waitingCall) Acquire(ctx context.Context, q round.Request) line.Outcome {
+func (w *waitingCall) Acquire(ctx context.Context, q request.Request) line.Outcome {
 	spent := w.spent - min(w.spent, max(0, time.Until(w.lastTry)))
 	spendable := max(0, q.Patience-w.mutex.locker.reach())
-	q.Spend(min(spent, spendable))
+	q = q.After(&q, min(spent, spendable))
 	w.mutex.expectRetry(&q, time.Until(w.end))
 	o := w.mutex.ask(ctx, w.lease, &q)
 	w.record(&o)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/display"
-	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -51,7 +51,7 @@ func (p *probe) run() {
 	start := time.Now()
 	_, err := inTime(p, 1, func(ctx context.Context) (pool.Answer, error) { return p.pool.Ask(ctx, first) })
 	r.RoundTrip = max(time.Since(start), 1)
-	if err != nil && (!node.Refused(err) || errors.Is(err, pool.ErrNotSent) || strings.HasPrefix(err.Error(), "NOAUTH")) {
+	if err != nil && (!request.Refused(err) || errors.Is(err, pool.ErrNotSent) || strings.HasPrefix(err.Error(), "NOAUTH")) {
 		p.fail(err)
 		return
 	}
@@ -193,7 +193,7 @@ func (p *probe) test(ask func(context.Context, pool.Inspector) error) Ability {
 		return Ability{AbilityUnknown, "the driver cannot test it"}
 	}
 	_, err := inTime(p, 1, func(ctx context.Context) (struct{}, error) { return struct{}{}, ask(ctx, inspector) })
-	if node.Unanswered(err) || err != nil && p.ctx.Err() != nil {
+	if request.Unanswered(err) || err != nil && p.ctx.Err() != nil {
 		p.unresponsive = true
 		p.fail(err)
 		return unknown
@@ -308,7 +308,7 @@ func (p *probe) tryNotifications() {
 	switch {
 	case up:
 		p.report.Notifications = Ability{State: AbilityYes}
-	case node.Unanswered(err):
+	case request.Unanswered(err):
 		p.report.Notifications = Ability{AbilityNo, p.style.Sprintf("no message arrived within %v", p.setup.NodeTimeout)}
 	case p.ctx.Err() == nil:
 		why := strings.TrimPrefix(fmt.Sprint(err), pool.ErrNoNotifications.Error())

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // A Reader reads locks from single nodes.
 type Reader struct {
-	Timeout, Patience time.Duration // see [node.Request]
+	Timeout, Patience time.Duration // see [request.Request]
 	Background        *tasks.Group  // counts the requests under way
 }
 
@@ -33,10 +34,11 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 	}
 	r.Background.Begin()
 	defer r.Background.End()
-	return n.Await(context.WithoutCancel(ctx), node.Request{
+	q := request.Request{
 		Request:  pool.Request{Op: pool.Check, Name: name, Value: "read", Timeout: r.Timeout},
-		Patience: r.Patience, Caller: caller{ctx}, Via: reading{p},
-	})
+		Patience: r.Patience,
+	}
+	return n.Await(context.WithoutCancel(ctx), node.Errand{Request: q, Caller: caller{ctx}, Via: reading{p}})
 }
 
 // Scan returns the entries of all locks whose names begin with prefix, by name.
@@ -46,7 +48,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 	pages, done := make(chan []pool.Entry), make(chan error, 1)
 	go func() {
 		a, err := r.ask(ctx, n, prefix+"redlatch-sample") // finds a working connection
-		if err == nil || node.Refused(err) {
+		if err == nil || request.Refused(err) {
 			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limit(), Detour: a.Resent}
 			err = n.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
 				select {

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -73,10 +74,10 @@ type Lock interface {
 	Claim() (*round.Claim, error)
 
 	// Request returns the request for the operation op, which is Acquire or Release.
-	Request(op pool.Op) round.Request
+	Request(op pool.Op) request.Request
 
 	// Acquire sends q to the nodes, and returns the outcome.
-	Acquire(ctx context.Context, q round.Request) Outcome
+	Acquire(ctx context.Context, q request.Request) Outcome
 
 	// Abort releases the keys that the failed attempt may have set on the nodes, and returns the reason for the
 	// failure. The argument o is the outcome of the latest Acquire.

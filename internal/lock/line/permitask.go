@@ -98,7 +98,7 @@ func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
 	q := k.ticket.Request
 	q.Permits, q.Waited, q.Listens = &p, k.claimedWait(), k.listensAs != ""
 	if k.last.Errs != nil && k.last.Unreachable() { // the call has used up its patience
-		q.Spend(q.Patience - min(q.Patience, time.Until(k.tries.until)))
+		q = q.After(&q, q.Patience-min(q.Patience, time.Until(k.tries.until)))
 	}
 	k.last = k.ticket.join(ctx, q)
 	k.checkSubscriptions()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -131,7 +132,7 @@ func (k *queued) ask(ctx context.Context) error {
 }
 
 // request returns the next request of ask.
-func (k *queued) request() round.Request {
+func (k *queued) request() request.Request {
 	q := k.lock.Request(pool.Acquire)
 	q.Wait, q.Again, q.Reused = true, k.claim.Queued, k.claim.Reused
 	q.ReportNext = len(k.line.nodes.All) > 1 || k.Shares // see Claim.Next and Line.HandsOver

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
@@ -114,7 +115,7 @@ func (k *queued) askSoon(base time.Duration) {
 // mayHaveGranted reports whether any node may have granted the lock without its answer reaching the client.
 func mayHaveGranted(t *round.Tally) bool {
 	for _, i := range t.Unknown.Nodes() {
-		if !node.Refused(t.Errs[i]) {
+		if !request.Refused(t.Errs[i]) {
 			return true
 		}
 	}
@@ -131,7 +132,7 @@ func mayHaveGranted(t *round.Tally) bool {
 func (k *queued) reusable() bool {
 	o := &k.last
 	for i, n := range k.line.nodes.All {
-		hasNot := o.Votes.No.Has(i) && (!o.Unknown.Has(i) || node.Refused(o.Errs[i]))
+		hasNot := o.Votes.No.Has(i) && (!o.Unknown.Has(i) || request.Refused(o.Errs[i]))
 		switch n.Queue() {
 		case node.QueueUnknown:
 			keepsPlace := n.Listens && !o.Unreachable()

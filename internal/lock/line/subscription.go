@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -242,7 +243,7 @@ func (s *subscription) backOff(err error, wasStable bool) time.Time {
 	refused := errors.Is(err, pool.ErrNoNotifications)
 	if refused {
 		longest = refusedRetry
-		if node.Refused(err) {
+		if request.Refused(err) {
 			delay = refusedRetry
 		}
 	}

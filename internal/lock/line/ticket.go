@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
@@ -14,8 +14,8 @@ import (
 // A Ticket identifies one call in the wait queues of a lock's permits. After the call has released its permit, the
 // Ticket lets the nodes offer this permit to the next client.
 type Ticket struct {
-	Claim   *round.Claim  // its value never becomes that of a key
-	Request round.Request // a Check for the lock
+	Claim   *round.Claim    // its value never becomes that of a key
+	Request request.Request // a Check for the lock
 	Permits int
 
 	line *Line // set before the first request
@@ -29,7 +29,7 @@ type Ticket struct {
 const nearby = pool.Reservation / 10
 
 // join sends q, which makes the client join the wait queues.
-func (t *Ticket) join(ctx context.Context, q round.Request) Outcome {
+func (t *Ticket) join(ctx context.Context, q request.Request) Outcome {
 	start := time.Now()
 	tally, r := t.line.nodes.Ask(ctx, t.Claim, q)
 	if r != nil && disagree(&tally) { // a node sends no notification about an offer that is part of its answer
@@ -71,7 +71,7 @@ func (t *Ticket) leave(ctx context.Context, held, released int) <-chan struct{} 
 		close(done)
 		return done
 	}
-	linger := t.line.nodes.Linger(node.ForCleanup, t.Request.Timeout)
+	linger := t.line.nodes.Linger(request.ForCleanup, t.Request.Timeout)
 	until := time.Now().Add(linger)
 	scope.AddCleanup(ctx, done, linger)
 	// A cancelled call also waits for a distant minority, because its program may exit. Another call would keep its seat

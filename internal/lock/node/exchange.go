@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/stack"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -18,7 +19,7 @@ const maxCopies = 8
 // tell them apart. If the answer to a probe overtakes the answer to the request, the exchange sends another copy of the
 // request. A slow server therefore usually receives each request once.
 type exchange struct {
-	Request
+	Errand
 	node  *Node
 	start time.Time
 
@@ -76,20 +77,22 @@ func (e *exchange) send() {
 
 // nextCopy returns a copy of the request, and records that the copy is under way.
 func (e *exchange) nextCopy() pool.Request {
-	req, first, now := e.Request.Request, e.copies == 0, time.Now()
+	first, detour := e.copies == 0, e.overtaken
+	e.copies++
+	e.running++
+	e.overtaken = false
+	e.sent = time.Now()
 	if first && e.started != nil {
-		now = e.start
+		e.sent = e.start
 	}
-	req.Timeout = max(e.Patience-now.Sub(e.start), 1)
+	left := max(e.Patience-e.sent.Sub(e.start), 1)
 	switch {
 	case !first:
-		req.Detour, req.FirstSent, req.Timeout = e.overtaken, e.start, min(req.Timeout, MaxPatience)
-		req.Explain = req.Op == pool.Acquire
+		return e.LaterCopy(min(left, MaxPatience), e.start, detour)
 	case e.hurried: // if all connections are dead, one of them must make room for a new one
-		req.Timeout = min(req.Timeout, e.node.probePatience(&e.Request))
+		return e.FirstCopy(min(left, e.node.probePatience(&e.Errand)))
 	}
-	e.copies, e.running, e.sent, e.overtaken = e.copies+1, e.running+1, now, false
-	return req
+	return e.FirstCopy(left)
 }
 
 // ask passes a copy to the pool. Any goroutine may call it.
@@ -98,7 +101,7 @@ func (e *exchange) ask(req *pool.Request) result {
 	if started == nil || !req.FirstSent.IsZero() {
 		start, started = time.Now(), nil
 	}
-	a, err := e.node.askWhenFree(e.ctx, e.node.poolFor(&e.Request), *req, started)
+	a, err := e.node.askWhenFree(e.ctx, e.node.poolFor(&e.Errand), *req, started)
 	e.node.measure(start, err)
 	return result{a, err, req.FirstSent.IsZero()}
 }
@@ -114,7 +117,7 @@ func (e *exchange) wait(ctx context.Context, delay time.Duration) result {
 			if e.receive(r) {
 				return r
 			}
-			if r.first && e.hurried && Unanswered(r.err) && e.ctx.Err() == nil && e.left() > 0 && e.Caller.Needs() {
+			if r.first && e.hurried && request.Unanswered(r.err) && e.ctx.Err() == nil && e.left() > 0 && e.Caller.Needs() {
 				e.send()
 			}
 			if e.running == 0 {
@@ -152,12 +155,12 @@ func (e *exchange) step() (time.Duration, error) {
 	}
 	switch e.suspicion(now) {
 	case suspect:
-		e.node.probe(e.ctx, &e.Request, needed)
+		e.node.probe(e.ctx, &e.Errand, needed)
 	case passed:
 		e.overtaken = true
 		return e.pace() / 2, nil // after a stall, a server answers its connections in any order
 	case dead:
-		if e.Single {
+		if e.Single() {
 			return 0, pool.NoAnswer(now.Sub(e.start).Truncate(time.Millisecond))
 		}
 		e.send()
@@ -184,7 +187,7 @@ func (e *exchange) suspicion(now time.Time) suspicion {
 		return trusted
 	case !e.node.prober.answeredSince(overdue):
 		return suspect
-	case e.Single && !e.Retries, e.running >= maxCopies:
+	case e.Single() && !e.Retries, e.running >= maxCopies:
 		return trusted
 	}
 	return passed
@@ -197,7 +200,7 @@ func (e *exchange) receive(r result) bool {
 		if r.err == nil {
 			r = result{err: errOwnKey}
 		}
-		if e.failure.err == nil || NoEffect(e.failure.err) || Unanswered(r.err) && !NoEffect(r.err) {
+		if e.failure.err == nil || request.NoEffect(e.failure.err) || request.Unanswered(r.err) && !request.NoEffect(r.err) {
 			e.failure = r
 		}
 		return false
@@ -248,7 +251,7 @@ func (e *exchange) finish() {
 
 // stray tells the Caller about a copy that may have set the key or joined the wait queue.
 func (e *exchange) stray(r result) {
-	if e.Op == pool.Acquire && (r.State == pool.Yes || r.Place != 0 || r.err != nil && !NoEffect(r.err)) {
+	if e.Op == pool.Acquire && (r.State == pool.Yes || r.Place != 0 || r.err != nil && !request.NoEffect(r.err)) {
 		e.Caller.Stray(e.node, e.created && e.creates(r))
 	}
 }

@@ -1,50 +1,20 @@
 package node
 
 import (
-	"context"
 	"errors"
-	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
-
-// Unanswered reports whether err means that a node has not answered in time. It returns false for error replies and
-// broken connections.
-func Unanswered(err error) bool {
-	if err == nil {
-		return false
-	}
-	var network net.Error
-	return errors.Is(err, pool.ErrNoAnswer) ||
-		errors.Is(err, context.DeadlineExceeded) ||
-		errors.As(err, &network) && network.Timeout()
-}
-
-// Refused reports whether the server has replied with an error.
-func Refused(err error) bool {
-	if err == nil {
-		return false
-	}
-	var refusal *pool.ServerError
-	return errors.As(err, &refusal)
-}
 
 // refusedWith reports whether err is an error reply that contains the given text. The reply is converted to lower case
 // first, so the text must be in lower case.
 func refusedWith(err error, text string) bool {
 	var refusal *pool.ServerError
 	return errors.As(err, &refusal) && strings.Contains(strings.ToLower(refusal.Message), text)
-}
-
-// NoEffect reports whether a request that has failed with err certainly had no effect. This is the case if the request
-// was not sent, or if the server refuses all such requests. Other error replies prove nothing, because a proxy can
-// return an error after the server behind it ran the command.
-func NoEffect(err error) bool {
-	_, permanent := pool.Remedy(err)
-	return permanent || errors.Is(err, pool.ErrNotSent)
 }
 
 // ErrNoVote indicates that a node's vote does not count. Such a node has served a request, but does not support a
@@ -75,7 +45,7 @@ func (n *Node) Observe(op pool.Op, err error, report func(err error)) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if err == nil && h.op != op && (Refused(h.err) && !busy(h.err) || errors.Is(h.err, ErrNoVote)) {
+	if err == nil && h.op != op && (request.Refused(h.err) && !busy(h.err) || errors.Is(h.err, ErrNoVote)) {
 		return
 	}
 	h.err, h.op = err, op

@@ -3,6 +3,7 @@ package node
 import (
 	"sync/atomic"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -20,15 +21,13 @@ func (n *Node) Notifies() bool {
 	return in != nil && in.Open.Load()
 }
 
-// address adds the inbox to a request that joins or leaves a wait queue. It clears Listens unless the inbox is open.
-func (n *Node) address(req *pool.Request) {
+// address returns q with the node's inbox, if q joins or leaves a wait queue.
+func (n *Node) address(q *request.Request) request.Request {
 	in := n.Inbox.Load()
-	if in == nil || !req.Wait && !req.Again && req.Permits == nil {
-		req.Listens = false
-		return
+	if in == nil || !q.Wait && !q.Again && q.Permits == nil {
+		return q.WithInbox("", false, false)
 	}
-	req.Inbox, req.Listens = in.Name, req.Listens && in.Open.Load()
-	req.TestInbox = req.Listens && !in.Tested.Load()
+	return q.WithInbox(in.Name, in.Open.Load(), in.Tested.Load())
 }
 
 // recordTest records the answer to a request with TestInbox. An answer without a wait queue proves nothing.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -14,25 +15,11 @@ const (
 	maxLinger = 250 * time.Millisecond
 )
 
-// maxAfterWork limits the node timeout for [AfterWork].
+// maxAfterWork limits the node timeout for [request.AfterWork].
 const maxAfterWork = 500 * time.Millisecond
 
-// A Linger tells why a call keeps waiting for a node after its context has ended. The zero value means that it does not.
-type Linger uint8
-
-const (
-	// BeforeRelease waits for the answer to an acquire. The release then cannot overtake it, and needs no new connection.
-	BeforeRelease Linger = 1 + iota
-	// ForCleanup waits for a release, because the program may exit when the call returns.
-	ForCleanup
-	// LastChance waits for a release that no retry follows, so it also outlasts a short stall.
-	LastChance
-	// AfterWork waits for the release that follows a holder's work. Every graceful shutdown depends on that release.
-	AfterWork
-)
-
 // Linger returns how long a call with the given node timeout keeps waiting for n. The result is 0 if n is already silent.
-func (n *Node) Linger(why Linger, timeout time.Duration) time.Duration {
+func (n *Node) Linger(why request.Linger, timeout time.Duration) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
@@ -41,20 +28,20 @@ func (n *Node) Linger(why Linger, timeout time.Duration) time.Duration {
 	switch {
 	case n.condition(now, timeout) == Unresponsive:
 		return 0
-	case why == AfterWork:
+	case why == request.AfterWork:
 		return n.usualTimeout(min(maxAfterWork, timeout))
-	case why == LastChance:
+	case why == request.LastChance:
 		return min(maxLinger-beforeRelease, timeout)
 	case n.silence.requests >= minAsked && n.silence.length(now, timeout) > short:
 		return 0
-	case why == BeforeRelease:
+	case why == request.BeforeRelease:
 		return beforeRelease
 	}
 	return short
 }
 
 // linger returns the context in which req waits for its answer.
-func (n *Node) linger(ctx context.Context, req *Request) (context.Context, context.CancelFunc) {
+func (n *Node) linger(ctx context.Context, req *Errand) (context.Context, context.CancelFunc) {
 	why, timeout := req.Linger, req.Timeout
 	if why == 0 {
 		return ctx, func() {}
@@ -63,16 +50,15 @@ func (n *Node) linger(ctx context.Context, req *Request) (context.Context, conte
 }
 
 // start passes the first copy of req to the [starter].
-func (n *Node) start(ctx context.Context, req *Request) (pool.Answer, func(context.Context) (pool.Answer, error)) {
-	first, wait := req.Request, req.interval()
-	first.Timeout = req.Patience
+func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(context.Context) (pool.Answer, error)) {
+	wait := req.interval()
 	switch {
-	case req.Linger == AfterWork: // it would keep waiting anyway, and watching a context costs time
+	case req.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
 		ctx, wait = context.WithoutCancel(ctx), min(wait, unwatched)
 	case req.Op == pool.Release: // some clients would drop the command at the deadline
 		ctx = withoutDeadline{ctx}
 	}
-	return n.starter.Start(ctx, first, wait)
+	return n.starter.Start(ctx, req.FirstCopy(req.Patience), wait)
 }
 
 // unwatched is how long a release after the work waits before it looks at its context.

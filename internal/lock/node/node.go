@@ -1,4 +1,4 @@
-// Package node sends requests to one lock server. It records whether the server answers, and retries pending releases.
+// Package node sends requests to one lock server. It records whether the server answers, and sends pending releases.
 //
 // Invariant: every key that a request may have set on the server is eventually released, or expires.
 package node
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -76,23 +77,22 @@ func (n *Node) Permanent(req *pool.Request, err error) bool {
 // Queue reports whether the node supports wait queues, as far as this is known.
 func (n *Node) Queue() QueueState { return QueueState(n.queue.Load()) }
 
-// Ask sends req and returns the answer, like [pool.Pool.Ask].
-func (n *Node) Ask(ctx context.Context, req Request) (pool.Answer, error) {
-	n.address(&req.Request)
-	return n.send(ctx, &req)
+// Ask sends q and returns the answer, like [pool.Pool.Ask].
+func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool.Answer, error) {
+	return n.send(ctx, &Errand{Request: n.address(q), Caller: caller})
 }
 
 // MayAcquire reports whether the client can still send an acquire with the given value, although its caller has given up.
 func (n *Node) MayAcquire(value string) bool { return n.late != nil && n.late.MayAcquire(value) }
 
 // send sends req, and records whether the node supports wait queues.
-func (n *Node) send(ctx context.Context, req *Request) (pool.Answer, error) {
+func (n *Node) send(ctx context.Context, req *Errand) (pool.Answer, error) {
 	a, err := n.Await(ctx, *req)
 	if err == nil && !n.scripted.Load() {
 		n.served.Store(true)
 		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
 	}
-	n.recordTest(&req.Request, a)
+	n.recordTest(&req.Request.Request, a)
 	if !n.guarded.Load() && (a.Guarded || errors.Is(err, pool.ErrQuarantined)) {
 		n.guarded.Store(true)
 	}

@@ -2,11 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -26,9 +25,6 @@ const (
 
 	// A client with at most fewConnections might have no connection left for the program if several probes are under way.
 	fewConnections = 8
-
-	// connectionPoll is how often a request asks an exhausted pool for a connection.
-	connectionPoll = 10 * time.Millisecond
 )
 
 // An urgency tells why a caller wants a probe.
@@ -53,7 +49,7 @@ type prober struct {
 
 // A search consists of the probes between two answers. It is guarded by the mu of its prober.
 type search struct {
-	needed     bool      // a call has waited for the server
+	urgency    urgency   // the greatest one of its callers
 	idle       int       // how many probes may be under way for the sake of idle connections
 	running    int       // the probes under way
 	lastSingle time.Time // when the latest single probe was sent
@@ -61,37 +57,56 @@ type search struct {
 
 // probe sends the probes that are due. They name the lock of req and carry the values of ctx, so that they reach the same
 // server as req.
-func (n *Node) probe(ctx context.Context, req *Request, u urgency) {
-	now, p := time.Now(), &n.prober
+func (n *Node) probe(ctx context.Context, req *Errand, u urgency) {
+	now := time.Now()
 	underWay := n.want(now)
+	p := &n.prober
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now.Before(p.next) {
 		return
 	}
-	if p.search == nil || (p.search.running == 0 && now.Sub(p.next) > MaxPatience) {
-		p.search = new(search)
-	}
-	s, idle := p.search, 0
+	s := p.searchAt(now)
+	idle := 0
 	if u == needed {
 		idle = n.idle(underWay)
-	}
-	if u == needed && !s.needed {
-		s.needed, s.idle, s.lastSingle = true, s.running+idle, time.Time{}
+		s.widen(idle)
 	}
 	room := n.room(underWay, s.idle)
-	check := pool.Request{Op: pool.Check, Name: req.Name, Value: req.Value, Detour: u == needed}
-	check.Timeout = n.usualTimeout(min(probeLasts, maxSingles*req.spacing()))
-	if s.idle+1 >= room || n.idler == nil { // the idle connections might have to take turns
-		turns := time.Duration(max(1, s.idle/room))
-		check.Timeout = n.usualTimeout(max(n.probePatience(req)/turns, req.pace()))
-	}
+	check := req.Probe(n.probeTimeout(req, s.idle, room), u == needed)
 	for range s.due(now, idle, room, req.spacing()) {
 		s.running++
 		p.next = now.Add(req.pace())
 		n.recordProbe(now)
 		go n.sendProbe(context.WithoutCancel(ctx), n.poolFor(req), check, s, now)
 	}
+}
+
+// searchAt returns the present search. It begins a new one after an answer or a long pause. The caller holds mu.
+func (p *prober) searchAt(now time.Time) *search {
+	if p.search == nil || (p.search.running == 0 && now.Sub(p.next) > MaxPatience) {
+		p.search = new(search)
+	}
+	return p.search
+}
+
+// widen makes the search try so many idle connections. Only the first call that waits for the server does that.
+func (s *search) widen(idle int) {
+	if s.urgency == needed {
+		return
+	}
+	s.urgency = needed
+	s.idle = s.running + idle
+	s.lastSingle = time.Time{} // the call does not wait for the spacing of earlier probes
+}
+
+// probeTimeout returns the timeout of a probe for req, if so many idle connections share the given room.
+func (n *Node) probeTimeout(req *Errand, idle, room int) time.Duration {
+	if idle+1 < room && n.idler != nil { // no connection has to wait for its turn
+		return n.usualTimeout(min(probeLasts, maxSingles*req.spacing()))
+	}
+	turns := time.Duration(max(1, idle/room))
+	return n.usualTimeout(max(n.probePatience(req)/turns, req.pace()))
 }
 
 // due returns how many probes to send now, if so many idle connections are left to try. At most room probes may be under
@@ -127,8 +142,9 @@ func (p *prober) finish(s *search, sent time.Time, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.running--
-	if (err == nil || Refused(err)) && sent.After(p.answered) {
-		p.search, p.answered = nil, sent // the other probes might never return
+	if (err == nil || request.Refused(err)) && sent.After(p.answered) {
+		p.search = nil // the other probes might never return
+		p.answered = sent
 	}
 }
 
@@ -159,7 +175,7 @@ func (n *Node) room(underWay, idle int) int {
 }
 
 // probePatience returns how long req can wait for a suspect connection, and still have time to try another connection.
-func (n *Node) probePatience(req *Request) time.Duration {
+func (n *Node) probePatience(req *Errand) time.Duration {
 	patience := n.usualTimeout(MaxPatience / 2)
 	if req.Patience > 0 {
 		patience = min(patience, req.Patience/2)
@@ -179,36 +195,4 @@ func (p *prober) recent() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return time.Since(p.next) < probeLasts
-}
-
-// askWhenFree passes req to a pool. While the node is being probed, or connections are borrowed, it waits if the client
-// has no free connection. The client might otherwise have had one. If a starter has already sent req, the last argument
-// completes that attempt.
-func (n *Node) askWhenFree(ctx context.Context, via pool.Pool, req pool.Request, started func(context.Context) (pool.Answer, error)) (a pool.Answer, err error) {
-	for ; ; started = nil {
-		borrowed := n.Borrowed.Load() > 0
-		if started != nil {
-			a, err = started(ctx)
-		} else {
-			a, err = via.Ask(ctx, req)
-		}
-		if !exhausted(err) || req.Timeout <= connectionPoll {
-			return a, err
-		}
-		if !borrowed && n.Borrowed.Load() == 0 && !n.prober.recent() {
-			return a, err
-		}
-		select {
-		case <-ctx.Done():
-			return a, err
-		case <-time.After(connectionPoll):
-			req.Timeout -= connectionPoll
-		}
-	}
-}
-
-// exhausted reports whether a client has refused a request instead of waiting for a connection. Redigo and go-redis use
-// the same words for that.
-func exhausted(err error) bool {
-	return err != nil && errors.Is(err, pool.ErrNotSent) && strings.Contains(err.Error(), "connection pool exhausted")
 }

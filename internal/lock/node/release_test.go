@@ -1,69 +1,46 @@
 package node
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/ledger"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
 
-func TestReleaseIsComplete(t *testing.T) {
-	const ms, timeout = time.Millisecond, 400 * time.Millisecond
+func TestFailedReleaseBacksOff(t *testing.T) {
 	now := time.Now()
-	refused := errors.New("refused")
-	for _, test := range []struct {
-		rule    string
-		times   Confirmations
-		reused  bool
-		backoff time.Duration // of the last failure
-		state   pool.State
-		err     error
-
-		complete bool
-		due      time.Duration // when the release is due again, if it is not complete
-		left     Confirmations // how many confirmations the release still needs
-	}{
-		{"one confirmation is enough if the node has answered the acquire", Once, false, 0, pool.Absent, nil, true, 0, 0},
-		{"a release that finds the key is complete", Thrice, false, 0, pool.Yes, nil, true, 0, 0},
-		{"a release that finds the key of one acquire is repeated soon for the others", Thrice, true, 0, pool.Yes, nil, false, 5 * ms, 3},
-		{"the first release without a key is repeated soon", Thrice, false, 0, pool.Absent, nil, false, 5 * ms, 2},
-		{"the second release without a key is repeated after the node timeout", 2, false, 0, pool.Absent, nil, false, timeout, 1},
-		{"the key of another client counts as a missing key", Thrice, false, 0, pool.Other, nil, false, 5 * ms, 2},
-		{"a release that fails is repeated after 50 ms", Once, false, 0, 0, refused, false, 50 * ms, 1},
-		{"the next repetition follows after twice as long", Once, false, 50 * ms, 0, refused, false, 100 * ms, 1},
-		{"a release that fails again and again is repeated after a second at the latest", Thrice, false, 800 * ms, 0, refused, false, time.Second, 3},
-	} {
-		r := release{req: pool.Request{Timeout: timeout, Reused: test.reused}, times: test.times, backoff: test.backoff}
-		complete := r.recordAnswer(pool.Answer{State: test.state}, test.err, false, now)
-		if complete != test.complete {
-			t.Errorf("%s: complete is %v, want %v", test.rule, complete, test.complete)
-		}
-		if !complete && (r.due.Sub(now) != test.due || r.times != test.left) {
-			t.Errorf("%s: the release is due after %v and needs %d confirmations, want %v and %d", test.rule, r.due.Sub(now), r.times, test.due, test.left)
+	var r release
+	for _, milliseconds := range []time.Duration{50, 100, 200, 400, 800, 1000, 1000} {
+		r.schedule(now)
+		if got, want := r.due.Sub(now), milliseconds*time.Millisecond; got != want {
+			t.Errorf("the release is due after %v, want %v", got, want)
 		}
 	}
 }
 
 func TestReleaseExpires(t *testing.T) {
+	q := new(request.Request)
+	once, thrice := ledger.Ledger{}.Owed(q), ledger.New().Asking(q).Owed(q)
 	now := time.Now()
 	for _, test := range []struct {
 		rule        string
 		until, last time.Duration // from now
-		times       Confirmations
+		debt        ledger.Debt
 		queued      bool          // the release also removes the client from the wait queue
 		backoff     time.Duration // of the last failure
 		want        bool
 	}{
-		{"a release is needed until the key has expired", 1, time.Hour, Once, false, 0, false},
-		{"a release has expired with the key", 0, time.Hour, Once, false, 0, true},
-		{"the place in the wait queue lasts longer than the key", 0, time.Hour, Once, true, maxBackoff / 2, false},
-		{"a node that has refused the release again and again may have lost the queue", 0, time.Hour, Once, true, maxBackoff, true},
-		{"a node that responds has run the acquire by the time when the key must have expired", 0, time.Hour, Thrice, false, 0, true},
-		{"a release is dropped in any case after its last time", 1, 0, Thrice, true, 0, true},
+		{"a release is needed until the key has expired", 1, time.Hour, once, false, 0, false},
+		{"a release has expired with the key", 0, time.Hour, once, false, 0, true},
+		{"the place in the wait queue lasts longer than the key", 0, time.Hour, once, true, maxBackoff / 2, false},
+		{"a node that has refused the release again and again may have lost the queue", 0, time.Hour, once, true, maxBackoff, true},
+		{"a node that responds has run the acquire by the time when the key must have expired", 0, time.Hour, thrice, false, 0, true},
+		{"a release is dropped in any case after its last time", 1, 0, thrice, true, 0, true},
 	} {
-		r := release{req: pool.Request{Again: test.queued}, until: now.Add(test.until), last: now.Add(test.last), times: test.times, backoff: test.backoff}
+		r := release{req: request.Request{Request: pool.Request{Again: test.queued}}, until: now.Add(test.until), last: now.Add(test.last), debt: test.debt, backoff: test.backoff}
 		if got := r.expired(now); got != test.want {
 			t.Errorf("%s: expired is %v, want %v", test.rule, got, test.want)
 		}
@@ -75,7 +52,7 @@ func TestReleaseExpires(t *testing.T) {
 func TestReleaseOrder(t *testing.T) {
 	now := time.Now()
 	of := func(value string, due time.Duration) *release {
-		return &release{req: pool.Request{Value: value}, due: now.Add(due)}
+		return &release{req: request.Request{Request: pool.Request{Value: value}}, due: now.Add(due)}
 	}
 	for _, test := range []struct {
 		first, second *release

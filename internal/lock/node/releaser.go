@@ -60,7 +60,7 @@ func (s *Server) step() bool {
 	s.dropExpired(now)
 	s.dismissUsers()
 	if held != nil && len(s.releases) > 0 {
-		node, ctx, req, silenceEnds := held.node, held.ctx, Request{Request: held.req}, s.silenceEnds()
+		node, ctx, req, silenceEnds := held.node, held.ctx, Errand{Request: held.req}, s.silenceEnds()
 		s.mu.Unlock()
 		node.probe(ctx, &req, spare)
 		pause(req.interval(), silenceEnds)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -87,7 +88,7 @@ func (s *Server) usualTimeout(timeout time.Duration) time.Duration {
 
 // begin records that req is about to be sent, and returns the number of requests that are then under way. If req must
 // wait for an answer of the server instead, begin returns a channel that is closed when the silence ends.
-func (n *Node) begin(now time.Time, req *Request) (underWay int, silenceEnds <-chan struct{}) {
+func (n *Node) begin(now time.Time, req *Errand) (underWay int, silenceEnds <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.mustWait(now, req) {
@@ -104,7 +105,7 @@ func (n *Node) begin(now time.Time, req *Request) (underWay int, silenceEnds <-c
 
 // mustWait reports whether req would add to the work that a hung server leaves behind. One acquire in each node timeout is
 // still sent, so that calls succeed soon after a partition. The caller holds mu.
-func (n *Node) mustWait(now time.Time, req *Request) bool {
+func (n *Node) mustWait(now time.Time, req *Errand) bool {
 	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Timeout
 	blocked := n.silence.requests >= maxBlocked && n.clogged()
 	return req.Op == pool.Acquire && (tooMany || blocked) && n.holdsBack(now, req.Timeout)
@@ -142,7 +143,7 @@ func (s *Server) end(err error, timeout time.Duration) (needsProbe bool) {
 // hear ends the silence unless err means that the caller has stopped waiting. A server that refuses a request or a
 // connection is failing, but costs no time. The caller holds mu.
 func (s *Server) hear(err error) {
-	if Unanswered(err) || errors.Is(err, context.Canceled) {
+	if request.Unanswered(err) || errors.Is(err, context.Canceled) {
 		return
 	}
 	s.silence.since, s.silence.requests = time.Time{}, 0
@@ -169,12 +170,12 @@ func (s *Server) recordProbe(now time.Time) {
 
 // Unavailable is called before req is sent if the quorum can do without the node. If the node is unresponsive, it returns
 // an error that matches [pool.ErrNotSent]. If only a probe can show that the node has recovered, it asks for one.
-func (n *Node) Unavailable(ctx context.Context, req *pool.Request) error {
+func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	n.mu.Lock()
 	now := time.Now()
 	condition, state, clogged := n.condition(now, req.Timeout), n.silence, n.clogged()
 	n.mu.Unlock()
-	skipped := &Request{Request: *req}
+	skipped := &Errand{Request: req.WithoutPatience()}
 	switch {
 	case condition == Slow && n.Latency() > req.Timeout:
 		n.probe(ctx, skipped, spare)

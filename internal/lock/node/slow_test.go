@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
@@ -128,7 +129,7 @@ func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 			})
 			n := node.New(node.Describe(hung), new(node.Server), new(tasks.Group))
 			for range test.requests {
-				go n.Ask(t.Context(), node.Request{Request: pool.Request{Op: pool.Check, Timeout: timeout}})
+				go n.Ask(t.Context(), &request.Request{Request: pool.Request{Op: pool.Check, Timeout: timeout}}, nil)
 			}
 			time.Sleep(test.after)
 			if got := n.Condition(time.Now(), timeout); got != test.want {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -17,7 +18,7 @@ import (
 //
 // With handOver or q.HandOver, or if there is only one node, each node hands the lock to the first client in its queue.
 // Otherwise, the nodes only delete the key. This avoids the risk that each node hands the lock to a different client.
-func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally, until time.Time, handOver bool) {
+func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquired *Tally, until time.Time, handOver bool) {
 	q.Reused, q.HandOver, q.Again = c.Reused, q.HandOver || handOver || ns.Direct, true
 	c.releaseStrays(ctx, q)
 	if ns.Direct {
@@ -26,11 +27,11 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally
 	}
 	t, r := ns.askSome(ctx, c, q, quorum.First(len(ns.All)))
 	for i, err := range acquired.Errs {
-		if node.Unanswered(err) && !t.Counted(i) { // the node will not answer the release either
+		if request.Unanswered(err) && !t.Counted(i) { // the node will not answer the release either
 			t.count(i, pool.Answer{}, err)
 		}
 	}
-	if q.revocable() { // the call cannot leave the release to scope.AwaitCleanup
+	if q.Revocable() { // the call cannot leave the release to scope.AwaitCleanup
 		var stop context.CancelFunc
 		ctx, stop = ns.Lingering(ctx, &q)
 		defer stop()
@@ -40,25 +41,27 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q Request, acquired *Tally
 
 // abortOnly implements Abort for a Locker's only node. A silent node receives no revocable release, which could overtake
 // the next acquire when the node recovers.
-func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q Request) {
-	switch d, own := c.owe(0, q); {
-	case d.times == 0:
-	case !q.revocable():
-		n.ReleaseNow(ctx, own.pending(), d.times)
+func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) {
+	l := c.ledger(0)
+	own := q.ForEntry(l.MayHaveEntry()).WithoutPatience()
+	debt := l.Owed(&own)
+	switch {
+	case debt.Paid():
+	case !q.Revocable():
+		n.ReleaseNow(ctx, &own, debt)
 	case n.Linger(q.Linger, q.Timeout) > 0:
-		q.Patience = 0
-		c.release(ctx, n, 0, q, c)
+		c.release(ctx, n, 0, &own, c)
 	}
 }
 
 // Release sends the release q to the nodes that have granted the lock, and reports whether the client can reuse the
 // value. That requires all of them to confirm the release, and no repetition or copy of it to follow. Such a request could
 // otherwise delete the key of a later grant, after the client has counted that vote.
-func (ns *Nodes) Release(ctx context.Context, c *Claim, q Request, granted quorum.Set, until time.Time) bool {
+func (ns *Nodes) Release(ctx context.Context, c *Claim, q request.Request, granted quorum.Set, until time.Time) bool {
 	t, r := ns.askSome(ctx, c, q, granted)
 	r.WaitForRemaining(ctx, &t, until)
 	for _, i := range granted.Nodes() {
-		if !t.Counted(i) || t.Err(i) != nil || c.ledger(i).releasing {
+		if !t.Counted(i) || t.Err(i) != nil || c.ledger(i).Releasing() {
 			return false
 		}
 	}
@@ -66,7 +69,7 @@ func (ns *Nodes) Release(ctx context.Context, c *Claim, q Request, granted quoru
 }
 
 // Linger returns how long a call keeps waiting for the nodes after its context has ended: see [node.Node.Linger].
-func (ns *Nodes) Linger(why node.Linger, timeout time.Duration) time.Duration {
+func (ns *Nodes) Linger(why request.Linger, timeout time.Duration) time.Duration {
 	var longest time.Duration
 	for _, n := range ns.All {
 		longest = max(longest, n.Linger(why, timeout))
@@ -76,19 +79,19 @@ func (ns *Nodes) Linger(why node.Linger, timeout time.Duration) time.Duration {
 
 // Lingering returns the context in which a call waits for the release q. With several nodes, the context ends briefly
 // after ctx. A single node creates such a context itself, and only if its answer is late.
-func (ns *Nodes) Lingering(ctx context.Context, q *Request) (context.Context, context.CancelFunc) {
+func (ns *Nodes) Lingering(ctx context.Context, q *request.Request) (context.Context, context.CancelFunc) {
 	if ns.Direct {
 		return ctx, func() {}
 	}
 	why, timeout, linger := q.Linger, q.Timeout, ns.lingerForQuorum
-	if q.revocable() { // even without a quorum, the nodes that answer must receive the release now
+	if q.Revocable() { // even without a quorum, the nodes that answer must receive the release now
 		linger = ns.Linger
 	}
 	return scope.Linger(ctx, func() time.Duration { return linger(why, timeout) })
 }
 
 // lingerForQuorum is like Linger, but returns 0 if a quorum would need a node that is already silent.
-func (ns *Nodes) lingerForQuorum(why node.Linger, timeout time.Duration) time.Duration {
+func (ns *Nodes) lingerForQuorum(why request.Linger, timeout time.Duration) time.Duration {
 	var votes quorum.Votes
 	for i, n := range ns.All {
 		votes.Cast(i, n.Linger(why, timeout) > 0)
@@ -102,6 +105,6 @@ func (ns *Nodes) lingerForQuorum(why node.Linger, timeout time.Duration) time.Du
 // beginCleanup tells the call that node i is about to receive the release r. The returned function ends that cleanup.
 func (r *Round) beginCleanup(i int) (end func()) {
 	done := make(chan struct{})
-	scope.AddCleanup(r.ctx, done, r.nodes.All[i].Linger(node.ForCleanup, r.q.Timeout))
+	scope.AddCleanup(r.ctx, done, r.nodes.All[i].Linger(request.ForCleanup, r.q.Timeout))
 	return func() { close(done) }
 }

@@ -5,20 +5,22 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/redlatch/redlatch/internal/lock/ledger"
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // An account contains the ledgers of a Claim. Every request that can leave a key or a queue entry passes through
-// [Claim.ask], and every release through [Claim.release] or [Claim.owe].
+// [Claim.ask], and every release through [Claim.release] or [Claim.postpone].
 type account struct {
 	opened bool // see Claim.open
 
 	mu      sync.Mutex
-	ledgers []ledger  // one for each node, or nil before the first use; guarded by mu
-	only    [1]ledger // saves an allocation with a single node
+	ledgers []ledger.Ledger  // one for each node, or nil before the first use; guarded by mu
+	only    [1]ledger.Ledger // saves an allocation with a single node
 
 	strays []stray     // those that have ended before the claim; guarded by mu
 	settle func(stray) // nil until the claim has ended; guarded by mu
@@ -26,33 +28,33 @@ type account struct {
 
 // A stray is a copy of an acquire that another copy has overtaken. It can set the key even after the release.
 type stray struct {
-	node *node.Node
-	key  keyState
+	node   *node.Node
+	ledger ledger.Ledger
 }
 
 var _ node.Caller = (*Claim)(nil)
 
 // at returns the ledger of node i. The caller holds c.account.mu, unless no request is under way.
-func (c *Claim) at(i int) *ledger {
+func (c *Claim) at(i int) *ledger.Ledger {
 	a := &c.account
 	switch {
 	case c.Lanes == nil:
 		return &a.only[0]
 	case a.ledgers == nil:
-		a.ledgers = make([]ledger, len(c.Lanes))
+		a.ledgers = make([]ledger.Ledger, len(c.Lanes))
 	}
 	return &a.ledgers[i]
 }
 
 // ledger returns a copy of the ledger of node i.
-func (c *Claim) ledger(i int) ledger {
+func (c *Claim) ledger(i int) ledger.Ledger {
 	c.account.mu.Lock()
 	defer c.account.mu.Unlock()
 	return *c.at(i)
 }
 
 // update replaces the ledger of node i by the result of change, and returns the previous ledger.
-func (c *Claim) update(i int, change func(ledger) ledger) ledger {
+func (c *Claim) update(i int, change func(ledger.Ledger) ledger.Ledger) ledger.Ledger {
 	c.account.mu.Lock()
 	defer c.account.mu.Unlock()
 	l := c.at(i)
@@ -69,78 +71,62 @@ func (c *Claim) open() {
 	}
 	c.account.opened = true
 	for i := range max(len(c.Lanes), 1) { // no request is under way yet
-		c.at(i).key = absent
+		*c.at(i) = ledger.New()
 	}
 }
 
 // ask sends q to node i, and keeps the ledger.
-func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *Request, caller node.Caller) (pool.Answer, error) {
-	if q.cleansUp() {
-		return c.release(ctx, n, i, *q, caller)
+func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
+	if q.CleansUp() {
+		return c.release(ctx, n, i, q, caller)
 	}
-	if !q.leavesTraces() {
-		return q.send(ctx, n, caller)
+	if !q.LeavesTraces() {
+		return send(ctx, n, q, caller)
 	}
 	if q.Recurs { // no release would follow a late acquire
 		ctx = scope.Revocable(ctx)
 	}
-	before := c.update(i, func(l ledger) ledger { return l.asking(&q.Request) })
-	a, err := q.send(ctx, n, caller)
-	c.update(i, func(ledger) ledger { return before.after(&q.Request, a, err) })
+	before := c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Asking(q) })
+	a, err := send(ctx, n, q, caller)
+	c.update(i, func(ledger.Ledger) ledger.Ledger { return before.After(q, a, err) })
 	return a, err
 }
 
-// leavesTraces reports whether q can set a key or join a wait queue.
-func (q *Request) leavesTraces() bool { return q.Op == pool.Acquire || joins(&q.Request) }
-
-// cleansUp reports whether q removes such traces: see [node.CleansUp].
-func (q *Request) cleansUp() bool { return node.CleansUp(&q.Request) }
-
 // release sends the release q to node i, and leaves the rest of the debt to the node's pending releases.
-func (c *Claim) release(ctx context.Context, n *node.Node, i int, q Request, caller node.Caller) (pool.Answer, error) {
+func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
 	l := c.ledger(i)
-	q.Again = q.Again && l.entry
-	if q.revocable() {
+	own := q.ForEntry(l.MayHaveEntry())
+	if q.Revocable() {
 		ctx = scope.Revocable(ctx)
 	}
-	mayBeResent := l.key == looming && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
-	a, err := q.send(ctx, n, caller)
+	early := l.Looms() && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
+	a, err := n.Ask(ctx, &own, caller)
 	if err == nil && a.State != pool.Yes && a.Resent && c.Owner.Valid() {
 		a.State = pool.Yes // the first copy has deleted the key, and only its reply was lost
 	}
-	q.Reused = q.Reused || mayBeResent
-	rest := owed(l, &q, receiptOf(&q, a, err))
+	rest := l.OwedAfter(&own, ledger.Receipt{Answer: a, Err: err, Early: early})
 	if err == nil && c.Lanes != nil {
-		c.update(i, func(l ledger) ledger {
-			l.granted, l.releasing = false, a.Resent || rest.times > 0
-			return l
-		})
+		c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Released(a, rest) })
 	}
-	if q.revocable() && rest.times == 0 {
-		c.update(i, ledger.settled)
+	if q.Revocable() && rest.Paid() {
+		c.update(i, ledger.Ledger.Settled)
 	}
-	rest.pay(ctx, n, &q)
+	pay(ctx, n, &own, rest)
 	return a, err
 }
 
-// owe returns the debt to node i if the release q is not sent now, and the form of q for that node.
-func (c *Claim) owe(i int, q Request) (debt, *Request) {
-	l := c.ledger(i)
-	q.Again = q.Again && l.entry
-	return owed(l, &q, unsent), &q
-}
-
 // postpone makes the release q a pending release of node i, if that node is owed one.
-func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q Request) {
-	d, own := c.owe(i, q)
-	d.pay(ctx, n, own)
+func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Request) {
+	l := c.ledger(i)
+	own := q.ForEntry(l.MayHaveEntry())
+	pay(ctx, n, &own, l.Owed(&own))
 }
 
 // pay makes n send the release q in the background until the debt is paid. The debt of a revocable release stays in the
 // ledger instead, where the next failed try of the call finds it.
-func (d debt) pay(ctx context.Context, n *node.Node, q *Request) {
-	if d.times > 0 && !q.revocable() {
-		n.Release(ctx, q.pending(), d.times, d.after)
+func pay(ctx context.Context, n *node.Node, q *request.Request, d ledger.Debt) {
+	if !d.Paid() && !q.Revocable() {
+		n.Release(ctx, q, d)
 	}
 }
 
@@ -148,7 +134,7 @@ func (d debt) pay(ctx context.Context, n *node.Node, q *Request) {
 func (c *Claim) Granted() quorum.Set {
 	var granted quorum.Set
 	for i := range c.Lanes {
-		if c.ledger(i).granted {
+		if c.ledger(i).Granted() {
 			granted = granted.With(i)
 		}
 	}
@@ -162,7 +148,7 @@ func (c *Claim) Partial() bool { return c.Granted().Len() < len(c.Lanes) }
 func (c *Claim) MayHaveEntry() bool {
 	possible := c.Lanes != nil && c.Awaited() != 0 // read first, because a lane updates the ledger before it ends
 	for i := range max(len(c.Lanes), 1) {
-		possible = possible || c.ledger(i).entry
+		possible = possible || c.ledger(i).MayHaveEntry()
 	}
 	return possible
 }
@@ -172,10 +158,7 @@ func (c *Claim) Needs() bool { return true }
 
 // Stray implements [node.Caller].
 func (c *Claim) Stray(n *node.Node, anew bool) {
-	s := stray{n, overtaken}
-	if anew {
-		s.key = recreated
-	}
+	s := stray{n, ledger.OfStray(anew)}
 	a := &c.account
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -195,12 +178,12 @@ func (c *Claim) forgetStrays() {
 }
 
 // releaseStrays pays for each stray with the claim's last release q, now or when the stray ends.
-func (c *Claim) releaseStrays(ctx context.Context, q Request) {
-	q.Again = q.Again && c.Queued
+func (c *Claim) releaseStrays(ctx context.Context, q request.Request) {
+	q = q.ForEntry(c.Queued)
 	a := &c.account
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.settle = func(s stray) { owed(ledger{key: s.key}, &q, unsent).pay(ctx, s.node, &q) }
+	a.settle = func(s stray) { pay(ctx, s.node, &q, s.ledger.Owed(&q)) }
 	for _, s := range a.strays {
 		a.settle(s)
 	}

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // askDirectly implements Ask for a single node. It needs no lane and no Round.
-func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *Request) Tally {
+func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *request.Request) Tally {
 	a, err := c.askOnly(ctx, ns.All[0], q)
 	t := ns.newTally(&q.Request)
 	t.Ended = err != nil && ctx.Err() != nil
@@ -29,12 +30,12 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *Request) Tally {
 }
 
 // askOnly sends q to a Locker's only node.
-func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *Request) (pool.Answer, error) {
+func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *request.Request) (pool.Answer, error) {
 	if q.Op != pool.Release && ctx.Err() != nil {
 		return pool.Answer{}, pool.NotSent(ctx.Err())
 	}
-	if q.leavesTraces() {
-		q.Linger = node.BeforeRelease
+	if q.LeavesTraces() {
+		q.Linger = request.BeforeRelease
 	}
 	var start time.Time
 	if q.Restore {
@@ -46,7 +47,7 @@ func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *Request) (pool.Ans
 	}
 	switch {
 	case err != nil:
-	case q.leavesTraces() && ctx.Err() != nil: // the call has waited for this answer only to clean up
+	case q.LeavesTraces() && ctx.Err() != nil: // the call has waited for this answer only to clean up
 		return pool.Answer{}, ctx.Err()
 	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
 	case q.Op == pool.Extend && q.Restore && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid():
@@ -56,16 +57,15 @@ func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *Request) (pool.Ans
 }
 
 // restore sets the key again after the extension q, which began at the given time, has not found it.
-func (c *Claim) restore(ctx context.Context, n *node.Node, q *Request, start time.Time) (pool.Answer, error) {
-	again := q.restoreRequest()
-	again.Spend(time.Since(start))
+func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Request, start time.Time) (pool.Answer, error) {
+	spent := time.Since(start)
+	again := q.Restoration().After(q, spent)
 	if q.Patience == 0 {
-		again.Timeout = max(1, q.Timeout-time.Since(start))
+		again = again.Within(max(1, q.Timeout-spent))
 	}
 	a, err := c.ask(ctx, n, 0, &again, c)
 	if holds := c.Owner.Restored(); !holds { // even if Unlock was called, its release may have arrived before the key was set
-		again.Op, again.Timeout = pool.Release, q.Timeout
-		c.postpone(ctx, n, 0, again)
+		c.postpone(ctx, n, 0, q.Restoration().Reversal())
 	}
 	return a, err
 }

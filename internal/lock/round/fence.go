@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -57,7 +58,7 @@ func noVote(req *pool.Request, a pool.Answer) error {
 //
 // The arguments t and r are the Tally and the Round of the acquire request. If more answers to that request arrive,
 // RaiseFence adds them to t. The returned set contains the nodes that had issued lower tokens.
-func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
+func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q request.Request, t *Tally, r *Round) (raised Tally, behind quorum.Set) {
 	upToDate := t.upToDate(q.Fence)
 	if ns.Rule.Judge(quorum.Votes{Yes: upToDate}) == quorum.Won {
 		return Tally{Verdict: quorum.Won}, 0
@@ -65,10 +66,8 @@ func (ns *Nodes) RaiseFence(ctx context.Context, c *Claim, q Request, t *Tally, 
 	// Do not send q to nodes that have not answered the acquire request yet. Such a node might grant the lock without
 	// the restart guard. Its vote must not count in that case, but its answer to q would look like a valid vote.
 	behind = t.Votes.Yes &^ upToDate
-	q.Patience = r.q.Patience
-	q.Spend(time.Since(r.start))
-	second := ns.newRound(ctx, c, q)
-	second.needs.Store(q.Patience > 0)
+	second := ns.newRound(ctx, c, q.After(&r.q, time.Since(r.start)))
+	second.need.store(needsQuorum)
 	second.insists.Store(true)
 	second.timer.Reset(second.limit())
 	defer second.dismiss()

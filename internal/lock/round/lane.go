@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/ledger"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -47,7 +49,7 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	// If the lane is busy, a release joins the queue even if the node does not respond. The request that acquires the
 	// lock may still be queued or under way, so it is too early to tell whether there is a key to delete. That is
 	// checked when the release reaches the front of the queue.
-	if !l.busy || !r.q.cleansUp() {
+	if !l.busy || !r.q.CleansUp() {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
 		}
@@ -90,7 +92,7 @@ func (r *Round) enqueue(i int, t task) {
 // extension also replaces an earlier one whose answer is no longer needed.
 func (t task) repeatedBy(later task) bool {
 	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && !t.repair && !later.repair
-	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && t.q.Patience > 0 && !t.needs.Load())
+	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && t.q.Patience > 0 && t.need.load() == needsNothing)
 }
 
 // work runs t, and then the other tasks in the lane of node i.
@@ -138,13 +140,13 @@ func (r *Round) reasonNotToSend(i int) error {
 	}
 	var err error
 	if !r.insists.Load() {
-		if err = n.Unavailable(r.ctx, &r.q.Request); err == nil && r.slow.Has(i) {
+		if err = n.Unavailable(r.ctx, &r.q); err == nil && r.slow.Has(i) {
 			err = errSlow
 		}
 	}
 	if err != nil {
 		r.skip(i)
-	} else if limit := r.limit(); !r.q.cleansUp() && time.Since(r.start) >= limit {
+	} else if limit := r.limit(); !r.q.CleansUp() && time.Since(r.start) >= limit {
 		err = pool.NotSent(pool.NoAnswer(limit)) // the request has waited in the lane until now
 	}
 	return err
@@ -182,7 +184,7 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 }
 
 // sendInLane sends q to node i from the goroutine of the node's lane.
-func (r *Round) sendInLane(i int, q *Request) (pool.Answer, error) {
+func (r *Round) sendInLane(i int, q *request.Request) (pool.Answer, error) {
 	a, err := r.claim.ask(r.ctx, r.nodes.All[i], i, q, r)
 	if err != nil {
 		return a, err
@@ -193,7 +195,7 @@ func (r *Round) sendInLane(i int, q *Request) (pool.Answer, error) {
 	case q.Op == pool.Acquire && a.State == pool.Yes:
 		l.recordReleased("")
 	case q.Op == pool.Extend && a.State == pool.Yes: // a lock from WithValue has no acquire
-		r.claim.update(i, ledger.confirmed)
+		r.claim.update(i, ledger.Ledger.Extended)
 	}
 	return a, noVote(&q.Request, a)
 }
@@ -201,7 +203,7 @@ func (r *Round) sendInLane(i int, q *Request) (pool.Answer, error) {
 // restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in
 // the node's lane, so a later release is sent after this request.
 func (r *Round) restore(i int) (pool.Answer, error) {
-	q := r.q.restoreRequest()
+	q := r.q.Restoration()
 	// Unlock marks the lock as released before it sends the release. As a result, if the lock is still marked as held
 	// here, the release will be sent after this request.
 	if !r.claim.Owner.Holds() {
@@ -211,25 +213,9 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 	return r.sendInLane(i, &q)
 }
 
-// seniority puts a reader that already holds the lock before all waiting writers.
-const seniority = 365 * 24 * time.Hour
-
-// restoreRequest returns the request that sets a missing key again. The request contains the fencing token of the lock,
-// as an extend request does, and does not ask for a new token.
-//
-// The restart guard applies to this request, as it does to every acquire. Before it lost its data, the node may have
-// voted for another client. Without the guard, both clients could count this node toward their quorums.
-func (q *Request) restoreRequest() Request {
-	req := *q
-	req.Op, req.Guard, req.Fenced = pool.Acquire, q.RestoreGuard, false
-	req.restores = true
-	req.Waited = seniority
-	return req
-}
-
 // nothingToRelease reports whether node i can do without the release r.
 func (r *Round) nothingToRelease(i int) bool {
-	return owed(r.claim.ledger(i), &r.q, unsent).times == 0
+	return r.claim.ledger(i).Owed(&r.q).Paid()
 }
 
 // recordReleased sets releasedValue.

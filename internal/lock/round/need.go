@@ -1,9 +1,11 @@
 package round
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -11,45 +13,68 @@ import (
 // This file decides which nodes the quorum needs. A Round asks these nodes even if they are slow or unresponsive. With
 // Patience, it also waits for them beyond the node timeout.
 
+// A need tells what a Round waits for.
+type need uint32
+
+const (
+	needsNothing     need = iota // no result depends on further answers
+	needsQuorum                  // too few nodes have answered
+	needsCastingVote             // a quorum has answered an acquire, but the vote is split
+)
+
+// An atomicNeed is a need that the caller writes, and that the lanes read.
+type atomicNeed struct{ value atomic.Uint32 }
+
+func (a *atomicNeed) load() need   { return need(a.value.Load()) }
+func (a *atomicNeed) store(n need) { a.value.Store(uint32(n)) }
+
+// needOf returns what the request q needs after the answers in t, and whether only the skipped nodes can provide that.
+//
+// An acquire needs no further node once a quorum has answered, even if the vote is split. Otherwise, a hung minority
+// would delay each hand-over of a busy lock. Only a try with Decides lets the other nodes decide a split vote.
+func needOf(q *request.Request, t *Tally) (n need, fromSkipped bool) {
+	answered := quorum.Votes{Yes: t.Votes.Yes | t.Other}
+	switch {
+	case q.Op != pool.Acquire:
+		return needsQuorum, t.Verdict == quorum.Lost
+	case t.rule.Judge(answered) != quorum.Won:
+		return needsQuorum, t.Unreachable()
+	case !q.Decides || t.Verdict == quorum.Won || t.Taken():
+		return needsNothing, false
+	}
+	return needsCastingVote, t.Verdict == quorum.Lost
+}
+
 var _ node.Caller = (*Round)(nil)
 
 // Needs implements [node.Caller]. It reads the clock, so that its result does not depend on whether the timer of the round
 // or that of a request fires first.
-func (r *Round) Needs() bool { return r.needs.Load() && time.Since(r.start) < r.limit() }
+func (r *Round) Needs() bool { return r.need.load() != needsNothing && time.Since(r.start) < r.limit() }
 
 // Stray implements [node.Caller].
 func (r *Round) Stray(n *node.Node, anew bool) { r.claim.Stray(n, anew) }
 
 // limit returns how long the round waits for a node, counted from its start.
 func (r *Round) limit() time.Duration {
-	switch {
-	case r.q.Patience == 0, !r.needs.Load():
+	switch n := r.need.load(); {
+	case r.q.Patience == 0, n == needsNothing:
 		return r.q.Timeout
-	case r.split.Load(): // the client blocks other clients meanwhile, so it waits only as long as redsync does
+	case n == needsCastingVote: // the client blocks other clients meanwhile, so it waits only as long as redsync does
 		return min(max(r.q.Timeout, r.q.Expiry/20), r.q.Patience)
 	}
 	return r.q.Patience
 }
 
-// reconsider is called after each answer. It asks the skipped nodes if the other nodes cannot be a quorum any more.
-//
-// An acquire needs no further node once a quorum has answered, even if the vote is split. Otherwise, a hung minority
-// would delay each hand-over of a busy lock. Only a try with [Request.Decides] lets the other nodes decide a split vote.
+// reconsider is called after each answer.
 func (r *Round) reconsider(t *Tally) {
-	switch acquire := r.q.Op == pool.Acquire; {
-	case acquire && t.rule.Judge(quorum.Votes{Yes: t.Votes.Yes | t.Other}) == quorum.Won:
-		if !r.q.Decides || t.Verdict == quorum.Won || t.Taken() {
-			r.needs.Store(false)
-		} else if r.split.Store(true); t.Verdict == quorum.Lost {
-			r.insist(t, 0)
-		}
-	case !r.needs.Load():
-	case acquire && t.Unreachable(), !acquire && t.Verdict == quorum.Lost:
+	n, fromSkipped := needOf(&r.q, t)
+	r.need.store(n)
+	if fromSkipped {
 		r.insist(t, 0)
 	}
 }
 
-// undecided reports whether the round must wait for further answers. If a try with [Request.Decides] is lost only
+// undecided reports whether the round must wait for further answers. If a try with Decides is lost only
 // because nodes were skipped, the remaining answers show whether these nodes must be asked.
 func (r *Round) undecided(t *Tally) bool {
 	if t.Verdict != quorum.Lost || !r.q.Decides || t.complete() {
@@ -62,7 +87,7 @@ func (r *Round) undecided(t *Tally) bool {
 
 // firstWait returns how long a round waits before it turns to the skipped nodes. That is a node timeout, but an
 // extension keeps half of its Patience for their answers.
-func (q *Request) firstWait() time.Duration {
+func firstWait(q *request.Request) time.Duration {
 	if q.Op == pool.Extend && q.Patience > 0 {
 		return min(q.Timeout, q.Patience/2)
 	}
@@ -74,7 +99,7 @@ func (q *Request) firstWait() time.Duration {
 func (r *Round) waitLonger(t *Tally) bool {
 	waited := time.Since(r.start)
 	left := r.limit() - waited
-	if left <= 0 || !r.needs.Load() {
+	if left <= 0 || r.need.load() == needsNothing {
 		return false
 	}
 	var again quorum.Set
@@ -107,7 +132,7 @@ func (r *Round) insist(t *Tally, also quorum.Set) {
 func (r *Round) skip(i int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.q.cleansUp() && !r.needs.Load() {
+	if r.q.CleansUp() && r.need.load() == needsNothing {
 		r.claim.postpone(r.ctx, r.nodes.All[i], i, r.q)
 		return
 	}
@@ -118,8 +143,8 @@ func (r *Round) skip(i int) {
 func (r *Round) dismiss() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.needs.Store(false)
-	if !r.q.cleansUp() {
+	r.need.store(needsNothing)
+	if !r.q.CleansUp() {
 		return
 	}
 	for _, i := range r.skipped.Nodes() {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -19,14 +20,13 @@ import (
 type Round struct {
 	nodes   *Nodes
 	claim   *Claim
-	q       Request
+	q       request.Request
 	start   time.Time   // when the round began; the node timeout counts from this time
 	answers chan answer // has room for every answer, so that a late answer does not block its goroutine
 	timer   *time.Timer // ends the wait for answers
 	slow    quorum.Set  // nodes that are not asked, because they are slow
 
-	needs   atomic.Bool // the quorum depends on further answers
-	split   atomic.Bool // a quorum has answered an acquire, but the vote is split
+	need    atomicNeed
 	insists atomic.Bool // slow and unresponsive nodes are asked too
 
 	mu      sync.Mutex
@@ -58,12 +58,12 @@ const minRemainingWait = 20 * time.Millisecond
 // Ask sends q to the nodes. It returns their answers as soon as these answers decide whether the request has succeeded,
 // or when ctx ends. Requests that are still under way continue in the background, for about a node timeout, unless
 // they are revocable. WaitForRemaining waits for their answers. The Round is nil if Direct is true.
-func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
+func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *Round) {
 	mayStray := !ns.Direct || c.resent.Load()
 	if q.Final && mayStray {
 		c.forgetStrays()
 	}
-	if q.leavesTraces() {
+	if q.LeavesTraces() {
 		c.open()
 	}
 	if q.Op == pool.Release && q.Patience > 0 && mayStray {
@@ -76,10 +76,10 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q Request) (Tally, *Round) {
 }
 
 // askAll implements Ask with a Round.
-func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *Request) (Tally, *Round) {
+func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Request) (Tally, *Round) {
 	r := ns.newRound(ctx, c, *q)
 	defer r.timer.Stop()
-	r.needs.Store(true)
+	r.need.store(needsQuorum)
 	t := r.send(ctx, quorum.First(len(ns.All)))
 	r.decide(ctx, &t)
 	if q.Op == pool.Extend {
@@ -88,7 +88,7 @@ func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *Request) (Tally, *Roun
 			r.repair(i)
 		}
 	}
-	if q.revocable() || t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting
+	if q.Revocable() || t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting
 		r.WaitForRemaining(ctx, &t, RemainingDeadline(q.Timeout, time.Since(r.start)))
 	}
 	return t, r
@@ -220,12 +220,12 @@ func (r *Round) countSilent(ctx context.Context, t *Tally) {
 
 // askSome sends q only to the given nodes. For each of the other nodes, it records errNothingToRelease. No quorum
 // depends on the answers, so no node receives a second copy of q.
-func (ns *Nodes) askSome(ctx context.Context, c *Claim, q Request, some quorum.Set) (Tally, *Round) {
+func (ns *Nodes) askSome(ctx context.Context, c *Claim, q request.Request, some quorum.Set) (Tally, *Round) {
 	r := ns.newRound(ctx, c, q)
 	return r.send(ctx, some), r
 }
 
-func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
+func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Request) *Round {
 	room := len(ns.All)
 	if q.Fenced {
 		room *= 2 // for the answers to RaiseFence
@@ -236,12 +236,12 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
 		q:       q,
 		start:   time.Now(), // the node timeout begins before the first command is sent
 		answers: make(chan answer, room),
-		timer:   time.NewTimer(q.firstWait()), // also for drivers that exceed the timeout of the request
+		timer:   time.NewTimer(firstWait(&q)), // also for drivers that exceed the timeout of the request
 		ctx:     context.WithoutCancel(ctx),
 	}
-	if q.revocable() {
+	if q.Revocable() {
 		r.ctx, r.revoke = context.WithCancel(r.ctx)
-		r.q.Linger = 0 // the call has already lingered when it revokes the request
+		r.q = q.WithoutLinger() // the call has already lingered when it revokes the request
 	}
 	return r
 }
@@ -250,11 +250,11 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q Request) *Round {
 func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
 	slow, unresponsive := ns.slow(r.start, r.q.Timeout)
-	if !r.q.revocable() { // no pending release would follow
+	if !r.q.Revocable() { // no pending release would follow
 		r.slow = slow
 	}
 	t := ns.newTally(&r.q.Request)
-	if r.needs.Load() && t.noQuorumWithout(unresponsive) {
+	if r.need.load() != needsNothing && t.noQuorumWithout(unresponsive) {
 		r.insists.Store(true)
 	}
 	var skipped quorum.Set

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -13,25 +14,23 @@ import (
 // An extension with the restart guard or a new fencing token takes over a lock whose history is unknown. The key might
 // be outdated, on a replica that has missed the release and the next acquire. So the node first confirms that it has the
 // key, and then grants the lock like a reserved one. A node that the guard refuses does not prolong the key.
-func (q *Request) send(ctx context.Context, n *node.Node, caller node.Caller) (pool.Answer, error) {
+func send(ctx context.Context, n *node.Node, q *request.Request, caller node.Caller) (pool.Answer, error) {
 	if q.Op != pool.Extend || q.Guard == 0 && !q.Fenced {
-		return n.Ask(ctx, q.forNode(caller))
+		return n.Ask(ctx, q, caller)
 	}
-	return q.takeOver(ctx, n, caller)
+	return takeOver(ctx, n, q, caller)
 }
 
 // takeOver implements send for the first extension of a lock that another process has acquired.
-func (q *Request) takeOver(ctx context.Context, n *node.Node, caller node.Caller) (pool.Answer, error) {
-	step, start := *q, time.Now()
-	step.Op = pool.Check
-	a, err := n.Ask(ctx, step.forNode(caller))
+func takeOver(ctx context.Context, n *node.Node, q *request.Request, caller node.Caller) (pool.Answer, error) {
+	start := time.Now()
+	step := q.Confirmation()
+	a, err := n.Ask(ctx, &step, caller)
 	if err != nil || a.State != pool.Yes {
 		return a, err
 	}
-	step.Spend(time.Since(start))
-	step.Op, step.Wait, step.OwnKey = pool.Acquire, true, true
-	step.restores = true
-	a, err = n.Ask(ctx, step.forNode(caller))
+	step = q.Adoption().After(q, time.Since(start))
+	a, err = n.Ask(ctx, &step, caller)
 	if err != nil {
 		return a, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -56,7 +57,7 @@ func (t *Tally) count(i int, a pool.Answer, err error) {
 		switch {
 		case errors.Is(err, node.ErrNoVote):
 			t.NoVote = t.NoVote.With(i)
-		case !node.NoEffect(err):
+		case !request.NoEffect(err):
 			t.Unknown = t.Unknown.With(i)
 		}
 	case a.State == pool.Other:

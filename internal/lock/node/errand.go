@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -14,26 +15,16 @@ const MaxPatience = 3 * time.Second
 // maxInterval limits the time before the first probe, so that a long node timeout does not use up the Patience.
 const maxInterval = 400 * time.Millisecond
 
-// A Request is a [pool.Request] whose Timeout is the node timeout, together with the rules for waiting longer.
-type Request struct {
-	pool.Request
-
-	// Patience is how long to wait while the Caller needs the answer. If it is 0, Timeout is a hard limit.
-	Patience time.Duration
-	Caller   Caller
-
-	Single bool // a delayed copy of the request could do harm, so no second copy is sent
-
-	// Retries means that the Caller tries again after a failure. A Single request then ends when a probe overtakes it.
-	Retries bool
-
-	Linger Linger // why the request keeps waiting after its context has ended
+// An Errand is a request on its way to one node.
+type Errand struct {
+	request.Request
+	Caller Caller // may be nil if the request has no Patience
 
 	// Via serves the request and its probes in place of the node's pool, unless it is nil. It uses the same client.
 	Via pool.Pool
 }
 
-// A Caller waits for the answer to a [Request] with Patience. Its methods are safe for concurrent use.
+// A Caller waits for the answer to an [Errand] with Patience. Its methods are safe for concurrent use.
 type Caller interface {
 	// Needs reports whether the quorum still depends on the answer. Once it has returned false, it always does.
 	Needs() bool
@@ -45,24 +36,16 @@ type Caller interface {
 }
 
 // interval returns how long the request waits before the first probe.
-func (r *Request) interval() time.Duration { return min(r.Timeout, maxInterval) }
+func (r *Errand) interval() time.Duration { return min(r.Timeout, maxInterval) }
 
 // pace returns the time between two steps while the node is silent.
-func (r *Request) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
+func (r *Errand) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
 
 // spacing returns the time between two probes that no idle connection calls for.
-func (r *Request) spacing() time.Duration { return max(2*r.interval(), minSpacing) }
-
-// limit returns the field that limits the wait for the answer.
-func (r *Request) limit() *time.Duration {
-	if r.Patience > 0 {
-		return &r.Patience
-	}
-	return &r.Timeout
-}
+func (r *Errand) spacing() time.Duration { return max(2*r.interval(), minSpacing) }
 
 // poolFor returns the pool that serves req.
-func (n *Node) poolFor(req *Request) pool.Pool {
+func (n *Node) poolFor(req *Errand) pool.Pool {
 	if req.Via != nil {
 		return req.Via
 	}
@@ -71,7 +54,7 @@ func (n *Node) poolFor(req *Request) pool.Pool {
 
 // Await sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
 // pool is not bounded, so that later commands do not overtake a request that has failed.
-func (n *Node) Await(ctx context.Context, req Request) (a pool.Answer, err error) {
+func (n *Node) Await(ctx context.Context, req Errand) (a pool.Answer, err error) {
 	start, timeout := time.Now(), req.Timeout
 	sent, underWay, err := n.awaitTurn(ctx, &req, start)
 	if err == nil {
@@ -89,15 +72,15 @@ func (n *Node) Await(ctx context.Context, req Request) (a pool.Answer, err error
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return a, n.Silent(start, timeout, err)
 	}
-	if ctx.Err() != nil && req.Linger != 0 && Unanswered(err) { // a timeout has passed while the request lingered
+	if ctx.Err() != nil && req.Linger != 0 && request.Unanswered(err) { // a timeout has passed while the request lingered
 		return a, n.Silent(start, timeout, because(err, ctx.Err()))
 	}
 	return a, err
 }
 
 // watch returns the context that records which values the client reads for req.
-func (n *Node) watch(ctx context.Context, req *Request) context.Context {
-	if req.Linger == AfterWork { // the acquire of the same call has shown these values
+func (n *Node) watch(ctx context.Context, req *Errand) context.Context {
+	if req.Linger == request.AfterWork { // the acquire of the same call has shown these values
 		return ctx
 	}
 	return n.Keys.Watch(ctx)
@@ -105,9 +88,9 @@ func (n *Node) watch(ctx context.Context, req *Request) context.Context {
 
 // awaitTurn waits until req may be sent, and deducts the time since start from its limit. It returns the present time and
 // the result of [Node.begin].
-func (n *Node) awaitTurn(ctx context.Context, req *Request, start time.Time) (now time.Time, underWay int, err error) {
+func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now time.Time, underWay int, err error) {
 	for now = start; ; now = time.Now() {
-		limit := *req.limit()
+		limit := req.Limit()
 		if now != start && req.Patience > 0 && !req.Caller.Needs() {
 			limit = req.Timeout
 		}
@@ -117,7 +100,7 @@ func (n *Node) awaitTurn(ctx context.Context, req *Request, start time.Time) (no
 		}
 		underWay, silenceEnds := n.begin(now, req)
 		if silenceEnds == nil {
-			*req.limit() = left
+			req.Request = req.Within(left)
 			return now, underWay, nil
 		}
 		n.probe(ctx, req, needed)
@@ -131,15 +114,15 @@ func (n *Node) awaitTurn(ctx context.Context, req *Request, start time.Time) (no
 }
 
 // deliver implements Await for a request that begins at the given time, as one of so many requests under way.
-func (n *Node) deliver(ctx context.Context, req *Request, start time.Time, underWay int) (a pool.Answer, err error) {
+func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underWay int) (a pool.Answer, err error) {
 	if req.Patience == 0 {
 		ctx, stop := n.linger(ctx, req)
 		defer stop()
-		a, err = n.poolFor(req).Ask(ctx, req.Request)
+		a, err = n.poolFor(req).Ask(ctx, req.FirstCopy(req.Timeout))
 		n.measure(start, err)
 		return a, err
 	}
-	hurried := n.crowded(req.Op, underWay) && !req.Single && req.Caller.Needs()
+	hurried := n.crowded(req.Op, underWay) && !req.Single() && req.Caller.Needs()
 	var finish func(context.Context) (pool.Answer, error)
 	if n.starter != nil && req.Via == nil && !hurried {
 		a, finish = n.start(ctx, req)
@@ -150,7 +133,7 @@ func (n *Node) deliver(ctx context.Context, req *Request, start time.Time, under
 	}
 	ctx, stop := n.linger(ctx, req)
 	defer stop()
-	e := &exchange{Request: *req, node: n, start: start, hurried: hurried, started: finish}
+	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
 	return e.run(ctx)
 }
 

@@ -1,0 +1,126 @@
+// Package ledger decides whether a release is owed, and when it is repeated. A [Ledger] records what a value may have left
+// on a node, and a [Debt] is what the node must still confirm. The package sends nothing: package round sends the first
+// release, and package node sends the others.
+//
+// Invariant: a debt is paid only if no key and no queue entry can remain, or if a repetition could admit a second holder.
+package ledger
+
+import (
+	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Ledger records what one value may have left on one node. The zero value stands for a value that the client has not
+// acquired itself, such as that of WithValue.
+type Ledger struct {
+	key     keyState
+	entry   bool // the value may be in a wait queue
+	granted bool // according to the node's latest answer, the value has the key
+
+	// releasing means that a release may still take effect although the node has confirmed one: the client has sent it
+	// twice, or repeats it in the background.
+	releasing bool
+}
+
+// A keyState tells whether a node may have a key with the value of a ledger.
+type keyState uint8
+
+const (
+	inherited keyState = iota // no acquire is recorded, so the key may exist
+	absent                    // the node has refused the lock, or was not asked
+	present                   // the key may exist, and no request can set it later
+	released                  // the node has confirmed the release of a recurring value, so the next try starts afresh
+	looming                   // an unanswered acquire can set the key at any time, even after a release
+	overtaken                 // a copy of an acquire has ended after another copy, and may have set the key
+	recreated                 // such a copy has certainly set the key again
+)
+
+// New returns the ledger of a value that no node has seen.
+func New() Ledger { return Ledger{key: absent} }
+
+// OfStray returns the ledger of a copy of an acquire that another copy has overtaken. The flag tells whether both copies
+// have created the key.
+func OfStray(anew bool) Ledger {
+	if anew {
+		return Ledger{key: recreated}
+	}
+	return Ledger{key: overtaken}
+}
+
+// Asking returns the ledger while req is under way.
+func (l Ledger) Asking(req *request.Request) Ledger {
+	l.key = looming
+	l.entry = l.entry || req.Joins()
+	return l
+}
+
+// After returns the ledger once req has ended with the given result. The receiver is the ledger before req.
+func (l Ledger) After(req *request.Request, a pool.Answer, err error) Ledger {
+	if l.key == released { // from now on, a key with the value might belong to another call
+		l.key = absent
+	}
+	switch {
+	case request.NoEffect(err):
+		return l
+	case err == nil:
+		return l.answered(req, a)
+	case l.key != looming && request.Refused(err): // a proxy can return an error although the server has run the command
+		l = l.Asking(req)
+		l.key = present
+		return l
+	}
+	return l.Asking(req)
+}
+
+// answered implements After for a request that the node has served.
+func (l Ledger) answered(req *request.Request, a pool.Answer) Ledger {
+	inOrder := l.key != looming && !a.Resent
+	queued := a.Place != 0 || a.Permits != nil
+	l.granted = a.State == pool.Yes && req.Op == pool.Acquire
+	switch {
+	case !req.Joins():
+	case l.granted && queued && inOrder: // the node removes the entry when it grants the lock
+		l.entry = false
+	case queued, a.Resent:
+		l.entry = true
+	}
+	switch {
+	case l.key == looming:
+	case l.granted:
+		l.key = present
+	case a.Resent: // an earlier copy of the request may still set the key
+		l.key = looming
+	}
+	return l
+}
+
+// Extended returns the ledger once the node has extended the key.
+func (l Ledger) Extended() Ledger {
+	l.granted = true
+	return l
+}
+
+// Released returns the ledger once the node has answered a release, after which the given debt is left.
+func (l Ledger) Released(a pool.Answer, rest Debt) Ledger {
+	l.granted = false
+	l.releasing = a.Resent || !rest.Paid()
+	return l
+}
+
+// Settled returns the ledger once a revocable release has left no debt.
+func (l Ledger) Settled() Ledger {
+	l.key = released
+	return l
+}
+
+// Granted reports whether the value has the key, according to the node's latest answer.
+func (l Ledger) Granted() bool { return l.granted }
+
+// MayHaveEntry reports whether the value may be in a wait queue.
+func (l Ledger) MayHaveEntry() bool { return l.entry }
+
+// Looms reports whether an unanswered acquire can set the key at any time.
+func (l Ledger) Looms() bool { return l.key == looming }
+
+// Releasing reports whether a release may still take effect although the node has confirmed one.
+func (l Ledger) Releasing() bool { return l.releasing }

@@ -1,0 +1,99 @@
+// Package request defines what a lock asks of its nodes. Package lease writes each request once, in the constructor of its
+// kind.
+//
+// Invariant: no other package assigns to a field of a request. A layer that needs another form of a request, such as a
+// second copy, calls a function in variant.go.
+package request
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Request is a [pool.Request] whose Timeout is the node timeout, together with the rules for sending it.
+type Request struct {
+	pool.Request
+
+	// Patience is how long to wait for a node that the quorum needs. If it is 0, Timeout is a hard limit.
+	Patience time.Duration
+
+	// RestoreGuard is used as [pool.Request.Guard] when a lost key is set again.
+	RestoreGuard time.Duration
+
+	First int // the node that receives the request first
+
+	// Recurs means that a later lock might have the same value, in any process, so that a delayed release could delete
+	// its key. Such a release never becomes pending, and is revoked when its call stops waiting for it.
+	Recurs bool
+
+	FailFast bool // a release does not wait for the nodes outside its quorum, or only briefly if it is revocable
+
+	// Retries means that the call tries again after a failure. A request without a second copy then ends when a probe
+	// overtakes it.
+	Retries bool
+
+	// Decides means that the acquire waits for slow nodes after a split vote. A call sets it for one try at most.
+	Decides bool
+
+	// Restore makes an extension set the key again on a node that has lost it. The node then counts as having extended
+	// the lock.
+	Restore bool
+
+	// Final means that a release is not repeated on a node that has found and released the key. After a failover, the
+	// repetition could reach a replica that has missed the release and the next acquire. The outdated key on that
+	// replica is all that excludes a second holder, unless the lock has the restart guard.
+	Final bool
+
+	Linger Linger
+
+	extends bool // the request is an acquire that serves an extension
+}
+
+// A Linger tells why a call keeps waiting for a node after its context has ended. The zero value means that it does not.
+type Linger uint8
+
+const (
+	// BeforeRelease waits for the answer to an acquire. The release then cannot overtake it, and needs no new connection.
+	BeforeRelease Linger = 1 + iota
+	// ForCleanup waits for a release, because the program may exit when the call returns.
+	ForCleanup
+	// LastChance waits for a release that no retry follows, so it also outlasts a short stall.
+	LastChance
+	// AfterWork waits for the release that follows a holder's work. Every graceful shutdown depends on that release.
+	AfterWork
+)
+
+// Joins reports whether q can add its value to a wait queue.
+func (q *Request) Joins() bool { return q.Wait || (q.Permits != nil && !q.Permits.Leave) }
+
+// LeavesTraces reports whether q can set a key or join a wait queue.
+func (q *Request) LeavesTraces() bool { return q.Op == pool.Acquire || q.Joins() }
+
+// CleansUp reports whether q is a release, or removes a client from the wait queue of permits. The ledger treats both as
+// releases.
+func (q *Request) CleansUp() bool {
+	return q.Op == pool.Release || (q.Permits != nil && q.Permits.Leave && q.Again)
+}
+
+// Revocable reports whether q is a release that must not outlast its call: see Request.Recurs.
+func (q *Request) Revocable() bool { return q.Recurs && q.Op == pool.Release }
+
+// Single reports whether a delayed copy of q could do harm, so that no second copy may be sent.
+func (q *Request) Single() bool {
+	return q.extends || (q.Recurs && (q.Op == pool.Acquire || q.Op == pool.Release))
+}
+
+// Limit returns the longest wait for an answer.
+func (q *Request) Limit() time.Duration { return cmp.Or(q.Patience, q.Timeout) }
+
+// Repeats reports whether two releases have the same effect on a node.
+func (q *Request) Repeats(other *Request) bool {
+	if q.Value != other.Value { // saves the copy
+		return false
+	}
+	same := q.Request
+	same.Reused = other.Reused
+	return same == other.Request
+}
