@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
@@ -96,9 +97,9 @@ func (l *Locker) newGroup(names []string, options []Option) *group {
 	for _, name := range names {
 		m := l.NewMutex(name, options...)
 		switch {
-		case m.lease != nil:
+		case m.latest != nil:
 			m.err = badConfig("WithValue applies to a single lock: use Do or Hold")
-		case m.permits > 1:
+		case m.terms.Permits > 1:
 			m.err = badConfig("WithPermits applies to a single name: use Do or Hold, or pass WithPermits(1)")
 		}
 		g.mutexes = append(g.mutexes, m)
@@ -148,22 +149,13 @@ func (g *group) acquire(ctx context.Context) error {
 }
 
 // lockWithin acquires the lock in its queue. The limit is the rest of the maximum wait, and the last argument is the
-// time that the call has just spent on nodes that have failed. No other goroutine may use m.
-func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*lease, error) {
-	if m.maxWait != math.MaxInt64 {
-		defer func(whole time.Duration) { m.maxWait = whole }(m.maxWait)
-		m.maxWait = max(0, limit)
+// time that the call has just spent on nodes that have failed.
+func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*acquisition, error) {
+	maxWait := m.maxWait
+	if maxWait != math.MaxInt64 {
+		maxWait = max(0, limit)
 	}
-	if spent == 0 || m.tries() == 1 {
-		return m.lock(ctx, m.tries())
-	}
-	start := m.clock()
-	l, waited, err := (&waitingCall{mutex: m, spent: min(spent, node.MaxPatience)}).wait(ctx, m.tries(), nil)
-	if err != nil {
-		return nil, m.reportFailure(ctx, start, waited, err)
-	}
-	m.notifyLock(ctx, start, l, waited, nil)
-	return l, nil
+	return m.lock(ctx, line.Limits{Tries: m.terms.Tries(maxWait), MaxWait: maxWait, Spent: spent, Askers: m.locker.connections()})
 }
 
 // try tries to acquire the locks from the given index on, without waiting. A lock that the group has lost meanwhile also
@@ -198,14 +190,14 @@ func (g *group) try(ctx context.Context, from int, mayWait bool) miss {
 // tryOne implements try for the lock with the index i. It also returns nil if it leaves the lock to other goroutines.
 func (g *group) tryOne(ctx context.Context, i int, mayWait bool) error {
 	m := g.mutexes[i]
-	if mayWait && m.locker.line.Awaited(m.key) {
+	if mayWait && m.locker.line.Awaited(m.engine.Key) {
 		return nil
 	}
 	start := m.clock()
 	if err := m.admit(ctx); err != nil {
 		return err
 	}
-	l, _, err := m.try(ctx, !mayWait)
+	l, err := m.accept(m.locker.line.Try(ctx, &m.engine, !mayWait))
 	if err != nil {
 		return err
 	}
@@ -215,9 +207,9 @@ func (g *group) tryOne(ctx context.Context, i int, mayWait bool) error {
 }
 
 // keep begins to renew l, the lock with the index i.
-func (g *group) keep(ctx context.Context, i int, l *lease) {
+func (g *group) keep(ctx context.Context, i int, l *acquisition) {
 	g.locks[i] = new(renewedLock)
-	g.locks[i].start(ctx, l, nil)
+	g.locks[i].start(ctx, l, 0)
 }
 
 // giveUp releases all locks of a call that has failed with the given miss.
@@ -241,6 +233,6 @@ func (g *group) releaseFrom(ctx context.Context, from int) {
 		}
 	}
 	releaseEach(ctx, held, func(ctx context.Context, k *renewedLock) error {
-		return k.lease.mutex.unlock(ctx, k.lease, retention{})
+		return k.mutex.unlock(ctx, k.acquisition, lease.Ending{})
 	})
 }

@@ -1,6 +1,7 @@
 package redlatch
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/line"
@@ -46,11 +47,31 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.renewals.Background = l.background
 	l.renewals.Gate.Limit = connections(list.clients, rule)
 	l.registry = registry.New(rule, pools, registries, func(i int) bool {
-		return l.nodes.All[i].Condition(time.Now(), l.defaults.timeout()) == node.Unresponsive
+		return l.nodes.All[i].Condition(time.Now(), l.defaults.terms.Timeout()) == node.Unresponsive
 	}, l.background.Go)
 	l.err = list.err
 	if l.err == nil {
 		l.configuration = rule.String()
 	}
 	return l
+}
+
+// connections returns how many commands a quorum of the clients can have in progress at a time, or 0 if no limit is known.
+func connections(clients []node.Client, rule quorum.Rule) int {
+	limits := make([]int, len(clients))
+	for i := range clients {
+		limits[i] = clients[i].Connections
+	}
+	var full quorum.Set
+	for _, limit := range slices.Sorted(slices.Values(limits)) {
+		for i := range limits {
+			if limit > 0 && limits[i] == limit {
+				full = full.With(i)
+			}
+		}
+		if rule.Judge(quorum.Votes{No: full}) == quorum.Lost {
+			return limit
+		}
+	}
+	return 0
 }

@@ -63,7 +63,7 @@ func releaseEach(ctx context.Context, locks []*renewedLock, release func(context
 	if len(locks) == 0 {
 		return nil
 	}
-	l, errs := locks[0].lease.mutex.locker, make([]error, len(locks))
+	l, errs := locks[0].mutex.locker, make([]error, len(locks))
 	rest := l.concurrently(0, len(locks), func(i int) bool {
 		errs[i] = release(ctx, locks[i])
 		return errs[i] == nil || errors.Is(errs[i], ErrLost)

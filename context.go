@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/machine"
-	"github.com/redlatch/redlatch/internal/lock/renewer"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
@@ -22,7 +21,7 @@ import (
 // FromContext(ctx).Fence() returns the fencing token of the lock. For several locks, use [FenceOf].
 func FromContext(ctx context.Context) *Mutex {
 	if c := lockContextOf(ctx); c != nil {
-		return c.locks[0].lease.mutex
+		return c.locks[0].mutex
 	}
 	return nil
 }
@@ -32,8 +31,8 @@ func FromContext(ctx context.Context) *Mutex {
 // if ctx belongs to no such lock, or if the lock does not use [WithFence].
 func FenceOf(ctx context.Context, name string) uint64 {
 	for c := lockContextOf(ctx); c != nil; c = lockContextOf(c.caller) {
-		if l := c.find(c.locks[0].lease.mutex.prefix + name); l != nil {
-			return l.fence
+		if l := c.find(c.locks[0].mutex.prefix + name); l != nil {
+			return l.Lease.Fence()
 		}
 	}
 	return 0
@@ -64,10 +63,10 @@ func lockContextOf(ctx context.Context) *lockContext {
 
 // newLockContext begins to renew the lock l, which the call has just acquired. The result is derived from ctx. An
 // error means that the start delay was cut short, and that the lock is released.
-func newLockContext(ctx context.Context, call *scope.Call, l *lease) (*lockContext, error) {
+func newLockContext(ctx context.Context, call *scope.Call, l *acquisition) (*lockContext, error) {
 	if l.mutex.startDelay > 0 {
 		k := new(renewedLock)
-		k.start(call, l, nil)
+		k.start(call, l, 0)
 		return newGroupContext(ctx, call, []*renewedLock{k})
 	}
 	var one struct { // a single allocation
@@ -79,7 +78,8 @@ func newLockContext(ctx context.Context, call *scope.Call, l *lease) (*lockConte
 	one.list[0] = &one.lock
 	one.Context, one.caller, one.locks = inner, ctx, one.list[:]
 	one.call = call
-	one.lock.start(call, l, cancel)
+	one.lock.cancel = cancel
+	one.lock.start(call, l, l.mutex.maxHold)
 	return &one.lockContext, nil
 }
 
@@ -87,34 +87,34 @@ func newLockContext(ctx context.Context, call *scope.Call, l *lease) (*lockConte
 func newGroupContext(ctx context.Context, call *scope.Call, locks []*renewedLock) (*lockContext, error) {
 	inner, cancel := context.WithCancelCause(ctx)
 	c := &lockContext{Context: inner, caller: ctx, call: call, locks: locks}
-	m := locks[0].lease.mutex
+	m := locks[0].mutex
 	if m.startDelay > 0 {
-		c.attach(renewer.Work{Cancel: cancel})
+		c.attach(cancel, 0)
 		if err := c.awaitStart(); err != nil {
 			return nil, err
 		}
 	}
-	c.attach(renewer.Work{Cancel: cancel, MaxHold: m.maxHold})
+	c.attach(cancel, m.maxHold)
 	return c, nil
 }
 
 // attach makes the loss of any lock cancel the work.
-func (c *lockContext) attach(w renewer.Work) {
+func (c *lockContext) attach(cancel context.CancelCauseFunc, maxHold time.Duration) {
 	for _, k := range c.locks {
-		k.renewal.Attach(w)
+		k.attach(cancel, maxHold)
 	}
 	c.nextCheck.Store(nil) // the limit of WithMaxHold can precede the stored time
 }
 
 // find returns the lock with the given key, or nil.
-func (c *lockContext) find(key string) *lease {
+func (c *lockContext) find(key string) *acquisition {
 	i, found := slices.BinarySearchFunc(c.locks, key, func(k *renewedLock, key string) int {
-		return strings.Compare(k.lease.mutex.key, key)
+		return strings.Compare(k.mutex.engine.Key, key)
 	})
 	if !found {
 		return nil
 	}
-	return c.locks[i].lease
+	return c.locks[i].acquisition
 }
 
 // Err implements [context.Context]. It checks the clock, because the timer may fire late.
@@ -122,7 +122,7 @@ func (c *lockContext) Err() error {
 	if err := c.Context.Err(); err != nil {
 		return err
 	}
-	if next := c.nextCheck.Load(); next == nil || next.Passed(c.locks[0].lease.mutex.machine.Now()) {
+	if next := c.nextCheck.Load(); next == nil || next.Passed(c.locks[0].mutex.terms.Machine.Now()) {
 		c.isLost()
 	}
 	return c.Context.Err()
@@ -141,7 +141,7 @@ func (c *lockContext) isLost() bool {
 	if len(c.locks) == 1 {
 		return c.locks[0].renewal.CheckClock()
 	}
-	now, left := c.locks[0].lease.mutex.machine.Now(), time.Duration(math.MaxInt64)
+	now, left := c.locks[0].mutex.terms.Machine.Now(), time.Duration(math.MaxInt64)
 	for _, k := range c.locks {
 		left = min(left, k.renewal.TimeLeft(now))
 		if k.renewal.CheckClock() {
@@ -162,7 +162,7 @@ func (c *lockContext) end(done bool) (reasons []error) {
 	retain := time.Duration(0)
 	if done && len(reasons) == 0 {
 		for _, k := range c.locks {
-			retain = max(retain, k.lease.remainingMinHold())
+			retain = max(retain, k.remainingMinHold())
 		}
 	}
 	var ctx context.Context = c.call
@@ -208,5 +208,5 @@ func (c *lockContext) joinErrors(reasons []error, err error) error {
 		reasons = slices.Concat(first.reasons, reasons[1:])
 		return &failure{lock: first.lock, reasons: reasons, origin: first.origin}
 	}
-	return c.locks[0].lease.failed(reasons...)
+	return c.locks[0].mutex.failed(reasons...)
 }

@@ -3,6 +3,8 @@ package redlatch
 import (
 	"errors"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
 )
 
 // WithStartDelay lets the work begin only after the lock has been held for the duration d. If the key of an earlier holder
@@ -37,8 +39,8 @@ func (m *Mutex) checkStartDelay() error {
 	switch {
 	case m.startDelay == 0:
 		return nil
-	case m.startDelay < m.expiry:
-		return badConfig("the start delay is %v: it must be at least the expiry, %v, and longer if a server has replicas", m.startDelay, m.expiry)
+	case m.startDelay < m.terms.Expiry:
+		return badConfig("the start delay is %v: it must be at least the expiry, %v, and longer if a server has replicas", m.startDelay, m.terms.Expiry)
 	case m.locker.rehashes:
 		return badConfig("WithStartDelay does not work with a client that moves names between servers, such as a Ring or a MultiDBClient: " +
 			"use a client for one server, or pass one pool for each server to New")
@@ -49,13 +51,13 @@ func (m *Mutex) checkStartDelay() error {
 // awaitStart waits until the start delay has passed. If the work must not begin, awaitStart releases the locks and returns
 // the error of the call.
 func (c *lockContext) awaitStart() (err error) {
-	l := c.locks[0].lease
+	l := c.locks[0].acquisition
 	var reasons []error
 	passed := false
 	defer func() { // also runs if a hook panics
 		if !passed {
 			reasons = append(reasons, errNotStarted)
-			err = c.joinErrors(withoutNotReleased(c.end(false)), l.failed(reasons...))
+			err = c.joinErrors(withoutNotReleased(c.end(false)), l.mutex.failed(reasons...))
 		}
 	}()
 	over := time.NewTimer(l.mutex.startDelay) // on the monotonic clock: a step of the wall clock must not shorten the delay
@@ -71,7 +73,7 @@ func (c *lockContext) awaitStart() (err error) {
 	}
 	switch { // several events can coincide, and the end of the delay counts last
 	case c.call.Err() != nil:
-		reasons = ended(c.call)
+		reasons = lease.Ended(c.call)
 	case l.mutex.locker.isClosed():
 		reasons = []error{ErrClosed}
 	default:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch/check"
 	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -75,10 +76,10 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
-	if m.shared {
+	if m.terms.Shared {
 		return m.reportFailure(call, m.clock(), false, m.failed(errSharedMutex))
 	}
-	l, err := m.lock(call, m.limitedTries())
+	l, err := m.lock(call, m.limits(m.limitedTries()))
 	if err != nil {
 		return err
 	}
@@ -95,13 +96,10 @@ func (m *Mutex) Do(ctx context.Context, fn func(context.Context) error) (err err
 	return err
 }
 
-// oldTries is the default number of tries in release 0.1.0.
-const oldTries = 32
-
 // limitedTries returns how many times LockContext and Mutex.Do may try to acquire the lock.
 func (s *settings) limitedTries() int {
-	if s.redsync.Tries == 0 && s.maxWait == math.MaxInt64 {
-		return oldTries
+	if s.terms.Redsync.Tries == 0 && s.maxWait == math.MaxInt64 {
+		return lease.OldTries
 	}
 	return s.tries()
 }
@@ -126,7 +124,7 @@ const Forever = math.MaxInt
 //
 // Deprecated: Use [WithMaxWait], or [WithNoWait] for one try.
 func WithTries(tries int) Option {
-	return func(m *Mutex) { m.redsync.Tries, m.deprecated.tries = tries, true }
+	return func(m *Mutex) { m.terms.Redsync.Tries, m.terms.Deprecated.Tries = tries, true }
 }
 
 // A DelayFunc returns how long to wait before the next try. Its argument is the number of tries so far, at least 1.
@@ -147,7 +145,7 @@ func WithRetryDelay(delay time.Duration) Option {
 //
 // Deprecated: The servers notify waiting clients. Use [WithMaxWait] to limit the wait.
 func WithRetryDelayFunc(delay DelayFunc) Option {
-	return func(m *Mutex) { m.redsync.Delay, m.deprecated.delay = delay, true }
+	return func(m *Mutex) { m.terms.Redsync.Delay, m.terms.Deprecated.Delay = delay, true }
 }
 
 // WithTimeoutFactor sets how long a call waits for one server, as a fraction of the expiry. The factor must be greater
@@ -155,7 +153,9 @@ func WithRetryDelayFunc(delay DelayFunc) Option {
 //
 // Deprecated: Use [WithNodeTimeout].
 func WithTimeoutFactor(factor float64) Option {
-	return func(m *Mutex) { m.nodeTimeout, m.redsync.TimeoutFactor, m.deprecated.factor = 0, factor, true }
+	return func(m *Mutex) {
+		m.terms.NodeTimeout, m.terms.Redsync.TimeoutFactor, m.terms.Deprecated.Factor = 0, factor, true
+	}
 }
 
 // WithGenValueFunc sets the function that generates the value of a lock's key. One call of Lock can need several
@@ -165,7 +165,7 @@ func WithTimeoutFactor(factor float64) Option {
 //
 // Deprecated: Use [WithOwner] to name the holder.
 func WithGenValueFunc(generate func() (string, error)) Option {
-	return func(m *Mutex) { m.redsync.Generate, m.deprecated.generate = generate, true }
+	return func(m *Mutex) { m.terms.Redsync.Generate, m.terms.Deprecated.Generate = generate, true }
 }
 
 // WithFailFast has no effect, because every call returns as soon as enough servers have answered.
@@ -176,29 +176,27 @@ func WithFailFast(bool) Option { return func(*Mutex) {} }
 // WithShufflePools sets whether each call sends its first request to a random server.
 //
 // Deprecated: Remove the option. A call asks all servers at once.
-func WithShufflePools(shuffle bool) Option { return func(m *Mutex) { m.redsync.Shuffle = shuffle } }
+func WithShufflePools(shuffle bool) Option {
+	return func(m *Mutex) { m.terms.Redsync.Shuffle = shuffle }
+}
 
 // WithSetNXOnExtend makes Extend set the key again on a server that has lost it, and count this server toward the
 // quorum. Extend still fails after the lock has expired or was released. The option weakens the lock: another client
 // can acquire and release the lock unnoticed while the key is missing.
 //
 // Deprecated: Remove the option. Extend restores lost keys safely as long as a quorum has the lock.
-func WithSetNXOnExtend() Option { return func(m *Mutex) { m.redsync.SetNXOnExtend = true } }
+func WithSetNXOnExtend() Option { return func(m *Mutex) { m.terms.Redsync.SetNXOnExtend = true } }
 
-// deprecatedOptions records which settings come from the options above. These options share their settings with the
-// drop-in replacement for redsync, for which 0 and nil are valid and mean the default.
-type deprecatedOptions struct{ tries, delay, factor, generate bool }
-
-// check returns an error if a deprecated option has stored an invalid argument in s.
-func (given deprecatedOptions) check(s *dropin.Settings) error {
+// checkDeprecated returns an error if a deprecated option has stored an invalid argument in s.
+func checkDeprecated(given lease.OldOptions, s *dropin.Settings) error {
 	switch {
-	case given.tries && s.Tries < 1:
+	case given.Tries && s.Tries < 1:
 		return badConfig("the number of tries is %d: it must be at least 1", s.Tries)
-	case given.delay && s.Delay == nil:
+	case given.Delay && s.Delay == nil:
 		return badConfig("the retry delay function is nil")
-	case given.factor && !(s.TimeoutFactor > 0 && s.TimeoutFactor <= 1): // written so that NaN is out of range, too
+	case given.Factor && !(s.TimeoutFactor > 0 && s.TimeoutFactor <= 1): // written so that NaN is out of range, too
 		return badConfig("the timeout factor is %v: it must be more than 0 and at most 1", s.TimeoutFactor)
-	case given.generate && s.Generate == nil:
+	case given.Generate && s.Generate == nil:
 		return badConfig("the function that generates values is nil")
 	}
 	return nil

@@ -3,17 +3,13 @@ package redlatch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
-	"time"
 
 	"github.com/redlatch/redlatch/internal/config"
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/lock/renewer"
-	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -51,7 +47,7 @@ var (
 	ErrNotRetained = errors.New("redlatch: the work is done, but the servers have not confirmed that they retain the lock")
 
 	// ErrMaxHold means that the time limit set by [WithMaxHold] was reached.
-	ErrMaxHold = renewer.ErrMaxHold
+	ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as WithMaxHold allows")
 
 	// ErrClosed means that [Locker.Close] was called before the lock was acquired.
 	ErrClosed = errors.New("redlatch: the Locker is closed")
@@ -98,14 +94,6 @@ func (e *NodeError) As(target any) bool {
 	}
 	return ok
 }
-
-// These errors describe the reason for a failure in more detail.
-var (
-	errTooLate   = errors.New("the servers have answered after the lock had expired")
-	errNotRaised = errors.New("no quorum has confirmed the fencing token")
-	errReleased  = fmt.Errorf("%w: the lock was released", ErrNotHeld)
-	errReplaced  = errors.New("the same Mutex has acquired the lock again")
-)
 
 // errPermanent means that too many servers reject this client, and that no retry can succeed until an operator has
 // changed the configuration.
@@ -198,73 +186,6 @@ func (h *holders) Error() string {
 
 func (h *holders) Unwrap() []error { return h.nodes }
 
-// tallyError returns an error that consists of the given reason and the error of each node that has failed. If ctx
-// ended before enough nodes had answered, the error begins with the error of ctx. Unless a node was silent,
-// ErrNoQuorum is then left out, because a quorum might still have agreed.
-func (m *Mutex) tallyError(ctx context.Context, t *round.Tally, reason error) error {
-	f := &failure{lock: m.name, taken: t.Taken() && !t.NoOtherQuorum(), origin: origin{outvoted: t.Taken()}}
-	if t.Ended {
-		f.reasons = ended(ctx)
-	}
-	if !t.Ended || t.Silent != 0 || !errors.Is(reason, ErrNoQuorum) {
-		f.reasons = append(f.reasons, reason)
-	}
-	all := quorum.First(len(m.locker.nodes.All))
-	if reason == ErrTaken {
-		f.reasons = append(f.reasons, &holders{append(nodeErrors(t, t.Other), nodeErrors(t, all&^t.Other)...)})
-	} else {
-		f.reasons = append(f.reasons, nodeErrors(t, all)...)
-	}
-	return f
-}
-
-// nodeErrors returns a NodeError for each of the given nodes that has not granted the request.
-func nodeErrors(t *round.Tally, nodes quorum.Set) []error {
-	var reasons []error
-	for _, i := range nodes.Nodes() {
-		switch {
-		case t.Other.Has(i):
-			e := &NodeError{Node: i, Err: dropin.ErrOther}
-			if t.Answers != nil {
-				e.Owner = holderName(t.Answers[i])
-			}
-			reasons = append(reasons, e)
-		case t.Absent.Has(i):
-			reasons = append(reasons, &NodeError{Node: i, Err: dropin.ErrAbsent})
-		case t.Silent.Has(i), t.Err(i) != nil && !(t.Ended && isEnd(t.Err(i))):
-			reasons = append(reasons, &NodeError{Node: i, Err: t.Err(i)})
-		}
-	}
-	return reasons
-}
-
-// holderName names the holder of the lock, given the answer of a node that has refused an acquire.
-func holderName(a pool.Answer) string {
-	switch {
-	case a.Owner != pool.ReadersMarker:
-		return owner.Name(a.Owner)
-	case a.Next != "":
-		return "readers, and a writer waits"
-	}
-	return "readers"
-}
-
-// silentNodes returns a NodeError for each node that has been silent for a node timeout, or nil if the other nodes are a
-// quorum. ctx must have ended.
-func (m *Mutex) silentNodes(ctx context.Context) []error {
-	var reasons []error
-	var silent quorum.Set
-	for i, n := range m.locker.nodes.All {
-		if err := n.Silent(time.Now(), m.timeout(), ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
-			reasons, silent = append(reasons, &NodeError{Node: i, Err: err}), silent.With(i)
-		}
-	}
-	if m.locker.nodes.Rule.Judge(quorum.Votes{No: silent}) != quorum.Lost {
-		return nil
-	}
-	return reasons
-}
-
 // degraded returns an error that lists the failing nodes, or nil if all nodes work. Call it only after a successful
 // call: if there is only one node, degraded assumes that this node works.
 func (m *Mutex) degraded() error {
@@ -297,21 +218,7 @@ func (m *Mutex) addEnd(ctx context.Context, err error) error {
 	if ctx.Err() == nil || errors.Is(err, ctx.Err()) || errors.Is(err, ErrConfig) {
 		return err
 	}
-	return m.failed(append(ended(ctx), err)...)
-}
-
-// ended returns the error of ctx, followed by context.Cause(ctx) if the two differ. ctx must have ended.
-func ended(ctx context.Context) []error {
-	reasons := []error{ctx.Err()}
-	if cause := context.Cause(ctx); cause != reasons[0] {
-		reasons = append(reasons, cause)
-	}
-	return reasons
-}
-
-// isEnd reports whether err is or wraps the error of a context that has ended.
-func isEnd(err error) bool {
-	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	return m.failed(append(lease.Ended(ctx), err)...)
 }
 
 func badConfig(format string, args ...any) error {

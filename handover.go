@@ -2,10 +2,9 @@ package redlatch
 
 import (
 	"context"
-	"errors"
-	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/line"
 )
 
 // Detach hands the lock to another process. It cancels the context of the Held and stops the renewals, but does not
@@ -21,15 +20,16 @@ import (
 // [WithMinHold] has passed. These locks stay held.
 func (h *Held) Detach() (value string, err error) {
 	k := h.ctx.locks[0]
-	m := k.lease.mutex
-	if len(h.ctx.locks) > 1 || m.permits > 1 || m.shared {
+	m := k.mutex
+	if len(h.ctx.locks) > 1 || m.terms.Permits > 1 || m.terms.Shared {
 		return "", m.failed(badConfig("Detach applies to a single lock, not to several names, a permit or a reader"))
 	}
-	if k.lease.remainingMinHold() > 0 {
+	if k.remainingMinHold() > 0 {
 		return "", m.failed(badConfig("Detach cannot keep the promise of WithMinHold: pass that option to the next holder instead"))
 	}
-	if value, err = m.newValue(); err != nil {
-		return "", m.failed(err)
+	value, failure := m.terms.NewValue()
+	if failure != nil {
+		return "", m.errorOf(failure)
 	}
 	if !h.releasing.CompareAndSwap(false, true) {
 		return "", m.failed(errReleased)
@@ -44,7 +44,7 @@ func (h *Held) Detach() (value string, err error) {
 	case k.unlocked:
 		return "", m.failed(errReleased)
 	default:
-		h.err = m.unlock(ctx, k.lease, retention{m.expiry, value, true})
+		h.err = m.unlock(ctx, k.acquisition, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true})
 	}
 	if h.err != nil {
 		return "", h.err
@@ -53,15 +53,15 @@ func (h *Held) Detach() (value string, err error) {
 }
 
 // obtain acquires the lock for Do, Lead or Hold. With WithValue, it takes the lock over instead.
-func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
+func (m *Mutex) obtain(ctx context.Context) (*acquisition, error) {
 	given := m.Value()
 	if given == "" {
-		return m.lock(ctx, m.tries())
+		return m.lock(ctx, m.limits(m.tries()))
 	}
 	start := m.clock()
 	l, err := m.takeOver(ctx, given)
-	if err == nil && m.values != defaultValues() && !m.generatesValues() { // the value must contain the text of WithOwner
-		l, err = m.changeValue(ctx, l, m.values.Next())
+	if err == nil && m.terms.Values != defaultValues() && !m.terms.GeneratesValues() { // the value must contain the text of WithOwner
+		l, err = m.changeValue(ctx, l, m.terms.Values.Next())
 	}
 	if err != nil {
 		return nil, m.reportFailure(ctx, start, false, err)
@@ -70,46 +70,19 @@ func (m *Mutex) obtain(ctx context.Context) (*lease, error) {
 	return l, nil
 }
 
-// changeValue gives the lock l a new value and its full expiry, and returns the lease for that value.
-func (m *Mutex) changeValue(ctx context.Context, l *lease, value string) (*lease, error) {
-	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	if err := m.release(ctx, l, retention{m.expiry, value, true}); err != nil {
+// changeValue gives the lock l a new value and its full expiry, and returns the lock with that value.
+func (m *Mutex) changeValue(ctx context.Context, l *acquisition, value string) (*acquisition, error) {
+	start := m.terms.Machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	if err := m.release(ctx, l, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true}); err != nil {
 		return nil, err
 	}
-	next := m.newLease(value)
-	next.id, next.fence, next.acquired = l.id, l.fence, l.acquired
-	next.extended = true // by the takeover
-	m.setLease(next, start, m.validUntil(start))
-	return next, nil
+	return m.setLatest(line.Grant{Lease: l.Lease.Successor(value, start)}, l.id), nil
 }
 
-// takeOver extends the lock with the given value, and returns it as a lock of m. If too few nodes answer, takeOver tries
-// again, but only for one expiry: each try prolongs the key on the other nodes, where it can block other clients.
-func (m *Mutex) takeOver(ctx context.Context, value string) (*lease, error) {
+// takeOver extends the lock with the given value, and returns it as a lock of m.
+func (m *Mutex) takeOver(ctx context.Context, value string) (*acquisition, error) {
 	if err := m.admit(ctx); err != nil {
 		return nil, err
 	}
-	end := time.Now().Add(min(m.maxWait, m.expiry))
-	for try := 1; ; try++ {
-		l := m.newLease(value)
-		l.takenOver = true
-		q := m.request(pool.Acquire, l)
-		q.Op = pool.Extend
-		switch o := m.ask(ctx, l, &q); {
-		case o.Won:
-			return l, nil
-		case o.Gone():
-			return nil, m.extendError(ctx, &o.Tally)
-		case !errors.Is(o.Err, ErrNoQuorum) || o.Permanent || try >= m.tries() || !time.Now().Before(end):
-			return nil, o.Err
-		default:
-			select {
-			case <-time.After(min(m.retryDelay(try), time.Until(end))):
-			case <-ctx.Done():
-				return nil, m.failed(append(ended(ctx), o.Err)...)
-			case <-m.locker.closed:
-				return nil, m.failed(ErrClosed, o.Err)
-			}
-		}
-	}
+	return m.accept(m.locker.line.TakeOver(ctx, &m.engine, value, m.limits(m.tries())))
 }

@@ -76,14 +76,14 @@ func newHeld(call *scope.Call, acquire func() (*lockContext, error)) (held *Held
 func (h *Held) Context() context.Context { return h.ctx }
 
 // Fence returns the fencing token of the lock: see [Mutex.Fence]. For several locks, use [FenceOf].
-func (h *Held) Fence() uint64 { return h.ctx.locks[0].lease.fence }
+func (h *Held) Fence() uint64 { return h.ctx.locks[0].Lease.Fence() }
 
 // Until returns the time until which the lock is valid. Each renewal sets a later time. See also [Mutex.Until].
 // For several locks, Until returns the earliest of their times.
 func (h *Held) Until() time.Time {
-	until := h.ctx.locks[0].lease.mutex.Until()
+	until := h.ctx.locks[0].mutex.Until()
 	for _, k := range h.ctx.locks[1:] {
-		if other := k.lease.mutex.Until(); other.Before(until) {
+		if other := k.mutex.Until(); other.Before(until) {
 			until = other
 		}
 	}

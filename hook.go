@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
@@ -146,7 +147,7 @@ func WithHooks(hooks ...Hook) Option {
 // notify calls the hooks. The caller must not hold any sync.Mutex, because a hook may call back into this package.
 func (m *Mutex) notify(ctx context.Context, e Event) {
 	e.Name, e.Configuration, e.Hold = m.name, m.locker.configuration, e.HoldID
-	e.Shared = m.shared
+	e.Shared = m.terms.Shared
 	ctx = scope.Caller(ctx)
 	for _, hook := range m.hooks {
 		if hook != nil { // a nil hook makes the call fail with ErrConfig; the other hooks still receive that event
@@ -161,11 +162,11 @@ func (s *settings) clock() time.Time {
 	if len(s.hooks) == 0 {
 		return time.Time{}
 	}
-	return s.machine.Now()
+	return s.terms.Machine.Now()
 }
 
 // notifyLock calls the hooks with the result of a call to Lock. If the call failed, l is nil.
-func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *lease, waited bool, err error) {
+func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *acquisition, waited bool, err error) {
 	if len(m.hooks) == 0 {
 		return
 	}
@@ -174,12 +175,12 @@ func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *lease, waite
 		m.notify(ctx, e)
 		return
 	}
-	e.Kind, e.Until = Acquired, l.untilIfHeld()
+	e.Kind, e.Until = Acquired, l.Lease.Until().Time()
 	e.setLock(l)
 	returned := false
 	defer func() {
 		if !returned { // a hook has panicked, so the caller never learns that it holds the lock
-			m.release(ctx, l, retention{afterWork: true})
+			m.release(ctx, l, lease.Ending{AfterWork: true})
 		}
 	}()
 	m.notify(ctx, e)
@@ -188,7 +189,7 @@ func (m *Mutex) notifyLock(ctx context.Context, start time.Time, l *lease, waite
 }
 
 // notifyExtend calls the hooks with the result of a call to Extend. If there was no lock, l is nil.
-func (m *Mutex) notifyExtend(ctx context.Context, start time.Time, l *lease, until machine.Deadline, err error) {
+func (m *Mutex) notifyExtend(ctx context.Context, start time.Time, l *acquisition, until machine.Deadline, err error) {
 	if len(m.hooks) == 0 {
 		return
 	}
@@ -204,7 +205,7 @@ func (m *Mutex) notifyExtend(ctx context.Context, start time.Time, l *lease, unt
 }
 
 // notifyUnlock calls the hooks with the result of a call to Unlock. If there was no lock, l is nil.
-func (m *Mutex) notifyUnlock(ctx context.Context, start time.Time, l *lease, retained bool, err error) {
+func (m *Mutex) notifyUnlock(ctx context.Context, start time.Time, l *acquisition, retained bool, err error) {
 	if len(m.hooks) == 0 {
 		return
 	}
@@ -223,19 +224,9 @@ func (m *Mutex) notifyUnlock(ctx context.Context, start time.Time, l *lease, ret
 	m.notifyDegraded(ctx, l)
 }
 
-// reportSilence tells the hooks which nodes have not answered an extension, and returns a NodeError for each of them.
-func (l *lease) reportSilence(ctx context.Context, after time.Duration) (silent []error) {
-	for _, i := range l.Awaited().Nodes() {
-		err := pool.NoAnswer(after)
-		l.Observe(ctx, i, pool.Extend, err)
-		silent = append(silent, &NodeError{Node: i, Err: err})
-	}
-	return silent
-}
-
 // notifyDegraded sends a Degraded event to the hooks if some nodes are failing. Call it only after a successful call
 // for the lock l.
-func (m *Mutex) notifyDegraded(ctx context.Context, l *lease) {
+func (m *Mutex) notifyDegraded(ctx context.Context, l *acquisition) {
 	if err := m.degraded(); err != nil {
 		e := Event{Kind: Degraded, Err: err}
 		e.setLock(l)
@@ -243,9 +234,27 @@ func (m *Mutex) notifyDegraded(ctx context.Context, l *lease) {
 	}
 }
 
-// Observe implements [round.Owner].
-func (l *lease) Observe(ctx context.Context, i int, op pool.Op, err error) {
-	l.mutex.reportNode(ctx, i, op, err)
+// An observer receives the events of a Mutex's engine. It is a type of its own, so that its methods stay out of the API.
+type observer struct{ mutex *Mutex }
+
+var _ lease.Observer = observer{}
+
+// Answered implements [lease.Observer].
+func (o observer) Answered(ctx context.Context, i int, op pool.Op, err error) {
+	o.mutex.reportNode(ctx, i, op, err)
+}
+
+// Confirmed implements [lease.Observer].
+func (o observer) Confirmed(ctx context.Context, start time.Time) {
+	o.mutex.registerConfiguration(ctx, start)
+}
+
+// Guarded implements [lease.Observer].
+func (o observer) Guarded(ctx context.Context) { o.mutex.watchGuard(ctx, o.mutex.engine.Key) }
+
+// Waiting implements [lease.Observer].
+func (o observer) Waiting(ctx context.Context, last *lease.Failure) {
+	o.mutex.notify(ctx, Event{Kind: Waiting, Err: o.mutex.errorOf(last)})
 }
 
 // reportNode calls the hooks when a node begins to fail, and when the node has recovered.
@@ -260,29 +269,21 @@ func (m *Mutex) reportNode(ctx context.Context, i int, op pool.Op, err error) {
 		}
 		m.notify(ctx, e)
 	})
-	if observe := m.redsync.Observe; observe != nil {
+	if observe := m.terms.Redsync.Observe; observe != nil {
 		observe(i, m.locker.nodes.All[i].Failure())
 	}
 }
 
 // setLock sets the fields that identify the lock of the event. l may be nil.
-func (e *Event) setLock(l *lease) {
+func (e *Event) setLock(l *acquisition) {
 	if l != nil {
-		e.HoldID, e.Fence, e.Permit = l.id, l.fence, l.permitNumber()
+		e.HoldID, e.Fence, e.Permit = l.id, l.Lease.Fence(), l.Lease.Permit()
 	}
-}
-
-// untilIfHeld returns the time until which the lock is valid. It returns the zero time if the Mutex has acquired the
-// lock again since it acquired l.
-func (l *lease) untilIfHeld() time.Time {
-	l.mutex.mu.Lock()
-	defer l.mutex.mu.Unlock()
-	return l.until.Time()
 }
 
 // heldUntil returns the duration from the acquisition of the lock to the given time. It returns 0 if an earlier event
 // has already reported this duration, or if this Mutex has not acquired the lock itself.
-func (l *lease) heldUntil(now time.Time) time.Duration {
+func (l *acquisition) heldUntil(now time.Time) time.Duration {
 	if l == nil {
 		return 0
 	}
@@ -292,10 +293,10 @@ func (l *lease) heldUntil(now time.Time) time.Duration {
 }
 
 // takeHeld is like heldUntil, but the caller holds the mu of the Mutex.
-func (l *lease) takeHeld(now time.Time) time.Duration {
-	if l.id == 0 || l.ended {
+func (l *acquisition) takeHeld(now time.Time) time.Duration {
+	if l.id == 0 || l.measured {
 		return 0
 	}
-	l.ended = true
-	return max(1, now.Sub(l.acquired))
+	l.measured = true
+	return max(1, now.Sub(l.Lease.Acquired()))
 }

@@ -34,11 +34,11 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 		// Use a new Mutex each time. With a shared Mutex, code that still has the context of an earlier call of fn
 		// could read the new fencing token through FromContext.
 		m := l.NewMutex(name, options...)
-		if m.shared {
+		if m.terms.Shared {
 			m.err = errSharedLeader
 		}
 		if !first {
-			m.lease = nil // a value from WithValue applies only to the first attempt
+			m.latest = nil // a value from WithValue applies only to the first attempt
 		}
 		c, err := m.do(ctx, fn)
 		again := (errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrLost)) && !errors.Is(err, ErrConfig)
@@ -52,7 +52,7 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 			return m.addEnd(ctx, err)
 		}
 		select {
-		case <-time.After(m.retryDelay(1)):
+		case <-time.After(m.terms.RetryDelay(1)):
 		case <-l.closed:
 		case <-ctx.Done():
 		}

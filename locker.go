@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/renewer"
@@ -179,7 +180,7 @@ func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 		return
 	}
 	// A registration needs up to four round trips. Close waits for it, so a hung minority must not get the full patience.
-	timeout := max(m.timeout(), m.patience(min(5*m.machine.Now().Sub(start), node.MaxPatience)))
+	timeout := max(m.terms.Timeout(), m.terms.Patience(min(5*m.terms.Machine.Now().Sub(start), node.MaxPatience)))
 	l.background.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), timeout)
 		defer cancel()
@@ -199,9 +200,9 @@ func (l *servers) wordConfiguration(s message.Style) string {
 // watchGuard makes the Locker keep the restart guard of the nodes up to date, if m uses the guard. The name is that of a
 // lock that the client may use, or "".
 func (m *Mutex) watchGuard(ctx context.Context, name string) {
-	if m.guard > 0 {
-		timeout := max(m.timeout(), m.patience(node.MaxPatience))
-		m.locker.guards.Note(guard.Use{Scope: m.locker.nodes.Scopes.Of(ctx), Name: name, Guard: m.guard, Timeout: timeout})
+	if m.terms.Guard > 0 {
+		timeout := max(m.terms.Timeout(), m.terms.Patience(node.MaxPatience))
+		m.locker.guards.Note(guard.Use{Scope: m.locker.nodes.Scopes.Of(ctx), Name: name, Guard: m.terms.Guard, Timeout: timeout})
 	}
 }
 
@@ -209,7 +210,7 @@ func (m *Mutex) watchGuard(ctx context.Context, name string) {
 // an individual call take precedence. Closing either Locker closes both.
 func (l *Locker) With(options ...Option) *Locker {
 	m := l.NewMutex("", options...)
-	if m.lease != nil {
+	if m.latest != nil {
 		m.err = badConfig("WithValue applies to a single lock: pass it to NewMutex, not to With")
 	}
 	return &Locker{servers: l.servers, defaults: m.settings, problem: m.err}
@@ -223,7 +224,8 @@ func (l *Locker) With(options ...Option) *Locker {
 // If an option is invalid, the methods of the Mutex that use this option return [ErrConfig].
 func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 	name = strings.Clone(name) // the name outlives the call, and Fiber reuses the bytes of its strings
-	m := &Mutex{locker: l.servers, name: name, key: l.defaults.prefix + name, settings: l.defaults, err: l.problem}
+	m := &Mutex{locker: l.servers, name: name, settings: l.defaults, err: l.problem}
+	m.engine = lease.Lock{Settings: &m.terms, Key: m.prefix + name, Nodes: &l.nodes, Observer: observer{m}}
 	for i, option := range options {
 		if option == nil {
 			m.err = badConfig("option #%d is nil", i)
@@ -261,8 +263,8 @@ func (l *Locker) Check(ctx context.Context, names ...string) check.Report {
 	return check.Run(l.nodes.Scopes.Watch(ctx), check.Setup{
 		Locks: m.keysToCheck(names),
 		Pools: pools, Rule: l.nodes.Rule, Names: l.registry.Names(),
-		Expiry: m.expiry, NodeTimeout: m.timeout(), Patience: m.patience(node.MaxPatience),
-		Guard: m.guard, StartDelay: m.startDelay, MinHold: m.minHold, Fence: m.fenced,
+		Expiry: m.terms.Expiry, NodeTimeout: m.terms.Timeout(), Patience: m.terms.Patience(node.MaxPatience),
+		Guard: m.terms.Guard, StartDelay: m.startDelay, MinHold: m.minHold, Fence: m.terms.Fenced,
 		Go: l.background.Go, Guarded: func() { m.watchGuard(ctx, "") },
 	})
 }

@@ -7,12 +7,9 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/dropin"
-	"github.com/redlatch/redlatch/internal/lock/machine"
-	"github.com/redlatch/redlatch/internal/lock/node"
-	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
-	"github.com/redlatch/redlatch/quorum"
 )
 
 // A Mutex is a distributed lock with methods to acquire, extend and release it. [Locker.NewMutex] returns a Mutex that
@@ -24,22 +21,19 @@ import (
 type Mutex struct {
 	locker *servers
 	name   string
-	key    string // the prefix and the name
-	err    error  // set if an option is nil, or if WithValue was passed to Locker.With
+	err    error // set if an option is nil, or if WithValue was passed to Locker.With
 	settings
+	engine lease.Lock // its key consists of the prefix and the name
 
 	mu      sync.Mutex
-	seeking bool        // a call is acquiring a permit; guarded by mu
-	lease   *lease      // the latest acquired lock, or the lock from WithValue; guarded by mu
-	latest  string      // the key's value in the latest attempt to acquire the lock; guarded by mu
-	lanes   round.Lanes // the per-node command queues that the latest attempt used; guarded by mu
-	freed   round.Lanes // the command queues of the latest Unlock, until the next attempt reuses them; guarded by mu
+	seeking bool         // a call is acquiring a permit; guarded by mu
+	latest  *acquisition // the latest acquired lock, or the lock from WithValue; guarded by mu
 }
 
 func init() {
 	dropin.Of = func(mutex any) dropin.Mutex {
 		m := mutex.(*Mutex)
-		return dropin.Mutex{Settings: &m.redsync, Machine: &m.machine, Valid: m.valid, Extend: m.extendByServers, Reacquire: m.reacquire}
+		return dropin.Mutex{Settings: &m.terms.Redsync, Machine: &m.terms.Machine, Valid: m.valid, Extend: m.extendByServers, Reacquire: m.reacquire}
 	}
 }
 
@@ -47,10 +41,10 @@ func init() {
 func (m *Mutex) Name() string { return m.name }
 
 // current returns the latest acquired lock, or nil.
-func (m *Mutex) current() *lease {
+func (m *Mutex) current() *acquisition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.lease
+	return m.latest
 }
 
 // Value returns the value of the lock's key, which identifies the holder. Each successful Lock sets the value, and
@@ -58,7 +52,7 @@ func (m *Mutex) current() *lease {
 // [WithValue].
 func (m *Mutex) Value() string {
 	if l := m.current(); l != nil {
-		return l.Value
+		return l.Lease.Value()
 	}
 	return ""
 }
@@ -74,10 +68,10 @@ func (m *Mutex) Value() string {
 func (m *Mutex) Until() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.lease == nil {
+	if m.latest == nil {
 		return time.Time{}
 	}
-	return m.lease.until.Time()
+	return m.latest.Lease.Until().Time()
 }
 
 // Fence returns the fencing token of the latest lock that this Mutex has acquired. The token is greater than the tokens
@@ -101,7 +95,7 @@ func (m *Mutex) Until() time.Time {
 //   - clients acquire the same lock fewer than a million times per second, on average.
 func (m *Mutex) Fence() uint64 {
 	if l := m.current(); l != nil {
-		return l.fence
+		return l.Lease.Fence()
 	}
 	return 0
 }
@@ -136,32 +130,13 @@ func (m *Mutex) lockCall(ctx context.Context, tries int) error {
 	defer m.locker.background.End()
 	call := m.locker.begin(ctx)
 	defer call.End()
-	if m.shared {
+	if m.terms.Shared {
 		return m.reportFailure(call, m.clock(), false, m.failed(errSharedMutex))
 	}
 	if m.startDelay != 0 {
 		return m.reportFailure(call, m.clock(), false, m.failed(errDelayOnMutex))
 	}
-	_, err := m.lock(call, tries)
-	return err
-}
-
-// lock acquires the lock, and calls the hooks. The caller counts as a task of the background group.
-func (m *Mutex) lock(ctx context.Context, tries int) (*lease, error) {
-	start := m.clock()
-	l, waited, err := m.acquire(ctx, tries)
-	if err != nil {
-		scope.AwaitCleanup(ctx)
-		return nil, m.reportFailure(ctx, start, waited, err)
-	}
-	m.notifyLock(ctx, start, l, waited, nil)
-	return l, nil
-}
-
-// reportFailure calls the hooks for a call that has not acquired the lock, and returns the error of the call.
-func (m *Mutex) reportFailure(ctx context.Context, start time.Time, waited bool, err error) error {
-	err = setOp(pool.Acquire, m.addEnd(ctx, err))
-	m.notifyLock(ctx, start, nil, waited, err)
+	_, err := m.lock(call, m.limits(tries))
 	return err
 }
 
@@ -175,34 +150,10 @@ func (m *Mutex) reportFailure(ctx context.Context, start time.Time, waited bool,
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNoQuorum], [ErrConfig], or the error of ctx. A failed Extend does not
 // change the result of Until. After ErrNoQuorum, a retry can succeed.
-func (m *Mutex) Extend(ctx context.Context) error { return m.extendCall(ctx, byClock) }
+func (m *Mutex) Extend(ctx context.Context) error { return m.extendCall(ctx, lease.ByClock) }
 
 // extendByServers implements [dropin.Mutex.Extend].
-func (m *Mutex) extendByServers(ctx context.Context) error { return m.extendCall(ctx, byServers) }
-
-// extendCall extends the latest lock, and calls the hooks.
-func (m *Mutex) extendCall(ctx context.Context, by arbiter) error {
-	call := m.locker.begin(ctx)
-	defer call.End()
-	ctx = call
-	l := m.current()
-	start := m.machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	until, err := machine.Deadline{}, m.ready(ctx)
-	switch {
-	case err != nil:
-	case l == nil:
-		err = m.failed(ErrNotHeld)
-	case l.id == 0 && m.startDelay > 0: // the lock comes from WithValue, and Extend would take it over without a delay
-		err = m.failed(errDelayOnMutex)
-	case by == byServers: // an answer is useful until the new validity ends
-		until, err = l.extend(ctx, start, m.patience(min(node.MaxPatience, m.validity())), by)
-	default:
-		until, err = l.extend(ctx, start, l.patience(node.MaxPatience), by)
-	}
-	err = setOp(pool.Extend, err)
-	m.notifyExtend(ctx, start, l, until, err)
-	return err
-}
+func (m *Mutex) extendByServers(ctx context.Context) error { return m.extendCall(ctx, lease.ByServers) }
 
 // Unlock releases the lock on every server. It returns nil if a quorum has confirmed that this client held the lock
 // until now.
@@ -217,18 +168,7 @@ func (m *Mutex) extendCall(ctx context.Context, by arbiter) error {
 func (m *Mutex) Unlock(ctx context.Context) error {
 	call := m.locker.begin(ctx)
 	defer call.End()
-	return m.unlock(call, m.current(), retention{})
-}
-
-// unlock releases the lock, and calls the hooks.
-func (m *Mutex) unlock(ctx context.Context, l *lease, retain retention) error {
-	start := m.clock()
-	err := setOp(pool.Release, m.release(ctx, l, retain))
-	if retain.afterWork && len(m.hooks) > 0 { // the caller's context may have ended, but the hooks have work to do
-		ctx = context.WithoutCancel(scope.Caller(ctx))
-	}
-	m.notifyUnlock(ctx, start, l, retain.duration > 0, err)
-	return err
+	return m.unlock(call, m.current(), lease.Ending{})
 }
 
 // valid returns nil if a quorum of the nodes has the lock's key with the value of this Mutex. It does not check the
@@ -242,15 +182,9 @@ func (m *Mutex) valid(ctx context.Context) error {
 		return m.failed(err)
 	}
 	if ctx.Err() != nil {
-		return m.failed(ended(ctx)...)
+		return m.failed(lease.Ended(ctx)...)
 	}
-	q := m.request(pool.Check, l)
-	q.Patience = l.answerPatience()
-	t, _ := m.locker.nodes.Ask(ctx, &l.Claim, q)
-	if t.Verdict == quorum.Won {
-		return nil
-	}
-	return m.extendError(ctx, &t)
+	return m.errorOf(l.Lease.Check(ctx))
 }
 
 // ready returns an error if the configuration is invalid or ctx has ended. The settings are checked on every call,
@@ -260,14 +194,14 @@ func (m *Mutex) ready(ctx context.Context) error {
 		return m.failed(err)
 	}
 	if ctx.Err() != nil {
-		return m.failed(ended(ctx)...)
+		return m.failed(lease.Ended(ctx)...)
 	}
 	return nil
 }
 
 // releasable returns an error if l cannot be released. It does not check settings that a release does not need, such as
 // the expiry, because some programs use a Mutex only to release a lock.
-func (m *Mutex) releasable(l *lease) error {
+func (m *Mutex) releasable(l *acquisition) error {
 	if l != nil {
 		return m.unusable()
 	}
@@ -296,11 +230,11 @@ func (m *Mutex) unusable() error {
 		return m.err
 	case m.locker.err != nil:
 		return m.locker.err
-	case m.foreignProblem() != nil:
-		return badConfig("%v", m.foreignProblem())
-	case !m.allowsReservedNames() && pool.IsHelperKey(m.key):
+	case m.terms.ForeignProblem() != nil:
+		return badConfig("%v", m.terms.ForeignProblem())
+	case !m.terms.AllowsReservedNames() && pool.IsHelperKey(m.engine.Key):
 		return badConfig("this name is reserved for a helper key of another lock: use another name")
-	case m.fenced && !pool.CanFence(m.key):
+	case m.terms.Fenced && !pool.CanFence(m.engine.Key):
 		return badConfig("WithFence does not support this name: it is empty, or has a closing brace but no hash tag such as {user}")
 	}
 	return cmp.Or(m.checkPermits(), m.checkShared())

@@ -9,8 +9,8 @@ import (
 // if ctx comes from a call of Do, Lead or Hold that still holds the same lock.
 func (m *Mutex) checkNesting(ctx context.Context) error {
 	for c := lockContextOf(ctx); c != nil; c = lockContextOf(c.caller) {
-		l := c.find(m.key)
-		if l == nil || !l.mutex.locker.shares(m.locker) || !l.Holds() {
+		l := c.find(m.engine.Key)
+		if l == nil || !l.mutex.locker.shares(m.locker) || !l.Lease.Holds() {
 			continue
 		}
 		outer := l.mutex

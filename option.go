@@ -7,30 +7,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/machine"
-	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 )
 
 const (
-	defaultExpiry      = 8 * time.Second
 	defaultDriftFactor = 0.01
-
-	// The default node timeout is a twentieth of the expiry, within these bounds. A shorter timeout might not cover a
-	// round trip. A longer timeout would only make calls wait longer for a server that hangs.
-	minTimeout = 50 * time.Millisecond
-	maxTimeout = time.Second
-
-	// Without a notification from a server, Lock retries after a random time within these bounds.
-	minRetryDelay = 50 * time.Millisecond
-	maxRetryDelay = 250 * time.Millisecond
-
-	// expiryPrecision is a safety margin from Redlock. A client treats its lock as expired this much earlier, in
-	// addition to the allowance of WithDriftFactor. The margin covers two inaccuracies: servers expire keys with a
-	// precision of a millisecond, and clocks can drift apart by another millisecond in a short time.
-	expiryPrecision = 2 * time.Millisecond
 
 	// minCounterTTL keeps fencing tokens rising after the usual steps of a clock, such as a leap second or a correction
 	// by NTP. A shorter time would save little memory.
@@ -43,37 +28,30 @@ const (
 type Option func(*Mutex)
 
 type settings struct {
-	prefix      string
-	permits     int
-	expiry      time.Duration
-	nodeTimeout time.Duration // 0: derived from the expiry
-	driftFactor float64
-	maxWait     time.Duration // 0: do not wait
-	minHold     time.Duration
-	maxHold     time.Duration // 0: no limit
-	grace       time.Duration // how long before the expiry the function's context is cancelled
-	guard       time.Duration // 0: no restart guard
-	startDelay  time.Duration // 0: the work begins at once
-	fenced      bool
-	shared      bool
-	counterTTL  time.Duration // 0: a day
-	deprecated  deprecatedOptions
-	hooks       []Hook
-	values      *owner.Source
-	redsync     dropin.Settings
-	machine     machine.Machine
+	terms      lease.Settings // not embedded, because its fields would become a part of the API
+	prefix     string
+	maxWait    time.Duration // 0: do not wait
+	minHold    time.Duration
+	maxHold    time.Duration // 0: no limit
+	startDelay time.Duration // 0: the work begins at once
+	hooks      []Hook
 }
 
 func defaultSettings() settings {
 	return settings{
-		permits:     1,
-		expiry:      defaultExpiry,
-		driftFactor: defaultDriftFactor,
-		maxWait:     math.MaxInt64,
-		values:      defaultValues(),
-		machine:     machine.Real{},
+		maxWait: math.MaxInt64,
+		terms: lease.Settings{
+			Permits:     1,
+			Expiry:      lease.DefaultExpiry,
+			DriftFactor: defaultDriftFactor,
+			Values:      defaultValues(),
+			Machine:     machine.Real{},
+		},
 	}
 }
+
+// tries returns how many times a call may try to acquire the lock.
+func (s *settings) tries() int { return s.terms.Tries(s.maxWait) }
 
 // defaultValues returns the source that all Lockers share, because a source generates many values at a time.
 var defaultValues = sync.OnceValue(func() *owner.Source { return owner.NewSource(owner.Process()) })
@@ -83,7 +61,7 @@ var defaultValues = sync.OnceValue(func() *owner.Source { return owner.NewSource
 // Fractions of a millisecond are dropped.
 //
 // For the holder, the lock expires a little earlier than on the servers: see [Mutex.Until].
-func WithExpiry(expiry time.Duration) Option { return func(m *Mutex) { m.expiry = expiry } }
+func WithExpiry(expiry time.Duration) Option { return func(m *Mutex) { m.terms.Expiry = expiry } }
 
 // WithNoWait makes the call fail at once with [ErrTaken] if another client holds the lock. The call still waits for a
 // slow server: see [WithNodeTimeout].
@@ -122,7 +100,7 @@ func WithMaxHold(d time.Duration) Option { return func(m *Mutex) { m.maxHold = d
 // context is cancelled with the cause [ErrLost] when only the duration d is left before the lock expires
 // ([Mutex.Until]). From then on, the lock counts as lost. The default, 0, suits a function that stops at once. If d
 // leaves too little time to renew the lock and to retry once, calls return [ErrConfig].
-func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.grace = d } }
+func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.terms.Grace = d } }
 
 // WithFence gives each holder a fencing token: a number that is greater than the tokens of all earlier holders. The
 // protected resource can use the token to reject writes from a client that has lost the lock. See [Mutex.Fence].
@@ -132,7 +110,7 @@ func WithGrace(d time.Duration) Option { return func(m *Mutex) { m.grace = d } }
 // count toward the quorum. Tokens require that scripts may run TIME. If no quorum allows that, calls return [ErrConfig].
 //
 // Each name has a token counter on the servers, which stays for a day: see [WithCounterTTL].
-func WithFence() Option { return func(m *Mutex) { m.fenced = true } }
+func WithFence() Option { return func(m *Mutex) { m.terms.Fenced = true } }
 
 // WithCounterTTL sets how long the servers keep the counter of a lock's fencing tokens after its last use. Use it to
 // save memory if there are many names, such as one for each order. The duration d must be from a minute to a day. The
@@ -156,7 +134,7 @@ func WithCounterTTL(d time.Duration) Option {
 	if d == pool.MaxCounterTTL {
 		d = 0 // needs no further commands on the servers
 	}
-	return func(m *Mutex) { m.counterTTL = d }
+	return func(m *Mutex) { m.terms.CounterTTL = d }
 }
 
 // WithRestartGuard prevents a server that has lost its data from granting locks that other clients still hold. A server
@@ -183,7 +161,7 @@ func WithCounterTTL(d time.Duration) Option {
 // The first use of the guard on a server also blocks new locks on that server for the duration d. To avoid this
 // interruption, call [Locker.Check] with this option, and wait for the duration d before the service begins to use the
 // guard. See docs/operating.md.
-func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.guard = d } }
+func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.terms.Guard = d } }
 
 // WithOwner sets the name of the lock's holder. The errors of other clients, [Locker.Status], [Locker.List] and the
 // command show this name. The default consists of the host name and the process id. If text is empty, the holder has no
@@ -192,7 +170,7 @@ func WithRestartGuard(d time.Duration) Option { return func(m *Mutex) { m.guard 
 // The name is part of the lock's value, so every client that may read the key sees it. Put no secret in the name.
 func WithOwner(text string) Option {
 	values := owner.NewSource(text)
-	return func(m *Mutex) { m.values = values }
+	return func(m *Mutex) { m.terms.Values = values }
 }
 
 // WithPrefix puts a text before the name of each key of a lock, to keep the locks of several applications apart. The
@@ -203,7 +181,7 @@ func WithOwner(text string) Option {
 // lock, except for the unusual names that docs/reference.md lists.
 func WithPrefix(prefix string) Option {
 	prefix = strings.Clone(prefix)
-	return func(m *Mutex) { m.prefix, m.key = prefix, prefix+m.name }
+	return func(m *Mutex) { m.prefix, m.engine.Key = prefix, prefix+m.name }
 }
 
 // WithNodeTimeout sets a hard limit on how long a call or a renewal waits for one server.
@@ -235,12 +213,12 @@ func WithPrefix(prefix string) Option {
 //   - If a later lock can have the same value, TryLock and Unlock do not repeat an unanswered request, so a dead
 //     connection costs the full 3 s. That concerns WithGenValueFunc, and [WithValue] with a value from another library.
 //   - If the network delivers a repeated request late, a released lock can stay taken until it expires.
-func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.nodeTimeout = d } }
+func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.terms.NodeTimeout = d } }
 
 // WithDriftFactor sets how much drift between the clocks of clients and servers a lock tolerates, as a fraction of the
 // expiry. With the default factor, 0.01, and an expiry of 8 s, a lock tolerates 80 ms of drift. The factor must be at
 // least 0 and less than 1.
-func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.driftFactor = factor } }
+func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.terms.DriftFactor = factor } }
 
 // WithValue takes over a lock that another client has acquired, for example in another process. Pass the result of
 // [Held.Detach], or the [Mutex.Value] of a Mutex that is no longer used. Give the value to only one client, because each
@@ -266,11 +244,9 @@ func WithValue(value string) Option {
 	return func(m *Mutex) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.lease = nil
+		m.latest = nil
 		if value != "" {
-			l := &lease{mutex: m, held: true, takenOver: true}
-			l.Claim = round.Claim{Owner: l, Value: value, Lanes: m.locker.nodes.NewLanes()}
-			m.lease = l
+			m.latest = &acquisition{mutex: m, Grant: line.Grant{Lease: m.engine.Inherit(value)}}
 		}
 	}
 }
@@ -278,57 +254,34 @@ func WithValue(value string) Option {
 // check returns an error if a setting is invalid.
 func (s *settings) check() error {
 	switch {
-	case s.expiry < time.Millisecond:
-		return badConfig("the expiry is %v: it must be at least 1ms", s.expiry)
-	case s.nodeTimeout < 0 || s.nodeTimeout > s.expiry:
-		return badConfig("the node timeout is %v: it must be at least 0, and at most the expiry, %v", s.nodeTimeout, s.expiry)
+	case s.terms.Expiry < time.Millisecond:
+		return badConfig("the expiry is %v: it must be at least 1ms", s.terms.Expiry)
+	case s.terms.NodeTimeout < 0 || s.terms.NodeTimeout > s.terms.Expiry:
+		return badConfig("the node timeout is %v: it must be at least 0, and at most the expiry, %v", s.terms.NodeTimeout, s.terms.Expiry)
 	case s.maxWait < 0:
 		return badConfig("the maximum wait is %v: it must be at least 0", s.maxWait)
 	case s.minHold < 0:
 		return badConfig("the minimum hold is %v: it must be at least 0", s.minHold)
 	case s.maxHold < 0:
 		return badConfig("the maximum hold is %v: it must be at least 0, which is no limit", s.maxHold)
-	case s.guard != 0 && s.guard < max(s.expiry, s.minHold):
-		return badConfig("the restart guard is %v: it must be at least the expiry, %v, and the minimum hold, %v", s.guard, s.expiry, s.minHold)
-	case s.counterTTL != 0 && (s.counterTTL < minCounterTTL || s.counterTTL > pool.MaxCounterTTL):
-		return badConfig("the time to live of the token counter is %v: it must be from 1m to 24h, or 0 for the default", s.counterTTL)
-	case s.grace < 0:
-		return badConfig("the grace is %v: it must be at least 0", s.grace)
-	case s.grace > 0 && s.grace > s.longestGrace():
-		return badConfig("the grace is %v: with an expiry of %v, it must be at most %v, to leave time for a renewal", s.grace, s.expiry, max(0, s.longestGrace()))
+	case s.terms.Guard != 0 && s.terms.Guard < max(s.terms.Expiry, s.minHold):
+		return badConfig("the restart guard is %v: it must be at least the expiry, %v, and the minimum hold, %v", s.terms.Guard, s.terms.Expiry, s.minHold)
+	case s.terms.CounterTTL != 0 && (s.terms.CounterTTL < minCounterTTL || s.terms.CounterTTL > pool.MaxCounterTTL):
+		return badConfig("the time to live of the token counter is %v: it must be from 1m to 24h, or 0 for the default", s.terms.CounterTTL)
+	case s.terms.Grace < 0:
+		return badConfig("the grace is %v: it must be at least 0", s.terms.Grace)
+	case s.terms.Grace > 0 && s.terms.Grace > s.longestGrace():
+		return badConfig("the grace is %v: with an expiry of %v, it must be at most %v, to leave time for a renewal", s.terms.Grace, s.terms.Expiry, max(0, s.longestGrace()))
 	case slices.ContainsFunc(s.hooks, func(hook Hook) bool { return hook == nil }):
 		return badConfig("a hook is nil")
-	case !(s.driftFactor >= 0 && s.driftFactor < 1): // written so that NaN is out of range, too
-		return badConfig("the drift factor is %v: it must be at least 0 and less than 1", s.driftFactor)
+	case !(s.terms.DriftFactor >= 0 && s.terms.DriftFactor < 1): // written so that NaN is out of range, too
+		return badConfig("the drift factor is %v: it must be at least 0 and less than 1", s.terms.DriftFactor)
 	}
-	return s.deprecated.check(&s.redsync)
-}
-
-// validUntil returns the time until which a lock is valid if its request was sent at the given time.
-func (s *settings) validUntil(start time.Time) machine.Deadline {
-	return machine.NewDeadline(start.Add(s.validity()))
-}
-
-// validity returns how long a lock is valid: its expiry, minus an allowance for clock drift (S7).
-func (s *settings) validity() time.Duration {
-	expiry := s.expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
-	valid := expiry - time.Duration(float64(expiry)*s.driftFactor)
-	if valid > expiryPrecision && s.subtractsPrecision() {
-		valid -= expiryPrecision
-	}
-	return valid
-}
-
-// keyExpiry returns the expiry, or the default if the expiry is invalid. Unlock must work even with an invalid expiry.
-func (s *settings) keyExpiry() time.Duration {
-	if s.expiry < time.Millisecond {
-		return defaultExpiry
-	}
-	return s.expiry
+	return checkDeprecated(s.terms.Deprecated, &s.terms.Redsync)
 }
 
 // longestGrace returns the longest grace period that leaves enough time to renew the lock. A renewal begins when a
 // third of the expiry has passed, and there must be time for two attempts of one node timeout each.
 func (s *settings) longestGrace() time.Duration {
-	return s.validity() - s.expiry/3 - 2*s.timeout()
+	return s.terms.Validity() - s.terms.Expiry/3 - 2*s.terms.Timeout()
 }

@@ -5,134 +5,117 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/machine"
-	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/renewer"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // A renewedLock is a lock that Do, Lead or Hold has acquired, together with its renewal.
 type renewedLock struct {
-	lease   *lease
+	*acquisition
 	renewal renewer.Renewal
+
+	cancel   context.CancelCauseFunc // cancels the context of the work; nil until the work begins; guarded by mutex.mu
+	reported bool                    // the hooks have received the loss; guarded by mutex.mu
 
 	// stop sets these fields.
 	unlocked bool // the application has unlocked the Mutex
 	lost     bool
 }
 
-var _ renewer.Lease = (*renewedLock)(nil)
+var _ renewer.Observer = (*renewedLock)(nil)
 
-// start begins to renew l, which a call with the given context has just acquired. If the work begins at once, cancel is
-// the function that cancels its context. Otherwise, cancel is nil.
-func (k *renewedLock) start(ctx context.Context, l *lease, cancel context.CancelCauseFunc) {
-	m, r := l.mutex, &k.renewal
-	k.lease = l
+// start begins to renew l, which a call with the given context has just acquired. If the work begins at once, the caller has
+// set k.cancel, and passes the limit of WithMaxHold.
+func (k *renewedLock) start(ctx context.Context, l *acquisition, maxHold time.Duration) {
+	m := l.mutex
+	k.acquisition = l
+	k.renewal.Init(ctx, &m.locker.renewals, l.Lease, k)
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	r.Init(ctx, &m.locker.renewals, k, &m.mu, m.machine, renewer.Work{Cancel: cancel, MaxHold: m.maxHold})
+	l.keeper = &k.renewal // from now on, Lock and Unlock tell the renewal themselves
+	m.mu.Unlock()
 	switch {
-	case m.lease != l:
-		r.Lose(errReplaced, m.machine.Now())
-	case !l.held: // another goroutine has already unlocked the Mutex
-		r.Finish(errReleased)
-	default:
-		l.renewal = r
-		r.Start()
+	case m.current() != l:
+		k.renewal.Supersede(m.terms.Machine.Now())
+	case l.Lease.Over(): // another goroutine has already unlocked the Mutex
+		k.renewal.Finish()
 	}
+	k.renewal.Start(maxHold)
+}
+
+// attach begins the work if start has not. A later call can add a limit of WithMaxHold.
+func (k *renewedLock) attach(cancel context.CancelCauseFunc, maxHold time.Duration) {
+	k.mutex.mu.Lock()
+	k.cancel = cancel
+	k.mutex.mu.Unlock()
+	k.renewal.Limit(maxHold)
 }
 
 // stop ends the renewal, and cancels the context of the work. It returns ErrMaxHold and ErrLost if they apply.
 func (k *renewedLock) stop() (reasons []error) {
-	m := k.lease.mutex
-	m.mu.Lock()
-	outcome := k.renewal.Stop(errReleased)
-	k.unlocked, k.lost = outcome.Finished, outcome.Lost != nil
-	k.lease.renewal = nil
-	m.mu.Unlock()
-	k.renewal.CancelIfOver()
+	outcome := k.renewal.Stop()
+	k.mutex.mu.Lock()
+	k.keeper = nil // the Mutex must not keep the caller's context alive
+	k.mutex.mu.Unlock()
+	k.unlocked = outcome.Finished
+	k.lost = outcome.Loss != nil
 	if outcome.MaxHold {
 		reasons = append(reasons, ErrMaxHold)
 	}
-	if outcome.Lost != nil {
+	if k.lost {
 		k.reportLoss()
-		reasons = append(reasons, outcome.Lost)
+		reasons = append(reasons, k.mutex.errorOf(outcome.Loss.Failure))
 	}
 	return reasons
 }
 
-// Term implements [renewer.Lease].
-func (k *renewedLock) Term() renewer.Term {
-	l := k.lease
-	partial := !l.extended && l.Partial()
-	return renewer.Term{Since: l.since, Until: l.until, Expiry: l.mutex.expiry, Grace: l.mutex.grace, Partial: partial}
+// Extended implements [renewer.Observer].
+func (k *renewedLock) Extended(ctx context.Context, e lease.Extension) {
+	k.mutex.notifyExtend(ctx, e.Start, k.acquisition, e.Until, k.mutex.errorOf(e.Failure))
 }
 
-// Limits implements [renewer.Lease].
-func (k *renewedLock) Limits() renewer.Limits {
-	m := k.lease.mutex
-	limits := renewer.Limits{Timeout: m.timeout(), Patience: k.lease.patience(m.expiry), Warning: node.MaxPatience}
-	if m.locker.nodes.Direct {
-		limits.Overlapping = m.patience(m.validity())
+// Lost implements [renewer.Observer].
+func (k *renewedLock) Lost() {
+	if m := k.mutex; len(m.hooks) > 0 {
+		m.locker.background.Go(k.reportLoss)
 	}
-	return limits
 }
 
-// Extend implements [renewer.Lease].
-func (k *renewedLock) Extend(ctx context.Context, start time.Time, patience time.Duration) (machine.Deadline, error) {
-	until, err := k.lease.extend(ctx, start, patience, byClock)
-	return until, k.lease.mutex.explainBacklog(setOp(pool.Extend, err))
-}
-
-// Late implements [renewer.Lease].
-func (k *renewedLock) Late(ctx context.Context, sent bool, after time.Duration) error {
-	m := k.lease.mutex
-	if !sent {
-		return setOp(pool.Extend, m.failed(ErrNoQuorum, backlogError(m.locker.renewals.Gate.Len())))
-	}
-	reasons := append([]error{ErrNoQuorum}, k.lease.reportSilence(ctx, after)...)
-	return setOp(pool.Extend, m.explainBacklog(m.failed(reasons...)))
-}
-
-// Report implements [renewer.Lease].
-func (k *renewedLock) Report(ctx context.Context, start time.Time, until machine.Deadline, err error) {
-	k.lease.mutex.notifyExtend(ctx, start, k.lease, until, err)
-}
-
-// Lost implements [renewer.Lease]. The result matches ErrLost.
-func (k *renewedLock) Lost(reasons ...error) error {
-	m := k.lease.mutex
-	if len(m.hooks) > 0 {
-		m.locker.background.Go(k.reportLoss) // waits for mu, so the renewal has recorded the loss by then
-	}
+// Ended implements [renewer.Observer]. It cancels the context of the work.
+func (k *renewedLock) Ended(cause renewer.Cause, loss *renewer.Loss) {
+	k.mutex.mu.Lock()
+	cancel := k.cancel
+	k.mutex.mu.Unlock()
 	switch {
-	case !errors.Is(reasons[0], ErrLost):
-		return m.failed(append([]error{ErrLost}, reasons...)...)
-	case len(reasons) > 1:
-		return m.failed(reasons...)
+	case cancel == nil:
+	case cause == renewer.Lost:
+		cancel(k.mutex.errorOf(loss.Failure))
+	case cause == renewer.MaxHold:
+		cancel(ErrMaxHold)
+	default:
+		cancel(errReleased)
 	}
-	return reasons[0]
 }
 
-// reportLoss sends a Lost event to the hooks if the lock is lost. Later calls do nothing.
+// reportLoss sends the event of a lost lock to the hooks. Later calls do nothing.
 func (k *renewedLock) reportLoss() {
-	m := k.lease.mutex
+	m := k.mutex
+	loss := k.renewal.Loss()
 	m.mu.Lock()
-	at, err := k.renewal.TakeLoss()
-	if err == nil {
-		m.mu.Unlock()
+	reported := k.reported
+	k.reported = true
+	held := k.takeHeld(loss.At) // in one step, or the event of the release could take the duration
+	m.mu.Unlock()
+	if reported {
 		return
 	}
-	held := k.lease.takeHeld(at) // in one step, or the event of the release could take the duration
-	m.mu.Unlock()
-	e := Event{Kind: Lost, Held: held, Err: err}
-	e.setLock(k.lease)
+	e := Event{Kind: Lost, Held: held, Err: m.errorOf(loss.Failure)}
+	e.setLock(k.acquisition)
 	m.notify(context.WithoutCancel(k.renewal.Caller()), e)
 }
 
 // release releases the lock after stop, or makes the servers retain the lock for the given time.
 func (k *renewedLock) release(ctx context.Context, retain time.Duration) error {
-	m := k.lease.mutex
+	m := k.mutex
 	switch {
 	case k.unlocked && retain > 0:
 		return ErrNotRetained
@@ -141,12 +124,12 @@ func (k *renewedLock) release(ctx context.Context, retain time.Duration) error {
 	case k.lost:
 		over, cancel := context.WithCancel(ctx)
 		cancel()
-		m.unlock(over, k.lease, retention{}) // does not wait for nodes that do not answer
+		m.unlock(over, k.acquisition, lease.Ending{}) // does not wait for nodes that do not answer
 		return nil
 	}
-	err := m.unlock(ctx, k.lease, retention{duration: retain, afterWork: true})
+	err := m.unlock(ctx, k.acquisition, lease.Ending{Retain: retain, AfterWork: true})
 	// It is not an error if the lock expired during the release, because the work had already finished by then.
-	if errors.Is(err, ErrLost) && retain == 0 && !k.lease.Valid() {
+	if errors.Is(err, ErrLost) && retain == 0 && !k.Lease.Valid() {
 		return nil
 	}
 	return err

@@ -28,11 +28,7 @@ import (
 // Readers need a name that [pool.HasHelperKeys] accepts, and servers whose scripts may run TIME and use the helper key.
 // Otherwise, calls return ErrConfig. A pool that does not support readers, such as one of the original redsync, grants
 // the lock to one reader at a time.
-func WithShared() Option { return func(m *Mutex) { m.shared = true } }
-
-// maxReaderSeats limits the readers of one Locker and lock that take their turn at the same time. If a writer comes first,
-// each of them stays in the wait queues of the servers, but only the first one keeps asking.
-const maxReaderSeats = 256
+func WithShared() Option { return func(m *Mutex) { m.terms.Shared = true } }
 
 var (
 	errSharedMutex  = badConfig("WithShared does not work with a Mutex, which has one holder at a time: use Locker.Do or Locker.Hold")
@@ -41,33 +37,27 @@ var (
 
 // checkShared returns an error if WithShared conflicts with another option, or with the name.
 func (m *Mutex) checkShared() error {
-	if !m.shared {
+	if !m.terms.Shared {
 		return nil
 	}
 	var option message.Constant
 	switch l := m.current(); {
-	case !pool.HasHelperKeys(m.key):
+	case !pool.HasHelperKeys(m.engine.Key):
 		return badConfig("WithShared does not support this name: it is empty, longer than 1024 bytes, or has a brace but no hash tag such as {user}")
-	case m.permits > 1:
+	case m.terms.Permits > 1:
 		option = "WithPermits"
-	case m.fenced:
+	case m.terms.Fenced:
 		option = "WithFence"
 	case m.minHold > 0:
 		option = "WithMinHold"
-	case l != nil && l.takenOver:
+	case l != nil && l.Lease.Inherited():
 		option = "WithValue"
-	case m.generatesValues():
+	case m.terms.GeneratesValues():
 		option = "WithGenValueFunc"
-	case m.countsRestoredKeys():
+	case m.terms.CountsRestoredKeys():
 		option = "WithSetNXOnExtend"
 	default:
 		return nil
 	}
 	return badConfig("WithShared cannot be combined with %s: leave out one of them", option)
-}
-
-// readerValue turns a new value into that of a reader. The suffix replaces the end of the random part, so that earlier
-// releases still recognize the value. The sign and 78 random bits remain.
-func readerValue(value string) string {
-	return value[:len(value)-len(pool.ReaderSuffix)] + pool.ReaderSuffix
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/survey"
@@ -95,7 +96,7 @@ func statusOf(name string, lock survey.Lock) Status {
 // observe returns the state of the lock. It never takes a reservation for a holder: a reservation neither gains time to
 // live, nor outlasts its duration.
 func (m *Mutex) observe(ctx context.Context) (survey.Lock, error) {
-	if m.permits > 1 {
+	if m.terms.Permits > 1 {
 		return survey.Lock{Verdict: survey.Unknown}, m.failed(badConfig("a lock with several permits has no single holder: use List"))
 	}
 	first, err := m.read(ctx)
@@ -122,7 +123,9 @@ func (m *Mutex) read(ctx context.Context) (survey.Lock, error) {
 	nodes, reader := &m.locker.nodes, m.reader()
 	replies := survey.Survey[pool.Entry]{
 		Nodes: len(nodes.All), Rule: nodes.Rule, Patience: reader.Limit(), Responds: m.responds,
-		Request: func(ctx context.Context, i int) (pool.Entry, error) { return reader.Read(ctx, nodes.All[i], m.key) },
+		Request: func(ctx context.Context, i int) (pool.Entry, error) {
+			return reader.Read(ctx, nodes.All[i], m.engine.Key)
+		},
 		Decided: func(replies []survey.Reply[pool.Entry]) bool {
 			return survey.Judge(nodes.Rule, replies).Settled()
 		},
@@ -136,12 +139,12 @@ func (m *Mutex) read(ctx context.Context) (survey.Lock, error) {
 
 // reader returns a reader with the timeouts of m.
 func (m *Mutex) reader() survey.Reader {
-	return survey.Reader{Timeout: m.timeout(), Patience: m.patience(node.MaxPatience), Background: m.locker.background}
+	return survey.Reader{Timeout: m.terms.Timeout(), Patience: m.terms.Patience(node.MaxPatience), Background: m.locker.background}
 }
 
 // responds returns false if node i has been silent for longer than a request may take.
 func (m *Mutex) responds(i int) bool {
-	return m.locker.nodes.All[i].Condition(time.Now(), m.timeout()) != node.Unresponsive
+	return m.locker.nodes.All[i].Condition(time.Now(), m.terms.Timeout()) != node.Unresponsive
 }
 
 // readable returns the reasons why m must not ask the nodes, or nil.
@@ -152,7 +155,7 @@ func (m *Mutex) readable(ctx context.Context) []error {
 	case m.locker.isClosed():
 		return []error{ErrClosed}
 	case ctx.Err() != nil:
-		return ended(ctx)
+		return lease.Ended(ctx)
 	}
 	return nil
 }
@@ -166,7 +169,7 @@ func unanswered[T any](ctx context.Context, m *Mutex, replies []survey.Reply[T])
 		if ctx.Err() == nil {
 			return reasons
 		}
-		if silent := m.silentNodes(ctx); silent != nil {
+		if silent := nodeErrors(m.engine.SilentNodes(ctx)); silent != nil {
 			return slices.Concat(reasons, []error{ErrNoQuorum}, silent)
 		}
 		return reasons

@@ -3,6 +3,7 @@ package line
 import (
 	"context"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/quorum"
 )
 
@@ -13,7 +14,7 @@ type notice struct {
 }
 
 // noPermit stands for a notification that contains only the value of the goroutine.
-const noPermit = -1
+const noPermit = lease.NoPermit
 
 // An inbox receives the notifications for one goroutine.
 type inbox struct {

@@ -3,18 +3,17 @@
 // nodes. A plain lock has one seat, and a lock with permits has at most one for each permit. Readers have a queue of
 // their own, which has one seat until one of them acquires the lock.
 //
-// [waiter.run] is the only loop that waits. Each [kind] of waiting tells it when the next request is due.
+// A call begins with [Line.Acquire]. [waiter.run] is the only loop that waits for a holder.
+// Each [kind] of waiting tells it when the next request is due.
 //
 // Invariant: when a goroutine stops waiting, it leaves all wait queues. If it has not acquired the lock, it also
 // releases its keys on all nodes that can be reached.
 package line
 
 import (
-	"context"
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -52,58 +51,16 @@ func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
 	return l
 }
 
-// Busy reports whether the lock with the given name is probably taken. If it returns true, the caller should call Wait
-// at once, without first trying to acquire the lock.
-func (l *Line) Busy(name string) bool {
+// busy reports whether the lock with the given name is probably taken.
+func (l *Line) busy(name string) bool {
 	return l.contended(name) || l.leftFree(name) || l.queue.has(name)
 }
 
 // Awaited reports whether goroutines of the Locker wait for a lock with the given name.
 func (l *Line) Awaited(name string) bool { return l.queue.has(name) }
 
-// Released is called after the Locker has released the lock with the given value. If a writer of the Locker polls for
-// a key with this value, the writer asks the nodes at once.
-func (l *Line) Released(value string) { l.queue.released(value) }
-
 // Close ends the subscriptions that no other Locker uses. After that, this Line begins no new subscription.
 func (l *Line) Close() { l.subscriptions.close() }
-
-// A Lock represents a lock that a goroutine waits for. Only the waiting goroutine calls its methods.
-type Lock interface {
-	// Claim begins a new attempt to acquire the lock. The other methods apply to the latest attempt.
-	Claim() (*round.Claim, error)
-
-	// Request returns the request for the operation op, which is Acquire or Release.
-	Request(op pool.Op) request.Request
-
-	// Acquire sends q to the nodes, and returns the outcome.
-	Acquire(ctx context.Context, q request.Request) Outcome
-
-	// Abort releases the keys that the failed attempt may have set on the nodes, and returns the reason for the
-	// failure. The argument o is the outcome of the latest Acquire.
-	Abort(ctx context.Context, o *Outcome) error
-
-	// Failed returns the error for a goroutine that stops waiting because ctx has ended or the Locker was closed. The
-	// second argument is the error of the latest attempt, or nil if no attempt has failed yet.
-	Failed(ctx context.Context, last error) error
-
-	// ReportWait is called once, when the goroutine begins to wait. Its arguments are as for Failed.
-	ReportWait(ctx context.Context, last error)
-
-	// RetryDelay returns how long to wait after the try with the given number. The first try has the number 1.
-	RetryDelay(try int) time.Duration
-}
-
-// An Outcome is the result of an attempt to acquire a lock.
-type Outcome struct {
-	round.Tally
-	Round   *round.Round // nil if Nodes.Direct is true
-	Elapsed time.Duration
-	Won     bool  // the lock was acquired
-	Err     error // why the attempt has failed, if Won is false
-
-	Permanent bool // every retry would fail for the same reason
-}
 
 // Settings configures one call that waits for a lock.
 type Settings struct {

@@ -13,7 +13,7 @@ type observation struct {
 
 	gap atomic.Pointer[gap] // the latest one, or nil
 
-	// These fields contain the hash of a name, or 0: see Line.Finished.
+	// These fields contain the hash of a name, or 0: see Line.finished.
 	outlived atomic.Uint32 // a holder of this lock has released it before its caller left
 	hungUp   atomic.Uint32 // the caller of the latest call that has waited for this lock has hung up
 }
@@ -44,7 +44,7 @@ func (l *Line) contended(name string) bool {
 	return until != 0 && time.Now().UnixNano() < until
 }
 
-// recordWait records whether the latest call of Wait for this lock had to wait.
+// recordWait records whether the latest call of queueUp for this lock had to wait.
 func (l *Line) recordWait(name string, waited bool) {
 	until := int64(0)
 	if waited {

@@ -10,7 +10,7 @@ import (
 // calls with similar time limits are then "pressed": they are served while they have time left, and not in the order of
 // arrival. All other calls are "patient", and keep their order. [lockQueue] chooses between the two sorts.
 //
-// A caller that hangs up counts as a missed deadline: see [Line.SpanOf].
+// A caller that hangs up counts as a missed deadline: see [Line.spanOf].
 const (
 	// An overload lasts for calm, plus one time limit, after the latest miss.
 	calm = 2 * time.Second
@@ -106,14 +106,14 @@ func (all *overloads) recordTurn(name string, waiting int) {
 	}
 }
 
-// Finished is called when a call that has waited releases the lock, which it has held for the given time. Work that
+// finished is called when a call that has waited releases the lock, which it has held for the given time. Work that
 // stops at the deadline frees the lock early, so under overload, it can happen that each call acquires the lock just in
 // time, and none finishes. This counts as a miss if the call has spent most of its time waiting. A release long after the
 // deadline is no miss: the deadline may have limited only the wait.
 //
 // Many programs always cancel their context before the release. A cancellation therefore counts only if the caller of an
 // earlier holder has outlived its lock.
-func (l *Line) Finished(name string, s Span, held time.Duration) {
+func (l *Line) finished(name string, s Span, held time.Duration) {
 	now := time.Now()
 	seen, hash := l.observation(name), hashOf(name)
 	mostlyWaited := held < now.Sub(s.since)/2

@@ -5,25 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/quorum"
 )
-
-// A PermitLock represents the permits that a goroutine waits for. Only that goroutine calls its methods.
-type PermitLock interface {
-	Lock
-
-	// NewTicket returns a Ticket with a new value. It becomes the Ticket of the permit that the call acquires.
-	NewTicket() *Ticket
-
-	// Select makes the methods of Lock apply to the permit with the given number.
-	Select(permit int)
-
-	// Refused returns the error for a request to the wait queues that has not led to a permit.
-	Refused(ctx context.Context, o *Outcome) error
-
-	// Taken returns the error for a call that finds no permit, although the nodes answer.
-	Taken() error
-}
 
 // permits is the kind of a goroutine that waits for any of several permits. It joins the permits' wait queues on the
 // nodes, and tries to acquire each permit that a node offers to it. Among the goroutines of a Locker, only the first one
@@ -31,9 +15,8 @@ type PermitLock interface {
 // that goroutine tries one permit after the other.
 type permits struct {
 	*waiter
-	permitLock PermitLock
-	ticket     *Ticket // nil while the goroutine is in no queue of a node
-	acquired   int     // the number of the acquired permit, or noPermit
+	ticket   *lease.Ticket // nil while the goroutine is in no queue of a node
+	acquired int           // the number of the acquired permit, or noPermit
 
 	offers []notice // not tried yet
 	free   int      // the fewest free permits that a node has reported in its latest answers
@@ -46,19 +29,19 @@ type permits struct {
 	splits   int       // how often the last try was repeated
 }
 
-// WaitForPermit blocks until one of the s.Permits permits is acquired, the time s.MaxWait is over, ctx has ended, or the
-// Locker is closed. It returns nil if the selected permit was acquired.
-func (l *Line) WaitForPermit(ctx context.Context, lock PermitLock, s Settings) error {
-	w := l.newWaiter(lock, s)
-	k := &permits{waiter: w, permitLock: lock, acquired: noPermit}
+// waitForPermit blocks until one of the s.Permits permits is acquired, the time s.MaxWait is over, ctx has ended, or the
+// Locker is closed. It returns nil if a permit was acquired.
+func (c *call) waitForPermit(ctx context.Context, s Settings) *lease.Failure {
+	w := c.newWaiter(s)
+	k := &permits{waiter: w, acquired: noPermit}
 	w.kind = k
 	defer w.finish(ctx)
 	if w.tries.isLast() {
 		return w.run(ctx)
 	}
-	if l.queue.ambiguous(ctx, s.queueName()) {
-		if done, err := k.findHead(ctx); done {
-			return err
+	if c.line.queue.ambiguous(ctx, s.queueName()) {
+		if done, failure := k.findHead(ctx); done {
+			return failure
 		}
 	}
 	w.enter(ctx, k.head)
@@ -66,48 +49,50 @@ func (l *Line) WaitForPermit(ctx context.Context, lock PermitLock, s Settings) e
 }
 
 // try tries to acquire the offered permits, or all permits if there is no wait queue.
-func (k *permits) try(ctx context.Context) (done bool, err error) {
-	done, err = k.tryCandidates(ctx)
+func (k *permits) try(ctx context.Context) (done bool, failure *lease.Failure) {
+	done, failure = k.tryCandidates(ctx)
 	k.idle = time.Now()
 	switch {
-	case err == nil:
+	case failure == nil:
 		return true, nil
 	case ctx.Err() != nil:
-		return true, k.interrupted(ctx, err)
+		return true, k.interrupted(ctx, failure)
 	case done || !k.tries.isLast():
-		return done, err
+		return done, failure
 	case !k.mayHaveMissed() || k.splits >= maxSplits:
-		return true, err
+		return true, failure
 	}
 	k.splits++
 	base := max(k.last.Elapsed, minPoll)
 	pause(ctx, k.line.closed, base+k.Random(base*time.Duration(k.splits)))
-	return false, err
+	return false, failure
 }
 
 // tryCandidates returns nil if it has acquired a permit. Otherwise, done tells whether a further request is pointless.
-func (k *permits) tryCandidates(ctx context.Context) (done bool, err error) {
-	err = k.permitLock.Refused(ctx, &k.last)
+func (k *permits) tryCandidates(ctx context.Context) (done bool, failure *lease.Failure) {
+	k.silent = k.last.SilentNodes()
+	failure = k.lock.WhyNoPermit(ctx, &k.last)
 	if k.last.Ended || k.last.Permanent || (k.last.Unreachable() && k.tries.over()) {
-		return true, err
+		return true, failure
 	}
 	for _, permit := range k.candidates() {
-		k.permitLock.Select(permit)
-		var o Outcome
-		o, err = k.line.Try(ctx, k.lock, k.Random, k.tries.isLast())
-		if err == nil {
+		k.permit = permit
+		var o lease.Outcome
+		o, failure = k.tryNow(ctx, k.tries.isLast())
+		if failure == nil {
 			k.acquired = permit
+			k.winner = k.ticket
 			return true, nil
 		}
 		k.tried = append(k.tried, permit)
 		switch {
 		case o.Ended || o.Permanent || ctx.Err() != nil:
-			return true, err
+			return true, failure
 		case o.Unreachable():
-			return k.tries.over(), err
+			return k.tries.over(), failure
 		}
 	}
-	return false, err
+	return false, failure
 }
 
 // candidates uses up the offers, and returns the permits that are worth a try. The permit with the most offers comes
@@ -151,10 +136,9 @@ func (k *permits) leave(ctx context.Context) {
 	k.line.permitWaiters.Delete(k.listensAs)
 	k.stopListening()
 	if k.mayKeepOffer() {
-		now := time.Now()
-		t.keepsOffer.Store(&now)
-	} else if done := t.leave(ctx, k.acquired, noPermit); !k.last.Unreachable() {
-		t.await(ctx, done, k.last.Elapsed) // so that the call needs only one connection
+		t.KeepOffer()
+	} else if done := t.Leave(ctx, k.acquired, noPermit); !k.last.Unreachable() {
+		t.Await(ctx, done, k.last.Elapsed) // so that the call needs only one connection
 	}
 	k.ticket, k.offers, k.tried = nil, nil, nil
 }
@@ -163,5 +147,5 @@ func (k *permits) leave(ctx context.Context) {
 // acquired has removed the client from there.
 func (k *permits) mayKeepOffer() bool {
 	atFirstTry := k.acquired != noPermit && k.failures == 0 && len(k.tried) == 0
-	return atFirstTry && k.line.nodes.Direct && k.view.notified && k.last.Elapsed < nearby
+	return atFirstTry && k.line.nodes.Direct && k.view.notified && k.last.Elapsed < lease.Nearby
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -11,41 +13,28 @@ import (
 // This file contains the requests to the wait queues of permits.
 
 // findHead finds the value of the first client in the nodes' queues, which shows whether other goroutines wait for the same
-// lock. If the queues seem empty, findHead makes an ordinary attempt. If done is true, the call ends with the result err.
-func (k *permits) findHead(ctx context.Context) (done bool, err error) {
+// lock. If the queues seem empty, findHead makes an ordinary attempt. If done is true, the call ends with that result.
+func (k *permits) findHead(ctx context.Context) (done bool, failure *lease.Failure) {
 	if k.line.contended(k.queueName()) {
-		k.readHead(ctx)
+		k.head = k.lock.NewTicket().Head(ctx)
 	}
 	if k.head != "" || ctx.Err() != nil {
 		return false, nil
 	}
-	done, err = k.attempt(ctx)
+	done, failure = k.attempt(ctx)
 	if !done {
 		k.reportWait(ctx)
 	}
-	return done, err
-}
-
-// readHead sets k.head without joining the queues.
-func (k *permits) readHead(ctx context.Context) {
-	t := k.permitLock.NewTicket()
-	q := t.Request
-	q.Permits, q.Patience = &pool.PermitRequest{Permits: k.Permits, Leave: true}, 0
-	tally, _ := k.line.nodes.Ask(ctx, t.Claim, q)
-	for _, a := range tally.Answers {
-		if a.Permits != nil {
-			k.head = max(k.head, a.Permits.Head)
-		}
-	}
+	return done, failure
 }
 
 // ask joins the wait queues, or confirms the client's place there. It sends nothing if a quorum has already made offers.
-func (k *permits) ask(ctx context.Context) error {
+func (k *permits) ask(ctx context.Context) *lease.Failure {
 	if k.served() && !k.tries.isLast() {
 		return nil
 	}
 	if k.turn.refused { // this is the last try, and goroutines ahead would receive any free permit
-		return k.permitLock.Taken()
+		return k.lock.AllTaken()
 	}
 	k.takeNotices()
 	k.prepare(ctx)
@@ -67,15 +56,14 @@ func (k *permits) ask(ctx context.Context) error {
 // prepare takes a ticket if the goroutine has none, and registers it for offers if the goroutine will probably wait.
 func (k *permits) prepare(ctx context.Context) {
 	if k.ticket == nil {
-		k.ticket = k.permitLock.NewTicket()
-		k.ticket.line = k.line
-		k.line.queue.recordValues(k.place, k.ticket.Claim.Value)
+		k.ticket = k.lock.NewTicket()
+		k.line.queue.recordValues(k.place, k.ticket.Value())
 	}
 	if k.listensAs != "" || k.tries.isLast() || k.blind() {
 		return
 	}
 	if k.waited || k.line.contended(k.queueName()) {
-		k.listen(ctx, k.ticket.Claim.Value)
+		k.listen(ctx, k.ticket.Value())
 		k.line.permitWaiters.Store(k.listensAs, &k.inbox)
 	}
 }
@@ -95,12 +83,12 @@ func (k *permits) scan(ctx context.Context, p pool.PermitRequest) {
 
 // send sends one request to the wait queues, and adds the answers to the view.
 func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
-	q := k.ticket.Request
-	q.Permits, q.Waited, q.Listens = &p, k.claimedWait(), k.listensAs != ""
+	place := lease.Place{Waited: k.claimedWait(), Listens: k.listensAs != ""}
+	useful := node.MaxPatience
 	if k.last.Errs != nil && k.last.Unreachable() { // the call has used up its patience
-		q = q.After(&q, q.Patience-min(q.Patience, time.Until(k.tries.until)))
+		useful = time.Until(k.tries.until)
 	}
-	k.last = k.ticket.join(ctx, q)
+	k.last = k.ticket.Join(ctx, p, place, useful)
 	k.checkSubscriptions()
 
 	var notifying quorum.Set
@@ -110,7 +98,7 @@ func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
 		if a.Permits == nil {
 			continue
 		}
-		if q.Listens && !a.NotSubscribed && k.line.nodes.All[i].Notifies() {
+		if place.Listens && !a.NotSubscribed && k.line.nodes.All[i].Notifies() {
 			notifying = notifying.With(i)
 		}
 		if a.Permits.Next > 0 {
@@ -128,7 +116,7 @@ func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
 // distribute passes the offers of a node to the goroutines that they are for.
 func (k *permits) distribute(node quorum.Set, offers []pool.Offer) {
 	for _, o := range offers {
-		if o.Value == k.ticket.Claim.Value {
+		if o.Value == k.ticket.Value() {
 			k.offers = append(k.offers, notice{node, o.Permit})
 		} else if other, ok := k.line.permitWaiters.Load(o.Value); ok {
 			other.(*inbox).notify(node, o.Permit)

@@ -2,10 +2,9 @@ package line
 
 import (
 	"context"
-	"errors"
 	"time"
 
-	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 )
 
 // polling is the kind of a goroutine that waits for a plain lock as redsync does: it tries after each retry delay, and
@@ -15,9 +14,9 @@ type polling struct {
 	begun bool // the call has had its first try
 }
 
-// Poll is like [Line.Wait], but joins no queue.
-func (l *Line) Poll(ctx context.Context, lock Lock, s Settings) error {
-	w := l.newWaiter(lock, s)
+// poll is like [call.queueUp], but joins no queue.
+func (c *call) poll(ctx context.Context, s Settings) *lease.Failure {
+	w := c.newWaiter(s)
 	w.kind = &polling{waiter: w}
 	return w.run(ctx)
 }
@@ -48,28 +47,26 @@ func (w *waiter) beginPolling(ctx context.Context) {
 }
 
 // ask implements [kind].
-func (k *polling) ask(ctx context.Context) error {
-	if _, err := k.lock.Claim(); err != nil {
-		return err
+func (k *polling) ask(ctx context.Context) *lease.Failure {
+	if failure := k.newLease(); failure != nil {
+		return failure
 	}
-	q := k.lock.Request(pool.Acquire)
-	q.Explain = k.begun // the first try sends a plain SET, which usually succeeds
-	q.Decides = k.tries.isLast()
+	// The first try sends a plain SET, which usually succeeds.
+	k.last = k.acquire(ctx, lease.Try{Explain: k.begun, Decides: k.tries.isLast()})
 	k.begun = true
-	k.last = k.lock.Acquire(ctx, q)
 	return nil
 }
 
 // try implements [kind]. The request of ask has already tried to acquire the lock.
-func (k *polling) try(ctx context.Context) (done bool, err error) {
+func (k *polling) try(ctx context.Context) (done bool, failure *lease.Failure) {
 	o := &k.last
 	if o.Won {
 		return true, nil
 	}
 	k.line.recordPoller(k.Name, k.Shares, &o.Tally)
-	err = k.lock.Abort(ctx, o)
-	ended := ctx.Err() != nil && errors.Is(err, ctx.Err())
-	return ended || o.Permanent || k.tries.isLast(), err
+	failure = k.lease.Abort(ctx, o)
+	ended := ctx.Err() != nil && failure.Matches(ctx.Err())
+	return ended || o.Permanent || k.tries.isLast(), failure
 }
 
 // next implements [kind].

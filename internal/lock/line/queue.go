@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/scope"
@@ -166,9 +167,9 @@ func (q *processQueue) forget(l *lockQueue, keep int) {
 	}
 }
 
-// recordFailure records the error of the latest attempt to acquire the lock. Goroutines without a seat send no requests
-// themselves, so they report this error when they give up. The last argument tells whether the nodes have answered.
-func (q *processQueue) recordFailure(p *place, err error, refused bool) {
+// recordFailure records the failure of the latest attempt to acquire the lock. Goroutines without a seat send no requests
+// themselves, so they report this failure when they give up. The last argument tells whether the nodes have answered.
+func (q *processQueue) recordFailure(p *place, failure *lease.Failure, refused bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := p.queue
@@ -177,11 +178,11 @@ func (q *processQueue) recordFailure(p *place, err error, refused bool) {
 			signal(other.changed)
 		}
 	}
-	l.failure, l.refused = err, refused
+	l.failure, l.refused = failure, refused
 }
 
-// lastFailure returns the latest error that recordFailure has recorded, or nil if there is none.
-func (q *processQueue) lastFailure(p *place) error {
+// lastFailure returns the latest failure that recordFailure has recorded, or nil if there is none.
+func (q *processQueue) lastFailure(p *place) *lease.Failure {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return p.queue.failure

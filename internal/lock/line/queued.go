@@ -4,8 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -23,7 +22,7 @@ import (
 //	one or two round trips after a split vote           no client has a quorum
 type queued struct {
 	*waiter
-	claim  *round.Claim // nil if the next request needs a new value
+	claim  *lease.Lease // the lease that may have keys or entries; nil if the next request needs a new value
 	splits int          // how often in a row the vote was split
 
 	yielded time.Time // when a reader last gave up its rank after a split vote, or the zero time
@@ -32,23 +31,20 @@ type queued struct {
 	holderSince time.Time // when the nodes first reported that value
 }
 
-// Wait blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil
-// if the lock was acquired. If the caller has already tried to acquire the lock, it passes the claim and the outcome of
-// that try. Otherwise, it passes nil for both.
-func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, first *Outcome) error {
-	if first == nil && l.pollsFor(&s) {
-		return l.Poll(ctx, lock, s)
-	}
-	w := l.newWaiter(lock, s)
-	k := &queued{waiter: w, claim: c}
+// queueUp blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil
+// if the lock was acquired. The last argument is the outcome of an earlier try of the call, or nil.
+func (c *call) queueUp(ctx context.Context, s Settings, first *lease.Outcome) *lease.Failure {
+	l := c.line
+	w := c.newWaiter(s)
+	k := &queued{waiter: w}
 	w.kind = k
 	defer w.finish(ctx)
 	if first != nil {
 		k.adopt(first)
 	}
 	if w.last.Answers == nil && l.queue.ambiguous(ctx, s.queueName()) {
-		if done, err := k.findHolder(ctx); done {
-			return err
+		if done, failure := k.findHolder(ctx); done {
+			return failure
 		}
 	}
 	w.enter(ctx, holderOf(&w.last.Tally))
@@ -69,89 +65,79 @@ func (l *Line) Wait(ctx context.Context, lock Lock, s Settings, c *round.Claim, 
 }
 
 // adopt records the outcome of a failed try that has not used the wait queues.
-func (k *queued) adopt(o *Outcome) {
-	k.last, k.failure = *o, o.Err
-	k.claim.Reused = true
+func (k *queued) adopt(o *lease.Outcome) {
+	k.last = *o
+	k.failure = o.Failure
+	k.claim = k.lease
+	k.claim.Reuse()
 }
 
 // findHolder tries to acquire the lock without joining a queue. If the lock is taken, the value of its holder shows
-// whether other goroutines wait for the same lock. If done is true, the call ends with the result err.
-func (k *queued) findHolder(ctx context.Context) (done bool, err error) {
+// whether other goroutines wait for the same lock. If done is true, the call ends with that result.
+func (k *queued) findHolder(ctx context.Context) (done bool, failure *lease.Failure) {
 	k.release(ctx, false)
 	if !k.leaveFree(ctx) {
 		return true, k.failed(ctx)
 	}
-	claim, err := k.lock.Claim()
-	if err != nil {
-		return true, err
+	if failure := k.newLease(); failure != nil {
+		return true, failure
 	}
-	request := k.lock.Request(pool.Acquire)
-	request.Explain = true
-	switch o := k.lock.Acquire(ctx, request); {
+	switch o := k.acquire(ctx, lease.Try{Explain: true}); {
 	case o.Won:
 		return true, nil
 	case o.Ended || o.Permanent:
-		return true, k.lock.Abort(ctx, &o)
+		return true, k.lease.Abort(ctx, &o)
 	default:
-		k.claim = claim
 		k.adopt(&o)
 		return false, nil
 	}
 }
 
 // ask asks the nodes for the lock, and joins the wait queues of the nodes on which another client holds the lock.
-func (k *queued) ask(ctx context.Context) error {
+func (k *queued) ask(ctx context.Context) *lease.Failure {
 	if k.view.at.IsZero() && !k.leaveFree(ctx) {
 		return k.failed(ctx)
 	}
 	if k.claim == nil {
-		c, err := k.lock.Claim()
-		if err != nil {
-			return err
+		if failure := k.newLease(); failure != nil {
+			return failure
 		}
-		k.claim = c
+		k.claim = k.lease
 	}
 	c := k.claim
-	k.listen(ctx, c.Value) // before the request, so that no notification is missed
-	q := k.request()
-
-	// Other goroutines can read c as soon as the lock is acquired.
-	c.Overtook = k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices)
-	c.Queued, c.Reused = true, true
-
+	k.listen(ctx, c.Value()) // before the request, so that no notification is missed
+	place := k.placeOnNodes()
 	k.takeNotices() // all nodes are about to be asked anyway
 	if len(k.place.prompt) > 0 {
 		<-k.place.prompt
 	}
-	k.last = k.lock.Acquire(ctx, q)
-	k.line.queue.recordValues(k.place, holderOf(&k.last.Tally), c.Value)
+	k.last = c.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), place)
+	k.record(&k.last)
+	k.line.queue.recordValues(k.place, holderOf(&k.last.Tally), c.Value())
 	if !k.last.Won {
-		k.observe(ctx, q.Listens)
+		k.observe(ctx, place.Listens)
 	}
 	return nil
 }
 
-// request returns the next request of ask.
-func (k *queued) request() request.Request {
-	q := k.lock.Request(pool.Acquire)
-	q.Wait, q.Again, q.Reused = true, k.claim.Queued, k.claim.Reused
-	q.ReportNext = len(k.line.nodes.All) > 1 || k.Shares // see Claim.Next and Line.HandsOver
-	q.Listens = !k.line.polled(k.Name)                   // each node clears this field unless it has a subscription
-	q.Decides = k.tries.isLast()
-	q.Waited = min(k.claimedWait(), time.Since(k.yielded))
-	if q.Waited >= pool.Overdue && !k.keepsDelays() {
-		q.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
+// placeOnNodes returns what the next request tells the wait queues about the client.
+func (k *queued) placeOnNodes() lease.Place {
+	p := lease.Place{
+		Waited:    min(k.claimedWait(), time.Since(k.yielded)),
+		Listens:   !k.line.polled(k.Name), // applies only to the nodes that have a subscription
+		Overtakes: k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
 	}
-	return q
+	if p.Waited >= pool.Overdue && !k.keepsDelays() {
+		p.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
+	}
+	return p
 }
 
 // observe updates the view after a request that has not acquired the lock.
 func (k *queued) observe(ctx context.Context, listens bool) {
 	o := &k.last
 	k.line.recordPoller(k.Name, k.Shares, &o.Tally)
-	if !o.Ended && o.Round != nil { // the nodes that have not answered yet may have granted the lock
-		o.Round.WaitForRemaining(ctx, &o.Tally, round.RemainingDeadline(k.Timeout, o.Elapsed))
-	}
+	k.claim.AwaitRest(ctx, o) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
 	k.view.notified = k.view.notified && listens
@@ -174,7 +160,7 @@ func (k *queued) pollDelay(now time.Time) time.Duration {
 }
 
 // try implements [kind]. The request of ask has already tried to acquire the lock.
-func (k *queued) try(ctx context.Context) (done bool, err error) {
+func (k *queued) try(ctx context.Context) (done bool, failure *lease.Failure) {
 	o := &k.last
 	switch {
 	case o.Won:
@@ -182,13 +168,13 @@ func (k *queued) try(ctx context.Context) (done bool, err error) {
 		return true, nil
 	case o.Ended:
 		k.endAttempt()
-		return true, k.interrupted(ctx, k.lock.Abort(ctx, o))
+		return true, k.interrupted(ctx, k.lease.Abort(ctx, o))
 	case o.Permanent || k.tries.over():
 		k.endAttempt()
-		return true, k.lock.Abort(ctx, o)
+		return true, k.lease.Abort(ctx, o)
 	}
 	k.resolve(ctx)
-	return false, o.Err
+	return false, o.Failure
 }
 
 // next implements [kind].
@@ -214,7 +200,7 @@ func (k *queued) leave(ctx context.Context) { k.release(ctx, true) }
 func (k *queued) release(ctx context.Context, handOver bool) {
 	if c := k.claim; c != nil {
 		k.endAttempt()
-		k.line.nodes.Abort(ctx, c, k.lock.Request(pool.Release), &k.last.Tally, round.RemainingDeadline(k.Timeout, k.last.Elapsed), handOver)
+		c.Leave(ctx, &k.last, handOver)
 	}
 }
 

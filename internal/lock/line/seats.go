@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"container/list"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
 )
 
 // A lockQueue contains the goroutines that wait for the same lock, and decides which of them have a seat. Only those ask
@@ -27,9 +29,9 @@ type lockQueue struct {
 
 	patientsTurn bool // the latest goroutine to acquire the lock was pressed
 
-	failure error    // the error of the latest attempt
-	refused bool     // a quorum of the nodes has answered that attempt
-	values  []string // the latest unique values that identify the lock: see processQueue.remember
+	failure *lease.Failure // the failure of the latest attempt
+	refused bool           // a quorum of the nodes has answered that attempt
+	values  []string       // the latest unique values that identify the lock: see processQueue.remember
 }
 
 // A place represents one waiting goroutine in a processQueue.

@@ -31,9 +31,9 @@ type gap struct {
 	end  time.Time
 }
 
-// HandsOver is called before a release with Settings.Shares. It reports whether the release should hand the lock to the
+// handsOver is called before a release with Settings.Shares. It reports whether the release should hand the lock to the
 // next client in the wait queue, or else leave it free. The flag tells whether the holder has seen such a client.
-func (l *Line) HandsOver(name string, awaited bool) bool {
+func (l *Line) handsOver(name string, awaited bool) bool {
 	now := time.Now()
 	end := afterFree(now)
 	inGap := end.After(now)

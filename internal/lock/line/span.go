@@ -27,9 +27,9 @@ type Span struct {
 	done <-chan struct{} // of the call's context; nil if the call cannot be cancelled
 }
 
-// SpanOf returns the Span of a call that has begun the given time ago. While the callers of an overloaded lock hang up,
+// spanOf returns the Span of a call that has begun the given time ago. While the callers of an overloaded lock hang up,
 // each new caller that can do so is expected to stay as long as the latest of them.
-func (l *Line) SpanOf(ctx context.Context, name string, elapsed time.Duration) Span {
+func (l *Line) spanOf(ctx context.Context, name string, elapsed time.Duration) Span {
 	s := Span{since: time.Now().Add(-elapsed), done: ctx.Done()}
 	s.deadline, _ = ctx.Deadline()
 	o := l.queue.overloads.of(name)

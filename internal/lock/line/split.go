@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
@@ -14,44 +15,42 @@ import (
 )
 
 // A vote is split if several clients have acquired the lock on some nodes, but no client has a quorum. After a split
-// vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, Try
+// vote, a client asks the nodes again, at most maxSplits times in a row. If the vote is still split after that, tryNow
 // fails, and a waiting client releases the keys that it has set, even if it has more votes than any other client.
 const maxSplits = 8
 
-// Try acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
+// tryNow acquires the lock, or fails if another client holds it. If several clients try at the same time, they can split
 // the vote, so that none of them has a quorum. Each client then releases the keys that it has set. The client with the
 // most votes tries again at once, and the other clients try again after random delays.
 //
-// If last is true, the call makes no further try, so slow nodes must decide a split vote. Try also returns the
+// If last is true, the call makes no further try, so slow nodes must decide a split vote. tryNow also returns the
 // outcome of its last request.
-func (l *Line) Try(ctx context.Context, lock Lock, random func(n time.Duration) time.Duration, last bool) (Outcome, error) {
+func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Failure) {
+	l := c.line
 	for splits := 1; ; splits++ {
-		c, err := lock.Claim()
-		if err != nil {
-			return Outcome{Permanent: true}, err
+		if failure := c.newLease(); failure != nil {
+			return lease.Outcome{Permanent: true}, failure
 		}
-		q := lock.Request(pool.Acquire)
-		q.Explain = true                // so that the answers contain the value of the holder
-		q.Decides = last && splits == 1 // a later try could find the key of this try on the slow node
-		o := lock.Acquire(ctx, q)
+		decides := last && splits == 1 // a later try could find the key of this try on the slow node
+		o := c.acquire(ctx, lease.Try{Explain: true, Decides: decides})
 		if o.Won {
 			return o, nil
 		}
-		err = lock.Abort(ctx, &o)
+		failure := c.lease.Abort(ctx, &o)
 		if o.Ended || o.Verdict != quorum.Lost || splits > maxSplits {
-			return o, err
+			return o, failure
 		}
 		var delay time.Duration
-		switch standingOf(&o.Tally, l.nodes, c.Value, o.Votes.Yes) {
+		switch standingOf(&o.Tally, l.nodes, c.lease.Value(), o.Votes.Yes) {
 		case leads:
 		case behind:
 			base := max(o.Elapsed, minPoll)
-			delay = base + random(base*time.Duration(splits))
+			delay = base + c.lock.Machine.N(base*time.Duration(splits))
 		default: // another client may hold the lock, or too few nodes answer
-			return o, err
+			return o, failure
 		}
 		if !pause(ctx, l.closed, delay) {
-			return o, lock.Failed(ctx, err)
+			return o, c.giveUp(ctx, failure)
 		}
 	}
 }
@@ -77,7 +76,7 @@ func (k *queued) resolve(ctx context.Context) {
 		}
 		return
 	}
-	standing := standingOf(&o.Tally, k.line.nodes, k.claim.Value, mine)
+	standing := standingOf(&o.Tally, k.line.nodes, k.claim.Value(), mine)
 	readerSplit := k.Readers > 0 && mine != 0 && standing != taken
 	switch {
 	case readerSplit && k.splits > 0: // after the first split, a release may only have been under way
@@ -88,7 +87,7 @@ func (k *queued) resolve(ctx context.Context) {
 		k.splits++
 		k.view.soon = time.Now().Add(base/2 + k.Random(base))
 		return
-	case !k.line.nodes.Release(ctx, k.claim, k.lock.Request(pool.Release), mine, round.RemainingDeadline(k.Timeout, o.Elapsed)):
+	case !k.claim.GiveBack(ctx, o, mine):
 		k.release(ctx, false)
 	}
 	if standing == taken || mine == 0 {

@@ -4,18 +4,19 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // A kind is a way to ask the nodes for a lock: [queued], [polling] or [permits]. Only the waiting goroutine calls its
 // methods.
 type kind interface {
-	// ask sends a request to the nodes. An error ends the call.
-	ask(ctx context.Context) error
+	// ask sends a request to the nodes. A failure ends the call.
+	ask(ctx context.Context) *lease.Failure
 
-	// try tries to turn the answers into the lock. If done is true, the call ends with the result err. Otherwise, err
+	// try tries to turn the answers into the lock. If done is true, the call ends with that result. Otherwise, the failure
 	// tells why the goroutine must go on waiting.
-	try(ctx context.Context) (done bool, err error)
+	try(ctx context.Context) (done bool, failure *lease.Failure)
 
 	// next tells when to ask again. It has no side effects.
 	next() plan
@@ -38,8 +39,7 @@ var atOnce = time.Unix(0, 0)
 // otherwise.
 type waiter struct {
 	Settings
-	line  *Line
-	lock  Lock
+	*call
 	kind  kind
 	tries tries
 
@@ -47,28 +47,27 @@ type waiter struct {
 	turn  turn
 	first time.Time // since when turn.first is true
 
-	last    Outcome // the answers to the latest request
-	view    view    // summarizes these answers
-	failure error   // why the latest try has failed
-	waited  bool    // the lock was taken, or other goroutines were already waiting for it
+	last    lease.Outcome  // the answers to the latest request
+	view    view           // summarizes these answers
+	failure *lease.Failure // why the latest try has failed
 	won     bool
 
 	inbox
 	timer *time.Timer
 }
 
-func (l *Line) newWaiter(lock Lock, s Settings) *waiter {
-	w := &waiter{Settings: s, line: l, lock: lock, tries: newTries(&s)}
+func (c *call) newWaiter(s Settings) *waiter {
+	w := &waiter{Settings: s, call: c, tries: newTries(&s)}
 	w.turn = turn{rank: s.Span.since} // until the goroutine enters the queue of its process
 	return w
 }
 
 // run blocks until the lock is acquired, the tries are used up, ctx has ended, or the Locker is closed. It returns nil if
 // the lock was acquired.
-func (w *waiter) run(ctx context.Context) error {
+func (w *waiter) run(ctx context.Context) *lease.Failure {
 	for w.wait(ctx) {
-		if done, err := w.attempt(ctx); done {
-			return err
+		if done, failure := w.attempt(ctx); done {
+			return failure
 		}
 		if !w.tries.isLast() {
 			w.reportWait(ctx)
@@ -77,17 +76,17 @@ func (w *waiter) run(ctx context.Context) error {
 	return w.failed(ctx)
 }
 
-// attempt asks the nodes, and tries to acquire the lock. If done is true, the call ends with the result err.
-func (w *waiter) attempt(ctx context.Context) (done bool, err error) {
-	if err := w.kind.ask(ctx); err != nil {
-		return true, err
+// attempt asks the nodes, and tries to acquire the lock. If done is true, the call ends with that result.
+func (w *waiter) attempt(ctx context.Context) (done bool, failure *lease.Failure) {
+	if failure := w.kind.ask(ctx); failure != nil {
+		return true, failure
 	}
-	done, err = w.kind.try(ctx)
+	done, failure = w.kind.try(ctx)
 	if done {
-		w.won = err == nil
-		return true, err
+		w.won = failure == nil
+		return true, failure
 	}
-	w.recordFailure(err)
+	w.recordFailure(failure)
 	return false, nil
 }
 
@@ -230,40 +229,40 @@ func (w *waiter) finish(ctx context.Context) {
 	w.kind.leave(ctx)
 }
 
-// reportWait calls the ReportWait method of the Lock, but only once.
+// reportWait tells the observer that the call waits, but only once.
 func (w *waiter) reportWait(ctx context.Context) {
 	if !w.waited {
 		w.waited = true
 		w.line.recordWait(w.queueName(), true)
-		w.lock.ReportWait(ctx, w.failure)
+		w.lock.Observer.Waiting(ctx, w.failure)
 	}
 }
 
 // recordFailure records why the latest try has failed.
-func (w *waiter) recordFailure(err error) {
-	w.failure = err
+func (w *waiter) recordFailure(failure *lease.Failure) {
+	w.failure = failure
 	if w.place != nil {
-		w.line.queue.recordFailure(w.place, err, !w.last.Unreachable())
+		w.line.queue.recordFailure(w.place, failure, !w.last.Unreachable())
 	}
 }
 
 // lastFailure returns why the latest try has failed, even if another goroutine of this process has made that try. It
 // returns nil if no try has failed yet.
-func (w *waiter) lastFailure() error {
+func (w *waiter) lastFailure() *lease.Failure {
 	if w.place == nil {
 		return w.failure
 	}
 	return w.line.queue.lastFailure(w.place)
 }
 
-// failed returns the error for a goroutine that stops waiting because ctx has ended, or the Locker was closed.
-func (w *waiter) failed(ctx context.Context) error { return w.lock.Failed(ctx, w.lastFailure()) }
+// failed returns the failure of a goroutine that stops waiting because ctx has ended, or the Locker was closed.
+func (w *waiter) failed(ctx context.Context) *lease.Failure { return w.giveUp(ctx, w.lastFailure()) }
 
-// interrupted returns the error for a goroutine whose try has failed with err because ctx has ended. The error of an
+// interrupted returns the failure of a goroutine whose try has failed because ctx has ended. The failure of an
 // earlier try is more useful.
-func (w *waiter) interrupted(ctx context.Context, err error) error {
+func (w *waiter) interrupted(ctx context.Context, failure *lease.Failure) *lease.Failure {
 	if w.lastFailure() == nil {
-		return err
+		return failure
 	}
 	return w.failed(ctx)
 }

@@ -116,8 +116,8 @@ func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now
 // deliver implements Await for a request that begins at the given time, as one of so many requests under way.
 func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underWay int) (a pool.Answer, err error) {
 	if req.Patience == 0 {
-		ctx, stop := n.linger(ctx, req)
-		defer stop()
+		ctx, lingerer := n.linger(ctx, req)
+		defer lingerer.Stop()
 		a, err = n.poolFor(req).Ask(ctx, req.FirstCopy(req.Timeout))
 		n.measure(start, err)
 		return a, err
@@ -131,8 +131,8 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 			return a, nil
 		}
 	}
-	ctx, stop := n.linger(ctx, req)
-	defer stop()
+	ctx, lingerer := n.linger(ctx, req)
+	defer lingerer.Stop()
 	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
 	return e.run(ctx)
 }

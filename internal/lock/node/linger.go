@@ -41,10 +41,10 @@ func (n *Node) Linger(why request.Linger, timeout time.Duration) time.Duration {
 }
 
 // linger returns the context in which req waits for its answer.
-func (n *Node) linger(ctx context.Context, req *Errand) (context.Context, context.CancelFunc) {
+func (n *Node) linger(ctx context.Context, req *Errand) (context.Context, scope.Lingerer) {
 	why, timeout := req.Linger, req.Timeout
-	if why == 0 {
-		return ctx, func() {}
+	if why == 0 || ctx.Done() == nil {
+		return ctx, scope.Lingerer{}
 	}
 	return scope.Linger(ctx, func() time.Duration { return n.Linger(why, timeout) })
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/pool"
 )
 
 // awaitTurn waits until the client has a connection for the renewal, or ctx ends. The last argument is the time that
@@ -23,23 +25,21 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 			return
 		case <-late.C:
 		}
-		r.warn(ctx, start, r.lease.Late(ctx, false, left/2))
+		r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 	}
 }
 
 // warnIfUnanswered warns the hooks if the renewal that begins at the given time takes half of the time that the lock has
-// left, or longer than the limit. The caller must call the returned function when the renewal has ended.
-func (r *Renewal) warnIfUnanswered(ctx context.Context, start time.Time, patience, limit time.Duration) (ended func()) {
+// left, or longer than a call would wait. The caller must call the returned function when the renewal has ended.
+func (r *Renewal) warnIfUnanswered(ctx context.Context, start time.Time, patience time.Duration) (ended func()) {
 	if patience == 0 {
 		return func() {}
 	}
-	r.mu.Lock()
-	grace := r.lease.Term().Grace
-	r.mu.Unlock()
-	after, warned := min((patience-grace)/2, limit).Truncate(time.Millisecond), make(chan struct{})
+	after := min((patience-r.settings().Grace)/2, node.MaxPatience).Truncate(time.Millisecond)
+	warned := make(chan struct{})
 	timer := time.AfterFunc(after, func() {
 		defer close(warned)
-		r.warn(ctx, start, r.lease.Late(ctx, true, after))
+		r.warn(ctx, start, r.explainBacklog(r.lease.ReportSilence(ctx, after)))
 	})
 	return func() {
 		if !timer.Stop() {
@@ -49,16 +49,25 @@ func (r *Renewal) warnIfUnanswered(ctx context.Context, start time.Time, patienc
 }
 
 // warn sends an ExtendFailed event for a renewal that began at the given time, and is late but goes on. If the lock
-// expires, err becomes the reason.
-func (r *Renewal) warn(ctx context.Context, start time.Time, err error) {
+// expires, f becomes the reason.
+func (r *Renewal) warn(ctx context.Context, start time.Time, f *lease.Failure) {
 	r.mu.Lock()
-	if r.err == nil { // the error of an earlier attempt says more about the servers
-		r.err = err
+	if r.failure == nil { // the error of an earlier attempt says more about the servers
+		r.failure = f
 	}
 	r.mu.Unlock()
-	r.lease.Report(ctx, start, machine.Deadline{}, err)
+	r.observer.Extended(ctx, lease.Extension{Start: start, Failure: f})
 }
 
-// Many is the number of concurrent renewals from which a timeout is probably caused by a lack of connections.
+// many is the number of concurrent renewals from which a timeout is probably caused by a lack of connections.
 // It is the default size of a go-redis pool on one processor.
-const Many = 10
+const many = 10
+
+// explainBacklog adds the remedy to the failure of a renewal that has no answer among many other renewals. Such a renewal
+// has probably waited inside the client, whose number of connections is unknown, or whose connections serve other calls.
+func (r *Renewal) explainBacklog(f *lease.Failure) *lease.Failure {
+	if renewals := r.group.Gate.Len(); renewals >= many && f.Matches(pool.ErrNoAnswer) {
+		return &lease.Failure{Op: pool.Extend, Earlier: f, Detail: lease.Backlog, Count: renewals}
+	}
+	return f
+}

@@ -3,29 +3,13 @@ package renewer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
-	"github.com/redlatch/redlatch/internal/message"
-)
-
-// ErrMaxHold is the cause with which a [Renewal] cancels the context when the limit of WithMaxHold is reached.
-var ErrMaxHold = message.Errorf("redlatch: the lock was held for as long as WithMaxHold allows")
-
-// errAbandoned explains why a lock has expired after [Renewal.Abandon].
-var errAbandoned = errors.New("its Held was garbage collected, which stopped the renewals (keep the Held, and not only its context, until you call Release)")
-
-// A failed renewal is retried after retryPace on average, as often as waiting clients ask. If a server returns without the
-// key, the holder thus notices the loss about when the next client acquires the lock. With many locks, that pace would burden
-// the server and the program, so the pause is at least retryShare times the number of the Locker's locks.
-const (
-	retryPace  = 100 * time.Millisecond
-	retryShare = 500 * time.Microsecond
 )
 
 // earlyRenewal is when a lock is first renewed if a node lacks its key. The renewal sets that key. A competitor of a split
@@ -40,83 +24,112 @@ type Group struct {
 	renewer Renewer
 }
 
-// pace returns the mean time between two tries of a renewal with the given node timeout.
-func (g *Group) pace(timeout time.Duration) time.Duration {
-	wanted := max(retryPace, time.Duration(g.renewer.Len())*retryShare)
-	longest := max(timeout/2, time.Millisecond) // a short expiry must leave time for several tries
-	return min(wanted, longest)
+// An Observer receives the events of a [Renewal].
+type Observer interface {
+	// Extended receives the result of a request, or a warning.
+	Extended(ctx context.Context, e lease.Extension)
+
+	// Lost is called once if the lock is lost. It must neither block nor call the Renewal.
+	Lost()
+
+	// Ended tells the work to stop, and must not block. It can be called several times, even concurrently, but always with
+	// the same cause. The loss is nil unless the lock is lost.
+	Ended(cause Cause, loss *Loss)
 }
 
-// A Renewal keeps an acquired lock alive in the background, and cancels a context before the lock expires. Call
-// [Renewal.Init] first. A Renewal shares the mutex mu with its [Lease], so that both change in one step.
+// A Cause tells why the work under a lock must stop. The first one counts.
+type Cause uint8
+
+const (
+	working  Cause = iota // there is no cause yet
+	Finished              // the work has returned, or the lock was released
+	MaxHold               // the limit of WithMaxHold is reached
+	Lost                  // another client might acquire the lock
+)
+
+// A Renewal keeps an acquired lock alive in the background, and stops the work before the lock expires. Call [Renewal.Init]
+// first. After that, a Renewal is safe for concurrent use.
 type Renewal struct {
-	lease   Lease
-	group   *Group
-	machine machine.Machine
-	caller  context.Context // provides the values for commands and hooks
-	timer   Lock            // calls renewOrCancel when a renewal or a cancellation is due
+	lease    *lease.Lease
+	group    *Group
+	observer Observer
+	caller   context.Context // provides the values for commands and hooks
+	timer    Lock            // calls renewOrCancel when a renewal or a cancellation is due
 
 	abandoned atomic.Bool // the Held was garbage collected, so the lock is no longer renewed
 
-	// mu guards the fields below, and the term of the lock.
-	mu         *sync.Mutex
-	cancel     context.CancelCauseFunc // cancels the context of the work; nil until the work begins
-	maxHoldEnd machine.Deadline        // when the limit of WithMaxHold is reached; zero without a limit
+	// mu guards the fields below.
+	mu         sync.Mutex
+	cause      Cause
+	over       bool             // Finish or Stop was called, even if there was an earlier cause
+	renewing   bool             // a request is about to start, or is running and must not be overlapped
+	loss       *Loss            // nil unless the lock was lost before the work was over
+	maxHoldEnd machine.Deadline // when the limit of WithMaxHold is reached; zero without a limit
 
-	cause    error              // why the context must be cancelled; nil if there is no reason yet
-	lost     error              // why the lock is lost, as an error that matches ErrLost; nil if the lock is not lost
-	lostAt   time.Time          // when the loss was noticed
-	reported bool               // TakeLoss has returned the loss
-	over     bool               // the function has returned, or the lock was released
-	renewing bool               // a request is about to start, or is running and must not be overlapped
 	running  int                // the number of requests that wait for answers
 	began    time.Time          // when the latest of them began, if the next request may overlap it
 	requests context.Context    // the context of the requests; nil before the first one
 	stop     context.CancelFunc // cancels that context
 	retry    time.Time          // when to retry a failed request; zero if the latest request has succeeded
-	err      error              // the error of the latest request; nil if the request has succeeded
+	failure  *lease.Failure     // of the latest request, or nil
 }
 
-// Work is the work that a lock protects.
-type Work struct {
-	Cancel  context.CancelCauseFunc // cancels the context of the work; nil if the work has not begun
-	MaxHold time.Duration           // 0: no limit
+// A Loss tells when and why a lock was lost.
+type Loss struct {
+	At      time.Time
+	Failure *lease.Failure
 }
 
-// Init prepares the renewal of a lock that a call with the given context has acquired. The caller must hold mu.
-func (r *Renewal) Init(caller context.Context, g *Group, l Lease, mu *sync.Mutex, m machine.Machine, w Work) {
-	r.caller, r.group, r.lease, r.mu, r.machine = caller, g, l, mu, m
-	r.timer = *NewLock(m, r.renewOrCancel)
-	if w.Cancel != nil {
-		r.beginWork(w)
+// Init prepares the renewal of a lock that a call with the given context has acquired.
+func (r *Renewal) Init(caller context.Context, g *Group, l *lease.Lease, o Observer) {
+	r.caller = caller
+	r.group = g
+	r.lease = l
+	r.observer = o
+	r.timer = *NewLock(r.settings().Machine, r.renewOrCancel)
+}
+
+// Start begins to renew the lock, unless the lock has ended meanwhile. For maxHold, see [Renewal.Limit].
+func (r *Renewal) Start(maxHold time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.limit(maxHold)
+	if r.cause == working {
+		r.group.renewer.Add(&r.timer, r.untilNextStep())
 	}
 }
 
-// Start begins to renew the lock. The caller must hold mu.
-func (r *Renewal) Start() { r.group.renewer.Add(&r.timer, r.untilNextStep()) }
-
-// Attach begins the work if Init has received none. A later call can add a limit of WithMaxHold. The caller must not hold mu.
-func (r *Renewal) Attach(w Work) {
+// Limit begins the time of WithMaxHold, unless that is 0. If the work must already stop, Limit tells the observer again.
+func (r *Renewal) Limit(maxHold time.Duration) {
 	r.mu.Lock()
-	r.beginWork(w)
+	defer r.unlockAndAnnounce()
+	r.limit(maxHold)
 	r.setTimer()
-	r.mu.Unlock()
-	r.CancelIfOver()
+}
+
+// limit implements Limit. The caller must hold mu, and must then set the timer.
+func (r *Renewal) limit(maxHold time.Duration) {
+	if maxHold > 0 {
+		r.maxHoldEnd = machine.NewDeadline(r.now().Add(maxHold))
+	}
 }
 
 // An Outcome tells what has happened to a lock before its work ended.
 type Outcome struct {
 	Finished bool  // Finish was called earlier
 	MaxHold  bool  // the limit of WithMaxHold is reached
-	Lost     error // why the lock is lost, or nil
+	Loss     *Loss // nil unless the lock is lost
 }
 
-// Stop checks the clock, and then calls Finish. The caller must hold mu, and must call CancelIfOver after unlocking it.
-func (r *Renewal) Stop(cause error) Outcome {
+// Stop is like Finish, but checks the clock first.
+func (r *Renewal) Stop() Outcome {
+	r.mu.Lock()
+	defer r.unlockAndAnnounce()
 	now := r.now() // read after the work has ended, to notice if the lock expired just before that
 	r.checkDeadlines(now)
-	outcome := Outcome{Finished: r.over, MaxHold: r.exceedsMaxHold(now), Lost: r.lost}
-	r.Finish(cause)
+	outcome := Outcome{Finished: r.over, MaxHold: r.exceedsMaxHold(now), Loss: r.loss}
+	r.over = true
+	r.end(Finished)
 	return outcome
 }
 
@@ -126,25 +139,15 @@ func (r *Renewal) Abandon() { r.abandoned.Store(true) }
 // Caller returns the context that Init has received.
 func (r *Renewal) Caller() context.Context { return r.caller }
 
-func (r *Renewal) now() time.Time { return r.machine.Now() }
+func (r *Renewal) settings() *lease.Settings { return r.lease.Settings() }
+
+func (r *Renewal) now() time.Time { return r.timer.machine.Now() }
 
 // left returns the time until t.
-func (r *Renewal) left(t time.Time) time.Duration { return r.machine.Left(t) }
+func (r *Renewal) left(t time.Time) time.Duration { return r.timer.machine.Left(t) }
 
-// deadline returns when the lock counts as lost, unless it is extended. The caller must hold mu.
-func (r *Renewal) deadline() machine.Deadline {
-	term := r.lease.Term()
-	return term.Until.Before(term.Grace)
-}
-
-// beginWork sets the function that cancels the context, and starts the time of WithMaxHold. The caller must hold mu,
-// and must then set the timer.
-func (r *Renewal) beginWork(w Work) {
-	r.cancel = w.Cancel
-	if w.MaxHold > 0 {
-		r.maxHoldEnd = machine.NewDeadline(r.now().Add(w.MaxHold))
-	}
-}
+// deadline returns when the lock counts as lost, unless it is extended.
+func (r *Renewal) deadline() machine.Deadline { return r.lease.Until().Before(r.settings().Grace) }
 
 // renewOrCancel starts a request if one is due, and cancels the context if the lock has expired or the limit of
 // WithMaxHold is reached. It then sets the timer again. The Renewer calls renewOrCancel for all locks in turn, so
@@ -157,26 +160,26 @@ func (r *Renewal) renewOrCancel() {
 		r.group.Background.Go(r.renew)
 	}
 	r.setTimer()
-	r.mu.Unlock()
-	r.CancelIfOver()
+	r.unlockAndAnnounce()
 }
 
 // renews reports whether a new request may start. The caller must hold mu.
-func (r *Renewal) renews() bool { return r.cause == nil && !r.renewing && !r.abandoned.Load() }
+func (r *Renewal) renews() bool { return r.cause == working && !r.renewing && !r.abandoned.Load() }
 
 // due returns the time of the next request. The caller must hold mu.
 func (r *Renewal) due() time.Time {
 	if !r.retry.IsZero() {
 		return r.retry
 	}
-	term := r.lease.Term()
-	if r.began.After(term.Since) {
-		return r.began.Add(term.Expiry / 3)
+	since := r.lease.Since()
+	interval := r.settings().Expiry / 3
+	if r.began.After(since) {
+		return r.began.Add(interval)
 	}
-	if term.Partial {
-		return term.Since.Add(min(earlyRenewal, term.Expiry/3))
+	if r.lease.Partial() {
+		return since.Add(min(earlyRenewal, interval))
 	}
-	return term.Since.Add(term.Expiry / 3)
+	return since.Add(interval)
 }
 
 // setTimer schedules the next call of renewOrCancel. The caller must hold mu.
@@ -196,7 +199,7 @@ func (r *Renewal) untilNextStep() time.Duration {
 // must hold mu.
 func (r *Renewal) untilCancellation() time.Duration {
 	left := r.left(r.deadline().Time())
-	if r.cause == nil && !r.maxHoldEnd.IsZero() {
+	if r.cause == working && !r.maxHoldEnd.IsZero() {
 		left = min(left, r.left(r.maxHoldEnd.Time()))
 	}
 	return left
@@ -207,118 +210,68 @@ func (r *Renewal) TimeLeft(now time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	left := r.deadline().Left(now)
-	if r.cause == nil && !r.maxHoldEnd.IsZero() {
+	if r.cause == working && !r.maxHoldEnd.IsZero() {
 		left = min(left, r.maxHoldEnd.Left(now))
 	}
 	return left
 }
 
-// Renewed records that the lock was extended, in the background or by Extend. The caller must hold mu.
-func (r *Renewal) Renewed() {
-	r.err, r.retry = nil, time.Time{}
-	r.setTimer()
-}
-
-// renew extends the lock once. It does nothing if the renewal has stopped, or if the application has just called Extend.
-func (r *Renewal) renew() {
+// Finish stops the renewal and the work.
+func (r *Renewal) Finish() {
 	r.mu.Lock()
-	if r.cause != nil || r.left(r.due()) > 0 { // the request is no longer needed
-		r.renewing = false
-		r.setTimer()
-		r.mu.Unlock()
-		return
-	}
-	// Ignore a cancellation of the caller's context: Do must keep renewing the lock until its function returns.
-	if r.requests == nil {
-		r.requests, r.stop = context.WithCancel(context.WithoutCancel(r.caller))
-	}
-	ctx := r.requests
-	remaining := r.left(r.deadline().Time())
-	r.mu.Unlock()
-	turn := r.group.Gate.Enter(remaining)
-	r.awaitTurn(ctx, turn, remaining)
-	if ctx.Err() != nil { // the renewal has stopped for good
-		r.group.Gate.Leave(turn, false)
-		return
-	}
-	start := r.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	limits := r.lease.Limits()
-	patience, alone := r.beginRequest(start, limits)
-	answered := r.warnIfUnanswered(ctx, start, patience, limits.Warning)
-	until, err := r.lease.Extend(ctx, start, patience)
-	r.group.Gate.Leave(turn, err == nil)
-	answered()
-	r.mu.Lock()
-	r.renewing, r.running = r.renewing && !alone, r.running-1
-	since := r.lease.Term().Since
-	superfluous := r.cause != nil && ctx.Err() != nil || !alone && since.After(start)
-	if err != nil && !superfluous {
-		pace := r.group.pace(limits.Timeout)
-		r.err, r.retry = err, r.now().Add(pace/2+r.machine.N(pace))
-	}
-	r.setTimer()
-	r.mu.Unlock()
-	if !superfluous {
-		r.lease.Report(ctx, start, until, err)
-	}
-}
-
-// beginRequest returns the Patience of a request that begins at the given time, and whether the next request must wait
-// for its end. On a single node, requests keep their schedule and overlap. Otherwise, the lock would be lost if two
-// answers in a row took half of its validity each. In a lane, the second request would only wait for the first, and
-// among many requests, it would lengthen their backlog.
-func (r *Renewal) beginRequest(start time.Time, limits Limits) (patience time.Duration, alone bool) {
-	patience = limits.Patience
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.running++
-	if limits.Overlapping == 0 || r.group.Gate.Len() >= Many {
-		return patience, true
-	}
-	if r.running > 1 { // the earlier request may still prolong the validity
-		patience = limits.Overlapping
-	}
-	r.renewing, r.began, r.retry = false, start, time.Time{}
-	r.setTimer()
-	return patience, false
-}
-
-// Finish stops the renewal, and records why the context must be cancelled. The caller must hold mu, and must call
-// CancelIfOver after unlocking it.
-func (r *Renewal) Finish(cause error) {
+	defer r.unlockAndAnnounce()
 	r.over = true
-	if r.cause == nil {
-		r.cause = cause
-	}
-	r.group.renewer.Remove(&r.timer)
+	r.end(Finished)
 }
 
-// Lose marks the lock as lost. The caller must hold mu, and must call CancelIfOver after unlocking it.
-func (r *Renewal) Lose(reason error, now time.Time) { r.lose(now, reason) }
+// Supersede marks the lock as lost, because its client has acquired it again at the given time.
+func (r *Renewal) Supersede(at time.Time) {
+	r.mu.Lock()
+	defer r.unlockAndAnnounce()
+	r.lose(at, &lease.Failure{Reason: lease.Lost, Detail: lease.Superseded})
+}
 
-func (r *Renewal) lose(now time.Time, reasons ...error) {
-	if r.over || r.lost != nil {
+// lose marks the lock as lost. The caller must hold mu, and must call unlockAndAnnounce.
+func (r *Renewal) lose(at time.Time, why *lease.Failure) {
+	if r.over || r.loss != nil {
 		return
 	}
-	r.lost, r.lostAt = r.lease.Lost(reasons...), now
-	if r.cause == nil {
-		r.cause = r.lost
-	}
+	r.loss = &Loss{At: at, Failure: why}
+	r.observer.Lost()
+	r.end(Lost)
+}
+
+// end stops the timer, and records the cause if it is the first one. The caller must hold mu.
+func (r *Renewal) end(cause Cause) {
+	r.cause = cmp.Or(r.cause, cause)
 	r.group.renewer.Remove(&r.timer)
 }
 
-// checkDeadlines marks the lock as lost if it has expired by the given time. If the limit of WithMaxHold is reached,
-// checkDeadlines sets r.cause to ErrMaxHold. The caller must hold mu, and must call CancelIfOver after unlocking it.
+// checkDeadlines records whether the lock has expired by the given time, or the limit of WithMaxHold is reached. The caller
+// must hold mu, and must call unlockAndAnnounce.
 func (r *Renewal) checkDeadlines(now time.Time) {
-	switch expired := r.deadline().Passed(now); {
-	case r.over || r.lost != nil:
-	case expired && r.abandoned.Load():
-		r.lose(now, cmp.Or(r.err, dropin.ErrExpired), errAbandoned)
-	case expired:
-		r.lose(now, cmp.Or(r.err, dropin.ErrExpired))
-	case r.cause == nil && r.exceedsMaxHold(now):
-		r.cause = ErrMaxHold
+	switch {
+	case r.deadline().Passed(now):
+		r.lose(now, r.whyExpired())
+	case r.exceedsMaxHold(now):
+		r.cause = cmp.Or(r.cause, MaxHold)
 	}
+}
+
+// whyExpired returns the failure of a lock that no renewal has kept alive. The caller must hold mu.
+func (r *Renewal) whyExpired() *lease.Failure {
+	last := cmp.Or(r.failure, &lease.Failure{Reason: lease.Expired})
+	why := &lease.Failure{Earlier: last}
+	if r.abandoned.Load() {
+		why.Detail = lease.Abandoned
+	}
+	switch {
+	case !last.Has(lease.Lost | lease.ExtendedLate):
+		why.Reason = lease.Lost
+	case why.Detail == 0: // there is nothing to add
+		return last
+	}
+	return why
 }
 
 // exceedsMaxHold reports whether the limit of WithMaxHold is reached at the given time. The caller must hold mu.
@@ -326,20 +279,14 @@ func (r *Renewal) exceedsMaxHold(now time.Time) bool {
 	return !r.maxHoldEnd.IsZero() && r.maxHoldEnd.Passed(now)
 }
 
-// CancelIfOver cancels the context and the requests if r.cause is set. r may be nil.
-func (r *Renewal) CancelIfOver() {
-	if r == nil {
-		return
-	}
-	r.mu.Lock()
-	cause, cancel, stop := r.cause, r.cancel, r.stop
+// unlockAndAnnounce unlocks mu. If there is a cause, the work and the requests are cancelled when it returns.
+func (r *Renewal) unlockAndAnnounce() {
+	cause, loss, stop := r.cause, r.loss, r.stop
 	r.mu.Unlock()
-	if cause == nil {
+	if cause == working {
 		return
 	}
-	if cancel != nil {
-		cancel(cause)
-	}
+	r.observer.Ended(cause, loss)
 	if stop != nil {
 		stop()
 	}
@@ -349,28 +296,21 @@ func (r *Renewal) CancelIfOver() {
 // It reports whether the lock is lost.
 func (r *Renewal) CheckClock() (lost bool) {
 	r.mu.Lock()
+	defer r.unlockAndAnnounce()
 	r.checkDeadlines(r.now())
-	lost, over := r.lost != nil, r.cause != nil
-	r.mu.Unlock()
-	if over {
-		r.CancelIfOver()
-	}
-	return lost
+	return r.loss != nil
 }
 
 // Interrupted reports whether the lock was lost, or the limit of WithMaxHold was reached, before the work ended.
 func (r *Renewal) Interrupted() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.lost != nil || r.cause == ErrMaxHold
+	return r.loss != nil || r.cause == MaxHold
 }
 
-// TakeLoss returns when and why the lock was lost. The error is nil if the lock is not lost, or if an earlier call has
-// returned the loss. The caller must hold mu.
-func (r *Renewal) TakeLoss() (at time.Time, err error) {
-	if r.lost == nil || r.reported {
-		return time.Time{}, nil
-	}
-	r.reported = true
-	return r.lostAt, r.lost
+// Loss returns nil unless the lock is lost.
+func (r *Renewal) Loss() *Loss {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.loss
 }

@@ -15,11 +15,7 @@ import (
 // or a queue entry, even if the caller's context has ended. With several nodes, Abort waits for the answers until the
 // given time, or until ctx ends. A call that fails then waits for the rest with [scope.AwaitCleanup]. A revocable
 // release is over when Abort returns.
-//
-// With handOver or q.HandOver, or if there is only one node, each node hands the lock to the first client in its queue.
-// Otherwise, the nodes only delete the key. This avoids the risk that each node hands the lock to a different client.
-func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquired *Tally, until time.Time, handOver bool) {
-	q.Reused, q.HandOver, q.Again = c.Reused, q.HandOver || handOver || ns.Direct, true
+func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquired *Tally, until time.Time) {
 	c.releaseStrays(ctx, q)
 	if ns.Direct {
 		c.abortOnly(ctx, ns.All[0], q)
@@ -32,9 +28,9 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquire
 		}
 	}
 	if q.Revocable() { // the call cannot leave the release to scope.AwaitCleanup
-		var stop context.CancelFunc
-		ctx, stop = ns.Lingering(ctx, &q)
-		defer stop()
+		var lingerer scope.Lingerer
+		ctx, lingerer = ns.Lingering(ctx, &q)
+		defer lingerer.Stop()
 	}
 	r.WaitForRemaining(ctx, &t, until)
 }
@@ -79,9 +75,9 @@ func (ns *Nodes) Linger(why request.Linger, timeout time.Duration) time.Duration
 
 // Lingering returns the context in which a call waits for the release q. With several nodes, the context ends briefly
 // after ctx. A single node creates such a context itself, and only if its answer is late.
-func (ns *Nodes) Lingering(ctx context.Context, q *request.Request) (context.Context, context.CancelFunc) {
+func (ns *Nodes) Lingering(ctx context.Context, q *request.Request) (context.Context, scope.Lingerer) {
 	if ns.Direct {
-		return ctx, func() {}
+		return ctx, scope.Lingerer{}
 	}
 	why, timeout, linger := q.Linger, q.Timeout, ns.lingerForQuorum
 	if q.Revocable() { // even without a quorum, the nodes that answer must receive the release now

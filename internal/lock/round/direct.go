@@ -34,9 +34,6 @@ func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *request.Request) (
 	if q.Op != pool.Release && ctx.Err() != nil {
 		return pool.Answer{}, pool.NotSent(ctx.Err())
 	}
-	if q.LeavesTraces() {
-		q.Linger = request.BeforeRelease
-	}
 	var start time.Time
 	if q.Restore {
 		start = time.Now()

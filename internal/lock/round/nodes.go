@@ -77,13 +77,7 @@ type Claim struct {
 	Value string
 	Lanes Lanes
 
-	Next   string // the client to which the nodes hand the lock; "" if each node chooses one
-	Queued bool   // an acquire has asked to join the wait queues
-	Reused bool   // several acquires of the value may be under way
-
-	// Overtook is true if the client has asked without a notification, while other clients were ahead of it in the wait
-	// queue. If it has acquired the lock that way, those clients have missed their turn: see [pool.Request.RollCall].
-	Overtook bool
+	Queued bool // an acquire has asked to join the wait queues
 
 	// resent is true if a request was sent to the Locker's only node more than once, so that it can have strays.
 	resent atomic.Bool

@@ -34,15 +34,15 @@ var protocol = []rule{
 	// A client takes a step.
 	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toNextConfig},
 	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toPreviousConfig},
-	{"{client} asks the nodes for the lock", "acquire.go ask", (*step).ask},
-	{"{client} HOLDS the lock", "lease.go setLease", (*step).holdLock},
+	{"{client} asks the nodes for the lock", "internal/lock/lease/acquire.go ask", (*step).ask},
+	{"{client} HOLDS the lock", "internal/lock/lease/lease.go hold", (*step).holdLock},
 	{"{client} BEGINS its work after the start delay", "delay.go awaitStart", (*step).beginWork},
-	{"{client} asks the nodes to extend the lock", "extend.go extend", (*step).askToExtend},
-	{"{client} has extended the lock", "extend.go prolong", (*step).extended},
+	{"{client} asks the nodes to extend the lock", "internal/lock/lease/extend.go Extend", (*step).askToExtend},
+	{"{client} has extended the lock", "internal/lock/lease/extend.go prolong", (*step).extended},
 	{"{client} finishes its work, and asks the nodes to retain the lock", "context.go end", (*step).askToRetain},
-	{"{client} has RETAINED the lock", "release.go release", (*step).retained},
-	{"{client} unlocks", "release.go endHold", (*step).unlock},
-	{"{client} gives up", "acquire.go abort", (*step).giveUp},
+	{"{client} has RETAINED the lock", "internal/lock/lease/release.go Result", (*step).retained},
+	{"{client} unlocks", "internal/lock/lease/lease.go End", (*step).unlock},
+	{"{client} gives up", "internal/lock/lease/acquire.go Abort", (*step).giveUp},
 
 	// A message of a client arrives at a node.
 	{"{node} grants the lock to {client}", "pool/scripts/vote.lua", (*step).grant},

@@ -1,0 +1,225 @@
+package redlatch
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/line"
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/renewer"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// This file passes the calls of a Mutex down to the packages line and lease, and reports their results.
+
+// An acquisition is a lock that a Mutex has acquired, or has received from WithValue.
+type acquisition struct {
+	line.Grant
+	mutex *Mutex
+	id    uint64 // the HoldID of its events; 0 if a Mutex has received the lock from WithValue
+
+	keeper   *renewer.Renewal // nil if the lock is not renewed; guarded by mutex.mu
+	measured bool             // an event has reported how long the lock was held; guarded by mutex.mu
+}
+
+// acquisitions is the number of locks that this process has acquired.
+var acquisitions atomic.Uint64
+
+// limits returns the limits of a call with the given number of tries.
+func (m *Mutex) limits(tries int) line.Limits {
+	return line.Limits{Tries: tries, MaxWait: m.maxWait, Askers: m.locker.connections()}
+}
+
+// lock acquires the lock, and calls the hooks. The caller counts as a task of the background group.
+func (m *Mutex) lock(ctx context.Context, limits line.Limits) (*acquisition, error) {
+	start := m.clock()
+	l, waited, err := m.acquire(ctx, limits)
+	if err != nil {
+		scope.AwaitCleanup(ctx)
+		return nil, m.reportFailure(ctx, start, waited, err)
+	}
+	m.notifyLock(ctx, start, l, waited, nil)
+	return l, nil
+}
+
+// acquire acquires the lock. It also reports whether the call had to wait.
+func (m *Mutex) acquire(ctx context.Context, limits line.Limits) (l *acquisition, waited bool, err error) {
+	if err := m.admit(ctx); err != nil {
+		return nil, false, err
+	}
+	if m.terms.Permits > 1 {
+		if err := m.beginSeeking(limits.Tries); err != nil {
+			return nil, false, m.failed(err)
+		}
+		defer m.endSeeking()
+	}
+	result := m.locker.line.Acquire(ctx, &m.engine, limits)
+	l, err = m.accept(result)
+	return l, result.Waited, err
+}
+
+// admit returns an error if a call with the given context must not try to acquire the lock.
+func (m *Mutex) admit(ctx context.Context) error {
+	switch err := m.ready(ctx); {
+	case err != nil:
+		return err
+	case m.locker.isClosed():
+		return m.failed(ErrClosed)
+	}
+	return m.checkNesting(ctx)
+}
+
+// accept returns the error of a call that has failed, or else makes its lock the latest one of m.
+func (m *Mutex) accept(r line.Result) (*acquisition, error) {
+	if r.Failure != nil {
+		return nil, m.errorOf(r.Failure)
+	}
+	return m.setLatest(r.Grant, acquisitions.Add(1)), nil
+}
+
+// setLatest makes g the lock of m. If the previous lock is still held, it is lost.
+func (m *Mutex) setLatest(g line.Grant, id uint64) *acquisition {
+	l := &acquisition{Grant: g, mutex: m, id: id}
+	m.mu.Lock()
+	before := m.latest
+	m.latest = l
+	m.mu.Unlock()
+	if before == nil {
+		return l
+	}
+	if r := before.renewedBy(); r != nil { // first, or the renewal would report that the lock has expired
+		r.Supersede(g.Lease.Acquired())
+	}
+	before.Lease.Supersede()
+	return l
+}
+
+// renewedBy returns the renewal of l, or nil.
+func (l *acquisition) renewedBy() *renewer.Renewal {
+	l.mutex.mu.Lock()
+	defer l.mutex.mu.Unlock()
+	return l.keeper
+}
+
+// reportFailure calls the hooks for a call that has not acquired the lock, and returns the error of the call.
+func (m *Mutex) reportFailure(ctx context.Context, start time.Time, waited bool, err error) error {
+	err = setOp(pool.Acquire, m.addEnd(ctx, err))
+	m.notifyLock(ctx, start, nil, waited, err)
+	return err
+}
+
+// extendCall extends the latest lock, and calls the hooks.
+func (m *Mutex) extendCall(ctx context.Context, by lease.Arbiter) error {
+	call := m.locker.begin(ctx)
+	defer call.End()
+	l := m.current()
+	start := m.terms.Machine.Now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	var until machine.Deadline
+	err := m.ready(call)
+	switch {
+	case err != nil:
+	case l == nil:
+		err = m.failed(ErrNotHeld)
+	case l.id == 0 && m.startDelay > 0: // the lock comes from WithValue, and Extend would take it over without a delay
+		err = m.failed(errDelayOnMutex)
+	default:
+		until, err = m.extend(call, l, start, by)
+	}
+	err = setOp(pool.Extend, err)
+	m.notifyExtend(call, start, l, until, err)
+	return err
+}
+
+// extend extends l, and returns the new end of its validity.
+func (m *Mutex) extend(ctx context.Context, l *acquisition, start time.Time, by lease.Arbiter) (machine.Deadline, error) {
+	e := l.Lease.Extend(ctx, start, l.Lease.CallPatience(by), by)
+	if r := l.renewedBy(); r != nil {
+		r.Record(e)
+	}
+	return e.Until, m.errorOf(e.Failure)
+}
+
+// reacquire acquires an expired lock again, unless another client holds it: see [dropin.Mutex].
+func (m *Mutex) reacquire(ctx context.Context, lost error) error {
+	m.locker.background.Begin() // before m.lock checks whether the Locker is closed
+	defer m.locker.background.End()
+	call := m.locker.begin(ctx)
+	defer call.End()
+	old := m.current()
+	if old == nil || !old.Lease.Forfeit() {
+		return lost
+	}
+	m.engine.Follow(old.Lease)
+	old.Lease.ReleaseExpired(call)
+	l, err := m.lock(call, m.limits(1))
+	if err != nil {
+		return err
+	}
+	if old.Lease.Ended() { // Unlock was called meanwhile
+		m.unlock(call, l, lease.Ending{})
+		return lost
+	}
+	return nil
+}
+
+// unlock releases the lock, and calls the hooks.
+func (m *Mutex) unlock(ctx context.Context, l *acquisition, ending lease.Ending) error {
+	start := m.clock()
+	err := setOp(pool.Release, m.release(ctx, l, ending))
+	if ending.AfterWork && len(m.hooks) > 0 { // the caller's context may have ended, but the hooks have work to do
+		ctx = context.WithoutCancel(scope.Caller(ctx))
+	}
+	m.notifyUnlock(ctx, start, l, ending.Retain > 0, err)
+	return err
+}
+
+// release stops the work under the lock l, and then releases or retains the lock.
+func (m *Mutex) release(ctx context.Context, l *acquisition, ending lease.Ending) error {
+	if err := m.releasable(l); err != nil {
+		return m.failed(err)
+	}
+	wasLive := ctx.Err() == nil
+	ending.Repeated = l.Lease.End()
+	switch latest := m.current(); {
+	case latest == l:
+		m.engine.Follow(l.Lease)
+	case latest != nil && latest.Lease.Value() == l.Lease.Value(): // the key now belongs to the new lock
+		return m.failed(ErrNotHeld)
+	}
+	if r := l.renewedBy(); r != nil {
+		r.Finish() // this cancels ctx if ctx comes from Do, Lead or Hold for this lock
+	}
+	if wasLive && !ending.AfterWork && ctx.Err() != nil {
+		ctx = context.WithoutCancel(ctx)
+	}
+	defer awaitCleanupIfEnded(ctx)
+	return m.errorOf(m.locker.line.Release(ctx, &m.engine, l.Grant, ending))
+}
+
+// awaitCleanupIfEnded waits for the slower nodes after a release whose context has ended, because the program is probably
+// about to exit.
+func awaitCleanupIfEnded(ctx context.Context) {
+	if ctx.Err() != nil {
+		scope.AwaitCleanup(ctx)
+	}
+}
+
+// remainingMinHold returns how much longer the servers must keep the lock to satisfy WithMinHold. It returns 0 if the
+// lock must be released now.
+func (l *acquisition) remainingMinHold() time.Duration {
+	m := l.mutex
+	if m.minHold == 0 {
+		return 0
+	}
+	// Use the monotonic clock: a jump of the wall clock could release the lock too early, and another client would
+	// repeat the work. The monotonic clock can stop while the machine is suspended. That does little harm here: after a
+	// long suspension, the lock would have expired, and this code would not run.
+	rest := m.minHold - m.terms.Machine.Now().Sub(l.Lease.Acquired())
+	if rest < time.Millisecond { // the shortest expiry of a key is a millisecond
+		return 0
+	}
+	return rest
+}

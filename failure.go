@@ -1,0 +1,106 @@
+package redlatch
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/owner"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// This file turns the failures of package lease into errors.
+
+// These errors describe the reason for a failure in more detail.
+var (
+	errTooLate  = errors.New("the servers have answered after the lock had expired")
+	errReleased = fmt.Errorf("%w: the lock was released", ErrNotHeld)
+)
+
+var reasonErrors = map[lease.Reason]error{
+	lease.Taken:        ErrTaken,
+	lease.NoQuorum:     ErrNoQuorum,
+	lease.Hopeless:     errPermanent,
+	lease.Closed:       ErrClosed,
+	lease.EmptyValue:   badConfig("the function that generates values has returned an empty value"),
+	lease.Lost:         ErrLost,
+	lease.ExtendedLate: fmt.Errorf("%w: %w", ErrLost, errTooLate),
+	lease.NotHeld:      ErrNotHeld,
+	lease.Released:     errReleased,
+	lease.NotReleased:  ErrNotReleased,
+	lease.NotRetained:  ErrNotRetained,
+	lease.TooLate:      errTooLate,
+	lease.Expired:      dropin.ErrExpired,
+	lease.NotRaised:    errors.New("no quorum has confirmed the fencing token"),
+	lease.Superseded:   errors.New("the same Mutex has acquired the lock again"),
+	lease.Abandoned:    errors.New("its Held was garbage collected, which stopped the renewals (keep the Held, and not only its context, until you call Release)"),
+}
+
+// errorOf returns the error for f, or nil if f is nil.
+func (m *Mutex) errorOf(f *lease.Failure) error {
+	if f == nil {
+		return nil
+	}
+	return f.Worded(m.word)
+}
+
+// word implements errorOf.
+func (m *Mutex) word(f *lease.Failure) error {
+	nodes := nodeErrors(f.Nodes)
+	if f.Reason == lease.Taken && nodes != nil {
+		nodes = []error{holdersOf(nodes)}
+	}
+	own := []error{reasonErrors[f.Reason], m.errorOf(f.Earlier), detailOf(f), f.Err}
+	own = slices.DeleteFunc(own, func(err error) bool { return err == nil })
+	return &failure{
+		lock:    m.name,
+		reasons: slices.Concat(f.Context, own, nodes),
+		taken:   f.Outvoted && f.OtherQuorum,
+		origin:  origin{op: f.Op, outvoted: f.Outvoted},
+	}
+}
+
+// detailOf returns the error for f.Detail, or nil.
+func detailOf(f *lease.Failure) error {
+	switch f.Detail {
+	case lease.AllPermits:
+		return fmt.Errorf("all %d permits are taken, or other clients wait for them", f.Count)
+	case lease.Backlog:
+		return fmt.Errorf("%d renewals wait for the client's connections (if the servers are healthy, use NewBatchingPool, more connections or a longer expiry)", f.Count)
+	}
+	return reasonErrors[f.Detail]
+}
+
+// nodeErrors returns a *NodeError for each refusal.
+func nodeErrors(refusals []lease.Refusal) (errs []error) {
+	for _, r := range refusals {
+		errs = append(errs, &NodeError{Node: r.Node, Owner: holderName(r), Err: r.Err})
+	}
+	return errs
+}
+
+// holdersOf returns one error for the results of nodeErrors.
+func holdersOf(nodes []error) *holders {
+	var taken, failed []error
+	for _, err := range nodes {
+		if errors.Is(err, dropin.ErrOther) {
+			taken = append(taken, err)
+		} else {
+			failed = append(failed, err)
+		}
+	}
+	return &holders{append(taken, failed...)}
+}
+
+// holderName names the holder of the lock on one node. It returns "" if the node has reported none.
+func holderName(r lease.Refusal) string {
+	switch {
+	case r.Owner != pool.ReadersMarker:
+		return owner.Name(r.Owner)
+	case r.Next != "":
+		return "readers, and a writer waits"
+	}
+	return "readers"
+}

@@ -1,0 +1,175 @@
+package lease
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// A Try describes one request for the lock.
+type Try struct {
+	Explain bool          // the answers contain the value of the holder
+	Decides bool          // see [request.Request.Decides]
+	Spent   time.Duration // how much of its patience the call has used up
+	Left    time.Duration // how long the call keeps trying
+}
+
+// A Place describes a client in the wait queues. For the first three fields, see [pool.Request].
+type Place struct {
+	Waited      time.Duration
+	Listens     bool
+	PollsWithin time.Duration
+
+	// Overtakes means that the client asks without a notification, while other clients are ahead of it. If it acquires the
+	// lock that way, those clients have missed their turn: see [pool.Request.RollCall].
+	Overtakes bool
+}
+
+// An Outcome is the result of a try. Unless the try has won, some nodes may have set the key, so the caller must try again
+// or leave.
+type Outcome struct {
+	round.Tally
+	Won       bool     // the lock is acquired
+	Failure   *Failure // why it is not
+	Permanent bool     // every retry would fail for the same reason
+	Elapsed   time.Duration
+	Patience  time.Duration // of the request
+
+	vote *round.Round // nil with a single node
+}
+
+// Acquire asks the nodes for the lock, without joining a wait queue.
+func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
+	q := l.tryRequest(t)
+	return l.ask(ctx, &q)
+}
+
+// Join asks the nodes for the lock, and joins the wait queues of those on which another client holds it.
+func (l *Lease) Join(ctx context.Context, t Try, p Place) Outcome {
+	q := l.queuedRequest(t, p)
+	l.claim.Queued = true
+	l.reused = true
+	l.overtook = p.Overtakes
+	return l.ask(ctx, &q)
+}
+
+// Reuse records that the client keeps the value of a failed Acquire for [Lease.Join].
+func (l *Lease) Reuse() { l.reused = true }
+
+// TakeOver tries once to extend a lock that another client has acquired. If the try wins, the lease is held.
+func (k *Lock) TakeOver(ctx context.Context, value string) (*Lease, Outcome) {
+	l := k.lease(value, k.lanesFor(value))
+	l.inherited = true
+	q := l.takeoverRequest()
+	o := l.ask(ctx, &q)
+	if o.Gone() {
+		o.Failure = failedVote(ctx, &o.Tally, Lost)
+	}
+	return l, o
+}
+
+// ask sends q, and holds the lock if a quorum grants it in time.
+func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
+	k := l.lock
+	start := l.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
+	until := k.validUntil(start)
+	o.Tally, o.vote = k.Nodes.Ask(ctx, &l.claim, *q)
+	now := l.now() // read after the last answer
+	o.Elapsed = now.Sub(start)
+	o.Patience = q.Patience
+	switch {
+	case o.Verdict != quorum.Won:
+		o.Failure = k.refusal(ctx, &o.Tally)
+		o.Permanent = k.Nodes.Permanent(&o.Tally)
+	case until.Passed(now): // a majority has granted the lock, but its validity is over (S6)
+		o.Failure = grantedTooLate()
+	default:
+		l.next = o.Next()
+		l.fence = o.Fence()
+		o.Failure = l.raiseFence(ctx, &o, until)
+	}
+	o.Won = o.Failure == nil
+	if o.Won {
+		l.hold(start, now, until)
+		k.Observer.Confirmed(ctx, start)
+	}
+	if k.Guard > 0 && !o.Permanent && o.Replied() { // only then have all hooks of the client read the context
+		k.Observer.Guarded(ctx)
+	}
+	return o
+}
+
+// raiseFence makes sure that every later holder receives a greater fencing token than l has. The argument o is the
+// outcome of the request that a quorum has granted.
+func (l *Lease) raiseFence(ctx context.Context, o *Outcome, until machine.Deadline) *Failure {
+	if l.fence == 0 {
+		return nil
+	}
+	t, behind := l.lock.Nodes.RaiseFence(ctx, &l.claim, l.extendRequest(o.Patience, 0, true), &o.Tally, o.vote)
+	switch {
+	case t.Verdict != quorum.Won:
+		o.Ended = t.Ended
+		f := failedOn(ctx, &t, behind, NoQuorum)
+		f.Detail = NotRaised
+		return f.of(pool.Acquire)
+	case until.Passed(l.now()): // the clock is read after the last answer (S6)
+		return grantedTooLate()
+	}
+	return nil
+}
+
+func grantedTooLate() *Failure { return &Failure{Op: pool.Acquire, Reason: NoQuorum, Detail: TooLate} }
+
+// refusal returns why no quorum has granted the lock.
+func (k *Lock) refusal(ctx context.Context, t *round.Tally) *Failure {
+	reason := NoQuorum
+	switch {
+	case t.Taken():
+		reason = Taken
+	case k.Nodes.Permanent(t):
+		reason = Hopeless
+	}
+	return failedVote(ctx, t, reason).of(pool.Acquire)
+}
+
+// AwaitRest briefly waits for the nodes that have not answered a failed try, and adds their answers to o.
+func (l *Lease) AwaitRest(ctx context.Context, o *Outcome) {
+	if !o.Ended && o.vote != nil {
+		o.vote.WaitForRemaining(ctx, &o.Tally, l.restDeadline(o))
+	}
+}
+
+// Granted returns those of several nodes that have set the key, according to their latest answers.
+func (l *Lease) Granted() quorum.Set { return l.claim.Granted() }
+
+// GiveBack releases the keys on the given nodes after the failed try o, and reports whether l may try again.
+func (l *Lease) GiveBack(ctx context.Context, o *Outcome, granted quorum.Set) bool {
+	return l.lock.Nodes.Release(ctx, &l.claim, l.giveBackRequest(), granted, l.restDeadline(o))
+}
+
+// Leave releases the keys that the failed try o may have set, and leaves the wait queues, even if ctx has ended. With
+// handOver, each node hands its key to the next client.
+func (l *Lease) Leave(ctx context.Context, o *Outcome, handOver bool) {
+	l.lock.Nodes.Abort(ctx, &l.claim, l.leaveRequest(handOver), &o.Tally, l.restDeadline(o))
+}
+
+// Abort is like Leave, and returns the failure of the try, with the answers that have arrived meanwhile.
+func (l *Lease) Abort(ctx context.Context, o *Outcome) *Failure {
+	until := l.restDeadline(o)
+	l.Leave(ctx, o, l.claim.Queued)
+	if o.vote == nil || o.Verdict == quorum.Won {
+		return o.Failure
+	}
+	o.vote.WaitForRemaining(ctx, &o.Tally, until)
+	return l.lock.refusal(ctx, &o.Tally)
+}
+
+// restDeadline returns until when a call waits for further answers after the try o.
+func (l *Lease) restDeadline(o *Outcome) time.Time {
+	return round.RemainingDeadline(l.lock.Timeout(), o.Elapsed)
+}

@@ -1,0 +1,128 @@
+package lease
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// An Arbiter decides whether it is too late to extend a lock.
+type Arbiter uint8
+
+const (
+	ByClock   Arbiter = iota // the lock must be valid and held until the answers have arrived (S11)
+	ByServers                // a quorum must still have the key, as in redsync
+)
+
+// An Extension is the result of [Lease.Extend].
+type Extension struct {
+	Start   time.Time
+	Until   machine.Deadline // the new end of the validity; zero after a failure
+	Failure *Failure
+	Gone    bool // too few nodes have the key, so the lock is lost
+}
+
+// Extend extends the lock. The new validity counts from start, which the caller must read before this call.
+func (l *Lease) Extend(ctx context.Context, start time.Time, patience time.Duration, by Arbiter) Extension {
+	k := l.lock
+	old, failure := l.extensible(start, by)
+	if failure != nil {
+		return Extension{Start: start, Failure: failure.of(pool.Extend)}
+	}
+	var guard time.Duration
+	if old.IsZero() { // the lock is inherited, so its key might be outdated
+		guard = k.Guard
+	}
+	until := k.validUntil(start)
+	t, _ := k.Nodes.Ask(ctx, &l.claim, l.extendRequest(patience, guard, !old.Passed(start)))
+	if t.Verdict != quorum.Won {
+		if t.Gone() && k.Permits > 1 { // the client may then acquire another permit
+			l.Drop()
+		}
+		return Extension{Start: start, Failure: unconfirmed(ctx, &t).of(pool.Extend), Gone: t.Gone()}
+	}
+	if failure := l.prolong(start, until, by); failure != nil {
+		return Extension{Start: start, Failure: failure.of(pool.Extend)}
+	}
+	k.Observer.Confirmed(ctx, start)
+	return Extension{Start: start, Until: until}
+}
+
+// extensible returns the present end of the validity, or the reason why no extension may begin at the given time.
+func (l *Lease) extensible(start time.Time, by Arbiter) (machine.Deadline, *Failure) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	keyExpired := !l.until.IsZero() && start.Sub(l.answered) > l.lock.keyExpiry()
+	switch {
+	case l.state != held:
+		return l.until, &Failure{Reason: NotHeld}
+	case l.tooLate(start, by), keyExpired && l.recurs(): // a key with a recurring value would then be that of another holder
+		return l.until, &Failure{Reason: Lost, Detail: Expired}
+	}
+	return l.until, nil
+}
+
+// tooLate reports whether no answer of the nodes can extend l at the given time. The caller holds mu.
+func (l *Lease) tooLate(now time.Time, by Arbiter) bool {
+	if by == ByServers {
+		return l.forfeited
+	}
+	return l.expired(now)
+}
+
+// prolong records that a quorum has extended the lock, which is now valid between the two given times. It fails if the
+// answers have come too late. A released lock stays released.
+func (l *Lease) prolong(start time.Time, until machine.Deadline, by Arbiter) *Failure {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now() // read after the last answer
+	switch {
+	case l.state == released && by == ByServers: // the extension has reached the nodes before the release
+		return nil
+	case l.state != held:
+		return &Failure{Reason: Released}
+	case l.tooLate(now, by), until.Passed(now):
+		return &Failure{Reason: ExtendedLate}
+	case !start.Before(l.since): // otherwise an extension that began later has already succeeded
+		l.since = start
+		l.until = until
+		l.answered = now
+		l.extended = true
+	}
+	return nil
+}
+
+// Check returns nil if a quorum of the nodes has the key with the value of l. It does not check the clock.
+func (l *Lease) Check(ctx context.Context) *Failure {
+	t, _ := l.lock.Nodes.Ask(ctx, &l.claim, l.checkRequest())
+	if t.Verdict == quorum.Won {
+		return nil
+	}
+	return unconfirmed(ctx, &t)
+}
+
+// unconfirmed returns why no quorum has confirmed the key.
+func unconfirmed(ctx context.Context, t *round.Tally) *Failure {
+	if t.Gone() {
+		return failedVote(ctx, t, Lost)
+	}
+	return failedVote(ctx, t, NoQuorum)
+}
+
+// CanOverlap reports whether an extension is sent while an earlier one is unanswered.
+func (l *Lease) CanOverlap() bool { return l.lock.Nodes.Direct }
+
+// ReportSilence tells the Observer which nodes have not answered an extension within the given time, and returns them.
+func (l *Lease) ReportSilence(ctx context.Context, after time.Duration) *Failure {
+	f := &Failure{Op: pool.Extend, Reason: NoQuorum}
+	for _, i := range l.claim.Awaited().Nodes() {
+		err := pool.NoAnswer(after)
+		l.Observe(ctx, i, pool.Extend, err)
+		f.Nodes = append(f.Nodes, Refusal{Node: i, Err: err})
+	}
+	return f
+}

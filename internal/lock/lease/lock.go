@@ -1,0 +1,103 @@
+// Package lease is the engine of one lock. A [Lease] is one value on one name: it acquires the lock, raises the fencing
+// token, extends and releases the lock, and knows how long the lock is valid. The file request.go contains all that it sends.
+//
+// Package line decides when to try, and package renewer decides when to extend. Results go up as a [Failure], and events go
+// to an [Observer].
+//
+// Invariant: the validity of a lease begins before its request is sent.
+package lease
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Lock creates the leases of one client for one name. It is safe for concurrent use. The exported fields do not change
+// while a call runs.
+type Lock struct {
+	*Settings
+	Key      string
+	Nodes    *round.Nodes
+	Observer Observer
+
+	mu     sync.Mutex
+	latest string      // the value of the latest lease; guarded by mu
+	lanes  round.Lanes // the lanes of that lease; guarded by mu
+	freed  round.Lanes // the lanes of the latest release, until the next lease uses them; guarded by mu
+}
+
+// An Observer receives the events of a [Lock]. Its methods are safe for concurrent use, and are called without any mutex.
+type Observer interface {
+	// Answered receives the result of op on a node. The error is nil if the node has served the request.
+	Answered(ctx context.Context, node int, op pool.Op, err error)
+
+	// Confirmed reports that a quorum has granted or extended the lock, for a request from the given time.
+	Confirmed(ctx context.Context, start time.Time)
+
+	// Guarded reports that a node has replied to a try with the restart guard.
+	Guarded(ctx context.Context)
+
+	// Waiting reports that a call begins to wait. The failure is that of its latest try, or nil.
+	Waiting(ctx context.Context, last *Failure)
+}
+
+// New returns a lease with a new value, for the permit with the given number. A plain lock is permit 0.
+func (k *Lock) New(permit int) (*Lease, *Failure) {
+	value, failure := k.NewValue()
+	if failure != nil {
+		return nil, failure
+	}
+	if k.Shared {
+		value = readerValue(value)
+	}
+	l := k.lease(value, k.lanesFor(value))
+	l.permit = permit
+	return l, nil
+}
+
+// Inherit returns a lease that another client has acquired. It counts as held, with an unknown validity.
+func (k *Lock) Inherit(value string) *Lease {
+	l := k.lease(value, k.Nodes.NewLanes())
+	l.inherited = true
+	l.state = held
+	return l
+}
+
+// Follow makes the requests of the next lease wait for those of l, so that they do not overtake its release.
+func (k *Lock) Follow(l *Lease) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.freed = l.claim.Lanes
+}
+
+// lanesFor returns the lanes of a new lease. On each node, its requests follow all earlier requests with the same value, or
+// else the latest release.
+func (k *Lock) lanesFor(value string) round.Lanes {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if value != k.latest {
+		k.lanes = k.freed
+	}
+	if k.lanes == nil {
+		k.lanes = k.Nodes.NewLanes()
+	}
+	k.latest = value
+	k.freed = nil
+	return k.lanes
+}
+
+func (k *Lock) lease(value string, lanes round.Lanes) *Lease {
+	l := &Lease{lock: k}
+	l.claim = round.Claim{Owner: l, Value: value, Lanes: lanes}
+	return l
+}
+
+// readerValue turns a new value into that of a reader. The suffix replaces the end of the random part, so that earlier
+// releases still recognize the value. The sign and 78 random bits remain.
+func readerValue(value string) string {
+	return value[:len(value)-len(pool.ReaderSuffix)] + pool.ReaderSuffix
+}

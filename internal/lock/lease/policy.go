@@ -1,0 +1,103 @@
+package lease
+
+import (
+	"math"
+	"strings"
+	"time"
+)
+
+// This file contains the decisions in which the drop-in replacement for redsync, or a deprecated option, differs from
+// the default. The algorithm asks these methods, and does not read the field Settings.Redsync.
+
+// OldTries is the default number of tries in release 0.1.0.
+const OldTries = 32
+
+// Tries returns how many times a call with the given maximum wait may try to acquire the lock.
+func (s *Settings) Tries(maxWait time.Duration) int {
+	switch {
+	case maxWait == 0:
+		return 1
+	case s.Redsync.Tries > 0:
+		return s.Redsync.Tries
+	case s.Deprecated.Delay && maxWait == math.MaxInt64:
+		return OldTries
+	}
+	return math.MaxInt
+}
+
+// RetryDelay returns how long to wait before the next try.
+func (s *Settings) RetryDelay(tries int) time.Duration {
+	if s.HasCustomDelays() {
+		return s.Redsync.Delay(tries)
+	}
+	return minRetryDelay + s.Machine.N(maxRetryDelay-minRetryDelay)
+}
+
+// HasCustomDelays reports whether the user has set the delays between tries.
+func (s *Settings) HasCustomDelays() bool { return s.Redsync.Delay != nil }
+
+// CountsTries reports whether the user has set the number of tries or their delays.
+func (s *Settings) CountsTries() bool {
+	return s.Redsync.Tries > 0 || s.HasCustomDelays() || s.ReusesValues()
+}
+
+// ResolvesSplitVotes reports whether a call with a single try may ask again after a split vote.
+func (s *Settings) ResolvesSplitVotes() bool { return s.Redsync.Tries == 0 || s.Deprecated.Tries }
+
+// YieldsToPollers reports whether calls leave a busy lock free from time to time, for clients that only poll.
+func (s *Settings) YieldsToPollers() bool { return s.Redsync.Shares }
+
+// GeneratesValues reports whether the user has set a function that generates the values.
+func (s *Settings) GeneratesValues() bool { return s.Redsync.Generate != nil }
+
+// NewValue returns the value for a new attempt to acquire the lock.
+func (s *Settings) NewValue() (string, *Failure) {
+	if !s.GeneratesValues() {
+		return s.Values.Next(), nil
+	}
+	value, err := s.Redsync.Generate()
+	switch {
+	case err != nil:
+		return "", &Failure{Err: err}
+	case value == "":
+		return "", &Failure{Reason: EmptyValue}
+	}
+	return strings.Clone(value), nil
+}
+
+// ReusesValues reports whether all tries of a call have the same value, which other clients might use as well.
+func (s *Settings) ReusesValues() bool { return s.Redsync.OneValue }
+
+// valuesRecur reports whether a later try or a later lock might have the same value, such as the name of a worker.
+func (s *Settings) valuesRecur() bool {
+	return s.ReusesValues() || s.GeneratesValues() && !s.Redsync.UniqueValues
+}
+
+// CountsRestoredKeys reports whether a node that has lost the key can still vote for an extension.
+func (s *Settings) CountsRestoredKeys() bool { return s.Redsync.SetNXOnExtend }
+
+// outwaitsValidity reports whether a release or a check keeps waiting for the nodes after the lock's validity has ended.
+func (s *Settings) outwaitsValidity() bool { return s.Redsync.OutwaitsValidity }
+
+// FailsFast reports whether the user prefers a prompt return to a release on every node.
+func (s *Settings) FailsFast() bool { return s.Redsync.FailFast }
+
+// firstNode returns which of the given number of nodes receives a request first.
+func (s *Settings) firstNode(nodes int) int {
+	if !s.Redsync.Shuffle {
+		return 0
+	}
+	return int(s.Machine.N(time.Duration(nodes)))
+}
+
+// timeoutShare returns the node timeout as a fraction of the expiry, or 0 if the user has set no such fraction.
+func (s *Settings) timeoutShare() float64 { return s.Redsync.TimeoutFactor }
+
+// subtractsPrecision reports whether the validity of a lock ends earlier by the duration expiryPrecision.
+func (s *Settings) subtractsPrecision() bool { return !s.Redsync.WholeValidity }
+
+// AllowsReservedNames reports whether a lock may have the name of a helper key.
+func (s *Settings) AllowsReservedNames() bool { return s.Redsync.AnyName }
+
+// ForeignProblem returns the error of an invalid option of redsync, or nil.
+func (s *Settings) ForeignProblem() error { return s.Redsync.Err }

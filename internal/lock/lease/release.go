@@ -1,0 +1,109 @@
+package lease
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+// An Ending tells how a holder ends its turn. The zero value is an ordinary release.
+type Ending struct {
+	Retain    time.Duration // how long the nodes keep the key under a new value
+	Successor string        // that value, for the next holder; "" if no client holds the lock meanwhile
+	AfterWork bool          // see [request.AfterWork]
+	Repeated  bool          // the result of [Lease.End]
+}
+
+// A Release is a release that the nodes have decided. The caller must call Result, and then Stop.
+type Release struct {
+	Wait           context.Context // ends briefly after the caller's context
+	scope.Lingerer                 // ends Wait
+
+	lease   *Lease
+	ending  Ending
+	request request.Request
+	tally   round.Tally
+	vote    *round.Round // nil with a single node
+}
+
+// Release releases or retains the lock after [Lease.End], even if ctx has ended. With handOver, the nodes hand the lock to
+// the next client. Release returns when the vote is decided, so that the caller can wake that client at once.
+func (l *Lease) Release(ctx context.Context, e Ending, handOver bool) (r Release) {
+	nodes := l.lock.Nodes
+	r = Release{lease: l, ending: e, request: l.releaseRequest(e, handOver)}
+	r.Wait, r.Lingerer = nodes.Lingering(ctx, &r.request)
+	r.tally, r.vote = nodes.Ask(r.Wait, &l.claim, r.request)
+	return r
+}
+
+// Result returns nil if a quorum has confirmed the release. It then waits briefly for slightly slower nodes, because the
+// program may exit when its call returns.
+func (r *Release) Result(ctx context.Context) *Failure {
+	if r.tally.Verdict != quorum.Won {
+		return r.failure(ctx)
+	}
+	inTime := r.ending.Retain == 0 || r.lease.Valid()
+	if r.vote != nil {
+		r.vote.WaitForPeers(r.Wait, &r.tally)
+	}
+	switch {
+	case inTime:
+		return nil
+	case r.ending.Successor != "":
+		return &Failure{Reason: Lost, Detail: TooLate}
+	}
+	return &Failure{Reason: NotRetained, Detail: TooLate}
+}
+
+// failure returns why no quorum has confirmed the release.
+func (r *Release) failure(ctx context.Context) *Failure {
+	t := &r.tally
+	if ctx.Err() != nil && t.Unknown != 0 && !t.Taken() { // the call has stopped lingering for these nodes
+		t.Ended = true
+	}
+	switch {
+	case t.Gone():
+		return r.loss(ctx)
+	case r.ending.Successor != "":
+		return failedVote(ctx, t, NoQuorum)
+	case r.ending.Retain > 0:
+		return failedVote(ctx, t, NotRetained)
+	}
+	return failedVote(ctx, t, NotReleased)
+}
+
+// loss implements failure if too few nodes had the key.
+func (r *Release) loss(ctx context.Context) *Failure {
+	if r.ending.Repeated {
+		return failedVote(ctx, &r.tally, NotHeld)
+	}
+	lost := failedVote(ctx, &r.tally, Lost)
+	if r.ending.Retain == 0 {
+		return lost
+	}
+	r.discard(ctx)
+	if r.ending.Successor != "" {
+		return lost
+	}
+	return &Failure{Reason: NotRetained, Earlier: lost}
+}
+
+// discard deletes the keys that a minority may have retained, so that another client can do the work. It uses the lanes of
+// the release, and therefore cannot overtake that request.
+func (r *Release) discard(ctx context.Context) {
+	l := r.lease
+	retained := &round.Claim{Owner: l, Value: r.request.RetainAs, Lanes: l.claim.Lanes}
+	l.lock.Nodes.Abort(ctx, retained, r.request.Discarding(), &r.tally, time.Now())
+}
+
+// ReleaseExpired deletes the keys after [Lease.Forfeit], because the nodes keep them slightly beyond the validity.
+func (l *Lease) ReleaseExpired(ctx context.Context) {
+	if l.recurs() { // a key with this value can belong to the next holder
+		return
+	}
+	l.lock.Nodes.Ask(ctx, &l.claim, l.expiredRequest())
+}

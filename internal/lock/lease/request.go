@@ -1,0 +1,291 @@
+package lease
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// This file contains one constructor for each kind of request. Package request derives copies, probes and the like.
+
+// tryRequest asks for the lock without joining a wait queue. By default, that is a plain SET NX.
+func (l *Lease) tryRequest(t Try) request.Request {
+	k := l.lock
+	patience, retries := k.tryPatience(t)
+	return request.Request{
+		Request: pool.Request{
+			Op:         pool.Acquire,
+			Name:       l.key(),
+			Value:      l.Value(),
+			Expiry:     k.keyExpiry(),
+			Timeout:    k.Timeout(),
+			AsReader:   k.Shared,
+			Guard:      k.Guard,
+			Fenced:     k.Fenced,
+			CounterTTL: k.CounterTTL,
+			Reused:     k.ReusesValues(),
+			Explain:    t.Explain,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: patience,
+		Retries:  retries,
+		Decides:  t.Decides,
+		Recurs:   l.recurs(),
+		Linger:   request.BeforeRelease,
+	}
+}
+
+// queuedRequest asks for the lock, and joins the wait queue of each node on which another client has the key.
+func (l *Lease) queuedRequest(t Try, p Place) request.Request {
+	k := l.lock
+	patience, retries := k.tryPatience(t)
+	return request.Request{
+		Request: pool.Request{
+			Op:          pool.Acquire,
+			Name:        l.key(),
+			Value:       l.Value(),
+			Expiry:      k.keyExpiry(),
+			Timeout:     k.Timeout(),
+			AsReader:    k.Shared,
+			Guard:       k.Guard,
+			Fenced:      k.Fenced,
+			CounterTTL:  k.CounterTTL,
+			Reused:      l.reused,
+			Wait:        true,
+			Again:       l.claim.Queued,
+			Waited:      p.Waited,
+			Listens:     p.Listens,
+			PollsWithin: p.PollsWithin,
+			ReportNext:  len(k.Nodes.All) > 1 || k.YieldsToPollers(), // for the release
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: patience,
+		Retries:  retries,
+		Decides:  t.Decides,
+		Recurs:   l.recurs(),
+		Linger:   request.BeforeRelease,
+	}
+}
+
+// takeoverRequest extends a lock that another client has acquired, under the conditions of a new grant.
+func (l *Lease) takeoverRequest() request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:         pool.Extend,
+			Name:       l.key(),
+			Value:      l.Value(),
+			Expiry:     k.keyExpiry(),
+			Timeout:    k.Timeout(),
+			Guard:      k.Guard,
+			Fenced:     k.Fenced,
+			CounterTTL: k.CounterTTL,
+			Reused:     k.ReusesValues(),
+		},
+		First:        k.firstNode(len(k.Nodes.All)),
+		Patience:     k.grantPatience(),
+		Recurs:       l.recurs(),
+		Restore:      k.CountsRestoredKeys(),
+		RestoreGuard: k.Guard,
+	}
+}
+
+// extendRequest resets the time to live, and tells the nodes the fencing token. A guard other than 0 applies even to a key
+// that exists. The flag tells whether the lock is still valid.
+func (l *Lease) extendRequest(patience, guard time.Duration, valid bool) request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:         pool.Extend,
+			Name:       l.key(),
+			Value:      l.Value(),
+			Expiry:     k.keyExpiry(),
+			Timeout:    k.Timeout(),
+			AsReader:   k.Shared,
+			Guard:      guard,
+			Fence:      l.fence,
+			CounterTTL: k.CounterTTL,
+		},
+		First:        k.firstNode(len(k.Nodes.All)),
+		Patience:     patience,
+		Recurs:       l.recurs(),
+		Restore:      k.CountsRestoredKeys() && valid,
+		RestoreGuard: k.Guard,
+	}
+}
+
+// checkRequest asks whether the key has the value.
+func (l *Lease) checkRequest() request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:       pool.Check,
+			Name:     l.key(),
+			Value:    l.Value(),
+			Expiry:   k.keyExpiry(),
+			Timeout:  k.Timeout(),
+			AsReader: k.Shared,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: l.answerPatience(),
+	}
+}
+
+// releaseRequest ends the turn of a holder. Each node hands the key to the next client or deletes it, or retains it under
+// another value.
+func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
+	k := l.lock
+	next := l.next
+	if len(k.Nodes.All) == 1 { // a single node knows best which client is first by now
+		next = ""
+	}
+	var retainAs string
+	var retainUntil time.Time
+	if e.Retain > 0 {
+		retainAs = cmp.Or(e.Successor, k.Values.Retained())
+		retainUntil = time.Now().Add(e.Retain)
+	}
+	linger := cmp.Or(l.lastChance(), request.ForCleanup)
+	if e.AfterWork {
+		linger = request.AfterWork
+	}
+	return request.Request{
+		Request: pool.Request{
+			Op:          pool.Release,
+			Name:        l.key(),
+			Value:       l.Value(),
+			Expiry:      k.keyExpiry(),
+			Timeout:     k.Timeout(),
+			AsReader:    k.Shared,
+			Reused:      l.reused,
+			Again:       true, // leaves each wait queue in which the ledger shows an entry
+			HandOver:    handOver,
+			Next:        next,
+			RollCall:    l.overtook,
+			RetainAs:    retainAs,
+			RetainUntil: retainUntil,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: l.answerPatience(),
+		Recurs:   l.recurs(),
+		FailFast: k.FailsFast(),
+		Final:    k.Guard == 0,
+		Linger:   linger,
+	}
+}
+
+// leaveRequest ends a failed attempt: it releases any keys, and leaves the wait queues. Without handOver, several nodes only
+// delete the key, because each of them might choose another client. But the entry of a reader can be the last one that a
+// writer waits for.
+func (l *Lease) leaveRequest(handOver bool) request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:       pool.Release,
+			Name:     l.key(),
+			Value:    l.Value(),
+			Expiry:   k.keyExpiry(),
+			Timeout:  k.Timeout(),
+			AsReader: k.Shared,
+			Reused:   l.reused,
+			Again:    true,
+			HandOver: handOver || k.Nodes.Direct || k.Shared,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: k.Patience(node.MaxPatience),
+		Recurs:   l.recurs(),
+		FailFast: k.FailsFast(),
+		Linger:   l.lastChance(),
+	}
+}
+
+// giveBackRequest releases the keys of a split vote. The client stays in the wait queues.
+func (l *Lease) giveBackRequest() request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:       pool.Release,
+			Name:     l.key(),
+			Value:    l.Value(),
+			Expiry:   k.keyExpiry(),
+			Timeout:  k.Timeout(),
+			AsReader: k.Shared,
+			HandOver: k.Shared,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: k.Patience(node.MaxPatience),
+		Recurs:   l.recurs(),
+		FailFast: k.FailsFast(),
+		Linger:   l.lastChance(),
+	}
+}
+
+// expiredRequest releases a lock whose validity has ended, and whose value does not recur.
+func (l *Lease) expiredRequest() request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:       pool.Release,
+			Name:     l.key(),
+			Value:    l.Value(),
+			Expiry:   k.keyExpiry(),
+			Timeout:  k.Timeout(),
+			Again:    true,
+			HandOver: true,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: k.Patience(0), // the key is about to expire, so the call keeps its patience for the acquire
+		FailFast: k.FailsFast(),
+	}
+}
+
+// joinPermitsRequest joins the wait queues of permits, or confirms the place there. An answer is useful for the given time.
+func (l *Lease) joinPermitsRequest(permits *pool.PermitRequest, p Place, useful time.Duration) request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:      pool.Check,
+			Name:    l.key(),
+			Value:   l.Value(),
+			Expiry:  k.keyExpiry(),
+			Timeout: k.Timeout(),
+			Permits: permits,
+			Waited:  p.Waited,
+			Listens: p.Listens,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: k.Patience(min(node.MaxPatience, useful)),
+		Recurs:   l.recurs(),
+		Linger:   request.BeforeRelease,
+	}
+}
+
+// leavePermitsRequest leaves the wait queues of permits. Its answer names the first client there, even if this client has
+// never joined.
+func (l *Lease) leavePermitsRequest(joined bool) request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:      pool.Check,
+			Name:    l.key(),
+			Value:   l.Value(),
+			Expiry:  k.keyExpiry(),
+			Timeout: k.Timeout(),
+			Permits: &pool.PermitRequest{Permits: k.Permits, Leave: true},
+			Again:   joined,
+		},
+		First:    k.firstNode(len(k.Nodes.All)),
+		Patience: k.Patience(node.MaxPatience),
+	}
+}
+
+// lastChance returns the Linger of a release that no retry can follow, or else 0.
+func (l *Lease) lastChance() request.Linger {
+	if l.recurs() {
+		return request.LastChance
+	}
+	return 0
+}

@@ -1,0 +1,97 @@
+package lease
+
+import (
+	"math"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/dropin"
+	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/owner"
+)
+
+// DefaultExpiry is the expiry of a lock without an option.
+const DefaultExpiry = 8 * time.Second
+
+const (
+	// The default node timeout is a twentieth of the expiry, within these bounds. A shorter timeout might not cover a
+	// round trip. A longer timeout would only make calls wait longer for a server that hangs.
+	minTimeout = 50 * time.Millisecond
+	maxTimeout = time.Second
+
+	// Without a notification from a server, Lock retries after a random time within these bounds.
+	minRetryDelay = 50 * time.Millisecond
+	maxRetryDelay = 250 * time.Millisecond
+
+	// expiryPrecision is a safety margin from Redlock. A client treats its lock as expired this much earlier, in
+	// addition to the allowance of WithDriftFactor. The margin covers two inaccuracies: servers expire keys with a
+	// precision of a millisecond, and clocks can drift apart by another millisecond in a short time.
+	expiryPrecision = 2 * time.Millisecond
+)
+
+// Settings contains the options of a lock. They do not change while a call or a renewal runs. Between two calls, a program
+// can apply a further option, as it can with redsync.
+type Settings struct {
+	Permits     int
+	Expiry      time.Duration
+	NodeTimeout time.Duration // 0: derived from the expiry
+	DriftFactor float64
+	Grace       time.Duration // how long before the expiry the function's context is cancelled
+	Guard       time.Duration // 0: no restart guard
+	CounterTTL  time.Duration // 0: a day
+	Fenced      bool
+	Shared      bool
+	Deprecated  OldOptions
+	Values      *owner.Source
+	Redsync     dropin.Settings
+	Machine     machine.Machine
+}
+
+// OldOptions records which settings come from deprecated options. These options share their settings with the drop-in
+// replacement for redsync, for which 0 and nil are valid and mean the default.
+type OldOptions struct{ Tries, Delay, Factor, Generate bool }
+
+// Timeout returns the node timeout: how long a call waits for a node that the quorum can do without.
+func (s *Settings) Timeout() time.Duration {
+	expiry := s.keyExpiry()
+	switch share := float64(expiry) * s.timeoutShare(); {
+	case s.NodeTimeout > 0:
+		return s.NodeTimeout
+	case share >= math.MaxInt64: // the timeout would exceed the greatest Duration
+		return expiry
+	case share > 0:
+		return max(time.Duration(share), 1) // a timeout of 0 would mean no timeout
+	}
+	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
+}
+
+// Patience returns how long to wait for a node that the quorum needs, if an answer is useful for the given time. It
+// returns 0 if the user has set the node timeout, which is then a hard limit.
+func (s *Settings) Patience(useful time.Duration) time.Duration {
+	if s.NodeTimeout > 0 || s.timeoutShare() > 0 {
+		return 0
+	}
+	return max(useful.Truncate(time.Millisecond), s.Timeout())
+}
+
+// validUntil returns the time until which a lock is valid if its request was sent at the given time.
+func (s *Settings) validUntil(start time.Time) machine.Deadline {
+	return machine.NewDeadline(start.Add(s.Validity()))
+}
+
+// Validity returns how long a lock is valid: its expiry, minus an allowance for clock drift (S7).
+func (s *Settings) Validity() time.Duration {
+	expiry := s.Expiry.Truncate(time.Millisecond) // nodes count in whole milliseconds
+	valid := expiry - time.Duration(float64(expiry)*s.DriftFactor)
+	if valid > expiryPrecision && s.subtractsPrecision() {
+		valid -= expiryPrecision
+	}
+	return valid
+}
+
+// keyExpiry returns the expiry, or the default if the expiry is invalid. Unlock must work even with an invalid expiry.
+func (s *Settings) keyExpiry() time.Duration {
+	if s.Expiry < time.Millisecond {
+		return DefaultExpiry
+	}
+	return s.Expiry
+}

@@ -1,0 +1,170 @@
+package lease
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/lock/round"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A Ticket identifies one call in the wait queues of a lock's permits. After the call has released its permit, the
+// Ticket lets the nodes offer this permit to the next client.
+type Ticket struct {
+	asker *Lease // its value never becomes that of a key
+
+	keepsOffer time.Time // when the client has acquired a permit without dropping its offer, or the zero time
+}
+
+// NoPermit stands for the absence of a permit's number.
+const NoPermit = -1
+
+// Nearby is the longest round trip with which a client may keep its offer until it releases the permit.
+const Nearby = pool.Reservation / 10
+
+// NewTicket returns a Ticket with a new value.
+func (k *Lock) NewTicket() *Ticket {
+	return &Ticket{asker: k.lease(k.Values.Next(), k.Nodes.NewLanes())}
+}
+
+// Value returns the value by which the queues know the client.
+func (t *Ticket) Value() string { return t.asker.Value() }
+
+// Head returns the value of the first client in the queues, or "". It does not join them.
+func (t *Ticket) Head(ctx context.Context) (head string) {
+	tally, _ := t.ask(ctx, t.asker.leavePermitsRequest(false).WithoutPatience())
+	for _, a := range tally.Answers {
+		if a.Permits != nil {
+			head = max(head, a.Permits.Head)
+		}
+	}
+	return head
+}
+
+// Join joins the wait queues, or confirms the client's place there. An answer is useful for the given time.
+func (t *Ticket) Join(ctx context.Context, permits pool.PermitRequest, p Place, useful time.Duration) Outcome {
+	start := time.Now()
+	tally, r := t.ask(ctx, t.asker.joinPermitsRequest(&permits, p, useful))
+	if r != nil && disagree(&tally) { // a node sends no notification about an offer that is part of its answer
+		r.WaitForPeers(ctx, &tally)
+	}
+	return Outcome{Tally: tally, Elapsed: time.Since(start), Permanent: t.asker.lock.Nodes.Permanent(&tally)}
+}
+
+// WhyNoPermit returns the failure of a call that has received no permit from the result o of [Ticket.Join].
+func (k *Lock) WhyNoPermit(ctx context.Context, o *Outcome) *Failure {
+	switch {
+	case o.Permanent:
+		return failedVote(ctx, &o.Tally, Hopeless)
+	case o.Ended || o.Unreachable():
+		return failedVote(ctx, &o.Tally, NoQuorum)
+	}
+	return k.AllTaken()
+}
+
+// AllTaken returns the failure of a call that finds no permit, although the nodes answer.
+func (k *Lock) AllTaken() *Failure {
+	return &Failure{Reason: Taken, Detail: AllPermits, Count: k.Permits}
+}
+
+// KeepOffer records that the client has acquired a permit, and does not call Leave.
+func (t *Ticket) KeepOffer() { t.keepsOffer = time.Now() }
+
+func (t *Ticket) ask(ctx context.Context, q request.Request) (round.Tally, *round.Round) {
+	return t.asker.lock.Nodes.Ask(ctx, &t.asker.claim, q)
+}
+
+// disagree reports whether some nodes have left the client in their queues, while others have made an offer.
+func disagree(t *round.Tally) bool {
+	var queued, served bool
+	for _, a := range t.Answers {
+		if a.Permits != nil {
+			queued = queued || a.Permits.Place > 0
+			served = served || a.Permits.Place == 0
+		}
+	}
+	return queued && served
+}
+
+// Releasing is called before the permit is released or retained. A free permit with a lapsed offer makes a node treat the
+// client's process as frozen. So the client drops its offer first, unless Released will drop the offer in time.
+func (t *Ticket) Releasing(ctx context.Context, permit int, retains bool) {
+	if !t.keepsOffer.IsZero() && (retains || time.Since(t.keepsOffer) > pool.Reservation/2) {
+		t.Await(ctx, t.Leave(ctx, permit, NoPermit), Nearby)
+	}
+}
+
+// Released is called after the permit with the given number was released, which has taken the given time.
+func (t *Ticket) Released(ctx context.Context, permit int, took time.Duration) {
+	t.Await(ctx, t.Leave(ctx, NoPermit, permit), took) // the program may exit when the release returns
+}
+
+// Leave leaves the wait queues in the background, and passes the offers to this client on to other clients. The
+// arguments are the permit that the client holds, and a permit that it has released. Each can be NoPermit. The returned
+// channel is closed when the nodes have answered.
+func (t *Ticket) Leave(ctx context.Context, held, released int) <-chan struct{} {
+	done := make(chan struct{})
+	if !t.asker.claim.MayHaveEntry() {
+		close(done)
+		return done
+	}
+	nodes := t.asker.lock.Nodes
+	q := t.asker.leavePermitsRequest(true)
+	linger := nodes.Linger(request.ForCleanup, q.Timeout)
+	until := time.Now().Add(linger)
+	scope.AddCleanup(ctx, done, linger)
+	// A cancelled call also waits for a distant minority, because its program may exit. Another call would keep its seat
+	// during that wait.
+	cancelled := released == NoPermit && ctx.Err() != nil
+	ctx = context.WithoutCancel(ctx)
+	nodes.Background.Go(func() {
+		defer close(done)
+		tally, r := t.sendLeave(ctx, q, released)
+		t.passOn(ctx, q, tally.Answers, held, released)
+		if cancelled && r != nil {
+			r.WaitForRemaining(ctx, &tally, until)
+		}
+	})
+	return done
+}
+
+// sendLeave removes the client from the wait queues. The nodes then offer the given permit, unless it is NoPermit.
+func (t *Ticket) sendLeave(ctx context.Context, q request.Request, permit int) (round.Tally, *round.Round) {
+	if permit != NoPermit {
+		q = q.Offering(permit)
+	}
+	tally, r := t.ask(ctx, q)
+	if r != nil {
+		r.WaitForPeers(ctx, &tally)
+	}
+	return tally, r
+}
+
+// passOn lets the nodes offer a permit to other clients if the answers show that this client has dropped its offer.
+func (t *Ticket) passOn(ctx context.Context, q request.Request, answers []pool.Answer, held, released int) {
+	seen := map[int]bool{held: true, released: true}
+	for _, a := range answers {
+		if a.Permits == nil {
+			continue
+		}
+		for _, o := range a.Permits.Offers {
+			if !seen[o.Permit] && o.Permit < q.Permits.Permits {
+				seen[o.Permit] = true
+				t.sendLeave(ctx, q, o.Permit)
+			}
+		}
+	}
+}
+
+// Await waits briefly until done is closed. The last argument is the duration of a request.
+func (t *Ticket) Await(ctx context.Context, done <-chan struct{}, took time.Duration) {
+	timer := time.NewTimer(time.Until(round.RemainingDeadline(t.asker.lock.Timeout(), took)))
+	defer timer.Stop()
+	select {
+	case <-done:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}

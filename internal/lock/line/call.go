@@ -1,0 +1,174 @@
+package line
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// maxReaderSeats limits the readers of one Locker and lock that take their turn at the same time. If a writer comes first,
+// each of them stays in the wait queues of the servers, but only the first one keeps asking.
+const maxReaderSeats = 256
+
+// A call contains what the tries of one call share. Only the goroutine of the call uses it.
+type call struct {
+	line *Line
+	lock *lease.Lock
+	span Span
+
+	lease  *lease.Lease    // of the latest try
+	permit int             // for the next lease
+	winner *lease.Ticket   // the ticket that has led to a permit, or nil
+	waited bool            // the lock was taken, or other goroutines were already waiting for it
+	silent []lease.Refusal // the nodes that were silent when the context ended a request
+
+	// A call has one Patience for consecutive tries that reach no quorum. If only time limits the tries, a try may also
+	// use the time until lastTry, so that a long wait can still succeed on a slow server.
+	spent   time.Duration // the duration of these tries
+	end     time.Time     // when the maximum wait ends; zero for a call that does not wait
+	lastTry time.Time     // when the maximum wait ends; zero if the number of tries is limited
+}
+
+func (l *Line) newCall(lock *lease.Lock) *call { return &call{line: l, lock: lock} }
+
+// waitForLock waits for a plain lock. The last argument is the outcome of an earlier try with c.lease, or nil.
+func (c *call) waitForLock(ctx context.Context, limits Limits, first *lease.Outcome) Result {
+	c.spent = min(limits.Spent, node.MaxPatience)
+	var elapsed time.Duration
+	if first != nil {
+		elapsed = first.Elapsed
+		c.record(first)
+	}
+	c.span = c.line.spanOf(ctx, c.lock.Key, elapsed)
+	c.end = time.Now().Add(limits.MaxWait - c.spent)
+	if limits.Tries == math.MaxInt {
+		c.lastTry = c.end
+	}
+	s := c.settings(limits)
+	// A value that other clients may use cannot identify a client in a queue.
+	if c.lock.ReusesValues() || first == nil && c.line.pollsFor(&s) {
+		return c.result(c.poll(ctx, s))
+	}
+	return c.result(c.queueUp(ctx, s, first))
+}
+
+// settings returns how the call waits for a plain lock.
+func (c *call) settings(limits Limits) Settings {
+	k := c.lock
+	readers := 0
+	if k.Shared {
+		readers = min(maxReaderSeats, limits.Askers)
+	}
+	return Settings{
+		Name:         k.Key,
+		Span:         c.span,
+		Expiry:       k.Expiry,
+		Timeout:      k.Timeout(),
+		Tries:        limits.Tries,
+		MaxWait:      limits.MaxWait,
+		Patience:     k.Patience(node.MaxPatience),
+		CustomDelays: k.HasCustomDelays(),
+		KeepsValue:   k.GeneratesValues(),
+		Readers:      readers,
+		Shares:       k.YieldsToPollers(),
+		FailFast:     k.FailsFast(),
+		Random:       k.Machine.N,
+	}
+}
+
+// permitSettings returns how the call waits for a permit.
+func (c *call) permitSettings(limits Limits) Settings {
+	k := c.lock
+	maxWait := limits.MaxWait
+	if limits.Tries == 1 {
+		maxWait = 0
+	}
+	return Settings{
+		Name:    k.Key,
+		Span:    c.span,
+		Timeout: k.Timeout(),
+		Tries:   limits.Tries,
+		MaxWait: maxWait,
+		Permits: k.Permits,
+		Seats:   min(k.Permits, limits.Askers),
+		Random:  k.Machine.N,
+	}
+}
+
+// result returns the Result of a call that has ended with the given failure, or with the lock.
+func (c *call) result(failure *lease.Failure) Result {
+	if failure != nil {
+		return Result{Failure: failure, Waited: c.waited}
+	}
+	return Result{Grant: Grant{Lease: c.lease, Ticket: c.winner, span: &c.span}, Waited: c.waited}
+}
+
+// newLease sets the lease for the next try.
+func (c *call) newLease() (failure *lease.Failure) {
+	if c.lease != nil && c.lock.ReusesValues() {
+		return nil // its ledger shows where an earlier try may have left a key
+	}
+	c.lease, failure = c.lock.New(c.permit)
+	return failure
+}
+
+// acquire makes one try without joining a wait queue.
+func (c *call) acquire(ctx context.Context, t lease.Try) lease.Outcome {
+	o := c.lease.Acquire(ctx, c.timed(t))
+	c.record(&o)
+	return o
+}
+
+// timed adds the time that the call has spent and has left to a try that begins now.
+func (c *call) timed(t lease.Try) lease.Try {
+	allowance := max(0, time.Until(c.lastTry))
+	t.Spent = max(0, c.spent-allowance)
+	t.Left = time.Until(c.end)
+	return t
+}
+
+// record updates c.spent and c.silent after a try.
+func (c *call) record(o *lease.Outcome) {
+	c.silent = o.SilentNodes()
+	if o.Unreachable() {
+		c.spent = min(c.spent+o.Elapsed, node.MaxPatience)
+	} else {
+		c.spent = 0
+	}
+}
+
+// giveUp returns the failure of a call that stops waiting because ctx has ended or the Locker was closed. The last argument
+// is the failure of the latest try, or nil.
+func (c *call) giveUp(ctx context.Context, last *lease.Failure) *lease.Failure {
+	if last.Has(lease.Taken) { // omit the name of the holder, because another client may hold the lock by now
+		last = &lease.Failure{Reason: lease.Taken}
+	}
+	if ctx.Err() == nil {
+		return &lease.Failure{Reason: lease.Closed, Earlier: last}
+	}
+	f := &lease.Failure{Context: lease.Ended(ctx), Earlier: last}
+	if !last.Has(lease.NoQuorum | lease.Hopeless) {
+		f.Nodes = c.silence(ctx)
+	}
+	if f.Nodes != nil {
+		f.Detail = lease.NoQuorum
+	}
+	return f
+}
+
+// silence returns the silent nodes, if the call has needed them when ctx ended. A call that has waited behind other
+// goroutines has sent no request of its own.
+func (c *call) silence(ctx context.Context) []lease.Refusal {
+	if c.silent != nil {
+		return c.silent
+	}
+	silent := c.lock.SilentNodes(ctx)
+	for _, r := range silent {
+		c.lock.Observer.Answered(ctx, r.Node, pool.Acquire, r.Err)
+	}
+	return silent
+}
