@@ -15,16 +15,13 @@ PUBLISHED := . cmd/redlatch redsync $(ADAPTERS)
 # detector, which compiles all dependencies again and makes tests 7 to 8 times as slow. With CI=true, all tests use it.
 CONCURRENT := . redsync
 
-# These tests of the root module compute for many seconds with the race detector. `make test` runs them in full, but
-# without the detector. With CI=true, they use the detector too. HEAVY_PACKAGES must contain the package of each test.
-HEAVY := TestTemporaryRefusal TestSaturatedPermits TestErrorsAndLogsKeepText TestInvalidCallsSendNothing \
-	TestBrokenSubscriptionIsRenewed TestPollingClientsAcquireTheLock TestQueueReturnsAfterPollingClients \
-	TestDefaultCallsShareWithRedsync TestCallsOnAHungNodeLeaveNothing TestNewLockersAddNoWorkForAHungNode \
-	TestRenewalsOnDistantServers TestScenarios TestSeedsReplay TestErrorsOfTheModel TestWriterBesideBusyReaders \
-	TestSim TestListingHidesSecrets TestListingShowsOrdinaryOwners TestWaitingUnderRandomFaults \
-	TestOverloadedLockFinishesRequests TestHoldTimesCountFromTheLastLock TestLockFinishesRequestsIfCallersHangUp
-HEAVY_PACKAGES := $(addprefix ./internal/,lock/line lock/node lock/renewer owner proof/behavior proof/model proof/sim)
-heavy = '^($(subst $() ,|,$(HEAVY)))$$'
+# In these modules, a test is slow if its func line ends with "// slow with -race". `make test` runs such tests in full,
+# but without the detector. With CI=true, they use the detector too. The packages are found by the names of the tests,
+# because -skip also skips an unmarked test of the same name in another package.
+test_files = $(wildcard $(patsubst github.com/redlatch/redlatch%,.%/*_test.go,$(shell go list -find $(call packages,$(CONCURRENT)))))
+slow_names = $(subst $() ,|,$(shell sed -n 's|^func \(Test[[:alnum:]_]*\).* // slow with -race$$|\1|p' $(test_files) /dev/null))
+slow_packages = $(sort $(dir $(shell grep -lwE '^func ($(slow_names))' $(test_files) /dev/null)))
+slow = '^($(slow_names))$$'
 
 # All other packages whose tests need only Go. The tests of the measuring tools, and those that need SQL databases or
 # the exporter for Prometheus, run only with CI=true.
@@ -89,8 +86,8 @@ quick: ## run the tests of the root module in seconds, without race detector and
 test: IMAGES = $(if $(CI),,-short)
 test: try-images ## run most linters and tests, in minutes; CI=true runs all of them
 	@$(short_build) $(MAKE) --no-print-directory $(if $(CI),lint,short-lint)
-	$(if $(race),,$(short_build)) .ci/race go test -vet=off $(race) $(if $(CI),,-skip $(heavy)) -p 4 $(call packages,$(CONCURRENT))
-	$(if $(CI),,$(short_build) go test -vet=off -run $(heavy) $(HEAVY_PACKAGES))
+	$(if $(race),,$(short_build)) .ci/race go test -vet=off $(race) $(if $(CI),,-skip $(slow)) -p 4 $(call packages,$(CONCURRENT))
+	$(if $(CI),,$(short_build) go test -vet=off -run $(slow) $(slow_packages))
 	$(short_build) .ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),go test -vet=off ./integration/search)
 	$(if $(CI),@$(MAKE) --no-print-directory oldest)

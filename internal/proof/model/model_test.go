@@ -21,7 +21,7 @@ func read(t *testing.T, file string) string {
 	return string(content)
 }
 
-func TestScenarios(t *testing.T) {
+func TestScenarios(t *testing.T) { // slow with -race
 	for _, sc := range Selected(slices.Concat(Promises, Assumptions, Errors, Readers, Lapses)) {
 		t.Run(sc.Name, func(t *testing.T) {
 			result := sc.Search()

@@ -31,7 +31,7 @@ func TestAssumptionsOfTheModel(t *testing.T) {
 
 // For each deliberate error in model.Errors, the model finds events that violate a guarantee of the lock. The real code
 // does not have these errors, so the same events must cause no violation.
-func TestErrorsOfTheModel(t *testing.T) {
+func TestErrorsOfTheModel(t *testing.T) { // slow with -race
 	for _, sc := range model.Selected(model.Errors) {
 		if sc.ReleasesWhileWaiting {
 			continue // the real code does this only if several clients wait: see TestRevivedKeyIsNotAVote

@@ -11,7 +11,7 @@ import (
 
 // A seed determines its history. The simulator does not control the scheduler, so a replay can differ if two goroutines act
 // at the same moment. Such races change few histories, whereas randomness that ignores the seed usually changes many.
-func TestSeedsReplay(t *testing.T) {
+func TestSeedsReplay(t *testing.T) { // slow with -race
 	const seeds, tolerated = 60, 5
 	var differences []string
 	for seed := uint64(1); seed <= seeds; seed++ {

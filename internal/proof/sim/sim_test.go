@@ -22,7 +22,7 @@ var (
 
 // The scenarios of the fixed seeds must not break any rule. With the flag -sim.for, the test also plays scenarios with
 // random seeds.
-func TestSim(t *testing.T) {
+func TestSim(t *testing.T) { // slow with -race
 	if *simSeed != 0 {
 		drop, err := parseParts(*simDrop)
 		if err != nil {
