@@ -29,12 +29,12 @@ type exchange struct {
 	cancel  context.CancelFunc
 	results chan result
 
-	copies    int       // how many copies were sent
-	running   int       // how many of them are under way
+	copies    int32     // how many copies were sent
+	running   int32     // how many of them are under way
 	sent      time.Time // when the latest copy was sent
+	spareEnd  time.Time // when to give up if the Caller does not need the answer
 	hurried   bool      // the first copy has a short timeout, because the client is running out of connections
 	overtaken bool      // a probe that was sent after the latest copy has an answer
-	spareEnd  time.Time // when to give up if the Caller does not need the answer
 	created   bool      // the copy with the conclusive answer has created the key
 	failure   result    // what to return if no copy has a conclusive answer
 }
