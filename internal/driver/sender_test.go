@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,27 +72,6 @@ func TestDerivedContext(t *testing.T) {
 			}).ask(ctx, pool.Check, time.Minute)
 			if got, after := <-ended, min(cancelAfter, time.Minute); got != want || time.Since(start) != after {
 				t.Errorf("got %v after %v, want %v after %v", got, time.Since(start), want, after)
-			}
-		})
-	}
-}
-
-func TestOnlyAnAcquireEndsAtARefusal(t *testing.T) {
-	for op, want := range map[pool.Op]time.Duration{pool.Acquire: 600 * ms, pool.Extend: 3 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
-			start := time.Now()
-			l := newLibrary(func(ctx context.Context) error {
-				<-ctx.Done()
-				return ctx.Err()
-			})
-			l.Obstacle = func(context.Context) error {
-				if time.Since(start) < time.Second/2 {
-					return nil
-				}
-				return syscall.ECONNREFUSED
-			}
-			if err := l.ask(t.Context(), op, 3*time.Second); !errors.Is(err, syscall.ECONNREFUSED) || time.Since(start) != want {
-				t.Errorf("%v: got %v after %v, want a refused connection after %v", op, err, time.Since(start), want)
 			}
 		})
 	}

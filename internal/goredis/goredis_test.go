@@ -234,50 +234,6 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// redialling returns a commander whose client tries to connect until the context ends.
-func redialling(dial func(context.Context) error) *commander {
-	c := client(func(ctx context.Context, c *command) {
-		<-ctx.Done()
-		c.err = ctx.Err()
-	}).client
-	c.Dial, c.Connected = dial, func() bool { return false }
-	return c.commander()
-}
-
-// If the client cannot connect before the timeout, the error contains the reason.
-func TestReasonForNoConnection(t *testing.T) {
-	const ms = time.Millisecond
-	refused, noHost := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, errors.New("no such host")
-	for name, test := range map[string]struct {
-		context, timeout time.Duration
-		dialTakes        time.Duration
-		dial, want       error
-		after            time.Duration
-	}{
-		"refused":                {time.Hour, time.Minute, ms, refused, refused, 300 * ms},
-		"a short timeout":        {time.Hour, 30 * ms, ms, refused, refused, 20 * ms},
-		"the context ends first": {100 * ms, time.Minute, ms, refused, context.DeadlineExceeded, 100 * ms},
-		"another error":          {time.Hour, time.Second, ms, noHost, noHost, time.Second}, // a hook might dial elsewhere
-		"accepted":               {time.Hour, time.Second, ms, nil, pool.ErrNoAnswer, time.Second},
-		"the dial times out":     {time.Hour, time.Second, ms, os.ErrDeadlineExceeded, pool.ErrNoAnswer, time.Second},
-		"the dial hangs":         {time.Hour, time.Second, time.Minute, refused, pool.ErrNoAnswer, time.Second},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), test.context)
-			defer cancel()
-			start := time.Now()
-			_, _, err := redialling(func(context.Context) error {
-				time.Sleep(test.dialTakes)
-				return test.dial
-			}).Do(ctx, test.timeout, set...)
-			if took := time.Since(start).Round(ms); !errors.Is(err, test.want) || took != test.after {
-				t.Errorf("%s: got %v after %v, want %v after %v", name, err, took, test.want, test.after)
-			}
-			time.Sleep(time.Hour)
-		})
-	}
-}
-
 // If a hook has read the mark, only the refusal of a new connection proves that the command was not sent.
 func TestMarkIsPrinted(t *testing.T) {
 	for failure, notSent := range map[error]bool{io.EOF: false, os.ErrDeadlineExceeded: false, reply("WRONGPASS invalid"): true, errNil: false} {
@@ -287,16 +243,4 @@ func TestMarkIsPrinted(t *testing.T) {
 			t.Errorf("%v: got %#v, resent %v, HidesResends %v, want ErrNotSent: %v", failure, err, resent, d.HidesResends(), notSent)
 		}
 	}
-}
-
-// A server that has just refused a connection may be back. Its replies and broken connections then mean what they say.
-func TestEarlierRefusalProvesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d := attempts(nil, false, io.EOF)
-		d.client.Direct = false
-		<-d.Trial.Begin(t.Context(), func(context.Context) error { return syscall.ECONNREFUSED })
-		if _, _, err := d.Do(t.Context(), 0, set...); !errors.Is(err, pool.ErrClosed) || errors.Is(err, pool.ErrNotSent) {
-			t.Errorf("got %#v, want ErrClosed without ErrNotSent", err)
-		}
-	})
 }

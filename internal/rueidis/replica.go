@@ -45,7 +45,7 @@ func (c *commander) reachesMaster(ctx context.Context, args []any) bool {
 		return true
 	}
 	write := driver.EmptyWrite(args)
-	<-c.Trial.Begin(ctx, func(ctx context.Context) error {
+	err := c.Trial.Run(ctx, func(ctx context.Context) error {
 		_, err := c.client.DoBlocking(ctx, write, false)
 		if err == nil || errors.As(err, new(refusal)) { // the connection is open and idle
 			c.client.DoBlocking(ctx, probe(write), true)
@@ -55,7 +55,7 @@ func (c *commander) reachesMaster(ctx context.Context, args []any) bool {
 		}
 		return nil
 	})
-	return c.Trial.Err() == nil
+	return err == nil
 }
 
 // probe returns a command without effect that the client routes like args. The probe selects the connection to close.

@@ -97,10 +97,10 @@ func TestRevokedRelease(t *testing.T) {
 	})
 }
 
-// The client would keep dialling for much longer than the test waits.
-func TestRefusalEndsAnAcquire(t *testing.T) {
+// Once the client has stopped dialling, the error names the cause, and no release is needed.
+func TestRefusedAcquireIsNotSent(t *testing.T) {
 	t.Parallel()
-	client := redis.NewClient(&redis.Options{Addr: pooltest.UnusedAddr(t), MaxRetries: 1 << 20})
+	client := redis.NewClient(&redis.Options{Addr: pooltest.UnusedAddr(t), MaxRetries: -1})
 	defer client.Close()
 	for _, node := range []pool.Pool{goredis.NewPool(client), goredis.NewPool(wrapped{client})} {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

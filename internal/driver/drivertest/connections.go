@@ -102,7 +102,7 @@ func stall(t *testing.T, n *network) {
 func fullServer(t *testing.T, n *network) {
 	n.full.Store(true)
 	n.proxy.Cut()
-	const attempts = 7 // go-redis makes four by itself, and a trial can come on top
+	const attempts = 7 // go-redis makes four by itself
 	fewest := int32(attempts + 1)
 	for range 6 { // on a busy machine, the pause can end between two calls
 		before := n.opened.Load()
