@@ -122,7 +122,11 @@ func (c *call) answer() (Answer, error) {
 	if c.required()&withGuard != 0 && c.redis.Rehashes() {
 		return Answer{}, errGuardOnRing
 	}
-	a, err := c.ask()
+	return c.conclude(c.ask())
+}
+
+// conclude adds what the earlier commands of a request mean for the result of its last command.
+func (c *call) conclude(a Answer, err error) (Answer, error) {
 	a.Resent = c.resent
 	if c.sent && errors.Is(err, ErrNotSent) || c.resentByClient && refusedWith(err, "") {
 		err = &unknownOutcome{err}
@@ -203,9 +207,8 @@ func (c *call) set() (Answer, error) {
 		return Answer{}, unexpected(c.Op, reply)
 	case !c.mayFindOwnKey():
 		return Answer{State: Other}, nil
-	case c.wait > 0: // the rest of a started request begins again with the reply to the SET
-		c.finish = func(context.Context) (any, bool, error) { return nil, false, nil }
-		return Answer{}, errUnfinished
+	case c.wait > 0: // Start sends only one command
+		return Answer{}, errKeyUnchecked
 	}
 	return c.checkResentAcquire()
 }

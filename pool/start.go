@@ -31,33 +31,41 @@ func (r *Redis) CanStart() bool { return r.starter != nil }
 func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a Answer, finish func(context.Context) (Answer, error)) {
 	c := call{redis: r, ctx: ctx, start: time.Now(), Request: *req, resent: !req.FirstSent.IsZero(), wait: wait}
 	if r.starter == nil || wait <= 0 || req.Detour || c.resent || req.RetainAs != "" {
-		return Answer{}, c.rest(nil)
+		return Answer{}, c.resumeAt((*call).answer)
 	}
 	a, err := c.answer()
 	switch err {
 	case nil:
 		return a, nil
 	case errUnfinished:
-		return Answer{}, c.rest(nil)
+		return Answer{}, c.resumeAt((*call).answer)
+	case errKeyUnchecked:
+		return Answer{}, c.resumeAt((*call).checkKey)
 	}
-	return Answer{}, c.rest(err)
+	return Answer{}, func(context.Context) (Answer, error) { return Answer{}, err }
 }
 
-// errUnfinished is returned by [call.do] if the first command of a request is still under way.
-var errUnfinished = errors.New("the command is under way")
+// These errors tell [Redis.Start] how far a request has come. They never reach its caller.
+var (
+	// errUnfinished is returned by [call.do] if the first command of a request is still under way.
+	errUnfinished = errors.New("the command is under way")
 
-// rest returns the function that completes a request. If err is not nil, the request has already failed with err.
-func (c *call) rest(err error) func(context.Context) (Answer, error) {
-	later := new(call)
-	*later = *c
+	// errKeyUnchecked is returned by [call.set] if the SET has found a key that an earlier attempt might have set.
+	errKeyUnchecked = errors.New("the key has not been checked")
+)
+
+// resumeAt returns the function that completes a request with the given step.
+func (c *call) resumeAt(step func(*call) (Answer, error)) func(context.Context) (Answer, error) {
+	later := *c // a copy, so that a call with a prompt answer stays on the stack
+	later.wait = 0
 	return func(ctx context.Context) (Answer, error) {
-		if err != nil {
-			return Answer{}, err
-		}
-		later.ctx, later.wait = ctx, 0
-		return later.answer()
+		later.ctx = ctx
+		return step(&later)
 	}
 }
+
+// checkKey completes a request that has stopped with errKeyUnchecked.
+func (c *call) checkKey() (Answer, error) { return c.conclude(c.checkResentAcquire()) }
 
 // send passes a command to the Commander. If [Redis.Start] has already sent this command, send waits for its reply.
 func (c *call) send(commander Commander, timeout time.Duration, args []any) (reply any, resent bool, err error) {

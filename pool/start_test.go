@@ -137,3 +137,15 @@ func TestStartWithHiddenResends(t *testing.T) {
 		}
 	})
 }
+
+// The SET may have taken effect, so the request counts as sent even if no time is left for the check.
+func TestCheckAfterTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &hiding{starting{scripted: scripted{t: t, replies: []any{nil}}, prompt: true}}
+		_, finish := NewRedis(s).Start(t.Context(), startRequest(Acquire), startWait)
+		time.Sleep(time.Hour)
+		if _, err := finish(t.Context()); !errors.Is(err, ErrNoAnswer) || errors.Is(err, ErrNotSent) {
+			t.Errorf("got %#v, want ErrNoAnswer without ErrNotSent", err)
+		}
+	})
+}

@@ -20,7 +20,7 @@ var failoverMutants = []mutant{
 	},
 	{
 		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",
-		[]edit{{"pool/redis.go", "a, err := c.ask()\n", "a, err := c.ask()\n\tif c.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
+		[]edit{{"pool/redis.go", "a.Resent = c.resent\n", "a.Resent = c.resent\n\tif c.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
 	},
 	{
 		"guard watched after Close", "a closed Locker still asks the restart guard",
