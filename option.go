@@ -207,9 +207,8 @@ func WithPrefix(prefix string) Option {
 //   - While a server is silent, probes occupy some of the client's connections. If the client fails instead of waiting
 //     for a connection, other commands of the program can fail. If a stall outlasts the read timeout or about 5 s (2 s
 //     with a small or nearly full pool), the client closes idle connections, and its circuit breaker sees failures.
-//   - A refused connection ends a try within half a second. Extend and Unlock wait for the client's own retries, which
-//     take about 2 s with go-redis. So does a try with a cluster client, an AutoPipeliner, a batching pool or a pool of
-//     the original redsync.
+//   - If a server refuses connections, a request waits for the client's own retries, which take up to 2 s with
+//     go-redis. With less time, the error says "no answer" instead of the cause.
 //   - If a later lock can have the same value, TryLock and Unlock do not repeat an unanswered request, so a dead
 //     connection costs the full 3 s. That concerns WithGenValueFunc, and [WithValue] with a value from another library.
 //   - If the network delivers a repeated request late, a released lock can stay taken until it expires.
