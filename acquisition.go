@@ -47,8 +47,10 @@ func (m *Mutex) lock(ctx context.Context, limits line.Limits) (*acquisition, err
 
 // acquire acquires the lock. It also reports whether the call had to wait.
 func (m *Mutex) acquire(ctx context.Context, limits line.Limits) (l *acquisition, waited bool, err error) {
-	if err := m.admit(ctx); err != nil {
-		return nil, false, err
+	if !limits.Resumes() { // otherwise the call was admitted earlier, and must name the silent nodes if ctx has ended
+		if err := m.admit(ctx); err != nil {
+			return nil, false, err
+		}
 	}
 	if m.terms.Permits > 1 {
 		if err := m.beginSeeking(limits.Tries); err != nil {

@@ -225,7 +225,10 @@ func (l *Locker) With(options ...Option) *Locker {
 func (l *Locker) NewMutex(name string, options ...Option) *Mutex {
 	name = strings.Clone(name) // the name outlives the call, and Fiber reuses the bytes of its strings
 	m := &Mutex{locker: l.servers, name: name, settings: l.defaults, err: l.problem}
-	m.engine = lease.Lock{Settings: &m.terms, Key: m.prefix + name, Nodes: &l.nodes, Observer: observer{m}}
+	m.engine = lease.Lock{Settings: &m.terms, Key: m.prefix + name, Observer: observer{m}}
+	if l.servers != nil { // a test can use a zero Locker as a placeholder
+		m.engine.Nodes = &l.nodes
+	}
 	for i, option := range options {
 		if option == nil {
 			m.err = badConfig("option #%d is nil", i)

@@ -359,6 +359,12 @@ func contend(t *testing.T, enter func(ctx context.Context, work func())) {
 	}
 }
 
+func TestZeroLockerMakesAMutex(t *testing.T) {
+	if got := new(redlatch.Locker).NewMutex(locktest.Name).Name(); got != locktest.Name {
+		t.Errorf("got the name %q, want %q", got, locktest.Name)
+	}
+}
+
 // A Mutex copies its name. A pool that cannot start its requests needs contexts that outlast the caller's context. Without a hard timeout, each
 // request also needs a timer and a channel, in case the node is silent.
 func TestAllocationsOnOneNode(t *testing.T) {

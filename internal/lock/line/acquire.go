@@ -15,12 +15,15 @@ type Limits struct {
 	Askers  int           // how many goroutines may ask for one lock at a time, for permits or as readers
 }
 
+// Resumes reports whether the call begins to wait after a try that has reached no quorum.
+func (l Limits) Resumes() bool { return l.Spent > 0 && l.Tries > 1 }
+
 // A Grant is an acquired lock, with all that [Line.Release] needs.
 type Grant struct {
 	Lease  *lease.Lease
 	Ticket *lease.Ticket // nil for a plain lock
 
-	span *Span // nil if the first try has succeeded
+	span *Span // may be nil if the call has not waited
 }
 
 // A Result is the end of a call. It has either a Grant or a Failure.
@@ -40,7 +43,7 @@ func (l *Line) Acquire(ctx context.Context, lock *lease.Lock, limits Limits) Res
 		return c.result(c.waitForPermit(ctx, c.permitSettings(limits)))
 	case limits.Tries == 1 && lock.ResolvesSplitVotes():
 		return l.Try(ctx, lock, true)
-	case limits.Tries > 1 && (limits.Spent > 0 || l.skipsFirstTry(lock)):
+	case limits.Resumes(), limits.Tries > 1 && l.skipsFirstTry(lock):
 		return l.newCall(lock).waitForLock(ctx, limits, nil)
 	}
 	return l.tryFirst(ctx, lock, limits)

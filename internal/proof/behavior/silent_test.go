@@ -132,3 +132,24 @@ func TestHungServerIsReportedToOtherCalls(t *testing.T) {
 		}), nil, redlatch.ErrNoQuorum)
 	})
 }
+
+// The try for "b" fails after 3 s. The context ends while the call releases "c", before it can wait for "b".
+func TestDoAllNamesAServerThatHangsHalfway(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		start := time.Now()
+		w.Faulty[0].Hang()
+		defer w.Faulty[0].Resume()
+		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if req.Name != "b" && time.Since(start) == 0 {
+				return w.Nodes[0].Ask(ctx, req)
+			}
+			return w.Faulty[0].Ask(ctx, req)
+		}))
+		ctx, cancel := context.WithTimeout(w.Context(), 5*time.Second)
+		defer cancel()
+		err := l.DoAll(ctx, []string{"a", "b", "c"}, func(context.Context) error { return nil })
+		w.WantErr(err, context.DeadlineExceeded)
+		w.WantErr(err, redlatch.ErrNoQuorum)
+		w.WantErr(err, pool.ErrNoAnswer)
+	})
+}
