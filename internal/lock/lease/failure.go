@@ -13,8 +13,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// A Failure tells why an operation has failed. The root package words it, in the order of the fields. A Failure does not
-// change once it is returned, so goroutines can share it.
+// A Failure tells why an operation has failed. The root package words it, in the order of the fields. The fields do not
+// change once another package has them, so goroutines can share it.
 type Failure struct {
 	Context []error  // the result of Ended, if the context has ended the operation
 	Reason  Reason   // what has failed, or 0

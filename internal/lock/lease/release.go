@@ -10,9 +10,9 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// An Ending tells how a holder ends its turn. The zero value is an ordinary release.
+// An Ending tells how a holder ends its turn.
 type Ending struct {
-	Retain    time.Duration // how long the nodes keep the key under a new value
+	Retain    time.Duration // how long the nodes keep the key under a new value; 0 for an ordinary release
 	Successor string        // that value, for the next holder; "" if no client holds the lock meanwhile
 	AfterWork bool          // see [request.AfterWork]
 	Repeated  bool          // the result of [Lease.End]

@@ -135,7 +135,7 @@ func (l *Lease) checkRequest() request.Request {
 }
 
 // releaseRequest ends the turn of a holder. Each node hands the key to the next client or deletes it, or retains it under
-// another value.
+// another value. The flag is false only if the drop-in leaves the lock to clients that poll.
 func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 	k := l.lock
 	next := l.next
@@ -172,7 +172,7 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 		Patience: l.answerPatience(),
 		Recurs:   l.recurs(),
 		FailFast: k.FailsFast(),
-		Final:    k.Guard == 0,
+		Final:    k.Guard == 0, // only the guard makes a repetition safe after a failover
 		Linger:   linger,
 	}
 }

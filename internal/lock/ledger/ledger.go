@@ -1,6 +1,6 @@
 // Package ledger decides whether a release is owed, and when it is repeated. A [Ledger] records what a value may have left
-// on a node, and a [Debt] is what the node must still confirm. The package sends nothing: package round sends the first
-// release, and package node sends the others.
+// on a node, and a [Debt] is what the node must still confirm. The package sends nothing: package round passes each unpaid
+// debt to package node, which repeats the release. The debt of a revocable release waits for the next try of its call.
 //
 // Invariant: a debt is paid only if no key and no queue entry can remain, or if a repetition could admit a second holder.
 package ledger

@@ -66,17 +66,12 @@ func (c *call) settings(limits Limits) Settings {
 	return Settings{
 		Name:         k.Key,
 		Span:         c.span,
-		Expiry:       k.Expiry,
-		Timeout:      k.Timeout(),
 		Tries:        limits.Tries,
 		MaxWait:      limits.MaxWait,
-		Patience:     k.Patience(node.MaxPatience),
 		CustomDelays: k.HasCustomDelays(),
 		KeepsValue:   k.GeneratesValues(),
 		Readers:      readers,
 		Shares:       k.YieldsToPollers(),
-		FailFast:     k.FailsFast(),
-		Random:       k.Machine.N,
 	}
 }
 
@@ -90,12 +85,10 @@ func (c *call) permitSettings(limits Limits) Settings {
 	return Settings{
 		Name:    k.Key,
 		Span:    c.span,
-		Timeout: k.Timeout(),
 		Tries:   limits.Tries,
 		MaxWait: maxWait,
 		Permits: k.Permits,
 		Seats:   min(k.Permits, limits.Askers),
-		Random:  k.Machine.N,
 	}
 }
 

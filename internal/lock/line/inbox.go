@@ -3,18 +3,14 @@ package line
 import (
 	"context"
 
-	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/quorum"
 )
 
 // A notice is the hint of some nodes that they have handed the lock to a goroutine, or have offered a permit to it.
 type notice struct {
 	nodes  quorum.Set
-	permit int // or noPermit
+	permit int // lease.NoPermit if the notification contains only the value of the goroutine
 }
-
-// noPermit stands for a notification that contains only the value of the goroutine.
-const noPermit = lease.NoPermit
 
 // An inbox receives the notifications for one goroutine.
 type inbox struct {

@@ -62,17 +62,12 @@ func (l *Line) Awaited(name string) bool { return l.queue.has(name) }
 // Close ends the subscriptions that no other Locker uses. After that, this Line begins no new subscription.
 func (l *Line) Close() { l.subscriptions.close() }
 
-// Settings configures one call that waits for a lock.
+// Settings tells how one call waits.
 type Settings struct {
 	Name    string
 	Span    Span
-	Expiry  time.Duration
-	Timeout time.Duration // the node timeout
 	Tries   int
 	MaxWait time.Duration // after this time, the call makes one last try
-
-	// Patience is how long a stall may put off the tries, or 0 if Timeout is a hard limit.
-	Patience time.Duration
 
 	// CustomDelays means that the user has set the delays between tries. If it is true, the first client in a wait
 	// queue sends a request after each delay instead of relying on notifications from the nodes.
@@ -89,10 +84,8 @@ type Settings struct {
 	// may ask at a time.
 	Readers int
 
-	Shares   bool // from time to time, the call lets polling clients acquire the lock first
-	FailFast bool // the user wants no try to last as long as the slowest node takes
+	Shares bool // from time to time, the call lets polling clients acquire the lock first
 
-	Random func(n time.Duration) time.Duration // returns a random duration from 0 up to n
 }
 
 // keepsDelays reports whether a call without notifications polls only after the user's delays.

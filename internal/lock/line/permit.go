@@ -16,7 +16,7 @@ import (
 type permits struct {
 	*waiter
 	ticket   *lease.Ticket // nil while the goroutine is in no queue of a node
-	acquired int           // the number of the acquired permit, or noPermit
+	acquired int           // the number of the acquired permit, or lease.NoPermit
 
 	offers []notice // not tried yet
 	free   int      // the fewest free permits that a node has reported in its latest answers
@@ -33,7 +33,7 @@ type permits struct {
 // Locker is closed. It returns nil if a permit was acquired.
 func (c *call) waitForPermit(ctx context.Context, s Settings) *lease.Failure {
 	w := c.newWaiter(s)
-	k := &permits{waiter: w, acquired: noPermit}
+	k := &permits{waiter: w, acquired: lease.NoPermit}
 	w.kind = k
 	defer w.finish(ctx)
 	if w.tries.isLast() {
@@ -64,7 +64,7 @@ func (k *permits) try(ctx context.Context) (done bool, failure *lease.Failure) {
 	}
 	k.splits++
 	base := max(k.last.Elapsed, minPoll)
-	pause(ctx, k.line.closed, base+k.Random(base*time.Duration(k.splits)))
+	pause(ctx, k.line.closed, base+k.lock.Machine.N(base*time.Duration(k.splits)))
 	return false, failure
 }
 
@@ -113,7 +113,7 @@ func (k *permits) candidates() (permits []int) {
 	}
 	k.offers = nil
 	if k.blind() && len(k.tried) == 0 && (k.turn.first || k.tries.isLast()) {
-		first := int(k.Random(time.Duration(k.Permits)))
+		first := int(k.lock.Machine.N(time.Duration(k.Permits)))
 		for i := range k.Permits {
 			permits = append(permits, (first+i)%k.Permits)
 		}
@@ -137,7 +137,7 @@ func (k *permits) leave(ctx context.Context) {
 	k.stopListening()
 	if k.mayKeepOffer() {
 		t.KeepOffer()
-	} else if done := t.Leave(ctx, k.acquired, noPermit); !k.last.Unreachable() {
+	} else if done := t.Leave(ctx, k.acquired, lease.NoPermit); !k.last.Unreachable() {
 		t.Await(ctx, done, k.last.Elapsed) // so that the call needs only one connection
 	}
 	k.ticket, k.offers, k.tried = nil, nil, nil
@@ -146,6 +146,6 @@ func (k *permits) leave(ctx context.Context) {
 // mayKeepOffer reports whether the client can save the request to leave the queue. The offer of the permit that it has
 // acquired has removed the client from there.
 func (k *permits) mayKeepOffer() bool {
-	atFirstTry := k.acquired != noPermit && k.failures == 0 && len(k.tried) == 0
+	atFirstTry := k.acquired != lease.NoPermit && k.failures == 0 && len(k.tried) == 0
 	return atFirstTry && k.line.nodes.Direct && k.view.notified && k.last.Elapsed < lease.Nearby
 }

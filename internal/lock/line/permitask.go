@@ -129,7 +129,7 @@ func (k *permits) distribute(node quorum.Set, offers []pool.Offer) {
 func (k *permits) served() bool {
 	for _, n := range k.takeNotices() {
 		switch {
-		case n.permit == noPermit:
+		case n.permit == lease.NoPermit:
 			k.notices = append(k.notices, n)
 		case n.permit < k.Permits:
 			k.offers = append(k.offers, n)

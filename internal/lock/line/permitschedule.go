@@ -159,7 +159,7 @@ func (k *permits) request() pool.PermitRequest {
 	case k.failures == 0 && len(k.offers) > 0: // a minority has offered this permit
 		p.First = k.offers[0].permit
 	case k.failures > 1, p.Count < k.Permits: // a node may keep offering a permit that is taken on the other nodes
-		p.First = int(k.Random(time.Duration(k.Permits)))
+		p.First = int(k.lock.Machine.N(time.Duration(k.Permits)))
 	}
 	return p
 }

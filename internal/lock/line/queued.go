@@ -22,7 +22,7 @@ import (
 //	one or two round trips after a split vote           no client has a quorum
 type queued struct {
 	*waiter
-	claim  *lease.Lease // the lease that may have keys or entries; nil if the next request needs a new value
+	claim  *lease.Lease // call.lease while it may have keys or entries; nil if the next request needs a new value
 	splits int          // how often in a row the vote was split
 
 	yielded time.Time // when a reader last gave up its rank after a split vote, or the zero time
@@ -185,7 +185,7 @@ func (k *queued) next() plan {
 	if !k.turn.first { // the first reader of the process watches the lock for the others
 		return plan{at: k.view.soon}
 	}
-	at := k.view.next(k.Expiry, k.CustomDelays)
+	at := k.view.next(k.lock.Expiry, k.CustomDelays)
 	if k.Shares {
 		at = afterFree(at)
 	}

@@ -85,7 +85,7 @@ func (k *queued) resolve(ctx context.Context) {
 		k.release(ctx, false)
 	case readerSplit, standing == leads && k.splits < maxSplits:
 		k.splits++
-		k.view.soon = time.Now().Add(base/2 + k.Random(base))
+		k.view.soon = time.Now().Add(base/2 + k.lock.Machine.N(base))
 		return
 	case !k.claim.GiveBack(ctx, o, mine):
 		k.release(ctx, false)
@@ -108,7 +108,7 @@ func (k *queued) yield(ctx context.Context) {
 // split a vote do not all ask again at the same time. The delay grows with each split vote.
 func (k *queued) askSoon(base time.Duration) {
 	k.splits++
-	k.view.soon = time.Now().Add(base + k.Random(base<<min(k.splits, 8)))
+	k.view.soon = time.Now().Add(base + k.lock.Machine.N(base<<min(k.splits, 8)))
 }
 
 // mayHaveGranted reports whether any node may have granted the lock without its answer reaching the client.

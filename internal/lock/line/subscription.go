@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/keepopen"
+	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
@@ -283,7 +284,7 @@ func (s *subscription) dispatch(message string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r, ok := s.waiters[message]; ok {
-		r.waiter.notify(r.nodes, noPermit)
+		r.waiter.notify(r.nodes, lease.NoPermit)
 	} else if offer, ok := pool.ParseOffer(message); ok && s.waiters[offer.Value].waiter != nil {
 		r = s.waiters[offer.Value]
 		r.waiter.notify(r.nodes, offer.Permit)

@@ -3,6 +3,8 @@ package line
 import (
 	"math"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/node"
 )
 
 // paddingStep limits how much the padding grows with each try, because a single long round trip may have been a stall.
@@ -57,7 +59,8 @@ func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 // countTry is like [tries.count]. But a try of redsync waits for the end of a stall, so a call of the drop-in does that too
 // while another goroutine sends the requests.
 func (w *waiter) countTry(now time.Time) bool {
-	if w.Shares && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, max(w.Patience, w.Timeout)) {
+	longest := max(w.lock.Patience(node.MaxPatience), w.lock.Timeout())
+	if w.Shares && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
 		w.tries.due = now.Add(stallStep)
 	}
 	return w.tries.count(now)
@@ -87,8 +90,8 @@ func (w *waiter) saved(roundTrips time.Duration) time.Duration {
 		return 0
 	}
 	shortest, each := w.line.nodes.RoundTrips()
-	if w.FailFast {
+	if w.lock.FailsFast() {
 		each = shortest
 	}
-	return roundTrips * min(each, w.Timeout)
+	return roundTrips * min(each, w.lock.Timeout())
 }
