@@ -8,11 +8,11 @@ var clientMutants = []mutant{
 	},
 	{
 		"release without values", "a pending release lacks the context values of its caller",
-		[]edit{{"internal/lock/node/pending.go", "n.send(r.ctx, &req)", "n.send(context.Background(), &req)"}}, 1000,
+		[]edit{{"internal/lock/node/pending.go", "send(r.ctx", "send(context.Background()"}}, 1000,
 	},
 	{
 		"renewal without values", "a renewal lacks the context values of the holder",
-		[]edit{{"internal/lock/renewer/renewal.go", "r.lease.Extend(ctx, start", "r.lease.Extend(context.Background(), start"}}, 1000,
+		[]edit{{"internal/lock/renewer/extend.go", "Extend(ctx", "Extend(context.Background()"}}, 1000,
 	},
 	{
 		"Listen without values", "the subscription lacks the context values of a caller",
@@ -28,6 +28,6 @@ var clientMutants = []mutant{
 	},
 	{
 		"renewal keeps its turn", "a renewal does not pass its connection to the next renewal",
-		[]edit{{"internal/lock/renewer/renewal.go", "\tr.group.Gate.Leave(turn, err == nil)\n", ""}}, 5000,
+		[]edit{{"internal/lock/renewer/extend.go", "r.group.Gate.Leave(turn, e.Failure == nil)", ""}}, 5000,
 	},
 }

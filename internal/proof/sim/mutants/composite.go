@@ -11,31 +11,34 @@ func (m *mutant) needsCompositeCalls() bool {
 var compositeMutants = []mutant{
 	{
 		"one permit too many", "a call can acquire k+1 permits",
-		[]edit{{"permits.go", "Permits: m.permits, Seats", "Permits: m.permits + 1, Seats"}}, 500,
+		[]edit{{"internal/lock/line/call.go", ": k.Permits", ": k.Permits + 1"}}, 500,
 	},
 	{
 		"permit number twice", "two permits have the same number",
-		[]edit{{"permits.go", "&permit{number, ", "&permit{number &^ 1, "}}, 500,
+		[]edit{{"internal/lock/lease/lease.go", "return l.permit", "return l.permit &^ 1"}}, 500,
 	},
 	{
 		"permit without quorum", "a call keeps a permit that a single node has granted",
-		[]edit{{"acquire.go", "t.Verdict != quorum.Won:", "t.Verdict != quorum.Won && (l.permit == nil || t.Votes.Yes == 0):"}}, 2000,
+		[]edit{{"internal/lock/lease/acquire.go", "o.Verdict !=", "(k.Permits == 1 || o.Votes.Yes == 0) && o.Verdict !="}}, 2000,
 	},
 	{
 		"last permit unused", "a call waits although its last permit is free",
-		[]edit{{"permits.go", "Permits: m.permits, Seats", "Permits: m.permits - 1, Seats"}}, 2000,
+		[]edit{{"internal/lock/line/call.go", ": k.Permits", ": k.Permits - 1"}}, 2000,
 	},
 	{
 		"permit renews the name", "a renewal extends the plain lock instead of the permit",
-		[]edit{{"extend.go", "q := m.request(pool.Extend, l)\n", "q := m.request(pool.Extend, l)\n\tq.Name = m.key\n"}}, 500,
+		[]edit{
+			{"internal/lock/lease/extend.go", "t, _ := k.Nodes.Ask(ctx, &l.claim, ", "q := ("},
+			{"internal/lock/lease/extend.go", "Passed(start)))", "Passed(start)))\n\tq.Name = k.Key\n\tt, _ := k.Nodes.Ask(ctx, &l.claim, q)"},
+		}, 500,
 	},
 	{
 		"only first loss cancels", "only the loss of the first name cancels the context",
-		[]edit{{"context.go", "k.renewal.Attach(w)", "k.renewal.Attach(w)\n\t\tw.Cancel = func(error) {}"}}, 5000,
+		[]edit{{"context.go", "k.attach(cancel, maxHold)", "k.attach(cancel, maxHold)\n\t\tcancel = func(error) {}"}}, 5000,
 	},
 	{
 		"only first name renewed", "a call for several names renews only the first name",
-		[]edit{{"all.go", "g.locks[i].start(ctx, l, nil)\n", "g.locks[i].start(ctx, l, nil)\n\tif i > 0 {\n\t\tg.locks[i].renewal.Abandon()\n\t}\n"}}, 500,
+		[]edit{{"all.go", "start(ctx, l, 0)", "start(ctx, l, 0)\n\tif i > 0 {\n\t\tg.locks[i].renewal.Abandon()\n\t}"}}, 500,
 	},
 	{
 		"work without last name", "the work begins although the last name is taken",
@@ -49,7 +52,7 @@ var compositeMutants = []mutant{
 		"names not sorted", "a call acquires the names in the order of its argument",
 		[]edit{
 			{"all.go", "names = slices.Compact(slices.Sorted(slices.Values(names)))", "seen := map[string]bool{}\n\tnames = slices.DeleteFunc(slices.Clone(names), func(name string) bool { defer func() { seen[name] = true }(); return seen[name] })"},
-			{"context.go", "call: call, locks: locks}", "call: call, locks: slices.SortedFunc(slices.Values(locks), func(a, b *renewedLock) int { return strings.Compare(a.lease.mutex.key, b.lease.mutex.key) })}"},
+			{"context.go", "call: call, locks: locks}", "call: call, locks: slices.SortedFunc(slices.Values(locks), func(a, b *renewedLock) int { return strings.Compare(a.mutex.engine.Key, b.mutex.engine.Key) })}"},
 		}, 2000,
 	},
 	{
@@ -61,14 +64,14 @@ var compositeMutants = []mutant{
 	},
 	{
 		"max wait for each name", "WithMaxWait limits the wait for each name, not the whole wait",
-		[]edit{{"all.go", "\t\tm.maxWait = max(0, limit)\n", ""}}, 10000,
+		[]edit{{"all.go", "maxWait = max(0, limit)", ""}}, 10000,
 	},
 	{
 		"unguarded takeover", "Hold with WithValue counts an outdated key despite the restart guard",
-		[]edit{{"handover.go", "q.Op = pool.Extend\n", "q.Op, q.Guard = pool.Extend, 0\n"}}, 2000,
+		[]edit{{"internal/lock/lease/acquire.go", "takeoverRequest()", "takeoverRequest()\n\tq.Guard = 0"}}, 2000,
 	},
 	{
 		"unguarded first Extend", "Extend with WithValue counts an outdated key despite the restart guard",
-		[]edit{{"extend.go", "\t\tq.Guard = m.guard\n", ""}}, 5000,
+		[]edit{{"internal/lock/lease/extend.go", "guard = k.Guard", ""}}, 5000,
 	},
 }

@@ -8,11 +8,11 @@ var delayMutants = []mutant{
 	},
 	{
 		"takeover without delay", "a lock from WithValue has no start delay",
-		[]edit{{"context.go", "if l.mutex.startDelay > 0 {", "if l.mutex.startDelay > 0 && l.mutex.values == defaultValues() && !l.takenOver {"}}, byRootTests,
+		[]edit{{"context.go", "l.mutex.startDelay > 0", "l.mutex.startDelay > 0 && l.mutex.terms.Values == defaultValues() && !l.Lease.Inherited()"}}, byRootTests,
 	},
 	{
 		"cancelled delay starts work", "the work begins when the context ends during the start delay",
-		[]edit{{"delay.go", "reasons = ended(c.call)", "passed = true"}}, byRootTests,
+		[]edit{{"delay.go", "reasons = lease.", "passed, _ = true, lease."}}, byRootTests,
 	},
 	{
 		"delay on a Ring", "the start delay is accepted although the client moves names between servers",

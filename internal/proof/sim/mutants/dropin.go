@@ -4,19 +4,19 @@ package main
 var dropInMutants = []mutant{
 	{
 		"late restore counts", "a key that was set again after Until counts, with its old fencing token",
-		[]edit{{"lease.go", "l.forfeited || l.tooLate(l.mutex.machine.Now(), byClock)", "false"}}, byDropInTests,
+		[]edit{{"internal/lock/lease/lease.go", "l.forfeited || l.expired(l.now())", "false"}}, byDropInTests,
 	},
 	{
 		"Extend takes a twin's key", "long after its own key has expired, Extend counts the key of a holder with the same value",
-		[]edit{{"extend.go", "keyExpired && l.recurs()", "keyExpired && false"}}, byDropInTests,
+		[]edit{{"internal/lock/lease/extend.go", "l.recurs()", "false"}}, byDropInTests,
 	},
 	{
 		"Extend deletes a twin's key", "before it acquires the lock again, Extend releases a holder with the same value",
-		[]edit{{"extend.go", "if l.recurs() {", "if false {"}}, byDropInTests,
+		[]edit{{"internal/lock/lease/release.go", "l.recurs()", "false"}}, byDropInTests,
 	},
 	{
 		"forfeited key counts", "Extend counts a key whose release is still pending",
-		[]edit{{"extend.go", "return l.forfeited", "return false"}}, byDropInTests,
+		[]edit{{"internal/lock/lease/extend.go", "l.forfeited", "false"}}, byDropInTests,
 	},
 	{
 		"revived key counts late", "after Until, Extend counts an old key despite the restart guard",
@@ -32,10 +32,10 @@ var dropInMutants = []mutant{
 	},
 	{
 		"stall ignores hard limit", "calls that wait behind another goroutine wait for 3 s despite WithTimeoutFactor",
-		[]edit{{"wait.go", "m.patience(node.MaxPatience)", "node.MaxPatience"}}, byDropInTests,
+		[]edit{{"internal/lock/line/call.go", "k.Patience(", "("}}, byDropInTests,
 	},
 	{
 		"Extend undoes Unlock", "an Extend that overlaps Unlock makes the lock valid for longer",
-		[]edit{{"extend.go", "before the release\n", "before the release\n\t\tl.held, l.until = true, until\n"}}, byDropInTests,
+		[]edit{{"internal/lock/lease/extend.go", "before the release\n", "before the release\n\t\tl.state, l.until = held, until\n"}}, byDropInTests,
 	},
 }

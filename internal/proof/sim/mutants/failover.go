@@ -5,18 +5,19 @@ var failoverMutants = []mutant{
 	{
 		"release on successor", "a client that notices a failover repeats its latest confirmed release on the new master",
 		[]edit{
+			{"internal/lock/node/node.go", "import (", "import (\n\t\"github.com/redlatch/redlatch/internal/lock/ledger\""},
 			{"internal/lock/node/node.go", "\thealth health\n", "\thealth health\n\tRepeat atomic.Pointer[func()]\n"},
-			{"internal/lock/node/node.go", "n.Await(ctx, *req)\n", "n.Await(ctx, *req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\trepeat := func() { n.Release(ctx, Pending{Request: req.Request}, Once, 0) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
+			{"internal/lock/node/node.go", "n.Await(ctx, *req)\n", "n.Await(ctx, *req)\n\tif req.Op == pool.Release && a.State == pool.Yes {\n\t\tq := &request.Request{Request: req.Request.Request}\n\t\trepeat := func() { n.Release(ctx, q, ledger.Ledger{}.Owed(q)) }\n\t\tn.Repeat.Store(&repeat)\n\t}\n"},
 			{"internal/lock/line/subscriptions.go", "s.uses[i].joined.lost()\n", "s.uses[i].joined.lost()\n\t\tif repeat := s.nodes.All[i].Repeat.Swap(nil); repeat != nil {\n\t\t\t(*repeat)()\n\t\t}\n"},
 		}, 10000,
 	},
 	{
 		"release never final", "a confirmed release is repeated because an earlier acquire had no answer",
-		[]edit{{"release.go", "q.Final = m.guard == 0", "q.Final = false"}}, 10000,
+		[]edit{{"internal/lock/lease/request.go", "k.Guard == 0", "false"}}, 10000,
 	},
 	{
 		"retry never final", "a release is repeated after the node has confirmed it in the background",
-		[]edit{{"internal/lock/node/pending.go", "case r.final && err == nil && a.State == pool.Yes:", "case false:"}}, 20000,
+		[]edit{{"internal/lock/node/pending.go", "r.debt = r.debt.After(&r.req", "receipt.Queued = receipt.Queued && !r.req.Final\n\tr.debt = r.debt.After(&request.Request{Request: r.req.Request}"}}, 20000,
 	},
 	{
 		"READONLY is a no", "a replica's refusal to extend a lock counts as a missing key",

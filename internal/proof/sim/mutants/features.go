@@ -5,30 +5,30 @@ package main
 var featureMutants = []mutant{
 	{
 		"permit not offered", "the release of a permit notifies no client",
-		[]edit{{"release.go", "if l.permit != nil && retain.duration == 0 {", "if false {"}}, byRootTests,
+		[]edit{{"internal/lock/line/release.go", "e.Retain == 0", "false"}}, byRootTests,
 	},
 	{
 		"two permits in a Mutex", "a shared Mutex acquires a second permit, and forgets the first",
-		[]edit{{"permits.go", "if !m.beginSeeking() {", "if false {"}}, byRootTests,
+		[]edit{{"permits.go", "m.seeking ||", "false &&"}}, byRootTests,
 	},
 	{
 		"endless takeover", "an undecided takeover keeps the key of a minority alive",
-		[]edit{{"handover.go", "min(m.maxWait, m.expiry)", "m.maxWait"}}, byRootTests,
+		[]edit{{"internal/lock/line/acquire.go", ", lock.Expiry", ""}}, byRootTests,
 	},
 	{
 		"takeover sets the key", "a takeover with a fencing token acquires a lock that has expired meanwhile",
-		[]edit{{"internal/lock/round/takeover.go", "pool.Acquire, true, true", "pool.Acquire, true, false"}}, byRootTests,
+		[]edit{{"internal/lock/request/variant.go", "q.OwnKey = true", ""}}, byRootTests,
 	},
 	{
 		"Detach keeps the value", "a late renewal of the old holder shortens the lock of the new holder",
-		[]edit{{"handover.go", "h.err = m.unlock(ctx, k.lease, retention{m.expiry, value, true})", "value = k.lease.Value"}}, byRootTests,
+		[]edit{{"handover.go", "h.err = m.unlock", "value = k.Lease.Value() // h.err = m.unlock"}}, byRootTests,
 	},
 	{
 		"DoAll jumps the queue", "a call for several names overtakes the waiting goroutines of its Locker",
-		[]edit{{"all.go", "if mayWait && m.locker.line.Awaited(m.key) {", "if false {"}}, byRootTests,
+		[]edit{{"all.go", "mayWait && m.", "false && m."}}, byRootTests,
 	},
 	{
 		"DoAll waits for minority", "each try of a call for several names lets a hung server decide a split vote",
-		[]edit{{"all.go", "m.try(ctx, !mayWait)", "m.try(ctx, true)"}}, byRootTests,
+		[]edit{{"all.go", "!mayWait))", "true))"}}, byRootTests,
 	},
 }

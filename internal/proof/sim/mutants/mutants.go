@@ -14,7 +14,7 @@ type mutant struct {
 // An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants, delayMutants, readerMutants, dropInMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants, delayMutants, readerMutants, dropInMutants, requestMutants)
 
 var lockMutants = []mutant{
 	{
@@ -27,19 +27,19 @@ var lockMutants = []mutant{
 	},
 	{
 		"no drift", "the drift factor is ignored",
-		[]edit{{"option.go", "expiry - time.Duration(float64(expiry)*s.driftFactor)", "expiry"}}, 10000,
+		[]edit{{"internal/lock/lease/settings.go", "*s.DriftFactor", "*0"}}, 10000,
 	},
 	{
 		"Until from reply", "after Lock, Until counts from the time of the replies, not of the request",
-		[]edit{{"acquire.go", "\to.Elapsed = now", "\tstart, until = now, m.validUntil(now)\n\to.Elapsed = now"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "o.Elapsed =", "start, until = now, k.validUntil(now)\n\to.Elapsed ="}}, 10000,
 	},
 	{
 		"Until from Extend reply", "after Extend, Until counts from the time of the replies",
-		[]edit{{"extend.go", "if err := l.prolong(start, until, by)", "start = m.machine.Now()\n\tuntil = m.validUntil(start)\n\tif err := l.prolong(start, until, by)"}}, 10000,
+		[]edit{{"internal/lock/lease/extend.go", "if failure := l.prolong", "start = l.now()\n\tuntil = k.validUntil(start)\n\tif failure := l.prolong"}}, 10000,
 	},
 	{
 		"expired lock", "Lock returns a lock that has already expired",
-		[]edit{{"acquire.go", "until.Passed(now):", "false:"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "until.Passed(now):", "false:"}}, 10000,
 	},
 	{
 		"wall clock alone", "Until follows only the wall clock",
@@ -59,23 +59,23 @@ var lockMutants = []mutant{
 	},
 	{
 		"commands out of order", "a command does not wait for earlier commands to the same node",
-		[]edit{{"internal/lock/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i, true)\n"}}, 1000,
+		[]edit{{"internal/lock/round/lane.go", "l.queue = append(l.queue, t)\n", "go t.do(i)\n"}}, 1000,
 	},
 	{
 		"no release after cancel", "a failed acquire is not released if the caller's context has ended",
-		[]edit{{"internal/lock/round/abort.go", "q.Reused, q.HandOver, q.Again = c.Reused", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tq.Reused, q.HandOver, q.Again = c.Reused"}}, 1000,
+		[]edit{{"internal/lock/round/abort.go", "c.releaseStrays", "if ctx.Err() != nil {\n\t\treturn\n\t}\n\tc.releaseStrays"}}, 1000,
 	},
 	{
 		"release only after yes", "a failed acquire is released only on the nodes that have granted it",
-		[]edit{{"internal/lock/round/ledger.go", "case l.key == looming:\n\t\treturn owedIfLooming(l, q, r, soon)", "case l.key == looming:\n\t\treturn debt{}"}}, 10000,
+		[]edit{{"internal/lock/ledger/debt.go", "{times: thrice, several: q.Reused}", "{}"}}, 10000,
 	},
 	{
 		"lost reply is a no", "a node whose reply was lost counts as one that has refused, and receives no release",
-		[]edit{{"internal/lock/round/ledger.go", "case node.NoEffect(err):", "case err != nil:"}}, 10000,
+		[]edit{{"internal/lock/ledger/ledger.go", "request.NoEffect(err)", "err != nil"}}, 10000,
 	},
 	{
 		"release not retried", "a release without an answer is not retried",
-		[]edit{{"internal/lock/round/ledger.go", "return unconfirmed", "return deleted"}}, 10000,
+		[]edit{{"internal/lock/ledger/debt.go", "return d.After", "if r.Err != nil {\n\t\tr.Answer, r.Err = pool.Answer{State: pool.Yes}, nil\n\t}\n\treturn d.After"}}, 10000,
 	},
 	{
 		"late vote", "a node's vote counts even if it arrives after the node timeout",
@@ -94,7 +94,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Extend after Until", "Extend succeeds after Until",
-		[]edit{{"extend.go", "return !l.until.IsZero() && l.until.Passed(now)", "return false"}}, 10000,
+		[]edit{{"internal/lock/lease/extend.go", "l.expired(now)", "false"}}, 10000,
 	},
 	{
 		"Unlock without a key", "Unlock returns nil although the key no longer existed",
@@ -106,7 +106,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no node timeout", "a call waits for a node for much longer than the node timeout",
-		[]edit{{"internal/lock/round/round.go", "time.NewTimer(q.firstWait())", "time.NewTimer(100 * q.Timeout)"}}, 10000,
+		[]edit{{"internal/lock/round/round.go", "firstWait(&q)", "100 * q.Timeout"}}, 10000,
 	},
 	{
 		"asks only a majority", "Lock asks only a bare majority of the nodes",
@@ -114,11 +114,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"Lock needs all nodes", "Lock fails if any node fails, although a quorum has granted the lock",
-		[]edit{{"acquire.go", "case t.Verdict != quorum.Won:", "case t.Verdict != quorum.Won || t.Unknown != 0:"}}, 1000,
+		[]edit{{"internal/lock/lease/acquire.go", "o.Verdict !=", "o.Unknown != 0 || o.Verdict !="}}, 1000,
 	},
 	{
 		"Extend needs all nodes", "Extend fails if any node fails, although a quorum has extended the lock",
-		[]edit{{"extend.go", "t.Verdict != quorum.Won", "t.Verdict != quorum.Won || t.Unknown != 0"}}, 1000,
+		[]edit{{"internal/lock/lease/extend.go", "t.Verdict !=", "t.Unknown != 0 || t.Verdict !="}}, 1000,
 	},
 	{
 		"node never asked again", "a node that did not answer once never receives a request again",
@@ -130,13 +130,13 @@ var lockMutants = []mutant{
 	},
 	{
 		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",
-		[]edit{{"internal/lock/node/pending.go", "if r.times > Once {\n\t\t\tr.until", "if false {\n\t\t\tr.until"}}, 20000,
+		[]edit{{"internal/lock/node/pending.go", "if r.debt.Looms()", "if false"}}, 20000,
 	},
 	{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
 		[]edit{
-			{"internal/lock/line/queued.go", "c := k.claim\n\tk.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tk.lock.ReportWait(ctx, nil)\n\t\treturn nil\n\t}\n\tc := k.claim\n\tk.listen("},
-			{"wait.go", "w.waited = true\n", "if w.waited {\n\t\tw.lease.id = leases.Add(1)\n\t\tnow := w.mutex.machine.Now()\n\t\tw.mutex.setLease(w.lease, now, w.mutex.validUntil(now))\n\t\treturn\n\t}\n\tw.waited = true\n"},
+			{"internal/lock/line/queued.go", "k.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tc.Assume()\n\t\treturn nil\n\t}\n\tk.listen("},
+			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Assume() { now := l.now(); l.hold(now, now, l.lock.validUntil(now)) }\n\nvar _ "},
 		}, 1000,
 	},
 	{
@@ -145,7 +145,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"stays in the queue", "a client that stops waiting remains in the nodes' wait queues",
-		[]edit{{"internal/lock/round/abort.go", "handOver || ns.Direct, true", "handOver || ns.Direct, false"}}, 1000,
+		[]edit{{"internal/lock/lease/request.go", "true,\n\t\t\tHandOver: handOver", "false,\n\t\t\tHandOver: handOver"}}, 1000,
 	},
 	{
 		"votes not released", "after a split vote, no client releases its votes",
@@ -153,11 +153,14 @@ var lockMutants = []mutant{
 	},
 	{
 		"Until from renewal reply", "after a renewal by Do, Until counts from the time of the replies",
-		[]edit{{"renewed.go", "until, err := k.lease.extend(ctx, start, patience, byClock)\n", "until, err := k.lease.extend(ctx, start, patience, byClock)\n\tif now := k.lease.mutex.machine.Now(); err == nil {\n\t\tk.lease.prolong(now, k.lease.mutex.validUntil(now), byClock)\n\t}\n"}}, 20000,
+		[]edit{
+			{"internal/lock/renewer/extend.go", "r.Record(e)", "r.Record(e)\n\tif e.Failure == nil {\n\t\tr.lease.Restart()\n\t}"},
+			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Restart() { now := l.now(); l.prolong(now, l.lock.validUntil(now), ByClock) }\n\nvar _ "},
+		}, 20000,
 	},
 	{
 		"late timer", "the timer that cancels the function's context starts when the reply arrives, and runs for the whole expiry",
-		[]edit{{"internal/lock/renewer/renewal.go", "left := r.left(r.deadline().Time())\n", "left := r.lease.Term().Expiry\n"}}, 20000,
+		[]edit{{"internal/lock/renewer/renewal.go", "left := r.left(r.deadline().Time())\n", "left := r.settings().Expiry\n"}}, 20000,
 	},
 	{
 		"wall clock ignored", "the function's context is not cancelled if the wall clock has jumped ahead of the monotonic clock",
@@ -169,15 +172,21 @@ var lockMutants = []mutant{
 	},
 	{
 		"lost quorum ignored", "the function's context is not cancelled if no quorum of nodes has the lock any more",
-		[]edit{{"extend.go", "t.Gone() {\n\t\t\tl.lose(err)", "false {\n\t\t\tl.lose(err)"}}, 20000,
+		[]edit{
+			{"internal/lock/lease/extend.go", "t.Gone() &&", "false &&"},
+			{"internal/lock/lease/extend.go", "Gone: t.Gone()", "Gone: false"},
+		}, 20000,
 	},
 	{
 		"cancelled by any error", "the function's context is cancelled if an extension fails for any reason",
-		[]edit{{"extend.go", "t.Gone() {\n\t\t\tl.lose(err)", "true {\n\t\t\tl.lose(err)"}}, 10000,
+		[]edit{
+			{"internal/lock/lease/extend.go", "t.Gone() &&", "true &&"},
+			{"internal/lock/lease/extend.go", "Gone: t.Gone()", "Gone: true"},
+		}, 10000,
 	},
 	{
 		"no WithMaxHold", "Do ignores WithMaxHold",
-		[]edit{{"internal/lock/renewer/renewal.go", "w.MaxHold > 0", "false"}}, 10000,
+		[]edit{{"internal/lock/renewer/renewal.go", "maxHold > 0", "false"}}, 10000,
 	},
 	{
 		"no release after panic", "Do does not release the lock if the function panics",
@@ -189,11 +198,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"fence not sent", "nodes that have issued a lower fencing token do not learn the token of the lock",
-		[]edit{{"acquire.go", "o.Err = m.raiseFence(ctx, l, &o, until); o.Err == nil", "true"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "l.fence == 0", "true"}}, 10000,
 	},
 	{
 		"fence without value", "nodes are asked to confirm a fencing token without its value",
-		[]edit{{"lease.go", "q.Fence = l.fence", "_ = l.fence"}}, 10000,
+		[]edit{{"internal/lock/lease/request.go", "l.fence", "0"}}, 10000,
 	},
 	{
 		"fence without key", "a node that no longer has the key counts as one that has learned the fencing token",
@@ -209,19 +218,19 @@ var lockMutants = []mutant{
 	},
 	{
 		"repair without guard", "Extend restores a key without the restart guard",
-		[]edit{{"internal/lock/round/lane.go", "pool.Acquire, q.RestoreGuard, false", "pool.Acquire, 0, false"}}, 50000,
+		[]edit{{"internal/lock/request/variant.go", "q.RestoreGuard", "0"}}, 50000,
 	},
 	{
 		"function without a lock", "Do runs the function to its end although another goroutine has unlocked the Mutex before the function began",
-		[]edit{{"renewed.go", "case !l.held:", "case false:"}}, 20000,
+		[]edit{{"renewed.go", "l.Lease.Over()", "false"}}, 20000,
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
-		[]edit{{"internal/lock/line/queued.go", "q := k.lock.Request(pool.Acquire)\n", "q := k.lock.Request(pool.Acquire)\n\tq.Guard = 0\n"}}, 20000,
+		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(t, p)", "queuedRequest(t, p)\n\tq.Guard = 0"}}, 20000,
 	},
 	{
 		"retained by a minority", "Do returns nil if any node retains the lock",
-		[]edit{{"release.go", "t.Verdict != quorum.Won", "t.Verdict != quorum.Won && !(retain.duration > 0 && t.Votes.Yes != 0)"}}, 20000,
+		[]edit{{"internal/lock/lease/release.go", "!= quorum.Won", "!= quorum.Won && !(r.ending.Retain > 0 && r.tally.Votes.Yes != 0)"}}, 20000,
 	},
 	{
 		"retained after an error", "Do retains the lock although the function has failed",
@@ -233,11 +242,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"retained by wall clock", "a lock is not retained for long enough if the wall clock was set forward",
-		[]edit{{"release.go", "rest := m.minHold - m.machine.Now().Sub(l.acquired)", "rest := m.machine.Left(l.acquired.Add(m.minHold))"}}, 20000,
+		[]edit{{"acquisition.go", "m.minHold - m.terms.Machine.Now().Sub(l.Lease.Acquired())", "m.terms.Machine.Left(l.Lease.Acquired().Add(m.minHold))"}}, 20000,
 	},
 	{
 		"retained too long", "the time of WithMinHold counts from the end of the work",
-		[]edit{{"release.go", "rest := m.minHold - m.machine.Now().Sub(l.acquired)", "rest := m.minHold"}}, 1000,
+		[]edit{{"acquisition.go", "m.minHold - ", "m.minHold - 0*"}}, 1000,
 	},
 	{
 		"two leaders", "Lead does not wait for the function to return after it has lost the lock",
@@ -246,10 +255,10 @@ var lockMutants = []mutant{
 	{
 		"renewed after Release", "the lock of a Held is renewed after Release",
 		[]edit{
-			{"held.go", "h.err = h.ctx.joinErrors(h.ctx.end(true), nil)", "k := h.ctx.locks[0]\n\t\tk.renewal.DropWork(errReleased)\n\t\th.err = k.lease.mutex.unlock(context.WithoutCancel(h.ctx.caller), k.lease, retention{duration: k.lease.remainingMinHold()})"},
-			{"release.go", "r.Finish(errReleased)", "if r.HasWork() {\n\t\t\tr.Finish(errReleased)\n\t\t}"},
-			{"internal/lock/renewer/renewal.go", "// Finish stops", "func (r *Renewal) DropWork(cause error) { r.cancel(cause); r.cancel = nil }\n\nfunc (r *Renewal) HasWork() bool { return r.cancel != nil }\n\n// Finish stops"},
-			{"extend.go", "!held:\n\t\treturn", "!held && old.IsZero():\n\t\treturn"},
+			{"held.go", "h.ctx.joinErrors(h.ctx.end(true), nil)", "h.ctx.locks[0].releaseOnly(context.WithoutCancel(h.ctx.caller))"},
+			{"renewed.go", "var _ ", "func (k *renewedLock) releaseOnly(ctx context.Context) error {\n\tk.cancel(errReleased)\n\tk.keeper = nil\n\treturn k.mutex.unlock(ctx, k.acquisition, lease.Ending{Retain: k.remainingMinHold()})\n}\n\nvar _ "},
+			{"internal/lock/renewer/extend.go", "e.Gone", "e.Gone && !r.lease.Ended()"},
+			{"internal/lock/lease/extend.go", "held:\n\t\treturn l.", "held && l.until.IsZero():\n\t\treturn l."},
 		}, 10000,
 	},
 	{
@@ -258,6 +267,6 @@ var lockMutants = []mutant{
 	},
 	{
 		"error of reacquire ignored", "the drop-in's Extend returns nil although it could not acquire an expired lock again",
-		[]edit{{"extend.go", "l, err := m.lock(ctx, 1)\n", "l, err := m.lock(ctx, 1)\n\tif err != nil {\n\t\treturn nil\n\t}\n"}}, 10000,
+		[]edit{{"acquisition.go", "m.limits(1))", "m.limits(1))\n\tif err != nil {\n\t\treturn nil\n\t}"}}, 10000,
 	},
 }

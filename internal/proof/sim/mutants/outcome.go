@@ -13,7 +13,7 @@ var outcomeMutants = []mutant{
 	},
 	{
 		"deadline not in error", "a call that its context has ended returns a bare ErrTaken",
-		[]edit{{"mutex.go", "m.addEnd(ctx, err)", "err"}}, byRootTests,
+		[]edit{{"acquisition.go", "m.addEnd(ctx, err)", "err"}}, byRootTests,
 	},
 	{
 		"Lead hides its deadline", "Lead returns a bare ErrLost although only its context keeps it from a new election",

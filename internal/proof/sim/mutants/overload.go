@@ -13,7 +13,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"miss at work unseen", "calls acquire the lock just before their deadlines, and none finishes",
-		[]edit{{"release.go", "l.span != nil && !repeated", "false"}}, byLineTests,
+		[]edit{{"internal/lock/line/release.go", "g.span != nil", "false"}}, byLineTests,
 	},
 	{
 		"slow work is a miss", "calls lose their order because the work of a call has outlasted its deadline",
@@ -77,15 +77,15 @@ var overloadMutants = []mutant{
 	},
 	{
 		"all ask for permits", "each goroutine that waits for a permit asks the nodes",
-		[]edit{{"permits.go", "min(m.permits, m.locker.connections())", "math.MaxInt16"}}, byLineTests,
+		[]edit{{"internal/lock/line/call.go", "min(k.Permits, limits.Askers)", "math.MaxInt16"}}, byLineTests,
 	},
 	{
 		"permits take all connections", "goroutines that wait for many permits cost an unrelated lock its renewal",
-		[]edit{{"permits.go", "min(m.permits, m.locker.connections())", "m.permits"}}, byLineTests,
+		[]edit{{"internal/lock/line/call.go", "min(k.Permits, limits.Askers)", "k.Permits"}}, byLineTests,
 	},
 	{
 		"traced calls join", "each goroutine with context values of its own joins the queue for permits, and leaves it again",
-		[]edit{{"internal/lock/line/permitask.go", "\t\tk.readHead(ctx)\n", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/permitask.go", "k.head = k.lock.NewTicket().Head(ctx)", ""}}, byLineTests,
 	},
 	{
 		"traced calls wait alone", "each goroutine of a burst with context values of its own keeps asking the nodes",

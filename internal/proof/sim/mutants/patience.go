@@ -4,26 +4,26 @@ package main
 var patienceMutants = []mutant{
 	{
 		"impatient renewal", "a renewal ends after the node timeout",
-		[]edit{{"internal/lock/renewer/renewal.go", "r.lease.Extend(ctx, start, patience)", "r.lease.Extend(ctx, start, 0)"}}, 5000,
+		[]edit{{"internal/lock/renewer/extend.go", "patience, lease.", "0, lease."}}, 5000,
 	},
 	{
 		"renewal ends like a call", "a renewal ends after 3 s, although the lock is still valid",
 		[]edit{
-			{"renewed.go", "k.lease.patience(m.expiry)", "k.lease.patience(3 * time.Second)"},
-			{"renewed.go", "m.patience(m.validity())", "m.patience(min(3*time.Second, m.validity()))"},
+			{"internal/lock/renewer/extend.go", "s.Expiry", "3 * time.Second"},
+			{"internal/lock/renewer/extend.go", "s.Validity()", "min(3*time.Second, s.Validity())"},
 		}, 10000,
 	},
 	{
 		"impatient Lock", "an acquire ends after the node timeout",
-		[]edit{{"lease.go", "m.patience(min(node.MaxPatience, m.validity()-m.grace))", "0"}}, 5000,
+		[]edit{{"internal/lock/lease/patience.go", "return k.Patience", "return 0 * k.Patience"}}, 5000,
 	},
 	{
 		"impatient Extend", "Extend ends after the node timeout",
-		[]edit{{"mutex.go", "l.extend(ctx, start, l.patience(node.MaxPatience), by)", "l.extend(ctx, start, 0, by)"}}, 5000,
+		[]edit{{"internal/lock/lease/patience.go", "if by ==", "if by == ByClock {\n\t\treturn 0\n\t}\n\tif by =="}}, 5000,
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
-		[]edit{{"release.go", "q.Patience = patience", "q.Patience = 0 * patience"}}, 5000,
+		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Patience = 0\n\tr.Wait, r.Lingerer"}}, 5000,
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
@@ -32,8 +32,8 @@ var patienceMutants = []mutant{
 	{
 		"late renewal counts", "the answer to a renewal or an Extend counts although the lock has expired meanwhile",
 		[]edit{
-			{"extend.go", "case l.tooLate(now, by),", "case"},
-			{"timeout.go", "if !l.until.IsZero() {", "if false {"},
+			{"internal/lock/lease/extend.go", "l.tooLate(now, by),", ""},
+			{"internal/lock/lease/patience.go", "!until.IsZero()", "false"},
 		}, 5000,
 	},
 	{
@@ -43,7 +43,7 @@ var patienceMutants = []mutant{
 			{"internal/lock/node/exchange.go", "r.Resent = r.Resent ||", "r.Delay = e.sent.Sub(e.start)\n\tr.Resent = r.Resent ||"},
 			{"internal/lock/round/tally.go", "\trule   quorum.Rule\n", "\trule   quorum.Rule\n\tDelay time.Duration\n"},
 			{"internal/lock/round/tally.go", "\tt.Votes.Cast(", "\tt.Delay = a.Delay\n\tt.Votes.Cast("},
-			{"acquire.go", "\to.Elapsed = now", "\tuntil = m.validUntil(start.Add(t.Delay))\n\to.Elapsed = now"},
+			{"internal/lock/lease/acquire.go", "\to.Elapsed = now", "\tuntil = k.validUntil(start.Add(o.Delay))\n\to.Elapsed = now"},
 		}, 5000,
 	},
 	{
@@ -60,15 +60,15 @@ var patienceMutants = []mutant{
 	},
 	{
 		"stray not released", "an overtaken acquire sets the key again after the release, and the client leaves that key",
-		[]edit{{"internal/lock/round/account.go", "if anew {", "if false {"}}, 10000,
+		[]edit{{"internal/lock/ledger/ledger.go", "if anew {", "if false {"}}, 10000,
 	},
 	{
 		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
-		[]edit{{"internal/lock/round/ledger.go", "(r == deleted || l.key == overtaken)", "r == deleted"}}, 5000,
+		[]edit{{"internal/lock/ledger/debt.go", "overtaken && q.Final", "overtaken && false"}}, 5000,
 	},
 	{
 		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",
-		[]edit{{"internal/lock/node/request.go", "hurried := n.crowded(", "hurried := false && n.crowded("}}, 2000,
+		[]edit{{"internal/lock/node/errand.go", "hurried := n.crowded(", "hurried := false && n.crowded("}}, 2000,
 	},
 	{
 		"idle connections not tried", "a call gives up, although only the client's idle connections are dead",
@@ -76,7 +76,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"released before it is sent", "the client library sends an abandoned acquire after its last release",
-		[]edit{{"internal/lock/node/pending.go", "return !early", "return true"}}, byNodeTests,
+		[]edit{{"internal/lock/ledger/debt.go", "if r.Early", "if false"}}, byNodeTests,
 	},
 	{
 		"silence not reported", "a call whose context ends does not name the server that hangs",
@@ -84,35 +84,35 @@ var patienceMutants = []mutant{
 	},
 	{
 		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",
-		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.timeoutShare() > 0 {", "if s.timeoutShare() > 0 {"}}, 2000,
+		[]edit{{"internal/lock/lease/settings.go", "s.NodeTimeout > 0 || ", ""}}, 2000,
 	},
 	{
 		"timeout factor not hard", "a call waits longer than WithTimeoutFactor allows",
-		[]edit{{"timeout.go", "if s.nodeTimeout > 0 || s.timeoutShare() > 0 {", "if s.nodeTimeout > 0 {"}}, 2000,
+		[]edit{{"internal/lock/lease/settings.go", " || s.timeoutShare() > 0", ""}}, 2000,
 	},
 	{
 		"waits for hung minority", "after a split vote, Lock waits for a minority of hung nodes",
-		[]edit{{"internal/lock/round/need.go", "t.Taken() {\n\t\t\tr.needs.Store(false)", "t.Taken() {"}}, byRoundTests,
+		[]edit{{"internal/lock/round/need.go", "return needsNothing", "return needsQuorum"}}, byRoundTests,
 	},
 	{
 		"split vote not decided", "after a split vote, the last try does not wait for a slow node",
-		[]edit{{"internal/lock/round/need.go", "if !r.q.Decides || t.Verdict == quorum.Won", "if true || t.Verdict == quorum.Won"}}, byRoundTests,
+		[]edit{{"internal/lock/round/need.go", "!q.Decides", "true"}}, byRoundTests,
 	},
 	{
 		"patience for each try", "each try of a Lock waits for 3 s",
-		[]edit{{"wait.go", "q.Spend(min(spent, spendable))", "q.Spend(min(spent, spendable, 0))"}}, 10000,
+		[]edit{{"internal/lock/lease/patience.go", "t.Spent", "0"}}, 10000,
 	},
 	{
 		"patience without end", "a call waits for a minute",
-		[]edit{{"internal/lock/node/request.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
+		[]edit{{"internal/lock/node/errand.go", "const MaxPatience = 3 * time.Second", "const MaxPatience = time.Minute"}}, 5000,
 	},
 	{
 		"patience after validity", "a call keeps waiting although the lock has expired",
-		[]edit{{"timeout.go", "if !l.until.IsZero() {", "if false {"}}, 5000,
+		[]edit{{"internal/lock/lease/patience.go", "!until.IsZero()", "false"}}, 5000,
 	},
 	{
 		"reacquire waits twice", "the drop-in's Extend waits for 3 s to release an expired lock, and again to acquire it",
-		[]edit{{"extend.go", "q.Patience = m.patience(0)", ""}}, byNodeTests,
+		[]edit{{"internal/lock/lease/request.go", "Patience(0)", "Patience(node.MaxPatience)"}}, byNodeTests,
 	},
 	{
 		"resent stray not released", "the client resends an overtaken acquire after the release, and its key remains",

@@ -20,9 +20,8 @@ var readerMutants = []mutant{
 	{
 		"readers share a value", "all readers of a process have the same value",
 		[]edit{
-			{"lease.go", "value = readerValue(value)", "first, _ := readerValues.LoadOrStore([2]any{m.locker, m.key}, readerValue(value))\n\t\tvalue = first.(string)"},
-			{"shared.go", "import (\n", "import (\n\t\"sync\"\n"},
-			{"shared.go", "func readerValue(", "var readerValues sync.Map\n\nfunc readerValue("},
+			{"internal/lock/lease/lock.go", "value = readerValue(value)", "first, _ := readerValues.LoadOrStore([2]any{k.Nodes, k.Key}, readerValue(value))\n\t\tvalue = first.(string)"},
+			{"internal/lock/lease/lock.go", "func readerValue", "var readerValues sync.Map\n\nfunc readerValue"},
 		}, 2000,
 	},
 	{
@@ -95,7 +94,7 @@ var readerMutants = []mutant{
 	},
 	{
 		"reader not restored", "a reader cannot regain a node while a writer waits",
-		[]edit{{"internal/lock/round/lane.go", "req.Waited = seniority", ""}}, byRootTests,
+		[]edit{{"internal/lock/request/variant.go", "q.Waited = seniority", ""}}, byRootTests,
 	},
 	{
 		"split reader keeps its rank", "readers keep entering on one node while a writer keeps another one",

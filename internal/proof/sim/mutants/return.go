@@ -8,7 +8,7 @@ var returnMutants = []mutant{
 	},
 	{
 		"Do outlives its context", "Do waits for a hung server although its context has ended",
-		[]edit{{"renewed.go", "m.unlock(ctx, k.lease", "m.unlock(context.WithoutCancel(ctx), k.lease"}}, byRootTests,
+		[]edit{{"renewed.go", "unlock(ctx", "unlock(context.WithoutCancel(ctx)"}}, byRootTests,
 	},
 	{
 		"context read after return", "background work keeps using the caller's context",
@@ -20,19 +20,19 @@ var returnMutants = []mutant{
 	},
 	{
 		"release without tenant", "the release of a generated value outlasts its call, and can reach another tenant's key",
-		[]edit{{"internal/lock/round/nodes.go", "return q.Recurs && q.Op == pool.Release", "return false"}}, byRootTests,
+		[]edit{{"internal/lock/request/request.go", "return q.Recurs", "return false"}}, byRootTests,
 	},
 	{
 		"leave not owed", "a client stays in the permits' wait queue of a slow server",
-		[]edit{{"internal/lock/node/pending.go", "req.Permits.Leave && req.Again", "false"}}, byRootTests,
+		[]edit{{"internal/lock/request/request.go", "q.Again", "false"}}, byRootTests,
 	},
 	{
 		"leave not repeated", "a client stays in the permits' wait queue if its request to join arrives last",
-		[]edit{{"internal/lock/node/pending.go", " && a.Permits == nil", ""}}, byRootTests,
+		[]edit{{"internal/lock/ledger/debt.go", " && r.Permits == nil", ""}}, byRootTests,
 	},
 	{
 		"recurring release retried", "the release of a generated value is retried after its call has returned",
-		[]edit{{"internal/lock/round/account.go", "d.times > 0 && !q.revocable()", "d.times > 0"}}, 2000,
+		[]edit{{"internal/lock/round/account.go", " && !q.Revocable()", ""}}, 2000,
 	},
 	{
 		"recurring release queued", "the release of a generated value leaves its lane after its call has returned",
@@ -40,15 +40,18 @@ var returnMutants = []mutant{
 	},
 	{
 		"given value is unique", "the release of a generated value is retried if the value comes from WithValue",
-		[]edit{{"lease.go", "return !owner.IsSigned(l.Value)", "return !owner.IsSigned(l.Value) && false"}}, byRootTests,
+		[]edit{{"internal/lock/lease/lease.go", "!owner.IsSigned", "false && !owner.IsSigned"}}, byRootTests,
 	},
 	{
 		"earlier try forgotten", "the key of an unanswered try blocks the later tries of the same call",
-		[]edit{{"wait.go", "return &w.lease.Claim, nil // its", "w.lease = m.newLease(w.lease.Value)\n\t\treturn &w.lease.Claim, nil // its"}}, byRootTests,
+		[]edit{
+			{"internal/lock/line/call.go", "return nil //", "c.lease = c.lease.Afresh()\n\t\treturn nil //"},
+			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Afresh() *Lease { return l.lock.lease(l.Value(), l.lock.lanesFor(l.Value())) }\n\nvar _ "},
+		}, byRootTests,
 	},
 	{
 		"settled try released again", "each failed try releases a generated value, although another call may hold the lock with it",
-		[]edit{{"internal/lock/round/account.go", "c.update(i, ledger.settled)", ""}}, byRootTests,
+		[]edit{{"internal/lock/ledger/ledger.go", "l.key = released", ""}}, byRootTests,
 	},
 	{
 		"name not copied", "a lock follows its caller's string when a framework reuses the bytes",
@@ -68,7 +71,7 @@ var returnMutants = []mutant{
 	},
 	{
 		"no early renewal", "a lock with a bare majority is lost if a server fails in the first third of the expiry",
-		[]edit{{"internal/lock/renewer/renewal.go", "if term.Partial {", "if false {"}}, byRootTests,
+		[]edit{{"internal/lock/renewer/renewal.go", "r.lease.Partial()", "false"}}, byRootTests,
 	},
 	{
 		"panic keeps the key", "the lock stays taken after a hook has panicked on Acquired",

@@ -4,7 +4,7 @@ package main
 var startMutants = []mutant{
 	{
 		"started request repeated", "an exchange sends a request again that the driver has already started",
-		[]edit{{"internal/lock/node/request.go", ", started: finish}", "}"}}, 5000,
+		[]edit{{"internal/lock/node/errand.go", ", started: finish}", "}"}}, 5000,
 	},
 	{
 		"started command repeated", "a request sends a command again that the driver has already started",

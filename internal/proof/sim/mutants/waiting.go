@@ -18,7 +18,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		"poll never announced", "a polling client starves while other clients take turns",
-		[]edit{{"internal/lock/line/queued.go", "q.Waited >= pool.Overdue", "false"}}, byLineTests,
+		[]edit{{"internal/lock/line/queued.go", "p.Waited >=", "false && p.Waited >="}}, byLineTests,
 	},
 	{
 		"redsync unnoticed", "calls without the settings of the drop-in starve clients of redsync",
@@ -30,18 +30,21 @@ var waitingMutants = []mutant{
 	},
 	{
 		"value reused after repeat", "a repeated release of a split vote deletes the key of a later grant with the same value",
-		[]edit{{"internal/lock/round/account.go", "a.Resent || rest.times > 0", "a.Resent"}}, byLineTests,
+		[]edit{{"internal/lock/ledger/ledger.go", " || !rest.Paid()", ""}}, byLineTests,
 	},
 	{
 		"value reused after resend", "the first copy of a resent release deletes the key of a later grant with the same value",
-		[]edit{{"internal/lock/round/account.go", "a.Resent || rest.times > 0", "rest.times > 0"}}, byLineTests,
+		[]edit{{"internal/lock/ledger/ledger.go", "a.Resent || ", ""}}, byLineTests,
 	},
 	{
 		"late entry stays", "a request that was overtaken leaves an entry in the wait queue of a single node",
-		[]edit{{"internal/lock/round/ledger.go", "queued && inOrder:", "(queued || inOrder):"}}, byLineTests,
+		[]edit{{"internal/lock/ledger/ledger.go", "queued && inOrder:", "(queued || inOrder):"}}, byLineTests,
 	},
 	{
 		"release repeated for the queue", "a final release is repeated for as long as the node refuses the wait queue",
-		[]edit{{"internal/lock/node/pending.go", "a.Queued && !r.final", "a.Queued"}}, byLineTests,
+		[]edit{
+			{"internal/lock/node/pending.go", "After(&r.req", "After(&request.Request{Request: r.req.Request, Final: r.req.Final && receipt.State == pool.Yes}"},
+			{"internal/lock/node/pending.go", "import (", "import (\n\t\"github.com/redlatch/redlatch/pool\""},
+		}, byLineTests,
 	},
 }

@@ -1,0 +1,29 @@
+package main
+
+// requestMutants contains bugs in which one kind of request lacks a field that safety depends on.
+var requestMutants = []mutant{
+	{
+		"try without guard", "a try outside the wait queue lacks the restart guard",
+		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Guard = 0"}}, 10000,
+	},
+	{
+		"claim without fence", "a waiting client claims the lock without a fencing token",
+		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(t, p)", "queuedRequest(t, p)\n\tq.Fenced = false"}}, 10000,
+	},
+	{
+		"Extend without guard", "an extension lacks the restart guard for a lost or revived key",
+		[]edit{{"internal/lock/lease/request.go", "valid,\n\t\tRestoreGuard: k.Guard,", "valid,"}}, 50000,
+	},
+	{
+		"try never recurs", "a try with a generated value can be sent twice, or after its call has returned",
+		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Recurs = false"}}, 10000,
+	},
+	{
+		"Unlock never recurs", "a holder's release of a generated value outlasts its call",
+		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Recurs = false\n\tr.Wait, r.Lingerer"}}, 10000,
+	},
+	{
+		"leave never recurs", "a failed attempt's release of a generated value outlasts its call",
+		[]edit{{"internal/lock/lease/acquire.go", "l.lock.Nodes.Abort(ctx, &l.claim, l.leaveRequest(handOver)", "q := l.leaveRequest(handOver)\n\tq.Recurs = false\n\tl.lock.Nodes.Abort(ctx, &l.claim, q"}}, 10000,
+	},
+}
