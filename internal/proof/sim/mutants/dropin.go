@@ -32,7 +32,7 @@ var dropInMutants = []mutant{
 	},
 	{
 		"stall ignores hard limit", "calls that wait behind another goroutine wait for 3 s despite WithTimeoutFactor",
-		[]edit{{"internal/lock/line/call.go", "k.Patience(", "("}}, byDropInTests,
+		[]edit{{"internal/lock/line/tries.go", "w.lock.Patience(node.MaxPatience)", "node.MaxPatience"}}, byDropInTests,
 	},
 	{
 		"Extend undoes Unlock", "an Extend that overlaps Unlock makes the lock valid for longer",
