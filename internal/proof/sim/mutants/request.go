@@ -16,7 +16,7 @@ var requestMutants = []mutant{
 	},
 	{
 		"try never recurs", "a try with a generated value can be sent twice, or after its call has returned",
-		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Recurs = false"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Recurs = false"}}, byRootTests,
 	},
 	{
 		"Unlock never recurs", "a holder's release of a generated value outlasts its call",
