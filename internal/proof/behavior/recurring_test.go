@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -234,5 +235,28 @@ func TestReleaseOfAValueFromDetachIsRetried(t *testing.T) {
 		w.Faulty[0].Refuse(nil)
 		time.Sleep(time.Second)
 		w.WantNoKeys()
+	})
+}
+
+// No release would follow a late acquire of a recurring value, so it is sent once, and only while its call lasts.
+func TestRecurringAcquireCannotArriveLate(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Faulty[0].Hang() // stands for a dead connection, which the probes overtake
+		defer w.Faulty[0].Resume()
+		var acquires atomic.Int32
+		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if req.Op != pool.Acquire {
+				return w.Nodes[0].Ask(ctx, req)
+			}
+			acquires.Add(1)
+			if !scope.IsRevocable(ctx) {
+				w.Error("the driver may send the acquire after its call has returned")
+			}
+			return w.Faulty[0].Ask(ctx, req)
+		}))
+		w.WantErr(l.NewMutex(locktest.Name, locktest.WithOneValue()).TryLock(w.Context()), redlatch.ErrNoQuorum)
+		if got := acquires.Load(); got != 1 {
+			w.Errorf("got %d acquires, want 1", got)
+		}
 	})
 }
