@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // samples contains the values of one run: for each peer, one value per round.

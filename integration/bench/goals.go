@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // goals returns the performance goals of redlatch. They are for its developers, so the benchmark prints them on the

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 func TestMain(m *testing.M) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // headlinesMark precedes the headline figures in the README. They end at the next empty line.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 

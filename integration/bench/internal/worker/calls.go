@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 func nothing(context.Context) error { return nil }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // None is an empty type for methods without arguments or without a reply.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // FreeArgs contains the arguments of [Worker.Free]. The field All is the total number of locks. The field Contended is

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // Costs contains what one lock or one waiter costs, by the names below. Times are processor time in nanoseconds, and

@@ -8,8 +8,8 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 
-	"github.com/redlatch/redlatch/integration/bench/internal/peer"
 	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 var ours = peer.Default.On(peer.GoRedis)
