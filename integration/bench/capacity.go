@@ -9,7 +9,6 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
@@ -50,11 +49,3 @@ func keep(ctx context.Context, servers []string, locks int) (int, error) {
 }
 
 func capacityFigure(locks int) string { return fmt.Sprint("capacity ", locks) }
-
-func capacityTable(r report.Results) string {
-	rows := [][]string{{"locks acquired", "locks kept"}}
-	for _, locks := range capacityLocks {
-		rows = append(rows, []string{report.Number(float64(locks)), report.Number(r.Median(capacityFigure(locks)))})
-	}
-	return report.Table(rows)
-}

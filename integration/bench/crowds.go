@@ -7,7 +7,6 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 var crowdSizes = []int{3000, 30_000}
@@ -44,20 +43,4 @@ func (b *bench) crowd(ctx context.Context, server string, goroutines int) error 
 	b.results.Add(fmt.Sprint("crowd busy ", goroutines), 100*s.Held.Seconds()/period.Seconds()/permits)
 	b.results.Add(fmt.Sprint("crowd commands ", goroutines), float64(s.Commands)/float64(max(1, s.Permits)))
 	return nil
-}
-
-// crowdsPart returns the part of results.md.
-func crowdsPart(r report.Results) string {
-	rows := [][]string{{"goroutines", "share of the time for which the permits are busy", "commands for each turn"}}
-	for _, n := range crowdSizes {
-		rows = append(rows, []string{
-			report.Number(float64(n)), report.Number(r.Median(fmt.Sprint("crowd busy ", n))) + " %", report.Number(r.Median(fmt.Sprint("crowd commands ", n))),
-		})
-	}
-	return `## Many goroutines behind permits
-
-Goroutines in one process compete for five permits on a server that is 40 ms away, and hold each permit for 200 ms. The
-figures come from one run of 7 s, which begins 2 s after the goroutines have started. A run without a turn counts as one turn.
-
-` + report.Table(rows)
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
@@ -50,12 +49,4 @@ func (b *bench) holdMany(ctx context.Context, name peer.Peer, servers []string) 
 	lost, err := process.Call[int](p, "Hold", worker.HoldArgs{Prefix: string(name), Number: heldLocks})
 	b.results.Add(key("held lost", name), float64(lost))
 	return err
-}
-
-func heldTable(r report.Results) string {
-	rows := [][]string{{"library", "locks lost, of " + report.Number(heldLocks)}}
-	for _, name := range heldPeers {
-		rows = append(rows, []string{string(name), report.Number(r.Median(key("held lost", name)))})
-	}
-	return report.Table(rows)
 }

@@ -87,22 +87,3 @@ var severalDuel = duel{
 	what: "time for 100 names", anchor: "several-names", figure: "several", ours: ours, peers: []peer.Peer{redislock}, format: duration,
 	cause: "redislock sets all keys in one script, so on a Cluster its names must share a slot. `DoAll` acquires and releases each name with its own commands.",
 }
-
-func permitsTable(r report.Results) string {
-	rows := [][]string{{"permits", "share of the time for which they are busy", "commands for each turn"}}
-	for _, k := range permitCounts {
-		rows = append(rows, []string{
-			fmt.Sprint(k), report.Number(r.Median(fmt.Sprint("permits busy ", k))) + " %", report.Number(r.Median(fmt.Sprint("permits commands ", k))),
-		})
-	}
-	return report.Table(rows)
-}
-
-func severalTable(r report.Results) string {
-	return report.Table([][]string{
-		{"call", "time"},
-		{"`DoAll`", duration(r.Median(key(severalDuel.figure, ours)))},
-		{"nested calls of `Do`", duration(r.Median("several nested"))},
-		{"`ObtainMulti` and `Release` of redislock, the only peer with such a call", duration(r.Median(key(severalDuel.figure, redislock)))},
-	})
-}

@@ -37,11 +37,3 @@ func readers(ctx context.Context, b *bench) error {
 	b.results.Add(writerWait, float64(report.Quantile(waits, 0.5))/float64(readerHold))
 	return nil
 }
-
-func readersTable(r report.Results) string {
-	return report.Table([][]string{
-		{"what", string(ours)},
-		{readCommands, report.Number(r.Median(readCommands))},
-		{writerWait, report.Number(r.Median(writerWait))},
-	})
-}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // A scaling measures what each lock or each waiter costs as their number grows.
@@ -75,23 +74,4 @@ func (s scaling) measure(ctx context.Context, b *bench, n int) error {
 		b.results.Add(s.figure(name, n), value)
 	}
 	return err
-}
-
-func (s scaling) table(r report.Results) string {
-	rows, note := [][]string{{s.what}}, ""
-	for _, c := range s.costs {
-		rows[0] = append(rows[0], c.heading)
-	}
-	for _, n := range s.numbers {
-		row := []string{report.Number(float64(n))}
-		for _, c := range s.costs {
-			row = append(row, c.format(r.Median(s.figure(c.name, n))))
-		}
-		rows = append(rows, row)
-		if late := len(r[s.figure(worker.Overlap, n)]); late > 0 {
-			note += fmt.Sprintf("\nThe machine fell behind the pace in %d of %d measurements of %s %s, which makes their figures too high.\n",
-				late, len(r[s.figure(worker.Memory, n)]), row[0], s.what)
-		}
-	}
-	return report.Table(rows) + note
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/redlatch/redlatch/integration/bench/internal/task"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // The function tasks measures the throughput of 16 processes for each task. It compares three versions: a single step,
@@ -76,15 +75,4 @@ func doAll(processes []*process.Process, j worker.Job) (calls int, err error) {
 		calls += n
 	}
 	return calls, err
-}
-
-func tasksTable(r report.Results) string {
-	rows := [][]string{{"task", "with", "calls per second", "under a lock", "times as fast", "harmful calls without a lock"}}
-	for _, t := range task.All() {
-		fast, slow := r.Median(t.Name+" "+worker.OneStep), r.Median(t.Name+" "+worker.UnderLock)
-		rows = append(rows, []string{
-			t.Name, t.By, report.Number(fast), report.Number(slow), report.Number(fast / slow), report.Number(r.Median(t.Name+" harm")) + " %",
-		})
-	}
-	return report.Table(rows)
 }

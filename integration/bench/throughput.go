@@ -3,12 +3,10 @@ package main
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 	"github.com/redlatch/redlatch/integration/servers"
 )
@@ -100,77 +98,4 @@ func (b *bench) startCluster() error {
 	return servers.FormCluster(b.cluster)
 }
 
-// sides returns the peers that use redlatch, and those that use another lock library.
-func (l load) sides() (own, rivals []peer.Peer) {
-	for _, name := range l.peers {
-		if name.Ours() {
-			own = append(own, name)
-		} else if name.Library() != peer.Raw {
-			rivals = append(rivals, name)
-		}
-	}
-	return own, rivals
-}
-
-// fastestPeer returns the other lock library and client with the highest throughput.
-func (l load) fastestPeer(r report.Results) peer.Peer {
-	_, rivals := l.sides()
-	return best(r, l.title, rivals, higher)
-}
-
 func (l load) contended() bool { return l.names < l.goroutines }
-
-func (l load) anchor() string { return strings.ToLower(strings.ReplaceAll(l.title, " ", "-")) }
-
-func (l load) table(r report.Results) string {
-	fastest := l.fastestPeer(r)
-	rows := [][]string{{"library", "locks per second", "relative to redsync on the same client", "relative to the fastest peer"}}
-	for _, name := range l.peers {
-		row := []string{label(name, fastest), report.Number(r.Median(key(l.title, name))), "", ""}
-		if name.Ours() {
-			same := peer.Redsync.On(name.Client())
-			row[2], row[3] = report.Spread(r[ratioKey(l.title, name, same)]), report.Spread(r[ratioKey(l.title, name, fastest)])
-			if same == fastest {
-				row[3] = "the same"
-			}
-		}
-		rows = append(rows, row)
-	}
-	return report.Table(rows)
-}
-
-// duels compares each use of redlatch with redsync on the same client. It also compares the fastest peer with the
-// default use of redlatch, and with the fastest use.
-func (l load) duels(r report.Results) (all []duel) {
-	own, _ := l.sides()
-	fastest, ownFastest := l.fastestPeer(r), best(r, l.title, own, higher)
-	for _, name := range own {
-		rivals := []peer.Peer{peer.Redsync.On(name.Client())}
-		if (name == ours || name == ownFastest) && fastest != rivals[0] {
-			rivals = append(rivals, fastest)
-		}
-		for _, rival := range rivals {
-			all = append(all, duel{
-				what: "throughput, " + strings.ToLower(l.title[:1]) + l.title[1:], anchor: l.anchor(), figure: l.title,
-				ours: name, peers: []peer.Peer{rival}, better: higher, cause: l.cause(name, rival),
-			})
-		}
-	}
-	return all
-}
-
-// cause returns the main difference between a use of redlatch and a rival under this load.
-func (l load) cause(own, rival peer.Peer) string {
-	pipelines := rival.Client() == peer.AutoPipeline || rival.Client() == peer.Rueidis
-	switch {
-	case l.contended():
-		return keepsOrder
-	case own == guarded:
-		return usesScript
-	case own == ours && pipelines && l.goroutines > 1:
-		return sendsSingly
-	case own.Client() != rival.Client(), rival == rueidislock:
-		return otherClient
-	}
-	return preparesRenewal
-}

@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -98,29 +97,4 @@ func compare(ctx context.Context, s settings) (err error) {
 		return errors.New("some situations were not measured")
 	}
 	return nil
-}
-
-// publish saves a record. Only the record of a full run changes the page.
-func publish(s settings, rec record) error {
-	if !s.full {
-		return rec.save(filepath.Join(s.data, partialRecord))
-	}
-	return errors.Join(rec.save(filepath.Join(s.data, fullRecord)), writePage(s.docs, rec))
-}
-
-// render writes the page from the record of the last full run.
-func render(s settings) error {
-	rec, err := readRecord(filepath.Join(s.data, fullRecord))
-	if err != nil {
-		return fmt.Errorf("%w: measure all situations first", err)
-	}
-	return writePage(s.docs, rec)
-}
-
-// writePage writes parity.md. It does nothing if docs is empty.
-func writePage(docs string, rec record) error {
-	if docs == "" {
-		return nil
-	}
-	return os.WriteFile(filepath.Join(docs, "bench", "parity.md"), []byte(document(rec)), 0o644)
 }

@@ -98,3 +98,28 @@ func readRecord(path string) (record, error) {
 	}
 	return rec, nil
 }
+
+// publish saves a record. Only the record of a full run changes the page.
+func publish(s settings, rec record) error {
+	if !s.full {
+		return rec.save(filepath.Join(s.data, partialRecord))
+	}
+	return errors.Join(rec.save(filepath.Join(s.data, fullRecord)), writePage(s.docs, rec))
+}
+
+// render writes the page from the record of the last full run.
+func render(s settings) error {
+	rec, err := readRecord(filepath.Join(s.data, fullRecord))
+	if err != nil {
+		return fmt.Errorf("%w: measure all situations first", err)
+	}
+	return writePage(s.docs, rec)
+}
+
+// writePage writes parity.md. It does nothing if docs is empty.
+func writePage(docs string, rec record) error {
+	if docs == "" {
+		return nil
+	}
+	return os.WriteFile(filepath.Join(docs, "bench", "parity.md"), []byte(document(rec)), 0o644)
+}

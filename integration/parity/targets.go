@@ -8,28 +8,6 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
-// The situations that the targets need. The targets for steady arrivals use all steady rows without an event.
-var (
-	pollingRows = []situation{
-		{noChannels, goRedis9, saturated, noEvent}, {oneServer, keptPool, saturated, noEvent}, {cluster, keptPool, saturated, noEvent},
-	}
-	handoffOnOne     = situation{oneServer, goRedis9, handoffs, noEvent}
-	handoffOnCluster = situation{cluster, goRedis9, handoffs, noEvent}
-	movingRow        = situation{cluster, goRedis9, saturated, movingSlot}
-	sixRow           = situation{oneServer, goRedis9, sixRedsync, noEvent}
-	longStallRow     = situation{oneServer, goRedis9, freeNames, longStall}
-	idlePoolRow      = situation{oneServer, goRedis9, idlePool, stall}
-
-	targetRows = append([]situation{handoffOnOne, handoffOnCluster, movingRow, sixRow}, pollingRows...)
-
-	// Rueidis fails its commands with the error of a closed client in this row. With a single name, most calls would only
-	// wait for the key that the replica has copied.
-	closingRow = situation{sentinel, rueidisLib, manyNames, hungMaster}
-
-	// These rows show how a stall affects the connections. They contribute no pairs.
-	stallRows = []situation{longStallRow, idlePoolRow}
-)
-
 // targetsTable returns a table of the targets. It omits targets whose rows were not measured, and is empty
 // if it omits all targets.
 func targetsTable(rows []row) string {

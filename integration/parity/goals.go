@@ -12,17 +12,6 @@ import (
 //go:embed overload.md
 var loadMethod string
 
-// deadlineRows returns the situations whose requests have deadlines. Waiters poll with acl and with kept-pool.
-func deadlineRows() []situation {
-	none := []event{noEvent}
-	return slices.Concat(
-		combine([]deployment{oneServer, threeServers, noChannels}, []client{goRedis9}, deadlineLoads, none),
-		combine([]deployment{oneServer}, []client{keptPool}, deadlineLoads, none),
-	)
-}
-
-func (s situation) polls() bool { return s.Deployment == noChannels || s.Client == keptPool }
-
 // A goal limits a figure of the drop-in and of Do in each of some situations.
 type goal struct {
 	what    string
