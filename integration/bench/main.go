@@ -12,27 +12,20 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
-	"github.com/redlatch/redlatch/integration/internal/process"
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
 const (
-	// guard is the name of an environment variable that makes this program run as a cleanup process. That process
-	// removes the containers if the benchmark crashes. See servers.Engine.Guard.
-	guard = "REDLATCH_BENCH_GUARD"
-
-	image    = "redis:7.0"     // the Docker image of the servers
-	lifetime = time.Hour       // if this program crashes, a later run can remove the containers after this time
+	image    = rig.Image
 	runLimit = 2 * time.Minute // the time limit for one run of a section
 )
 
@@ -55,33 +48,14 @@ type settings struct {
 	render bool
 }
 
-func main() {
-	if os.Getenv(guard) != "" {
-		exitIf(servers.KeepGuard(os.Args[1]))
-		return
-	}
-	process.ServeIfWorker(new(worker.Worker))
-	s, err := parse(os.Args[1:], os.Stderr)
-	if errors.Is(err, flag.ErrHelp) {
-		return
-	}
-	if err != nil {
-		os.Exit(2) // parse has printed the reason
-	}
-	if s.render {
-		exitIf(render(s))
-		return
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	exitIf(run(ctx, s))
-}
+func main() { rig.Main("bench", new(worker.Worker), parse, execute) }
 
-func exitIf(err error) {
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
+// execute does what the flags ask for.
+func execute(ctx context.Context, s settings) error {
+	if s.render {
+		return render(s)
 	}
+	return rig.WithEngine([]string{image}, func(engine *servers.Engine) error { return run(ctx, engine, s) })
 }
 
 // parse reads the flags. It prints its errors to w.
@@ -123,24 +97,8 @@ func parse(args []string, w io.Writer) (settings, error) {
 	return s, err
 }
 
-// run starts the servers, runs the measurements, and removes the servers. It prints the results, and can also write
-// them to files.
-func run(ctx context.Context, s settings) (err error) {
-	engine, err := servers.Find(lifetime)
-	if err != nil {
-		return err
-	}
-	if err := engine.Need(image); err != nil {
-		return err
-	}
-	stopGuard, err := engine.Guard(guard + "=1")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		_, _, closeErr := engine.Close()
-		err = errors.Join(err, closeErr, stopGuard())
-	}()
+// run starts the servers and runs the measurements. It prints the results, and can also write them to files.
+func run(ctx context.Context, engine *servers.Engine, s settings) error {
 	b := &bench{engine: engine, quick: s.quick, results: make(report.Results)}
 	for range 3 {
 		server, err := engine.StartLocal(image)

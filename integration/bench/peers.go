@@ -28,9 +28,8 @@ var (
 // clients lists the client libraries with which the benchmark tests both redlatch and redsync.
 var clients = []peer.Client{peer.GoRedis, peer.Rueidis, peer.Redigo}
 
-// expiry is the expiry of all locks, unless a measurement uses another one. It is the default expiry of both redlatch
-// and redsync.
-const expiry = 8 * time.Second
+// expiry is the expiry of all locks, unless a measurement uses another one.
+const expiry = peer.Expiry
 
 // open starts a process in which one peer connects to the servers.
 func open(ctx context.Context, name peer.Peer, servers []string, expiry time.Duration) (*process.Process, error) {

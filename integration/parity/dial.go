@@ -11,7 +11,6 @@ import (
 
 // Access tells a client how to connect to a deployment.
 type Access struct {
-	Deployment     deployment
 	Addrs          []string // the independent servers, the masters of the Cluster, or the Sentinel
 	User, Password string
 	Certificate    []byte // in PEM format; nil without TLS

@@ -6,11 +6,8 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 )
-
-// A call is overtaken if a call that arrived more than this much later acquires the lock first. Calls that arrive closer
-// together have no certain order, because a process can wait for a processor.
-const orderTolerance = 20 * time.Millisecond
 
 // A span is an interval on soak.Clock.
 type span struct{ from, to time.Duration }
@@ -49,7 +46,7 @@ func (f figures) getP99() time.Duration { return report.Quantile(f.getLatencies,
 // waited until the deadline. A plain lock has one permit.
 func evaluate(logs []Log, permits int, counted span, deadline time.Duration) figures {
 	var f figures
-	holds := make(map[int][]Call)
+	holds := make(map[int][]workload.Call)
 	for _, log := range logs {
 		f.connections += log.Connections.Peak
 		f.opened += log.Connections.Opened
@@ -87,11 +84,11 @@ func evaluate(logs []Log, permits int, counted span, deadline time.Duration) fig
 		}
 	}
 	for _, calls := range holds {
-		slices.SortFunc(calls, func(a, b Call) int { return cmp.Compare(a.Answered, b.Answered) })
+		workload.SortByStart(calls)
 		f.secondHolders += secondHolders(calls, permits)
-		f.overtaken += overtaken(calls)
+		f.overtaken += workload.Overtaken(calls)
 		if permits == 1 {
-			f.gaps = append(f.gaps, gaps(calls)...)
+			f.gaps = append(f.gaps, workload.Gaps(calls)...)
 		}
 		f.handoffs = append(f.handoffs, handoffTimes(calls)...)
 	}
@@ -109,10 +106,10 @@ func (f *figures) addGets(gets []Get) {
 
 // secondHolders returns how many holds of one lock began while earlier, valid holds occupied all permits. The holds are
 // sorted by their start.
-func secondHolders(holds []Call, permits int) (n int) {
-	var holders []Call
+func secondHolders(holds []workload.Call, permits int) (n int) {
+	var holders []workload.Call
 	for _, c := range holds {
-		holders = slices.DeleteFunc(holders, func(h Call) bool { return h.Ended <= c.Answered })
+		holders = slices.DeleteFunc(holders, func(h workload.Call) bool { return h.Ended <= c.Answered })
 		if len(holders) >= permits {
 			n++
 		}
@@ -121,31 +118,9 @@ func secondHolders(holds []Call, permits int) (n int) {
 	return n
 }
 
-// overtaken returns how many holds began after the hold of a later arrival. The holds are sorted by their start.
-func overtaken(holds []Call) (n int) {
-	var latest time.Duration // arrival so far
-	for _, c := range holds {
-		if latest > c.Called+orderTolerance {
-			n++
-		}
-		latest = max(latest, c.Called)
-	}
-	return n
-}
-
-// gaps returns the idle time of the lock before each hold whose call was waiting. The holds are sorted by their start.
-func gaps(holds []Call) (times []time.Duration) {
-	for i := 1; i < len(holds); i++ {
-		if released := holds[i-1].Ended; holds[i].Called < released {
-			times = append(times, holds[i].Answered-released)
-		}
-	}
-	return times
-}
-
 // handoffTimes returns a duration for each hold whose call was waiting at the end of another hold. The duration begins
 // at the first such end, so it includes the turns of calls that overtook the waiter. The holds are sorted by their start.
-func handoffTimes(holds []Call) (times []time.Duration) {
+func handoffTimes(holds []workload.Call) (times []time.Duration) {
 	for i, c := range holds {
 		first := i
 		for first > 0 && holds[first-1].Ended > c.Called {

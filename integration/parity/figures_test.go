@@ -7,28 +7,30 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/soak"
 )
 
-func held(lock int, called, from, to time.Duration) Call {
-	return Call{Lock: lock, Called: called, Answered: from, Held: true, Ended: to}
+func held(lock int, called, from, to time.Duration) workload.Call {
+	return workload.Call{Lock: lock, Called: called, Answered: from, Held: true, Ended: to}
 }
 
 func TestSecondHolders(t *testing.T) {
 	for name, c := range map[string]struct {
-		calls []Call
+		calls []workload.Call
 		want  int
 	}{
-		"in turn":                 {[]Call{held(0, 1, 10, 20), held(0, 1, 20, 30)}, 0},
-		"overlap":                 {[]Call{held(0, 1, 19, 30), held(0, 1, 10, 20)}, 1},
-		"two during one hold":     {[]Call{held(0, 1, 10, 90), held(0, 1, 20, 30), held(0, 1, 40, 50)}, 2},
-		"different locks":         {[]Call{held(0, 1, 10, 20), held(1, 1, 15, 30)}, 0},
-		"expired before it began": {[]Call{held(0, 1, 10, 20), held(0, 1, 15, 9)}, 0},
-		"failed call":             {[]Call{held(0, 1, 10, 20), {Called: 1, Answered: 15, Error: "taken"}}, 0},
+		"in turn":                 {[]workload.Call{held(0, 1, 10, 20), held(0, 1, 20, 30)}, 0},
+		"overlap":                 {[]workload.Call{held(0, 1, 19, 30), held(0, 1, 10, 20)}, 1},
+		"two during one hold":     {[]workload.Call{held(0, 1, 10, 90), held(0, 1, 20, 30), held(0, 1, 40, 50)}, 2},
+		"different locks":         {[]workload.Call{held(0, 1, 10, 20), held(1, 1, 15, 30)}, 0},
+		"expired before it began": {[]workload.Call{held(0, 1, 10, 20), held(0, 1, 15, 9)}, 0},
+		"failed call":             {[]workload.Call{held(0, 1, 10, 20), {Called: 1, Answered: 15, Error: "taken"}}, 0},
 	} {
 		var logs []Log
 		for _, call := range c.calls {
-			logs = append(logs, Log{Calls: []Call{call}})
+			logs = append(logs, Log{Calls: []workload.Call{call}})
 		}
 		if got := evaluate(logs, 1, span{0, 100}, 100).secondHolders; got != c.want {
 			t.Errorf("%s: got %d second holders, want %d", name, got, c.want)
@@ -40,8 +42,8 @@ func TestEvaluate(t *testing.T) {
 	lost, staged := held(0, 30, 60, 70), held(0, 70, 80, 90)
 	lost.Lost, lost.Error, staged.Staged = true, "expired", true
 	f := evaluate([]Log{
-		{Calls: []Call{held(0, 1, 10, 20), held(0, 21, 22, 40), held(0, 41, 42, 50), staged}, Connections: Connections{Peak: 2}},
-		{Calls: []Call{lost, {Called: 5, Answered: 12, Error: "taken"}, {Called: 50, Error: "no answer"}}, Connections: Connections{Peak: 3}},
+		{Calls: []workload.Call{held(0, 1, 10, 20), held(0, 21, 22, 40), held(0, 41, 42, 50), staged}, Connections: Connections{Peak: 2}},
+		{Calls: []workload.Call{lost, {Called: 5, Answered: 12, Error: "taken"}, {Called: 50, Error: "no answer"}}, Connections: Connections{Peak: 3}},
 		{Crashed: true},
 	}, 1, span{15, 100}, 200)
 	got, want := []int{f.calls, f.failed, f.lost, f.turns, f.connections, f.crashes}, []int{6, 2, 1, 3, 5, 1}
@@ -73,16 +75,19 @@ func TestEvaluateTheRestOfTheProgram(t *testing.T) {
 // The records of a worker reveal a lock that does not exclude. A holder whose lock has expired is not a second holder.
 func TestWorkerRecordsSecondHolders(t *testing.T) {
 	for validity, want := range map[time.Duration][2]int{time.Hour: {1, 0}, -time.Hour: {0, 2}} {
-		w := &Worker{config: Config{Tags: []string{"a"}}, guard: func(ctx context.Context, _ string, j job) (bool, error) {
-			j(ctx, func() time.Time { return time.Now().Add(validity) })
-			return false, nil
-		}}
-		w.call(t.Context(), Call{Called: soak.Clock()}, func(ctx context.Context) {
-			w.call(ctx, Call{Called: soak.Clock()}, working(time.Microsecond))
+		w := callerWith(validity, func(ctx context.Context, _ string, fn func(context.Context) error) error { return fn(ctx) })
+		w.Call(t.Context(), workload.Call{Called: soak.Clock()}, func(ctx context.Context) {
+			w.Call(ctx, workload.Call{Called: soak.Clock()}, workload.Working(time.Microsecond))
 		})
-		f := evaluate([]Log{{Calls: w.calls}}, 1, span{}, soak.Clock())
+		f := evaluate([]Log{{Calls: w.Calls()}}, 1, span{}, soak.Clock())
 		if got := [2]int{f.secondHolders, f.lost}; got != want {
 			t.Errorf("validity %v: got %v second holders and lost locks, want %v", validity, got, want)
 		}
 	}
+}
+
+// callerWith returns a Caller whose locks have the given validity left at the end of the work.
+func callerWith(validity time.Duration, do peer.Do) *workload.Caller {
+	until := func(context.Context) time.Time { return time.Now().Add(validity) }
+	return &workload.Caller{Do: do, Until: until, Name: Config{Tags: []string{"a"}}.name, MaxWait: time.Hour}
 }

@@ -47,7 +47,7 @@ func twiceOnOneServer(s situation) bool {
 
 func twiceElsewhere(s situation) bool { return s.Load == deadlines200 && !twiceOnOneServer(s) }
 
-func belowCapacity(s situation) bool { return s.Load.hasDeadlines() && demands[s.Load].share < 1 }
+func belowCapacity(s situation) bool { return s.Load.hasDeadlines() && demands[s.Load].Share < 1 }
 
 func notifiedBelowCapacity(s situation) bool { return belowCapacity(s) && !s.polls() }
 

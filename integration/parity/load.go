@@ -2,7 +2,10 @@ package main
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 )
 
 const (
@@ -33,54 +36,24 @@ const (
 // steadyShares contains the share of the lock's capacity that each steady load uses.
 var steadyShares = map[load]float64{steady20: 0.2, steady50: 0.5, steady80: 0.8}
 
-// A demand describes a load whose requests have deadlines.
-type demand struct {
-	share   float64 // of the capacity
-	permits int     // 1 for a plain lock
-	hold    time.Duration
-	timeout time.Duration // from the arrival of a request to its deadline
+// demands describes the loads whose requests have deadlines.
+var demands = map[load]workload.Demand{
+	deadlines50:   workload.Deadlines(0.5),
+	deadlines80:   workload.Deadlines(0.8),
+	deadlines150:  workload.Deadlines(1.5),
+	deadlines200:  workload.Deadlines(2),
+	deadlines1000: {Share: 10, Permits: 1, Hold: 50 * time.Millisecond, Timeout: 500 * time.Millisecond}, // with shorter holds, retries would use up two processors
+	permits200:    {Share: 2, Permits: 5, Hold: 100 * time.Millisecond, Timeout: time.Second},
 }
 
-var demands = map[load]demand{
-	deadlines50:   {0.5, 1, 20 * time.Millisecond, 500 * time.Millisecond},
-	deadlines80:   {0.8, 1, 20 * time.Millisecond, 500 * time.Millisecond},
-	deadlines150:  {1.5, 1, 20 * time.Millisecond, 500 * time.Millisecond},
-	deadlines200:  {2, 1, 20 * time.Millisecond, 500 * time.Millisecond},
-	deadlines1000: {10, 1, 50 * time.Millisecond, 500 * time.Millisecond}, // with shorter holds, retries would use up two processors
-	permits200:    {2, 5, 100 * time.Millisecond, time.Second},
-}
-
-// capacity returns how many requests can finish in a second.
-func (m demand) capacity(d deployment) float64 {
-	return float64(m.permits) / (m.hold + 2*d.roundTrip()).Seconds()
-}
-
-func (l load) hasDeadlines() bool { return demands[l].timeout > 0 }
+func (l load) hasDeadlines() bool { return demands[l].Timeout > 0 }
 
 // contenders returns the contenders that support a load.
 func (l load) contenders() []contender {
-	if demands[l].permits > 1 {
+	if demands[l].Permits > 1 {
 		return []contender{do}
 	}
 	return []contender{original, dropIn, do}
-}
-
-// warmUp returns the duration at the start of a load in which turns and finished requests do not count. An overloaded
-// queue serves its first requests in time, until its wait has grown to the timeout.
-func (l load) warmUp() time.Duration { return 3 * demands[l].timeout }
-
-// An Arrival is a request for a lock. Its time counts from the start of the load.
-type Arrival struct {
-	At, Hold time.Duration
-	Lock     int
-}
-
-// A Plan contains the calls of one process.
-type Plan struct {
-	Arrivals []Arrival // each arrival starts at its time, even if earlier calls still wait
-
-	// If Hold is not 0, the process acquires lock 0 in a loop, and pauses after each release.
-	Hold, Pause time.Duration
 }
 
 // hold returns the usual duration of the work under a busy lock. With shorter holds on three servers, the retries of
@@ -96,53 +69,42 @@ func (d deployment) hold() time.Duration {
 func (d deployment) turn() time.Duration { return d.hold() + 2*d.roundTrip() }
 
 // plans returns the plan of each process. The result depends only on the arguments.
-func (l load) plans(d deployment, duration time.Duration) []Plan {
-	plans := make([]Plan, processes)
-	random := rand.New(rand.NewPCG(1, 2))
-	poisson := func(rate float64, arrival func(i int, at time.Duration) Arrival) {
-		for i, at := 0, time.Duration(0); at < duration; i++ {
-			p := &plans[random.IntN(processes)]
-			p.Arrivals = append(p.Arrivals, arrival(i, at))
-			at += time.Duration(random.ExpFloat64() / rate * float64(time.Second))
-		}
-	}
+func (l load) plans(d deployment, duration time.Duration) []workload.Plan {
 	switch l {
 	case manyNames:
-		poisson(namesRate, func(i int, at time.Duration) Arrival {
+		return workload.Poisson(processes, namesRate, duration, func(i int, at time.Duration, random *rand.Rand) workload.Arrival {
 			if i%namesLongOne == 0 && at+namesLong < duration {
-				return Arrival{at, namesLong, random.IntN(names)}
+				return workload.Arrival{At: at, Hold: namesLong, Lock: random.IntN(names)}
 			}
-			return Arrival{at, namesHold, random.IntN(names)}
+			return workload.Arrival{At: at, Hold: namesHold, Lock: random.IntN(names)}
 		})
 	case steady20, steady50, steady80:
-		poisson(steadyShares[l]/d.turn().Seconds(), func(i int, at time.Duration) Arrival {
+		rate := steadyShares[l] / d.turn().Seconds()
+		return workload.Poisson(processes, rate, duration, func(i int, at time.Duration, _ *rand.Rand) workload.Arrival {
 			if i == 0 {
-				return Arrival{At: at, Hold: slowHold}
+				return workload.Arrival{At: at, Hold: slowHold}
 			}
-			return Arrival{At: at, Hold: d.hold()}
+			return workload.Arrival{At: at, Hold: d.hold()}
 		})
 	case deadlines50, deadlines80, deadlines150, deadlines200, deadlines1000, permits200:
-		m := demands[l]
-		poisson(m.share*m.capacity(d), func(_ int, at time.Duration) Arrival { return Arrival{At: at, Hold: m.hold} })
+		return demands[l].Plans(processes, d.roundTrip(), duration)
 	case freeNames:
-		return []Plan{freePlan(freeInterval, duration)}
+		return []workload.Plan{freePlan(freeInterval, duration)}
 	case idlePool:
-		return []Plan{freePlan(idleInterval, duration)}
+		return []workload.Plan{freePlan(idleInterval, duration)}
 	case handoffs:
-		return []Plan{{Hold: handoffHold, Pause: handoffPause}, {Hold: handoffHold, Pause: handoffPause}}
+		return []workload.Plan{{Hold: handoffHold, Pause: handoffPause}, {Hold: handoffHold, Pause: handoffPause}}
 	case saturated, halfRedsync, sixRedsync:
-		for i := range plans {
-			plans[i].Hold = d.hold()
-		}
+		return slices.Repeat([]workload.Plan{{Hold: d.hold()}}, processes)
 	}
-	return plans
+	return nil
 }
 
 // freePlan returns a plan with one call for each interval. Each call has its own lock.
-func freePlan(interval, duration time.Duration) Plan {
-	var p Plan
+func freePlan(interval, duration time.Duration) workload.Plan {
+	var p workload.Plan
 	for i := range int(duration / interval) {
-		p.Arrivals = append(p.Arrivals, Arrival{At: time.Duration(i) * interval, Hold: freeHold, Lock: i})
+		p.Arrivals = append(p.Arrivals, workload.Arrival{At: time.Duration(i) * interval, Hold: freeHold, Lock: i})
 	}
 	return p
 }

@@ -9,82 +9,36 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 
-	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/rig"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
-const (
-	// guardVariable is the name of an environment variable that makes this program run as a cleanup process. That
-	// process removes the containers if the benchmark crashes. See servers.Engine.Guard.
-	guardVariable = "REDLATCH_PARITY_GUARD"
+// The files for the raw data. A partial run must not replace the data of the page.
+const fullRecord, partialRecord = "parity.json", "parity-partial.json"
 
-	lifetime = time.Hour // if this program crashes, a later run can remove the containers after this time
+func main() { rig.Main("parity", new(Worker), parse, execute) }
 
-	// The files for the raw data. A partial run must not replace the data of the page.
-	fullRecord, partialRecord = "parity.json", "parity-partial.json"
-)
-
-func main() {
-	if os.Getenv(guardVariable) != "" {
-		exitIf(servers.KeepGuard(os.Args[1]))
-		return
-	}
-	process.ServeIfWorker(new(Worker))
-	s, err := parse(os.Args[1:], os.Stderr)
-	if errors.Is(err, flag.ErrHelp) {
-		return
-	}
-	if err != nil {
-		os.Exit(2) // parse has printed the reason
-	}
+// execute does what the flags ask for.
+func execute(ctx context.Context, s settings) error {
 	if s.list {
 		for _, one := range s.situations {
 			fmt.Println(one)
 		}
-		return
+		return nil
 	}
 	if s.render {
-		exitIf(render(s))
-		return
+		return render(s)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	exitIf(compare(ctx, s))
-}
-
-func exitIf(err error) {
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "parity:", err)
-		os.Exit(1)
-	}
+	return rig.WithEngine([]string{image, oldImage}, func(engine *servers.Engine) error { return compare(ctx, engine, s) })
 }
 
 // compare measures the situations, and prints and saves the results. After a full run, it also writes the page.
-func compare(ctx context.Context, s settings) (err error) {
+func compare(ctx context.Context, engine *servers.Engine, s settings) error {
 	began := time.Now()
-	engine, err := servers.Find(lifetime)
-	if err != nil {
-		return err
-	}
-	if err := engine.Need(image, oldImage); err != nil {
-		return err
-	}
-	stopGuard, err := engine.Guard(guardVariable + "=1")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		_, _, closeErr := engine.Close()
-		err = errors.Join(err, closeErr, stopGuard())
-	}()
 	rows := measure(ctx, s, func(one situation) (run, error) { return play(ctx, engine, one, s.durationOf(one)) })
 	if ctx.Err() != nil {
 		return errors.New("interrupted")

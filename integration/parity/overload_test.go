@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/soak"
 )
 
@@ -17,8 +18,8 @@ func TestLoadsWithDeadlinesUseTheirShare(t *testing.T) {
 		for _, p := range l.plans(threeServers, duration) {
 			calls += len(p.Arrivals)
 		}
-		if got := float64(calls) / duration.Seconds() / m.capacity(threeServers); !(math.Abs(got/m.share-1) < 0.05) {
-			t.Errorf("%s: got %.2f of the capacity, want %.2f", l, got, m.share)
+		if got := float64(calls) / duration.Seconds() / m.Capacity(threeServers.roundTrip()); !(math.Abs(got/m.Share-1) < 0.05) {
+			t.Errorf("%s: got %.2f of the capacity, want %.2f", l, got, m.Share)
 		}
 	}
 }
@@ -34,7 +35,7 @@ func TestWorkerRecordsRequestsInTime(t *testing.T) {
 		"after the deadline": {-time.Hour, false, [2]int{0, 1}},
 		"interrupted":        {time.Hour, true, [2]int{0, 1}},
 	} {
-		guard := func(ctx context.Context, _ string, j job) (bool, error) {
+		lock := func(ctx context.Context, _ string, fn func(context.Context) error) error {
 			if _, ok := ctx.Deadline(); !ok {
 				t.Errorf("%s: the library receives no deadline", name)
 			}
@@ -43,12 +44,12 @@ func TestWorkerRecordsRequestsInTime(t *testing.T) {
 			if c.cancelled {
 				cancel()
 			}
-			j(ctx, func() time.Time { return time.Now().Add(time.Hour) })
-			return false, nil
+			return fn(ctx)
 		}
-		w := &Worker{config: Config{Situation: situation{Load: deadlines200}, Tags: []string{"a"}}, guard: guard}
-		w.call(t.Context(), Call{Called: soak.Clock() + c.arrival}, func(context.Context) {})
-		f := evaluate([]Log{{Calls: w.calls}}, 1, span{0, math.MaxInt64}, 0)
+		w := callerWith(time.Hour, lock)
+		w.Demand = demands[deadlines200]
+		w.Call(t.Context(), workload.Call{Called: soak.Clock() + c.arrival}, func(context.Context) {})
+		f := evaluate([]Log{{Calls: w.Calls()}}, 1, span{0, math.MaxInt64}, 0)
 		if got := [2]int{f.inTime, f.late}; got != c.want {
 			t.Errorf("%s: got %v requests in time and late, want %v", name, got, c.want)
 		}
@@ -57,7 +58,7 @@ func TestWorkerRecordsRequestsInTime(t *testing.T) {
 
 func TestOrderAndHandoffs(t *testing.T) {
 	const ms = time.Millisecond
-	calls := []Call{
+	calls := []workload.Call{
 		held(0, 10*ms, 10*ms, 60*ms),
 		held(0, 50*ms, 61*ms, 70*ms),
 		held(0, 20*ms, 72*ms, 80*ms), // overtaken
@@ -74,7 +75,7 @@ func TestOrderAndHandoffs(t *testing.T) {
 }
 
 func TestHoldersBeyondThePermits(t *testing.T) {
-	holds := []Call{held(0, 1, 10, 50), held(0, 1, 20, 30), held(0, 1, 30, 60), held(0, 1, 40, 45)}
+	holds := []workload.Call{held(0, 1, 10, 50), held(0, 1, 20, 30), held(0, 1, 30, 60), held(0, 1, 40, 45)}
 	if got := secondHolders(holds, 2); got != 1 {
 		t.Errorf("got %d holders too many, want 1", got)
 	}

@@ -8,9 +8,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/integration/soak"
 )
+
+// lastRelease is the time for the work and the release of a call that has waited for as long as it may.
+const lastRelease = 600 * time.Millisecond
 
 // A team contains the processes of one contender.
 type team struct {
@@ -40,7 +44,7 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 
 	start := soak.Clock() + 100*time.Millisecond
 	whole := span{start, start + duration}
-	deadline := whole.to + s.Deployment.budget() + 2*time.Second
+	deadline := whole.to + s.Deployment.maxWait() + lastRelease + 10*s.Deployment.roundTrip()
 	seen := observation{Deadline: deadline}
 	var group errgroup.Group
 	for _, t := range teams {
@@ -61,9 +65,9 @@ func play(ctx context.Context, engine *servers.Engine, s situation, duration tim
 		seen.Busy = readProcessors().busySince(before)
 		return nil
 	})
-	counted := span{whole.from + s.Load.warmUp(), whole.to}
+	counted := span{whole.from + demands[s.Load].WarmUp(), whole.to}
 	group.Go(func() error {
-		sleepUntil(start + min(eventAt, duration/3))
+		workload.SleepUntil(start + min(eventAt, duration/3))
 		began := soak.Clock()
 		if err := site.cause(ctx, teams); err != nil {
 			return fmt.Errorf("%s: %w", s.Event, err)

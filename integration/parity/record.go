@@ -66,9 +66,9 @@ func (rec record) rows() (rows []row) {
 func (o observation) evaluate(s situation) run {
 	m := demands[s.Load]
 	r := run{raw: o, allowance: o.Allowance, busy: o.Busy}
-	r.capacity = m.capacity(s.Deployment) * (o.To - o.From).Seconds()
+	r.capacity = m.Capacity(s.Deployment.roundTrip()) * (o.To - o.From).Seconds()
 	for c, logs := range o.Logs {
-		r.figures[c] = evaluate(logs, max(1, m.permits), span{o.From, o.To}, o.Deadline)
+		r.figures[c] = evaluate(logs, max(1, m.Permits), span{o.From, o.To}, o.Deadline)
 	}
 	return r
 }

@@ -8,15 +8,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 )
 
 // observedRows returns the rows of a full run in which Do has a second holder everywhere, and the first row has failed.
 func observedRows() (rows []row) {
 	o := observation{To: time.Second, Deadline: time.Minute, Allowance: 8, Busy: "7 %"}
 	for c := range contenders {
-		o.Logs[c] = []Log{{Calls: []Call{held(0, 1, 10, 50)}, Gets: []Get{unanswered}, Connections: Connections{Peak: 3}}}
+		o.Logs[c] = []Log{{Calls: []workload.Call{held(0, 1, 10, 50)}, Gets: []Get{unanswered}, Connections: Connections{Peak: 3}}}
 	}
-	o.Logs[do] = append(o.Logs[do], Log{Calls: []Call{held(0, 1, 20, 30)}})
+	o.Logs[do] = append(o.Logs[do], Log{Calls: []workload.Call{held(0, 1, 20, 30)}})
 	for _, s := range slices.Concat(allRows(), deadlineRows()) {
 		rows = append(rows, row{situation: s, runs: []run{o.evaluate(s)}})
 	}

@@ -13,12 +13,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig"
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 const (
-	image    = "redis:7.0"
+	image    = rig.Image
 	oldImage = "redis:6.0" // the cluster client of go-redis v8 cannot read the replies of newer servers
 
 	distance      = 100 * time.Millisecond // the round trip of the deployment tls-100ms
@@ -42,7 +44,6 @@ type site struct {
 // open starts the servers. The caller must call close, even after an error.
 func (s *site) open(engine *servers.Engine) error {
 	d := s.situation.Deployment
-	s.access = Access{Deployment: d}
 	version, masters, replicas := image, 1, 0
 	var settings servers.Local
 	switch d {
@@ -193,7 +194,7 @@ func (d deployment) roundTrip() time.Duration {
 	if d == distantTLS {
 		return distance
 	}
-	return 500 * time.Microsecond
+	return workload.LocalRoundTrip
 }
 
 // tags returns a hash tag for each lock. On a Cluster, the first master owns the slot of lock 0. If a slot moves, all

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // A deployment is a kind of server installation.
@@ -25,15 +27,15 @@ func (d deployment) promotes() bool { return d == sentinel || d == cluster }
 type client string
 
 const (
-	goRedis9   client = "go-redis-v9"
-	goRedis8   client = "go-redis-v8"
-	redigoPool client = "redigo"
-	rueidisLib client = "rueidis"
-	valkeyGo   client = "valkey-go"
-	hooked     client = "hooked"
-	wrapped    client = "wrapped"
-	keptPool   client = "kept-pool"
-	perRequest client = "per-request"
+	goRedis9   = client(peer.GoRedis + "-v9")
+	goRedis8   = client(peer.GoRedis8)
+	redigoPool = client(peer.Redigo)
+	rueidisLib = client(peer.Rueidis)
+	valkeyGo   = client(peer.ValkeyGo)
+	hooked     = client(peer.Hooked)
+	wrapped    = client(peer.Wrapped)
+	keptPool   = client(peer.KeptPool)
+	perRequest = client(peer.PerRequest)
 )
 
 // A load is a pattern of calls.

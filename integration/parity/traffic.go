@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // The ordinary commands of a process, which stand for the rest of a program.
@@ -15,9 +17,6 @@ const (
 	// More senders would fill the client's pool in a stall, and would hide the connections that the locks open.
 	getSenders = 2
 )
-
-// A getter sends a GET through a client object. A missing key is not an error.
-type getter func(ctx context.Context, key string) error
 
 // A Get records one ordinary command.
 type Get struct {
@@ -30,7 +29,7 @@ var unanswered = Get{Latency: getTimeout, Error: "no answer before the deadline"
 
 // traffic sends and records the ordinary commands of a process.
 type traffic struct {
-	get getter
+	get peer.Getter
 	key string
 
 	mu   sync.Mutex

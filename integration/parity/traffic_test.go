@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 // The server stalls from the start of the traffic, and the client ignores deadlines. Each command that was due during the
@@ -50,7 +52,7 @@ func TestTrafficInAStall(t *testing.T) {
 
 func TestTrafficRecordsFailures(t *testing.T) {
 	for name, c := range map[string]struct {
-		get  getter
+		get  peer.Getter
 		want Get
 	}{
 		"error": {func(context.Context, string) error { return errors.New("EOF") }, Get{Error: "EOF"}},

@@ -2,73 +2,134 @@ package peer
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
 
-	"github.com/gomodule/redigo/redis"
-	goredis "github.com/redis/go-redis/v9"
+	syncredis "github.com/go-redsync/redsync/v4/redis"
+	redigo "github.com/gomodule/redigo/redis"
+	redis9 "github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
+
+	"github.com/redlatch/redlatch/pool"
 )
 
 // Clients contains one client of each client library for each server. The peers that it opens share these clients, so
 // the first Config for a server decides the settings. The zero value is ready to use. It is not safe for concurrent use.
 type Clients struct {
-	ofRedigo  byServer[*redis.Pool]
-	ofGoRedis byServer[goredis.UniversalClient]
-	ofRueidis byServer[rueidis.Client]
+	// Dial opens the connections. If it is nil, each client library uses its own dialer. Rueidislock always does.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	opened map[endpoint]source
 }
 
-type byServer[Client any] map[string]Client
+type endpoint struct {
+	client Client
+	server string
+}
 
-// get returns the client for a server, and opens the client if necessary.
-func (m *byServer[Client]) get(server string, open func() (Client, error)) (Client, error) {
-	if client, ok := (*m)[server]; ok {
-		return client, nil
+// A source creates new pools for one client object, and sends ordinary commands through the same object.
+type source struct {
+	redsync, dropIn  func() syncredis.Pool
+	native, batching func() pool.Pool // nil if only the drop-in supports the client
+	get              Getter
+
+	// The client object, for the peers that use no pool. At most one field is set.
+	goRedis redis9.UniversalClient
+	redigo  *redigo.Pool
+	rueidis rueidis.Client
+}
+
+// A Getter sends a GET through a client object. A missing key is not an error.
+type Getter func(ctx context.Context, key string) error
+
+// Getter returns the Getter of the client object that a peer uses for its first server.
+func (cs *Clients) Getter(c Config) (Getter, error) {
+	sources, err := cs.sources(c)
+	if err != nil {
+		return nil, err
 	}
-	client, err := open()
-	if err == nil {
-		if *m == nil {
-			*m = make(byServer[Client])
+	return sources[0].get, nil
+}
+
+// sources returns a source for each independent server. A Cluster counts as one server.
+func (cs *Clients) sources(c Config) ([]source, error) {
+	if len(c.Servers) == 0 {
+		return nil, fmt.Errorf("the peer %q has no servers", c.Peer)
+	}
+	size := 1
+	if c.Cluster {
+		size = len(c.Servers)
+	}
+	var all []source
+	for group := range slices.Chunk(c.Servers, size) {
+		c.Servers = group
+		s, err := cs.source(c.Peer.Client(), c)
+		if err != nil {
+			return nil, fmt.Errorf("connecting with %s: %w", c.Peer.Client(), err)
 		}
-		(*m)[server] = client
+		all = append(all, s)
 	}
-	return client, err
+	return all, nil
 }
 
-// redigoIdle is the number of idle connections that a redigo pool keeps. By default, redigo keeps none. With this
-// number, each goroutine of the throughput measurement has a connection.
-const redigoIdle = 64
-
-func (cs *Clients) redigo(server string) (*redis.Pool, error) {
-	return cs.ofRedigo.get(server, func() (*redis.Pool, error) {
-		return &redis.Pool{MaxIdle: redigoIdle, DialContext: func(ctx context.Context) (redis.Conn, error) {
-			return redis.DialContext(ctx, "tcp", server)
-		}}, nil
-	})
-}
-
-// goRedis returns the go-redis client for a server, or its pipelining client if the peer uses AutoPipeline.
-func (cs *Clients) goRedis(c Config, server string) (goredis.UniversalClient, error) {
-	client, err := cs.ofGoRedis.get(server, func() (goredis.UniversalClient, error) {
-		if c.Cluster {
-			return goredis.NewClusterClient(&goredis.ClusterOptions{Addrs: []string{server}, PoolSize: c.Connections}), nil
-		}
-		return goredis.NewClient(&goredis.Options{Addr: server, PoolSize: c.Connections}), nil
-	})
-	if err == nil && c.Peer.Client() == AutoPipeline {
-		return client.AutoPipeline() // returns the same object each time
+// source returns the source for one independent server, and connects if necessary.
+func (cs *Clients) source(client Client, c Config) (source, error) {
+	key := endpoint{client, c.Servers[0]}
+	if s, ok := cs.opened[key]; ok {
+		return s, nil
 	}
-	return client, err
+	s, err := cs.connect(client, c)
+	if err != nil {
+		return source{}, err
+	}
+	if cs.opened == nil {
+		cs.opened = make(map[endpoint]source)
+	}
+	cs.opened[key] = s
+	return s, nil
 }
 
-// rueidisOption returns the default rueidis options for connecting to a single server.
-func rueidisOption(server string) rueidis.ClientOption {
-	return rueidis.ClientOption{InitAddress: []string{server}, ForceSingleClient: true}
+func (cs *Clients) connect(client Client, c Config) (source, error) {
+	switch client {
+	case GoRedis, PerRequest:
+		return goRedisSource(cs.newGoRedis(c)), nil
+	case AutoPipeline:
+		return cs.connectPipeline(c)
+	case Hooked:
+		hooked := cs.newGoRedis(c)
+		hooked.AddHook(tracingHook{})
+		return goRedisSource(hooked), nil
+	case Wrapped:
+		return goRedisSource(&wrapper{cs.newGoRedis(c)}), nil
+	case KeptPool:
+		s := goRedisSource(cs.newGoRedis(c))
+		return source{redsync: s.redsync, dropIn: s.redsync, get: s.get}, nil
+	case GoRedis8:
+		return cs.connectGoRedis8(c), nil
+	case Redigo:
+		return cs.connectRedigo(c), nil
+	case Rueidis:
+		return cs.connectRueidis(c)
+	case ValkeyGo:
+		return cs.connectValkey(c)
+	}
+	return source{}, errors.New("unknown client library")
 }
 
-// rueidis returns a rueidis client with client-side caching disabled. Only rueidislock needs that feature.
-func (cs *Clients) rueidis(server string) (rueidis.Client, error) {
-	return cs.ofRueidis.get(server, func() (rueidis.Client, error) {
-		option := rueidisOption(server)
-		option.DisableCache = true
-		return rueidis.NewClient(option)
-	})
+func pools[Pool any](sources []source, create func(source) Pool) []Pool {
+	all := make([]Pool, len(sources))
+	for i, s := range sources {
+		all[i] = create(s)
+	}
+	return all
+}
+
+// ignore returns err, or nil if err matches harmless.
+func ignore(err, harmless error) error {
+	if errors.Is(err, harmless) {
+		return nil
+	}
+	return err
 }

@@ -1,4 +1,4 @@
-// Package peer gives the benchmark access to the libraries that it compares. All libraries are used through the
+// Package peer gives the benchmarks access to the libraries that they compare. All libraries are used through the
 // function type [Do].
 package peer
 
@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Do acquires the lock with the given name, calls fn, and releases the lock. It waits for the lock if necessary. A Do
+// Do acquires the lock with the given name, calls fn, and releases the lock. It waits for the lock until ctx ends. A Do
 // is safe for concurrent use.
 type Do func(ctx context.Context, name string, fn func(context.Context) error) error
 
@@ -26,8 +26,11 @@ const (
 	Default     Library = "redlatch" // with NewPool
 	Batching    Library = "redlatch with `NewBatchingPool`"
 	Guarded     Library = "redlatch with fencing tokens and the restart guard"
+	DropIn      Library = "redlatch's drop-in"
 	Redsync     Library = "redsync"
 	FailFast    Library = "redsync with `WithFailFast`"
+	Extending   Library = "redsync with `Extend`"
+	Restoring   Library = "redsync with `Extend` and `WithSetNXOnExtend`"
 	Redislock   Library = "redislock"
 	Rueidislock Library = "rueidislock"
 	Raw         Library = "no lock library"
@@ -42,6 +45,12 @@ const (
 	AutoPipeline Client = "`AutoPipeline()`"
 	Rueidis      Client = "rueidis"
 	Redigo       Client = "redigo"
+	GoRedis8     Client = "go-redis-v8"
+	ValkeyGo     Client = "valkey-go"
+	Hooked       Client = "hooked"      // go-redis with a hook that derives a context for each command
+	Wrapped      Client = "wrapped"     // go-redis, embedded in another type
+	KeptPool     Client = "kept-pool"   // all libraries use redsync's pool for go-redis
+	PerRequest   Client = "per-request" // each call creates its pools and the object of its library, for one client of go-redis
 )
 
 // On returns the Peer that uses the library with the given client. Its value is a phrase in Markdown.
@@ -76,27 +85,54 @@ type Config struct {
 	Servers []string      // host:port; the raw rueidis client, redislock and rueidislock use only the first server
 	Expiry  time.Duration // the expiry of each lock
 
-	Cluster     bool // each server stands for the Redis Cluster that it belongs to; only for go-redis
-	Connections int  // the size of the pool of go-redis; 0 means the default
+	Permits  int  // only for redlatch; 0 means a plain lock
+	Validity bool // makes [Until] work with redsync and the drop-in, at the cost of an allocation in each call
+
+	Cluster        bool   // the servers belong to one Redis Cluster; go-redis v8 needs at least two of them
+	Master         string // if it is not empty, the server is a Sentinel that monitors a master with this name
+	User, Password string
+	Connections    int  // the size of the pool of go-redis v9; 0 means the default
+	Untuned        bool // rueidis has its default settings, such as client-side caching, and redigo keeps fewer connections
 }
+
+// Expiry is the default expiry of both redlatch and redsync.
+const Expiry = 8 * time.Second
 
 // Open connects a peer to its servers. The connections stay open until the process ends.
 func (cs *Clients) Open(c Config) (Do, error) {
+	var open func(Config, []source) (Do, error)
 	switch library := c.Peer.Library(); {
 	case library == Default, library == Batching, library == Guarded:
-		return cs.openRedlatch(c)
-	case library == Redsync, library == FailFast:
-		return cs.openRedsync(c)
-	case library == Redislock:
-		return cs.openRedislock(c)
-	case c.Peer == Rueidislock.On(Rueidis):
-		return openRueidislock(c)
+		open = openRedlatch
+	case library == DropIn:
+		open = openDropIn
+	case library == Redsync, library == FailFast, library == Extending, library == Restoring:
+		open = openRedsync
+	case c.Peer == Redislock.On(GoRedis), c.Peer == Redislock.On(AutoPipeline):
+		open = openRedislock
 	case c.Peer == Raw.On(Redigo):
-		return cs.openRawRedigo(c)
+		open = openRawRedigo
 	case c.Peer == Raw.On(Rueidis):
-		return cs.openRawRueidis(c)
+		open = openRawRueidis
+	case c.Peer == Rueidislock.On(Rueidis):
+		return openRueidislock(c) // creates its own client
+	default:
+		return nil, fmt.Errorf("unknown peer %q", c.Peer)
 	}
-	return nil, fmt.Errorf("unknown peer %q", c.Peer)
+	sources, err := cs.sources(c)
+	if err != nil {
+		return nil, err
+	}
+	if c.Peer.Client() != PerRequest {
+		return open(c, sources)
+	}
+	return func(ctx context.Context, name string, fn func(context.Context) error) error {
+		do, err := open(c, sources)
+		if err != nil {
+			return err
+		}
+		return do(ctx, name, fn)
+	}, nil
 }
 
 // locked returns a Do for a library that has separate calls to acquire and to release a lock.
@@ -108,17 +144,4 @@ func locked(lock func(ctx context.Context, name string) (unlock func(context.Con
 		}
 		return errors.Join(fn(ctx), unlock(ctx))
 	}
-}
-
-// The function each opens one client per server.
-func each[T any](servers []string, open func(server string) (T, error)) ([]T, error) {
-	var all []T
-	for _, server := range servers {
-		one, err := open(server)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, one)
-	}
-	return all, nil
 }

@@ -11,9 +11,12 @@ import (
 
 // TestDo omits rueidislock and the restart guard, because the test server lacks CLIENT TRACKING and a run ID.
 func TestDo(t *testing.T) {
-	peers := []Peer{Raw.On(Redigo), Raw.On(Rueidis), Redislock.On(GoRedis), FailFast.On(Redigo)}
+	peers := []Peer{Raw.On(Redigo), Raw.On(Rueidis), Redislock.On(GoRedis), FailFast.On(Redigo), Extending.On(GoRedis), Restoring.On(GoRedis)}
 	for _, client := range []Client{Redigo, GoRedis, AutoPipeline, Rueidis} {
 		peers = append(peers, Default.On(client), Batching.On(client), Redsync.On(client))
+	}
+	for _, client := range []Client{GoRedis8, Hooked, Wrapped, KeptPool, PerRequest} {
+		peers = append(peers, Default.On(client), DropIn.On(client), Redsync.On(client))
 	}
 	for _, name := range peers {
 		t.Run(string(name), func(t *testing.T) {
@@ -53,15 +56,34 @@ func TestDo(t *testing.T) {
 }
 
 func TestPeersShareAClient(t *testing.T) {
-	server := miniredis.RunT(t).Addr()
+	servers := []string{miniredis.RunT(t).Addr()}
 	var clients Clients
 	for _, client := range []Client{GoRedis, AutoPipeline} {
-		one, err := clients.goRedis(Config{Peer: Default.On(client)}, server)
+		one, err := clients.sources(Config{Peer: Default.On(client), Servers: servers})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if other, err := clients.goRedis(Config{Peer: Redsync.On(client)}, server); err != nil || other != one {
+		if other, err := clients.sources(Config{Peer: Redsync.On(client), Servers: servers}); err != nil || other[0].goRedis != one[0].goRedis {
 			t.Errorf("%s: got another client or the error %v, want the same client", client, err)
+		}
+	}
+}
+
+func TestValidityAndLoss(t *testing.T) {
+	for _, library := range []Library{Default, DropIn, Redsync} {
+		server := miniredis.RunT(t)
+		do, err := new(Clients).Open(Config{Peer: library.On(GoRedis), Servers: []string{server.Addr()}, Expiry: time.Hour, Validity: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = do(t.Context(), "name", func(ctx context.Context) error {
+			if left := time.Until(Until(ctx)); left <= 0 || left > time.Hour {
+				t.Errorf("%s: got a validity of %v, want up to an hour", library, left)
+			}
+			return server.Set("name", "another holder")
+		})
+		if !library.Lost(err) || library.Lost(context.Canceled) {
+			t.Errorf("%s: got %v, want only this error to mean a lost lock", library, err)
 		}
 	}
 }

@@ -15,28 +15,23 @@ const rawReleaseText = `if redis.call("GET", KEYS[1]) == ARGV[1] then return red
 
 var rawRelease = redis.NewScript(1, rawReleaseText)
 
-var errTaken = errors.New("the lock is taken or was lost")
-
 // openRawRedigo returns a Do that uses only redigo. Each call writes a command to all servers, and then reads all
 // replies.
-func (cs *Clients) openRawRedigo(c Config) (Do, error) {
-	pools, err := each(c.Servers, func(server string) (*redis.Pool, error) {
-		client, err := cs.redigo(server)
-		if err != nil {
-			return nil, err
-		}
-		conn := client.Get()
-		defer conn.Close()
-		return client, rawRelease.Load(conn)
-	})
-	if err != nil {
-		return nil, err
-	}
+func openRawRedigo(c Config, sources []source) (Do, error) {
+	pools := pools(sources, func(s source) *redis.Pool { return s.redigo })
 	return locked(func(ctx context.Context, name string) (func(context.Context) error, error) {
 		return func(ctx context.Context) error {
 			return askAll(ctx, pools, int64(1), "EVALSHA", rawRelease.Hash(), 1, name, rawValue)
 		}, askAll(ctx, pools, "OK", "SET", name, rawValue, "NX", "PX", c.Expiry.Milliseconds())
-	}), nil
+	}), loadRelease(pools)
+}
+
+func loadRelease(pools []*redis.Pool) (err error) {
+	for _, p := range pools {
+		conn := p.Get()
+		err = errors.Join(err, rawRelease.Load(conn), conn.Close())
+	}
+	return err
 }
 
 // askAll sends a command to all servers. It returns nil if every reply equals the argument want.
@@ -65,11 +60,8 @@ func askAll(ctx context.Context, pools []*redis.Pool, want any, command string, 
 }
 
 // openRawRueidis returns a Do that calls rueidis directly, without a lock library. It uses only the first server.
-func (cs *Clients) openRawRueidis(c Config) (Do, error) {
-	client, err := cs.rueidis(c.Servers[0])
-	if err != nil {
-		return nil, err
-	}
+func openRawRueidis(c Config, sources []source) (Do, error) {
+	client := sources[0].rueidis
 	load := client.B().ScriptLoad().Script(rawReleaseText).Build()
 	return locked(func(ctx context.Context, name string) (func(context.Context) error, error) {
 		set := client.B().Set().Key(name).Value(rawValue).Nx().PxMilliseconds(c.Expiry.Milliseconds()).Build()

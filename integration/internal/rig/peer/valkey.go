@@ -1,4 +1,4 @@
-package main
+package peer
 
 import (
 	"context"
@@ -8,7 +8,27 @@ import (
 
 	syncredis "github.com/go-redsync/redsync/v4/redis"
 	"github.com/valkey-io/valkey-go"
+
+	"github.com/redlatch/redlatch/pool"
+	poolvalkey "github.com/redlatch/redlatch/pool/valkeygo"
+	dropinvalkey "github.com/redlatch/redlatch/redsync/redis/valkeygo"
 )
+
+func (cs *Clients) connectValkey(c Config) (source, error) {
+	client, err := valkey.NewClient(valkey.ClientOption{
+		InitAddress: c.Servers, Sentinel: valkey.SentinelOption{MasterSet: c.Master},
+		Username: c.User, Password: c.Password, DialCtxFn: cs.rueidisDialer(),
+	})
+	return source{
+		redsync:  func() syncredis.Pool { return &valkeyAdapter{client} },
+		dropIn:   func() syncredis.Pool { return dropinvalkey.NewPool(&valkeyAdapter{client}) },
+		native:   func() pool.Pool { return poolvalkey.NewPool(client) },
+		batching: func() pool.Pool { return poolvalkey.NewBatchingPool(client) },
+		get: func(ctx context.Context, key string) error {
+			return ignore(client.Do(ctx, client.B().Get().Key(key).Build()).Error(), valkey.Nil)
+		},
+	}, err
+}
 
 // A valkeyAdapter replaces the module valkeycompat, which requires a module that the Go proxy does not have. For redsync,
 // the adapter is a pool that sends the same commands as redsync's pool for valkey-go.
