@@ -23,7 +23,8 @@ import (
 // [WithMaxWait] does not count the delay, [WithMaxHold] begins after it, and [WithMinHold] includes it.
 //
 // If the caller's context ends, the Locker is closed or the lock is lost during the delay, the work does not begin, and the
-// lock is released. The error then matches the error of the context, [ErrClosed] or [ErrLost].
+// lock is released. The error then matches the error of the context, [ErrClosed] or [ErrLost]. While replicas are
+// replaced faster than the delay, none of them begins its work.
 //
 // Calls return [ErrConfig] if d is shorter than the expiry, or if the client moves names between servers, as a Ring and a
 // MultiDBClient of go-redis do. [Mutex.Lock] and [Mutex.TryLock] also return ErrConfig, because they do not renew the lock.

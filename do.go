@@ -34,8 +34,9 @@ import (
 // finds the lock's key on too few servers, the lock is lost, and Do cancels the context at once. It is safe for fn to
 // call [Mutex.Extend].
 //
-// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. If Do has acquired the lock,
-// its error can match one or more of these errors:
+// If Do cannot acquire the lock, it returns the error of [Mutex.Lock] without calling fn. While the servers are down, Do
+// retries until ctx ends or the time of [WithMaxWait] has passed, and its error matches [ErrNoQuorum]. If Do has acquired
+// the lock, its error can match one or more of these errors:
 //
 //	the error of fn  returned unchanged if nothing else has failed
 //	ErrLost          the lock was lost before fn returned; another client may have acquired it while fn was running

@@ -184,34 +184,15 @@ func WithPrefix(prefix string) Option {
 	return func(m *Mutex) { m.prefix, m.engine.Key = prefix, prefix+m.name }
 }
 
-// WithNodeTimeout sets a hard limit on how long a call or a renewal waits for one server.
+// WithNodeTimeout sets a hard limit on how long a call or a renewal waits for one server. A server that takes longer
+// counts as failed for that request. If d is negative or exceeds the expiry, calls return [ErrConfig].
 //
 // By default, or if d is 0, a call waits up to 3 s for a server that its quorum needs, within its context and the
-// validity of the lock. A renewal waits as long as the lock is valid. The default node timeout applies only to servers
-// that the quorum can do without. It is a twentieth of the expiry, but at least 50 ms and at most 1 s, and never more
-// than half the expiry. With the default expiry of 8 s, it is 400 ms.
+// validity of the lock. A renewal waits as long as the lock is valid. Other servers have the default node timeout: a
+// twentieth of the expiry, from 50 ms to 1 s, but at most half the expiry. With the default expiry, that is 400 ms.
 //
-// Extend and Unlock return within about two node timeouts after they stop waiting for their quorum. Slow servers and
-// dead connections have these further limits:
-//
-//   - If a server stays slow, a call with a limited number of tries has its 3 s once, and then the node timeout or
-//     three round trips for each try.
-//   - A call that waits tries again rather than accept less than a third of the validity. A renewal needs its
-//     answer within about half the expiry, and within 3 s if the client runs out of connections.
-//   - The client may still send the command of a cancelled call. The key is then released. An unanswered command keeps
-//     a goroutine until the client gives it up. Go-redis 8 closes the connection of a cancelled command.
-//   - If dead connections nearly fill the client's pool, calls take seconds to get past them, and go-redis needs
-//     ContextTimeoutEnabled or its ReadTimeout. Rueidis and valkey-go wait for their own timeouts with a pool of the
-//     original redsync, with overridden commands of their adapter, with many idle connections for blocking commands, or
-//     if a master of a Redis Cluster is silent.
-//   - While a server is silent, probes occupy some of the client's connections. If the client fails instead of waiting
-//     for a connection, other commands of the program can fail. If a stall outlasts the read timeout or about 5 s (2 s
-//     with a small or nearly full pool), the client closes idle connections, and its circuit breaker sees failures.
-//   - If a server refuses connections, a request waits for the client's own retries, which take up to 2 s with
-//     go-redis. With less time, the error says "no answer" instead of the cause.
-//   - If a later lock can have the same value, TryLock and Unlock do not repeat an unanswered request, so a dead
-//     connection costs the full 3 s. That concerns WithGenValueFunc, and [WithValue] with a value from another library.
-//   - If the network delivers a repeated request late, a released lock can stay taken until it expires.
+// Extend and Unlock return within about two node timeouts after they stop waiting for their quorum. For slow servers
+// and dead connections, see "Timeouts" in docs/reference.md, and NewPool of your driver.
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.terms.NodeTimeout = d } }
 
 // WithDriftFactor sets how much drift between the clocks of clients and servers a lock tolerates, as a fraction of the

@@ -91,7 +91,8 @@ func WithTimeoutFactor(factor float64) Option {
 // A late release would delete the next lock with the same value, so the releases of a generated value end with their
 // call. Unlock and a failed try wait for each node that answers, for up to 5 % of the expiry. If a node does not confirm
 // the release, its key stays until it expires, and even blocks a Lock with the same value. A release can still arrive
-// late if it is already on the wire, or if a pool of the original redsync is still connecting.
+// late if it is already on the wire, or if a pool of the original redsync or your own pool is still connecting.
+// NewBatchingPool does not batch the acquires and releases of generated values.
 func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 	return OptionFunc(func(m *Mutex) {
 		s := m.settings()

@@ -3,9 +3,7 @@ package sqltest
 import (
 	"context"
 	"database/sql"
-	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/fence"
@@ -29,12 +27,7 @@ func payInterest(ctx context.Context, locker *redlatch.Locker, database *sql.DB)
 			return err
 		}
 		return tx.Commit()
-	},
-		redlatch.WithFence(),
-		redlatch.WithRestartGuard(time.Minute), // at least the longest expiry of all clients
-		redlatch.WithMaxHold(time.Hour),
-		redlatch.WithHooks(redlatch.LogTo(slog.Default())),
-	)
+	}, redlatch.WithFence())
 }
 
 func TestPayInterest(t *testing.T) {

@@ -16,6 +16,9 @@ import (
 // NewPool returns a pool that uses the given client. Pass the pool to redsync.New. If delegate is nil, NewPool returns
 // nil, which is an invalid argument for redsync.New. The pool has the same features as one from redlatch's package
 // pool/rueidis. If delegate is a wrapper, the pool calls its methods SetNX, EvalSha and Eval, as redsync does.
+//
+// If a wrapper overrides these methods, a dead connection delays calls until the client's own timeout. The same applies
+// to a pool of the original redsync.
 func NewPool(delegate rueidiscompat.Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil

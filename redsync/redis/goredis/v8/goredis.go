@@ -25,6 +25,8 @@ import (
 //
 // If delegate is a wrapper, the pool calls its methods SetNX, EvalSha and Eval, as redsync does, and cannot count the
 // retries. A try that finds the lock taken can then cost one more command, and an Unlock whose reply was lost can fail.
+//
+// Go-redis 8 closes the connection of a cancelled command.
 func NewPool(delegate client.UniversalClient) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil
