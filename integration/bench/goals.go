@@ -11,7 +11,7 @@ import (
 // terminal, and not in results.md. Each goal is set against a physical limit, such as the round-trip time, or against
 // another lock library.
 func goals() []report.Target {
-	var all []report.Target
+	all := sectionGoals()
 	atMost := func(what, figure string, goal float64) {
 		all = append(all, report.Target{What: what, Figure: figure, Goal: goal})
 	}

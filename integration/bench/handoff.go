@@ -41,10 +41,7 @@ func contend(ctx context.Context, name peer.Peer, n int, servers []string, lasts
 	starts.SetLimit(8) // if more processes started at the same time, some could not connect in time
 	for i := range processes {
 		starts.Go(func() (err error) {
-			if processes[i], err = open(ctx, name, servers, expiry); err == nil {
-				// The first call opens the connections.
-				_, err = process.Call[[]time.Duration](processes[i], "Pairs", worker.Pairs{Peer: name, Number: 1})
-			}
+			processes[i], err = openWarm(ctx, peer.Config{Servers: servers, Expiry: expiry}, []peer.Peer{name})
 			return err
 		})
 	}

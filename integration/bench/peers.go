@@ -15,6 +15,7 @@ import (
 // These peers occur in several measurements.
 var (
 	ours            = peer.Default.On(peer.GoRedis)
+	dropIn          = peer.DropIn.On(peer.GoRedis)
 	batching        = peer.Batching.On(peer.GoRedis)
 	oursPiped       = peer.Default.On(peer.AutoPipeline)
 	oursOnRedigo    = peer.Default.On(peer.Redigo)
@@ -43,6 +44,15 @@ func openAll(ctx context.Context, c peer.Config, peers []peer.Peer, by ...string
 	for i := 0; i < len(peers) && err == nil; i++ {
 		c.Peer = peers[i]
 		_, err = process.Call[worker.None](p, "Open", c)
+	}
+	return p, err
+}
+
+// openWarm is like openAll, but each peer also makes a first call, which opens the connections.
+func openWarm(ctx context.Context, c peer.Config, peers []peer.Peer) (*process.Process, error) {
+	p, err := openAll(ctx, c, peers)
+	for i := 0; i < len(peers) && err == nil; i++ {
+		_, err = process.Call[[]time.Duration](p, "Pairs", worker.Pairs{Peer: peers[i], Number: 1})
 	}
 	return p, err
 }

@@ -1,6 +1,11 @@
 package main
 
-import "context"
+import (
+	"context"
+	"slices"
+
+	"github.com/redlatch/redlatch/integration/internal/report"
+)
 
 // A section is a group of related measurements.
 type section struct {
@@ -11,6 +16,7 @@ type section struct {
 }
 
 var sections = []section{
+	{"weight", "allocations of a call, and the size of a binary", 1, weight},
 	{"throughput", "locks per second with 1 to 640 goroutines, on one server and on a Cluster", 5, throughput},
 	{"single", "one lock that only one client wants", 5, single},
 	{"away", "servers behind a network with a round trip of 1 ms", 5, away},
@@ -18,6 +24,9 @@ var sections = []section{
 	{"busy", "a server that is busy with other clients", 5, busy},
 	{"handoff", "2, 16 and 64 processes that contend for one lock", 5, handoff},
 	{"awayhandoff", "two processes that contend for a lock 1 ms away", 5, awayHandoff},
+	{"hotname", "64 goroutines of one process that contend for a lock 1 ms away", 5, hotName},
+	{"requests", "callers that give up, below and above the capacity of a lock", 5, requests},
+	{"earlyfault", "three servers, one of which fails early in a hold", 1, earlyFault},
 	{"waiting", "2,000 goroutines that wait for one lock", 5, waiting},
 	{"crash", "holders that crash", 3, crash},
 	{"locks", "time and memory for each of 1,000 to 100,000 held locks", 3, lockScaling.run},
@@ -25,8 +34,30 @@ var sections = []section{
 	{"capacity", "how many locks 10 connections keep on a server 100 ms away", 1, capacity},
 	{"held", "processes that hold 10,000 locks on a server 100 ms away", 1, held},
 	{"permits", "contended permits, and DoAll of 100 names", 5, permits},
+	{"freepermit", "round trips before the work on a free permit", 3, freePermit},
 	{"crowds", "3,000 and 30,000 goroutines that wait for five permits 40 ms away", 1, crowds},
 	{"readers", "a free read, and a writer beside busy readers", 5, readers},
 	{"tasks", "tasks that need no lock, with and without one", 5, tasks},
 	{"free", "free locks, some of which were contended before", 1, free},
+}
+
+// targetDuels returns the duels of the sections that declare their own goals.
+func targetDuels() []duel {
+	return append(requestDuels(), hotNameDuel, earlyFaultDuel, allocationDuel, binaryDuel)
+}
+
+// sectionGoals returns the goals that the sections declare.
+func sectionGoals() []report.Target {
+	return slices.Concat(requestGoals(), hotNameGoals(), freePermitGoals(), earlyFaultGoals(), weightGoals())
+}
+
+// ratioGoal returns a goal for the figure of redlatch, divided by that of the duel's first peer.
+func (d duel) ratioGoal(limit float64) report.Target {
+	rival := d.peers[0]
+	return report.Target{What: d.what + " / " + string(rival.Library()), Figure: ratioKey(d.figure, d.ours, rival), Goal: limit, AtLeast: d.better == higher}
+}
+
+// ownGoal returns a goal for the figure of redlatch.
+func (d duel) ownGoal(limit float64, unit string) report.Target {
+	return report.Target{What: d.what, Figure: key(d.figure, d.ours), Goal: limit, AtLeast: d.better == higher, Unit: unit}
 }

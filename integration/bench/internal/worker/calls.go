@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -77,4 +78,20 @@ func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
 	}
 	*perSecond = float64(calls.Load()) / took.Seconds()
 	return err
+}
+
+// Allocated acquires and releases a free lock again and again. It returns how many bytes the process allocates for each
+// call, which includes the context and the client library.
+func (w *Worker) Allocated(p Pairs, bytes *float64) error {
+	do, name := w.peers[p.Peer], ownName("pair", 0)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range p.Number {
+		if err := call(do, name); err != nil {
+			return err
+		}
+	}
+	runtime.ReadMemStats(&after)
+	*bytes = float64(after.TotalAlloc-before.TotalAlloc) / float64(p.Number)
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
@@ -20,6 +21,8 @@ type Worker struct {
 	clients peer.Clients
 	peers   map[peer.Peer]peer.Do
 	config  peer.Config // the argument of the latest call
+
+	lost atomic.Int64 // see Lost
 
 	mu   sync.Mutex
 	held map[string]func() (time.Time, error) // the function that releases each held lock, by name; guarded by mu
@@ -54,10 +57,15 @@ func (w *Worker) Lock(name string, t *Turn) error {
 		ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 		defer cancel()
 		t.Called = time.Now()
-		done <- w.peers[w.config.Peer](ctx, name, func(context.Context) error {
+		done <- w.peers[w.config.Peer](ctx, name, func(ctx context.Context) error {
 			t.Acquired = time.Now()
 			close(acquired)
-			<-release
+			select {
+			case <-release:
+			case <-ctx.Done():
+				w.lost.Add(1)
+				<-release
+			}
 			released = time.Now()
 			return nil
 		})
@@ -84,6 +92,12 @@ func (w *Worker) Unlock(name string, began *time.Time) (err error) {
 	w.mu.Unlock()
 	*began, err = unlock()
 	return err
+}
+
+// Lost returns for how many locks of [Worker.Lock] the context of the work has ended before the call of Unlock.
+func (w *Worker) Lost(_ None, n *int) error {
+	*n = int(w.lost.Load())
+	return nil
 }
 
 // WaitArgs contains the arguments of [Worker.Wait].

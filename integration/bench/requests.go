@@ -1,0 +1,194 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/process"
+	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/internal/rig/workload"
+	"github.com/redlatch/redlatch/integration/soak"
+)
+
+// A stream is a series of requests for one lock, whose callers give up after some time.
+type stream struct {
+	name   string
+	demand workload.Demand
+	lasts  time.Duration
+}
+
+const streamProcesses = 4
+
+var (
+	belowCapacity = stream{"below capacity", workload.Deadlines(0.8), 6 * time.Second}
+	deadlines150  = stream{"deadlines 150", workload.Deadlines(1.5), 6 * time.Second}
+	deadlines200  = stream{"deadlines 200", workload.Deadlines(2), 6 * time.Second}
+	hangUps150    = stream{"hang-ups 150", hangUps(1.5), 18 * time.Second}
+	hangUps200    = stream{"hang-ups 200", hangUps(2), 18 * time.Second}
+
+	streamPeers = []peer.Peer{ours, dropIn, redsync}
+)
+
+func hangUps(share float64) workload.Demand {
+	return workload.Demand{Share: share, Permits: 1, Hold: 55 * time.Millisecond, Timeout: time.Second, HangUp: true}
+}
+
+// requests measures all streams. The streams with hang-ups have few requests, so they run beside the others. Each lane has
+// its own server.
+func requests(ctx context.Context, b *bench) error {
+	lanes := [][]stream{{belowCapacity, deadlines150, deadlines200}, {hangUps150}, {hangUps200}}
+	var recording sync.Mutex
+	var group errgroup.Group
+	for i, lane := range lanes {
+		group.Go(func() error {
+			for _, s := range lane {
+				outcomes, err := s.play(ctx, b.servers[i].Addr())
+				if err != nil {
+					return fmt.Errorf("%s: %w", s.name, err)
+				}
+				recording.Lock()
+				s.record(b, outcomes)
+				recording.Unlock()
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+// play sends the same requests to all peers at the same time. Each peer has its own lock.
+func (s stream) play(ctx context.Context, server string) (map[peer.Peer]outcome, error) {
+	ctx, end := context.WithCancel(ctx) // kills the processes
+	defer end()
+	processes := make([]*process.Process, streamProcesses)
+	for i := range processes {
+		var err error
+		if processes[i], err = openWarm(ctx, peer.Config{Servers: []string{server}, Expiry: expiry, Validity: true}, streamPeers); err != nil {
+			return nil, err
+		}
+	}
+	plans := s.demand.Plans(streamProcesses, workload.LocalRoundTrip, s.lasts)
+	start := soak.Clock() + 100*time.Millisecond
+	calls := make([][streamProcesses][]workload.Call, len(streamPeers))
+	var group errgroup.Group
+	for k, name := range streamPeers {
+		for i, p := range processes {
+			args := worker.RequestArgs{Peer: name, Prefix: key(s.name, name), Demand: s.demand, Plan: plans[i], Start: start}
+			group.Go(func() (err error) {
+				calls[k][i], err = process.Call[[]workload.Call](p, "Requests", args)
+				return err
+			})
+		}
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	outcomes := make(map[peer.Peer]outcome)
+	for k, name := range streamPeers {
+		outcomes[name] = outcomeOf(slices.Concat(calls[k][:]...), start+s.demand.WarmUp(), start+s.lasts)
+	}
+	return outcomes, nil
+}
+
+// An outcome contains the figures of one peer in a stream.
+type outcome struct {
+	inTime            float64 // requests per second
+	failed, overtaken float64 // in percent of all requests
+	p99, handoff      time.Duration
+}
+
+// outcomeOf evaluates the calls for one lock. A request counts as in time only if its work has ended in the given span.
+func outcomeOf(calls []workload.Call, from, to time.Duration) outcome {
+	var inTime, failed int
+	var waits []time.Duration
+	var holds []workload.Call
+	for _, c := range calls {
+		waits = append(waits, c.Answered-c.Called)
+		if c.Held {
+			holds = append(holds, c)
+		}
+		if !c.InTime {
+			failed++
+		} else if from <= c.Ended && c.Ended < to {
+			inTime++
+		}
+	}
+	workload.SortByStart(holds)
+	return outcome{
+		inTime:    float64(inTime) / (to - from).Seconds(),
+		failed:    100 * float64(failed) / float64(len(calls)),
+		overtaken: 100 * float64(workload.Overtaken(holds)) / float64(len(calls)),
+		p99:       report.Quantile(waits, 0.99),
+		handoff:   report.Quantile(workload.Gaps(holds), 0.5),
+	}
+}
+
+func (s stream) record(b *bench, outcomes map[peer.Peer]outcome) {
+	add := func(d duel, figure func(outcome) float64) {
+		values := make(samples)
+		for name, o := range outcomes {
+			values.add(name, figure(o))
+		}
+		b.record(d.figure, values)
+	}
+	if s != belowCapacity {
+		add(s.inTimeDuel(), func(o outcome) float64 { return o.inTime })
+		return
+	}
+	add(failedDuel, func(o outcome) float64 { return o.failed })
+	add(p99Duel, func(o outcome) float64 { return float64(o.p99) })
+	add(overtakenDuel, func(o outcome) float64 { return o.overtaken })
+	add(gapDuel, func(o outcome) float64 { return float64(o.handoff) })
+}
+
+var (
+	failedDuel    = requestDuel("below the capacity: late or failed requests", "below capacity failed", percentage)
+	p99Duel       = requestDuel("below the capacity: p99 wait", "below capacity p99", duration)
+	overtakenDuel = requestDuel("below the capacity: overtaken calls", "below capacity overtaken", percentage)
+	gapDuel       = requestDuel("below the capacity: median handoff", "below capacity handoff", duration)
+)
+
+func percentage(v float64) string { return report.Number(v) + " %" }
+
+func requestDuel(what, figure string, format func(float64) string) duel {
+	return duel{what: what, anchor: "contention", figure: figure, ours: ours, peers: []peer.Peer{redsync}, format: format, cause: keepsOrder}
+}
+
+func (s stream) inTimeDuel() duel {
+	limit := "deadlines"
+	if s.demand.HangUp {
+		limit = "callers that hang up"
+	}
+	what := fmt.Sprintf("%v times the capacity, %s: requests in time per second", s.demand.Share, limit)
+	d := requestDuel(what, "in time, "+s.name, report.Number)
+	d.better = higher
+	return d
+}
+
+func requestDuels() []duel {
+	return []duel{
+		deadlines150.inTimeDuel(), deadlines200.inTimeDuel(), hangUps150.inTimeDuel(), hangUps200.inTimeDuel(),
+		failedDuel, p99Duel, overtakenDuel, gapDuel,
+	}
+}
+
+// requestGoals returns the goals of Do. Below the capacity, they are the same as in make parity.
+func requestGoals() []report.Target {
+	return []report.Target{
+		deadlines150.inTimeDuel().ratioGoal(1.1),
+		deadlines200.inTimeDuel().ratioGoal(1.1),
+		hangUps150.inTimeDuel().ratioGoal(1),
+		hangUps200.inTimeDuel().ratioGoal(1),
+		failedDuel.ownGoal(0, " %"),
+		p99Duel.ratioGoal(0.6),
+		overtakenDuel.ownGoal(9, " %"),
+		gapDuel.ratioGoal(0.18),
+	}
+}
