@@ -152,7 +152,7 @@ bench: try-images ## compare redlatch with other locks, and update docs/bench; Q
 .PHONY: parity
 parity: try-images ## compare redlatch with redsync on many deployments and faults, and update the docs; ARGS=-help; needs Docker
 	@go build -o bin/parity ./integration/parity
-	@bin/parity -docs docs $(ARGS)
+	@bin/parity -docs docs -readme README.md $(ARGS)
 
 .PHONY: mutants
 mutants: ## check that the simulator finds known bugs, which are added one at a time; ARGS='-run REGEXP' selects some

@@ -16,9 +16,9 @@ import (
 )
 
 var crashDuel = duel{
-	what: "from the expiry of the key to the next holder", anchor: "crashed-holders", figure: "crash",
-	ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, redislock, rueidislock}, format: duration,
-	cause: "A waiter of redlatch receives no notification when a key expires. It asks again when the holder's key is due to expire.",
+	what: "takeover after a crashed holder's key expires", figure: "crash",
+	ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, redislock, rueidislock}, unit: inNanoseconds,
+	cause: pollsAtExpiry,
 }
 
 // The function crash measures how soon after a lock has expired another process acquires it.

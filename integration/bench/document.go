@@ -2,150 +2,140 @@ package main
 
 import (
 	"fmt"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 
 	"github.com/redlatch/redlatch/integration/bench/internal/task"
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
-// document returns the text of results.md. It omits figures that were not measured.
-func document(r report.Results, about string) string {
-	var b strings.Builder
-	// part writes paragraphs and tables. In a raw string, ´ stands for a backquote.
-	part := func(texts ...string) {
-		for _, text := range texts {
-			b.WriteString("\n" + strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "´", "`") + "\n")
-		}
+// page returns the contents of results.md and results.csv.
+func page(rec record) report.Page {
+	r := rec.Results
+	return report.Page{
+		Name:         "results",
+		Title:        "Benchmarks",
+		Introduction: "This page compares redlatch with its peers: redsync, redislock and rueidislock. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
+		Summary:      report.Paragraphs(summaryTable(r), throughputNote(r)+capacityNote(r)+tasksNote(r)),
+		GoalsNote:    "† marks a ratio to redsync on the same client. Overload is 1.5 and 2 times a lock's capacity.",
+		Goals:        goals(r),
+		LossesTitle:  "Where redlatch loses",
+		LossesNote:   fmt.Sprintf("The table counts the losses among %d comparisons. A loss is within the noise if it does not occur in every run.", len(duels(r))),
+		Losses:       losses(r),
+		Method:       report.Paragraphs("`make bench` writes this page. "+rec.About, method, paceNote(r)),
+		Data:         data(r),
+		Headlines:    headlines(r),
 	}
-	has := func(figure string) bool { return len(r[figure]) > 0 }
-	someOf := func(duels ...duel) bool {
-		return slices.ContainsFunc(duels, func(d duel) bool { return d.measured(r) })
-	}
-
-	b.WriteString("# Benchmarks\n")
-	part(`This page compares the speed of redlatch with the speed of other Go lock libraries for Redis, the peers. One section
-lists [where redlatch loses](#where-redlatch-loses). Another page compares the [features](comparison.md).`,
-		"## Method", about, method)
-	if has(key(names64.title, ours)) {
-		part("## Throughput", `Goroutines in one process acquire and release locks without a pause. ´AutoPipeline()´ is the pipelining client of
-go-redis. Higher figures are better. A ratio above 1 means that redlatch is faster. Parentheses show the lowest and the
-highest run.`)
-		for _, l := range loads {
-			part("### "+l.title, l.table(r))
-		}
-	}
-	if someOf(latencyDuels()...) {
-		part("## Time of a call", `One goroutine acquires and releases a free lock. A proxy adds the distance. On the busy server, 20 other connections
-send commands without a pause. The peer is redsync, the only one that supports all these clients and several servers.`,
-			duelTable(r, latencyDuels()...))
-	}
-	if someOf(handoffDuels()...) || someOf(awayHandoffDuel) {
-		part("## Contention", `Processes take turns under one lock, and hold it for 2 ms each. A handoff lasts from the end of one holder's work to the
-beginning of the work in a process that was waiting. A process asks for the lock again after another process has acquired
-it. If the fewest and the most turns of a process are close, the lock is fair.`)
-	}
-	if someOf(handoffDuels()...) {
-		part(handoffTable(r), "!["+handoffTitle+"](handoff.svg)")
-	}
-	if someOf(awayHandoffDuel) {
-		part("Two processes also take turns through a proxy that adds 1 ms. A ´PING´ through the proxy takes "+duration(r.Median("round trip"))+".",
-			duelTable(r, awayHandoffDuel, awayWaitDuel))
-	}
-	if someOf(waitingMemory) {
-		part("## Waiting goroutines", `Goroutines in one process wait for a lock that another process holds. Process memory is what the process has obtained
-from the operating system, including connections and garbage.`, duelTable(r, waitingCommands, waitingMemory))
-	}
-	if someOf(crashDuel) {
-		part("## Crashed holders", "A process is killed while another process waits for its locks, which expire after 1 s.", duelTable(r, crashDuel))
-	}
-	locks, waiters := has(lockScaling.growth(lockScaling.costs[0])), has(waiterScaling.growth(waiterScaling.costs[0]))
-	if locks || waiters {
-		part("## Cost of each lock and waiter", `These tables show whether redlatch on go-redis slows down as one process holds more locks, or has more waiters. No peer
-was measured. Each figure is the cost of one lock or one waiter. Time is the processor time of the client process, with the
-garbage collector paused. Memory is the heap that remains after a collection.`)
-	}
-	if locks {
-		part("The process acquires "+report.Number(worker.Pace)+` locks per second with ´Hold´, and later renews them at the same pace. The expiry therefore
-grows with the number of locks. A lock that ´Do´ holds also needs the stack of the calling goroutine.`, lockScaling.table(r))
-	}
-	if waiters {
-		part(`Goroutines call ´Do´ for one held lock, and join its queue. Either each goroutine then has a turn, or all are cancelled at
-once. The figures include the goroutine, its stack and its context.`, waiterScaling.table(r))
-	}
-	capacity, held := has(capacityFigure(capacityLocks[0])), has(key("held lost", batching))
-	if capacity || held {
-		part("## Held locks on a distant server", `The server is 100 ms away, and redlatch renews the locks. No peer was measured. Of the peers, only rueidislock renews locks.`)
-	}
-	if capacity {
-		part(`With ´NewPool´ and 10 connections of go-redis, five goroutines acquire the locks. The table shows how many locks are still
-held two expiries after the last one was acquired. See [Capacity](../operating.md#capacity) for the limit.`, capacityTable(r))
-	}
-	if held {
-		part("With pipelining, a renewal does not occupy a connection. Each process holds its locks with ´Do´ for one and a half expiries.", heldTable(r))
-	}
-	if someOf(severalDuel) {
-		part("## Permits", `Three processes with k goroutines each compete for k permits on go-redis, and hold each permit for 50 ms. A permit is busy
-while its holder's function runs. A script counts as one command. No peer has permits.`, permitsTable(r))
-	}
-	if has(fmt.Sprint("crowd commands ", crowdSizes[0])) {
-		part(crowdsPart(r))
-	}
-	if has(readCommands) {
-		part("## Readers and writers", fmt.Sprintf(`A free read is one ´Do´ with ´WithShared´ on a free lock. For the wait of a writer, %d readers acquire one lock without a
-pause, and a hold lasts %s on average. The writer and each reader have their own client and ´Locker´ in one process.
-No peer has readers.`, busyReaders, report.Duration(readerHold)), readersTable(r))
-	}
-	if someOf(severalDuel) {
-		part("## Several names", "One goroutine acquires and releases 100 free names with go-redis, on a server that is 1 ms away.", severalTable(r))
-	}
-	if has(task.All()[0].Name + " harm") {
-		part("## What needs no lock", `16 processes do [each task](../using.md#do-you-need-a-lock) as often as they can: in one step of Redis, and in several steps under a lock.
-Without a lock, the same steps lose updates or do things twice. The last column is the share of such calls.`, tasksTable(r))
-	}
-	part("## Where redlatch loses", losses(r))
-	return b.String()
 }
 
-const method = `- redlatch runs ´Do´ with an empty function, on a pool from ´NewPool´ unless a row says otherwise. A peer runs its calls
-  to acquire and to release a lock, such as ´LockContext´ and ´UnlockContext´. Each call has a new context that can be cancelled.
-- For the throughput and the time of a call, the libraries share one process and one client object. They take short turns
-  in random order, and each ratio compares turns of the same round. rueidislock always creates its own client.
-- go-redis has its default pool size, and redigo keeps 64 idle connections. redsync retries without a limit, and redislock
-  retries every 100 ms. rueidislock uses one key for each lock. Locks expire after 8 s, or after 2 s with the restart guard.
-- Each figure is the median of five runs. Crashed holders and the cost of each lock and waiter have three runs, and held
-  locks on a distant server have one.
-- The servers compete with the clients for the cores, and there is no network between them unless a row names a distance.
-  Expect other absolute figures on your machines.`
+// summaryTable shows the libraries on their usual clients.
+func summaryTable(r report.Results) string {
+	libraries := []peer.Peer{ours, redsync, redislock, rueidislock}
+	rows := [][]string{{""}}
+	for _, name := range libraries {
+		rows[0] = append(rows[0], shortName(name))
+	}
+	few, many := slices.Min(processCounts), slices.Max(processCounts)
+	free := duel{what: "free locks, 64 goroutines", figure: names64.title, ours: ours, unit: perSecond}
+	for _, d := range []duel{handoffDuel(few), handoffDuel(many), longestWaitDuel(few), longestWaitDuel(many), free} {
+		if !d.measured(r) {
+			continue
+		}
+		row := []string{d.what}
+		for _, name := range libraries {
+			row = append(row, d.median(r, name))
+		}
+		rows = append(rows, row)
+	}
+	return report.Table(rows)
+}
 
-const quickNote = "**This was a quick run, which measures everything only once.**"
-
-// about describes the machine and the software versions. The argument info is the server's reply to INFO.
-func about(info string, quick bool) string {
-	_, server, _ := strings.Cut(info, "redis_version:")
-	server, _, _ = strings.Cut(server, "\r")
-	text := fmt.Sprintf("`make bench` writes this page. Servers and clients ran on one machine:\n"+
-		"%s/%s with %d cores, %s, Redis %s.",
-		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version(), server)
-	var versions []string
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, m := range info.Deps {
-			if slices.Contains(compared, m.Path) {
-				versions = append(versions, strings.TrimPrefix(m.Path, "github.com/")+" "+m.Version)
+// freeSpeeds returns the throughput of some uses of redlatch, relative to redsync on the same client. It covers all
+// clients, and all loads in which each goroutine has its own lock.
+func freeSpeeds(r report.Results, uses ...peer.Library) (all []float64) {
+	for _, l := range loads {
+		for _, name := range l.peers {
+			if !l.contended() && slices.Contains(uses, name.Library()) {
+				all = append(all, speeds(r, name, peer.Redsync.On(name.Client()), l)...)
 			}
 		}
 	}
-	text += "\nThe other libraries: " + strings.Join(versions, ", ") + "."
-	if quick {
-		text += "\n\n" + quickNote
-	}
-	return text
+	return all
 }
 
-// compared is the list of modules that the benchmark compares with redlatch.
-var compared = []string{
-	"github.com/bsm/redislock", "github.com/go-redsync/redsync/v4", "github.com/gomodule/redigo", "github.com/redis/go-redis/v9", "github.com/redis/rueidis",
+func throughputNote(r report.Results) string {
+	plain := freeSpeeds(r, peer.Default, peer.Guarded)
+	if plain == nil {
+		return ""
+	}
+	return fmt.Sprintf("- On free locks, redlatch has %s times redsync's throughput, depending on client and load; with `NewBatchingPool`, %s.\n",
+		report.Range(plain, report.Ratio), report.Range(freeSpeeds(r, peer.Batching), report.Ratio))
+}
+
+func capacityNote(r report.Results) string {
+	locks := slices.Max(capacityLocks)
+	kept := medians(r, capacityFigure(locks))
+	if kept == nil {
+		return ""
+	}
+	return fmt.Sprintf("- Without pipelining, %d connections to a server 100 ms away [keep](../operating.md#capacity) %s of %s locks.\n",
+		capacityConnections, report.Number(kept[0]), report.Number(float64(locks)))
+}
+
+func tasksNote(r report.Results) string {
+	var gains []float64
+	for _, t := range task.All() {
+		rates := medians(r, t.Name+" "+worker.OneStep, t.Name+" "+worker.UnderLock)
+		if len(rates) < 2 {
+			return ""
+		}
+		gains = append(gains, rates[0]/rates[1])
+	}
+	return fmt.Sprintf("- [Tasks that need no lock](../using.md#do-you-need-a-lock) run %s times as fast without one.\n", report.Range(gains, report.Number))
+}
+
+func paceNote(r report.Results) string {
+	for _, n := range lockScaling.numbers {
+		if len(r[lockScaling.figure(worker.Overlap, n)]) > 0 {
+			return "The machine fell behind in some runs, which makes the cost per held lock too high."
+		}
+	}
+	return ""
+}
+
+// headlines returns this benchmark's rows of the README.
+func headlines(r report.Results) []report.Headline {
+	few, many := slices.Min(processCounts), slices.Max(processCounts)
+	times := func(what string, of func(int) duel) report.Headline {
+		cell := func(name peer.Peer) string { return of(few).median(r, name) + " / " + of(many).median(r, name) }
+		return report.Headline{What: fmt.Sprintf("%s, %d / %d processes", what, few, many), Redlatch: cell(ours), Redsync: cell(redsync)}
+	}
+	relative := func(what string, ratios []float64) report.Headline {
+		return report.Headline{What: what, Redlatch: report.Range(ratios, report.Ratio) + " ×", Redsync: "1 ×"}
+	}
+	return []report.Headline{
+		times("longest wait", longestWaitDuel),
+		times("handoff to a waiter", handoffDuel),
+		relative("requests finished in time at 1.5 to 2 × capacity", inTimeRatios(r, deadlines150, deadlines200, hangUps150, hangUps200)),
+		relative("throughput of free locks", freeSpeeds(r, peer.Default, peer.Guarded)),
+	}
+}
+
+const method = "- redlatch runs `Do`. A peer acquires and releases its lock. No library limits its tries.\n" +
+	"- For speed, the libraries take turns on one client object. Only rueidislock has its own client, which pipelines.\n" +
+	"- A handoff lasts from the end of one holder's work to the start of a waiter's.\n" +
+	"- Most figures are medians of five runs. There is no network unless a row names a distance.\n\n" +
+	"The [full method](../../integration/bench/method.md) describes each measurement."
+
+// about describes the run. The argument info is the server's reply to INFO.
+func about(info string, quick bool) string {
+	_, version, _ := strings.Cut(info, "redis_version:")
+	version, _, _ = strings.Cut(version, "\r")
+	text := report.Machine("Redis " + version)
+	if quick {
+		text += "\n\n**This was a quick run, which measures everything only once.**"
+	}
+	return text
 }

@@ -3,9 +3,10 @@ package main
 import (
 	"cmp"
 	"errors"
-	"math"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,90 +40,87 @@ func TestRatiosAreTakenWithinARound(t *testing.T) {
 	}
 }
 
-func TestDocumentContainsMeasuredFigures(t *testing.T) {
-	text := document(rates(map[peer.Peer]float64{ours: 1234, redsyncPiped: 2468, rawRueidis: 9000}), "the machine")
-	for _, want := range []string{"the machine", "1,234", "1.23", "0.50", label(redsyncPiped, redsyncPiped), "### " + onCluster.title} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the document lacks %q:\n%s", want, text)
+func TestPageFollowsTheFigures(t *testing.T) {
+	r := rates(map[peer.Peer]float64{ours: 1050, oursPiped: 600, redsyncOnRedigo: 2000, batching: 3000})
+	p := page(record{Results: r})
+	for _, want := range []string{
+		"| 1,050/s | 1,000/s |",
+		"has 0.50 to 1.05 times",
+		"`NewBatchingPool`, 0.50 to 3.00.",
+		"Cluster † | ≥ 1 | 1.05 | yes |",
+		"one name † | ≥ 1.1 | 1.05 | **no** |",
+	} {
+		if !strings.Contains(p.Findings(), want) {
+			t.Errorf("the page lacks %q:\n%s", want, p.Findings())
 		}
 	}
-	for _, unwanted := range []string{"## Contention", label(rawRueidis, rawRueidis), "goal", "target", "´"} {
-		if strings.Contains(text, unwanted) {
-			t.Errorf("the document contains %q:\n%s", unwanted, text)
-		}
+	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free
+	want := report.Headline{What: "throughput of free locks", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
+	if got := headlines(r); !slices.Contains(got, want) {
+		t.Errorf("got %v, want %v among them", got, want)
 	}
 }
 
 func TestLossesFollowTheFigures(t *testing.T) {
-	if text := losses(rates(nil)); strings.Contains(text, "|") {
-		t.Errorf("all libraries are equally fast, but the text lists losses:\n%s", text)
+	if got := losses(rates(map[peer.Peer]float64{rawRueidis: 9000})); got != nil {
+		t.Errorf("got %v, want no loss among equally fast lock libraries", got)
 	}
-	text := losses(rates(map[peer.Peer]float64{guarded: 800}))
-	if !strings.Contains(text, usesScript) || !strings.Contains(text, "10 to 50 %") || strings.Count(text, "](#") != 1 {
-		t.Errorf("got\n%s\nwant only the loss with the restart guard", text)
+	if got := losses(rates(map[peer.Peer]float64{guarded: 800})); len(got) != 1 || got[0].Cause != usesScript || got[0].Factor != 1.25 {
+		t.Errorf("got %v, want only the loss with the restart guard", got)
 	}
-	for own, loses := range map[float64]bool{1: false, 30: true} { // a shorter time is better
+	for _, c := range []struct {
+		runs        []float64 // the best peer takes 10, and a shorter time is better
+		lost, noise bool
+	}{
+		{[]float64{1, 1, 30}, false, true},
+		{[]float64{1, 30, 30}, true, true},
+		{[]float64{11, 30, 30}, true, false},
+	} {
 		b := &bench{results: make(report.Results)}
-		b.record(crashDuel.figure, samples{oursOnRedigo: {own}, redsyncOnRedigo: {50}, redislock: {10}, rueidislock: {20}})
-		if text := losses(b.results); strings.Contains(text, string(redislock)+" |") != loses {
-			t.Errorf("redlatch takes %v, and the best peer 10: got\n%s", own, text)
+		for _, own := range c.runs {
+			b.record(crashDuel.figure, samples{oursOnRedigo: {own}, redsyncOnRedigo: {50}, redislock: {10}, rueidislock: {20}})
+		}
+		if loss, lost := crashDuel.loss(b.results); lost != c.lost || loss.Noise != c.noise {
+			t.Errorf("got %+v, %t, want %+v", loss, lost, c)
 		}
 	}
 }
 
-func TestRewriteReadme(t *testing.T) {
-	old, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
+func TestDataHasEveryRun(t *testing.T) {
+	b := &bench{results: report.Results{"new": {1, 2}, lockScaling.figure("memory", 1000): {1670.2}}}
+	b.record(p99Duel.figure, samples{ours: {3e6}, redsync: {2e6}})
+	want := [][]string{
+		{p99Duel.what, string(ours), "", "ns", "1", "3000000", "3000000", ""},
+		{p99Duel.what, string(ours), string(redsync), "ratio", "1", "1.5", "1.5", "Not explained: " + p99Duel.what},
+		{p99Duel.what, string(redsync), "", "ns", "1", "2000000", "2000000", ""},
+		{"each of 1000 held locks: memory", "", "", "bytes", "1", "1670", "1670", ""},
+		{"new", "", "", "", "1", "1", "1.5", ""},
+		{"new", "", "", "", "2", "2", "1.5", ""},
 	}
-	path, r := filepath.Join(t.TempDir(), "README.md"), rates(map[peer.Peer]float64{ours: 7770})
-	if err := errors.Join(os.WriteFile(path, old, 0o644), rewriteReadme(path, r)); err != nil {
-		t.Fatal(err)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, after, _ := strings.Cut(string(text), headlines(r))
-	if !strings.Contains(string(text), "7.77") || !strings.HasPrefix(string(old), before) || !strings.HasSuffix(string(old), after) ||
-		strings.Count(string(text), "\n") != strings.Count(string(old), "\n") {
-		t.Errorf("got\n%s\nwant the README with three new lines in place of the old figures", text)
-	}
-	if err := os.WriteFile(path, []byte("no figures\n\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if err := rewriteReadme(path, r); err == nil {
-		t.Error("got nil for a file without headline figures, want an error")
+	if got := data(b.results)[1:]; !slices.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func TestHeadlinesCoverAllFreeLocks(t *testing.T) {
-	r := rates(map[peer.Peer]float64{guarded: 700, oursPiped: 600, oursOnRedigo: 1000, redsyncOnRedigo: 2000, batching: 3000})
-	r[ratioKey(names640.title, ours, redsync)] = []float64{0.9}
-	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free
-	for _, want := range []string{"**0.50 to 1.00 times**", "0.90 to 1.00 on plain", ", 0.60 on `Auto", "and 0.70 with fencing", "**0.50 to 3.00**"} {
-		if text := headlines(r); !strings.Contains(text, want) {
-			t.Errorf("the headlines lack %q:\n%s", want, text)
-		}
-	}
-}
-
+// The record of a full run survives a page that fails, and a later partial run.
 func TestRenderUsesTheSavedFigures(t *testing.T) {
-	s := settings{out: t.TempDir(), data: filepath.Join(t.TempDir(), "bin", "bench.gob")}
-	if err := render(s); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("got %v, want a missing file", err)
+	dir := t.TempDir()
+	s := settings{out: dir, data: filepath.Join(dir, "bench.gob"), readme: filepath.Join(dir, "README.md")}
+	rec := record{Results: rates(map[peer.Peer]float64{ours: 7770})}
+	if err := publish(io.Discard, s, rec); !errors.Is(err, os.ErrNotExist) {
+		t.Fatalf("got %v, want a missing README", err)
 	}
-	r := rates(map[peer.Peer]float64{ours: 1234})
-	r.Add(readCommands, 2)
-	r.Add("crowd commands 3000", 4)
-	r.Add("a ratio", math.Inf(1))
-	if err := errors.Join(record{"the machine", r}.save(s.data), render(s)); err != nil {
+	if err := publish(io.Discard, settings{out: dir, data: s.data, only: []string{"free"}}, record{}); err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile(filepath.Join(s.out, "results.md"))
-	for _, want := range []string{document(r, "the machine"), readersTable(r), crowdsPart(r)} {
-		if err != nil || !strings.Contains(string(got), want) {
-			t.Errorf("got %v and\n%s\nwant a page with\n%s", err, got, want)
+	s.out = t.TempDir()
+	readme, err := os.ReadFile("../../README.md")
+	if err := errors.Join(err, os.WriteFile(s.readme, readme, 0o644), render(io.Discard, s)); err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]string{filepath.Join(s.out, "results.md"): page(rec).Findings(), s.readme: "7.77"} {
+		if got, err := os.ReadFile(path); err != nil || !strings.Contains(string(got), want) {
+			t.Errorf("got %v and\n%s\nwant a file with\n%s", err, got, want)
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 	"github.com/redlatch/redlatch/integration/servers"
 )
@@ -20,9 +19,9 @@ var (
 	restoring = peer.Restoring.On(peer.GoRedis)
 
 	earlyFaultDuel = duel{
-		what: "locks lost if one of three servers fails early in a hold", anchor: "contention", figure: "early fault",
-		ours: ours, peers: []peer.Peer{extending, restoring}, format: percentage,
-		cause: "A holder of redlatch acquires a missing key only if no waiting client has that key at the same moment.",
+		what: "locks lost if one of three servers fails early in a hold", figure: "early fault",
+		ours: ours, peers: []peer.Peer{extending, restoring}, unit: inPercent,
+		cause: racesWaiters,
 	}
 )
 
@@ -109,5 +108,3 @@ func (b *bench) holdNarrowly(ctx context.Context, name peer.Peer, prefix string,
 	}
 	return holder, group.Wait()
 }
-
-func earlyFaultGoals() []report.Target { return []report.Target{earlyFaultDuel.ratioGoal(0.1)} }

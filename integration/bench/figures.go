@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
@@ -60,50 +59,63 @@ func best(r report.Results, figure string, peers []peer.Peer, better direction) 
 // A duel compares one figure of redlatch with the best figure of some other libraries.
 type duel struct {
 	what   string
-	anchor string // the heading of results.md under which the figure stands
 	figure string
 	ours   peer.Peer
 	peers  []peer.Peer
 	better direction
-	format func(float64) string
-	cause  string // what redlatch does differently; must be true whatever the figures are
+	unit   unit
+	cause  report.Cause // of a loss; zero if no cause is known
 }
 
 func (d duel) all() []peer.Peer { return append([]peer.Peer{d.ours}, d.peers...) }
 
 func (d duel) measured(r report.Results) bool { return len(r[key(d.figure, d.ours)]) > 0 }
 
-// duelTable returns a table with a row for each duel that was measured.
-func duelTable(r report.Results, duels ...duel) string {
-	rows := [][]string{{"what", "redlatch", "best peer", "also measured"}}
-	for _, d := range duels {
-		if !d.measured(r) {
-			continue
-		}
-		cell := func(name peer.Peer) string {
-			return d.format(r.Median(key(d.figure, name))) + " (" + string(name) + ")"
-		}
-		rival := best(r, d.figure, d.peers, d.better)
-		var others []string
-		for _, name := range d.peers {
-			if name != rival {
-				others = append(others, cell(name))
-			}
-		}
-		own := d.format(r.Median(key(d.figure, d.ours))) + " (on " + string(d.ours.Client()) + ")"
-		rows = append(rows, []string{d.what, own, cell(rival), strings.Join(others, ", ")})
-	}
-	return report.Table(rows)
+func (d duel) rival(r report.Results) peer.Peer { return best(r, d.figure, d.peers, d.better) }
+
+// median formats the figure of a peer.
+func (d duel) median(r report.Results, name peer.Peer) string {
+	return report.Range(medians(r, key(d.figure, name)), d.unit.format)
 }
 
-// label returns the name of a peer for a table, and marks the fastest peer.
-func label(name, fastest peer.Peer) string {
-	if name == fastest {
-		return string(name) + " (**fastest peer**)"
+// medians returns the median of each figure that was measured.
+func medians(r report.Results, figures ...string) (all []float64) {
+	for _, figure := range figures {
+		if len(r[figure]) > 0 {
+			all = append(all, r.Median(figure))
+		}
+	}
+	return all
+}
+
+// shortName omits the usual client of a library.
+func shortName(name peer.Peer) string {
+	if name.Client() == peer.GoRedis || name == rueidislock {
+		return string(name.Library())
 	}
 	return string(name)
 }
 
-func duration(nanoseconds float64) string { return report.Duration(time.Duration(nanoseconds)) }
+// A unit is the unit in which the results contain a figure.
+type unit string
 
-func size(bytes float64) string { return report.Number(bytes/1000) + " kB" }
+const (
+	inNanoseconds  unit = "ns"
+	inMilliseconds unit = "ms"
+	inBytes        unit = "bytes"
+	inMegabytes    unit = "MB"
+	inPercent      unit = "%"
+	perSecond      unit = "1/s"
+	asCount        unit = "count"
+	asRatio        unit = "ratio"
+)
+
+func (u unit) format(v float64) string {
+	switch u {
+	case inNanoseconds:
+		return report.Duration(time.Duration(v))
+	case perSecond:
+		return report.Number(v) + "/s"
+	}
+	return report.Number(v) + " " + string(u)
+}

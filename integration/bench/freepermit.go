@@ -45,7 +45,3 @@ func freePermit(ctx context.Context, b *bench) error {
 	b.results.Add(freePermitTrips, math.Round(trips))
 	return nil
 }
-
-func freePermitGoals() []report.Target {
-	return []report.Target{{What: "round trips before the work on a free permit begins", Figure: freePermitTrips, Goal: 2}}
-}

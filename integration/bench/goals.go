@@ -1,74 +1,106 @@
 package main
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
-// goals returns the performance goals of redlatch. They are for its developers, so the benchmark prints them on the
-// terminal, and not in results.md. Each goal is set against a physical limit, such as the round-trip time, or against
-// another lock library.
-func goals() []report.Target {
-	all := sectionGoals()
-	atMost := func(what, figure string, goal float64) {
-		all = append(all, report.Target{What: what, Figure: figure, Goal: goal})
-	}
-	faster := func(l load, own, rival peer.Peer, goal float64) {
-		figure := ratioKey(l.title, own, rival)
-		all = append(all, report.Target{What: figure, Figure: figure, Goal: goal, AtLeast: true})
-	}
-	relative := func(d duel, rival peer.Peer, goal float64) {
-		atMost(ratioKey(d.what, d.ours, rival), ratioKey(d.figure, d.ours, rival), goal)
-	}
+// goals judges the medians. Each goal is set against a physical limit, such as the round-trip time, or against another
+// lock library.
+func goals(r report.Results) []report.Goal {
+	return slices.Concat(contentionGoals(r), freeLockGoals(r), featureGoals(r))
+}
 
-	faster(oneGoroutine, ours, redsync, 1)
-	faster(names64, ours, redsync, 1)
-	faster(names640, ours, redsync, 1)
-	faster(oneName, ours, redsync, 1)
-	faster(names64, guarded, redsync, 0.75)
-	faster(onCluster, ours, redsync, 1)
-	faster(names64, oursPiped, redsyncPiped, 0.8)
-	faster(onCluster, oursPiped, redsyncPiped, 0.8)
-	faster(names64, batching, redsyncPiped, 1.1)
-	faster(names64, batching, redsync, 3)
-	faster(names64, peer.Batching.On(peer.Redigo), redsyncOnRedigo, 2.5)
-	faster(names64, peer.Batching.On(peer.Rueidis), rawRueidis, 1.4)
+func contentionGoals(r report.Results) []report.Goal {
+	return []report.Goal{
+		report.AtLeast(1.1, "overload: requests in time †", inTimeRatios(r, deadlines150, deadlines200)),
+		report.AtLeast(1, "… if callers hang up †", inTimeRatios(r, hangUps150, hangUps200)),
+		report.AtMost(0, "below capacity: failed requests, %", failedDuel.own(r)),
+		report.AtMost(0.6, "… p99 wait †", ratios(r, redsync, p99Duel)),
+		report.AtMost(9, "… overtaken calls, %", overtakenDuel.own(r)),
+		report.AtMost(0.18, "… handoff †", ratios(r, redsync, gapDuel)),
+		report.AtLeast(1.1, "1 ms away: turns within one process / best peer's", medians(r, hotNameRatio)),
+		report.AtMost(2.5, "… handoff between processes, round trips", medians(r, "away handoff in round trips")),
+		report.AtMost(0.05, "… longest wait †", ratios(r, redsyncOnRedigo, awayWaitDuel)),
+		report.AtMost(10, "2,000 waiters: commands per second", waitingCommands.own(r)),
+		report.AtMost(0.8, "… memory †", ratios(r, redsyncOnRedigo, waitingMemory)),
+		report.AtMost(5, "takeover of an expired lock, ms", medians(r, "crash in ms")),
+		report.AtMost(0.1, "locks lost if one of three servers fails †", ratios(r, extending, earlyFaultDuel)),
+	}
+}
+
+func freeLockGoals(r report.Results) []report.Goal {
+	var busy []float64
+	for _, client := range clients {
+		busy = append(busy, ratios(r, peer.Redsync.On(client), busyDuel(client))...)
+	}
+	return []report.Goal{
+		report.AtLeast(1, "throughput: 1 to 640 free locks, also on a Cluster †", speeds(r, ours, redsync, oneGoroutine, names64, names640, onCluster)),
+		report.AtLeast(1.1, "… 64 goroutines, one name †", speeds(r, ours, redsync, oneName)),
+		report.AtLeast(0.75, "… 64 names, fencing tokens and restart guard †", speeds(r, guarded, redsync, names64)),
+		report.AtLeast(0.8, "… 64 names on `AutoPipeline()` †", speeds(r, oursPiped, redsyncPiped, names64, onCluster)),
+		report.AtLeast(3, "throughput of `NewBatchingPool`, 64 names †", speeds(r, batching, redsync, names64)),
+		report.AtLeast(1.1, "… / redsync's on `AutoPipeline()`", speeds(r, batching, redsyncPiped, names64)),
+		report.AtLeast(2.5, "… on redigo †", speeds(r, peer.Batching.On(peer.Redigo), redsyncOnRedigo, names64)),
+		report.AtLeast(1.4, "… on rueidis / bare commands", speeds(r, peer.Batching.On(peer.Rueidis), rawRueidis, names64)),
+		report.AtMost(0.9, "time of a free call †", ratios(r, redsyncOnRedigo, singleDuel)),
+		report.AtMost(1.05, "… 1 ms away / bare commands", ratios(r, rawRedigo, awayDuels[1], awayDuels[3])),
+		report.AtMost(1.2, "… with a hung server / without", medians(r, "hung / healthy")),
+		report.AtMost(1, "… busy server, p99 †", busy),
+		report.AtMost(0, "free locks that report a wait", medians(r, "free")),
+		report.AtMost(2800, "bytes allocated per call", allocationDuel.own(r)),
+		report.AtMost(3, "MB added to a binary", binaryDuel.own(r)),
+	}
+}
+
+func featureGoals(r report.Results) []report.Goal {
+	var growths, lost []string
 	for _, s := range []scaling{lockScaling, waiterScaling} {
 		for _, c := range s.costs {
-			what := fmt.Sprintf("%d to %d %s, %s: greatest / least", s.numbers[0], s.numbers[len(s.numbers)-1], s.what, c.heading)
-			atMost(what, s.growth(c), 1.5)
+			growths = append(growths, s.growth(c))
 		}
 	}
-	relative(singleDuel, redsyncOnRedigo, 0.9)
-	relative(awayDuels[1], rawRedigo, 1.05)
-	relative(awayDuels[3], rawRedigo, 1.05)
-	atMost(hungDuel.what+": time / that without a fault", "hung / healthy", 1.2)
-	for _, client := range clients {
-		relative(busyDuel(client), peer.Redsync.On(client), 1)
-	}
-	atMost(awayHandoffDuel.what+", in round trips", "away handoff in round trips", 2.5)
-	relative(awayWaitDuel, redsyncOnRedigo, 0.05)
-	atMost(waitingCommands.what, key(waitingCommands.figure, waitingCommands.ours), 10)
-	relative(waitingMemory, redsyncOnRedigo, 0.8)
-	all = append(all, report.Target{What: "a holder crashes: " + crashDuel.what, Figure: "crash in ms", Goal: 5, Unit: " ms"})
 	for _, name := range heldPeers {
-		atMost(key("locks lost 100 ms away", name), key("held lost", name), 0)
+		lost = append(lost, key("held lost", name))
 	}
-	for _, k := range permitCounts {
-		what := fmt.Sprintf("%d permits: share of the time for which they are busy", k)
-		all = append(all, report.Target{What: what, Figure: fmt.Sprint("permits busy ", k), Goal: 90, AtLeast: true, Unit: " %"})
-		atMost(fmt.Sprintf("%d permits: commands for each turn", k), fmt.Sprint("permits commands ", k), 10)
+	commands := slices.Concat(numbered("permits commands", permitCounts), numbered("crowd commands", crowdSizes))
+	return []report.Goal{
+		report.AtMost(1.5, "cost per lock or waiter over a hundredfold growth: greatest / least", medians(r, growths...)),
+		report.AtMost(0, "locks lost of 10,000, pipelined, 100 ms away", medians(r, lost...)),
+		report.AtMost(2, "permits: round trips to acquire a free one", medians(r, freePermitTrips)),
+		report.AtMost(10, "… commands per turn", medians(r, commands...)),
+		report.AtLeast(90, "… busy time, %", medians(r, numbered("permits busy", permitCounts)...)),
+		report.AtLeast(50, "… busy time, 40 ms away, %", medians(r, numbered("crowd busy", crowdSizes)...)),
+		report.AtMost(2, "readers: commands per free read", medians(r, readCommands)),
+		report.AtMost(2, "… a writer's wait, in holds", medians(r, writerWait)),
+		report.AtMost(0.1, "100 names: time of `DoAll` / nested `Do`", medians(r, "several / nested")),
 	}
-	for _, n := range crowdSizes {
-		what := fmt.Sprintf("5 permits, %d goroutines, 40 ms away: ", n)
-		atMost(what+"commands for each turn", fmt.Sprint("crowd commands ", n), 10)
-		all = append(all, report.Target{What: what + "busy time", Figure: fmt.Sprint("crowd busy ", n), Goal: 50, AtLeast: true, Unit: " %"})
+}
+
+// own returns the median of redlatch, if it was measured.
+func (d duel) own(r report.Results) []float64 { return medians(r, key(d.figure, d.ours)) }
+
+// ratios divides the figure of redlatch in each duel by that of the rival.
+func ratios(r report.Results, rival peer.Peer, duels ...duel) (all []float64) {
+	for _, d := range duels {
+		all = append(all, medians(r, ratioKey(d.figure, d.ours, rival))...)
 	}
-	atMost(readCommands, readCommands, 2)
-	atMost(writerWait, writerWait, 2)
-	atMost("100 free names, 1 ms away: time of DoAll / that of nested Do", "several / nested", 0.1)
-	atMost("free locks whose hooks report a wait, of 20,000", "free", 0)
+	return all
+}
+
+// speeds divides the throughput of a peer under each load by that of the rival.
+func speeds(r report.Results, own, rival peer.Peer, loads ...load) (all []float64) {
+	for _, l := range loads {
+		all = append(all, medians(r, ratioKey(l.title, own, rival))...)
+	}
+	return all
+}
+
+func inTimeRatios(r report.Results, streams ...stream) (all []float64) {
+	for _, s := range streams {
+		all = append(all, ratios(r, redsync, s.inTimeDuel())...)
+	}
 	return all
 }

@@ -151,12 +151,12 @@ func awayHandoff(ctx context.Context, b *bench) error {
 
 var (
 	awayHandoffDuel = duel{
-		what: "handoff, 1 ms away", anchor: "contention", figure: "away handoff",
-		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, format: duration, cause: keepsOrder,
+		what: "handoff, 1 ms away", figure: "away handoff",
+		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, unit: inNanoseconds, cause: keepsOrder,
 	}
 	awayWaitDuel = duel{
-		what: "longest wait, 1 ms away", anchor: "contention", figure: "away wait",
-		ours: oursOnRedigo, peers: awayHandoffDuel.peers, format: duration, cause: keepsOrder,
+		what: "longest wait, 1 ms away", figure: "away wait",
+		ours: oursOnRedigo, peers: awayHandoffDuel.peers, unit: inNanoseconds, cause: keepsOrder,
 	}
 )
 

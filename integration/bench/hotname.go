@@ -6,15 +6,14 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 const hotNameRatio = "hot name / best peer"
 
 var hotNameDuel = duel{
-	what: "one hot name in one process, 1 ms away: turns per second", anchor: "contention", figure: "hot name",
-	ours: ours, peers: []peer.Peer{redsync, redsyncPiped, rueidislock}, better: higher, format: report.Number, cause: keepsOrder,
+	what: "one hot name in one process, 1 ms away: turns", figure: "hot name",
+	ours: ours, peers: []peer.Peer{redsync, redsyncPiped, rueidislock}, better: higher, unit: perSecond, cause: keepsOrder,
 }
 
 // hotName measures how fast 64 goroutines of one process take turns under a lock whose server is 1 ms away.
@@ -40,8 +39,4 @@ func hotName(ctx context.Context, b *bench) error {
 	}
 	b.results.Add(hotNameRatio, rates[ours][0]/fastest)
 	return nil
-}
-
-func hotNameGoals() []report.Target {
-	return []report.Target{{What: hotNameDuel.what + " / best peer", Figure: hotNameRatio, Goal: 1.1, AtLeast: true}}
 }

@@ -29,7 +29,7 @@ func busyDuel(client peer.Client) duel {
 }
 
 func latencyDuel(what, figure string, own, rival peer.Peer) duel {
-	return duel{what: what, anchor: "time-of-a-call", figure: figure, ours: own, peers: []peer.Peer{rival}, format: duration, cause: preparesRenewal}
+	return duel{what: "time of a call, " + what, figure: figure, ours: own, peers: []peer.Peer{rival}, unit: inNanoseconds, cause: preparesRenewal}
 }
 
 func latencyDuels() []duel {

@@ -1,74 +1,49 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
-// These constants are the causes of several duels. Each states what redlatch does, and is true whatever the figures are.
-const (
-	preparesRenewal = "`Do` also schedules the lock's renewal, and creates a context that is cancelled if the lock is lost. redsync and redislock do neither."
-	sendsSingly     = "On a plain client, `NewPool` sends each command on its own, so that the client's hooks see the caller's context. " +
-		"A pipelining client or [`NewBatchingPool`](../reference.md#client-hooks-and-batching) shares round trips among calls. " +
-		"On a Cluster, only a pipelining client does."
-	usesScript  = "With fencing tokens and the restart guard, the server runs a script instead of a plain `SET`. redsync has neither feature."
-	keepsOrder  = "redlatch keeps its waiters in a queue, and serves them in order. The other libraries let any client win, even the previous holder."
-	otherClient = "The two sides use different clients."
+// These are the causes that the duels name. Each states what redlatch does, and is true whatever the figures are.
+var (
+	preparesRenewal = report.Cause{Name: "Renewal", Text: "`Do` also schedules renewal, and creates a context that reports a lost lock."}
+	sendsSingly     = report.Cause{Name: "No pipelining", Text: "`NewPool` sends each command alone. A pipelining client or, outside a Cluster, [`NewBatchingPool`](../reference.md#client-hooks-and-batching) shares round trips."}
+	usesScript      = report.Cause{Name: "Protections", Text: "Fencing tokens and the restart guard need a script."}
+	keepsOrder      = report.Cause{Name: "Fairness", Text: "redlatch queues its waiters. The peers let any client win."}
+	otherClient     = report.Cause{Name: "Different clients"}
+	pollsAnyway     = report.Cause{Name: "Polling", Text: "The first waiter polls, because another library may hold the lock."}
+	pollsAtExpiry   = report.Cause{Name: "Silent expiry", Text: "No notification reports an expired key."}
+	racesWaiters    = report.Cause{Name: "Competing waiters", Text: "A waiter can briefly occupy the holder's missing key."}
+	locksEachName   = report.Cause{Name: "Separate names", Text: "`DoAll` sends commands for each name, so names need not share a Cluster slot."}
+	hasMoreCode     = report.Cause{Name: "More code", Text: "redlatch includes queues, renewal and pending releases."}
 )
 
-// duels returns all comparisons with other libraries that results.md contains.
-func duels(r report.Results) (all []duel) {
-	for _, l := range loads {
-		all = append(all, l.duels(r)...)
-	}
-	return slices.Concat(all, latencyDuels(), handoffDuels(), []duel{
-		awayHandoffDuel, awayWaitDuel, waitingCommands, waitingMemory, crashDuel, severalDuel,
-	})
-}
-
-// losses lists the comparisons in which another library is ahead, grouped by their causes. It gives the margins only
-// roughly, and links to the figures.
-func losses(r report.Results) string {
-	var causes []string
-	rows := make(map[string][][]string)
+// losses returns one loss for each duel in which another library is ahead.
+func losses(r report.Results) (all []report.Loss) {
 	for _, d := range duels(r) {
-		if !d.measured(r) {
-			continue
+		if loss, lost := d.loss(r); lost {
+			all = append(all, loss)
 		}
-		rival := best(r, d.figure, d.peers, d.better)
-		factor := r.Median(ratioKey(d.figure, d.ours, rival))
-		if d.better == higher {
-			factor = 1 / factor
-		}
-		if factor <= 1 {
-			continue
-		}
-		if rows[d.cause] == nil {
-			causes, rows[d.cause] = append(causes, d.cause), [][]string{{"measurement", "behind", "ahead", "by"}}
-		}
-		rows[d.cause] = append(rows[d.cause], []string{fmt.Sprintf("[%s](#%s)", d.what, d.anchor), string(d.ours), string(rival), margin(factor)})
 	}
-	if len(causes) == 0 {
-		return "No other library was ahead of redlatch in these measurements.\n"
-	}
-	var groups []string
-	for _, cause := range causes {
-		groups = append(groups, cause+"\n\n"+report.Table(rows[cause]))
-	}
-	return "In these measurements, another library was ahead. The text above each table says what differs.\n\n" + strings.Join(groups, "\n")
+	return all
 }
 
-func margin(factor float64) string {
-	switch {
-	case factor < 1.1:
-		return "less than 10 %"
-	case factor < 1.5:
-		return "10 to 50 %"
-	case factor < 2:
-		return "50 to 100 %"
+// loss compares redlatch with its rival, and reports whether the rival is ahead in the median.
+func (d duel) loss(r report.Results) (report.Loss, bool) {
+	rival := d.rival(r)
+	factors := r[ratioKey(d.figure, d.ours, rival)]
+	if d.better == higher {
+		factors = r[ratioKey(d.figure, rival, d.ours)]
 	}
-	return "a factor of 2 or more"
+	loss := report.Loss{
+		Cause:  cmp.Or(d.cause, report.Unexplained(d.what)),
+		Text:   fmt.Sprintf("%s: %s against %s (%s)", d.what, d.median(r, d.ours), d.median(r, rival), shortName(rival)),
+		Factor: report.Quantile(factors, 0.5),
+		Noise:  slices.ContainsFunc(factors, func(f float64) bool { return f <= 1 }),
+	}
+	return loss, loss.Factor > 1
 }

@@ -1,8 +1,8 @@
 // Command bench compares the speed of redlatch with the speed of other lock libraries for Redis. See --help.
 //
-// The file sections.go lists the measurements. The files document.go, losses.go and readme.go write the results for
-// users, record.go saves them, and goals.go lists the goals that the command prints. The other files contain the
-// measurements.
+// The file sections.go lists the measurements, and method.md describes them. The files goals.go, duels.go and losses.go
+// judge the results, document.go and data.go fill the page and its CSV file, and record.go saves the raw data. The other
+// files contain the measurements.
 package main
 
 import (
@@ -53,7 +53,7 @@ func main() { rig.Main("bench", new(worker.Worker), parse, execute) }
 // execute does what the flags ask for.
 func execute(ctx context.Context, s settings) error {
 	if s.render {
-		return render(s)
+		return render(os.Stdout, s)
 	}
 	return rig.WithEngine([]string{image}, func(engine *servers.Engine) error { return run(ctx, engine, s) })
 }
@@ -64,7 +64,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(w)
 	flags.BoolVar(&s.quick, "quick", false, "measure everything only once")
-	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and its picture; without it, no files are written")
+	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and results.csv; without it, no files are written")
 	flags.StringVar(&s.readme, "readme", "", "the `file` whose headline figures are rewritten together with results.md")
 	flags.StringVar(&s.data, "data", "bin/bench.gob", "the `file` in which the raw figures of results.md are saved")
 	flags.BoolVar(&s.render, "render", false, "measure nothing, and write the files from the saved figures")
@@ -80,7 +80,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.Usage = func() {
 		fmt.Fprint(w, "bench compares redlatch with other locks, on Redis servers that it starts in Docker containers.\n\n")
 		flags.PrintDefaults()
-		fmt.Fprintln(w, "\nSections:")
+		fmt.Fprintln(w, "\nSections, which integration/bench/method.md describes:")
 		for _, s := range sections {
 			fmt.Fprintf(w, "  %-12s %s\n", s.name, s.about)
 		}
@@ -107,19 +107,14 @@ func run(ctx context.Context, engine *servers.Engine, s settings) error {
 		}
 		b.servers = append(b.servers, server)
 	}
-	if err := b.measure(ctx, s.only); err != nil {
-		return err
-	}
 	info, err := redis.String(b.servers[0].Do("INFO", "server"))
 	if err != nil {
 		return err
 	}
-	rec := record{About: about(info, s.quick), Results: b.results}
-	fmt.Print(document(rec.Results, rec.About), "\n", report.Targets(goals(), rec.Results))
-	if s.out == "" || s.only != nil {
-		return nil
+	if err := b.measure(ctx, s.only); err != nil {
+		return err
 	}
-	return errors.Join(rec.save(s.data), rec.write(s))
+	return publish(os.Stdout, s, record{About: about(info, s.quick), Results: b.results})
 }
 
 // measure runs the sections with the given names. Without names, it runs all sections.

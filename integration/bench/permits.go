@@ -84,6 +84,6 @@ func (b *bench) several(ctx context.Context) error {
 }
 
 var severalDuel = duel{
-	what: "time for 100 names", anchor: "several-names", figure: "several", ours: ours, peers: []peer.Peer{redislock}, format: duration,
-	cause: "redislock sets all keys in one script, so on a Cluster its names must share a slot. `DoAll` acquires and releases each name with its own commands.",
+	what: "time for 100 names", figure: "several", ours: ours, peers: []peer.Peer{redislock}, unit: inNanoseconds,
+	cause: locksEachName,
 }

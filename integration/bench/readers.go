@@ -13,7 +13,6 @@ const (
 	busyReaders = 8
 	readerHold  = 20 * time.Millisecond
 
-	// These figures are also the labels of their rows.
 	readCommands = "commands for a free read"
 	writerWait   = "median wait of a writer beside busy readers, in holds"
 )

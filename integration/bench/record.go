@@ -1,51 +1,40 @@
 package main
 
 import (
-	"bytes"
-	"encoding/gob"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"io"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
-// A record contains all that the pages need from a benchmark. It is saved with gob, because JSON has no infinite ratios.
-type record struct {
-	About   string
-	Results report.Results
-}
+// A record contains all that the page needs from a benchmark.
+type record = report.Record[report.Results]
 
-func (rec record) save(path string) error {
-	var data bytes.Buffer
-	if err := gob.NewEncoder(&data).Encode(rec); err != nil {
+// publish saves the record of a full run, and presents it afterwards, so that a failure of the page loses no data. A run
+// that writes no files prints all its figures instead.
+func publish(w io.Writer, s settings, rec record) error {
+	if s.out == "" || s.only != nil {
+		p := page(rec)
+		_, err := fmt.Fprint(w, report.Paragraphs(report.Table(p.Data), p.Findings()))
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(path, data.Bytes(), 0o644)
+	err := rec.Save(s.data)
+	return errors.Join(err, present(w, s, rec))
 }
 
-// write writes results.md, its picture and the headline figures.
-func (rec record) write(s settings) error {
-	return errors.Join(
-		os.WriteFile(filepath.Join(s.out, "results.md"), []byte(document(rec.Results, rec.About)), 0o644),
-		os.WriteFile(filepath.Join(s.out, "handoff.svg"), []byte(handoffPicture(rec.Results)), 0o644),
-		rewriteReadme(s.readme, rec.Results),
-	)
-}
-
-// render writes the pages from the saved record.
-func render(s settings) error {
-	data, err := os.ReadFile(s.data)
+// render presents the saved record.
+func render(w io.Writer, s settings) error {
+	rec, err := report.Load[report.Results](s.data)
 	if err != nil {
-		return fmt.Errorf("%w: measure all sections first", err)
+		return err
 	}
-	var rec record
-	if err := gob.NewDecoder(bytes.NewReader(data)).Decode(&rec); err != nil {
-		return fmt.Errorf("%s: %w", s.data, err)
-	}
-	return rec.write(s)
+	return present(w, s, rec)
+}
+
+// present prints the findings to w, and writes the docs.
+func present(w io.Writer, s settings, rec record) error {
+	p := page(rec)
+	fmt.Fprint(w, p.Findings())
+	return p.Write(s.out, s.readme)
 }

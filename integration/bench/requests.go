@@ -149,16 +149,14 @@ func (s stream) record(b *bench, outcomes map[peer.Peer]outcome) {
 }
 
 var (
-	failedDuel    = requestDuel("below the capacity: late or failed requests", "below capacity failed", percentage)
-	p99Duel       = requestDuel("below the capacity: p99 wait", "below capacity p99", duration)
-	overtakenDuel = requestDuel("below the capacity: overtaken calls", "below capacity overtaken", percentage)
-	gapDuel       = requestDuel("below the capacity: median handoff", "below capacity handoff", duration)
+	failedDuel    = requestDuel("below the capacity: late or failed requests", "below capacity failed", inPercent)
+	p99Duel       = requestDuel("below the capacity: p99 wait", "below capacity p99", inNanoseconds)
+	overtakenDuel = requestDuel("below the capacity: overtaken calls", "below capacity overtaken", inPercent)
+	gapDuel       = requestDuel("below the capacity: median handoff", "below capacity handoff", inNanoseconds)
 )
 
-func percentage(v float64) string { return report.Number(v) + " %" }
-
-func requestDuel(what, figure string, format func(float64) string) duel {
-	return duel{what: what, anchor: "contention", figure: figure, ours: ours, peers: []peer.Peer{redsync}, format: format, cause: keepsOrder}
+func requestDuel(what, figure string, u unit) duel {
+	return duel{what: what, figure: figure, ours: ours, peers: []peer.Peer{redsync}, unit: u}
 }
 
 func (s stream) inTimeDuel() duel {
@@ -166,8 +164,8 @@ func (s stream) inTimeDuel() duel {
 	if s.demand.HangUp {
 		limit = "callers that hang up"
 	}
-	what := fmt.Sprintf("%v times the capacity, %s: requests in time per second", s.demand.Share, limit)
-	d := requestDuel(what, "in time, "+s.name, report.Number)
+	what := fmt.Sprintf("%v times the capacity, %s: requests in time", s.demand.Share, limit)
+	d := requestDuel(what, "in time, "+s.name, perSecond)
 	d.better = higher
 	return d
 }
@@ -176,19 +174,5 @@ func requestDuels() []duel {
 	return []duel{
 		deadlines150.inTimeDuel(), deadlines200.inTimeDuel(), hangUps150.inTimeDuel(), hangUps200.inTimeDuel(),
 		failedDuel, p99Duel, overtakenDuel, gapDuel,
-	}
-}
-
-// requestGoals returns the goals of Do. Below the capacity, they are the same as in make parity.
-func requestGoals() []report.Target {
-	return []report.Target{
-		deadlines150.inTimeDuel().ratioGoal(1.1),
-		deadlines200.inTimeDuel().ratioGoal(1.1),
-		hangUps150.inTimeDuel().ratioGoal(1),
-		hangUps200.inTimeDuel().ratioGoal(1),
-		failedDuel.ownGoal(0, " %"),
-		p99Duel.ratioGoal(0.6),
-		overtakenDuel.ownGoal(9, " %"),
-		gapDuel.ratioGoal(0.18),
 	}
 }

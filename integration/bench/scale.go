@@ -18,20 +18,20 @@ type scaling struct {
 	costs   []cost
 }
 
-// A cost is a column in the table of a scaling.
+// A cost is one figure of a scaling.
 type cost struct {
 	name    string // a key of worker.Costs
 	heading string
-	format  func(float64) string
+	unit    unit
 }
 
 var (
 	lockScaling = scaling{"held locks", "HoldCosts", []int{1000, 10_000, 100_000}, []int{2, 1, 1}, []cost{
-		{worker.Acquire, "time to acquire", duration}, {worker.Renew, "time to renew", duration}, {worker.Memory, "memory", size},
+		{worker.Acquire, "time to acquire", inNanoseconds}, {worker.Renew, "time to renew", inNanoseconds}, {worker.Memory, "memory", inBytes},
 	}}
 	waiterScaling = scaling{"waiters", "WaitCosts", []int{200, 2000, 20_000}, []int{7, 3, 1}, []cost{
-		{worker.Join, "time to join", duration}, {worker.Serve, "time of a turn", duration},
-		{worker.Cancel, "time to cancel", duration}, {worker.Memory, "memory", size},
+		{worker.Join, "time to join", inNanoseconds}, {worker.Serve, "time of a turn", inNanoseconds},
+		{worker.Cancel, "time to cancel", inNanoseconds}, {worker.Memory, "memory", inBytes},
 	}}
 )
 

@@ -1,11 +1,6 @@
 package main
 
-import (
-	"context"
-	"slices"
-
-	"github.com/redlatch/redlatch/integration/internal/report"
-)
+import "context"
 
 // A section is a group of related measurements.
 type section struct {
@@ -39,25 +34,4 @@ var sections = []section{
 	{"readers", "a free read, and a writer beside busy readers", 5, readers},
 	{"tasks", "tasks that need no lock, with and without one", 5, tasks},
 	{"free", "free locks, some of which were contended before", 1, free},
-}
-
-// targetDuels returns the duels of the sections that declare their own goals.
-func targetDuels() []duel {
-	return append(requestDuels(), hotNameDuel, earlyFaultDuel, allocationDuel, binaryDuel)
-}
-
-// sectionGoals returns the goals that the sections declare.
-func sectionGoals() []report.Target {
-	return slices.Concat(requestGoals(), hotNameGoals(), freePermitGoals(), earlyFaultGoals(), weightGoals())
-}
-
-// ratioGoal returns a goal for the figure of redlatch, divided by that of the duel's first peer.
-func (d duel) ratioGoal(limit float64) report.Target {
-	rival := d.peers[0]
-	return report.Target{What: d.what + " / " + string(rival.Library()), Figure: ratioKey(d.figure, d.ours, rival), Goal: limit, AtLeast: d.better == higher}
-}
-
-// ownGoal returns a goal for the figure of redlatch.
-func (d duel) ownGoal(limit float64, unit string) report.Target {
-	return report.Target{What: d.what, Figure: key(d.figure, d.ours), Goal: limit, AtLeast: d.better == higher, Unit: unit}
 }

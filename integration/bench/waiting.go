@@ -9,19 +9,18 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 var (
 	waitingCommands = duel{
-		what: "commands per second of 2,000 waiters", anchor: "waiting-goroutines", figure: "waiting commands",
-		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, format: report.Number,
-		cause: "The first waiter of redlatch polls even if the server notifies it, because the holder may use a library without wait queues.",
+		what: "commands of 2,000 waiters", figure: "waiting commands",
+		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, unit: perSecond,
+		cause: pollsAnyway,
 	}
 	waitingMemory = duel{
-		what: "process memory for each of 2,000 waiters", anchor: "waiting-goroutines", figure: "waiting memory",
-		ours: oursOnRedigo, peers: waitingCommands.peers, format: size, cause: keepsOrder,
+		what: "process memory for each of 2,000 waiters", figure: "waiting memory",
+		ours: oursOnRedigo, peers: waitingCommands.peers, unit: inBytes, cause: keepsOrder,
 	}
 )
 

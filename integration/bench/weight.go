@@ -10,19 +10,18 @@ import (
 
 	"github.com/redlatch/redlatch/integration/bench/internal/worker"
 	"github.com/redlatch/redlatch/integration/internal/process"
-	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
 var (
 	allocationDuel = duel{
-		what: "memory that one free call allocates", anchor: "weight", figure: "allocated",
-		ours: ours, peers: []peer.Peer{redsync}, format: size, cause: preparesRenewal,
+		what: "memory that one free call allocates", figure: "allocated",
+		ours: ours, peers: []peer.Peer{redsync}, unit: inBytes, cause: preparesRenewal,
 	}
 	binaryDuel = duel{
-		what: "size added to a binary that has go-redis", anchor: "weight", figure: "binary",
-		ours: ours, peers: []peer.Peer{redsync}, format: func(v float64) string { return report.Number(v) + " MB" },
-		cause: "redlatch contains more code, such as wait queues, renewal and pending releases.",
+		what: "size added to a binary that has go-redis", figure: "binary",
+		ours: ours, peers: []peer.Peer{redsync}, unit: inMegabytes,
+		cause: hasMoreCode,
 	}
 )
 
@@ -65,8 +64,4 @@ func binaries(ctx context.Context, b *bench) error {
 	plain := megabytes["plain"]
 	b.record(binaryDuel.figure, samples{ours: {megabytes["redlatch"] - plain}, redsync: {megabytes["redsync"] - plain}})
 	return nil
-}
-
-func weightGoals() []report.Target {
-	return []report.Target{allocationDuel.ownGoal(2800, " bytes"), binaryDuel.ownGoal(3, " MB")}
 }

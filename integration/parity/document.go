@@ -1,214 +1,157 @@
 package main
 
 import (
-	"cmp"
-	_ "embed"
 	"fmt"
-	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
-//go:embed method.md
-var method string
-
-//go:embed causes.md
-var causes string
-
-// A column shows one figure of each contender.
-type column struct {
-	title string
-	cell  func(figures) string
-}
-
-// columns contains the figures of a row.
-var columns = []column{
-	{"second holders", func(f figures) string { return fmt.Sprint(f.secondHolders) }},
-	{"failed calls", func(f figures) string { return fmt.Sprint(f.failed) }},
-	{"lost locks", func(f figures) string { return fmt.Sprint(f.lost) }},
-	{"p99 wait in ms", func(f figures) string { return milliseconds(f.p99()) }},
-	{"connections", func(f figures) string { return fmt.Sprint(f.connections) }},
-	{"turns", func(f figures) string { return fmt.Sprint(f.turns) }},
-	{"failed GETs", func(f figures) string { return fmt.Sprint(len(f.getErrors)) }},
-	{"p99 GET in ms", func(f figures) string { return milliseconds(f.getP99()) }},
-	{"opened", func(f figures) string { return fmt.Sprint(f.opened) }},
-	{"closed", func(f figures) string { return fmt.Sprint(f.closed) }},
-}
-
-func (l load) columns() []column {
-	if l.hasDeadlines() {
-		return loadColumns
+// page returns the contents of parity.md and parity.csv. The argument about describes the run.
+func page(rows []row, about string) report.Page {
+	return report.Page{
+		Name:  "parity",
+		Title: "Comparison with redsync",
+		Introduction: "redsync, redlatch's [drop-in](../from-redsync.md) and redlatch's `Do` run side by side on real servers. A situation combines a\n" +
+			"deployment, a client, a load and an event, such as a crash. The [benchmarks](results.md) compare the speed.",
+		Summary: report.Paragraphs(verdicts(rows), totals(rows), totalsNote, safety(rows)),
+		GoalsNote: "The goals apply to both the drop-in and `Do`. A request is in time if its work ends before its deadline. The capacity\n" +
+			"is the rate at which a lock can serve requests. A handoff is the time from a release until a waiter's turn.",
+		Goals:       goals(rows),
+		LossesTitle: "Where redlatch is worse",
+		LossesNote: "Each situation counts once, under its most serious difference, and a difference beyond the noise comes first.\n" +
+			"[Rules](../../integration/parity/causes.go) assign the known causes by figure and situation.",
+		Losses:    losses(rows),
+		Method:    report.Paragraphs("`make parity` writes this page. "+about, method()),
+		Data:      data(rows),
+		Headlines: headlines(rows),
 	}
-	return columns
 }
 
-func milliseconds(d time.Duration) string {
-	return fmt.Sprint(d.Round(time.Millisecond).Milliseconds())
-}
-
-// cells returns one cell for each column. A cell contains the figures of all contenders that support the load.
-func (r run) cells(l load) (cells []string) {
-	for _, column := range l.columns() {
-		var figures []string
-		for _, c := range l.contenders() {
-			figures = append(figures, column.cell(r.figures[c]))
-		}
-		cells = append(cells, strings.Join(figures, " / "))
-	}
-	return cells
-}
-
-// rowsTable returns a table with a line for each run.
-func rowsTable(rows []row) string {
-	table := [][]string{{"deployment", "client", "load", "event"}}
-	for _, column := range columns {
-		table[0] = append(table[0], column.title)
-	}
-	table[0] = append(table[0], "CPU", "verdict")
-	for _, r := range rows {
-		label, result := r.values(), string(r.verdict())
-		if r.verdict() == worse {
-			result = "**" + result + "**"
-		}
-		if len(r.runs) == 0 {
-			table = append(table, slices.Concat(label, make([]string, len(columns)+1), []string{result}))
-		}
-		for _, one := range r.runs {
-			table = append(table, slices.Concat(label, one.cells(r.Load), []string{one.busy, result}))
-			label, result = []string{"", "", "", "(repeated)"}, ""
-		}
-	}
-	return "Each cell shows redsync / the drop-in / `Do`.\n\n" + report.Table(table)
-}
-
-// summary returns the number of rows with each verdict, the totals, and the rows that were not measured.
-func summary(rows []row) string {
-	var all row
+// verdicts counts the situations by their verdicts.
+func verdicts(rows []row) string {
 	count := make(map[verdict]int)
+	var connections, alone int
 	for _, r := range rows {
-		if !r.Load.hasDeadlines() && !r.missing() {
-			all.runs = append(all.runs, r.runs[0])
+		if !r.missing() && !slices.Contains(r.Load.contenders(), original) {
+			alone++
+			continue
 		}
 		count[r.verdict()]++
-	}
-	totals := [][]string{{"first runs without deadlines", "calls", "second holders", "failed calls", "lost locks", "GETs", "failed GETs"}}
-	for c, f := range all.sum().figures {
-		totals = append(totals, []string{[...]string{"redsync", "the drop-in", "`Do`"}[c],
-			fmt.Sprint(f.calls), fmt.Sprint(f.secondHolders), fmt.Sprint(f.failed), fmt.Sprint(f.lost),
-			fmt.Sprint(len(f.getLatencies)), fmt.Sprint(len(f.getErrors))})
-	}
-	text := fmt.Sprintf("Situations: %d. Worse than redsync: %d. Worse within the noise: %d. Worse in one of two runs, but not in their sum: %d.\n",
-		len(rows), count[worse], count[withinNoise], count[worseOnce])
-	if n := len(worseIn(rows, connecting)); n > 0 {
-		text += fmt.Sprintf("Of the [worse situations](#where-redlatch-is-worse), %d differ only in their connections.\n", n)
-	}
-	if all.runs != nil {
-		text += "\n" + report.Table(totals)
-	}
-	return text + overloadSummary(rows) + reasonsTable(rows, notMeasured)
-}
-
-func worseIn(rows []row, c concern) []row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.concern() != c })
-}
-
-// worseRows lists each row that is worse than redsync once, under its most important concern.
-func worseRows(rows []row) string {
-	table := func(c concern) string { return reasonsTable(worseIn(rows, c), worse, withinNoise) }
-	return section("### Second holders, lost locks, requests in time and GETs", table(outcomes)) +
-		section("### Failed calls, waits and turns", table(waiting)) +
-		section("### Only connections", table(connecting))
-}
-
-// section returns an empty line, a heading and its text. It is empty if the text is empty.
-func section(heading, text string) string {
-	if text == "" {
-		return ""
-	}
-	return "\n" + heading + "\n\n" + strings.TrimSpace(text) + "\n"
-}
-
-// reasonsTable returns an empty line and a table of the rows with the given verdicts. It is empty without such rows.
-func reasonsTable(rows []row, verdicts ...verdict) string {
-	table := [][]string{{"situation", "verdict", "runs", "figures against those of redsync"}}
-	for _, v := range verdicts {
-		for _, r := range rows {
-			if r.verdict() == v {
-				table = append(table, []string{strings.Join(r.values(), ", "), string(v), fmt.Sprint(len(r.runs)), r.reason()})
-			}
+		if f, _ := r.mainFault(); r.verdict() == worse && slices.Contains(anyConnections, f.concern) {
+			connections++
 		}
 	}
-	if len(table) == 1 {
-		return ""
+	text := fmt.Sprintf("Of %d situations, redlatch is no worse than redsync in %d, worse within the noise in %d, and worse in %d.\n",
+		len(rows), count[notWorse]+count[worseOnce], count[withinNoise], count[worse])
+	if alone > 0 {
+		text += fmt.Sprintf("Another %d use permits, which redsync lacks.\n", alone)
 	}
-	return "\n" + report.Table(table)
+	if count[notMeasured] > 0 {
+		text += fmt.Sprintf("**Not measured: %d.**\n", count[notMeasured])
+	}
+	return text + fmt.Sprintf("In %d of the %d worse situations, only the connections exceed the noise.", connections, count[worse])
 }
 
-// results returns the sections with figures. The explanation follows the rows that are worse than redsync.
-func results(rows []row, explanation string) string {
-	text := section("## Summary", summary(rows)) +
-		section("## Where redlatch is worse", worseRows(rows)+explanation) +
-		section("## Requests with deadlines", loadResults(filter(rows, under(deadlineLoads...))))
-	if plain := filter(rows, func(s situation) bool { return !s.Load.hasDeadlines() }); len(plain) > 0 {
-		text += section("## Requests without deadlines", targetsTable(plain)+"\n"+rowsTable(plain))
+// safety lists the situations with more second holders or lost locks. Within the noise, such a fault can be missing from
+// the table of causes. The list explains only the causes that the table lacks.
+func safety(rows []row) string {
+	explained := make(map[report.Cause]bool)
+	for _, loss := range losses(rows) {
+		explained[loss.Cause] = true
 	}
-	return text
+	var items []string
+	for _, r := range rows {
+		faults := slices.DeleteFunc(r.sum().faults(r.situation), func(f fault) bool { return f.concern != doubleHolds && f.concern != lostLocks })
+		if len(faults) == 0 {
+			continue
+		}
+		loss := slices.MinFunc(faults, bySeriousness).loss(r.situation)
+		item := fmt.Sprintf("- %s. **%s.**", loss.Text, loss.Cause.Name)
+		if !explained[loss.Cause] {
+			item += " " + loss.Cause.Text
+			explained[loss.Cause] = true
+		}
+		items = append(items, item)
+	}
+	count := fmt.Sprintf("Situations with more second holders or lost locks than redsync, by any amount: %d.", len(items))
+	return report.Paragraphs(count, strings.Join(items, "\n"))
 }
 
-const introduction = "# Comparison with redsync\n\n" +
-	"redsync, the [drop-in](../from-redsync.md) and `Do` run side by side on real servers. A situation consists of a deployment,\n" +
-	"a client, a load and an event, such as a crash. The GETs stand for the program's other commands. See the [method](#method)\n" +
-	"for details, and the [benchmarks](results.md) for the speed.\n"
+func withoutDeadlines(s situation) bool { return !s.Load.hasDeadlines() }
 
-// document returns the text of parity.md.
-func document(rec record) string {
-	var rules strings.Builder
-	for _, rule := range exclusions {
-		fmt.Fprintf(&rules, "- %s\n", rule.reason)
-	}
-	about := fmt.Sprintf("`make parity` writes this page. The run took %.0f minutes. %s\n\n", rec.Took.Minutes(), rec.Machine)
-	return introduction + results(rec.rows(), "\n"+causes) +
-		section("## Method", about+method+"\n"+rules.String()) +
-		section("### Loads with deadlines", loadMethod)
+// saturating reports whether the processes ask for one lock in a loop. Calls of redsync can then fail without any fault.
+func saturating(s situation) bool { return s.Load == saturated || s.Load.onRedsync() > 0 }
+
+// faulty reports whether a server or its connections fail, under a load that does not itself make calls fail.
+func faulty(s situation) bool {
+	faults := []event{stall, longStall, dropped, failover, crash, hungMaster}
+	return withoutDeadlines(s) && !saturating(s) && slices.Contains(faults, s.Event)
 }
 
-// details describes a run for a terminal. If verbose is true, it adds more times and the most frequent errors.
-func (r run) details(l load, verbose bool) string {
-	var b strings.Builder
-	for i, cell := range r.cells(l) {
-		fmt.Fprintf(&b, "  %s %s", l.columns()[i].title, strings.ReplaceAll(cell, " ", ""))
+func healthy(s situation) bool { return withoutDeadlines(s) && !saturating(s) && !faulty(s) }
+
+// total adds up a figure of a contender. Only first runs count, because only the worse situations are repeated.
+func total(rows []row, c contender, figure func(figures) int) (sum float64) {
+	for _, r := range rows {
+		if !r.missing() {
+			sum += float64(figure(r.runs[0].figures[c]))
+		}
 	}
-	fmt.Fprintf(&b, "  CPU %s\n", r.busy)
-	if !verbose {
-		return b.String()
-	}
-	for c, f := range r.figures {
-		fmt.Fprintf(&b, "  %s: %d calls, median wait %s, longest wait %s, median handoff %s\n", contender(c), f.calls,
-			report.Duration(report.Quantile(f.waits, 0.5)), report.Duration(report.Quantile(f.waits, 1)), report.Duration(report.Quantile(f.handoffs, 0.5)))
-		b.WriteString(frequentErrors("call", f.errors))
-		b.WriteString(frequentErrors("GET", f.getErrors))
-	}
-	return b.String()
+	return sum
 }
 
-// frequentErrors returns a line for each of the three most frequent errors. Errors that differ only in numbers count as
-// the same error.
-func frequentErrors(label string, texts []string) string {
-	digits := regexp.MustCompile(`\d+`)
-	count, example := make(map[string]int), make(map[string]string)
-	for _, text := range texts {
-		kind := digits.ReplaceAllString(text, "")
-		count[kind]++
-		example[kind] = text
+func callsOf(f figures) int       { return f.calls }
+func failuresOf(f figures) int    { return f.failed }
+func connectionsOf(f figures) int { return f.connections }
+
+func totals(rows []row) string {
+	table := [][]string{{"first runs without deadlines", "redsync", "drop-in", "`Do`"}}
+	add := func(what string, wanted func(situation) bool, figure func(figures) int) {
+		line := []string{what}
+		for c := range contenders {
+			line = append(line, report.Number(total(filter(rows, wanted), c, figure)))
+		}
+		table = append(table, line)
 	}
-	kinds := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], strings.Compare(a, b)) })
-	var b strings.Builder
-	for _, kind := range kinds[:min(3, len(kinds))] {
-		fmt.Fprintf(&b, "    %d × %s: %q\n", count[kind], label, example[kind])
+	add("calls under faults", faulty, callsOf)
+	add("failed calls under faults", faulty, failuresOf)
+	add(fmt.Sprint("situations with such failures, of ", len(filter(rows, faulty))), faulty, func(f figures) int { return min(1, f.failed) })
+	add("failed calls without faults", healthy, failuresOf)
+	add("failed calls on saturated locks", saturating, failuresOf)
+	add("second holders", withoutDeadlines, func(f figures) int { return f.secondHolders })
+	add("lost locks", withoutDeadlines, func(f figures) int { return f.lost })
+	add("failed GETs", withoutDeadlines, func(f figures) int { return len(f.getErrors) })
+	add("peak connections", withoutDeadlines, connectionsOf)
+	return report.Table(table)
+}
+
+const totalsNote = `Faults are stalls, dropped connections, failovers and crashes. Saturated locks count separately, because their callers can
+time out without any fault. A second holder acquires a lock that is still held. GETs stand for the program's other commands.`
+
+// headlines returns this benchmark's rows of the README.
+func headlines(rows []row) []report.Headline {
+	faults := filter(rows, faulty)
+	failed := func(c contender) string {
+		return report.Number(100*total(faults, c, failuresOf)/total(faults, c, callsOf)) + " %"
 	}
-	return b.String()
+	plain := filter(rows, withoutDeadlines)
+	connections := total(plain, do, connectionsOf) / total(plain, original, connectionsOf)
+	return []report.Headline{
+		{What: "failed calls under faults", Redlatch: failed(do), Redsync: failed(original)},
+		{What: "connections", Redlatch: report.Ratio(connections) + " ×", Redsync: "1 ×"},
+	}
+}
+
+func method() string {
+	return fmt.Sprintf(`- Each run starts new servers. The contenders run at the same time, with their own lock names and usually %d processes each.
+- All contenders have the same limits: locks expire after 8 s, and a call may wait %.0f s, or %.0f s on the distant server.
+- The situations cover every possible pair of deployment, client, load and event, but not every combination.
+- redlatch may use one extra connection for each process and master, and must reach %v of redsync's turns on a saturated lock.
+- A count is within the noise if it exceeds redsync's by at most the square root of their sum, and redsync's is not 0.
+  If time allows, a worse situation runs again, and the sum decides.
+
+The [full method](../../integration/parity/method.md) defines every situation, figure and margin.`,
+		processes, oneServer.maxWait().Seconds(), distantTLS.maxWait().Seconds(), minTurns)
 }

@@ -22,6 +22,7 @@ type settings struct {
 	list       bool
 	verbose    bool
 	docs       string
+	readme     string
 	data       string
 	progress   io.Writer
 }
@@ -34,7 +35,7 @@ parity runs redsync, the drop-in and Do side by side, on Redis servers that it s
 arguments, it runs situations that contain every pair of values, and loads with deadlines. An argument names other
 situations, such as cluster/rueidis/saturated/none. Each part of an argument can list several values, separated by
 commas, or be "all".
-Figures appear in the order redsync/drop-in/Do.
+Figures appear in the order redsync/drop-in/Do. The file integration/parity/method.md defines them, and these values:
 
   deployments  %s
   clients      %s
@@ -60,6 +61,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.BoolVar(&s.list, "list", false, "print the names of the situations, and run nothing")
 	flags.BoolVar(&s.verbose, "v", false, "also print medians and the most frequent errors")
 	flags.StringVar(&s.docs, "docs", "", "the `directory` of the docs, which a run does not update if it has arguments, -only, -for or -once")
+	flags.StringVar(&s.readme, "readme", "", "the `file` whose headline figures are rewritten together with the docs")
 	flags.Usage = func() {
 		fmt.Fprintf(w, usage, join(deployments), join(clients), join(allLoads), join(allEvents))
 		flags.PrintDefaults()

@@ -2,14 +2,15 @@
 // redlatch is worse than redsync. See --help, and method.md for the method.
 //
 // The file cover.go selects the situations, measure.go schedules their runs, and play.go performs one run. The files
-// figures.go, verdict.go and targets.go evaluate the runs, and record.go saves their raw data. The files document.go and
-// overload.go write the page, and causes.md explains the situations that are worse.
+// figures.go, verdict.go and goals.go evaluate the runs, and record.go saves their raw data. The files document.go and
+// data.go fill the page and its CSV file, and causes.go explains the situations that are worse.
 package main
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -18,7 +19,7 @@ import (
 )
 
 // The files for the raw data. A partial run must not replace the data of the page.
-const fullRecord, partialRecord = "parity.json", "parity-partial.json"
+const fullRecord, partialRecord = "parity.gob", "parity-partial.gob"
 
 func main() { rig.Main("parity", new(Worker), parse, execute) }
 
@@ -31,7 +32,7 @@ func execute(ctx context.Context, s settings) error {
 		return nil
 	}
 	if s.render {
-		return render(s)
+		return render(os.Stdout, s)
 	}
 	return rig.WithEngine([]string{image, oldImage}, func(engine *servers.Engine) error { return compare(ctx, engine, s) })
 }
@@ -43,8 +44,7 @@ func compare(ctx context.Context, engine *servers.Engine, s settings) error {
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
-	fmt.Print(results(rows, ""))
-	if err := publish(s, newRecord(rows, time.Since(began))); err != nil {
+	if err := publish(os.Stdout, s, newRecord(rows, time.Since(began))); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(rows, row.missing) {

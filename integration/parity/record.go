@@ -1,20 +1,17 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"path/filepath"
 	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
-// A record contains all that the page needs from a benchmark. The benchmark saves it as JSON.
-type record struct {
-	Machine string
-	Took    time.Duration
-	Rows    []recordedRow
-}
+// A record contains all that the page needs from a benchmark.
+type record = report.Record[[]recordedRow]
 
 // A recordedRow contains the observations of a row.
 type recordedRow struct {
@@ -33,7 +30,7 @@ type observation struct {
 }
 
 func newRecord(rows []row, took time.Duration) record {
-	rec := record{Machine: machine(), Took: took}
+	rec := record{About: fmt.Sprintf("The run took %.0f minutes. %s", took.Minutes(), report.Machine(image))}
 	for _, r := range rows {
 		saved := recordedRow{Situation: r.situation}
 		for _, one := range r.runs {
@@ -42,14 +39,14 @@ func newRecord(rows []row, took time.Duration) record {
 		if r.err != nil {
 			saved.Error = r.err.Error()
 		}
-		rec.Rows = append(rec.Rows, saved)
+		rec.Results = append(rec.Results, saved)
 	}
 	return rec
 }
 
-// rows evaluates all observations.
-func (rec record) rows() (rows []row) {
-	for _, saved := range rec.Rows {
+// rowsOf evaluates all observations.
+func rowsOf(rec record) (rows []row) {
+	for _, saved := range rec.Results {
 		r := row{situation: saved.Situation}
 		for _, o := range saved.Runs {
 			r.runs = append(r.runs, o.evaluate(r.situation))
@@ -73,53 +70,32 @@ func (o observation) evaluate(s situation) run {
 	return r
 }
 
-func (rec record) save(path string) error {
-	data, err := json.Marshal(rec)
+// publish saves a record, and presents it afterwards, so that a failure of the page loses no data.
+func publish(w io.Writer, s settings, rec record) error {
+	name := partialRecord
+	if s.full {
+		name = fullRecord
+	}
+	err := rec.Save(filepath.Join(s.data, name))
+	return errors.Join(err, present(w, s, rec))
+}
+
+// render presents the record of the last full run.
+func render(w io.Writer, s settings) error {
+	rec, err := report.Load[[]recordedRow](filepath.Join(s.data, fullRecord))
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(path, data, 0o644)
+	return present(w, s, rec)
 }
 
-func readRecord(path string) (record, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return record{}, err
-	}
-	var rec record
-	if err := json.Unmarshal(data, &rec); err != nil {
-		return record{}, fmt.Errorf("%s: %w", path, err)
-	}
-	if len(rec.Rows) == 0 {
-		return record{}, fmt.Errorf("%s contains no situations", path)
-	}
-	return rec, nil
-}
-
-// publish saves a record. Only the record of a full run changes the page.
-func publish(s settings, rec record) error {
-	if !s.full {
-		return rec.save(filepath.Join(s.data, partialRecord))
-	}
-	return errors.Join(rec.save(filepath.Join(s.data, fullRecord)), writePage(s.docs, rec))
-}
-
-// render writes the page from the record of the last full run.
-func render(s settings) error {
-	rec, err := readRecord(filepath.Join(s.data, fullRecord))
-	if err != nil {
-		return fmt.Errorf("%w: measure all situations first", err)
-	}
-	return writePage(s.docs, rec)
-}
-
-// writePage writes parity.md. It does nothing if docs is empty.
-func writePage(docs string, rec record) error {
-	if docs == "" {
+// present prints the findings to w. Only the record of a full run changes the docs.
+func present(w io.Writer, s settings, rec record) error {
+	rows := rowsOf(rec)
+	p := page(rows, rec.About)
+	fmt.Fprint(w, report.Paragraphs(p.Findings(), reasons(rows)))
+	if !s.full || s.docs == "" {
 		return nil
 	}
-	return os.WriteFile(filepath.Join(docs, "bench", "parity.md"), []byte(document(rec)), 0o644)
+	return p.Write(filepath.Join(s.docs, "bench"), s.readme)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,39 +27,30 @@ func observedRows() (rows []row) {
 	return rows
 }
 
+// The record of a full run survives a page that fails, and a later partial run.
 func TestRenderRepeatsThePageOfTheFullRun(t *testing.T) {
-	s := settings{full: true, docs: t.TempDir(), data: filepath.Join(t.TempDir(), "bin")}
-	page, rows := filepath.Join(s.docs, "bench", "parity.md"), observedRows()
-	if err := errors.Join(os.Mkdir(filepath.Dir(page), 0o755), publish(s, newRecord(rows, time.Minute))); err != nil {
+	rows := observedRows()
+	s := settings{full: true, docs: t.TempDir(), data: t.TempDir(), readme: filepath.Join(t.TempDir(), "README.md")}
+	if err := render(io.Discard, s); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want a missing record", err)
+	}
+	if err := publish(io.Discard, s, newRecord(rows, time.Minute)); !errors.Is(err, os.ErrNotExist) {
+		t.Fatalf("got %v, want a missing README", err)
+	}
+	s.docs = t.TempDir()
+	path := filepath.Join(s.docs, "bench", "parity.md")
+	if err := publish(io.Discard, settings{docs: s.docs, data: s.data}, newRecord(rows[:2], time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	s.full = false
-	if err := publish(s, newRecord(rows[:2], time.Second)); err != nil {
+	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want no page after a partial run", err)
+	}
+	readme, err := os.ReadFile("../../README.md")
+	if err := errors.Join(err, os.WriteFile(s.readme, readme, 0o644), render(io.Discard, s)); err != nil {
 		t.Fatal(err)
 	}
-	want, err := os.ReadFile(page)
-	if err != nil || !strings.HasPrefix(string(want), introduction+results(rows, "\n"+causes)) {
-		t.Fatalf("got %v and\n%s\nwant the results of the full run", err, want)
-	}
-	if err := errors.Join(os.Remove(page), render(s)); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := os.ReadFile(page); err != nil || string(got) != string(want) {
+	want := page(rows, "").Findings()
+	if got, err := os.ReadFile(path); err != nil || !strings.Contains(string(got), want) {
 		t.Errorf("got %v and\n%s\nwant\n%s", err, got, want)
-	}
-}
-
-func TestRenderNeedsARecord(t *testing.T) {
-	s := settings{data: t.TempDir()}
-	if err := render(s); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("got %v, want a missing file", err)
-	}
-	for _, text := range []string{"{", "{}"} {
-		if err := os.WriteFile(filepath.Join(s.data, fullRecord), []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if err := render(s); err == nil {
-			t.Errorf("%s: got nil, want an error", text)
-		}
 	}
 }

@@ -62,71 +62,100 @@ func (r row) sum() (sum run) {
 	return sum
 }
 
-// A concern is a group of figures. A lower value matters more.
+// A concern is a figure in which a contender can be worse than redsync. A lower value matters more.
 type concern int
 
 const (
-	outcomes concern = iota + 1 // crashes, second holders, lost locks, requests in time, and GETs
-	waiting                     // failed calls, waits and turns
-	connecting
+	crashedProcesses concern = iota
+	doubleHolds
+	lostLocks
+	finishedInTime
+	failedGets
+	slowGets
+
+	// The remaining figures do not count in loads with deadlines. Under overload, many calls must fail.
+	failedCalls
+	longWaits
+	fewTurns
+	peakConnections
+	openedConnections
+	closedConnections
 )
+
+func (c concern) String() string {
+	return [...]string{
+		"crashed processes", "second holders", "lost locks", "finished in time", "failed GETs", "p99 GET",
+		"failed calls", "p99 wait", "turns", "connections", "connections opened", "connections closed",
+	}[c]
+}
 
 // A fault is a figure in which the drop-in or Do is worse than redsync.
 type fault struct {
-	contender contender
-	concern   concern
-	text      string
-	noise     bool // chance can explain the difference
+	contender    contender
+	concern      concern
+	ours, theirs int64 // a count, or nanoseconds
+	noise        bool  // chance can explain the difference
+}
+
+func (f fault) String() string {
+	if f.concern == slowGets || f.concern == longWaits {
+		return fmt.Sprintf("%s %s against %s", f.concern, report.Duration(time.Duration(f.ours)), report.Duration(time.Duration(f.theirs)))
+	}
+	return fmt.Sprintf("%s %d against %d", f.concern, f.ours, f.theirs)
+}
+
+// factor divides the greater figure by the smaller one. A figure of 0 counts as 1.
+func (f fault) factor() float64 {
+	return float64(max(f.ours, f.theirs)) / float64(max(1, min(f.ours, f.theirs)))
 }
 
 // faults returns the faults of a run.
-func (r run) faults(s situation) (faults []fault) {
+func (r run) faults(s situation) []fault {
 	if !slices.Contains(s.Load.contenders(), original) {
 		return nil
 	}
-	theirs := r.figures[original]
-	for _, c := range []contender{dropIn, do} {
-		ours := r.figures[c]
-		add := func(about concern, noise bool, format string, args ...any) {
-			if about == outcomes || !s.Load.hasDeadlines() { // under overload, many calls must fail
-				faults = append(faults, fault{c, about, fmt.Sprintf(format, args...), noise})
-			}
+	return slices.Concat(r.faultsOf(dropIn, s), r.faultsOf(do, s))
+}
+
+func (r run) faultsOf(c contender, s situation) (faults []fault) {
+	add := func(about concern, ours, theirs int64, noise bool) {
+		if about < failedCalls || !s.Load.hasDeadlines() {
+			faults = append(faults, fault{c, about, ours, theirs, noise})
 		}
-		count := func(about concern, what string, ours, theirs int) {
-			if more := ours - theirs; more > 0 {
-				add(about, theirs > 0 && more*more <= ours+theirs, "%s %d against %d", what, ours, theirs)
-			}
-		}
-		changes := func(what string, ours, theirs int) {
-			if more := ours - maxChanges*theirs - r.allowance; more > 0 {
-				add(connecting, float64(more) <= noise*float64(theirs), "connections %s %d against %d × %d + %d", what, ours, maxChanges, theirs, r.allowance)
-			}
-		}
-		if ours.crashes > 0 {
-			add(outcomes, false, "crashed processes %d", ours.crashes)
-		}
-		count(outcomes, "second holders", ours.secondHolders, theirs.secondHolders)
-		count(waiting, "failed calls", ours.failed, theirs.failed)
-		count(outcomes, "lost locks", ours.lost, theirs.lost)
-		if fewer := theirs.inTime - ours.inTime; fewer > 0 {
-			add(outcomes, float64(fewer) <= inTimeNoise*float64(theirs.inTime), "finished in time %d against %d", ours.inTime, theirs.inTime)
-		}
-		if more := ours.connections - theirs.connections - r.allowance; more > 0 {
-			add(connecting, float64(more) <= noise*float64(theirs.connections), "connections %d against %d + %d", ours.connections, theirs.connections, r.allowance)
-		}
-		if ratio := float64(ours.p99()) / float64(theirs.p99()); steadyShares[s.Load] > 0 && ratio > maxP99 {
-			add(waiting, ratio <= maxP99+noise, "p99 wait %s against %s", report.Duration(ours.p99()), report.Duration(theirs.p99()))
-		}
-		if float64(ours.turns) < s.minTurns()*float64(theirs.turns) {
-			add(waiting, false, "turns %d against %d", ours.turns, theirs.turns)
-		}
-		count(outcomes, "failed GETs", len(ours.getErrors), len(theirs.getErrors))
-		if more := ours.getP99() - theirs.getP99() - s.Deployment.getAllowance(); more > 0 {
-			add(outcomes, float64(more) <= getNoise*float64(theirs.getP99()), "p99 GET %s against %s", report.Duration(ours.getP99()), report.Duration(theirs.getP99()))
-		}
-		changes("opened", ours.opened, theirs.opened)
-		changes("closed", ours.closed, theirs.closed)
 	}
+	count := func(about concern, ours, theirs int) {
+		if more := ours - theirs; more > 0 {
+			add(about, int64(ours), int64(theirs), theirs > 0 && more*more <= ours+theirs)
+		}
+	}
+	connections := func(about concern, ours, theirs, times int) {
+		if more := ours - times*theirs - r.allowance; more > 0 {
+			add(about, int64(ours), int64(theirs), float64(more) <= noise*float64(theirs))
+		}
+	}
+	ours, theirs := r.figures[c], r.figures[original]
+	if ours.crashes > 0 {
+		add(crashedProcesses, int64(ours.crashes), int64(theirs.crashes), false)
+	}
+	count(doubleHolds, ours.secondHolders, theirs.secondHolders)
+	count(failedCalls, ours.failed, theirs.failed)
+	count(lostLocks, ours.lost, theirs.lost)
+	if fewer := theirs.inTime - ours.inTime; fewer > 0 {
+		add(finishedInTime, int64(ours.inTime), int64(theirs.inTime), float64(fewer) <= inTimeNoise*float64(theirs.inTime))
+	}
+	if ratio := p99Ratio(r, c); steadyShares[s.Load] > 0 && ratio > maxP99 {
+		add(longWaits, int64(ours.p99()), int64(theirs.p99()), ratio <= maxP99+noise)
+	}
+	if float64(ours.turns) < s.minTurns()*float64(theirs.turns) {
+		add(fewTurns, int64(ours.turns), int64(theirs.turns), false)
+	}
+	count(failedGets, len(ours.getErrors), len(theirs.getErrors))
+	if more := ours.getP99() - theirs.getP99() - s.Deployment.getAllowance(); more > 0 {
+		add(slowGets, int64(ours.getP99()), int64(theirs.getP99()), float64(more) <= getNoise*float64(theirs.getP99()))
+	}
+	connections(peakConnections, ours.connections, theirs.connections, 1)
+	connections(openedConnections, ours.opened, theirs.opened, maxChanges)
+	connections(closedConnections, ours.closed, theirs.closed, maxChanges)
 	return faults
 }
 
@@ -142,7 +171,7 @@ func describe(faults []fault) string {
 		default:
 			b.WriteString(", ")
 		}
-		b.WriteString(f.text)
+		b.WriteString(f.String())
 	}
 	return b.String()
 }
@@ -188,16 +217,6 @@ func (r row) verdict() verdict {
 		}
 	}
 	return notWorse
-}
-
-// concern returns the most important group of figures in which the row is worse than redsync, or 0 if there is none.
-func (r row) concern() (first concern) {
-	for _, f := range r.sum().faults(r.situation) {
-		if first == 0 || f.concern < first {
-			first = f.concern
-		}
-	}
-	return first
 }
 
 // reason explains the verdict. It is empty if no run is worse or missing.

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redlatch/redlatch/integration/bench/internal/task"
+	"github.com/redlatch/redlatch/integration/bench/internal/worker"
+	"github.com/redlatch/redlatch/integration/internal/report"
+	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+)
+
+// A meaning describes a figure for the readers of results.csv.
+type meaning struct {
+	what string
+	unit unit
+}
+
+// meanings describes the figures by their names, which do not include a peer.
+func meanings(r report.Results) map[string]meaning {
+	all := map[string]meaning{
+		"round trip":                  {"PING, 1 ms away", inNanoseconds},
+		"away handoff in round trips": {"handoff, 1 ms away / PING", asRatio},
+		"hung / healthy":              {"time of a call with a hung server / without", asRatio},
+		"crash in ms":                 {crashDuel.what, inMilliseconds},
+		"held lost":                   {fmt.Sprintf("locks lost of %d, 100 ms away", heldLocks), asCount},
+		"several nested":              {"time for 100 names with nested Do", inNanoseconds},
+		"several / nested":            {"time for 100 names with DoAll / nested Do", asRatio},
+		"free":                        {"free locks whose hooks report a wait", asCount},
+		hotNameRatio:                  {hotNameDuel.what + " / best peer", asRatio},
+		freePermitTrips:               {"round trips before the work on a free permit", asCount},
+		readCommands:                  {readCommands, asCount},
+		writerWait:                    {writerWait, asRatio},
+	}
+	for _, d := range duels(r) {
+		all[d.figure] = meaning{d.what, d.unit}
+	}
+	each := func(figure string, numbers []int, format string, u unit) {
+		for i, name := range numbered(figure, numbers) {
+			all[name] = meaning{fmt.Sprintf(format, numbers[i]), u}
+		}
+	}
+	each("least", processCounts, "fewest turns of a process, %d processes", asCount)
+	each("most", processCounts, "most turns of a process, %d processes", asCount)
+	each("capacity", capacityLocks, "locks kept of %d, 100 ms away", asCount)
+	each("permits busy", permitCounts, "%d permits: busy time", inPercent)
+	each("permits commands", permitCounts, "%d permits: commands for each turn", asCount)
+	each("crowd busy", crowdSizes, "5 permits, %d goroutines: busy time", inPercent)
+	each("crowd commands", crowdSizes, "5 permits, %d goroutines: commands for each turn", asCount)
+	for _, s := range []scaling{lockScaling, waiterScaling} {
+		for _, c := range s.costs {
+			all[s.growth(c)] = meaning{fmt.Sprintf("%s: %s, greatest / least", s.what, c.heading), asRatio}
+		}
+		for _, n := range s.numbers {
+			all[s.figure(worker.Overlap, n)] = meaning{fmt.Sprintf("%d %s: the machine fell behind the pace", n, s.what), asCount}
+			for _, c := range s.costs {
+				all[s.figure(c.name, n)] = meaning{fmt.Sprintf("each of %d %s: %s", n, s.what, c.heading), c.unit}
+			}
+		}
+	}
+	for _, t := range task.All() {
+		all[t.Name+" "+worker.OneStep] = meaning{t.Name + ": calls with " + t.By, perSecond}
+		all[t.Name+" "+worker.UnderLock] = meaning{t.Name + ": calls " + worker.UnderLock, perSecond}
+		all[t.Name+" "+worker.Steps] = meaning{t.Name + ": calls " + worker.Steps, perSecond}
+		all[t.Name+" harm"] = meaning{t.Name + ": harmful calls " + worker.Steps, inPercent}
+	}
+	return all
+}
+
+// numbered returns the name of a figure for each of the numbers.
+func numbered(figure string, numbers []int) (names []string) {
+	for _, n := range numbers {
+		names = append(names, fmt.Sprint(figure, " ", n))
+	}
+	return names
+}
+
+// data returns the lines of results.csv: one for each run of each figure. Of the ratios between peers, it keeps those
+// that divide redlatch by another library. A figure without a meaning appears under its name, without a unit.
+func data(r report.Results) [][]string {
+	causes := make(map[string]string)
+	for _, d := range duels(r) {
+		if loss, lost := d.loss(r); lost {
+			causes[ratioKey(d.figure, d.ours, d.rival(r))] = loss.Cause.Name
+		}
+	}
+	known := meanings(r)
+	lines := [][]string{{"measurement", "library", "relative_to", "unit", "run", "value", "median", "cause_of_loss"}}
+	for _, name := range slices.Sorted(maps.Keys(r)) {
+		figure, peers := name, ""
+		if _, whole := known[name]; !whole {
+			figure, peers, _ = strings.Cut(name, ": ")
+		}
+		m := cmp.Or(known[figure], meaning{what: figure})
+		one, other, relative := strings.Cut(strings.ReplaceAll(peers, "`", ""), " / ")
+		if relative {
+			if !peer.Peer(one).Ours() || peer.Peer(other).Ours() {
+				continue
+			}
+			m.unit = asRatio
+		}
+		for i, v := range r[name] {
+			lines = append(lines, []string{m.what, one, other, string(m.unit), fmt.Sprint(i + 1), plainNumber(v), plainNumber(r.Median(name)), causes[name]})
+		}
+	}
+	return lines
+}
+
+// plainNumber formats a number with at least four significant digits, and without separators.
+func plainNumber(v float64) string {
+	if v >= 1000 {
+		return fmt.Sprintf("%.0f", v)
+	}
+	return fmt.Sprintf("%.4g", v)
+}

@@ -1,0 +1,63 @@
+package report
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// A Page contains the results of a benchmark for users. Its texts are in Markdown.
+type Page struct {
+	Name         string // of the files, without an extension
+	Title        string
+	Introduction string
+	Summary      string
+	GoalsNote    string
+	Goals        []Goal
+	LossesTitle  string
+	LossesNote   string // says how the losses are counted
+	Losses       []Loss
+	Method       string
+	Data         [][]string // the rows of the CSV file, beginning with the heading
+	Headlines    []Headline
+}
+
+// Findings returns the summary, the goals and the losses.
+func (p Page) Findings() string {
+	return Paragraphs(
+		"## Summary", p.Summary,
+		"## Goals", p.GoalsNote, goalsText(p.Goals),
+		"## "+p.LossesTitle, p.LossesNote, lossesTable(p.Losses),
+	)
+}
+
+// Write writes the page and its CSV file into the directory. It also replaces the page's headlines in the file readme,
+// unless that path is empty. If one file fails, Write still writes the others.
+func (p Page) Write(dir, readme string) error {
+	link := fmt.Sprintf("[%[1]s.csv](%[1]s.csv) has the figures of every run.", p.Name)
+	text := Paragraphs("# "+p.Title, p.Introduction+"\n"+link, p.Findings(), "## Method", p.Method)
+	path := filepath.Join(dir, p.Name)
+	return errors.Join(
+		writeFile(path+".md", []byte(text)),
+		writeCSV(path+".csv", p.Data),
+		rewriteHeadlines(readme, p.Headlines),
+	)
+}
+
+func writeCSV(path string, rows [][]string) error {
+	var data bytes.Buffer
+	if err := csv.NewWriter(&data).WriteAll(rows); err != nil {
+		return err
+	}
+	return writeFile(path, data.Bytes())
+}
+
+func writeFile(path string, data []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, data, 0o644)
+}

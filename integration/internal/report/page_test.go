@@ -1,0 +1,111 @@
+package report
+
+import (
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func TestGoals(t *testing.T) {
+	got := goalsText([]Goal{
+		AtMost(2, "low", []float64{2, 1}),
+		AtLeast(1, "high", []float64{1}),
+		AtMost(2, "one case", []float64{1, 3, 1}),
+		AtLeast(1.1, "close", []float64{1.0988}),
+		AtMost(1, "no result", []float64{0, math.NaN()}),
+		AtMost(1, "omitted", nil),
+	})
+	const want = `2 of 6 goals are met. A range covers several cases, and the worst decides. **Not measured: 1.**
+
+| what | goal | measured | met |
+|---|---|---|---|
+| low | ≤ 2 | 1 to 2 | yes |
+| high | ≥ 1 | 1 | yes |
+| one case | ≤ 2 | 1 to 3 | **no** |
+| close | ≥ 1.1 | 1.0988 | **no** |
+| no result | ≤ 1 | undefined | **no** |
+`
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestEachLossCountsOnce(t *testing.T) {
+	queue := Cause{"Queue", "Calls wait."}
+	got := lossesTable([]Loss{
+		{Cause: queue, Text: "small", Factor: 2},
+		{Cause: Unexplained("turns"), Text: "other", Factor: 2, Noise: true},
+		{Cause: queue, Text: "large", Factor: 3},
+		{Cause: queue, Text: "chance", Factor: 9, Noise: true},
+	})
+	const want = `| cause | worse | within noise | worst case |
+|---|---|---|---|
+| **Queue.** Calls wait. | 2 | 1 | large |
+| **Not explained: turns.**  | 0 | 1 | other |
+| total | 2 | 2 |  |
+`
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func read(t *testing.T, path ...string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+func TestWrite(t *testing.T) {
+	const old = "text\n| wait, long | 1 | 2 |\n| wait | 3 | 4 |\n\nend\n"
+	for _, c := range []struct {
+		headlines []Headline
+		readme    string
+		fails     bool
+	}{
+		{[]Headline{{"wait", "5", "6"}}, strings.Replace(old, "3 | 4", "5 | 6", 1), false},
+		{[]Headline{{"wait", "5", "6"}, {"unknown", "7", "8"}}, old, true},
+	} {
+		dir := t.TempDir()
+		readme := filepath.Join(dir, "README.md")
+		if err := writeFile(readme, []byte(old)); err != nil {
+			t.Fatal(err)
+		}
+		p := Page{Name: "page", Method: "How.", Data: [][]string{{"a", "b"}, {"1,5", "2"}}, Headlines: c.headlines}
+		if err := p.Write(dir, readme); (err != nil) != c.fails {
+			t.Errorf("%v: got %v, want an error: %t", c.headlines, err, c.fails)
+		}
+		if got := read(t, readme); got != c.readme {
+			t.Errorf("got the README %q, want %q", got, c.readme)
+		}
+		if got, want := read(t, dir, "page.csv"), "a,b\n\"1,5\",2\n"; got != want {
+			t.Errorf("got the data %q, want %q", got, want)
+		}
+		if got, want := read(t, dir, "page.md"), p.Findings()+"\n## Method\n\nHow.\n"; !strings.HasSuffix(got, want) {
+			t.Errorf("got the page %q, want the end %q", got, want)
+		}
+	}
+}
+
+func TestRecord(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "bin", "record.gob")
+	if _, err := Load[Results](path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want a missing file", err)
+	}
+	want := Record[Results]{About: Machine("a server"), Results: Results{"ratio": {1, math.Inf(1)}}}
+	if err := want.Save(path); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Load[Results](path); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
+	if _, err := Load[[]string](path); err == nil {
+		t.Error("got nil for the record of another benchmark, want an error")
+	}
+}
