@@ -15,7 +15,15 @@ import (
 type Ticket struct {
 	asker *Lease // its value never becomes that of a key
 
-	keepsOffer time.Time // when the client has acquired a permit without dropping its offer, or the zero time
+	// When the client acquires a permit, it sets one of these fields.
+	keepsOffer time.Time // since when it has kept its offer
+	dropping   Departure // drops its offer
+}
+
+// A Departure leaves the wait queues in the background. The zero value has nothing to wait for.
+type Departure struct {
+	done  <-chan struct{} // closed when the nodes have answered
+	until time.Time       // when to stop waiting for them
 }
 
 // NoPermit stands for the absence of a permit's number.
@@ -69,8 +77,13 @@ func (k *Lock) AllTaken() *Failure {
 	return &Failure{Reason: Taken, Detail: AllPermits, Count: k.Permits}
 }
 
-// KeepOffer records that the client has acquired a permit, and does not call Leave.
+// KeepOffer records that the client has acquired a permit, and does not call DropOffer.
 func (t *Ticket) KeepOffer() { t.keepsOffer = time.Now() }
+
+// DropOffer leaves the wait queues while the work on the acquired permit begins. For took, see [Ticket.Leave].
+func (t *Ticket) DropOffer(ctx context.Context, permit int, took time.Duration) {
+	t.dropping = t.Leave(ctx, permit, NoPermit, took)
+}
 
 func (t *Ticket) ask(ctx context.Context, q request.Request) (round.Tally, *round.Round) {
 	return t.asker.lock.Nodes.Ask(ctx, &t.asker.claim, q)
@@ -91,25 +104,25 @@ func disagree(t *round.Tally) bool {
 // Releasing is called before the permit is released or retained. A free permit with a lapsed offer makes a node treat the
 // client's process as frozen. So the client drops its offer first, unless Released will drop the offer in time.
 func (t *Ticket) Releasing(ctx context.Context, permit int, retains bool) {
+	t.dropping.Await(ctx) // so that the release needs no second connection, and the program may exit afterwards
 	if !t.keepsOffer.IsZero() && (retains || time.Since(t.keepsOffer) > pool.Reservation/2) {
-		t.Await(ctx, t.Leave(ctx, permit, NoPermit), Nearby)
+		t.Leave(ctx, permit, NoPermit, Nearby).Await(ctx)
 	}
 }
 
 // Released is called after the permit with the given number was released, which has taken the given time.
 func (t *Ticket) Released(ctx context.Context, permit int, took time.Duration) {
-	t.Await(ctx, t.Leave(ctx, NoPermit, permit), took) // the program may exit when the release returns
+	t.Leave(ctx, NoPermit, permit, took).Await(ctx) // the program may exit when the release returns
 }
 
 // Leave leaves the wait queues in the background, and passes the offers to this client on to other clients. The
-// arguments are the permit that the client holds, and a permit that it has released. Each can be NoPermit. The returned
-// channel is closed when the nodes have answered.
-func (t *Ticket) Leave(ctx context.Context, held, released int) <-chan struct{} {
-	done := make(chan struct{})
+// arguments are the permit that the client holds, and a permit that it has released. Each can be NoPermit. The last
+// argument is the duration of a request.
+func (t *Ticket) Leave(ctx context.Context, held, released int, took time.Duration) Departure {
 	if !t.asker.claim.MayHaveEntry() {
-		close(done)
-		return done
+		return Departure{}
 	}
+	done := make(chan struct{})
 	nodes := t.asker.lock.Nodes
 	q := t.asker.leavePermitsRequest(true)
 	linger := nodes.Linger(request.ForCleanup, q.Timeout)
@@ -127,7 +140,7 @@ func (t *Ticket) Leave(ctx context.Context, held, released int) <-chan struct{} 
 			r.WaitForRemaining(ctx, &tally, until)
 		}
 	})
-	return done
+	return Departure{done, round.RemainingDeadline(q.Timeout, took)}
 }
 
 // sendLeave removes the client from the wait queues. The nodes then offer the given permit, unless it is NoPermit.
@@ -158,12 +171,16 @@ func (t *Ticket) passOn(ctx context.Context, q request.Request, answers []pool.A
 	}
 }
 
-// Await waits briefly until done is closed. The last argument is the duration of a request.
-func (t *Ticket) Await(ctx context.Context, done <-chan struct{}, took time.Duration) {
-	timer := time.NewTimer(time.Until(round.RemainingDeadline(t.asker.lock.Timeout(), took)))
+// Await waits briefly until the nodes have answered.
+func (d Departure) Await(ctx context.Context) {
+	left := time.Until(d.until)
+	if left <= 0 {
+		return
+	}
+	timer := time.NewTimer(left)
 	defer timer.Stop()
 	select {
-	case <-done:
+	case <-d.done:
 	case <-timer.C:
 	case <-ctx.Done():
 	}

@@ -135,10 +135,16 @@ func (k *permits) leave(ctx context.Context) {
 	}
 	k.line.permitWaiters.Delete(k.listensAs)
 	k.stopListening()
-	if k.mayKeepOffer() {
+	switch {
+	case k.mayKeepOffer():
 		t.KeepOffer()
-	} else if done := t.Leave(ctx, k.acquired, lease.NoPermit); !k.last.Unreachable() {
-		t.Await(ctx, done, k.last.Elapsed) // so that the call needs only one connection
+	case k.acquired != lease.NoPermit:
+		t.DropOffer(ctx, k.acquired, k.last.Elapsed)
+	default:
+		departure := t.Leave(ctx, lease.NoPermit, lease.NoPermit, k.last.Elapsed)
+		if !k.last.Unreachable() {
+			departure.Await(ctx) // so that the call needs only one connection
+		}
 	}
 	k.ticket, k.offers, k.tried = nil, nil, nil
 }
