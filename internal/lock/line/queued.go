@@ -13,6 +13,7 @@ import (
 //
 //	when                                                why
 //	a node has notified it                              the node has handed the lock to it
+//	its Locker begins to release the lock               the only node probably hands the lock to it
 //	the holder's key must have expired                  nodes send no notification when a key expires
 //	4 times a second, or at each try, if first in line  the holder may not use wait queues
 //	once a second, if further back                      a failover may have ended the subscription

@@ -18,6 +18,9 @@ func (l *Line) Release(ctx context.Context, lock *lease.Lock, g Grant, e lease.E
 		g.Ticket.Releasing(context.WithoutCancel(ctx), g.Lease.Permit(), e.Retain > 0)
 		start = time.Now()
 	}
+	if handOver && e.Retain == 0 && l.mayFollowRelease() {
+		l.queue.releasing(g.Lease.Value())
+	}
 	release := g.Lease.Release(ctx, e, handOver)
 	defer release.Stop()
 	l.queue.released(g.Lease.Value())
@@ -28,4 +31,10 @@ func (l *Line) Release(ctx context.Context, lock *lease.Lock, g Grant, e lease.E
 		g.Ticket.Released(release.Wait, g.Lease.Permit(), time.Since(start))
 	}
 	return nil
+}
+
+// mayFollowRelease reports whether a request may begin while a release is under way. On several nodes, that request could
+// split the vote. With a single connection, it would be in the way of the release.
+func (l *Line) mayFollowRelease() bool {
+	return len(l.nodes.All) == 1 && l.nodes.All[0].Connections != 1
 }

@@ -49,6 +49,7 @@ type place struct {
 	rank  time.Time     // see turn.rank
 
 	behindReaders bool // the goroutine is a writer, and readers held the lock at its latest request
+	follows       bool // see turn.follows
 }
 
 // A turn tells a goroutine what it may do.
@@ -58,6 +59,7 @@ type turn struct {
 	rank time.Time
 
 	first   bool // no goroutine has had its seat for longer
+	follows bool // since the goroutine last looked at its turn, a holder of its Locker has begun to release the lock
 	crowded bool // the goroutine has no seat, and the lock is probably taken
 	refused bool // the goroutine has no seat, and the nodes have refused one that has
 }

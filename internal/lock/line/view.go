@@ -29,6 +29,10 @@ const (
 	// clients ahead can be frozen, and after a failover, the subscription may still be connected to the old master.
 	watchEvery = time.Second
 
+	// headStart is how long a client lets a release of its own process go ahead. A delay that lets the process fall idle
+	// would last a millisecond, which is longer than most round trips.
+	headStart = time.Microsecond
+
 	// maxWatch limits every delay between two requests, and so does the waiting client's lock expiry.
 	maxWatch = 10 * time.Second
 
@@ -119,6 +123,15 @@ func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
 		earlier(v.free.Add(time.Duration(max(v.place-1, 0)) * expiryEach))
 	}
 	return next
+}
+
+// followRelease makes the client ask right behind a release, which saves the round trip of the notification. If the request
+// overtakes the release, or if another client is first, the client keeps its place. A client that polls must not hurry,
+// because the node reserves nothing, and the clients of other processes would never find the lock free.
+func (v *view) followRelease() {
+	if v.notified && v.place <= 1 {
+		v.askWithin(headStart)
+	}
 }
 
 // askWithin makes sure that the client sends its next request within the given duration.

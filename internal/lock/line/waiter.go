@@ -176,6 +176,9 @@ func (w *waiter) takeTurn(ctx context.Context) {
 	if before.seated() && !before.rank.Equal(w.turn.rank) {
 		w.leaveNodes(ctx)
 	}
+	if w.turn.follows {
+		w.view.followRelease()
+	}
 	if w.turn.crowded {
 		w.reportWait(ctx)
 	}

@@ -5,7 +5,7 @@ package main
 var featureMutants = []mutant{
 	{
 		"permit not offered", "the release of a permit notifies no client",
-		[]edit{{"internal/lock/line/release.go", "e.Retain == 0", "false"}}, byRootTests,
+		[]edit{{"internal/lock/line/release.go", "g.Ticket != nil && e.Retain == 0", "false"}}, byRootTests,
 	},
 	{
 		"two permits in a Mutex", "a shared Mutex acquires a second permit, and forgets the first",

@@ -1,0 +1,25 @@
+package main
+
+// handoffMutants contains bugs that add a round trip to a turn, or that save one at the cost of other calls.
+var handoffMutants = []mutant{
+	{
+		"handoff awaits the notification", "the next goroutine of a process does not ask right behind the release",
+		[]edit{{"internal/lock/line/queue.go", "next.follows = true", ""}}, byLineTests,
+	},
+	{
+		"handoff starves pollers", "a goroutine without notifications asks right behind the release, so the lock is never free",
+		[]edit{{"internal/lock/line/view.go", "v.notified && v.place <= 1", "v.place <= 1"}}, byLineTests,
+	},
+	{
+		"handoff needs two connections", "the next goroutine competes with the release for the only connection",
+		[]edit{{"internal/lock/line/release.go", " && l.nodes.All[0].Connections != 1", ""}}, byLineTests,
+	},
+	{
+		"work awaits the departure", "the work on a permit begins only after the client has left the queue",
+		[]edit{{"internal/lock/lease/ticket.go", "t.dropping = t.Leave(ctx, permit, NoPermit, took)", "t.Leave(ctx, permit, NoPermit, took).Await(ctx)"}}, byLineTests,
+	},
+	{
+		"release overtakes the departure", "a permit is released while its client still leaves the queue",
+		[]edit{{"internal/lock/lease/ticket.go", "t.dropping.Await(ctx)", ""}}, byRootTests,
+	},
+}
