@@ -18,8 +18,8 @@ func page(rec record) report.Page {
 		Name:         "results",
 		Title:        "Benchmarks",
 		Introduction: "This page compares redlatch with its peers: redsync, redislock and rueidislock. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
-		Summary:      report.Paragraphs(summaryTable(r), throughputNote(r)+capacityNote(r)+tasksNote(r)),
-		GoalsNote:    "† marks a ratio to redsync on the same client. Overload is 1.5 and 2 times a lock's capacity.",
+		Summary:      report.Paragraphs(summaryTable(r), summaryNote, throughputNote(r)+capacityNote(r)+tasksNote(r)),
+		GoalsNote:    goalsNote,
 		Goals:        goals(r),
 		LossesTitle:  "Where redlatch loses",
 		LossesNote:   fmt.Sprintf("The table counts the losses among %d comparisons. A loss is within the noise if it does not occur in every run.", len(duels(r))),
@@ -52,6 +52,13 @@ func summaryTable(r report.Results) string {
 	return report.Table(rows)
 }
 
+const summaryNote = `A handoff lasts from the end of one holder's work to the start of a waiter's. rueidislock runs on rueidis, which
+pipelines its commands. The other libraries in this table run on go-redis.`
+
+const goalsNote = "† marks a ratio to redsync on the same client. Overload means 1.5 and 2 times the requests that a lock can serve. A request is\n" +
+	"in time if its work ends before its caller gives up. `AutoPipeline()` is the pipelining client of go-redis, and\n" +
+	"bare commands use no lock library."
+
 // freeSpeeds returns the throughput of some uses of redlatch, relative to redsync on the same client. It covers all
 // clients, and all loads in which each goroutine has its own lock.
 func freeSpeeds(r report.Results, uses ...peer.Library) (all []float64) {
@@ -70,7 +77,8 @@ func throughputNote(r report.Results) string {
 	if plain == nil {
 		return ""
 	}
-	return fmt.Sprintf("- On free locks, redlatch has %s times redsync's throughput, depending on client and load; with `NewBatchingPool`, %s.\n",
+	return fmt.Sprintf("- On free locks, redlatch has %s times redsync's throughput, depending on client and load.\n"+
+		"  With `NewBatchingPool`, which combines concurrent calls, the ratio is %s.\n",
 		report.Range(plain, report.Ratio), report.Range(freeSpeeds(r, peer.Batching), report.Ratio))
 }
 
@@ -124,8 +132,7 @@ func headlines(r report.Results) []report.Headline {
 }
 
 const method = "- redlatch runs `Do`. A peer acquires and releases its lock. No library limits its tries.\n" +
-	"- For speed, the libraries take turns on one client object. Only rueidislock has its own client, which pipelines.\n" +
-	"- A handoff lasts from the end of one holder's work to the start of a waiter's.\n" +
+	"- For speed, the libraries take turns on one client object, except for rueidislock. Ratios compare adjacent turns.\n" +
 	"- Most figures are medians of five runs. There is no network unless a row names a distance.\n\n" +
 	"The [full method](../../integration/bench/method.md) describes each measurement."
 

@@ -46,7 +46,7 @@ func TestPageFollowsTheFigures(t *testing.T) {
 	for _, want := range []string{
 		"| 1,050/s | 1,000/s |",
 		"has 0.50 to 1.05 times",
-		"`NewBatchingPool`, 0.50 to 3.00.",
+		"the ratio is 0.50 to 3.00.",
 		"Cluster † | ≥ 1 | 1.05 | yes |",
 		"one name † | ≥ 1.1 | 1.05 | **no** |",
 	} {

@@ -14,7 +14,7 @@ var (
 	sendsSingly     = report.Cause{Name: "No pipelining", Text: "`NewPool` sends each command alone. A pipelining client or, outside a Cluster, [`NewBatchingPool`](../reference.md#client-hooks-and-batching) shares round trips."}
 	usesScript      = report.Cause{Name: "Protections", Text: "Fencing tokens and the restart guard need a script."}
 	keepsOrder      = report.Cause{Name: "Fairness", Text: "redlatch queues its waiters. The peers let any client win."}
-	otherClient     = report.Cause{Name: "Different clients"}
+	otherClient     = report.Cause{Name: "Different clients", Text: "The fastest peer uses another Redis client."}
 	pollsAnyway     = report.Cause{Name: "Polling", Text: "The first waiter polls, because another library may hold the lock."}
 	pollsAtExpiry   = report.Cause{Name: "Silent expiry", Text: "No notification reports an expired key."}
 	racesWaiters    = report.Cause{Name: "Competing waiters", Text: "A waiter can briefly occupy the holder's missing key."}
@@ -41,7 +41,7 @@ func (d duel) loss(r report.Results) (report.Loss, bool) {
 	}
 	loss := report.Loss{
 		Cause:  cmp.Or(d.cause, report.Unexplained(d.what)),
-		Text:   fmt.Sprintf("%s: %s against %s (%s)", d.what, d.median(r, d.ours), d.median(r, rival), shortName(rival)),
+		Text:   fmt.Sprintf("%s: %s (%s) against %s (%s)", d.what, d.median(r, d.ours), shortName(d.ours), d.median(r, rival), shortName(rival)),
 		Factor: report.Quantile(factors, 0.5),
 		Noise:  slices.ContainsFunc(factors, func(f float64) bool { return f <= 1 }),
 	}
