@@ -16,7 +16,8 @@ var hotNameDuel = duel{
 	ours: ours, peers: []peer.Peer{redsync, redsyncPiped, rueidislock}, better: higher, unit: perSecond, cause: keepsOrder,
 }
 
-// hotName measures how fast 64 goroutines of one process take turns under a lock whose server is 1 ms away.
+// hotName measures how fast 64 goroutines of one process take turns under a lock whose server is 1 ms away. Each turn
+// includes some work, so that the other goroutines wait at each release.
 func hotName(ctx context.Context, b *bench) error {
 	proxies, err := delayed(ctx, b.addresses(1), time.Millisecond)
 	if err != nil {
@@ -27,7 +28,7 @@ func hotName(ctx context.Context, b *bench) error {
 		return err
 	}
 	rates, err := inTurns(hotNameDuel.all(), 1, func(name peer.Peer) (float64, error) {
-		return process.Call[float64](p, "Rate", worker.RateArgs{Peer: name, Goroutines: 64, Names: 1, Lasts: 600 * time.Millisecond})
+		return process.Call[float64](p, "Rate", worker.RateArgs{Peer: name, Goroutines: 64, Names: 1, Hold: hold, Lasts: 600 * time.Millisecond})
 	})
 	if err != nil {
 		return err

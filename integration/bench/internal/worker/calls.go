@@ -14,10 +14,10 @@ import (
 func nothing(context.Context) error { return nil }
 
 // call acquires and releases a lock once. Each call has a new context, as in the handler of an HTTP request.
-func call(do peer.Do, name string) error {
+func call(do peer.Do, name string, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	return do(ctx, name, nothing)
+	return do(ctx, name, work)
 }
 
 // Pairs contains the arguments of [Worker.Pairs].
@@ -32,7 +32,7 @@ func (w *Worker) Pairs(p Pairs, times *[]time.Duration) error {
 	do, name := w.peers[p.Peer], ownName("pair", 0)
 	for i := range *times {
 		start := time.Now()
-		if err := call(do, name); err != nil {
+		if err := call(do, name, nothing); err != nil {
 			return err
 		}
 		(*times)[i] = time.Since(start)
@@ -45,6 +45,7 @@ type RateArgs struct {
 	Peer              peer.Peer
 	Goroutines, Names int
 	Lasts             time.Duration
+	Hold              time.Duration // the duration of the work under the lock
 }
 
 // Rate makes goroutines acquire and release locks without a pause, and returns the number of calls per second. No call
@@ -53,6 +54,13 @@ type RateArgs struct {
 // If goroutines share a name, only the calls that end within a.Lasts count. After that time, a polling library would
 // leave the lock idle until its last waiters wake up, which does not happen under a steady load.
 func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
+	work := nothing
+	if a.Hold > 0 {
+		work = func(context.Context) error {
+			time.Sleep(a.Hold)
+			return nil
+		}
+	}
 	var calls atomic.Int64
 	var all errgroup.Group
 	do, shared, start := w.peers[a.Peer], a.Names < a.Goroutines, time.Now()
@@ -60,7 +68,7 @@ func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
 		all.Go(func() error {
 			n, name := int64(0), ownName("rate", i%a.Names)
 			for inTime := true; inTime; {
-				if err := call(do, name); err != nil {
+				if err := call(do, name, work); err != nil {
 					return err
 				}
 				if inTime = time.Since(start) < a.Lasts; inTime || !shared {
@@ -81,13 +89,15 @@ func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
 }
 
 // Allocated acquires and releases a free lock again and again. It returns how many bytes the process allocates for each
-// call, which includes the context and the client library.
+// call, which includes the client library. All calls share one context, whose cost belongs to the caller.
 func (w *Worker) Allocated(p Pairs, bytes *float64) error {
 	do, name := w.peers[p.Peer], ownName("pair", 0)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range p.Number {
-		if err := call(do, name); err != nil {
+		if err := do(ctx, name, nothing); err != nil {
 			return err
 		}
 	}
