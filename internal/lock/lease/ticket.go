@@ -81,8 +81,9 @@ func (k *Lock) AllTaken() *Failure {
 func (t *Ticket) KeepOffer() { t.keepsOffer = time.Now() }
 
 // DropOffer leaves the wait queues while the work on the acquired permit begins. For took, see [Ticket.Leave].
-func (t *Ticket) DropOffer(ctx context.Context, permit int, took time.Duration) {
+func (t *Ticket) DropOffer(ctx context.Context, permit int, took time.Duration) Departure {
 	t.dropping = t.Leave(ctx, permit, NoPermit, took)
+	return t.dropping
 }
 
 func (t *Ticket) ask(ctx context.Context, q request.Request) (round.Tally, *round.Round) {

@@ -2,6 +2,7 @@ package line_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -90,28 +91,75 @@ func TestRequestThatOvertakesTheReleaseDelaysNoHandoff(t *testing.T) {
 	})
 }
 
-// A narrowLink has one connection, and fails the test if a request finds that connection in use.
+// A narrowLink refuses a request if all its free connections are in use, as a pool of redigo does by default.
 type narrowLink struct {
 	remoteLink
-	world *locktest.World
-	busy  atomic.Bool
+	size    int
+	free    int64 // the connections that the rest of the program leaves
+	active  atomic.Int64
+	refused atomic.Int64
 }
 
-func (l *narrowLink) Connections() int { return 1 }
+// narrow replaces the Locker of w by one with a narrowLink.
+func narrow(w *locktest.World, size int, free int64) *narrowLink {
+	l := &narrowLink{remoteLink: remoteLink{Faulty: w.Faulty[0]}, size: size, free: free}
+	w.Locker = redlatch.New(l)
+	return l
+}
+
+func (l *narrowLink) Connections() int { return l.size }
 
 func (l *narrowLink) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
-	if l.busy.Swap(true) {
-		l.world.Errorf("%v needs a second connection", req.Op)
+	if req.Op == pool.Release {
+		time.Sleep(l.releaseLag)
 	}
-	defer l.busy.Store(false)
+	defer l.active.Add(-1)
+	if l.active.Add(1) > l.free {
+		l.refused.Add(1)
+		return pool.Answer{}, pool.NotSent(errors.New("redigo: connection pool exhausted"))
+	}
 	time.Sleep(handoffTrip / 2)
 	return l.Faulty.Ask(ctx, req) // the answer arrives before the notification
 }
 
+func (l *narrowLink) wantNoRefusals(w *locktest.World) {
+	w.Helper()
+	if n := l.refused.Load(); n > 0 {
+		w.Errorf("got %d requests beyond %d connections, want none", n, l.free)
+	}
+}
+
 func TestOneConnectionIsEnoughForHandoffs(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		w.Locker = redlatch.New(&narrowLink{remoteLink: remoteLink{Faulty: w.Faulty[0]}, world: w})
+		link := narrow(w, 1, 1)
 		wantHandoffs(w, 2*handoffTrip)
+		link.wantNoRefusals(w)
+	})
+}
+
+func TestHandoffSucceedsOnTheLastFreeConnection(t *testing.T) {
+	for _, lag := range []time.Duration{0, handoffTrip / 4} {
+		for _, options := range [][]redlatch.Option{nil, {redlatch.WithNodeTimeout(time.Second)}} {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				narrow(w, 4, 1).releaseLag = lag
+				w.Locker = w.Locker.With(options...)
+				wantHandoffs(w, 10*handoffTrip)
+			})
+		}
+	}
+}
+
+func TestBurstOfFreePermitsLeavesAQuarterOfTheConnections(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		link := narrow(w, 8, 6)
+		callers := w.QueueGoroutines(w.Locker, 64, redlatch.WithPermits(64))
+		time.Sleep(time.Second)
+		for _, c := range callers {
+			<-c.Done
+			w.Must(c.Err)
+			w.Must(c.Unlock(w.Context()))
+		}
+		link.wantNoRefusals(w)
 	})
 }
 

@@ -139,7 +139,7 @@ func (k *permits) leave(ctx context.Context) {
 	case k.mayKeepOffer():
 		t.KeepOffer()
 	case k.acquired != lease.NoPermit:
-		t.DropOffer(ctx, k.acquired, k.last.Elapsed)
+		k.keepSeatDuring(t.DropOffer(ctx, k.acquired, k.last.Elapsed))
 	default:
 		departure := t.Leave(ctx, lease.NoPermit, lease.NoPermit, k.last.Elapsed)
 		if !k.last.Unreachable() {
@@ -147,6 +147,19 @@ func (k *permits) leave(ctx context.Context) {
 		}
 	}
 	k.ticket, k.offers, k.tried = nil, nil, nil
+}
+
+// keepSeatDuring lets the call return, but passes its seat on only after d, because each seat has only one connection.
+func (k *permits) keepSeatDuring(d lease.Departure) {
+	seat := k.place
+	if seat == nil {
+		return
+	}
+	k.place = nil
+	k.line.nodes.Background.Go(func() {
+		d.Await(context.Background())
+		k.line.queue.leave(seat, true)
+	})
 }
 
 // mayKeepOffer reports whether the client can save the request to leave the queue. The offer of the permit that it has

@@ -47,24 +47,14 @@ func (q *processQueue) has(name string) bool {
 	return q.byName[name] > 0
 }
 
-// releasing tells the first goroutine that waits for a lock that the holder with the given value is about to release it.
-func (q *processQueue) releasing(value string) {
+// behind returns the first goroutine that waits for the lock whose holder has the given value, or nil.
+func (q *processQueue) behind(value string) *place {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if l := q.byValue[value]; l != nil {
-		next := l.seated.first()
-		next.follows = true
-		signal(next.changed)
+		return l.seated.first()
 	}
-}
-
-// released prompts the first goroutine that waits for the lock whose holder had the given value.
-func (q *processQueue) released(value string) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if l := q.byValue[value]; l != nil {
-		signal(l.seated.first().prompt)
-	}
+	return nil
 }
 
 // signal sends on a channel, unless the channel is full.
@@ -131,9 +121,7 @@ func (q *processQueue) turnOf(p *place) turn {
 		return turn{crowded: l.failure != nil || l.len() > p.Permits, refused: l.refused}
 	}
 	q.assignSeats(l) // p may have become stale
-	t := turn{rank: p.rank, first: p == l.seated.first(), follows: p.follows}
-	p.follows = false
-	return t
+	return turn{rank: p.rank, first: p == l.seated.first()}
 }
 
 // holderOf returns a value that a node has found in the lock's key, or "". The marker of readers is equal for all locks, so

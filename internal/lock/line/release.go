@@ -19,11 +19,18 @@ func (l *Line) Release(ctx context.Context, lock *lease.Lock, g Grant, e lease.E
 		start = time.Now()
 	}
 	if handOver && e.Retain == 0 && l.mayFollowRelease() {
-		l.queue.releasing(g.Lease.Value())
+		if next := l.queue.behind(g.Lease.Value()); next != nil {
+			borrowed := &l.nodes.All[0].Borrowed // next may take the last free connection
+			borrowed.Add(1)
+			defer borrowed.Add(-1)
+			next.followRelease()
+		}
 	}
 	release := g.Lease.Release(ctx, e, handOver)
 	defer release.Stop()
-	l.queue.released(g.Lease.Value())
+	if next := l.queue.behind(g.Lease.Value()); next != nil {
+		signal(next.prompt)
+	}
 	if failure := release.Result(ctx); failure != nil {
 		return failure
 	}

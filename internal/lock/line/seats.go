@@ -3,6 +3,7 @@ package line
 import (
 	"cmp"
 	"container/list"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
@@ -40,6 +41,7 @@ type place struct {
 
 	changed chan struct{} // signals that the goroutine must look at its turn again; has room for one signal
 	prompt  chan struct{} // signals that the lock may be free; has room for one signal
+	follows atomic.Bool   // see followRelease; the goroutine resets it
 
 	// The mu of the processQueue guards these fields.
 	scopedName
@@ -49,7 +51,6 @@ type place struct {
 	rank  time.Time     // see turn.rank
 
 	behindReaders bool // the goroutine is a writer, and readers held the lock at its latest request
-	follows       bool // see turn.follows
 }
 
 // A turn tells a goroutine what it may do.
@@ -59,7 +60,6 @@ type turn struct {
 	rank time.Time
 
 	first   bool // no goroutine has had its seat for longer
-	follows bool // since the goroutine last looked at its turn, a holder of its Locker has begun to release the lock
 	crowded bool // the goroutine has no seat, and the lock is probably taken
 	refused bool // the goroutine has no seat, and the nodes have refused one that has
 }
@@ -99,6 +99,12 @@ func (p *place) setRank(rank time.Time) {
 		p.rank = rank
 		signal(p.changed)
 	}
+}
+
+// followRelease tells the goroutine that a holder of its Locker begins to release the lock.
+func (p *place) followRelease() {
+	p.follows.Store(true)
+	signal(p.changed)
 }
 
 // stale reports whether the goroutine must give way to others. A writer that waits for readers stays, because further

@@ -176,7 +176,7 @@ func (w *waiter) takeTurn(ctx context.Context) {
 	if before.seated() && !before.rank.Equal(w.turn.rank) {
 		w.leaveNodes(ctx)
 	}
-	if w.turn.follows {
+	if w.place.follows.Swap(false) {
 		w.view.followRelease()
 	}
 	if w.turn.crowded {

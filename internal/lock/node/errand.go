@@ -118,7 +118,7 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	if req.Patience == 0 {
 		ctx, lingerer := n.linger(ctx, req)
 		defer lingerer.Stop()
-		a, err = n.poolFor(req).Ask(ctx, req.FirstCopy(req.Timeout))
+		a, err = n.askWhenFree(ctx, n.poolFor(req), req.FirstCopy(req.Timeout), nil)
 		n.measure(start, err)
 		return a, err
 	}

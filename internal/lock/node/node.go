@@ -29,7 +29,7 @@ type Node struct {
 	// Inbox is where the node notifies waiting clients of this process. It is nil until a client waits.
 	Inbox atomic.Pointer[Inbox]
 
-	// Borrowed counts the connections that the Locker uses only to serve calls with several locks faster.
+	// Borrowed counts the connections that the Locker uses only to speed up handoffs and calls with several locks.
 	Borrowed atomic.Int64
 
 	health health

@@ -4,7 +4,7 @@ package main
 var handoffMutants = []mutant{
 	{
 		"handoff awaits the notification", "the next goroutine of a process does not ask right behind the release",
-		[]edit{{"internal/lock/line/queue.go", "next.follows = true", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/release.go", "next.followRelease()", ""}}, byLineTests,
 	},
 	{
 		"handoff starves pollers", "a goroutine without notifications asks right behind the release, so the lock is never free",
@@ -13,6 +13,14 @@ var handoffMutants = []mutant{
 	{
 		"handoff needs two connections", "the next goroutine competes with the release for the only connection",
 		[]edit{{"internal/lock/line/release.go", " && l.nodes.All[0].Connections != 1", ""}}, byLineTests,
+	},
+	{
+		"handoff fails the release", "a release fails because the next goroutine has taken the last free connection",
+		[]edit{{"internal/lock/line/release.go", "defer borrowed.Add(-1)", "borrowed.Add(-1)"}}, byLineTests,
+	},
+	{
+		"departure without a seat", "the next goroutine asks for a permit while the previous one still occupies a connection",
+		[]edit{{"internal/lock/line/permit.go", "d.Await(context.Background())", ""}}, byLineTests,
 	},
 	{
 		"work awaits the departure", "the work on a permit begins only after the client has left the queue",
