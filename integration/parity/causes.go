@@ -93,6 +93,18 @@ var rules = []rule{{
 	concerns:    []concern{peakConnections, openedConnections},
 	deployments: []deployment{cluster},
 	clients:     []client{goRedis9, hooked, wrapped, perRequest},
+}, {
+	name:     "Late dials",
+	text:     "rueidis opens its connections at their first use, and the subscription needs its own.",
+	concerns: []concern{openedConnections},
+	clients:  anyRueidis,
+	events:   []event{noEvent, dropped},
+}, {
+	name:        "Distant handoffs",
+	text:        "A handoff between processes takes two round trips. On a saturated lock, one of redsync's retries often arrives sooner.",
+	concerns:    []concern{fewTurns},
+	deployments: []deployment{distantTLS},
+	loads:       []load{saturated},
 }}
 
 func (r rule) matches(s situation, f fault) bool {

@@ -46,7 +46,7 @@ func verdicts(rows []row) string {
 	text := fmt.Sprintf("Of %d situations, redlatch is no worse than redsync in %d, worse within the noise in %d, and worse in %d.\n",
 		len(rows), count[notWorse]+count[worseOnce], count[withinNoise], count[worse])
 	if alone > 0 {
-		text += fmt.Sprintf("Another %d use permits, which redsync lacks.\n", alone)
+		text += fmt.Sprintf("The remaining %d use permits, which redsync lacks.\n", alone)
 	}
 	if count[notMeasured] > 0 {
 		text += fmt.Sprintf("**Not measured: %d.**\n", count[notMeasured])

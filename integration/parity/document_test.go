@@ -74,7 +74,7 @@ func TestCountsAddUp(t *testing.T) {
 	n := len(allRows())
 	wantFindings(t, rows,
 		fmt.Sprintf("Of %d situations, redlatch is no worse than redsync in %d, worse within the noise in %d, and worse in %d.", 4*n+2, n, n, 2*n),
-		"Another 1 use permits, which redsync lacks.\n**Not measured: 1.**",
+		"The remaining 1 use permits, which redsync lacks.\n**Not measured: 1.**",
 		fmt.Sprintf("In %d of the %d worse", n, 2*n),
 		fmt.Sprintf("by any amount: %d.", 2*n),
 		fmt.Sprintf("| total | %d | %d |", 2*n, n),
