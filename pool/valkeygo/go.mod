@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/pool/valkeygo
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261231000801-178dd9a70f5c
+	github.com/redlatch/redlatch v0.0.0-20261231001436-7fb617c247b5
 	github.com/valkey-io/valkey-go v1.0.60
 )
 
