@@ -10,7 +10,7 @@
 // Sentinel promotes a replica at once, as it does in a planned failover. On a Redis Cluster, the report describes the
 // master of one of the checked locks. Without the permission for CONFIG GET, the check cannot judge the settings save,
 // appendfsync, min-replicas-to-write, min-replicas-max-lag and cluster-node-timeout. The check then assumes the
-// default timeouts, and warns if the server has replicas or belongs to a cluster.
+// default timeouts. It warns if a server outside a cluster has replicas.
 //
 // If a pool is not a [pool.Inspector], the check tests fencing tokens and the restart guard by acquiring and releasing a
 // lock with a random name.

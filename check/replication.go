@@ -14,7 +14,7 @@ func (f *finder) role(n *NodeReport) {
 	case n.inCluster():
 		f.risk(SeverityWarning, n, failover, "this is a Redis Cluster, and this report covers one of its servers: a failover may lose locks;")
 		if n.ClusterTimeout == 0 && f.setup.hasProtection() {
-			f.add(SeverityWarning, n.Node, "the check cannot read cluster-node-timeout with CONFIG GET, and assumes %v: an old master can outlive a failover by half of that time; check once as a user who may run CONFIG GET", defaultClusterTimeout)
+			f.add(SeverityNote, n.Node, "the check cannot read cluster-node-timeout with CONFIG GET, and assumes %v: an old master can outlive a failover by half of that time, so a longer timeout needs a longer protection", defaultClusterTimeout)
 		}
 	case n.Role == "replica":
 		f.add(SeverityError, n.Node, "this server is a replica: it cannot vote, and may lack the latest locks; use its master")
