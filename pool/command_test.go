@@ -154,6 +154,8 @@ func TestRefusedHelperKeys(t *testing.T) {
 		"CLUSTERDOWN Hash slot not served":                        false,
 		"OOM command not allowed when used memory > 'maxmemory'.": false,
 		"WHATEVER a later version says":                           false,
+		"ERR Attempted to access a non local key":                 false,
+		"ERR Script attempted to access a non local key":          false,
 		"CROSSSLOT Keys in request don't hash to the same slot":   true,
 		"NOPERM No permissions to access a key":                   true,
 		"ERR unknown command 'EVALSHA'":                           true,
@@ -181,7 +183,7 @@ func TestRefusedHelperKeys(t *testing.T) {
 				first := o.want
 				first.Queued = o.leavesQueued && !permanent
 				ask(first, o.with, o.without)
-				if moving := strings.HasPrefix(refusal, "TRYAGAIN") || strings.HasPrefix(refusal, "ASK"); (permanent || moving) && o.req.Op != Extend {
+				if moving := strings.HasPrefix(refusal, "TRYAGAIN") || strings.HasPrefix(refusal, "ASK") || strings.Contains(refusal, "non local"); (permanent || moving) && o.req.Op != Extend {
 					server.replies = []any{o.reply}
 					ask(first, o.without)
 					time.Sleep(movingTTL)

@@ -257,7 +257,7 @@ func Forbidden(err error) bool {
 // running receives the error about a "non local key" for a key that it has just emptied.
 func slotMoves(err error) bool {
 	return refusedWith(err, "TRYAGAIN") || refusedWith(err, "ASK ") ||
-		refusedWith(err, "ERR") && strings.Contains(withoutArguments(err.Error()), "attempted to access a non local key")
+		refusedWith(err, "ERR") && strings.Contains(withoutArguments(err.Error()), "to access a non local key")
 }
 
 // acquired converts the reply of a lock-acquiring script into an Answer. The last argument is the

@@ -50,6 +50,7 @@ func TestScanWithADeniedKey(t *testing.T) {
 		"ERR ACL failure in script: No permissions to access a key":                                              nil,
 		"The user executing the script can't access at least one of the keys mentioned in the command arguments": nil,
 		"ERR Script attempted to access a non local key in a cluster node":                                       nil,
+		"ERR Attempted to access a non local key in a cluster node":                                              nil,
 		"ERR script tried accessing undeclared key, key: denied":                                                 pool.ErrUnsupported,
 	} {
 		inVirtualTime(t, func(w *world) {
