@@ -10,16 +10,21 @@ import (
 
 // shards returns the Shards function of a [goredis.Client].
 func shards(own []any) func(context.Context, func(goredis.Client)) error {
-	var each func(context.Context, func(context.Context, *redis.Client) error) error
-	if cluster := behind[redis.ClusterClient](own); cluster != nil {
-		each = cluster.ForEachMaster
-	} else if ring := behind[redis.Ring](own); ring != nil {
-		each = ring.ForEachShard
-	} else {
+	if list := masters(own); list != nil {
+		return func(ctx context.Context, visit func(goredis.Client)) error {
+			all, err := list(ctx)
+			for _, master := range all {
+				visit(master)
+			}
+			return err
+		}
+	}
+	ring := behind[redis.Ring](own)
+	if ring == nil {
 		return nil
 	}
 	return func(ctx context.Context, visit func(goredis.Client)) error {
-		return each(ctx, func(_ context.Context, shard *redis.Client) error {
+		return ring.ForEachShard(ctx, func(_ context.Context, shard *redis.Client) error {
 			visit(describe(shard))
 			return nil
 		})

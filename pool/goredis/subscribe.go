@@ -2,7 +2,6 @@ package goredis
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -53,13 +52,10 @@ func masters(own []any) func(context.Context) ([]goredis.Client, error) {
 		return nil
 	}
 	return func(ctx context.Context) (all []goredis.Client, err error) {
-		var mu sync.Mutex
-		err = cluster.ForEachMaster(ctx, func(_ context.Context, master *redis.Client) error { // reloads the slots
-			mu.Lock()
-			defer mu.Unlock()
+		owners, err := goredis.SlotOwners(ctx, cluster)
+		for _, master := range owners {
 			all = append(all, describe(master))
-			return nil
-		})
+		}
 		return all, err
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch/internal/goredis"
 )
 
 // Master returns the address of the master that stores the named lock, if s is a Redis Cluster. It returns "" for other
@@ -23,23 +25,28 @@ func (s *Server) Master(ctx context.Context, name string) (string, error) {
 	return master.Options().Addr, nil
 }
 
-// PingMasters pings the masters of s until ctx is done, if s is a Redis Cluster. The returned function lists the
-// addresses of the masters that have not answered so far.
+// PingMasters pings the masters that have slots until ctx is done, if s is a Redis Cluster. The returned function lists
+// the addresses of the masters that have not answered so far.
 func (s *Server) PingMasters(ctx context.Context) (silent func() []string) {
 	var mu sync.Mutex
 	waiting := make(map[string]bool)
-	if cluster, ok := s.client.(*redis.ClusterClient); ok {
-		go cluster.ForEachMaster(ctx, func(ctx context.Context, master *redis.Client) error {
+	ping := func(master *redis.Client) {
+		mu.Lock()
+		waiting[master.Options().Addr] = true
+		mu.Unlock()
+		if err := master.Ping(ctx).Err(); err == nil || isReply(err) {
 			mu.Lock()
-			waiting[master.Options().Addr] = true
-			mu.Unlock()
-			if err := master.Ping(ctx).Err(); err == nil || isReply(err) {
-				mu.Lock()
-				defer mu.Unlock()
-				delete(waiting, master.Options().Addr)
+			defer mu.Unlock()
+			delete(waiting, master.Options().Addr)
+		}
+	}
+	if cluster, ok := s.client.(*redis.ClusterClient); ok {
+		go func() {
+			masters, _ := goredis.SlotOwners(ctx, cluster) // after an error, no master is to blame
+			for _, master := range masters {
+				go ping(master)
 			}
-			return nil
-		})
+		}()
 	}
 	return func() []string {
 		mu.Lock()
