@@ -39,6 +39,9 @@ func cloneStrings(v reflect.Value) {
 // pointers to plain data.
 func mightReachClient(key any) bool {
 	t := reflect.TypeOf(key)
+	if t == nil {
+		return false
+	}
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}

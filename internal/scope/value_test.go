@@ -2,6 +2,7 @@ package scope
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"testing"
 	"weak"
@@ -64,6 +65,22 @@ func TestKeysOfPoolsDoNotFillTheRecord(t *testing.T) {
 	}
 	if k.Of(t.Context()) != k.Of(context.Background()) {
 		t.Error("contexts without values have different scopes")
+	}
+}
+
+// A hook can look up any key for which the contexts of the standard library return nil.
+func TestUnusualKeysHaveNoValue(t *testing.T) {
+	for _, key := range []any{nil, (*client)(nil), []string{"a"}, func() {}, struct{ v any }{[]int{}}, math.NaN()} {
+		k := Clients{new(Keys)}
+		call := k.Begin(context.WithValue(t.Context(), tenant, "a"))
+		ctx := k.Watch(call)
+		ctx.Value(tenant)
+		during := ctx.Value(key)
+		call.Keep()
+		call.End()
+		if after := ctx.Value(key); during != nil || after != nil || ctx.Value(tenant) != "a" {
+			t.Errorf("%T: got %v, %v and the tenant %v, want nil, nil and a", key, during, after, ctx.Value(tenant))
+		}
 	}
 }
 
