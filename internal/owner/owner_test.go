@@ -97,14 +97,12 @@ func TestValuesAreUnique(t *testing.T) {
 	all.Wait()
 }
 
-func TestValuesShareAnAllocation(t *testing.T) {
+// Processes that start from one memory snapshot have equal copies of a Source.
+func TestCopiesOfASourceShareNoValue(t *testing.T) {
 	source := NewSource("web-1/4711")
-	allocations := testing.AllocsPerRun(100, func() {
-		for range 16 {
-			source.Next()
-		}
-	})
-	if allocations > 2 { // the race detector adds one
-		t.Errorf("16 values cost %v allocations, want 1", allocations)
+	source.Next()
+	clone := *source
+	if value := source.Next(); value == clone.Next() {
+		t.Errorf("both copies have generated %q", value)
 	}
 }
