@@ -144,13 +144,13 @@ func newDemoReplica() *cobra.Command {
 		Hidden: true,
 		Args:   noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			demo.LeaveSignalsToParent()
 			cmd.Flags().SetOutput(io.Discard) // the demo has printed the warnings
 			configuration, err := c.open()
 			if err != nil {
 				return err
 			}
 			defer configuration.Close()
+			demo.LeaveSignalsToParent()
 			acquire, done := demo.AcquireOn(configuration, lock)
 			defer done()
 			return demo.Replica(cmd.InOrStdin(), cmd.OutOrStdout(), acquire)
