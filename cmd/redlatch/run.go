@@ -53,8 +53,18 @@ The command:
 
 The command runs in its own process group, and without a shell unless you use -c
 or a script without #!. If PATH is not set, redlatch searches /usr/local/bin,
-/usr/bin and /bin. Redlatch forwards the signals INT, TERM, HUP and QUIT. When
-the command has ended, redlatch ends all processes that are left in the group.
+/usr/bin and /bin. Redlatch forwards the signals INT, TERM, HUP and QUIT to all
+processes of the command.
+
+Redlatch holds the lock until all these processes have ended. On Linux, they
+include those in other process groups, as below timeout(1) or set -m. On other
+systems, they are only the command's own group. A daemon that calls setsid is
+not among them.
+
+When the command has exited, its other processes have the time of --grace to end
+by themselves. Then they receive SIGTERM, and SIGKILL after another --grace, and
+redlatch prints a message. If redlatch has forwarded a SIGTERM, it waits for
+them instead, until the lock is lost or --max-hold has passed.
 
 The environment of the command contains these variables:
 
@@ -86,14 +96,14 @@ Even a reader inside a reader does so if a writer waits between them.
 Expiry and loss:
 
 While the command runs, redlatch renews the lock. If the lock is about to
-expire, or was lost, the process group receives SIGTERM, and SIGKILL after
+expire, or was lost, the command's processes receive SIGTERM, and SIGKILL after
 --grace. With the defaults, a command survives an outage of the servers of about
 13 seconds. If it needs more time to stop, raise --grace and --expiry together.
 Redlatch rejects an expiry that is too short for --grace or --node-timeout.
 
-If redlatch itself is killed, its watchdog process kills the group. Only root
-can kill the processes of another user, so use "sudo redlatch run NAME COMMAND"
-instead of "redlatch run NAME sudo COMMAND".
+If redlatch itself is killed, its watchdog kills the command's processes. Only
+root can kill the processes of another user, so use "sudo redlatch run NAME
+COMMAND" instead of "redlatch run NAME sudo COMMAND".
 
 Readers and permits:
 
@@ -158,7 +168,7 @@ check with the same --restart-guard every minute.
 	flags.StringVarP(&f.shell, "command", "c", "", "run this `text` with sh -c")
 	flags.BoolVarP(&f.shared, "shared", "s", false, "hold the lock as a reader, together with other readers")
 	flags.Var(&integer{&f.permits, 1, pool.MaxPermits}, "permits", "let this `number` of commands run at the same time, up to 1024")
-	flags.Var(&f.grace, "grace", "end the command by SIGTERM, and by SIGKILL this many `seconds` later")
+	flags.Var(&f.grace, "grace", "wait this many `seconds` between SIGTERM and SIGKILL, and for processes that outlive the command")
 	flags.Var(&f.expiry, "expiry", "the lock expires after this many `seconds` unless redlatch renews it")
 	flags.Var(&f.minHold, "min-hold", "if the command succeeds, keep the lock for at least this many `seconds` (default 0)")
 	flags.Var(&f.maxHold, "max-hold", "end the command after this many `seconds` (default: no limit)")
@@ -212,6 +222,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	} else {
 		config.Terminal = terminal.Of(config.Err)
 	}
+	surviveBrokenPipes()
 	received, stop := notifySignals()
 	defer stop()
 	config.Signals = received

@@ -20,6 +20,10 @@ func notifySignals() (received chan os.Signal, stop func()) {
 	return received, func() { signal.Stop(received) }
 }
 
+// surviveBrokenPipes makes a write to a pipe without a reader fail, instead of killing this process. Unlike with
+// signal.Ignore, child processes still start with the default effect of SIGPIPE.
+func surviveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+
 // A signalError contains the signal that has cancelled a context.
 type signalError struct{ signal os.Signal }
 

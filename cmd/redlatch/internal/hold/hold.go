@@ -11,16 +11,12 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
-	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/owner"
 )
 
@@ -39,7 +35,7 @@ type Config struct {
 
 	Wait    time.Duration // how long to wait for the lock; 0: do not wait; negative: no limit
 	Expiry  time.Duration
-	Grace   time.Duration     // the time between SIGTERM and SIGKILL
+	Grace   time.Duration     // the time between SIGTERM and SIGKILL; see also [Run]
 	Options []redlatch.Option // further options of the lock
 
 	StartDelay time.Duration // how long to hold the lock before the command starts; not a part of Wait
@@ -47,7 +43,7 @@ type Config struct {
 	Shared     bool          // hold the lock as a reader; requires NoFence
 
 	Signals  <-chan os.Signal // the signals that Run forwards to the command
-	Watchdog *exec.Cmd        // starts the watchdog process, which must call [job.Watch]
+	Watchdog *exec.Cmd        // starts the watchdog process, which must call job.Watch
 
 	Err      io.Writer // for warnings and other messages
 	Terminal *os.File  // the terminal behind Err, or nil; Run shows the lock's holder there while it waits
@@ -63,11 +59,14 @@ var (
 )
 
 // Run waits for the lock, and runs the command with the standard input and output of this process. It releases the lock
-// when all processes of the command's process group have ended.
+// when all processes of the command have ended: see package job.
 //
-// If the lock is about to expire, Run terminates the process group before another client can acquire the lock. The
+// After the command has exited, its other processes have Config.Grace to end by themselves, and then Run terminates them.
+// If Run has forwarded a SIGTERM, it waits for them for as long as it holds the lock.
+//
+// If the lock is about to expire, Run terminates the processes before another client can acquire the lock. The
 // error then matches redlatch.ErrLost. If the lock has been held for as long as redlatch.WithMaxHold allows, Run
-// terminates the group and returns an error that matches redlatch.ErrMaxHold.
+// terminates them and returns an error that matches redlatch.ErrMaxHold.
 //
 // If the command was not started, Run returns one of these errors:
 //
@@ -75,8 +74,8 @@ var (
 //   - context.Cause(ctx), if ctx was cancelled
 //   - the error of redlatch.Locker.Hold
 //
-// After the command has started, Run ignores ctx. If the command has ended by itself, Run returns its exit status and
-// no error.
+// After the command has started, Run ignores ctx. If the command has ended by itself, and the lock has lasted until the
+// end of its other processes, Run returns the exit status and no error.
 func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	p, err := program.Find(c.Command)
 	if err != nil { // the command cannot be run, so do not wait for the lock
@@ -136,134 +135,3 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 // closeTimeout is how long Run waits for pending releases. This time follows the wait for the servers that the quorum
 // needs.
 const closeTimeout = time.Second
-
-// A run is a command that runs while the lock is held.
-type run struct {
-	Config
-	lock     *redlatch.Held
-	extended <-chan struct{} // receives a message when the lock was extended
-	ended    syscall.WaitStatus
-}
-
-// run runs the command, and returns when all processes of its process group have ended. It returns an error only if the
-// command was not started.
-func (r *run) run(p program.Program) error {
-	watchdog, err := job.NewWatchdog(r.Watchdog)
-	if err != nil {
-		return fmt.Errorf("%w: the watchdog process does not start: %w", ErrNotRun, err)
-	}
-	defer watchdog.Stop()
-	watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
-
-	held := r.lock.Context()
-	environment := r.environment()
-	var j *job.Job
-	err = p.Start(func(cmd *exec.Cmd) (err error) {
-		cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
-		j, err = job.Start(held, cmd)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNotRun, err)
-	}
-	watchdog.Watch(j.Group())
-	probe, pause := time.After(0), firstPause
-	for {
-		select {
-		case <-probe:
-			if probe = nil; !r.warn(j) {
-				pause = min(2*pause, longestPause)
-				probe = time.After(pause)
-			}
-		case s := <-r.Signals:
-			j.Signal(s.(syscall.Signal))
-		case <-r.extended:
-			watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
-		case <-held.Done():
-			if probe != nil {
-				r.warn(j)
-			}
-			j.End(r.killAt())
-			r.ended = j.Status()
-			return nil
-		case <-j.Ended():
-			r.ended = j.Status()
-			if j.End(r.killAt()) > 0 {
-				fmt.Fprintf(r.Err, "redlatch: %s has exited: its background processes were ended before the lock was released\n", display.Text(r.Command[0]))
-			}
-			if advice := p.Advice(r.ended.ExitStatus()); advice != "" {
-				fmt.Fprintln(r.Err, "redlatch:", advice)
-			}
-			return nil
-		}
-	}
-}
-
-// environment returns the environment of the command.
-func (r *run) environment() []string {
-	const fence = "REDLATCH_FENCE="
-	held := r.lock.Context()
-	variables := append(slices.Clone(r.Environment),
-		"REDLATCH_NAME="+r.Name,
-		fmt.Sprint("REDLATCH_PERMIT=", redlatch.Permit(held)),
-		"REDLATCH_VALUE="+redlatch.FromContext(held).Value(),
-		fmt.Sprint("REDLATCH_UNTIL=", r.lock.Until().Unix()),
-	)
-	if r.NoFence { // the token of an outer redlatch run belongs to another lock
-		return slices.DeleteFunc(variables, func(v string) bool { return strings.HasPrefix(v, fence) })
-	}
-	return append(variables, fmt.Sprint(fence, r.lock.Fence()))
-}
-
-// A command can switch to another user at any time, as sudo does when it starts. Redlatch therefore checks repeatedly
-// that it still has permission to kill all processes of the command. The first pause between two checks is firstPause.
-// Each further pause is twice as long as the last one, up to longestPause.
-const (
-	firstPause   = 10 * time.Millisecond
-	longestPause = 10 * time.Second
-)
-
-// warn writes a warning if redlatch has no permission to kill a process of the job. It reports whether it has written
-// the warning.
-func (r *run) warn(j *job.Job) bool {
-	name := j.Protected()
-	if name == "" {
-		return false
-	}
-	fmt.Fprintf(r.Err, "redlatch: no permission to kill %s, which runs as another user: it may continue after the lock is lost; use sudo redlatch run\n", display.Text(name))
-	return true
-}
-
-// release releases the lock, and returns the error that Run must return. Its argument is the result of r.run. If the
-// command has ended by itself, a failed release only causes a warning, because the command did its work while the lock
-// was held.
-func (r *run) release(err error) error {
-	held := r.lock.Context()
-	lost := held.Err() != nil
-	var released error
-	if !lost && (err != nil || r.ended.ExitStatus() != 0) { // the command failed: release now, ignoring --min-hold
-		released = redlatch.FromContext(held).Unlock(held)
-	} else {
-		released = r.lock.Release()
-	}
-	switch {
-	case err != nil:
-		return err
-	case lost:
-		return r.Servers.Explain(released)
-	case released != nil:
-		fmt.Fprintf(r.Err, "redlatch: warning: %v\n", r.Servers.Explain(released))
-	}
-	return nil
-}
-
-// killDeadline returns the time at which the command must be killed, unless the lock is extended first.
-func (r *run) killDeadline() time.Time { return r.lock.Until().Add(-KillMargin) }
-
-// killAt returns when to send SIGKILL if SIGTERM is sent now.
-func (r *run) killAt() time.Time {
-	if at := time.Now().Add(r.Grace); at.Before(r.killDeadline()) {
-		return at
-	}
-	return r.killDeadline()
-}

@@ -2,19 +2,10 @@
 
 package job
 
-import (
-	"errors"
-	"syscall"
-)
+import "os/exec"
 
-// endWithParent does nothing on this system, because the watchdog kills all processes of the group.
-func endWithParent(*syscall.SysProcAttr) {}
+// startMarked starts cmd without a mark, because this system has no way to search for one.
+func startMarked(cmd *exec.Cmd) error { return cmd.Start() }
 
-// protected returns "the command" if this process is not permitted to signal any process of the group. Otherwise, it
-// returns "".
-func protected(group int) string {
-	if errors.Is(syscall.Kill(-group, 0), syscall.EPERM) {
-		return "the command"
-	}
-	return ""
-}
+// groups returns the process groups of f that still have a process.
+func (f *family) groups() []group { return f.programGroup() }

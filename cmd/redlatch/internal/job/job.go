@@ -2,7 +2,7 @@
 
 // Package job runs a program in its own process group, as a shell does. If the calling process is in the foreground of
 // a terminal, the program is moved to the foreground instead. When the calling process ends, even by SIGKILL, all
-// processes of the group end, too.
+// processes of the job end, too.
 package job
 
 import (
@@ -16,18 +16,24 @@ import (
 	"time"
 )
 
-// A Job is a running program, with all processes of its process group.
+// A Job is a running program, with the other processes of its [family]. Its methods must not be called concurrently.
 type Job struct {
 	group    int
 	terminal *terminal // nil if there is none
 	ended    chan struct{}
-	status   syscall.WaitStatus // the exit status of the program; valid after ended is closed
+
+	// These fields are valid after ended is closed.
+	status      syscall.WaitStatus // the exit status of the program
+	interrupted bool               // Ctrl-C has ended the program
+
+	family family
+	front  int // the group of the job that was last seen in the foreground, or 0
 }
 
-// Start starts a program. The input and the output of the program must be files. Until the program has ended, this
-// process must not have other child processes, except for a watchdog. The Job waits for any child process, so it would
-// consume the exit statuses of the other children. If the user stops the program with Ctrl-Z, this process stops, too.
-// When this process resumes, so does the program, unless ctx is done.
+// Start starts a program. The input and the output of the program must be files. A process can have only one Job at a
+// time, and must call End on it. Until then, the Job consumes the exit statuses of all children of this process. If the
+// user stops the program with Ctrl-Z, this process stops, too. When this process resumes, so does the program, unless
+// ctx is done.
 func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 	j := &Job{ended: make(chan struct{})}
 	started := make(chan error)
@@ -38,11 +44,12 @@ func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 		defer runtime.UnlockOSThread()
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		endWithParent(cmd.SysProcAttr)
-		if err := cmd.Start(); err != nil {
+		if err := startMarked(cmd); err != nil {
 			started <- err
 			return
 		}
 		j.group, j.terminal = cmd.Process.Pid, openTerminal()
+		j.family = ownFamily(j.group)
 		cmd.Process.Release() // cmd.Wait is never called, because j.wait collects the exit status
 		j.foreground()
 		started <- nil
@@ -54,10 +61,10 @@ func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 	return j, nil
 }
 
-// Group returns the ID of the process group.
-func (j *Job) Group() int { return j.group }
+// Group returns the ID of the program's process group, or 0 if the group was found empty.
+func (j *Job) Group() int { return j.family.group }
 
-// Ended returns a channel that is closed when the program has ended. Other processes of its group may still run.
+// Ended returns a channel that is closed when the program has ended. Other processes of the job may still run.
 func (j *Job) Ended() <-chan struct{} { return j.ended }
 
 // Status returns the exit status of the program, or the signal that has ended it. Call Status only after the channel
@@ -78,10 +85,22 @@ func (j *Job) wait(ctx context.Context) {
 			j.stopped(ctx, status.StopSignal())
 			continue
 		}
-		if hadTerminal := j.terminal.reclaimFrom(j.group); hadTerminal && status.Signaled() && status.Signal() == syscall.SIGINT {
-			syscall.Kill(0, syscall.SIGINT) // also interrupt any shell script that is waiting for this process
+		hadTerminal := j.terminal.reclaimFrom(j.group)
+		j.interrupted = hadTerminal && status.Signaled() && status.Signal() == syscall.SIGINT
+		if j.interrupted {
+			j.interruptOtherGroups()
 		}
 		return
+	}
+}
+
+// interruptOtherGroups passes Ctrl-C on to the groups that were not in the foreground, such as that of timeout(1).
+func (j *Job) interruptOtherGroups() {
+	own := ownFamily(j.group) // j.family belongs to the caller's goroutine
+	for _, g := range own.groups() {
+		if g.id != j.group {
+			g.signal(syscall.SIGINT)
+		}
 	}
 }
 
@@ -105,7 +124,7 @@ func (j *Job) stopped(ctx context.Context, by syscall.Signal) {
 	}
 	if ctx.Err() == nil {
 		j.foreground()
-		j.Signal(syscall.SIGCONT)
+		syscall.Kill(-j.group, syscall.SIGCONT) // the terminal has not stopped the other groups
 	}
 }
 
@@ -134,50 +153,7 @@ const stopTimeout = time.Second
 
 func ownGroup() int { return syscall.Getpgrp() }
 
-// Signal sends a signal to all processes of the group.
-func (j *Job) Signal(s syscall.Signal) { syscall.Kill(-j.group, s) }
-
 // Protected returns the name of a process of the job that the caller is not permitted to kill, because that process
 // runs as another user. It returns "" if there is none. On systems other than Linux, it returns "" as long as the
 // caller is permitted to kill at least one process of the group.
 func (j *Job) Protected() string { return protected(j.group) }
-
-// End ends all processes of the group and returns when none is left. End first sends SIGTERM. At the given time, it
-// sends SIGKILL to any remaining processes. End returns 0 if all processes had already ended, 1 if SIGTERM was enough,
-// and 2 if SIGKILL was necessary.
-func (j *Job) End(kill time.Time) int {
-	if j.allEnded() {
-		return 0
-	}
-	if time.Now().Before(kill) {
-		j.Signal(syscall.SIGTERM)
-		j.Signal(syscall.SIGCONT) // a suspended process does not receive SIGTERM until it is resumed
-		for time.Now().Before(kill) {
-			if j.allEnded() {
-				return 1
-			}
-			time.Sleep(pollInterval)
-		}
-	}
-	for !j.allEnded() {
-		j.Signal(syscall.SIGKILL)
-		time.Sleep(pollInterval)
-	}
-	return 2
-}
-
-// pollInterval is how long End waits before it checks again whether all processes have ended.
-const pollInterval = 5 * time.Millisecond
-
-// allEnded reports whether all processes of the group have ended.
-func (j *Job) allEnded() bool {
-	select {
-	case <-j.ended:
-	default:
-		return false
-	}
-	for pid := 1; pid > 0; { // collect the exit statuses of orphaned processes
-		pid, _ = syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
-	}
-	return errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH)
-}

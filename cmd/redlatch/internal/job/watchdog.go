@@ -13,15 +13,15 @@ import (
 	"time"
 )
 
-// A Watchdog is a separate process that kills a process group when the watchdog's parent exits or a deadline passes.
-// The group therefore ends even if the parent is killed or stopped.
+// A Watchdog is a separate process that kills the processes of a job when the watchdog's parent exits or a deadline
+// passes. The job therefore ends even if the parent is killed or stopped.
 type Watchdog struct {
 	cmd *exec.Cmd
 
 	mu       sync.Mutex
 	in       io.WriteCloser // guarded by mu
-	group    int            // the process group to kill, or 0; guarded by mu
-	deadline time.Time      // when to kill the group; zero: no deadline; guarded by mu
+	family   family         // the processes to kill; guarded by mu
+	deadline time.Time      // when to kill them; zero: no deadline; guarded by mu
 }
 
 // NewWatchdog starts a watchdog. The command must call [Watch] with its standard input.
@@ -30,17 +30,18 @@ func NewWatchdog(cmd *exec.Cmd) (*Watchdog, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Ctrl-C does not end the watchdog
+	// In a session of its own, the watchdog is safe from Ctrl-C, and belongs to no job, not even to an outer one.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	return &Watchdog{cmd: cmd, in: in}, nil
+	return &Watchdog{cmd: cmd, in: in, family: ownFamily(0)}, nil
 }
 
-// Watch makes the watchdog kill a group when this process ends.
-func (w *Watchdog) Watch(group int) { w.update(func() { w.group = group }) }
+// Watch tells the watchdog the process group of the job's program, or 0 if there is none.
+func (w *Watchdog) Watch(group int) { w.update(func() { w.family.group = group }) }
 
-// SetDeadline sets the time at which the watchdog kills the group. It replaces any previous deadline.
+// SetDeadline sets the time at which the watchdog kills the job. It replaces any previous deadline.
 func (w *Watchdog) SetDeadline(deadline time.Time) { w.update(func() { w.deadline = deadline }) }
 
 // update applies a change and sends the new state to the watchdog. If the watchdog was killed, update has no effect.
@@ -52,18 +53,19 @@ func (w *Watchdog) update(change func()) {
 	if !w.deadline.IsZero() {
 		until = w.deadline.UnixNano() // send wall-clock time, which is the same in both processes
 	}
-	fmt.Fprintln(w.in, w.group, until)
+	// New fields go to the end, because an upgrade can replace the executable before the watchdog starts.
+	fmt.Fprintln(w.in, w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark)
 }
 
-// Stop ends the watchdog without killing the group.
+// Stop ends the watchdog without killing the job.
 func (w *Watchdog) Stop() {
-	w.Watch(0)
+	w.update(func() { w.family = family{} })
 	w.in.Close()
 	w.cmd.Wait()
 }
 
-// Watch runs in the process of the watchdog. It reads the ID of a process group and a deadline from its input. It kills
-// the group at the deadline. When the input ends, Watch kills the group and returns.
+// Watch runs in the process of the watchdog. It reads the description of a job and a deadline from its input. It kills
+// the job at the deadline. When the input ends, Watch kills the job and returns.
 func Watch(in io.Reader) {
 	orders := make(chan string)
 	go func() {
@@ -72,29 +74,23 @@ func Watch(in io.Reader) {
 			orders <- lines.Text()
 		}
 	}()
-	group := 0
+	var f family
 	var end <-chan time.Time
 	for {
 		select {
 		case order, more := <-orders:
 			if !more {
-				kill(group)
+				f.kill()
 				return
 			}
 			var until int64
-			fmt.Fscan(strings.NewReader(order), &group, &until)
+			fmt.Fscan(strings.NewReader(order), &f.group, &until, &f.session, &f.parentGroup, &f.mark)
 			end = nil
 			if until != 0 {
 				end = time.After(time.Until(time.Unix(0, until)))
 			}
 		case <-end:
-			kill(group)
+			f.kill()
 		}
-	}
-}
-
-func kill(group int) {
-	if group > 0 {
-		syscall.Kill(-group, syscall.SIGKILL)
 	}
 }

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"maps"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// scattered starts its steps in all ways that lead out of the script's process group, and a daemon.
+const scattered = `#!/usr/bin/env bash
+echo $PPID >pid
+setsid sh -c 'echo >>ready; exec sleep 700' &
+timeout 600 ./step &
+(env -i PATH="$PATH" timeout 600 ./step &)
+sh -c 'timeout 600 sh -c "timeout 600 ./step; true"; true' &
+timeout 600 bash -c 'ulimit -Sx hard; timeout 600 ./step; true' &
+$redlatch run inner sh -c 'timeout 600 ./step; true' &
+set -m
+./step &
+(./step &) &
+wait
+`
+
+// scatteredSteps is the number of lines that the script scattered writes to the file "ready".
+const scatteredSteps = 8
+
+// However a run ends, it ends all processes of its command, and no others.
+func TestAllProcessesEnd(t *testing.T) {
+	signal := func(s syscall.Signal) func(*host) {
+		return func(h *host) { syscall.Kill(h.number("pid"), s) }
+	}
+	const short = "--expiry 4 --grace 0.1"
+	for ending, test := range map[string]struct {
+		flags, trap string
+		end         func(*host)
+		status      int // 0 if redlatch cannot act, so that the watchdog must end the steps
+	}{
+		"SIGTERM":  {"", "", signal(syscall.SIGTERM), 143},
+		"SIGKILL":  {"", "trap '' TERM HUP", signal(syscall.SIGKILL), 0},
+		"SIGSTOP":  {short, "trap '' TERM HUP", signal(syscall.SIGSTOP), 0},
+		"break":    {short, "trap '' TERM", func(h *host) { h.server.Del("job") }, statusLost},
+		"max-hold": {"--max-hold 1 --grace 0.1", "trap '' TERM", func(*host) {}, statusMaxHold},
+	} {
+		for place, launch := range launchers {
+			t.Run(ending+" "+place, func(t *testing.T) {
+				t.Parallel()
+				h := newHost(t, map[string]string{"script": scattered, "step": "#!/bin/sh\n" + test.trap + "\necho >>ready; exec sleep 600"})
+				launch(h, `timeout 700 sleep 701 & sleep 701 &
+					(timeout 700 sleep 701 & exec $redlatch run `+test.flags+` job ./script 2>stderr); echo $? >status; wait`)
+				h.await("the steps", func() bool { return h.read("ready") == strings.Repeat("\n", scatteredSteps) || h.read("status") != "" })
+				complete := h.read("status") == "" // on a busy machine, a short lock can end before the script has started
+				test.end(h)
+				if test.status == 0 {
+					h.await("the end of the steps", func() bool { return h.steps() == 0 })
+				} else if status := h.number("status"); status != test.status || h.steps() > 0 {
+					t.Errorf("got the status %d and the processes %v, want %d and no step", status, h.processes(), test.status)
+				}
+				h.await("the other processes", func() bool { return h.running("sleep 701") == 3 })
+				if complete {
+					h.await("the daemon", func() bool { return h.running("sleep 700") == 1 })
+				}
+			})
+		}
+	}
+}
+
+// steps returns the number of processes that are a step, or are about to start one.
+func (h *host) steps() (n int) {
+	for _, line := range h.processes() {
+		if line == "sleep 600" || strings.Contains(line, "./step") {
+			n++
+		}
+	}
+	return n
+}
+
+// worker has the process $target signalled, and logs each signal that it receives. Its draining outlasts --grace. In the
+// end, it logs whether the lock is still held.
+const worker = `#!/usr/bin/env bash
+sleep 600 &
+trap 'echo signal >>log' TERM
+kill $target
+wait
+for _ in 1 2 3 4 5 6; do sleep 0.05; done
+$redlatch run -n job true || echo held >>log
+`
+
+// A worker that a script starts without exec receives one SIGTERM, and drains under the lock.
+func TestOneSIGTERMStaysOne(t *testing.T) {
+	const asFirst = "unshare --map-root-user --pid --fork --mount-proc"
+	places := maps.Clone(launchers)
+	places["as process 1"] = func(h *host, line string) {
+		if out, err := exec.Command("sh", "-c", asFirst+" true").CombinedOutput(); err != nil {
+			h.Skipf("this user cannot create a namespace: %s", out)
+		}
+		h.start(asFirst + " " + line)
+	}
+	for name, test := range map[string]struct {
+		script string
+		status int
+	}{
+		"without exec":       {"./worker; true", 143},
+		"in another group":   {"set -m; ./worker & wait", 143},
+		"in a nested run":    {"$redlatch run inner ./worker; true", 143},
+		"after a clean exit": {"trap 'exit 0' TERM; ./worker & wait", 0},
+	} {
+		for place, launch := range places {
+			t.Run(name+" "+place, func(t *testing.T) {
+				t.Parallel()
+				h := newHost(t, map[string]string{"script": "export target=$PPID; " + test.script, "worker": worker})
+				launch(h, `$redlatch run --grace 0.01 job bash script 2>stderr; echo $? >status`)
+				if status := h.number("status"); status != test.status {
+					t.Errorf("got the status %d, want %d", status, test.status)
+				}
+				h.want("log", "signal\nheld\n")
+				h.want("stderr", "")
+				wantFree(t, h.server, "job")
+			})
+		}
+	}
+}
+
+// afterTheScript starts a command line in the background, once redlatch has collected the status of the script.
+func afterTheScript(line string) string {
+	return `export target=$PPID; (while kill -0 $$ 2>/dev/null; do sleep 0.01; done; ` + line + `) &`
+}
+
+// A SIGTERM that arrives after the script has exited also reaches the other processes once.
+func TestSIGTERMAfterTheScript(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": afterTheScript("exec ./worker"), "worker": worker})
+	h.start(`$redlatch run --grace 60 --expiry 200 job bash script 2>stderr; echo $? >status`)
+	if status := h.number("status"); status != 0 {
+		t.Errorf("got the status %d, want 0", status)
+	}
+	h.want("log", "signal\nheld\n")
+	h.want("stderr", "")
+}
+
+// Redlatch waits for a draining worker only while it holds the lock.
+func TestDrainingEndsWithTheLock(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": `(trap '' TERM; kill $PPID; echo 1 >ready; exec sleep 600); true`})
+	h.start(`$redlatch run --expiry 4 --grace 0.1 job bash script 2>stderr; echo $? >status`)
+	h.await("the worker", func() bool { return h.read("ready")+h.read("status") != "" })
+	h.server.Del("job")
+	if status := h.number("status"); status != statusLost || h.steps() > 0 {
+		t.Errorf("got the status %d and the processes %v, want %d and no step", status, h.processes(), statusLost)
+	}
+}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// patient runs a command with a grace period that no test waits for.
+const patient = "$redlatch run --grace 60 --expiry 200 job "
+
+// Ctrl-C reaches a worker once, in any process group, although the script dies before the worker.
+func TestTerminalInterruptOfWorker(t *testing.T) {
+	const worker = `trap 'echo signal >>log' INT; echo ready
+		until [ -s log ]; do sleep 0.05; done; for _ in 1 2 3 4 5 6; do sleep 0.05; done; echo drained >>log`
+	for name, script := range map[string]string{
+		"in the foreground": "env --default-signal=INT sh worker & exec sleep 600",
+		"in another group":  "set -m; sh worker & set +m; exec sleep 600",
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHost(t, map[string]string{"script": script, "worker": worker})
+			s := h.terminal(patient + "bash script; echo unreached >>log")
+			s.waitFor("ready")
+			h.awaitForeground(s, "sleep 600")
+			s.typeText(ctrlC)
+			s.wantExit("signal: interrupt")
+			h.want("log", "signal\ndrained\n")
+			wantFree(t, h.server, "job")
+		})
+	}
+}
+
+// Ctrl-Z and fg work while a step runs in another process group.
+func TestTerminalSuspendBesideTimeout(t *testing.T) {
+	h := newHost(t, map[string]string{"script": "timeout 600 sleep 600 & exec cat"})
+	s := h.terminal("exec bash --norc -i")
+	s.typeText(patient + "bash script\n")
+	h.await("the step", func() bool { return h.running("sleep 600") == 1 })
+	h.awaitForeground(s, "cat")
+	s.typeText(ctrlZ)
+	s.waitFor("Stopped")
+	s.typeText("fg\n")
+	h.awaitForeground(s, "cat")
+	s.typeAndWait()
+	s.typeText(ctrlC)
+	h.await("the release", func() bool { return !h.server.Exists("job") })
+	if h.steps() > 0 {
+		t.Errorf("got the processes %v, want no step", h.processes())
+	}
+}
+
+// If a script with job control is ended while one of its jobs has the terminal, the caller can read the terminal again.
+func TestTerminalReturnsFromJobControl(t *testing.T) {
+	h := newHost(t, map[string]string{"script": "echo $PPID >pid; set -m; sleep 600; true"})
+	s := h.terminal(patient + `sh script; read -r line; echo "got $line"`)
+	h.awaitForeground(s, "sleep 600")
+	syscall.Kill(h.number("pid"), syscall.SIGTERM)
+	s.typeText("one\n")
+	s.waitFor("got one")
+}
+
+// awaitForeground waits until a process with the given command line leads the foreground group of the terminal.
+func (h *host) awaitForeground(s *terminalSession, line string) {
+	h.Helper()
+	h.await(line+" in the foreground", func() bool { return h.processes()[s.foreground()] == line })
+}
+
+// foreground returns the process group in the foreground of the terminal.
+func (s *terminalSession) foreground() (group int) {
+	conn, err := s.terminal.SyscallConn()
+	if err != nil {
+		s.Fatal(err)
+	}
+	conn.Control(func(fd uintptr) { group, _ = unix.IoctlGetInt(int(fd), unix.TIOCGPGRP) })
+	return group
+}
