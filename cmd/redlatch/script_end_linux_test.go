@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -122,21 +124,45 @@ func TestOneSIGTERMStaysOne(t *testing.T) {
 	}
 }
 
-// afterTheScript starts a command line in the background, once redlatch has collected the status of the script.
-func afterTheScript(line string) string {
-	return `export target=$PPID; (while kill -0 $$ 2>/dev/null; do sleep 0.01; done; ` + line + `) &`
-}
-
-// A SIGTERM that arrives after the script has exited also reaches the other processes once.
+// A SIGTERM that arrives after the script has exited also lets a worker drain beyond --grace. On a busy machine, the grace
+// period can end before the signal, so the test then tries a longer one.
 func TestSIGTERMAfterTheScript(t *testing.T) {
 	t.Parallel()
-	h := newHost(t, map[string]string{"script": afterTheScript("exec ./worker"), "worker": worker})
-	h.start(`$redlatch run --grace 60 --expiry 200 job bash script 2>stderr; echo $? >status`)
-	if status := h.number("status"); status != 0 {
-		t.Errorf("got the status %d, want 0", status)
+	const script = `export target=$PPID; (while kill -0 $$ 2>/dev/null; do sleep 0.01; done; exec ./worker) &`
+	var got string
+	for _, grace := range []string{"0.3", "2", "10"} {
+		h := newHost(t, map[string]string{"script": script, "worker": worker + "sleep " + grace})
+		h.start(`$redlatch run --grace ` + grace + ` job bash script 2>stderr; echo $? >status`)
+		h.number("status")
+		if got = h.read("log") + h.read("stderr") + h.read("status"); got == "signal\nheld\n0\n" {
+			return
+		}
 	}
-	h.want("log", "signal\nheld\n")
-	h.want("stderr", "")
+	t.Errorf("got %q, want one signal, a held lock, no message and the status 0", got)
+}
+
+// If the command is another run, a SIGKILL ends both runs at once. The outer watchdog cannot recognize the inner command,
+// so it must spare the inner watchdog. The test stops the latter until the former has finished.
+func TestKilledAroundANestedRun(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": "sleep 600 & echo $PPID >inner; wait"})
+	h.start(`$redlatch run job $redlatch run inner sh script & echo $! >outer; wait`)
+	outer, inner := h.number("outer"), h.number("inner")
+	watchdog := 0
+	for pid, line := range h.processes() {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		if line == "watchdog watchdog" && strings.Contains(string(status), fmt.Sprintf("PPid:\t%d\n", inner)) {
+			watchdog = pid
+		}
+	}
+	if watchdog == 0 {
+		t.Fatalf("got the processes %v, want an inner watchdog", h.processes())
+	}
+	syscall.Kill(watchdog, syscall.SIGSTOP)
+	syscall.Kill(outer, syscall.SIGKILL)
+	h.await("the end of the outer watchdog", func() bool { return h.running("watchdog watchdog") <= 1 })
+	syscall.Kill(watchdog, syscall.SIGCONT)
+	h.await("the end of all processes", func() bool { return len(h.processes()) == 0 })
 }
 
 // Redlatch waits for a draining worker only while it holds the lock.

@@ -15,14 +15,15 @@ func TestTerminalInterruptOfWorker(t *testing.T) {
 	const worker = `trap 'echo signal >>log' INT; echo ready
 		until [ -s log ]; do sleep 0.05; done; for _ in 1 2 3 4 5 6; do sleep 0.05; done; echo drained >>log`
 	for name, script := range map[string]string{
-		"in the foreground": "env --default-signal=INT sh worker & exec sleep 600",
-		"in another group":  "set -m; sh worker & set +m; exec sleep 600",
+		"in the foreground": `trap 'until [ -s log ]; do sleep 0.01; done; trap - INT; kill -INT $$' INT
+			env --default-signal=INT sh worker & wait`,
+		"in another group":  "set -m; sh worker & set +m; wait",
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHost(t, map[string]string{"script": script, "worker": worker})
 			s := h.terminal(patient + "bash script; echo unreached >>log")
 			s.waitFor("ready")
-			h.awaitForeground(s, "sleep 600")
+			h.awaitForeground(s, "bash script")
 			s.typeText(ctrlC)
 			s.wantExit("signal: interrupt")
 			h.want("log", "signal\ndrained\n")
