@@ -53,13 +53,12 @@ The command:
 
 The command runs in its own process group, and without a shell unless you use -c
 or a script without #!. If PATH is not set, redlatch searches /usr/local/bin,
-/usr/bin and /bin. Redlatch forwards the signals INT, TERM, HUP and QUIT to all
-processes of the command.
+/usr/bin and /bin. Redlatch forwards the signals INT, TERM, HUP and QUIT.
 
-Redlatch holds the lock until all these processes have ended. On Linux, they
-include those in other process groups, as below timeout(1) or set -m. On other
-systems, they are only the command's own group. A daemon that calls setsid is
-not among them.
+Redlatch holds the lock until all processes of the command have ended. On Linux,
+they include those in other process groups, as below timeout(1) or set -m. On
+other systems, they are only the command's own group. A daemon that calls setsid
+is not among them.
 
 When the command has exited, its other processes have the time of --grace to end
 by themselves. Then they receive SIGTERM, and SIGKILL after another --grace, and

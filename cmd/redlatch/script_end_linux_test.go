@@ -106,6 +106,7 @@ func TestOneSIGTERMStaysOne(t *testing.T) {
 		"without exec":       {"./worker; true", 143},
 		"in another group":   {"set -m; ./worker & wait", 143},
 		"in a nested run":    {"$redlatch run inner ./worker; true", 143},
+		"below a supervisor": {`trap 'sleep 0.1; kill -- -$!; wait' TERM; set -m; ./worker & set +m; wait; true`, 0},
 		"after a clean exit": {"trap 'exit 0' TERM; ./worker & wait", 0},
 	} {
 		for place, launch := range places {
@@ -139,6 +140,26 @@ func TestSIGTERMAfterTheScript(t *testing.T) {
 		}
 	}
 	t.Errorf("got %q, want one signal, a held lock, no message and the status 0", got)
+}
+
+// A forwarded SIGTERM ends these scripts, although their steps are hard to reach.
+func TestSIGTERMReachesEachStep(t *testing.T) {
+	for name, script := range map[string]string{
+		"a trap that waits for timeout": `trap 'exit 143' TERM; timeout 600 sh -c "kill $PPID; exec sleep 600"`,
+		"a group that appears late": `trap 'set -m; (trap - TERM; >moved; exec sleep 600) & until [ -e moved ]; do :; done; exit 143' TERM
+			kill $PPID; while :; do sleep 0.01; done`,
+		"a stopped step": `sleep 600 & until grep -q sleep /proc/$!/comm; do :; done; kill -STOP $!
+			until grep -q stopped /proc/$!/status; do :; done; kill $PPID; wait`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": script})
+			h.start(`$redlatch run job bash script 2>stderr; echo $? >status`)
+			if status := h.number("status"); status != 143 || h.steps() > 0 {
+				t.Errorf("got the status %d and the processes %v, want 143 and no step", status, h.processes())
+			}
+		})
+	}
 }
 
 // If the command is another run, a SIGKILL ends both runs at once. The outer watchdog cannot recognize the inner command,

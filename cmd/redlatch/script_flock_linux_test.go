@@ -99,7 +99,8 @@ func (test scriptTest) play(t *testing.T, lock string) outcome {
 // With flock(1), a process that a script leaves behind keeps the lock. Redlatch ends it, and says so.
 func TestProcessThatOutlivesTheGrace(t *testing.T) {
 	const message = "redlatch: sh has exited: its background processes were ended before the lock was released\n"
-	for _, script := range []string{"sleep 600 &", "timeout 600 sleep 600 &", "trap '' TERM; sleep 600 &"} {
+	const withoutMark = "bash -c 'ulimit -Sx hard; set -m; sleep 600 &';" // runuser also resets the limits
+	for _, script := range []string{"sleep 600 &", "timeout 600 sleep 600 &", "trap '' TERM; sleep 600 &", withoutMark} {
 		t.Run(script, func(t *testing.T) {
 			t.Parallel()
 			h := newHost(t, map[string]string{"script": script + " exit 3"})

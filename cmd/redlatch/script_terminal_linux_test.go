@@ -17,7 +17,7 @@ func TestTerminalInterruptOfWorker(t *testing.T) {
 	for name, script := range map[string]string{
 		"in the foreground": `trap 'until [ -s log ]; do sleep 0.01; done; trap - INT; kill -INT $$' INT
 			env --default-signal=INT sh worker & wait`,
-		"in another group":  "set -m; sh worker & set +m; wait",
+		"in another group": "set -m; sh worker & set +m; wait",
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHost(t, map[string]string{"script": script, "worker": worker})
@@ -29,6 +29,19 @@ func TestTerminalInterruptOfWorker(t *testing.T) {
 			h.want("log", "signal\ndrained\n")
 			wantFree(t, h.server, "job")
 		})
+	}
+}
+
+// The background jobs of a script ignore Ctrl-C, so redlatch ends them without waiting for --grace.
+func TestTerminalInterruptOfBackgroundJobs(t *testing.T) {
+	h := newHost(t, map[string]string{"script": "sleep 600 & sleep 600 & exec cat"})
+	s := h.terminal(patient + "sh script; true")
+	h.await("the jobs", func() bool { return h.running("sleep 600") == 2 })
+	h.awaitForeground(s, "cat")
+	s.typeText(ctrlC)
+	s.wantExit("signal: interrupt")
+	if h.steps() > 0 {
+		t.Errorf("got the processes %v, want no step", h.processes())
 	}
 }
 

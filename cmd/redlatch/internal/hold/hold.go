@@ -62,7 +62,8 @@ var (
 // when all processes of the command have ended: see package job.
 //
 // After the command has exited, its other processes have Config.Grace to end by themselves, and then Run terminates them.
-// If Run has forwarded a SIGTERM, it waits for them for as long as it holds the lock.
+// If Run has forwarded a SIGTERM, it waits for them for as long as it holds the lock. On Linux, it does not wait for
+// processes that are stopped, or that ignore the SIGINT from which the command has died.
 //
 // If the lock is about to expire, Run terminates the processes before another client can acquire the lock. The
 // error then matches redlatch.ErrLost. If the lock has been held for as long as redlatch.WithMaxHold allows, Run

@@ -67,9 +67,8 @@ func (r *run) run(p program.Program) error {
 // has exited.
 func (r *run) supervise(j *job.Job, watchdog *job.Watchdog) (exited bool) {
 	var (
-		draining  bool             // the processes have received a SIGTERM, and a second one could abort their shutdown
-		graceOver <-chan time.Time // nil while the command runs, and while draining
-		poll      <-chan time.Time // nil while the command runs
+		graceOver <-chan time.Time // nil while the command runs, and after a SIGTERM
+		poll      <-chan time.Time // nil until the command exits or receives a SIGTERM
 	)
 	exit, polls := j.Ended(), backoff{time.Millisecond, longestPoll}
 	probe, probes := time.After(0), backoff{firstPause, longestPause}
@@ -82,8 +81,8 @@ func (r *run) supervise(j *job.Job, watchdog *job.Watchdog) (exited bool) {
 			}
 		case s := <-r.Signals:
 			j.Signal(s.(syscall.Signal))
-			if s == syscall.SIGTERM {
-				draining, graceOver = true, nil
+			if s == syscall.SIGTERM { // a second one could abort the shutdown of a worker
+				graceOver, poll = nil, time.After(0)
 			}
 		case <-r.extended:
 			watchdog.Watch(j.Group()) // the other processes can outlive that group
@@ -95,21 +94,21 @@ func (r *run) supervise(j *job.Job, watchdog *job.Watchdog) (exited bool) {
 			return exited
 		case <-exit:
 			exited, exit, poll = true, nil, time.After(0)
-			if !draining {
+			if !j.Terminated() {
 				graceOver = time.After(r.Grace)
 			}
 		case <-poll:
-			if j.AllEnded() {
-				return exited
+			if j.Poll() != job.Running {
+				return true
 			}
 			poll = polls.next()
 		case <-graceOver:
-			return exited
+			return true
 		}
 	}
 }
 
-// longestPoll is the longest pause between two searches for the processes that have outlived the command.
+// longestPoll is the longest pause between two searches for the remaining processes.
 const longestPoll = 50 * time.Millisecond
 
 // A backoff is a series of pauses, each twice as long as the last one, up to a limit.

@@ -12,7 +12,7 @@ import (
 )
 
 // endWithParent makes Linux kill the program when this process ends. The watchdog kills the other processes of the
-// job. In addition, endWithParent makes this process adopt any orphaned processes of the job, so that [Job.AllEnded] can
+// job. In addition, endWithParent makes this process adopt any orphaned processes of the job, so that [Job.Poll] can
 // detect when they exit.
 func endWithParent(attributes *syscall.SysProcAttr) {
 	attributes.Pdeathsig = syscall.SIGKILL

@@ -8,27 +8,96 @@ import (
 	"time"
 )
 
-// Signal sends a signal to all processes of the job, once.
+// Signal sends a signal to the processes of the job, once. It leaves out a process group whose parent is a running
+// process of the job, because that parent might forward the signal. If the parent exits, Poll sends that group a SIGTERM
+// that it has missed.
 func (j *Job) Signal(s syscall.Signal) {
+	signalled := make(map[int]bool)
 	for _, g := range j.groups() {
-		g.signal(s)
+		if g.id == j.group || g.needsSignals() {
+			g.signal(s)
+			signalled[g.id] = true
+		}
 	}
+	if s == syscall.SIGTERM {
+		j.terminated = signalled
+	}
+}
+
+// needsSignals reports whether no other process of the job will forward a signal to g.
+func (g group) needsSignals() bool { return !g.supervised || g.timeout }
+
+// A State is the result of [Job.Poll].
+type State int
+
+const (
+	// Running means that the program runs, or that another process might still end by itself.
+	Running State = iota + 1
+	// Stuck means that the program has ended, and the other processes are stopped, or ignore the SIGINT that has ended it.
+	Stuck
+	// Gone means that all processes have ended.
+	Gone
+)
+
+// Poll returns the state of the job. After Signal has sent a SIGTERM, call Poll regularly: it sends that signal to each
+// group that has not received it, and has no parent in the job any more.
+func (j *Job) Poll() State {
+	programEnded := j.reap()
+	groups := j.groups()
+	for _, g := range groups {
+		if j.Terminated() && !j.terminated[g.id] && !g.supervised {
+			g.signal(syscall.SIGTERM)
+			j.terminated[g.id] = true
+		}
+	}
+	switch {
+	case !programEnded, slices.ContainsFunc(groups, j.mightEnd):
+		return Running
+	case len(groups) > 0:
+		return Stuck
+	}
+	return Gone
+}
+
+// Terminated reports whether Signal has sent a SIGTERM.
+func (j *Job) Terminated() bool { return j.terminated != nil }
+
+// reap reports whether the program has ended. If so, it collects the exit statuses of orphaned processes.
+func (j *Job) reap() (programEnded bool) {
+	select {
+	case <-j.ended:
+	default:
+		return false
+	}
+	for pid := 1; pid > 0; {
+		pid, _ = syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
+	}
+	return true
+}
+
+// mightEnd reports whether it is worth waiting for g. The program must have ended.
+func (j *Job) mightEnd(g group) bool {
+	onlyInterrupted := j.status.Signal() == syscall.SIGINT && !j.Terminated()
+	missedTheEnd := onlyInterrupted && g.deaf
+	return !g.stopped && !missedTheEnd
 }
 
 // End ends all processes of the job and returns when none is left. End first sends SIGTERM. At the given time, it sends
 // SIGKILL to any remaining processes. It reports whether it had to send a signal.
 func (j *Job) End(kill time.Time) (signalled bool) {
 	defer j.returnTerminal()
-	if j.AllEnded() {
+	if j.Poll() == Gone {
 		return false
 	}
 	if time.Now().Before(kill) {
 		j.Signal(syscall.SIGTERM)
-		j.Signal(syscall.SIGCONT) // a suspended process does not receive SIGTERM until it is resumed
+		for _, g := range j.groups() {
+			g.signal(syscall.SIGCONT) // a suspended process does not receive SIGTERM until it is resumed
+		}
 	}
-	for !j.AllEnded() {
+	for j.Poll() != Gone {
 		if !time.Now().Before(kill) {
-			j.Signal(syscall.SIGKILL)
+			j.family.kill()
 		}
 		time.Sleep(pollInterval)
 	}
@@ -48,19 +117,6 @@ func (j *Job) returnTerminal() {
 	if j.interrupted {
 		syscall.Kill(0, syscall.SIGINT)
 	}
-}
-
-// AllEnded reports whether all processes of the job have ended.
-func (j *Job) AllEnded() bool {
-	select {
-	case <-j.ended:
-	default:
-		return false
-	}
-	for pid := 1; pid > 0; { // collect the exit statuses of orphaned processes
-		pid, _ = syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
-	}
-	return len(j.groups()) == 0
 }
 
 // groups returns the job's process groups, and notes which of them is in the foreground.

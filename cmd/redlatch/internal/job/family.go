@@ -20,7 +20,8 @@ type family struct {
 	parentGroup int // the process group of the job's parent, which never belongs to the job
 	mark        int // inherited by each process: see startMarked
 
-	seen map[identity]bool // the processes that the last search has found
+	adopter int               // the job's parent, if all of its children in the session belong to the job; otherwise 0
+	seen    map[identity]bool // the processes that the last search has found
 }
 
 // An identity names one process, although the system reuses process IDs.
@@ -31,15 +32,19 @@ type identity struct {
 
 // A group is a process group of a family.
 type group struct {
-	id     int
-	nested bool // the group belongs to a job that a process of this family has started
+	id int
+
+	// supervised means that the group's parent is another process of the family. A parent that gives its child a group
+	// usually forwards signals itself, as tini or a nested job does.
+	supervised bool
+
+	timeout bool // timeout(1) has created the group, without the knowledge of its parent
+	stopped bool // all processes are stopped
+	deaf    bool // all processes ignore SIGINT, as the background jobs of a script do
 }
 
-// Marks are at least leastMark, and less than twice as much. They fit into a resource limit of a 32-bit system.
-const leastMark = 1 << 30
-
-// ownMark returns the mark of this process's job.
-var ownMark = sync.OnceValue(func() int { return leastMark + rand.N(leastMark) })
+// ownMark returns the mark of this process's job. It is high enough to limit nothing, and fits into 32 bits.
+var ownMark = sync.OnceValue(func() int { return 1<<30 + rand.N(1<<30) })
 
 // ownFamily returns the family of this process's job.
 func ownFamily(programGroup int) family {
@@ -71,10 +76,4 @@ func (f *family) kill() {
 	}
 }
 
-// signal sends a signal to all processes of g. A nested group receives only SIGKILL. Its own parent forwards the other
-// signals, so they would arrive twice.
-func (g group) signal(s syscall.Signal) {
-	if !g.nested || s == syscall.SIGKILL {
-		syscall.Kill(-g.id, s)
-	}
-}
+func (g group) signal(s syscall.Signal) { syscall.Kill(-g.id, s) }

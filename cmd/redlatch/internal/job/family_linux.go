@@ -1,6 +1,7 @@
 package job
 
 import (
+	"os"
 	"os/exec"
 	"slices"
 
@@ -25,31 +26,55 @@ func startMarked(cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
+// adopter returns the ID of this process if it has no child in its session, or else 0. Call it before the job starts.
+func adopter() int {
+	self := os.Getpid()
+	if slices.ContainsFunc(processesIn(ownFamily(0).session), func(p process) bool { return p.parent == self }) {
+		return 0
+	}
+	return self
+}
+
 // groups returns the process groups of f that still have a process. Without a usable /proc, it finds only the
 // program's group.
-func (f *family) groups() []group {
+func (f *family) groups() (groups []group) {
 	program := f.programGroup()
 	if f.mark == 0 {
 		return program
 	}
-	members := f.members(processesIn(f.session))
-	var groups []group
-	for _, p := range members {
-		if p.gone {
-			continue
-		}
-		nested := p.mark != 0 && p.mark != f.mark && p.group != f.group
-		if i := slices.IndexFunc(groups, func(g group) bool { return g.id == p.group }); i >= 0 {
-			groups[i].nested = groups[i].nested && nested
-		} else {
-			groups = append(groups, group{p.group, nested})
+	groupOf := make(map[int]int)
+	living := make(map[int][]process)
+	programVisible := false
+	for _, p := range f.members(processesIn(f.session)) {
+		groupOf[p.pid] = p.group
+		programVisible = programVisible || p.group == f.group
+		if !p.gone {
+			living[p.group] = append(living[p.group], p)
 		}
 	}
-	programVisible := slices.ContainsFunc(members, func(p process) bool { return p.group == f.group })
+	for id, processes := range living {
+		groups = append(groups, describe(id, processes, groupOf))
+	}
 	if !programVisible { // the mount option hidepid can hide processes
 		groups = append(groups, program...)
 	}
 	return groups
+}
+
+// describe returns the group that consists of the given processes. The map groupOf contains all processes of the family.
+func describe(id int, processes []process, groupOf map[int]int) group {
+	g := group{id: id, stopped: true, deaf: true}
+	for _, p := range processes {
+		if parentGroup, inFamily := groupOf[p.parent]; inFamily && parentGroup != id {
+			g.supervised = true
+		}
+		if p.pid == id && p.name == "timeout" {
+			g.timeout = true
+		}
+		g.stopped = g.stopped && p.stopped
+		g.deaf = g.deaf && p.deaf
+	}
+	return g
 }
 
 // members returns those processes of the session that belong to f. A process has another mark, or none, below a nested
@@ -61,7 +86,9 @@ func (f *family) members(processes []process) (members []process) {
 	})
 	pids, groups := make(map[int]bool), map[int]bool{f.group: true}
 	belongs := func(p process) bool {
-		return p.mark == f.mark || f.seen[p.identity] || pids[p.parent] || groups[p.group]
+		adopted := f.adopter != 0 && p.parent == f.adopter
+		related := pids[p.parent] || groups[p.group]
+		return p.mark == f.mark || adopted || related || f.seen[p.identity]
 	}
 	for before := -1; before < len(members); {
 		before = len(members)

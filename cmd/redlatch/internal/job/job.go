@@ -26,8 +26,9 @@ type Job struct {
 	status      syscall.WaitStatus // the exit status of the program
 	interrupted bool               // Ctrl-C has ended the program
 
-	family family
-	front  int // the group of the job that was last seen in the foreground, or 0
+	family     family
+	terminated map[int]bool // the groups that have received the last SIGTERM; nil before the first
+	front      int          // the group of the job that was last seen in the foreground, or 0
 }
 
 // Start starts a program. The input and the output of the program must be files. A process can have only one Job at a
@@ -44,12 +45,14 @@ func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 		defer runtime.UnlockOSThread()
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		endWithParent(cmd.SysProcAttr)
+		orphansGoTo := adopter()
 		if err := startMarked(cmd); err != nil {
 			started <- err
 			return
 		}
 		j.group, j.terminal = cmd.Process.Pid, openTerminal()
 		j.family = ownFamily(j.group)
+		j.family.adopter = orphansGoTo
 		cmd.Process.Release() // cmd.Wait is never called, because j.wait collects the exit status
 		j.foreground()
 		started <- nil
@@ -98,7 +101,7 @@ func (j *Job) wait(ctx context.Context) {
 func (j *Job) interruptOtherGroups() {
 	own := ownFamily(j.group) // j.family belongs to the caller's goroutine
 	for _, g := range own.groups() {
-		if g.id != j.group {
+		if g.id != j.group && g.needsSignals() {
 			g.signal(syscall.SIGINT)
 		}
 	}

@@ -13,8 +13,11 @@ import (
 // A process is an entry of /proc.
 type process struct {
 	identity
+	name          string
 	parent, group int
-	mark          int  // 0 if there is none
+	mark          int // the soft limit on file locks, or 0 if there is none
+	stopped       bool
+	deaf          bool // the process ignores SIGINT
 	gone          bool // the process has exited, and its parent is not this process
 }
 
@@ -48,6 +51,7 @@ const (
 	groupField   = 2
 	threadsField = 17
 	startField   = 19
+	ignoredField = 30
 )
 
 // readProcess returns the entry of a process, which lasts until the parent collects the exit status. A parent such as a
@@ -57,14 +61,19 @@ const (
 // new process. It still finds an ancestor, because this process adopts all orphans of its job.
 func readProcess(pid int) (p process, found bool) {
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])) // the name can contain any character
-	if len(fields) <= startField {
+	begin, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')') // the name can contain any character
+	fields := strings.Fields(string(stat[end+1:]))
+	if len(fields) <= ignoredField {
 		return process{}, false
 	}
 	p.identity = identity{pid, fields[startField]}
+	p.name = string(stat[begin+1 : end])
 	p.parent, _ = strconv.Atoi(fields[parentField])
 	p.group, _ = strconv.Atoi(fields[groupField])
 	p.mark = readMark(pid)
+	p.stopped = fields[stateField] == "T"
+	ignored, _ := strconv.ParseUint(fields[ignoredField], 10, 64)
+	p.deaf = ignored&(1<<(unix.SIGINT-1)) != 0
 	exited := fields[stateField] == "Z" && fields[threadsField] == "1"
 	p.gone = exited && p.parent != os.Getpid()
 	return p, true
@@ -74,8 +83,6 @@ func readProcess(pid int) (p process, found bool) {
 func readMark(pid int) (mark int) {
 	limits, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid))
 	_, soft, _ := strings.Cut(string(limits), "Max file locks")
-	if _, err := fmt.Sscan(soft, &mark); err != nil || mark/leastMark != 1 {
-		return 0
-	}
+	fmt.Sscan(soft, &mark) // fails for "unlimited"
 	return mark
 }
