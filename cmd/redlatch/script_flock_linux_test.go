@@ -104,7 +104,7 @@ func TestProcessThatOutlivesTheGrace(t *testing.T) {
 		t.Run(script, func(t *testing.T) {
 			t.Parallel()
 			h := newHost(t, map[string]string{"script": script + " exit 3"})
-			h.start(`$redlatch run --grace 0.1 job sh script 2>stderr; echo $? >status`)
+			h.start(`(sleep 700 & exec $redlatch run --grace 0.1 job sh script 2>stderr); echo $? >status`)
 			if status, left := h.number("status"), h.running("sleep 600"); status != 3 || left > 0 {
 				t.Errorf("got the status %d and %d processes, want 3 and none", status, left)
 			}

@@ -20,8 +20,8 @@ type family struct {
 	parentGroup int // the process group of the job's parent, which never belongs to the job
 	mark        int // inherited by each process: see startMarked
 
-	adopter int               // the job's parent, if all of its children in the session belong to the job; otherwise 0
-	seen    map[identity]bool // the processes that the last search has found
+	older map[int]bool      // the result of sessionIDs before the program's start; nil in the watchdog
+	seen  map[identity]bool // the processes that the last search has found
 }
 
 // An identity names one process, although the system reuses process IDs.

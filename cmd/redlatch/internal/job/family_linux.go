@@ -26,13 +26,13 @@ func startMarked(cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
-// adopter returns the ID of this process if it has no child in its session, or else 0. Call it before the job starts.
-func adopter() int {
-	self := os.Getpid()
-	if slices.ContainsFunc(processesIn(ownFamily(0).session), func(p process) bool { return p.parent == self }) {
-		return 0
+// sessionIDs returns the IDs of all processes and groups in the session of this process.
+func sessionIDs() map[int]bool {
+	ids := make(map[int]bool)
+	for _, p := range processesIn(ownFamily(0).session) {
+		ids[p.pid], ids[p.group] = true, true
 	}
-	return self
+	return ids
 }
 
 // groups returns the process groups of f that still have a process. Without a usable /proc, it finds only the
@@ -79,14 +79,16 @@ func describe(id int, processes []process, groupOf map[int]int) group {
 
 // members returns those processes of the session that belong to f. A process has another mark, or none, below a nested
 // job or a program that resets the limits, such as runuser. Its parent or its group then shows that it is a member,
-// and f remembers it for the time after their end.
+// and f remembers it for the time after their end. An orphan that this process has adopted also counts, unless its group
+// is older than the job.
 func (f *family) members(processes []process) (members []process) {
 	others := slices.DeleteFunc(processes, func(p process) bool {
 		return p.group == f.parentGroup || p.group <= 1 // kill(2) gives -1 and 0 other meanings
 	})
+	self := os.Getpid()
 	pids, groups := make(map[int]bool), map[int]bool{f.group: true}
 	belongs := func(p process) bool {
-		adopted := f.adopter != 0 && p.parent == f.adopter
+		adopted := p.parent == self && !f.older[p.group]
 		related := pids[p.parent] || groups[p.group]
 		return p.mark == f.mark || adopted || related || f.seen[p.identity]
 	}

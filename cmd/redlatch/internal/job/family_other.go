@@ -7,8 +7,8 @@ import "os/exec"
 // startMarked starts cmd without a mark, because this system has no way to search for one.
 func startMarked(cmd *exec.Cmd) error { return cmd.Start() }
 
-// adopter returns 0, because a process cannot adopt orphans on this system.
-func adopter() int { return 0 }
+// sessionIDs returns nil, because this system has no way to search for processes.
+func sessionIDs() map[int]bool { return nil }
 
 // groups returns the process groups of f that still have a process.
 func (f *family) groups() []group { return f.programGroup() }

@@ -45,14 +45,14 @@ func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
 		defer runtime.UnlockOSThread()
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		endWithParent(cmd.SysProcAttr)
-		orphansGoTo := adopter()
+		older := sessionIDs()
 		if err := startMarked(cmd); err != nil {
 			started <- err
 			return
 		}
 		j.group, j.terminal = cmd.Process.Pid, openTerminal()
 		j.family = ownFamily(j.group)
-		j.family.adopter = orphansGoTo
+		j.family.older = older
 		cmd.Process.Release() // cmd.Wait is never called, because j.wait collects the exit status
 		j.foreground()
 		started <- nil
