@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/go-redis/v9 v9.0.0
-	github.com/redlatch/redlatch v0.0.0-20261231001436-7fb617c247b5
+	github.com/redlatch/redlatch v0.0.0-20261231041028-fbe0b7bd7d5b
 )
 
 require (

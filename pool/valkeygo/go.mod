@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/pool/valkeygo
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261231001436-7fb617c247b5
+	github.com/redlatch/redlatch v0.0.0-20261231041028-fbe0b7bd7d5b
 	github.com/valkey-io/valkey-go v1.0.60
 )
 
