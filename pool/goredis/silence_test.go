@@ -126,6 +126,7 @@ func TestNewMasterIsFound(t *testing.T) {
 				}
 				return old.Addr()
 			})
+			defer old.Refuse() // the client's Close would wait for an unanswered handshake
 			m := redlatch.New(goredis.NewPool(wrapped{client})).NewMutex("job", redlatch.WithExpiry(time.Hour))
 			drivertest.Eventually(t, m.TryLock)
 			kill(old)
