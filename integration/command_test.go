@@ -10,10 +10,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -116,6 +114,7 @@ func TestCommandImage(t *testing.T) {
 //	server ACTION NODE         pause, unpause, kill or start the server NODE, which is A, B or C
 //	redis NODE COMMAND...      send a command to the server
 //	gone                       check that no process of the script is running
+//	await-watchdog             wait until the watchdog of a killed redlatch has exited
 //
 // When a script has ended, all of its processes must have ended, too. The servers must have no keys except the counters
 // of fencing tokens.
@@ -339,7 +338,8 @@ func runScript(t *testing.T, g *servers.Group, script string) {
 				_, err := serverNamed(ts, args[0]).Do(args[1], rest...)
 				ts.Check(err)
 			},
-			"gone": func(ts *testscript.TestScript, _ bool, _ []string) { wantNoProcesses(t, ts.Getenv("WORK")) },
+			"gone":           func(ts *testscript.TestScript, _ bool, _ []string) { wantNoProcesses(t, ts.Getenv("WORK")) },
+			"await-watchdog": func(ts *testscript.TestScript, _ bool, _ []string) { awaitWatchdog(t, ts.Getenv("WORK")) },
 		},
 	})
 	eventually(t, "no keys on the servers except the counters of fencing tokens", func() bool {
@@ -358,22 +358,4 @@ func (t sequentialT) Parallel()     {}
 func (t sequentialT) Verbose() bool { return testing.Verbose() }
 func (t sequentialT) Run(name string, f func(testscript.T)) {
 	t.T.Run(name, func(t *testing.T) { f(sequentialT{t}) })
-}
-
-// wantNoProcesses checks that all processes of a script have ended, and kills the remaining processes. It finds them by
-// their environment, which contains the directory of the script.
-func wantNoProcesses(t *testing.T, work string) {
-	t.Helper()
-	variable := []byte("WORK=" + work + "\x00")
-	processes, _ := filepath.Glob("/proc/[0-9]*")
-	for _, process := range processes {
-		if environment, err := os.ReadFile(process + "/environ"); err != nil || !bytes.Contains(environment, variable) {
-			continue
-		}
-		line, _ := os.ReadFile(process + "/cmdline")
-		t.Errorf("this process of the script is left: %s", strings.ReplaceAll(string(line), "\x00", " "))
-		if pid, err := strconv.Atoi(filepath.Base(process)); err == nil {
-			syscall.Kill(pid, syscall.SIGKILL)
-		}
-	}
 }
