@@ -53,7 +53,9 @@ func TestAllProcessesEnd(t *testing.T) {
 					(timeout 700 sleep 701 & exec $redlatch run `+test.flags+` job ./script 2>stderr); echo $? >status; wait`)
 				h.await("the steps", func() bool { return h.read("ready") == strings.Repeat("\n", scatteredSteps) || h.read("status") != "" })
 				complete := h.read("status") == "" // on a busy machine, a short lock can end before the script has started
-				test.end(h)
+				if complete {
+					test.end(h)
+				}
 				if test.status == 0 {
 					h.await("the end of the steps", func() bool { return h.steps() == 0 })
 				} else if status := h.number("status"); status != test.status || h.steps() > 0 {
@@ -146,8 +148,7 @@ func TestSIGTERMAfterTheScript(t *testing.T) {
 func TestSIGTERMReachesEachStep(t *testing.T) {
 	for name, script := range map[string]string{
 		"a trap that waits for timeout": `trap 'exit 143' TERM; timeout 600 sh -c "kill $PPID; exec sleep 600"`,
-		"a group that appears late": `trap 'set -m; (trap - TERM; >moved; exec sleep 600) & until [ -e moved ]; do :; done; exit 143' TERM
-			kill $PPID; while :; do sleep 0.01; done`,
+		"a parent that exits late":      `trap 'sleep 0.1; exit 143' TERM; set -m; sh -c "kill $PPID; exec sleep 600" & wait`,
 		"a stopped step": `sleep 600 & until grep -q sleep /proc/$!/comm; do :; done; kill -STOP $!
 			until grep -q stopped /proc/$!/status; do :; done; kill $PPID; wait`,
 	} {
@@ -158,6 +159,28 @@ func TestSIGTERMReachesEachStep(t *testing.T) {
 			if status := h.number("status"); status != 143 || h.steps() > 0 {
 				t.Errorf("got the status %d and the processes %v, want 143 and no step", status, h.processes())
 			}
+		})
+	}
+}
+
+// A cleanup that a SIGTERM has started receives no signal, even if it has a process group and outlives its parent.
+func TestCleanupAfterSIGTERM(t *testing.T) {
+	const cleanup = "#!/bin/sh\nsleep 0.3; $redlatch run -n job true || echo held >log"
+	for name, trap := range map[string]string{
+		"timeout in the background":  `timeout 600 ./cleanup &`,
+		"substitution below timeout": `timeout 600 bash -c "true > >(./cleanup)";`,
+		"job control":                `set -m; ./cleanup &`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			script := "trap '" + trap + " exit 0' TERM; kill $PPID; while :; do :; done"
+			h := newHost(t, map[string]string{"script": script, "cleanup": cleanup})
+			h.start(`$redlatch run --grace 0.01 job bash script 2>stderr; echo $? >status`)
+			if status := h.number("status"); status != 0 {
+				t.Errorf("got the status %d, want 0", status)
+			}
+			h.want("log", "held\n")
+			h.want("stderr", "")
 		})
 	}
 }

@@ -45,6 +45,19 @@ func TestTerminalInterruptOfBackgroundJobs(t *testing.T) {
 	}
 }
 
+// Ctrl-C spares a child that redlatch has inherited from a shell, and that is not in the foreground.
+func TestTerminalInterruptSparesEarlierChild(t *testing.T) {
+	const sidecar = `trap 'echo signal >>log' INT; echo >ready; until [ -e finish ]; do sleep 0.01; done; echo finished >>log`
+	h := newHost(t, map[string]string{"sidecar": sidecar})
+	s := h.terminal("set -m; sh sidecar & set +m; until [ -e ready ]; do sleep 0.01; done; exec " + patient + "cat")
+	h.awaitForeground(s, "cat")
+	s.typeText(ctrlC)
+	h.await("the release", func() bool { return !h.server.Exists("job") })
+	h.start("touch finish")
+	h.await("the sidecar's end", func() bool { return h.running("sh sidecar") == 0 })
+	h.want("log", "finished\n")
+}
+
 // Ctrl-Z and fg work while a step runs in another process group.
 func TestTerminalSuspendBesideTimeout(t *testing.T) {
 	h := newHost(t, map[string]string{"script": "timeout 600 sleep 600 & exec cat"})

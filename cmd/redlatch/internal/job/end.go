@@ -12,15 +12,16 @@ import (
 // process of the job, because that parent might forward the signal. If the parent exits, Poll sends that group a SIGTERM
 // that it has missed.
 func (j *Job) Signal(s syscall.Signal) {
-	signalled := make(map[int]bool)
+	skipped := make(map[int]bool)
 	for _, g := range j.groups() {
 		if g.id == j.group || g.needsSignals() {
 			g.signal(s)
-			signalled[g.id] = true
+		} else {
+			skipped[g.id] = true
 		}
 	}
 	if s == syscall.SIGTERM {
-		j.terminated = signalled
+		j.skipped = skipped
 	}
 }
 
@@ -40,14 +41,15 @@ const (
 )
 
 // Poll returns the state of the job. After Signal has sent a SIGTERM, call Poll regularly: it sends that signal to each
-// group that has not received it, and has no parent in the job any more.
+// group that Signal has left out, and that has no parent in the job any more. A newer group receives none, because it can
+// be the cleanup that the signal has started.
 func (j *Job) Poll() State {
 	programEnded := j.reap()
 	groups := j.groups()
 	for _, g := range groups {
-		if j.Terminated() && !j.terminated[g.id] && !g.supervised {
+		if j.skipped[g.id] && !g.supervised {
 			g.signal(syscall.SIGTERM)
-			j.terminated[g.id] = true
+			delete(j.skipped, g.id)
 		}
 	}
 	switch {
@@ -60,7 +62,7 @@ func (j *Job) Poll() State {
 }
 
 // Terminated reports whether Signal has sent a SIGTERM.
-func (j *Job) Terminated() bool { return j.terminated != nil }
+func (j *Job) Terminated() bool { return j.skipped != nil }
 
 // reap reports whether the program has ended. If so, it collects the exit statuses of orphaned processes.
 func (j *Job) reap() (programEnded bool) {

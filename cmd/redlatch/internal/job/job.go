@@ -26,9 +26,9 @@ type Job struct {
 	status      syscall.WaitStatus // the exit status of the program
 	interrupted bool               // Ctrl-C has ended the program
 
-	family     family
-	terminated map[int]bool // the groups that have received the last SIGTERM; nil before the first
-	front      int          // the group of the job that was last seen in the foreground, or 0
+	family  family
+	skipped map[int]bool // the groups that the last SIGTERM has left to their parents; nil before the first
+	front   int          // the group of the job that was last seen in the foreground, or 0
 }
 
 // Start starts a program. The input and the output of the program must be files. A process can have only one Job at a
@@ -99,7 +99,8 @@ func (j *Job) wait(ctx context.Context) {
 
 // interruptOtherGroups passes Ctrl-C on to the groups that were not in the foreground, such as that of timeout(1).
 func (j *Job) interruptOtherGroups() {
-	own := ownFamily(j.group) // j.family belongs to the caller's goroutine
+	own := ownFamily(j.group)  // j.family belongs to the caller's goroutine
+	own.older = j.family.older // never changes after the start
 	for _, g := range own.groups() {
 		if g.id != j.group && g.needsSignals() {
 			g.signal(syscall.SIGINT)
