@@ -55,6 +55,8 @@ func TestAllProcessesEnd(t *testing.T) {
 				complete := h.read("status") == "" // on a busy machine, a short lock can end before the script has started
 				if complete {
 					test.end(h)
+				} else if status := h.number("status"); status != statusLost && status != statusMaxHold {
+					t.Fatalf("the run has ended early with the status %d: %s", status, h.read("stderr"))
 				}
 				if test.status == 0 {
 					h.await("the end of the steps", func() bool { return h.steps() == 0 })

@@ -41,8 +41,8 @@ const (
 )
 
 // Poll returns the state of the job. After Signal has sent a SIGTERM, call Poll regularly: it sends that signal to each
-// group that Signal has left out, and that has no parent in the job any more. A newer group receives none, because it can
-// be the cleanup that the signal has started.
+// group that Signal has left out, and that has no parent in the job any more. Poll spares newer groups, because a trap
+// might have started them to clean up.
 func (j *Job) Poll() State {
 	programEnded := j.reap()
 	groups := j.groups()

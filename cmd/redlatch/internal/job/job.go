@@ -27,7 +27,7 @@ type Job struct {
 	interrupted bool               // Ctrl-C has ended the program
 
 	family  family
-	skipped map[int]bool // the groups that the last SIGTERM has left to their parents; nil before the first
+	skipped map[int]bool // the groups that Signal has left out; nil before the first SIGTERM
 	front   int          // the group of the job that was last seen in the foreground, or 0
 }
 
