@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/integration/internal/history"
 )
 
 // exceptions lists the incompatible changes since 0.1.0. No other release can have exceptions.
@@ -37,7 +38,7 @@ func TestAPI(t *testing.T) {
 	forEach(t, releases, func(t *testing.T, release version) {
 		allowed := correctedAfter(release)
 		if release.first() {
-			allowed = slices.Concat(allowed, entries(exceptions), entries(aliases))
+			allowed = slices.Concat(allowed, history.Entries(exceptions), history.Entries(aliases))
 		}
 		changes := incompatibleChanges(t, filepath.Join(programs, "apidiff"), release)
 		for _, change := range without(changes, allowed) {
@@ -51,7 +52,7 @@ func TestAPI(t *testing.T) {
 
 // correctedAfter returns the messages of apidiff for the constants that are still wrong in a release.
 func correctedAfter(release version) (messages []string) {
-	for _, entry := range entries(corrections) {
+	for _, entry := range history.Entries(corrections) {
 		if corrected, message, _ := strings.Cut(entry, " "); release.before(corrected) {
 			messages = append(messages, message)
 		}
@@ -80,7 +81,7 @@ func TestChangelogNamesExceptions(t *testing.T) {
 	words := regexp.MustCompile(`\w+`)
 	code := regexp.MustCompile("`+[^`]+`+").FindAllString(today.read(t, "CHANGELOG.md"), -1)
 	named := words.FindAllString(strings.Join(code, " "), -1)
-	for _, exception := range entries(exceptions) {
+	for _, exception := range history.Entries(exceptions) {
 		declaration, _, _ := strings.Cut(exception, ": ")
 		parts := words.FindAllString(declaration, -1)
 		if name := parts[len(parts)-1]; !slices.Contains(named, name) {
@@ -106,7 +107,7 @@ func incompatibleChanges(t *testing.T, apidiff string, release version) (changes
 		}
 		report, err := output(programs, nil, apidiff, "-m", "-incompatible", export(release), export(today))
 		must(t, err)
-		for _, line := range entries(report) {
+		for _, line := range history.Entries(report) {
 			changes = append(changes, module+" "+strings.TrimPrefix(line, "- "))
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redlatch/redlatch/integration/internal/history"
 )
 
 // enumerations lists the JSON fields whose values scripts compare with constants.
@@ -58,7 +60,7 @@ func jsonFacts(t *testing.T, v version, text string, withValue []string) (facts 
 func unprintedObjects(t *testing.T, v version, facts []string) (objects [][]string) {
 	facts = without(facts, nil)
 	const format = `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}`
-	for _, file := range entries(v.goTool(t, "list", "-deps", "-f", format, "./cmd/redlatch")) {
+	for _, file := range history.Entries(v.goTool(t, "list", "-deps", "-f", format, "./cmd/redlatch")) {
 		if strings.Contains(file, "/internal/demo/") { // the demo uses JSON only between its own processes
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/history"
 	"github.com/redlatch/redlatch/integration/servers"
 )
 
@@ -36,7 +37,7 @@ func run(m *testing.M) (err error) {
 	if os.Getenv(guardVariable) != "" {
 		return servers.KeepGuard(os.Args[1])
 	}
-	if today, releases, err = findVersions(); errors.Is(err, errNoHistory) {
+	if today, releases, err = findVersions(); errors.Is(err, history.ErrMissing) {
 		return leaveOut("all comparisons with earlier releases", err)
 	} else if err != nil {
 		return err

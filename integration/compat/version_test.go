@@ -1,16 +1,15 @@
 package compat
 
 import (
-	"archive/zip"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redlatch/redlatch/integration/internal/history"
 )
 
 // A version is the source tree of a release, or the working tree.
@@ -29,80 +28,24 @@ func (v version) before(name string) bool {
 // laterReleases returns the releases after 0.1.0.
 func laterReleases() []version { return slices.DeleteFunc(slices.Clone(releases), version.first) }
 
-// errNoHistory is matched by the error of findVersions if git cannot provide a release.
-var errNoHistory = errors.New("the git history is missing")
-
-var releaseLine = regexp.MustCompile(`^(\S+)\s+([0-9a-f]{40})$`)
-
 // findVersions returns the working tree, and unpacks the listed releases.
 func findVersions() (tree version, listed []version, err error) {
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		return tree, nil, err
 	}
-	list, err := os.ReadFile(filepath.Join(root, ".ci/releases"))
+	all, err := history.Releases(root)
 	if err != nil {
 		return tree, nil, err
 	}
-	for _, line := range entries(string(list)) {
-		words := releaseLine.FindStringSubmatch(line)
-		if words == nil {
-			return tree, nil, fmt.Errorf("invalid line %q in .ci/releases: use VERSION FULL-COMMIT", line)
-		}
-		dir, err := unpack(root, words[2])
+	for _, release := range all {
+		dir, err := history.Unpack(root, release.Commit)
 		if err != nil {
-			return tree, nil, fmt.Errorf("release %s: %w", words[1], err)
+			return tree, nil, fmt.Errorf("release %s: %w", release.Version, err)
 		}
-		listed = append(listed, version{words[1], dir})
-	}
-	if len(listed) == 0 {
-		return tree, nil, errors.New(".ci/releases lists no release")
+		listed = append(listed, version{release.Version, dir})
 	}
 	return version{"today", root}, listed, nil
-}
-
-// entries returns the lines of text, without comments and empty lines.
-func entries(text string) (lines []string) {
-	for line := range strings.Lines(text) {
-		line, _, _ = strings.Cut(line, "#")
-		if line = strings.TrimSpace(line); line != "" {
-			lines = append(lines, line)
-		}
-	}
-	return lines
-}
-
-// unpack returns a directory with the files of a commit. The path is the same in every run, so Go's build cache works.
-// With a temporary directory and -trimpath, Go would compile the standard library and all dependencies a second time.
-func unpack(repository, commit string) (string, error) {
-	if _, err := output(repository, nil, "git", "cat-file", "-e", commit); err != nil {
-		return "", fmt.Errorf("%w: use a full clone that contains the commit %.7s", errNoHistory, commit)
-	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(cache, "redlatch", "releases", commit)
-	if exists(dir) {
-		return dir, nil
-	}
-	archive, err := output(repository, nil, "git", "archive", "--format=zip", commit)
-	if err != nil {
-		return "", err
-	}
-	files, err := zip.NewReader(strings.NewReader(archive), int64(len(archive)))
-	if err != nil {
-		return "", err
-	}
-	partial := fmt.Sprint(dir, ".", os.Getpid())
-	defer os.RemoveAll(partial)
-	if err := os.CopyFS(partial, files); err != nil {
-		return "", err
-	}
-	if err := os.Rename(partial, dir); !exists(dir) { // a concurrent run may have created the directory
-		return "", err
-	}
-	return dir, nil
 }
 
 func exists(path string) bool {
