@@ -135,12 +135,14 @@ sim: ## run random scenarios in virtual time; SIM_FOR=1h runs longer, SIM_SEED=1
 	@go test -count=1 -timeout 0 -v -run '^TestSim$$' ./internal/proof/sim -args -sim.for $(SIM_FOR) -sim.seeds $(SIM_SEEDS) \
 		-sim.seed '$(or $(SIM_SEED),0)' -sim.drop '$(SIM_DROP)'
 
+# A seed with a finding takes a hundred times as long as others, so without SEARCH_SEEDS, the time limits the search.
 # integration/search/search_test.go lists the flags for ARGS.
-SEARCH_SEEDS ?= 300
+SEARCH_FOR ?= 3m
 .PHONY: search
-search: ## look for programs that do better with redsync; SEARCH_SEEDS=3000, SCENARIO='rtt=80ms', ARGS=-control
+search: ## look for programs that do better with redsync or the last release; JUDGES=0.4.0, SEARCH_SEEDS=3000, SCENARIO='rtt=80ms'
 	@go test -c -o bin/search ./integration/search
-	@bin/search -test.run '^TestSearch$$' -seeds $(SEARCH_SEEDS) -scenario '$(SCENARIO)' $(ARGS)
+	@cd integration/search && ../../bin/search -test.run '^TestSearch$$' -seeds $(or $(SEARCH_SEEDS),0) -for $(SEARCH_FOR) \
+		-judges '$(JUDGES)' -scenario '$(SCENARIO)' $(ARGS)
 
 # The benchmark starts three servers and up to 64 processes at a time. Its results vary less if no other programs run on
 # the machine.

@@ -2,19 +2,23 @@ package search
 
 import "time"
 
-// counts contains the sums of one or more runs.
+// counts contains the sums of one or more runs. The process of a release sends them as JSON.
 type counts struct {
-	runs          int
-	length        time.Duration
-	secondHolders int
-	finished      int // requests whose work has finished before their callers left
-	calls         [len(callNames)]calls
-	commands      int
-	clients       int // one for each process and server
-	dials         int
-	warmUp        time.Duration // what a handshake and loading a script cost all workers
-	locksLeft     int           // keys of locks, shortly after the last call
-	keysForGood   int           // keys of locks and their helper keys, minutes later
+	Runs          int
+	Length        time.Duration
+	SecondHolders int
+	Finished      int // requests whose work has finished before their callers left
+	Calls         [len(callNames)]calls
+	Kept, Lost    int // the locks of keepers; Kept leaves out those that need no renewal
+	LongestWait   int // the most turns that other requests had during one Lock
+	Closes        timed
+	Commands      int
+	Clients       int // one for each process and server
+	Dials         int
+	Connections   int           // open ones, minutes after the last call
+	WarmUp        time.Duration // what a handshake and loading a script cost all workers
+	LocksLeft     int           // keys of locks, shortly after the last call
+	KeysForGood   int           // keys of locks and their helper keys, minutes later
 }
 
 type callKind int
@@ -25,58 +29,64 @@ const (
 	extendCall
 	validCall
 	unlockCall
+	getCall // a command of the program itself
 )
 
-var callNames = [...]string{"Lock", "Lock of a free name", "Extend", "Valid", "Unlock"}
+var callNames = [...]string{"Lock", "Lock of a free name", "Extend", "Valid", "Unlock", "the program's GET"}
 
-type calls struct{ succeeded, failed timed }
+type calls struct{ Succeeded, Failed timed }
 
 // timed counts calls, and sums their durations.
 type timed struct {
-	n        int
-	measured int // how many of the calls took contains
-	took     time.Duration
+	N        int
+	Measured int // how many of the calls Took contains
+	Took     time.Duration
 }
 
 func (c *counts) add(other counts) {
-	c.runs += other.runs
-	c.length += other.length
-	c.secondHolders += other.secondHolders
-	c.finished += other.finished
-	c.commands += other.commands
-	c.clients += other.clients
-	c.warmUp += other.warmUp
-	c.dials += other.dials
-	c.locksLeft += other.locksLeft
-	c.keysForGood += other.keysForGood
-	for kind := range c.calls {
-		c.calls[kind].succeeded.add(other.calls[kind].succeeded)
-		c.calls[kind].failed.add(other.calls[kind].failed)
+	c.Runs += other.Runs
+	c.Length += other.Length
+	c.SecondHolders += other.SecondHolders
+	c.Finished += other.Finished
+	c.Kept += other.Kept
+	c.Lost += other.Lost
+	c.LongestWait += other.LongestWait
+	c.Closes.add(other.Closes)
+	c.Connections += other.Connections
+	c.Commands += other.Commands
+	c.Clients += other.Clients
+	c.WarmUp += other.WarmUp
+	c.Dials += other.Dials
+	c.LocksLeft += other.LocksLeft
+	c.KeysForGood += other.KeysForGood
+	for kind := range c.Calls {
+		c.Calls[kind].Succeeded.add(other.Calls[kind].Succeeded)
+		c.Calls[kind].Failed.add(other.Calls[kind].Failed)
 	}
 }
 
 func (c *counts) allCalls() int {
-	return c.calls[lockCall].total() + c.calls[extendCall].total() + c.calls[validCall].total() + c.calls[unlockCall].total()
+	return c.Calls[lockCall].total() + c.Calls[extendCall].total() + c.Calls[validCall].total() + c.Calls[unlockCall].total()
 }
 
 func (c *calls) record(succeeded bool, t timed) {
 	if succeeded {
-		c.succeeded.add(t)
+		c.Succeeded.add(t)
 	} else {
-		c.failed.add(t)
+		c.Failed.add(t)
 	}
 }
 
-func (c *calls) total() int { return c.succeeded.n + c.failed.n }
+func (c *calls) total() int { return c.Succeeded.N + c.Failed.N }
 
 func (t *timed) add(other timed) {
-	t.n += other.n
-	t.measured += other.measured
-	t.took += other.took
+	t.N += other.N
+	t.Measured += other.Measured
+	t.Took += other.Took
 }
 
 // mean returns the mean duration in milliseconds, or NaN without calls.
-func (t *timed) mean() float64 { return milliseconds(t.took) / float64(t.measured) }
+func (t *timed) mean() float64 { return milliseconds(t.Took) / float64(t.Measured) }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 

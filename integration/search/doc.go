@@ -1,9 +1,12 @@
-// Package search looks for programs that do better with redsync than with the drop-in. `make search` runs it.
+// Package search looks for programs that do better with redsync, or with the last release, than with the working tree.
+// `make search` runs it.
 //
-// A seed generates a scenario: a world, options of redsync, and a program. The scenario runs in virtual time, once with
-// each library. The real go-redis client, both drivers and the Lua scripts take part, and the servers are miniredis.
-// If the drop-in is repeatedly worse in a measure, the search shrinks the scenario. The result is a fault unless an
-// excuse covers it.
+// A seed generates a scenario: a world, options, and a program that uses the drop-in or Do. The scenario runs in virtual
+// time, once with each library. The real client library, the drivers and the Lua scripts take part, and the servers are
+// miniredis. If the working tree is repeatedly worse in a measure, the search shrinks the scenario. The result is a fault
+// unless an excuse (against redsync) or a price (against a release) covers it.
+//
+// The search also compiles with earlier releases, so it may use only their public API.
 //
 // A seed does not control Go's scheduler or the random delays of the libraries, so no two runs are equal.
 //

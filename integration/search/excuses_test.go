@@ -1,21 +1,8 @@
 package search
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
-// An excuse accepts a difference that the migration guide states.
-type excuse struct {
-	measure *measure
-
-	// knobs must all remain in the shrunk scenario. "a" means any value of the knob a but the plainest, "a=1,2" means one
-	// of these values, "a=" means the plainest, and "a|b" means either knob.
-	knobs string
-
-	row string // the first cell of a row under "Differences" in docs/from-redsync.md
-}
-
+// These are the rows under "Differences" in docs/from-redsync.md.
 const (
 	hardLimit   = "`WithTimeoutFactor` is set"
 	longStall   = "a server hangs"
@@ -53,6 +40,7 @@ const (
 	crowd  = "pool workers busy=200ms,400ms|rtt=80ms|far"
 )
 
+// excuses lists the losses of the drop-in against redsync that the migration guide states.
 var excuses = slices.Concat(
 	each(hardLimit, "timeout "+slow, failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks),
 	each(hardLimit, "timeout "+slow, finished, freeLockTime, commands, dials, locksLeft),
@@ -132,36 +120,9 @@ var excuses = slices.Concat(
 )
 
 // each returns one excuse for each of the measures.
-func each(row, knobs string, measures ...*measure) (all []excuse) {
+func each(row, knobs string, measures ...*measure) (all []allowance) {
 	for _, m := range measures {
-		all = append(all, excuse{m, knobs, row})
+		all = append(all, allowance{m, knobs + " api=", noCeiling, row})
 	}
 	return all
-}
-
-// excuseFor returns the first excuse that covers a measure of a shrunk scenario, or nil.
-func excuseFor(s scenario, measure string) *excuse {
-	for i, e := range excuses {
-		if e.measure.name == measure && s.hasAll(e.knobs) {
-			return &excuses[i]
-		}
-	}
-	return nil
-}
-
-func (s scenario) hasAll(knobs string) bool {
-	for alternatives := range strings.FieldsSeq(knobs) {
-		if !slices.ContainsFunc(strings.Split(alternatives, "|"), s.has) {
-			return false
-		}
-	}
-	return true
-}
-
-func (s scenario) has(knob string) bool {
-	name, values, specific := strings.Cut(knob, "=")
-	if specific {
-		return slices.Contains(strings.Split(values, ","), s[name])
-	}
-	return s[name] != ""
 }

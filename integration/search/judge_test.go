@@ -10,12 +10,12 @@ const (
 	// A suspect must be worse in all but one of so many pairs, and so must each step of its shrinking.
 	votingPairs = 5
 
-	// Without an excuse, the shrunk scenario must also be worse in the sum of so many further pairs. Among thousands of
+	// Without an allowance, the shrunk scenario must also be worse in the sum of so many further pairs. Among thousands of
 	// seeds, some lose a vote by chance.
 	confirmingPairs = 20
 )
 
-// A finding is a shrunk scenario in which the drop-in is worse.
+// A finding is a shrunk scenario in which the working tree is worse.
 type finding struct {
 	Seed         uint64
 	Scenario     scenario
@@ -23,30 +23,33 @@ type finding struct {
 	Theirs, Ours float64
 }
 
-// A judge compares the two libraries in the scenarios of one seed.
+// A judge compares the working tree with a standard, in the scenarios of one seed.
 type judge struct {
-	seed  uint64
-	play  func(s scenario, seed uint64) pair
-	known map[string]pair // by number and scenario, because several measures often shrink along the same path
+	*standard
+	seed         uint64
+	theirs, ours player
+	known        map[string]pair // by number and scenario, because several measures often shrink along the same path
 }
 
-func newJudge(t *testing.T, seed uint64, contender library) *judge {
-	playPair := func(s scenario, seed uint64) pair {
-		set, err := s.setup()
-		if err != nil {
-			t.Fatal(err)
-		}
-		theirs := play(t, set, withRedsync, seed, 0)
-		return pair{theirs, play(t, set, contender, seed, theirs.length)}
+func newJudge(t *testing.T, seed uint64, std *standard) *judge {
+	j := &judge{std, seed, playerWith(t, withRedsync), playerWith(t, withRedlatch), map[string]pair{}}
+	if std.program != "" {
+		j.theirs = playerIn(t, std.program)
 	}
-	return &judge{seed: seed, play: playPair, known: map[string]pair{}}
+	if *control {
+		j.ours = j.theirs
+	}
+	return j
 }
 
 // pair returns the pair of runs with the given number.
 func (j *judge) pair(s scenario, number int) pair {
 	key := fmt.Sprint(number, " ", s)
 	if _, ok := j.known[key]; !ok {
-		j.known[key] = j.play(s, j.seed<<10+uint64(number))
+		seed := j.seed<<10 + uint64(number)
+		theirs := j.theirs(order{s, seed, 0})
+		ours := j.ours(order{s, seed, theirs.Length})
+		j.known[key] = pair{theirs, ours}
 	}
 	return j.known[key]
 }
@@ -59,58 +62,81 @@ func (j *judge) sum(s scenario, first, n int) (sum pair) {
 	return sum
 }
 
-// examine returns a finding for each measure in which the drop-in is worse.
+// examine returns a finding for each measure in which the working tree is worse.
 func (j *judge) examine(s scenario) (findings []finding) {
 	if j.hasOwnSecondHolder(s, 1, 5*confirmingPairs) {
 		small := shrink(s, func(s scenario) bool { return j.hasOwnSecondHolder(s, confirmingPairs, confirmingPairs) })
 		return []finding{j.finding(small, secondHolders, j.sum(small, 0, confirmingPairs))}
 	}
-	for _, m := range measures {
-		if !m.worse(j.pair(s, 0)) {
+	var fault scenario // the latest one; a fault often shows in several measures, and its pairs are known
+	for _, m := range j.measures {
+		if !m.worse(s, j.pair(s, 0)) {
 			continue
 		}
-		if f, ok := j.pursue(s, m); ok {
+		suspect := s
+		if fault != nil && j.losesVote(fault, m) && m.worse(fault, j.confirmation(fault)) {
+			suspect = fault
+		}
+		if f, ok := j.examineMeasure(suspect, m); ok {
 			findings = append(findings, f)
+			if j.cover(f) == nil {
+				fault = f.Scenario
+			}
 		}
 	}
 	return findings
 }
 
-// hasOwnSecondHolder reports whether the drop-in has a second holder and redsync has none, in the given numbers of runs.
+// hasOwnSecondHolder reports whether only the working tree has a second holder, in the given numbers of runs.
 func (j *judge) hasOwnSecondHolder(s scenario, ours, theirs int) bool {
-	return j.sum(s, 0, ours).ours.secondHolders > 0 && j.sum(s, 0, theirs).theirs.secondHolders == 0
+	own := j.sum(s, 0, ours).ours.SecondHolders > 0
+	for i := 0; own && i < theirs; i++ {
+		own = j.pair(s, i).theirs.SecondHolders == 0
+	}
+	return own
+}
+
+// examineMeasure first tries each ceiling as the margin. Otherwise, a loss could shrink until it is below its ceiling.
+func (j *judge) examineMeasure(s scenario, m *measure) (f finding, ok bool) {
+	for _, a := range j.allowancesFor(s, m.name) {
+		if f, ok := j.pursue(s, m.within(a.ceiling)); ok && j.cover(f) == nil {
+			return f, true
+		}
+	}
+	return j.pursue(s, m)
 }
 
 // pursue shrinks and confirms a suspect.
 func (j *judge) pursue(suspect scenario, m *measure) (f finding, ok bool) {
 	shows := func(s scenario) bool {
-		e := excuseFor(s, m.name)
-		gainsExcuse := e != nil && !suspect.hasAll(e.knobs) // a fault must not shrink into a stated difference
-		return !gainsExcuse && j.losesVote(s, m)
+		all := j.allowancesFor(s, m.name)
+		gainsAllowance := len(all) > 0 && !suspect.hasAll(all[0].knobs) // a fault must not shrink into a stated loss
+		return !gainsAllowance && j.losesVote(s, m)
 	}
-	confirmation := func(s scenario) pair { return j.sum(s, 1+votingPairs, confirmingPairs) }
-	confirmed := func(s scenario) bool { return m.worse(confirmation(s)) }
+	confirmed := func(s scenario) bool { return m.worse(s, j.confirmation(s)) }
 	if !shows(suspect) {
 		return f, false
 	}
 	small := shrink(suspect, shows)
-	switch {
-	case excuseFor(small, m.name) != nil && !*control:
-		return j.finding(small, m, j.sum(small, 1, votingPairs)), true
+	switch voted := j.finding(small, m, j.sum(small, 1, votingPairs)); {
+	case j.cover(voted) != nil:
+		return voted, true
 	case confirmed(small):
 	case confirmed(suspect): // a step of the shrinking has succeeded by chance
 		small = shrink(suspect, func(s scenario) bool { return shows(s) && confirmed(s) })
 	default:
 		return f, false
 	}
-	return j.finding(small, m, confirmation(small)), true
+	return j.finding(small, m, j.confirmation(small)), true
 }
 
-// losesVote reports whether the drop-in is worse in four of five fresh pairs.
+func (j *judge) confirmation(s scenario) pair { return j.sum(s, 1+votingPairs, confirmingPairs) }
+
+// losesVote reports whether the working tree is worse in four of five fresh pairs.
 func (j *judge) losesVote(s scenario, m *measure) bool {
 	notWorse := 0
 	for i := 1; i <= votingPairs && notWorse <= 1; i++ {
-		if !m.worse(j.pair(s, i)) {
+		if !m.worse(s, j.pair(s, i)) {
 			notWorse++
 		}
 	}
@@ -136,7 +162,7 @@ func shrink(s scenario, shows func(scenario) bool) scenario {
 
 // shrinkOnce tries to reset each knob, n at a time. It begins with the last knobs, which cost the most time.
 func shrinkOnce(s scenario, n int, shows func(scenario) bool) scenario {
-	names := s.names()
+	names := slices.DeleteFunc(s.names(), func(name string) bool { return name == "api" }) // the contender stays
 	slices.Reverse(names)
 	for some := range slices.Chunk(names, n) {
 		if smaller := s.without(some); shows(smaller) {

@@ -20,7 +20,8 @@ type knob struct {
 type setup struct {
 	servers, poolSize           int
 	roundTrip, far, busy, stall time.Duration
-	down                        string
+	outage                      time.Duration
+	down, restart, client       string
 	stallsOne, noChannels       bool
 	mixed, contextTimeouts      bool
 
@@ -34,7 +35,10 @@ type setup struct {
 	processes, workers, requests         int
 	names, context, keepAlive, unlock    string
 	patience, pause, hold                time.Duration
-	every, load                          float64
+	api                                  string
+	holders, burst                       int
+	gets, closes                         bool
+	every, load, cancels                 float64
 	tryLock, stops, valid, reusesMutexes bool
 }
 
@@ -42,6 +46,8 @@ type setup struct {
 // If an option has the value 0, the program does not pass that option.
 func (s *setup) knobs() []knob {
 	return []knob{
+		{"api", .3, "drop-in Do", "requests call {}, or redsync with a keep-alive loop", word(&s.api)},
+
 		{"expiry", .6, "8s 1s 2s 30s", "WithExpiry({})", s.duration(&s.expiry)},
 		{"tries", .4, "0 1 3 100", "WithTries({})", count(&s.tries, 0)},
 		{"delay", .4, "0s 10ms 100ms 500ms 2s", "WithRetryDelay({})", s.duration(&s.delay)},
@@ -59,16 +65,25 @@ func (s *setup) knobs() []knob {
 		{"stallone", .4, "no yes", "only the first server stalls", yes(&s.stallsOne)},
 		{"far", .15, "0s 80ms", "the second server is {} further away", s.duration(&s.far)},
 		{"down", .25, "no dies hangs", "the third server {} early in the run", word(&s.down)},
+		{"restart", .15, "no with-data empty failover", "the first server is replaced behind its address ({})", word(&s.restart)},
+		{"outage", .6, "1s 100ms 5s", "the replacement takes {}", s.duration(&s.outage)},
 		{"nochannels", .2, "no yes", "the Redis user may not use channels", yes(&s.noChannels)},
 		{"mixed", .2, "no yes", "every second process still uses redsync", yes(&s.mixed)},
+		{"client", .2, "go-redis redigo", "the client library is {}", word(&s.client)},
 		{"ctxtimeouts", .2, "no yes", "go-redis has ContextTimeoutEnabled", yes(&s.contextTimeouts)},
 		{"pool", .1, "20 4", "a client has up to {} connections", count(&s.poolSize, 1)},
 		{"servers", .4, "1 3", "{} servers", count(&s.servers, 1)},
+
+		{"gets", .05, "no yes", "the first process also sends GETs", yes(&s.gets)},
+		{"holders", .05, "0 10", "{} jobs of the first process keep their locks beyond the expiry", count(&s.holders, 0)},
+		{"burst", .04, "0 120", "the first process locks {} different names at once", count(&s.burst, 0)},
 
 		{"trylock", .2, "no yes", "requests call TryLock", yes(&s.tryLock)},
 		{"ctx", .5, "background deadline cancellation", "a {} ends the context of a request, by default after 1s", word(&s.context)},
 		{"patience", .5, "1s 100ms 5s", "callers leave after {}", s.duration(&s.patience)},
 		{"stops", .4, "no yes", "the work stops when its caller leaves", yes(&s.stops)},
+		{"cancels", .1, "0 0.5 0.75", "{} of the callers cancel their context once they have the lock", factor(&s.cancels)},
+		{"close", .3, "no yes", "processes call Close at the end", yes(&s.closes)},
 		{"unlock", .3, "Unlock UnlockContext WithValue expiry", "a lock ends by {}", word(&s.unlock)},
 		{"valid", .15, "no yes", "holders call Valid after the work", yes(&s.valid)},
 		{"reuse", .2, "no yes", "workers reuse their mutexes", yes(&s.reusesMutexes)},

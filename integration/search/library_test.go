@@ -2,14 +2,18 @@ package search
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
-	redsyncredis "github.com/go-redsync/redsync/v4/redis"
 	redsyncdriver "github.com/go-redsync/redsync/v4/redis/goredis/v9"
-	"github.com/redis/go-redis/v9"
+	redsyncredigo "github.com/go-redsync/redsync/v4/redis/redigo"
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool/goredis"
+	"github.com/redlatch/redlatch/pool/redigo"
 	dropin "github.com/redlatch/redlatch/redsync"
 	dropindriver "github.com/redlatch/redlatch/redsync/redis/goredis/v9"
+	dropinredigo "github.com/redlatch/redlatch/redsync/redis/redigo"
 )
 
 // A mutex comes from redsync or from the drop-in.
@@ -24,42 +28,48 @@ type mutex interface {
 }
 
 // A library connects one process to the servers.
-type library func(*setup, []*redis.Client) newMutex
+type library func(*setup, []client) process
+
+// A process contains the calls of a library.
+type process struct {
+	newMutex newMutex
+	keep     keeper
+	close    func(context.Context) error // nil with redsync
+}
 
 // A newMutex creates the mutexes of one process. Unless value is empty, the mutex takes over the lock with that value.
 type newMutex func(name, value string, generate generator) mutex
 
 type generator = func() (string, error)
 
-func withRedsync(s *setup, clients []*redis.Client) newMutex {
-	rs := redsync.New(pools(clients, redsyncdriver.NewPool)...)
+func withRedsync(s *setup, clients []client) process {
+	rs := redsync.New(pools(clients, redsyncdriver.NewPool, redsyncredigo.NewPool)...)
 	all := options[redsync.Option, redsync.DelayFunc]{
 		redsync.WithExpiry, redsync.WithRetryDelay, redsync.WithRetryDelayFunc, redsync.WithTries,
 		redsync.WithDriftFactor, redsync.WithTimeoutFactor, redsync.WithFailFast, redsync.WithShufflePools,
 		redsync.WithGenValueFunc, redsync.WithValue, redsync.WithSetNXOnExtend,
 	}
-	return func(name, value string, generate generator) mutex {
+	newMutex := func(name, value string, generate generator) mutex {
 		return rs.NewMutex(name, all.choose(s, value, generate)...)
 	}
+	return process{newMutex, keepInLoop, nil}
 }
 
-func withDropIn(s *setup, clients []*redis.Client) newMutex {
-	rs := dropin.New(pools(clients, dropindriver.NewPool)...)
+func withRedlatch(s *setup, clients []client) process {
+	if s.api == "Do" {
+		locker := redlatch.New(pools(clients, goredis.NewPool, redigo.NewPool)...)
+		return process{keep: keepWith(locker), close: locker.Close}
+	}
+	rs := dropin.New(pools(clients, dropindriver.NewPool, dropinredigo.NewPool)...)
 	all := options[dropin.Option, dropin.DelayFunc]{
 		dropin.WithExpiry, dropin.WithRetryDelay, dropin.WithRetryDelayFunc, dropin.WithTries,
 		dropin.WithDriftFactor, dropin.WithTimeoutFactor, dropin.WithFailFast, dropin.WithShufflePools,
 		dropin.WithGenValueFunc, dropin.WithValue, dropin.WithSetNXOnExtend,
 	}
-	return func(name, value string, generate generator) mutex {
+	newMutex := func(name, value string, generate generator) mutex {
 		return rs.NewMutex(name, all.choose(s, value, generate)...)
 	}
-}
-
-func pools(clients []*redis.Client, newPool func(redis.UniversalClient) redsyncredis.Pool) (all []redsyncredis.Pool) {
-	for _, c := range clients {
-		all = append(all, newPool(c))
-	}
-	return all
+	return process{newMutex, keepInLoop, rs.Redlatch().Close}
 }
 
 // options contains all options of a library.
@@ -82,6 +92,7 @@ func (o *options[Option, DelayFunc]) choose(s *setup, value string, generate gen
 		}
 	}
 	addIf(s.tries > 0, o.tries(s.tries))
+	addIf(s.api == "Do", o.tries(math.MaxInt)) // only the time limits the wait of Do
 	addIf(s.delay > 0, o.delay(s.delay))
 	addIf(s.backoff, o.delayFunc(backoff))
 	addIf(s.driftFactor > 0, o.drift(s.driftFactor))

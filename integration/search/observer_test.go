@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 )
@@ -26,6 +27,7 @@ type visit struct {
 	met          bool      // another visit has had the same name at the same time
 	until        time.Time // the request relies on its lock until this time
 	workEnded    bool
+	turns        int // how often other visits have acquired the lock since this one began
 }
 
 func newObserver() *observer {
@@ -34,8 +36,15 @@ func newObserver() *observer {
 
 func (o *observer) trace(actor, event string) {
 	if *tracing {
-		fmt.Printf("%10.1f ms  %s %s\n", milliseconds(time.Since(o.start)), actor, event)
+		fmt.Fprintf(os.Stderr, "%10.1f ms  %s %s\n", milliseconds(time.Since(o.start)), actor, event)
 	}
+}
+
+// count calls f under mu.
+func (o *observer) count(f func(*counts)) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	f(&o.counts)
 }
 
 func (o *observer) arrive(worker, name string) *visit {
@@ -59,32 +68,49 @@ func (v *visit) leave() {
 	delete(v.visits[v.name], v)
 }
 
-// call counts a call of the library, and returns its result. Redsync can ignore that a context has ended, and succeed
-// later. The caller has left by then, so a late success counts as a failure, for both libraries.
+// call counts a call of the library, and returns its result.
 func (v *visit) call(ctx context.Context, kind callKind, f func() (bool, error)) bool {
 	start := time.Now()
 	ok, err := f()
+	v.returned(ctx, kind, start, ok, err)
+	return ok
+}
+
+// returned counts a call that has just returned. Redsync can ignore that a context has ended, and succeed later. The
+// caller has left by then, so a late success counts as a failure, for both libraries.
+func (v *visit) returned(ctx context.Context, kind callKind, start time.Time, ok bool, err error) {
 	took := time.Since(start)
 	inTime := ok && ctx.Err() == nil
 	v.trace(v.worker, fmt.Sprintf("%s of %s returns %v, %v after %v", callNames[kind], v.name, ok, err, took))
 
 	if kind == unlockCall && ctx.Err() != nil { // no caller waits for the result, and locksLeft shows the effect
-		return ok
+		return
 	}
-	call := timed{n: 1}
+	call := timed{N: 1}
 	if start.After(v.stallEnd) || !passed(v.stallStart) {
-		call = timed{n: 1, measured: 1, took: took}
+		call = timed{N: 1, Measured: 1, Took: took}
 	}
 	v.record(kind, inTime, call)
-	return ok
 }
 
 func (v *visit) record(kind callKind, succeeded bool, calls timed) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.counts.calls[kind].record(succeeded, calls)
+	v.counts.Calls[kind].record(succeeded, calls)
 	if kind == lockCall && !v.met {
-		v.counts.calls[freeLockCall].record(succeeded, calls)
+		v.counts.Calls[freeLockCall].record(succeeded, calls)
+	}
+}
+
+// endWait counts the turns that the visit has waited for.
+func (v *visit) endWait(acquired bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.counts.LongestWait = max(v.counts.LongestWait, v.turns)
+	if acquired {
+		for other := range v.visits[v.name] {
+			other.turns++
+		}
 	}
 }
 
@@ -99,7 +125,7 @@ func (v *visit) holdUntil(until time.Time) {
 	v.until = until
 	for other := range v.visits[v.name] {
 		if !hasHeld && other != v && other.holds() {
-			v.counts.secondHolders++
+			v.counts.SecondHolders++
 			v.trace(v.worker, "IS A SECOND HOLDER beside "+other.worker)
 		}
 	}
@@ -112,6 +138,6 @@ func (v *visit) endWork(finishedInTime bool) {
 	defer v.mu.Unlock()
 	v.workEnded = true
 	if finishedInTime {
-		v.counts.finished++
+		v.counts.Finished++
 	}
 }

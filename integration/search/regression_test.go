@@ -31,13 +31,14 @@ func TestRegressions(t *testing.T) {
 	for _, r := range regressions {
 		t.Run(r.fault, func(t *testing.T) {
 			s := mustParse(t, r.scenario)
-			if e := excuseFor(s, r.measure.name); e != nil {
-				t.Errorf("the excuse for %q covers this fault", e.row)
+			j := newJudge(t, 1, newStandard("redsync", ""))
+			for _, a := range j.allowancesFor(s, r.measure.name) {
+				t.Errorf("the excuse for %q covers this fault", a.statement)
 			}
-			sum := newJudge(t, 1, withDropIn).sum(s, 0, confirmingPairs)
+			sum := j.sum(s, 0, confirmingPairs)
 			t.Logf("%s: redsync %.2f, drop-in %.2f", r.measure.name, r.measure.of(&sum.theirs), r.measure.of(&sum.ours))
-			if r.measure.exceedsMargin(sum) || sum.ours.secondHolders > 0 {
-				t.Errorf("the drop-in is worse: make search SCENARIO='%v'", s)
+			if r.measure.exceedsMargin(sum) || sum.ours.SecondHolders > 0 {
+				t.Errorf("the drop-in is worse: make search JUDGES=redsync SCENARIO='%v'", s)
 			}
 		})
 	}
@@ -46,8 +47,6 @@ func TestRegressions(t *testing.T) {
 func mustParse(t *testing.T, text string) scenario {
 	t.Helper()
 	s, err := parse(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return s
 }

@@ -6,17 +6,21 @@ import (
 	"sync"
 )
 
-// A report prints findings, and counts the seeds that each excuse has covered.
+// A report prints the findings of one judge, and counts the seeds that each allowance has covered.
 type report struct {
+	*standard
+
 	mu      sync.Mutex // guards the fields below
 	out     io.Writer
 	seeds   int
 	flagged int // seeds with a finding
-	faulty  int // seeds with a finding that has no excuse
-	covered map[*excuse]int
+	faulty  int // seeds with a finding that has no allowance
+	covered map[*allowance]int
 }
 
-func newReport(out io.Writer) *report { return &report{out: out, covered: map[*excuse]int{}} }
+func newReport(out io.Writer, std *standard) *report {
+	return &report{standard: std, out: out, covered: map[*allowance]int{}}
+}
 
 // add records the findings of one seed.
 func (r *report) add(findings []finding) {
@@ -24,15 +28,15 @@ func (r *report) add(findings []finding) {
 	defer r.mu.Unlock()
 	faulty := false
 	for _, f := range findings {
-		e := excuseFor(f.Scenario, f.Measure)
-		if e == nil || *control {
+		a := r.cover(f)
+		if a == nil {
 			faulty = true
 			r.print("FINDING", f)
 			continue
 		}
-		r.covered[e]++
+		r.covered[a]++
 		if *excused {
-			r.print("excused", f)
+			r.print("stated", f)
 		}
 	}
 	r.seeds++
@@ -43,25 +47,50 @@ func (r *report) add(findings []finding) {
 		r.faulty++
 	}
 	if r.seeds%100 == 0 {
-		fmt.Fprintf(r.out, "%d seeds are done\n", r.seeds)
+		fmt.Fprintf(r.out, "%d seeds are done against %v\n", r.seeds, r.standard)
 	}
 }
 
+// print writes only once, because the reports of all judges share their output.
 func (r *report) print(label string, f finding) {
-	fmt.Fprintf(r.out, "%s, seed %d: %s: redsync %.2f, drop-in %.2f\n", label, f.Seed, f.Measure, f.Theirs, f.Ours)
-	fmt.Fprintf(r.out, "    %s\n", f.Scenario.words())
-	fmt.Fprintf(r.out, "    make search SCENARIO='%v' ARGS='-from %d'\n", f.Scenario, f.Seed)
+	verdict := fmt.Sprintf("%s is worse than %v: %s: %.2f instead of %.2f", contender(f.Scenario), r.standard, f.Measure, f.Ours, f.Theirs)
+	command := fmt.Sprintf("make search JUDGES=%s SCENARIO='%v' ARGS='%s'", r.name, f.Scenario, argsOf(f.Seed))
+	fmt.Fprintf(r.out, "%s, seed %d: %s\n    %s\n    %s\n", label, f.Seed, verdict, f.Scenario.words(), command)
+}
+
+func (r *report) listAllowances() {
+	if len(r.allowances) > 0 {
+		fmt.Fprintf(r.out, "\nSeeds that show each stated loss against %v:\n", r.standard)
+	}
+	for i := range r.allowances {
+		a := &r.allowances[i]
+		if i == 0 || r.allowances[i-1].statement != a.statement {
+			fmt.Fprintln(r.out, a.statement)
+		}
+		fmt.Fprintf(r.out, "%6d %5.2f %%  %s, with %s\n", r.covered[a], 100*ratio(r.covered[a], r.seeds), a.measure.name, a.knobs)
+	}
 }
 
 func (r *report) summarize() {
-	fmt.Fprintln(r.out, "\nSeeds that each excuse has covered, by row under \"Differences\" in docs/from-redsync.md:")
-	for i := range excuses {
-		e := &excuses[i]
-		if i == 0 || excuses[i-1].row != e.row {
-			fmt.Fprintln(r.out, e.row)
-		}
-		fmt.Fprintf(r.out, "%6d %5.2f %%  %s, with %s\n", r.covered[e], 100*ratio(r.covered[e], r.seeds), e.measure.name, e.knobs)
+	fmt.Fprintf(r.out, "%d seeds against %v: %d with stated losses only, %d with a finding\n",
+		r.seeds, r.standard, r.flagged-r.faulty, r.faulty)
+}
+
+// contender names the side that the judge examines.
+func contender(s scenario) string {
+	switch {
+	case *control:
+		return "the control"
+	case s.has("api"):
+		return "Do"
 	}
-	fmt.Fprintf(r.out, "\n%d seeds: %d with excused findings only, %d with a finding that has no excuse\n",
-		r.seeds, r.flagged-r.faulty, r.faulty)
+	return "the drop-in"
+}
+
+// argsOf returns the flags that repeat a seed.
+func argsOf(seed uint64) string {
+	if *control {
+		return fmt.Sprint("-control -from ", seed)
+	}
+	return fmt.Sprint("-from ", seed)
 }

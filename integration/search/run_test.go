@@ -1,6 +1,7 @@
 package search
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -10,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // A run plays a scenario with one library.
@@ -23,10 +22,29 @@ type run struct {
 	running sync.WaitGroup
 	begun   atomic.Int64 // the number of requests
 	fleet   []*server
-	clients []*redis.Client
+	clients []client
+	started []process
 }
 
-// play runs a scenario in virtual time for the given length. If that is 0, the scenario determines the length.
+// An order describes one run.
+type order struct {
+	Scenario scenario
+	Seed     uint64
+	Length   time.Duration // if 0, the scenario determines the length
+}
+
+// A player plays runs with one library.
+type player func(order) counts
+
+func playerWith(t *testing.T, lib library) player {
+	return func(o order) counts {
+		s, err := o.Scenario.setup()
+		must(t, err)
+		return play(t, s, lib, o.Seed, o.Length)
+	}
+}
+
+// play runs a scenario in virtual time.
 func play(t *testing.T, s *setup, lib library, seed uint64, length time.Duration) (result counts) {
 	// Go-redis keeps timers in a sync.Pool, and a timer must not enter another bubble. Two collections empty the pool.
 	runtime.GC()
@@ -53,7 +71,7 @@ func (s *setup) gap() time.Duration {
 	return s.pause + hold + 2*s.roundTrip
 }
 
-// length returns the planned duration of a run, apart from its stall.
+// length returns the planned duration of a run, apart from its stall and its outage.
 func (s *setup) length() time.Duration {
 	forRequests := s.gap() * time.Duration(s.requests) / time.Duration(s.processes*s.workers)
 	forExpiries := 4 * min(s.hold, s.expiry)
@@ -75,6 +93,8 @@ func (r *run) startServers(random *rand.Rand) {
 			s.stallEnd = stallStart.Add(r.stall)
 		}
 		switch early := r.length() / 10; {
+		case i == 0 && r.restart != "no":
+			r.after(scale(r.length(), .2+.3*random.Float64()), func() { s.replace(r.restart, r.outage) })
 		case i == 1:
 			s.roundTrip += r.far
 		case i == 2 && r.down == "dies":
@@ -89,7 +109,7 @@ func (r *run) startServers(random *rand.Rand) {
 
 func (r *run) startProcesses(lib library) {
 	for p := range r.processes {
-		var clients []*redis.Client
+		var clients []client
 		for _, s := range r.fleet {
 			clients = append(clients, s.newClient(r.setup))
 		}
@@ -98,27 +118,32 @@ func (r *run) startProcesses(lib library) {
 		if r.mixed && p%2 == 1 {
 			connect = withRedsync
 		}
-		mutexes := connect(r.setup, clients)
+		r.started = append(r.started, connect(r.setup, clients))
 		for i := range r.workers {
-			r.running.Go(r.newWorker(p, i, mutexes).loop)
+			r.running.Go(r.newWorker(r.started[p], fmt.Sprintf("p%dw%d", p, i), p*r.workers+i).loop)
 		}
 	}
+	r.newWorker(r.started[0], "p0", r.processes*r.workers).startPeak(r.clients[0])
 }
 
-// await blocks until the run has lasted long enough: see play.
+// await blocks until the run has lasted long enough: see [order].
 func (r *run) await(length time.Duration) {
 	if length > 0 {
 		time.Sleep(length)
 		return
 	}
-	for time.Since(r.start) < r.length()+r.stall && !r.overBudget() {
+	length = r.length() + r.stall
+	if r.restart != "no" {
+		length += r.outage
+	}
+	for time.Since(r.start) < length && !r.overBudget() {
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-func (r *run) isOver() bool {
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-r.over:
+	case <-c:
 		return true
 	default:
 		return false
@@ -143,24 +168,48 @@ func (r *run) finish() counts {
 	close(r.over)
 	r.running.Wait()
 	c := r.counts
-	c.runs = 1
-	c.length = length
-	c.commands = r.commands()
-	c.warmUp = time.Duration(4*r.processes*r.workers) * (r.roundTrip + r.busy)
-	c.clients = len(r.clients)
+	c.Runs = 1
+	c.Length = length
+	c.Commands = r.commands()
+	c.WarmUp = time.Duration(4*r.processes*r.workers) * (r.roundTrip + r.busy)
+	c.Clients = len(r.clients)
 	for _, s := range r.fleet {
-		c.dials += int(s.dials.Load())
+		c.Dials += int(s.dials.Load())
+	}
+	if r.closes {
+		r.startClosing()
 	}
 	if first := r.fleet[0]; passed(first.stallStart) {
 		sleep(nil, time.Until(first.stallEnd))
 	}
 	time.Sleep(500*time.Millisecond + 4*r.busy)
 	if r.unlock != "expiry" {
-		c.locksLeft, _ = r.keys()
+		c.LocksLeft, _ = r.keys()
 	}
 	time.Sleep(r.expiry + 2*time.Minute)
-	_, c.keysForGood = r.keys()
+	_, c.KeysForGood = r.keys()
+	for _, s := range r.fleet {
+		c.Connections += s.connections()
+	}
+	r.running.Wait()
+	c.Closes = r.counts.Closes
 	return c
+}
+
+// startClosing does not wait for Close, so that the keys of both libraries are counted at the same time.
+func (r *run) startClosing() {
+	for _, p := range r.started {
+		if p.close == nil {
+			continue
+		}
+		r.running.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			defer cancel()
+			start := time.Now()
+			r.trace("Close", fmt.Sprint("returns ", p.close(ctx)))
+			r.count(func(c *counts) { c.Closes.add(timed{N: 1, Measured: 1, Took: time.Since(start)}) })
+		})
+	}
 }
 
 // keys counts the keys of locks, without and with their helper keys. It leaves out a server that is down.

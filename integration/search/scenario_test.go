@@ -14,19 +14,36 @@ type scenario map[string]string
 
 var knobs = new(setup).knobs()
 
-// needs lists the knobs that have no effect without certain other knobs.
-var needs = map[string][]string{
-	"stallone": {"servers", "stall"},
-	"far":      {"servers"},
-	"down":     {"servers"},
-	"mixed":    {"processes"},
-	"patience": {"ctx"},
-	"stops":    {"ctx"},
-	"every":    {"keepalive"},
+// needs lists the knobs that have no effect without certain other knobs, in the notation of an [allowance].
+var needs = map[string]string{
+	"stallone":    "servers stall",
+	"far":         "servers",
+	"down":        "servers",
+	"outage":      "restart",
+	"mixed":       "processes",
+	"ctxtimeouts": "client=",
+	"patience":    "ctx",
+	"stops":       "ctx",
+	"every":       "keepalive api=",
+
+	"tries": "api=", "delay": "api=", "backoff": "api=", "timeout": "api=", "setnx": "api=", "failfast": "api=",
+	"shuffle": "api=", "unlock": "api=", "valid": "api=", "reuse": "api=", "keepalive": "api=",
 }
 
-// generate returns the scenario of a seed.
-func generate(seed uint64) scenario {
+// companions lists the conditions under which a knob matters. Independent chances would seldom combine them, so a seed
+// with the knob has a further chance for all its companions.
+var companions = []struct {
+	knob    string
+	chance  float64
+	choices string
+}{
+	{"burst", .7, "holders=10 gets=yes pool=2 rtt=80ms"},                                     // the burst exhausts the connections
+	{"cancels", .6, "names=one workers=8 processes=1 hold=50ms pause=5ms load=0 trylock=no"}, // many calls wait in one process
+	{"values", .1, "stall=2s ctx=deadline"},                                                  // calls give up on commands that will still run
+}
+
+// generate returns the scenario of a seed. The given choices replace those of the seed.
+func generate(seed uint64, choices string) scenario {
 	random := rand.New(rand.NewPCG(seed, 0))
 	s := scenario{}
 	for _, k := range knobs {
@@ -35,6 +52,13 @@ func generate(seed uint64) scenario {
 			s[k.name] = others[random.IntN(len(others))]
 		}
 	}
+	s.choose(choices) // for their companions
+	for _, c := range companions {
+		if s.has(c.knob) && random.Float64() < c.chance {
+			s.choose(c.choices)
+		}
+	}
+	s.choose(choices)
 	s.dropIdleKnobs()
 	return s
 }
@@ -42,16 +66,32 @@ func generate(seed uint64) scenario {
 // parse is the reverse of [scenario.String].
 func parse(text string) (scenario, error) {
 	s := scenario{}
-	for choice := range strings.FieldsSeq(text) {
-		name, value, _ := strings.Cut(choice, "=")
-		known := slices.ContainsFunc(knobs, func(k knob) bool { return k.name == name })
-		if !known || value == "" {
-			return nil, fmt.Errorf("invalid choice %q: use KNOB=VALUE with a knob of knobs_test.go", choice)
+	if err := s.choose(text); err != nil {
+		return nil, err
+	}
+	for _, name := range s.names() {
+		if !s.hasAll(needs[name]) {
+			return nil, fmt.Errorf("the knob %s has no effect here: remove it, or meet the condition %q", name, needs[name])
 		}
-		s[name] = value
 	}
 	_, err := s.setup()
 	return s, err
+}
+
+// choose sets the knobs of a text such as "rtt=80ms servers=3".
+func (s scenario) choose(text string) error {
+	for choice := range strings.FieldsSeq(text) {
+		name, value, _ := strings.Cut(choice, "=")
+		i := slices.IndexFunc(knobs, func(k knob) bool { return k.name == name })
+		if i < 0 || value == "" {
+			return fmt.Errorf("invalid choice %q: use KNOB=VALUE with a knob of knobs_test.go", choice)
+		}
+		s[name] = value
+		if plainest := strings.Fields(knobs[i].values)[0]; value == plainest {
+			delete(s, name)
+		}
+	}
+	return nil
 }
 
 // setup returns the values of all knobs.
@@ -80,7 +120,7 @@ func (s scenario) without(names []string) scenario {
 
 func (s scenario) dropIdleKnobs() {
 	for name, others := range needs {
-		if slices.ContainsFunc(others, func(other string) bool { return s[other] == "" }) {
+		if !s.hasAll(others) {
 			delete(s, name)
 		}
 	}
@@ -118,4 +158,22 @@ func (s scenario) words() string {
 		}
 	}
 	return cmp.Or(strings.Join(parts, "; "), "one worker acquires free locks on one server")
+}
+
+// hasAll reports whether s has the knobs of an [allowance].
+func (s scenario) hasAll(knobs string) bool {
+	for alternatives := range strings.FieldsSeq(knobs) {
+		if !slices.ContainsFunc(strings.Split(alternatives, "|"), s.has) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s scenario) has(knob string) bool {
+	name, values, specific := strings.Cut(knob, "=")
+	if specific {
+		return slices.Contains(strings.Split(values, ","), s[name])
+	}
+	return s[name] != ""
 }

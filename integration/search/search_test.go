@@ -2,6 +2,8 @@ package search
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -9,7 +11,9 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9/logging"
 	lua "github.com/yuin/gopher-lua"
@@ -18,12 +22,19 @@ import (
 
 var (
 	seeds   = flag.Int("seeds", 0, "search this number of seeds")
+	period  = flag.Duration("for", 0, "without -seeds: begin further seeds for this time")
 	from    = flag.Uint64("from", 0, "the first seed; 0 chooses a random one")
-	control = flag.Bool("control", false, "compare redsync with itself, which must give no finding")
-	excused = flag.Bool("excused", false, "also print the findings that have an excuse")
+	judges  = flag.String("judges", "", "redsync, versions or commits, separated by commas; by default, redsync and the last release")
+	aim     = flag.String("with", "", "set these knobs in the scenario of each seed, such as 'values=request'")
+	control = flag.Bool("control", false, "compare each judge with itself, which must give no finding")
+	excused = flag.Bool("excused", false, "also print the findings that have an excuse or a price")
 	shown   = flag.String("scenario", "", "print all measures for these knobs, such as 'servers=3 rtt=80ms'")
 	tracing = flag.Bool("events", false, "with -scenario: print the calls and commands of one run of each library")
-	child   = flag.Bool("child", false, "examine the seed of -from, and print its findings as JSON")
+
+	// The search passes these flags to its own processes.
+	child   = flag.Bool("child", false, "examine -scenario with one judge, and print the findings as JSON")
+	program = flag.String("program", "", "with -child: the search, compiled with the judge")
+	serving = flag.Bool("serve", false, "play the runs that the standard input orders")
 )
 
 func TestMain(m *testing.M) {
@@ -36,88 +47,135 @@ func TestMain(m *testing.M) {
 
 // TestSearch implements `make search`.
 func TestSearch(t *testing.T) {
-	contender := withDropIn
-	if *control {
-		contender = withRedsync
-	}
 	if *from == 0 {
 		*from = 1 + rand.Uint64N(1e12)
 	}
-	switch j := newJudge(t, *from, contender); {
+	switch {
+	case *serving:
+		serve(t)
 	case *child:
-		if err := json.NewEncoder(os.Stdout).Encode(j.examine(generate(*from))); err != nil {
-			t.Fatal(err)
-		}
+		j := newJudge(t, *from, newStandard(*judges, *program))
+		must(t, json.NewEncoder(os.Stdout).Encode(j.examine(mustParse(t, *shown))))
 	case *shown != "":
-		show(t, j, *shown)
-	case *seeds > 0:
+		s := mustParse(t, *shown)
+		for _, std := range standards(t) {
+			show(t, newJudge(t, *from, std), s)
+		}
+	case *seeds > 0, *period > 0:
 		search(t)
 	default:
 		t.Skip("random seeds run only in make search")
 	}
 }
 
+// standards returns the standards of -judges, and builds the releases among them.
+func standards(t *testing.T) (all []*standard) {
+	for name := range strings.SplitSeq(cmp.Or(*judges, "redsync,"+lastRelease(t)), ",") {
+		std := newStandard(name, "")
+		if !std.isRedsync() {
+			var err error
+			std.program, err = build(t, sourcesOf(t, name))
+			must(t, err)
+		}
+		all = append(all, std)
+	}
+	return all
+}
+
 func search(t *testing.T) {
-	fmt.Printf("searching %d seeds from %d\n", *seeds, *from)
-	r := newReport(os.Stdout)
+	mustParse(t, *aim)
+	var reports []*report
+	for _, std := range standards(t) {
+		reports = append(reports, newReport(os.Stdout, std))
+	}
+	fmt.Printf("searching from seed %d\n", *from)
+	ctx, wanted := limits(t)
 	var children errgroup.Group
 	children.SetLimit(runtime.GOMAXPROCS(0))
-	for i := range uint64(*seeds) {
-		children.Go(func() error {
-			findings, err := examineInChild(t, *from+i)
-			if err != nil {
-				t.Errorf("%v\nrepeat: make search ARGS='-from %d -seeds 1'", err, *from+i)
-			}
-			r.add(findings)
-			return nil
-		})
+	for seed := *from; wanted(seed); seed++ {
+		for _, r := range reports {
+			children.Go(func() error {
+				repeat := fmt.Sprintf("make search JUDGES=%s ARGS='%s -seeds 1 -with %q'", r.name, argsOf(seed), *aim)
+				switch findings, err := examineInChild(ctx, r.standard, seed); {
+				case err == nil:
+					r.add(findings)
+				case ctx.Err() != nil:
+					fmt.Printf("UNFINISHED, seed %d: the time is over, and a slow seed often has a finding\n    %s\n", seed, repeat)
+				default:
+					t.Errorf("%v\nrepeat: %s", err, repeat)
+				}
+				return nil
+			})
+		}
 	}
 	children.Wait()
-	r.summarize()
-	if r.faulty > 0 {
-		t.Fail()
+	for _, r := range reports {
+		r.listAllowances()
 	}
+	fmt.Println()
+	for _, r := range reports {
+		r.summarize()
+		if r.faulty > 0 {
+			t.Fail()
+		}
+	}
+}
+
+// limits returns the context of all seeds, and a function that reports whether a further seed should begin.
+func limits(t *testing.T) (ctx context.Context, wanted func(seed uint64) bool) {
+	if *seeds > 0 {
+		return t.Context(), func(seed uint64) bool { return seed < *from+uint64(*seeds) }
+	}
+	end := time.Now().Add(*period)
+	ctx, cancel := context.WithDeadline(t.Context(), end.Add(45*time.Second))
+	t.Cleanup(cancel)
+	return ctx, func(uint64) bool { return !passed(end) }
 }
 
 // examineInChild gives a seed its own process, because a process can run only one bubble at a time, and gets slower
 // with each one.
-func examineInChild(t *testing.T, seed uint64) (findings []finding, err error) {
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSearch$", "-test.timeout=20m", "-child",
+func examineInChild(ctx context.Context, std *standard, seed uint64) (findings []finding, err error) {
+	s := generate(seed, *aim)
+	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestSearch$", "-test.timeout=20m", "-child",
+		"-judges="+std.name, "-program="+std.program, "-scenario="+s.String(),
 		fmt.Sprint("-from=", seed), fmt.Sprint("-control=", *control))
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400")
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400", "GODEBUG=madvdontneed=0")
 	out, err := cmd.CombinedOutput()
 	if err == nil {
 		err = json.NewDecoder(bytes.NewReader(out)).Decode(&findings)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("seed %d (%v): %w\n%s", seed, generate(seed), err, out)
+		return nil, fmt.Errorf("seed %d (%v): %w\n%s", seed, s, err, out)
 	}
 	return findings, nil
 }
 
-// show prints all measures of a scenario. It fails if the drop-in is worse without an excuse.
-func show(t *testing.T, j *judge, text string) {
-	s, err := parse(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+// show prints all measures of a scenario. It fails if the working tree is worse without an allowance.
+func show(t *testing.T, j *judge, s scenario) {
 	pairs := confirmingPairs
 	if *tracing {
 		pairs = 1
 	}
 	sum := j.sum(s, 0, pairs)
-	fmt.Printf("%s\n%10s %10s   mean of %d runs\n", s.words(), "redsync", "drop-in", pairs)
-	for _, m := range measures {
+	fmt.Printf("%s\n%15v %12s   mean of %d runs\n", s.words(), j.standard, contender(s), pairs)
+	for _, m := range j.measures {
 		f := j.finding(s, m, sum)
 		verdict := ""
-		switch e := excuseFor(s, m.name); {
-		case !m.worse(sum):
-		case e != nil:
-			verdict = ": worse, as stated for: " + e.row
+		switch a := j.cover(f); {
+		case !m.worse(s, sum):
+		case a != nil:
+			verdict = ": worse, as stated for: " + a.statement
 		default:
 			verdict = ": WORSE"
 			t.Fail()
 		}
-		fmt.Printf("%10.2f %10.2f   %s%s\n", f.Theirs, f.Ours, m.name, verdict)
+		fmt.Printf("%15.2f %12.2f   %s%s\n", f.Theirs, f.Ours, m.name, verdict)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

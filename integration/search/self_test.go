@@ -5,8 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // This file tests the search itself.
@@ -18,23 +16,27 @@ func TestExcusesNameTheirRowsAndKnobs(t *testing.T) {
 	}
 	_, differences, _ := strings.Cut(string(guide), "\n## Differences\n")
 	for _, e := range excuses {
-		if !strings.Contains(differences, "\n| "+e.row+" |") {
-			t.Errorf("the guide has no row %q", e.row)
+		if !strings.Contains(differences, "\n| "+e.statement+" |") {
+			t.Errorf("the guide has no row %q", e.statement)
 		}
-		if e.measure == secondHolders || (scenario{}).hasAll(e.knobs) {
-			t.Errorf("an excuse for %q covers a second holder, or the plainest scenario", e.row)
-		}
-		for knob := range strings.FieldsSeq(strings.ReplaceAll(e.knobs, "|", " ")) {
-			if !occurs(knob) {
-				t.Errorf("no seed has the knob %q of an excuse", knob)
-			}
+		checkKnobs(t, e)
+	}
+}
+
+func checkKnobs(t *testing.T, a allowance) {
+	if a.measure == secondHolders || (scenario{}).hasAll(a.knobs) {
+		t.Errorf("%q covers a second holder, or the plainest scenario", a.statement)
+	}
+	for knob := range strings.FieldsSeq(strings.ReplaceAll(a.knobs, "|", " ")) {
+		if !occurs(knob) {
+			t.Errorf("no seed has the knob %q of %q", knob, a.statement)
 		}
 	}
 }
 
 func occurs(knob string) bool {
 	for seed := range uint64(1000) {
-		if generate(seed).has(knob) {
+		if generate(seed, "").has(knob) {
 			return true
 		}
 	}
@@ -43,12 +45,12 @@ func occurs(knob string) bool {
 
 func TestPrintedScenariosCanBeRepeated(t *testing.T) {
 	for seed := range uint64(200) {
-		want := generate(seed)
+		want := generate(seed, "")
 		if got := mustParse(t, want.String()); !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}
-	for _, text := range []string{"colour=red", "servers", "servers=0", "rtt=fast", "rtt=-1s", "names=two", "setnx=true"} {
+	for _, text := range []string{"colour=red", "servers", "servers=0", "rtt=fast", "rtt=-1s", "names=two", "setnx=true", "api=Do tries=3"} {
 		if _, err := parse(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
@@ -57,35 +59,39 @@ func TestPrintedScenariosCanBeRepeated(t *testing.T) {
 
 func TestSecondHolderIsFoundAndShrunk(t *testing.T) {
 	// With WithShufflePools, the mutexes of this library do not exclude each other.
-	faulty := func(s *setup, clients []*redis.Client) newMutex {
+	faulty := func(s *setup, clients []client) process {
 		sound := withRedsync(s, clients)
-		return func(name, value string, generate generator) mutex {
+		return process{newMutex: func(name, value string, generate generator) mutex {
 			if s.shuffle {
 				unique, _ := generate()
 				name += unique
 			}
-			return sound(name, value, generate)
-		}
+			return sound.newMutex(name, value, generate)
+		}}
 	}
 	s := mustParse(t, "expiry=1s shuffle=yes valid=yes hold=1h names=one workers=3 requests=4")
-	found := newJudge(t, 1, faulty).examine(s)
+	j := newJudge(t, 1, newStandard("redsync", ""))
+	j.ours = playerWith(t, faulty)
+	found := j.examine(s)
 	want := "shuffle=yes names=one workers=3"
 	if len(found) != 1 || found[0].Measure != secondHolders.name || found[0].Scenario.String() != want {
 		t.Errorf("got %v, want second holders with %s", found, want)
 	}
 }
 
-// judgeOfCommands returns a judge in whose pairs the drop-in sends too many commands if the given function says so.
-func judgeOfCommands(worse func(s scenario, number uint64) bool) *judge {
-	return &judge{known: map[string]pair{}, play: func(s scenario, number uint64) pair {
-		c := counts{runs: 1, commands: 100}
-		c.calls[lockCall].succeeded.n = 100
-		p := pair{c, c}
-		if worse(s, number) {
-			p.ours.commands = 1000
-		}
-		return p
-	}}
+// judgeOfCommands returns a judge whose standard sends 100 commands, and whose working tree sends the given number.
+func judgeOfCommands(std *standard, ours func(order) int) *judge {
+	sending := func(commands int) counts {
+		c := counts{Runs: 1, Commands: commands}
+		c.Calls[lockCall].Succeeded.N = 100
+		return c
+	}
+	return &judge{
+		standard: std,
+		theirs:   func(order) counts { return sending(100) },
+		ours:     func(o order) counts { return sending(ours(o)) },
+		known:    map[string]pair{},
+	}
 }
 
 func TestJudge(t *testing.T) {
@@ -99,8 +105,14 @@ func TestJudge(t *testing.T) {
 		"lucky step":    {func(s scenario, n uint64) bool { return s.has("setnx") || n <= votingPairs }, "setnx=yes"},
 		"no new excuse": {func(s scenario, _ uint64) bool { return s.has("nochannels") }, "delay=2s nochannels=yes"},
 	} {
+		j := judgeOfCommands(newStandard("redsync", ""), func(o order) int {
+			if test.worse(o.Scenario, o.Seed) {
+				return 1000
+			}
+			return 100
+		})
 		got := ""
-		for _, f := range judgeOfCommands(test.worse).examine(mustParse(t, "delay=2s setnx=yes nochannels=yes workers=8")) {
+		for _, f := range j.examine(mustParse(t, "delay=2s setnx=yes nochannels=yes workers=8")) {
 			got += f.Scenario.String()
 		}
 		if got != test.want {
@@ -109,17 +121,32 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+func TestDoHasNoExcuseOfTheDropIn(t *testing.T) {
+	j := judgeOfCommands(newStandard("redsync", ""), func(o order) int {
+		if o.Scenario.has("nochannels") {
+			return 1000
+		}
+		return 100
+	})
+	found := j.examine(mustParse(t, "api=Do nochannels=yes workers=8"))
+	if len(found) != 1 || found[0].Scenario.String() != "api=Do nochannels=yes" || j.cover(found[0]) != nil {
+		t.Errorf("got %v, want a finding for Do without an excuse", found)
+	}
+}
+
 func TestReportCountsExcuses(t *testing.T) {
 	var out strings.Builder
-	r := newReport(&out)
+	r := newReport(&out, newStandard("redsync", ""))
 	r.add(nil)
 	r.add([]finding{{Seed: 2, Scenario: scenario{"nochannels": "yes"}, Measure: commands.name}})
 	r.add([]finding{{Seed: 3, Scenario: scenario{"nochannels": "yes"}, Measure: finished.name}})
+	r.listAllowances()
 	r.summarize()
 	for _, want := range []string{
-		"make search SCENARIO='nochannels=yes' ARGS='-from 3'",
+		"seed 3: the drop-in is worse than redsync",
+		"make search JUDGES=redsync SCENARIO='nochannels=yes' ARGS='-from 3'",
 		noChannels + "\n     1 33.33 %",
-		"3 seeds: 1 with excused findings only, 1 with a finding",
+		"3 seeds against redsync: 1 with stated losses only, 1 with a finding",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, &out)

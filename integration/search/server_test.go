@@ -1,8 +1,10 @@
 package search
 
 import (
+	"bufio"
 	"bytes"
 	"context"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -13,8 +15,6 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 	resp "github.com/alicebob/miniredis/v2/server"
-	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
 // A server is a miniredis at the end of a network with delays. It opens no socket.
@@ -28,9 +28,10 @@ type server struct {
 
 	commands, dials atomic.Int64
 
-	mu    sync.Mutex
-	conns []*conn // guarded by mu
-	dead  bool    // guarded by mu
+	mu          sync.Mutex
+	conns       []*conn   // guarded by mu
+	dead        bool      // guarded by mu
+	silentUntil time.Time // dials wait for the end of a failover; guarded by mu
 }
 
 func newServer(s *setup, trace func(event string)) *server {
@@ -51,22 +52,8 @@ func newServer(s *setup, trace func(event string)) *server {
 	return &server{Miniredis: m, roundTrip: s.roundTrip, busy: s.busy, trace: trace}
 }
 
-func (s *server) newClient(set *setup) *redis.Client {
-	return redis.NewClient(&redis.Options{
-		Addr:                  "127.0.0.1:1",
-		Dialer:                s.dial,
-		PoolSize:              set.poolSize,
-		ContextTimeoutEnabled: set.contextTimeouts,
-		ReadBufferSize:        4096,
-		WriteBufferSize:       16384, // holds the longest script, so that each write begins with a command
-
-		// The handshake for these notifications waits under a mutex, which would stop the virtual time.
-		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
-	})
-}
-
 func (s *server) dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	if !sleep(ctx.Done(), s.roundTrip) {
+	if !sleep(ctx.Done(), s.roundTrip) || !sleep(ctx.Done(), s.silence()) {
 		return nil, netError("dial", ctx.Err())
 	}
 	s.mu.Lock()
@@ -82,9 +69,28 @@ func (s *server) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	return &conn{in: down, out: up}, nil
 }
 
-// commandArrival counts the commands in data, and returns when the server runs them.
+func (s *server) silence() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Until(s.silentUntil)
+}
+
+// connections counts the connections that neither end has closed.
+func (s *server) connections() (open int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.conns {
+		if c.in.isOpen() {
+			open++
+		}
+	}
+	return open
+}
+
+// commandArrival counts the library's commands in data, and returns when the server runs them.
 func (s *server) commandArrival(data []byte) time.Time {
-	if len(data) > 0 {
+	beginsCommand := bytes.HasPrefix(data, []byte("*")) // a long script takes several writes
+	if beginsCommand && !bytes.Contains(data, []byte(page)) {
 		s.commands.Add(int64(1 + bytes.Count(data, []byte("\r\n*"))))
 		s.traceCommand(data)
 	}
@@ -142,6 +148,34 @@ func (s *server) die() {
 	for _, c := range s.conns {
 		c.Close()
 	}
+}
+
+// replace restarts the server, and blocks for the outage. During a restart, the address refuses connections. During a
+// failover, the address is silent, and the old connections remain open and silent for good.
+func (s *server) replace(how string, outage time.Duration) {
+	s.trace("is replaced")
+	s.mu.Lock()
+	if how == "failover" {
+		s.silentUntil = time.Now().Add(outage)
+	} else {
+		s.dead = true
+	}
+	for _, c := range s.conns {
+		if how == "failover" {
+			c.out.cut()
+		}
+		c.Close()
+	}
+	s.mu.Unlock()
+
+	s.Server().Dispatch(resp.NewPeer(bufio.NewWriter(io.Discard)), []string{"SCRIPT", "FLUSH"})
+	if how == "empty" {
+		s.FlushAll()
+	}
+	time.Sleep(outage)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dead = false
 }
 
 // sleep waits for the duration d, and returns false if stop is closed earlier.

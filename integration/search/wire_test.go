@@ -21,6 +21,7 @@ type wire struct {
 	writeDeadline time.Time
 	readerClosed  bool
 	writerClosed  bool
+	isCut         bool
 }
 
 type packet struct {
@@ -43,6 +44,15 @@ func (w *wire) change(f func()) {
 	}
 }
 
+// cut loses all bytes that have not been read, and all later ones. The reader never sees the end of the stream.
+func (w *wire) cut() { w.change(func() { w.isCut = true }) }
+
+func (w *wire) isOpen() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !w.readerClosed && !w.writerClosed
+}
+
 // take reads bytes that have arrived. Without such bytes, it returns the time of the next event, which is zero if unknown.
 func (w *wire) take(b []byte) (n int, next time.Time, err error) {
 	w.mu.Lock()
@@ -52,7 +62,7 @@ func (w *wire) take(b []byte) (n int, next time.Time, err error) {
 		return 0, next, netError("read", net.ErrClosed)
 	case passed(w.readDeadline):
 		return 0, next, netError("read", os.ErrDeadlineExceeded)
-	case len(w.packets) == 0:
+	case len(w.packets) == 0, w.isCut:
 		return 0, w.readDeadline, nil
 	}
 	first := &w.packets[0]

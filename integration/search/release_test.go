@@ -1,0 +1,101 @@
+package search
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/redlatch/redlatch/integration/internal/history"
+)
+
+// One program cannot contain two versions of redlatch, so a release plays in a process of its own.
+
+const repository = "../.."
+
+func releases(t *testing.T) []history.Release {
+	all, err := history.Releases(repository)
+	must(t, err)
+	return all
+}
+
+func lastRelease(t *testing.T) string {
+	all := releases(t)
+	return all[len(all)-1].Version
+}
+
+// sourcesOf returns the directory of a version in .ci/releases, or of any revision of git.
+func sourcesOf(t *testing.T, name string) string {
+	revision := name
+	for _, r := range releases(t) {
+		if r.Version == strings.TrimPrefix(name, "v") {
+			revision = r.Commit
+		}
+	}
+	dir, err := history.Unpack(repository, revision)
+	if err != nil {
+		t.Fatalf("cannot find the judge %q: use redsync, a version of .ci/releases, or a commit (%v)", name, err)
+	}
+	return dir
+}
+
+// build compiles the search with the redlatch in the given directory. The search and all other libraries remain those
+// of the working tree, so that only redlatch differs within a pair.
+func build(t *testing.T, sources string) (program string, err error) {
+	dir := t.TempDir()
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join("..", name))
+		must(t, err)
+		text = localModule.ReplaceAllFunc(text, func(target []byte) []byte {
+			return fmt.Appendf(nil, "=> %q", sources+strings.TrimPrefix(string(target), "=> .."))
+		})
+		must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+	}
+	program = filepath.Join(dir, "search")
+	cmd := exec.Command("go", "test", "-c", "-vet=off", "-mod=mod", "-modfile", filepath.Join(dir, "go.mod"), "-o", program)
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("the search does not compile with the judge: use 0.2.0 or later (%w)\n%s", err, out)
+	}
+	return program, nil
+}
+
+// localModule matches the target of a replace directive.
+var localModule = regexp.MustCompile(`=> \.\./\S*`)
+
+// playerIn starts a program from [build], which runs until the test ends.
+func playerIn(t *testing.T, program string) player {
+	cmd := exec.CommandContext(t.Context(), program, "-test.run=^TestSearch$", "-test.timeout=20m", "-serve", fmt.Sprint("-events=", *tracing))
+	cmd.Stderr = os.Stderr
+	in, err := cmd.StdinPipe()
+	must(t, err)
+	out, err := cmd.StdoutPipe()
+	must(t, err)
+	must(t, cmd.Start())
+	t.Cleanup(func() { cmd.Wait() })
+	orders, results := json.NewEncoder(in), json.NewDecoder(out)
+	return func(o order) (c counts) {
+		must(t, orders.Encode(o))
+		if err := results.Decode(&c); err != nil {
+			rest, _ := io.ReadAll(io.MultiReader(results.Buffered(), out))
+			t.Fatalf("the judge has failed in %v: %v\n%s", o.Scenario, err, rest)
+		}
+		return c
+	}
+}
+
+// serve is the other end of [playerIn].
+func serve(t *testing.T) {
+	orders, results := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	play := playerWith(t, withRedlatch)
+	for orders.More() {
+		var o order
+		must(t, orders.Decode(&o))
+		must(t, results.Encode(play(o)))
+	}
+}

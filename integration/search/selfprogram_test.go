@@ -1,0 +1,103 @@
+package search
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// This file tests that the programs and the servers of the search show what they are meant to show.
+
+// occupying returns a library that occupies n connections of each process for 20 s, beginning with the burst.
+func occupying(n int) library {
+	return func(s *setup, clients []client) process {
+		for range n {
+			time.AfterFunc(burstStart, func() {
+				conn := clients[0].(*redis.Client).Conn()
+				defer conn.Close()
+				conn.Ping(context.Background())
+				time.Sleep(20 * time.Second)
+			})
+		}
+		return withRedlatch(s, clients)
+	}
+}
+
+func closingSlowly(s *setup, clients []client) process {
+	p := withRedlatch(s, clients)
+	p.close = func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return p
+}
+
+func TestMeasuresSeeFaults(t *testing.T) {
+	for _, test := range []struct {
+		measure  *measure
+		faulty   library
+		scenario string
+	}{
+		{lostLocks, occupying(4), "pool=4 holders=10 requests=10"},
+		{lostLocks, occupying(4), "api=Do pool=4 holders=10 requests=10"},
+		{failedGets, occupying(4), "pool=4 gets=yes requests=10"},
+		{connections, occupying(4), "requests=10"},
+		{closeTime, closingSlowly, "close=yes requests=10"},
+		{longestWait, withRedsync, "cancels=1 pause=5ms hold=50ms names=one workers=8"},
+	} {
+		j := newJudge(t, 1, newStandard("redsync", ""))
+		j.theirs = playerWith(t, withRedlatch)
+		j.ours = playerWith(t, test.faulty)
+		s := mustParse(t, test.scenario)
+		if sum := j.sum(s, 0, 3); !test.measure.worse(s, sum) {
+			t.Errorf("the fault goes unnoticed: %v", j.finding(s, test.measure, sum))
+		}
+	}
+}
+
+// Do and the keep-alive loop must both have these outcomes, with both client libraries.
+func TestKeepers(t *testing.T) {
+	for text, holds := range map[string]func(c counts) bool{
+		"holders=10 restart=with-data":  func(c counts) bool { return c.Kept == 10 && c.Dials > c.Connections },
+		"holders=10 restart=empty":      func(c counts) bool { return c.Lost == 10 },
+		"holders=10 stall=12s":          func(c counts) bool { return c.Lost == 10 },
+		"restart=failover outage=100ms": func(c counts) bool { return c.timeOfCalls() > 300*time.Millisecond },
+		"burst=120 gets=yes":            func(c counts) bool { return c.Finished > 120 && c.Calls[getCall].Succeeded.N == getCount },
+
+		"ctx=deadline patience=100ms hold=300ms":           func(c counts) bool { return c.Finished == 0 },
+		"ctx=deadline patience=100ms hold=300ms cancels=1": func(c counts) bool { return c.Finished > 0 },
+
+		"hold=1h names=one workers=2 requests=60": func(c counts) bool {
+			waited := c.Calls[lockCall].Failed.Took.Round(time.Second)
+			return waited == 30*time.Second && c.SecondHolders == 0
+		},
+	} {
+		for _, client := range []string{"go-redis", "redigo"} {
+			s := mustParse(t, "api=Do requests=10 client="+client+" "+text)
+			p := newJudge(t, 1, newStandard("redsync", "")).pair(s, 0)
+			if !holds(p.theirs) || !holds(p.ours) {
+				t.Errorf("%v: got %+v", s, p)
+			}
+		}
+	}
+}
+
+func (c *counts) timeOfCalls() (sum time.Duration) {
+	for _, calls := range c.Calls {
+		sum += calls.Succeeded.Took + calls.Failed.Took
+	}
+	return sum
+}
+
+func TestFailuresInAnOutageNeedIndependentRequests(t *testing.T) {
+	var p pair
+	p.theirs.Calls[lockCall] = calls{Succeeded: timed{N: 100}, Failed: timed{N: 1}}
+	p.ours.Calls[lockCall] = calls{Succeeded: timed{N: 100}, Failed: timed{N: 50}}
+	for text, want := range map[string]bool{"restart=empty": false, "restart=empty load=2": true, "stall=2s": true} {
+		if got := failedLocks.worse(mustParse(t, text), p); got != want {
+			t.Errorf("%s: got worse = %v, want %v", text, got, want)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package search
+
+import "math"
+
+// A standard is the library with which a judge compares the working tree.
+type standard struct {
+	name    string // "redsync", a version or a commit
+	program string // for a version or a commit: the result of build
+
+	measures   []*measure
+	allowances []allowance
+}
+
+// An allowance accepts a loss that the documentation states. It is an excuse or a price.
+type allowance struct {
+	measure *measure
+
+	// knobs must all remain in the shrunk scenario. "a" means any value of the knob a but the plainest, "a=1,2" means one
+	// of these values, "a=" means the plainest, and "a|b" means either knob.
+	knobs string
+
+	ceiling margin
+
+	// For an excuse, statement is the first cell of a row under "Differences" in docs/from-redsync.md. For a price, it is
+	// a part of a line of the changelog.
+	statement string
+}
+
+// noCeiling is the ceiling of the excuses. The comparison with the last release keeps those losses from growing.
+var noCeiling = margin{slack: math.Inf(1)}
+
+func newStandard(name, program string) *standard {
+	std := &standard{name, program, releaseMeasures, prices}
+	if std.isRedsync() {
+		std.measures = measures
+		std.allowances = excuses
+	}
+	if *control {
+		std.allowances = nil
+	}
+	return std
+}
+
+func (std *standard) isRedsync() bool { return std.name == "redsync" }
+
+func (std *standard) String() string {
+	if std.isRedsync() {
+		return std.name
+	}
+	return "redlatch " + std.name
+}
+
+// allowancesFor returns the allowances for a measure whose knobs s has.
+func (std *standard) allowancesFor(s scenario, measure string) (all []*allowance) {
+	for i, a := range std.allowances {
+		if a.measure.name == measure && s.hasAll(a.knobs) {
+			all = append(all, &std.allowances[i])
+		}
+	}
+	return all
+}
+
+// cover returns the first allowance that accepts a finding, or nil.
+func (std *standard) cover(f finding) *allowance {
+	for _, a := range std.allowancesFor(f.Scenario, f.Measure) {
+		if !a.measure.within(a.ceiling).exceeds(f.Theirs, f.Ours) {
+			return a
+		}
+	}
+	return nil
+}
