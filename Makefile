@@ -141,8 +141,8 @@ SEARCH_FOR ?= 3m
 .PHONY: search
 search: ## look for programs that do better with redsync or the last release; JUDGES=0.4.0, SEARCH_SEEDS=3000, SCENARIO='rtt=80ms'
 	@go test -c -o bin/search ./integration/search
-	@cd integration/search && ../../bin/search -test.run '^TestSearch$$' -seeds $(or $(SEARCH_SEEDS),0) -for $(SEARCH_FOR) \
-		-judges '$(JUDGES)' -scenario '$(SCENARIO)' $(ARGS)
+	@cd integration/search && GOTMPDIR="$(CURDIR)/bin" ../../bin/search -test.run '^TestSearch$$' \
+		-seeds $(or $(SEARCH_SEEDS),0) -for $(SEARCH_FOR) -judges '$(JUDGES)' -scenario '$(SCENARIO)' $(ARGS)
 
 # The benchmark starts three servers and up to 64 processes at a time. Its results vary less if no other programs run on
 # the machine.

@@ -11,7 +11,6 @@ type counts struct {
 	Calls         [len(callNames)]calls
 	Kept, Lost    int // the locks of keepers; Kept leaves out those that need no renewal
 	LongestWait   int // the most turns that other requests had during one Lock
-	Closes        timed
 	Commands      int
 	Clients       int // one for each process and server
 	Dials         int
@@ -29,10 +28,11 @@ const (
 	extendCall
 	validCall
 	unlockCall
-	getCall // a command of the program itself
+	closeCall // redsync has none
+	getCall   // a command of the program itself
 )
 
-var callNames = [...]string{"Lock", "Lock of a free name", "Extend", "Valid", "Unlock", "the program's GET"}
+var callNames = [...]string{"Lock", "Lock of a free name", "Extend", "Valid", "Unlock", "Close", "the program's GET"}
 
 type calls struct{ Succeeded, Failed timed }
 
@@ -51,7 +51,6 @@ func (c *counts) add(other counts) {
 	c.Kept += other.Kept
 	c.Lost += other.Lost
 	c.LongestWait += other.LongestWait
-	c.Closes.add(other.Closes)
 	c.Connections += other.Connections
 	c.Commands += other.Commands
 	c.Clients += other.Clients

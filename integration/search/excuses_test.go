@@ -119,10 +119,13 @@ var excuses = slices.Concat(
 	each(overtaking, "unlock=WithValue servers "+slow, locksLeft, finished),
 )
 
+// A loss that needs one of these knobs occurs in another kind of program, so its excuse must name the knob.
+var distinctKnobs = []string{"api", "client", "restart", "gets", "holders", "burst", "cancels", "close"}
+
 // each returns one excuse for each of the measures.
 func each(row, knobs string, measures ...*measure) (all []allowance) {
 	for _, m := range measures {
-		all = append(all, allowance{m, knobs + " api=", noCeiling, row})
+		all = append(all, allowance{m, knobs, noCeiling, row})
 	}
 	return all
 }

@@ -46,7 +46,7 @@ type setup struct {
 // If an option has the value 0, the program does not pass that option.
 func (s *setup) knobs() []knob {
 	return []knob{
-		{"api", .3, "drop-in Do", "requests call {}, or redsync with a keep-alive loop", word(&s.api)},
+		{"api", .3, "drop-in Do", "requests call {} (or Hold, if the context limits only the wait); redsync has a keep-alive loop", word(&s.api)},
 
 		{"expiry", .6, "8s 1s 2s 30s", "WithExpiry({})", s.duration(&s.expiry)},
 		{"tries", .4, "0 1 3 100", "WithTries({})", count(&s.tries, 0)},
@@ -82,8 +82,8 @@ func (s *setup) knobs() []knob {
 		{"ctx", .5, "background deadline cancellation", "a {} ends the context of a request, by default after 1s", word(&s.context)},
 		{"patience", .5, "1s 100ms 5s", "callers leave after {}", s.duration(&s.patience)},
 		{"stops", .4, "no yes", "the work stops when its caller leaves", yes(&s.stops)},
-		{"cancels", .1, "0 0.5 0.75", "{} of the callers cancel their context once they have the lock", factor(&s.cancels)},
-		{"close", .3, "no yes", "processes call Close at the end", yes(&s.closes)},
+		{"cancels", .1, "0 0.5 0.75", "{} of the callers cancel their context after acquiring", factor(&s.cancels)},
+		{"close", .2, "no yes", "at the end, processes call Close and exit", yes(&s.closes)},
 		{"unlock", .3, "Unlock UnlockContext WithValue expiry", "a lock ends by {}", word(&s.unlock)},
 		{"valid", .15, "no yes", "holders call Valid after the work", yes(&s.valid)},
 		{"reuse", .2, "no yes", "workers reuse their mutexes", yes(&s.reusesMutexes)},

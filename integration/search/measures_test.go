@@ -26,7 +26,7 @@ type measure struct {
 	// incomparable, unless nil, reports that a worse figure follows from a better result elsewhere.
 	incomparable func(*pair) bool
 
-	unless string // if not empty, the knobs with which the figure has no meaning
+	unless string // if not empty, the knobs with which two figures above 0 cannot be compared
 }
 
 // A margin is exceeded if the higher figure is above the lower one times factor, plus slack.
@@ -39,7 +39,7 @@ func (m measure) within(other margin) *measure {
 }
 
 func (m *measure) worse(s scenario, p pair) bool {
-	if m.unless != "" && s.hasAll(m.unless) {
+	if m.unless != "" && s.hasAll(m.unless) && m.of(&p.theirs) > 0 {
 		return false
 	}
 	return m.exceedsMargin(p) && (m.incomparable == nil || !m.incomparable(&p))
@@ -56,16 +56,18 @@ func (m *measure) exceeds(theirs, ours float64) bool {
 }
 
 // Redlatch pays for its queues with commands and connections. An earlier release pays too, so it has narrower margins.
+// Only a release has Close, and waits in the same order.
 var (
 	measures = slices.Concat(outcomes, []*measure{commands, dials, connections})
 
 	releaseMeasures = slices.Concat(outcomes, []*measure{
+		lockTime, closeTime, failedCloses,
 		commandsWithin(margin{factor: 1.3}, 2), dials.within(margin{1.3, .5}), connections.within(margin{1.3, .5}),
 	})
 
 	outcomes = []*measure{
 		secondHolders, lostLocks, finished, failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks, failedGets,
-		freeLockTime, extendTime, unlockTime, failedLockTime, closeTime, longestWait, locksLeft, keysForGood,
+		freeLockTime, extendTime, unlockTime, failedLockTime, longestWait, locksLeft, keysForGood,
 	}
 )
 
@@ -97,7 +99,9 @@ var (
 	failedValids    = failures(validCall, 2)
 	failedUnlocks   = failures(unlockCall, 2)
 	failedGets      = failures(getCall, 2)
+	failedCloses    = failures(closeCall, 2)
 
+	lockTime     = duration(lockCall)
 	freeLockTime = duration(freeLockCall)
 	extendTime   = duration(extendCall)
 	unlockTime   = duration(unlockCall)
@@ -110,13 +114,17 @@ var (
 			return 2*p.ours.Calls[lockCall].Failed.N < p.theirs.Calls[lockCall].Failed.N
 		},
 	}
-	closeTime = &measure{ // redsync has no Close
-		name:   "ms for Close",
-		of:     func(c *counts) float64 { return c.Closes.mean() },
-		margin: margin{1.5, 250},
+	closeTime = &measure{
+		name: "ms for Close",
+		of: func(c *counts) float64 {
+			all := c.Calls[closeCall].Succeeded
+			all.add(c.Calls[closeCall].Failed)
+			return all.mean()
+		},
+		margin: margin{1.5, 50},
 	}
 	longestWait = &measure{
-		name:         "turns of others during the longest wait",
+		name:         "turns that pass during the longest wait",
 		of:           func(c *counts) float64 { return ratio(c.LongestWait, c.Runs) },
 		margin:       margin{1.5, 2},
 		incomparable: acquiresMore,
@@ -161,8 +169,8 @@ func commandsWithin(m margin, setUp int) *measure {
 	}
 }
 
-// lockFailures is like failures. A worker that fails fast makes more calls during an outage, so the share counts there
-// only if requests arrive independently.
+// lockFailures is like failures. A worker that fails fast makes more calls during an outage, so two shares can be
+// compared there only if requests arrive independently.
 func lockFailures(kind callKind, slack float64) *measure {
 	m := failures(kind, slack)
 	m.unless = "restart load="

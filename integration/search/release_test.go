@@ -2,6 +2,7 @@ package search
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -38,29 +39,29 @@ func sourcesOf(t *testing.T, name string) string {
 		}
 	}
 	dir, err := history.Unpack(repository, revision)
-	if err != nil {
-		t.Fatalf("cannot find the judge %q: use redsync, a version of .ci/releases, or a commit (%v)", name, err)
+	if errors.Is(err, history.ErrMissing) {
+		t.Fatalf("cannot find the judge %q: use JUDGES=redsync, or a full clone and a version of .ci/releases or a commit", name)
 	}
+	must(t, err)
 	return dir
 }
 
 // build compiles the search with the redlatch in the given directory. The search and all other libraries remain those
 // of the working tree, so that only redlatch differs within a pair.
 func build(t *testing.T, sources string) (program string, err error) {
-	dir := t.TempDir()
-	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(filepath.Join("..", name))
+	program = filepath.Join(t.TempDir(), "search")
+	for _, suffix := range []string{".mod", ".sum"} {
+		text, err := os.ReadFile("../go" + suffix)
 		must(t, err)
 		text = localModule.ReplaceAllFunc(text, func(target []byte) []byte {
 			return fmt.Appendf(nil, "=> %q", sources+strings.TrimPrefix(string(target), "=> .."))
 		})
-		must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+		must(t, os.WriteFile(program+suffix, text, 0o600))
 	}
-	program = filepath.Join(dir, "search")
-	cmd := exec.Command("go", "test", "-c", "-vet=off", "-mod=mod", "-modfile", filepath.Join(dir, "go.mod"), "-o", program)
+	cmd := exec.Command("go", "test", "-c", "-vet=off", "-mod=mod", "-modfile", program+".mod", "-o", program)
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("the search does not compile with the judge: use 0.2.0 or later (%w)\n%s", err, out)
+		return "", fmt.Errorf("the search does not compile with the judge: use 0.3.0 or later (%w)\n%s", err, out)
 	}
 	return program, nil
 }

@@ -74,14 +74,24 @@ func (q *request) workUntilLost(ctx context.Context) bool {
 // keepWith returns a keeper that calls Do, or Hold if the context limits only the wait.
 func keepWith(locker *redlatch.Locker) keeper {
 	return func(ctx context.Context, q *request, work, lose func()) error {
+		callerLeft := func() bool { return ctx.Err() != nil && !q.cancelsEarly }
 		var unreleased error // Do reports this error only to hooks
 		hook := func(_ context.Context, e redlatch.Event) {
-			switch e.Kind {
-			case redlatch.Lost:
+			switch {
+			case e.Kind == redlatch.Lost && callerLeft(): // the context of the work has already ended
 				lose()
-			case redlatch.ReleaseFailed:
+			case e.Kind == redlatch.ReleaseFailed:
 				unreleased = e.Err
 			}
+		}
+		fn := func(held context.Context) error {
+			context.AfterFunc(held, func() {
+				if !callerLeft() {
+					lose()
+				}
+			})
+			work()
+			return nil
 		}
 		options := append(q.optionsOfDo(), redlatch.WithHooks(hook))
 		if q.cancelsEarly {
@@ -89,13 +99,9 @@ func keepWith(locker *redlatch.Locker) keeper {
 			if err != nil {
 				return err
 			}
-			work()
+			fn(held.Context())
 			err = held.Release()
 			return cmp.Or(err, unreleased)
-		}
-		fn := func(context.Context) error {
-			work()
-			return nil
 		}
 		err := locker.Do(ctx, q.name, fn, options...)
 		return cmp.Or(err, unreleased)
@@ -113,6 +119,7 @@ func (q *request) optionsOfDo() []redlatch.Option {
 		options = append(options, redlatch.WithDriftFactor(q.driftFactor))
 	}
 	if q.values != "random" {
+		//lint:ignore SA1019 released programs use the option
 		options = append(options, redlatch.WithGenValueFunc(q.generate))
 	}
 	return options

@@ -10,12 +10,13 @@ import (
 type report struct {
 	*standard
 
-	mu      sync.Mutex // guards the fields below
-	out     io.Writer
-	seeds   int
-	flagged int // seeds with a finding
-	faulty  int // seeds with a finding that has no allowance
-	covered map[*allowance]int
+	mu         sync.Mutex // guards the fields below
+	out        io.Writer
+	seeds      int
+	flagged    int // seeds with a finding
+	faulty     int // seeds with a finding that has no allowance
+	unfinished int // further seeds, which the time limit has ended
+	covered    map[*allowance]int
 }
 
 func newReport(out io.Writer, std *standard) *report {
@@ -51,6 +52,14 @@ func (r *report) add(findings []finding) {
 	}
 }
 
+// addUnfinished does not fail the search, because a busy machine can be the cause.
+func (r *report) addUnfinished(seed uint64, command string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.unfinished++
+	fmt.Fprintf(r.out, "UNFINISHED, seed %d\n    %s\n", seed, command)
+}
+
 // print writes only once, because the reports of all judges share their output.
 func (r *report) print(label string, f finding) {
 	verdict := fmt.Sprintf("%s is worse than %v: %s: %.2f instead of %.2f", contender(f.Scenario), r.standard, f.Measure, f.Ours, f.Theirs)
@@ -74,6 +83,9 @@ func (r *report) listAllowances() {
 func (r *report) summarize() {
 	fmt.Fprintf(r.out, "%d seeds against %v: %d with stated losses only, %d with a finding\n",
 		r.seeds, r.standard, r.flagged-r.faulty, r.faulty)
+	if r.unfinished > 0 {
+		fmt.Fprintf(r.out, "    and %d UNFINISHED: repeat each one, because a slow seed often has a finding\n", r.unfinished)
+	}
 }
 
 // contender names the side that the judge examines.

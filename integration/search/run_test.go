@@ -176,8 +176,8 @@ func (r *run) finish() counts {
 	for _, s := range r.fleet {
 		c.Dials += int(s.dials.Load())
 	}
-	if r.closes {
-		r.startClosing()
+	for p := 0; r.closes && p < r.processes; p++ {
+		r.running.Go(func() { r.exit(p) }) // in the background, so that both runs count their keys at the same time
 	}
 	if first := r.fleet[0]; passed(first.stallStart) {
 		sleep(nil, time.Until(first.stallEnd))
@@ -192,23 +192,21 @@ func (r *run) finish() counts {
 		c.Connections += s.connections()
 	}
 	r.running.Wait()
-	c.Closes = r.counts.Closes
+	c.Calls[closeCall] = r.counts.Calls[closeCall]
 	return c
 }
 
-// startClosing does not wait for Close, so that the keys of both libraries are counted at the same time.
-func (r *run) startClosing() {
-	for _, p := range r.started {
-		if p.close == nil {
-			continue
-		}
-		r.running.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-			defer cancel()
-			start := time.Now()
-			r.trace("Close", fmt.Sprint("returns ", p.close(ctx)))
-			r.count(func(c *counts) { c.Closes.add(timed{N: 1, Measured: 1, Took: time.Since(start)}) })
-		})
+// exit ends the process with the given index.
+func (r *run) exit(p int) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	if closeLocker := r.started[p].close; closeLocker != nil {
+		start := time.Now()
+		err := closeLocker(ctx)
+		r.arrive(fmt.Sprint("p", p), "the Locker").returned(ctx, closeCall, start, err == nil, err)
+	}
+	for _, c := range r.clients[p*r.servers:][:r.servers] {
+		c.Close()
 	}
 }
 

@@ -39,12 +39,22 @@ var companions = []struct {
 }{
 	{"burst", .7, "holders=10 gets=yes pool=2 rtt=80ms"},                                     // the burst exhausts the connections
 	{"cancels", .6, "names=one workers=8 processes=1 hold=50ms pause=5ms load=0 trylock=no"}, // many calls wait in one process
+	{"close", .1, "servers=3 down=dies"},                                                     // releases can be pending
 	{"values", .1, "stall=2s ctx=deadline"},                                                  // calls give up on commands that will still run
 }
 
-// generate returns the scenario of a seed. The given choices replace those of the seed.
+// generate returns the scenario of a seed. It contains the given choices, which must be valid for [parse].
 func generate(seed uint64, choices string) scenario {
 	random := rand.New(rand.NewPCG(seed, 0))
+	wanted, _ := parse(choices)
+	for {
+		if s := draw(random, choices); s.hasAll(strings.Join(wanted.names(), " ")) { // other knobs can make a choice idle
+			return s
+		}
+	}
+}
+
+func draw(random *rand.Rand, choices string) scenario {
 	s := scenario{}
 	for _, k := range knobs {
 		if random.Float64() < k.chance {
@@ -71,7 +81,8 @@ func parse(text string) (scenario, error) {
 	}
 	for _, name := range s.names() {
 		if !s.hasAll(needs[name]) {
-			return nil, fmt.Errorf("the knob %s has no effect here: remove it, or meet the condition %q", name, needs[name])
+			others := strings.NewReplacer("=", "", " ", " or ").Replace(needs[name])
+			return nil, fmt.Errorf("the knob %s has no effect here: remove it, or change %s", name, others)
 		}
 	}
 	_, err := s.setup()

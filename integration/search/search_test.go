@@ -57,7 +57,7 @@ func TestSearch(t *testing.T) {
 		j := newJudge(t, *from, newStandard(*judges, *program))
 		must(t, json.NewEncoder(os.Stdout).Encode(j.examine(mustParse(t, *shown))))
 	case *shown != "":
-		s := mustParse(t, *shown)
+		s := mustParse(t, *shown+" "+*aim)
 		for _, std := range standards(t) {
 			show(t, newJudge(t, *from, std), s)
 		}
@@ -100,7 +100,7 @@ func search(t *testing.T) {
 				case err == nil:
 					r.add(findings)
 				case ctx.Err() != nil:
-					fmt.Printf("UNFINISHED, seed %d: the time is over, and a slow seed often has a finding\n    %s\n", seed, repeat)
+					r.addUnfinished(seed, repeat)
 				default:
 					t.Errorf("%v\nrepeat: %s", err, repeat)
 				}

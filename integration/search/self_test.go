@@ -57,6 +57,14 @@ func TestPrintedScenariosCanBeRepeated(t *testing.T) {
 	}
 }
 
+func TestEachSeedHasTheGivenKnobs(t *testing.T) {
+	for seed := range uint64(200) {
+		if s := generate(seed, "tries=3 servers=1"); !s.hasAll("tries=3 servers=") {
+			t.Errorf("seed %d: got %v", seed, s)
+		}
+	}
+}
+
 func TestSecondHolderIsFoundAndShrunk(t *testing.T) {
 	// With WithShufflePools, the mutexes of this library do not exclude each other.
 	faulty := func(s *setup, clients []client) process {
@@ -140,6 +148,7 @@ func TestReportCountsExcuses(t *testing.T) {
 	r.add(nil)
 	r.add([]finding{{Seed: 2, Scenario: scenario{"nochannels": "yes"}, Measure: commands.name}})
 	r.add([]finding{{Seed: 3, Scenario: scenario{"nochannels": "yes"}, Measure: finished.name}})
+	r.addUnfinished(4, "")
 	r.listAllowances()
 	r.summarize()
 	for _, want := range []string{
@@ -147,6 +156,7 @@ func TestReportCountsExcuses(t *testing.T) {
 		"make search JUDGES=redsync SCENARIO='nochannels=yes' ARGS='-from 3'",
 		noChannels + "\n     1 33.33 %",
 		"3 seeds against redsync: 1 with stated losses only, 1 with a finding",
+		"1 UNFINISHED",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, &out)

@@ -34,6 +34,12 @@ func closingSlowly(s *setup, clients []client) process {
 	return p
 }
 
+func neverClosing(s *setup, clients []client) process {
+	p := withRedlatch(s, clients)
+	p.close = nil
+	return p
+}
+
 func TestMeasuresSeeFaults(t *testing.T) {
 	for _, test := range []struct {
 		measure  *measure
@@ -45,13 +51,15 @@ func TestMeasuresSeeFaults(t *testing.T) {
 		{failedGets, occupying(4), "pool=4 gets=yes requests=10"},
 		{connections, occupying(4), "requests=10"},
 		{closeTime, closingSlowly, "close=yes requests=10"},
+		{failedCloses, closingSlowly, "close=yes requests=10"},
+		{locksLeft, neverClosing, "api=Do close=yes busy=400ms ctx=deadline patience=100ms processes=4 requests=30"},
 		{longestWait, withRedsync, "cancels=1 pause=5ms hold=50ms names=one workers=8"},
 	} {
 		j := newJudge(t, 1, newStandard("redsync", ""))
 		j.theirs = playerWith(t, withRedlatch)
 		j.ours = playerWith(t, test.faulty)
 		s := mustParse(t, test.scenario)
-		if sum := j.sum(s, 0, 3); !test.measure.worse(s, sum) {
+		if sum := j.sum(s, 0, 10); !test.measure.worse(s, sum) {
 			t.Errorf("the fault goes unnoticed: %v", j.finding(s, test.measure, sum))
 		}
 	}
@@ -99,5 +107,9 @@ func TestFailuresInAnOutageNeedIndependentRequests(t *testing.T) {
 		if got := failedLocks.worse(mustParse(t, text), p); got != want {
 			t.Errorf("%s: got worse = %v, want %v", text, got, want)
 		}
+	}
+	p.theirs.Calls[lockCall].Failed.N = 0
+	if !failedLocks.worse(mustParse(t, "restart=empty"), p) {
+		t.Error("failures go unnoticed although the judge has none")
 	}
 }

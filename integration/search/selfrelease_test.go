@@ -70,7 +70,7 @@ func TestReleasePlaysInItsOwnProcess(t *testing.T) {
 	j := newJudge(t, 1, newStandard("1.2.3", program))
 	sum := j.sum(mustParse(t, "api=Do holders=10 close=yes requests=10"), 0, 2)
 	for _, c := range []counts{sum.theirs, sum.ours} {
-		if c.Kept != 20 || c.Closes.N != 2 || c.Length != sum.theirs.Length { // redsync would have no Close
+		if c.Kept != 20 || c.Calls[closeCall].Succeeded.N != 2 || c.Length != sum.theirs.Length { // redsync would have no Close
 			t.Errorf("got %+v, want 20 kept locks and 2 calls of Close in %v", c, sum.theirs.Length)
 		}
 	}

@@ -1,8 +1,12 @@
 package search
 
-import "math"
+import (
+	"math"
+	"slices"
+	"strings"
+)
 
-// A standard is the library with which a judge compares the working tree.
+// A standard is the part of a [judge] that all seeds share: a library, and the rules for comparing with it.
 type standard struct {
 	name    string // "redsync", a version or a commit
 	program string // for a version or a commit: the result of build
@@ -63,6 +67,10 @@ func (std *standard) allowancesFor(s scenario, measure string) (all []*allowance
 // cover returns the first allowance that accepts a finding, or nil.
 func (std *standard) cover(f finding) *allowance {
 	for _, a := range std.allowancesFor(f.Scenario, f.Measure) {
+		unnamed := func(knob string) bool { return f.Scenario.has(knob) && !strings.Contains(a.knobs, knob) }
+		if std.isRedsync() && slices.ContainsFunc(distinctKnobs, unnamed) {
+			continue
+		}
 		if !a.measure.within(a.ceiling).exceeds(f.Theirs, f.Ours) {
 			return a
 		}
