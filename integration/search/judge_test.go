@@ -127,6 +127,10 @@ func (j *judge) pursue(suspect scenario, m *measure) (f finding, ok bool) {
 	default:
 		return f, false
 	}
+	// Near the margin, a vote can keep a knob that is not needed. Such a knob must not void an excuse.
+	if plain := small.without(distinctKnobs); j.isRedsync() && !small.has("api") && confirmed(plain) {
+		small = plain
+	}
 	return j.finding(small, m, j.confirmation(small)), true
 }
 

@@ -76,7 +76,7 @@ func (s *setup) knobs() []knob {
 
 		{"gets", .05, "no yes", "the first process also sends GETs", yes(&s.gets)},
 		{"holders", .05, "0 10", "{} jobs of the first process keep their locks beyond the expiry", count(&s.holders, 0)},
-		{"burst", .04, "0 120", "the first process locks {} different names at once", count(&s.burst, 0)},
+		{"burst", .06, "0 120", "the first process locks {} different names at once", count(&s.burst, 0)},
 
 		{"trylock", .2, "no yes", "requests call TryLock", yes(&s.tryLock)},
 		{"ctx", .5, "background deadline cancellation", "a {} ends the context of a request, by default after 1s", word(&s.context)},

@@ -38,6 +38,7 @@ var companions = []struct {
 	choices string
 }{
 	{"burst", .7, "holders=10 gets=yes pool=2 rtt=80ms"},                                     // the burst exhausts the connections
+	{"burst", .6, "ctx=background trylock=no tries=0 workers=1 processes=1"},                 // and lasts for an expiry
 	{"cancels", .6, "names=one workers=8 processes=1 hold=50ms pause=5ms load=0 trylock=no"}, // many calls wait in one process
 	{"close", .1, "servers=3 down=dies"},                                                     // releases can be pending
 	{"values", .1, "stall=2s ctx=deadline"},                                                  // calls give up on commands that will still run

@@ -129,16 +129,30 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestDoHasNoExcuseOfTheDropIn(t *testing.T) {
-	j := judgeOfCommands(newStandard("redsync", ""), func(o order) int {
-		if o.Scenario.has("nochannels") {
-			return 1000
+func TestExcusesCoverNoOtherKindOfProgram(t *testing.T) {
+	for _, test := range []struct {
+		knob                 string
+		inVote, inConfirming string // the knobs that the loss needs
+		excused              bool
+	}{
+		{"api=Do", "", "", false},
+		{"client=redigo", "client", "client", false},
+		{"client=redigo", "client", "", true},
+	} {
+		j := judgeOfCommands(newStandard("redsync", ""), func(o order) int {
+			needed := test.inVote
+			if o.Seed > votingPairs {
+				needed = test.inConfirming
+			}
+			if o.Scenario.hasAll("nochannels " + needed) {
+				return 1000
+			}
+			return 100
+		})
+		found := j.examine(mustParse(t, "nochannels=yes workers=8 "+test.knob))
+		if len(found) != 1 || (j.cover(found[0]) != nil) != test.excused {
+			t.Errorf("%+v: got %v", test, found)
 		}
-		return 100
-	})
-	found := j.examine(mustParse(t, "api=Do nochannels=yes workers=8"))
-	if len(found) != 1 || found[0].Scenario.String() != "api=Do nochannels=yes" || j.cover(found[0]) != nil {
-		t.Errorf("got %v, want a finding for Do without an excuse", found)
 	}
 }
 
