@@ -37,12 +37,21 @@ var companions = []struct {
 	chance  float64
 	choices string
 }{
-	{"burst", .7, "holders=10 gets=yes pool=2 rtt=80ms"},                                     // the burst exhausts the connections
-	{"burst", .6, "ctx=background trylock=no tries=0 workers=1 processes=1"},                 // and lasts for an expiry
-	{"cancels", .6, "names=one workers=8 processes=1 hold=50ms pause=5ms load=0 trylock=no"}, // many calls wait in one process
-	{"close", .1, "servers=3 down=dies"},                                                     // releases can be pending
-	{"values", .1, "stall=2s ctx=deadline"},                                                  // calls give up on commands that will still run
+	{"burst", .5, exhausting},
+	{"burst", .55, exhausting + " ctx=background trylock=no tries=0 timeout=0 stall=0s busy=0s workers=1 processes=1"},
+
+	// Many calls wait in one process.
+	{"cancels", .6, "names=one workers=8 processes=1 hold=50ms pause=5ms load=0 trylock=no"},
+
+	// Releases can be pending.
+	{"close", .1, "servers=3 down=dies"},
+
+	// Calls give up on commands that will still run, and their keys last.
+	{"values", .2, "stall=2s ctx=deadline expiry=30s workers=8 hold=5ms names=unique"},
 }
+
+// With these choices, a burst exhausts the connections. It lasts for an expiry if its callers stay.
+const exhausting = "holders=10 gets=yes pool=2 rtt=80ms"
 
 // generate returns the scenario of a seed. It contains the given choices, which must be valid for [parse].
 func generate(seed uint64, choices string) scenario {
