@@ -113,3 +113,20 @@ func TestFailuresInAnOutageNeedIndependentRequests(t *testing.T) {
 		t.Error("failures go unnoticed although the judge has none")
 	}
 }
+
+func TestSomeCallersCancelAfterAcquiring(t *testing.T) {
+	cancelled := map[bool]int{} // the only worker makes one call at a time
+	watching := func(s *setup, clients []client) process {
+		p := withRedsync(s, clients)
+		p.keep = func(ctx context.Context, q *request, work, lose func()) error {
+			err := keepInLoop(ctx, q, work, lose)
+			cancelled[ctx.Err() != nil]++
+			return err
+		}
+		return p
+	}
+	playerWith(t, watching)(order{Scenario: mustParse(t, "api=Do cancels=0.75"), Seed: 1})
+	if cancelled[false] == 0 || cancelled[true] < 2*cancelled[false] {
+		t.Errorf("got %v, want about three of four contexts cancelled", cancelled)
+	}
+}
