@@ -50,7 +50,7 @@ func pools[Pool, Redigo any](clients []client, ofGoRedis func(redis.UniversalCli
 	return all
 }
 
-// page is the key of the program's own GETs. It never exists.
+// page is the missing key that the program's own GETs read.
 const page = "cached:page"
 
 func getPage(ctx context.Context, c client) (answered bool, err error) {

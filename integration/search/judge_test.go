@@ -68,7 +68,7 @@ func (j *judge) examine(s scenario) (findings []finding) {
 		small := shrink(s, func(s scenario) bool { return j.hasOwnSecondHolder(s, confirmingPairs, confirmingPairs) })
 		return []finding{j.finding(small, secondHolders, j.sum(small, 0, confirmingPairs))}
 	}
-	var fault scenario // the latest one; a fault often shows in several measures, and its pairs are known
+	var fault scenario // of the latest finding without an allowance; further measures reuse its pairs
 	for _, m := range j.measures {
 		if !m.worse(s, j.pair(s, 0)) {
 			continue
@@ -166,7 +166,7 @@ func shrink(s scenario, shows func(scenario) bool) scenario {
 
 // shrinkOnce tries to reset each knob, n at a time. It begins with the last knobs, which cost the most time.
 func shrinkOnce(s scenario, n int, shows func(scenario) bool) scenario {
-	names := slices.DeleteFunc(s.names(), func(name string) bool { return name == "api" }) // the contender stays
+	names := slices.DeleteFunc(s.names(), func(name string) bool { return name == "api" }) // a loss of Do must not shrink into one of the drop-in
 	slices.Reverse(names)
 	for some := range slices.Chunk(names, n) {
 		if smaller := s.without(some); shows(smaller) {

@@ -55,8 +55,8 @@ func (m *measure) exceeds(theirs, ours float64) bool {
 	return high > low*m.margin.factor+m.margin.slack
 }
 
-// Redlatch pays for its queues with commands and connections. An earlier release pays too, so it has narrower margins.
-// Only a release has Close, and waits in the same order.
+// Redlatch pays for its queues with commands and connections. An earlier release pays too, so its margins are narrower.
+// Redsync has no Close and no wait queue, so only a release judges Close and the time of a contended Lock.
 var (
 	measures = slices.Concat(outcomes, []*measure{commands, dials, connections})
 

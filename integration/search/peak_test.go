@@ -13,8 +13,8 @@ const (
 	getCount   = 50
 )
 
-// startPeak starts the long holders, the GETs and the burst, which share the clients of the worker's process. They run
-// to their end even if the run is over, because a lock is lost only when its expiry has passed.
+// startPeak starts the long holders, the GETs and the burst, which share the clients of the worker's process. All three
+// continue after the run is over, because a delayed renewal loses its lock only at the expiry.
 func (w *worker) startPeak(first client) {
 	length := burstStart + scale(w.expiry, 1.5)
 	for i := range w.holders {
@@ -32,6 +32,7 @@ func (w *worker) startPeak(first client) {
 	}
 }
 
+// after calls f when the duration d has passed in virtual time.
 func (r *run) after(d time.Duration, f func()) {
 	r.running.Go(func() {
 		time.Sleep(d)

@@ -1,7 +1,7 @@
 package search
 
 // prices lists the losses against the last release that the changelog states, one a line. A loss needs a measurement
-// against both judges, and either no ordinary program may pay it, or redsync must pay it too. For example:
+// against both judges, and may affect an ordinary program only if redsync has the same loss. For example:
 //
 //	{failedLockTime, "stall=12s ctx=", margin{factor: 3}, "a call to a hung server blocks for longer"},
 //

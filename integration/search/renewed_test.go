@@ -12,7 +12,7 @@ import (
 )
 
 // A keeper acquires the lock of a request, renews the lock during the work, and releases it. If the lock is lost, the
-// keeper calls lose. It returns the error of acquiring or of releasing.
+// keeper calls lose. The result is the error of acquiring or of releasing.
 type keeper func(ctx context.Context, q *request, work, lose func()) error
 
 // waitLimit returns how long a keeper waits for a lock.

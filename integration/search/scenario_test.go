@@ -50,10 +50,10 @@ var companions = []struct {
 	{"values", .2, "stall=2s ctx=deadline expiry=30s workers=8 hold=5ms names=unique"},
 }
 
-// With these choices, a burst exhausts the connections. It lasts for an expiry if its callers stay.
+// With these choices, a burst exhausts the connections. The burst lasts for an expiry if its callers stay.
 const exhausting = "holders=10 gets=yes pool=2 rtt=80ms"
 
-// generate returns the scenario of a seed. It contains the given choices, which must be valid for [parse].
+// generate returns the scenario of a seed. The scenario contains the given choices, which must be valid for [parse].
 func generate(seed uint64, choices string) scenario {
 	random := rand.New(rand.NewPCG(seed, 0))
 	wanted, _ := parse(choices)
@@ -72,7 +72,7 @@ func draw(random *rand.Rand, choices string) scenario {
 			s[k.name] = others[random.IntN(len(others))]
 		}
 	}
-	s.choose(choices) // for their companions
+	s.choose(choices) // the given knobs can have companions too
 	for _, c := range companions {
 		if s.has(c.knob) && random.Float64() < c.chance {
 			s.choose(c.choices)

@@ -18,7 +18,7 @@ func occupying(n int) library {
 				conn := clients[0].(*redis.Client).Conn()
 				defer conn.Close()
 				conn.Ping(context.Background())
-				time.Sleep(20 * time.Second)
+				time.Sleep(20 * time.Second) // in virtual time
 			})
 		}
 		return withRedlatch(s, clients)

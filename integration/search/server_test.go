@@ -172,7 +172,7 @@ func (s *server) replace(how string, outage time.Duration) {
 	if how == "empty" {
 		s.FlushAll()
 	}
-	time.Sleep(outage)
+	time.Sleep(outage) // in virtual time
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dead = false

@@ -15,7 +15,7 @@ type standard struct {
 	allowances []allowance
 }
 
-// An allowance accepts a loss that the documentation states. It is an excuse or a price.
+// An allowance is an excuse or a price, and accepts a loss that the documentation states.
 type allowance struct {
 	measure *measure
 
@@ -25,8 +25,8 @@ type allowance struct {
 
 	ceiling margin
 
-	// For an excuse, statement is the first cell of a row under "Differences" in docs/from-redsync.md. For a price, it is
-	// a part of a line of the changelog.
+	// For an excuse, statement is the first cell of a row under "Differences" in docs/from-redsync.md. For a price,
+	// statement is a part of a line of the changelog.
 	statement string
 }
 
