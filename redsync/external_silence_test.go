@@ -71,7 +71,7 @@ func TestExternalPoolConnectsAfterTheCall(t *testing.T) {
 			}
 			return conn, nil
 		}}
-		m := redsync.New(p).NewMutex(name, redsync.WithTimeoutFactor(0.05))
+		m := redsync.New(p).NewMutex(name, redsync.WithTimeoutFactor(0.04))
 		if err := m.TryLock(); err == nil {
 			t.Error("the first call has exceeded its hard limit")
 		}

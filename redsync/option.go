@@ -77,9 +77,14 @@ func WithSetNXOnExtend() Option {
 // and less than 1.
 func WithDriftFactor(factor float64) Option { return WithRedlatch(redlatch.WithDriftFactor(factor)) }
 
-// WithTimeoutFactor sets a hard limit on how long a call waits for one node, as a fraction of the expiry. A factor
-// greater than 1 counts as 1. By default, or if the factor is 0 or less, a call waits up to 3 s for a node that it
-// needs: see [redlatch.WithNodeTimeout].
+// WithTimeoutFactor sets how long a try to acquire the lock waits for one node, as a fraction of the expiry. The factor does
+// not apply to extending, releasing or checking a lock.
+//
+//	0.05, or 0 and less  the default: a call waits for a node that it needs for up to the expiry, from 3 to 30 s
+//	below 0.05           a hard limit for each try
+//	above 0.05           like the default, but no try gives up before that time; more than 1 counts as 1
+//
+// For a hard limit on every request, pass [redlatch.WithNodeTimeout] to [WithRedlatch].
 func WithTimeoutFactor(factor float64) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().TimeoutFactor = min(factor, 1) })
 }

@@ -701,15 +701,14 @@ func TestOptionGivenTwice(t *testing.T) {
 	})
 }
 
-// By default, a call waits 3 s for the only node, but no longer than the lock would be valid.
+// By default, a call waits for the only node for the expiry, from 3 to 30 s.
 func TestDefaultTimeout(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.faulty[0].Hang()
 		for expiry, want := range map[time.Duration]time.Duration{
-			10 * time.Millisecond:  9 * time.Millisecond,
-			200 * time.Millisecond: 198 * time.Millisecond,
-			8 * time.Second:        3 * time.Second,
-			time.Minute:            3 * time.Second,
+			10 * time.Millisecond: 3 * time.Second,
+			8 * time.Second:       8 * time.Second,
+			time.Minute:           30 * time.Second,
 		} {
 			start := time.Now()
 			if err := w.rs.NewMutex(name, redsync.WithExpiry(expiry)).TryLock(); err == nil || time.Since(start) != want {

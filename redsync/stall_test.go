@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/redsync"
 )
 
@@ -50,8 +51,8 @@ func TestTriesEndOnAHungServer(t *testing.T) {
 		option   redsync.Option
 		patience time.Duration
 	}{
-		{redsync.WithExpiry(expiry), 3 * time.Second},
-		{redsync.WithTimeoutFactor(0.05), 400 * time.Millisecond},
+		{redsync.WithExpiry(expiry), expiry},
+		{redsync.WithTimeoutFactor(0.04), 320 * time.Millisecond},
 	} {
 		limit := time.Second + 2*c.patience // the delays, the stall and the last try
 		onOneAndThree(t, func(w *world) {
@@ -65,4 +66,66 @@ func TestTriesEndOnAHungServer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCallsOutlastAStall(t *testing.T) {
+	const stall = 3500 * time.Millisecond
+	for _, factor := range []float64{0, 0.01, 0.05, 0.1} {
+		onOneAndThree(t, func(w *world) {
+			m := w.rs.NewMutex(name, redsync.WithTimeoutFactor(factor))
+			w.stall(stall)
+			err := m.TryLock()
+			if hardLimit := factor == 0.01; (err != nil) != hardLimit {
+				w.Fatalf("factor %v: TryLock has returned %v", factor, err)
+			}
+			if err != nil {
+				time.Sleep(2 * stall)
+				m = w.lock(redsync.WithTimeoutFactor(factor))
+			}
+			//lint:ignore SA1019 programs still call Valid
+			for _, call := range []func() (bool, error){m.Extend, m.Valid, m.Unlock} {
+				synctest.Wait()
+				w.stall(stall)
+				w.wantTrue(call())
+			}
+		})
+	}
+}
+
+// A stall costs one try, and the lock from the next try is not about to expire.
+func TestLockAfterAStallIsFresh(t *testing.T) {
+	for expiry, stall := range map[time.Duration]time.Duration{time.Second: 2500 * time.Millisecond, 8 * time.Second: 7 * time.Second} {
+		onOneAndThree(t, func(w *world) {
+			w.stall(stall)
+			m := w.lock(redsync.WithExpiry(expiry), redsync.WithTries(2))
+			if left := time.Until(m.Until()); left < expiry/2 {
+				w.Errorf("with an expiry of %v, the lock has only %v left", expiry, left)
+			}
+		})
+	}
+}
+
+func TestLockGivesUpOnAHungServer(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.stall(time.Minute)
+		start := time.Now()
+		err := w.rs.NewMutex(name).Lock()
+		if took := time.Since(start); err == nil || took > 30*time.Second {
+			w.Errorf("got %v after %v, want an error within 30 s", err, took)
+		}
+	})
+}
+
+func TestNodeTimeoutLimitsEachCall(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		m := w.lock(redsync.WithTimeoutFactor(0.5), redsync.WithRedlatch(redlatch.WithNodeTimeout(time.Second)))
+		w.stall(time.Minute)
+		start := time.Now()
+		m.Extend()
+		m.Unlock()
+		m.TryLock()
+		if took := time.Since(start); took != 3*time.Second {
+			w.Errorf("three calls took %v, want 3s", took)
+		}
+	})
 }

@@ -46,7 +46,8 @@ type Settings struct {
 	// nil, the delays are random.
 	Delay func(tries int) time.Duration
 
-	// TimeoutFactor sets the node timeout to TimeoutFactor times the expiry. It is ignored if it is 0.
+	// TimeoutFactor is the node timeout of a try, as a fraction of the expiry. Below 0.05, that timeout is a hard limit. The
+	// factors 0 and 0.05 have no effect.
 	TimeoutFactor float64
 
 	// Generate returns the value that identifies the holder of a lock. If Generate is nil, redlatch generates the
@@ -64,7 +65,7 @@ type Settings struct {
 	// the lock.
 	SetNXOnExtend bool
 
-	// OutwaitsValidity makes Unlock and Valid wait for slow nodes even after Until, because the key can still exist.
+	// OutwaitsValidity makes a call wait for slow nodes for the expiry, from 3 to 30 s, even if the validity ends first.
 	OutwaitsValidity bool
 
 	// FailFast makes a release return without the nodes outside its quorum. That of a generated value waits briefly.

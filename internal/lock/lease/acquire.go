@@ -88,6 +88,8 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 		o.Permanent = k.Nodes.Permanent(&o.Tally)
 	case until.Passed(now): // a majority has granted the lock, but its validity is over (S6)
 		o.Failure = grantedTooLate()
+	case k.prefersRetry(q, o.Elapsed):
+		o.Failure = grantedTooLate()
 	default:
 		l.next = o.Next()
 		l.fence = o.Fence()
@@ -171,5 +173,5 @@ func (l *Lease) Abort(ctx context.Context, o *Outcome) *Failure {
 
 // restDeadline returns until when a call waits for further answers after the try o.
 func (l *Lease) restDeadline(o *Outcome) time.Time {
-	return round.RemainingDeadline(l.lock.Timeout(), o.Elapsed)
+	return round.RemainingDeadline(l.lock.TryTimeout(), o.Elapsed)
 }

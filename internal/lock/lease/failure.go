@@ -136,7 +136,7 @@ func (o *Outcome) SilentNodes() []Refusal { return refusals(&o.Tally, o.Silent) 
 func (k *Lock) SilentNodes(ctx context.Context) (all []Refusal) {
 	var silent quorum.Set
 	for i, n := range k.Nodes.All {
-		if err := n.Silent(time.Now(), k.Timeout(), ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
+		if err := n.Silent(time.Now(), k.TryTimeout(), ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
 			all = append(all, Refusal{Node: i, Err: err})
 			silent = silent.With(i)
 		}

@@ -22,8 +22,8 @@ func (l *Lease) Patience(limit time.Duration) time.Duration {
 
 // CallPatience returns the patience for an extension that the program waits for.
 func (l *Lease) CallPatience(by Arbiter) time.Duration {
-	if by == ByServers { // an answer is useful until the new validity ends
-		return l.lock.Patience(min(node.MaxPatience, l.lock.Validity()))
+	if by == ByServers {
+		return l.lock.Patience(l.lock.MaxPatience())
 	}
 	return l.Patience(node.MaxPatience)
 }
@@ -31,24 +31,40 @@ func (l *Lease) CallPatience(by Arbiter) time.Duration {
 // answerPatience returns the patience for a release or a check.
 func (l *Lease) answerPatience() time.Duration {
 	if l.lock.outwaitsValidity() {
-		return l.lock.Patience(node.MaxPatience)
+		return l.lock.Patience(l.lock.MaxPatience())
 	}
 	return l.Patience(node.MaxPatience)
 }
 
-// grantPatience returns how long a grant of the lock is useful.
+// grantPatience returns how long a call waits for a grant. The drop-in also waits for a grant that comes too late, so that
+// a stall costs one try, as in redsync.
 func (k *Lock) grantPatience() time.Duration {
-	return k.Patience(min(node.MaxPatience, k.Validity()-k.Grace))
+	useful := k.MaxPatience()
+	if !k.outwaitsValidity() {
+		useful = min(useful, k.Validity()-k.Grace)
+	}
+	return k.TryPatience(useful)
 }
 
-// tryPatience returns the patience of a try, and whether the call has time for a further one. Such a call would rather try
-// again than return a lock that is about to expire, so each try leaves a third of the validity.
-func (k *Lock) tryPatience(t Try) (patience time.Duration, retries bool) {
+// freshFor returns the time in which a grant leaves a third of the validity. A call would rather try again than return a
+// lock that is about to expire.
+func (k *Lock) freshFor() time.Duration { return k.TryPatience((k.Validity() - k.Grace) / 3 * 2) }
+
+// prefersRetry reports whether a call declines the grant that q has received after the given time.
+func (k *Lock) prefersRetry(q *request.Request, elapsed time.Duration) bool {
+	return q.Retries && min(elapsed, q.Patience) > k.freshFor()
+}
+
+// patienceOf returns the patience of a try, and whether a further try can follow.
+func (k *Lock) patienceOf(t Try) (patience time.Duration, retries bool) {
 	whole := k.grantPatience()
 	spendable := max(0, whole-k.reach())
-	patience = request.PatienceLeft(whole, min(t.Spent, spendable), k.Timeout())
-	limit := k.Patience(min(patience, (k.Validity()-k.Grace)*2/3))
-	if t.Left > limit {
+	patience = request.PatienceLeft(whole, min(t.Spent, spendable), k.TryTimeout())
+	limit := k.TryPatience(patience)
+	if !k.outwaitsValidity() {
+		limit = min(limit, k.freshFor())
+	}
+	if t.Left > limit && !t.Decides {
 		return limit, true
 	}
 	return patience, false

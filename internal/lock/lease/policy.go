@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/node"
 )
 
 // This file contains the decisions in which the drop-in replacement for redsync, or a deprecated option, differs from
@@ -76,7 +78,7 @@ func (s *Settings) valuesRecur() bool {
 // CountsRestoredKeys reports whether a node that has lost the key can still vote for an extension.
 func (s *Settings) CountsRestoredKeys() bool { return s.Redsync.SetNXOnExtend }
 
-// outwaitsValidity reports whether a release or a check keeps waiting for the nodes after the lock's validity has ended.
+// outwaitsValidity reports whether a call keeps waiting for the nodes after the lock's validity has ended.
 func (s *Settings) outwaitsValidity() bool { return s.Redsync.OutwaitsValidity }
 
 // FailsFast reports whether the user prefers a prompt return to a release on every node.
@@ -90,8 +92,47 @@ func (s *Settings) firstNode(nodes int) int {
 	return int(s.Machine.N(time.Duration(nodes)))
 }
 
-// timeoutShare returns the node timeout as a fraction of the expiry, or 0 if the user has set no such fraction.
-func (s *Settings) timeoutShare() float64 { return s.Redsync.TimeoutFactor }
+// timeoutShare returns the hard limit of every request as a fraction of the expiry, or 0. Only the deprecated option of the
+// native API sets such a limit.
+func (s *Settings) timeoutShare() float64 {
+	if !s.Deprecated.Factor {
+		return 0
+	}
+	return s.Redsync.TimeoutFactor
+}
+
+// usualTimeoutFactor is the default of redsync. Many programs repeat that value, and expect no effect.
+const usualTimeoutFactor = 0.05
+
+// limitsTries reports whether the user's timeout factor is a hard limit for each try.
+func (s *Settings) limitsTries() bool {
+	return s.Redsync.TimeoutFactor > 0 && s.Redsync.TimeoutFactor < usualTimeoutFactor
+}
+
+// TryTimeout returns the node timeout of a try and of its cleanup. As in redsync, the timeout factor of the drop-in
+// applies only to these requests.
+func (s *Settings) TryTimeout() time.Duration {
+	switch factor := s.Redsync.TimeoutFactor; {
+	case s.NodeTimeout > 0:
+	case s.limitsTries():
+		return s.ofExpiry(factor)
+	case factor > usualTimeoutFactor:
+		return max(s.ofExpiry(factor), s.Timeout())
+	}
+	return s.Timeout()
+}
+
+// maxDropInPatience is a little longer than go-redis waits for a reply by default, with all its retries.
+const maxDropInPatience = 30 * time.Second
+
+// MaxPatience returns how long a call waits for a node that its quorum needs. Redsync waits for as long as its client does,
+// so the drop-in waits for as long as the key can exist.
+func (s *Settings) MaxPatience() time.Duration {
+	if s.outwaitsValidity() {
+		return min(max(s.keyExpiry(), node.MaxPatience), maxDropInPatience)
+	}
+	return node.MaxPatience
+}
 
 // subtractsPrecision reports whether the validity of a lock ends earlier by the duration expiryPrecision.
 func (s *Settings) subtractsPrecision() bool { return !s.Redsync.WholeValidity }

@@ -14,14 +14,14 @@ import (
 // tryRequest asks for the lock without joining a wait queue. By default, that is a plain SET NX.
 func (l *Lease) tryRequest(t Try) request.Request {
 	k := l.lock
-	patience, retries := k.tryPatience(t)
+	patience, retries := k.patienceOf(t)
 	return request.Request{
 		Request: pool.Request{
 			Op:         pool.Acquire,
 			Name:       l.key(),
 			Value:      l.Value(),
 			Expiry:     k.keyExpiry(),
-			Timeout:    k.Timeout(),
+			Timeout:    k.TryTimeout(),
 			AsReader:   k.Shared,
 			Guard:      k.Guard,
 			Fenced:     k.Fenced,
@@ -41,14 +41,14 @@ func (l *Lease) tryRequest(t Try) request.Request {
 // queuedRequest asks for the lock, and joins the wait queue of each node on which another client has the key.
 func (l *Lease) queuedRequest(t Try, p Place) request.Request {
 	k := l.lock
-	patience, retries := k.tryPatience(t)
+	patience, retries := k.patienceOf(t)
 	return request.Request{
 		Request: pool.Request{
 			Op:          pool.Acquire,
 			Name:        l.key(),
 			Value:       l.Value(),
 			Expiry:      k.keyExpiry(),
-			Timeout:     k.Timeout(),
+			Timeout:     k.TryTimeout(),
 			AsReader:    k.Shared,
 			Guard:       k.Guard,
 			Fenced:      k.Fenced,
@@ -79,7 +79,7 @@ func (l *Lease) takeoverRequest() request.Request {
 			Name:       l.key(),
 			Value:      l.Value(),
 			Expiry:     k.keyExpiry(),
-			Timeout:    k.Timeout(),
+			Timeout:    k.TryTimeout(),
 			Guard:      k.Guard,
 			Fenced:     k.Fenced,
 			CounterTTL: k.CounterTTL,
@@ -188,14 +188,14 @@ func (l *Lease) leaveRequest(handOver bool) request.Request {
 			Name:     l.key(),
 			Value:    l.Value(),
 			Expiry:   k.keyExpiry(),
-			Timeout:  k.Timeout(),
+			Timeout:  k.TryTimeout(),
 			AsReader: k.Shared,
 			Reused:   l.reused,
 			Again:    true,
 			HandOver: handOver || k.Nodes.Direct || k.Shared,
 		},
 		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.Patience(node.MaxPatience),
+		Patience: k.TryPatience(node.MaxPatience),
 		Recurs:   l.recurs(),
 		FailFast: k.FailsFast(),
 		Linger:   l.lastChance(),
@@ -211,12 +211,12 @@ func (l *Lease) giveBackRequest() request.Request {
 			Name:     l.key(),
 			Value:    l.Value(),
 			Expiry:   k.keyExpiry(),
-			Timeout:  k.Timeout(),
+			Timeout:  k.TryTimeout(),
 			AsReader: k.Shared,
 			HandOver: k.Shared,
 		},
 		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.Patience(node.MaxPatience),
+		Patience: k.TryPatience(node.MaxPatience),
 		Recurs:   l.recurs(),
 		FailFast: k.FailsFast(),
 		Linger:   l.lastChance(),
@@ -251,13 +251,13 @@ func (l *Lease) joinPermitsRequest(permits *pool.PermitRequest, p Place, useful 
 			Name:    l.key(),
 			Value:   l.Value(),
 			Expiry:  k.keyExpiry(),
-			Timeout: k.Timeout(),
+			Timeout: k.TryTimeout(),
 			Permits: permits,
 			Waited:  p.Waited,
 			Listens: p.Listens,
 		},
 		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.Patience(min(node.MaxPatience, useful)),
+		Patience: k.TryPatience(min(node.MaxPatience, useful)),
 		Recurs:   l.recurs(),
 		Linger:   request.BeforeRelease,
 	}
@@ -273,12 +273,12 @@ func (l *Lease) leavePermitsRequest(joined bool) request.Request {
 			Name:    l.key(),
 			Value:   l.Value(),
 			Expiry:  k.keyExpiry(),
-			Timeout: k.Timeout(),
+			Timeout: k.TryTimeout(),
 			Permits: &pool.PermitRequest{Permits: k.Permits, Leave: true},
 			Again:   joined,
 		},
 		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.Patience(node.MaxPatience),
+		Patience: k.TryPatience(node.MaxPatience),
 	}
 }
 

@@ -52,16 +52,23 @@ type OldOptions struct{ Tries, Delay, Factor, Generate bool }
 
 // Timeout returns the node timeout: how long a call waits for a node that the quorum can do without.
 func (s *Settings) Timeout() time.Duration {
-	expiry := s.keyExpiry()
-	switch share := float64(expiry) * s.timeoutShare(); {
+	switch {
 	case s.NodeTimeout > 0:
 		return s.NodeTimeout
-	case share >= math.MaxInt64: // the timeout would exceed the greatest Duration
-		return expiry
-	case share > 0:
-		return max(time.Duration(share), 1) // a timeout of 0 would mean no timeout
+	case s.timeoutShare() > 0:
+		return s.ofExpiry(s.timeoutShare())
 	}
+	expiry := s.keyExpiry()
 	return max(min(max(expiry/20, minTimeout), expiry/2, maxTimeout), 1)
+}
+
+// ofExpiry returns a fraction of the expiry as a timeout.
+func (s *Settings) ofExpiry(fraction float64) time.Duration {
+	timeout := float64(s.keyExpiry()) * fraction
+	if timeout >= math.MaxInt64 { // the timeout would exceed the greatest Duration
+		return s.keyExpiry()
+	}
+	return max(time.Duration(timeout), 1) // a timeout of 0 would mean no timeout
 }
 
 // Patience returns how long to wait for a node that the quorum needs, if an answer is useful for the given time. It
@@ -71,6 +78,14 @@ func (s *Settings) Patience(useful time.Duration) time.Duration {
 		return 0
 	}
 	return max(useful.Truncate(time.Millisecond), s.Timeout())
+}
+
+// TryPatience is like Patience, for the requests that have [Settings.TryTimeout].
+func (s *Settings) TryPatience(useful time.Duration) time.Duration {
+	if s.limitsTries() {
+		return 0
+	}
+	return s.Patience(max(useful, s.TryTimeout()))
 }
 
 // validUntil returns the time until which a lock is valid if its request was sent at the given time.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
-	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -37,7 +36,7 @@ func (l *Line) newCall(lock *lease.Lock) *call { return &call{line: l, lock: loc
 
 // waitForLock waits for a plain lock. The last argument is the outcome of an earlier try with c.lease, or nil.
 func (c *call) waitForLock(ctx context.Context, limits Limits, first *lease.Outcome) Result {
-	c.spent = min(limits.Spent, node.MaxPatience)
+	c.spent = min(limits.Spent, c.lock.MaxPatience())
 	var elapsed time.Duration
 	if first != nil {
 		elapsed = first.Elapsed
@@ -128,7 +127,7 @@ func (c *call) timed(t lease.Try) lease.Try {
 func (c *call) record(o *lease.Outcome) {
 	c.silent = o.SilentNodes()
 	if o.Unreachable() {
-		c.spent = min(c.spent+o.Elapsed, node.MaxPatience)
+		c.spent = min(c.spent+o.Elapsed, c.lock.MaxPatience())
 	} else {
 		c.spent = 0
 	}

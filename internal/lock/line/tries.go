@@ -3,8 +3,6 @@ package line
 import (
 	"math"
 	"time"
-
-	"github.com/redlatch/redlatch/internal/lock/node"
 )
 
 // paddingStep limits how much the padding grows with each try, because a single long round trip may have been a stall.
@@ -59,7 +57,7 @@ func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 // countTry is like [tries.count]. But a try of redsync waits for the end of a stall, so a call of the drop-in does that too
 // while another goroutine sends the requests.
 func (w *waiter) countTry(now time.Time) bool {
-	longest := max(w.lock.Patience(node.MaxPatience), w.lock.Timeout())
+	longest := max(w.lock.TryPatience(w.lock.MaxPatience()), w.lock.TryTimeout())
 	if w.Shares && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
 		w.tries.due = now.Add(stallStep)
 	}
@@ -93,5 +91,5 @@ func (w *waiter) saved(roundTrips time.Duration) time.Duration {
 	if w.lock.FailsFast() {
 		each = shortest
 	}
-	return roundTrips * min(each, w.lock.Timeout())
+	return roundTrips * min(each, w.lock.TryTimeout())
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// MaxPatience is how long a call waits for a node that its quorum needs.
+// MaxPatience is how long a call of the native API waits for a node that its quorum needs.
 const MaxPatience = 3 * time.Second
 
 // maxInterval limits the time before the first probe, so that a long node timeout does not use up the Patience.

@@ -88,7 +88,7 @@ func (e *exchange) nextCopy() pool.Request {
 	left := max(e.Patience-e.sent.Sub(e.start), 1)
 	switch {
 	case !first:
-		return e.LaterCopy(min(left, MaxPatience), e.start, detour)
+		return e.LaterCopy(left, e.start, detour)
 	case e.hurried: // if all connections are dead, one of them must make room for a new one
 		return e.FirstCopy(min(left, e.node.probePatience(&e.Errand)))
 	}

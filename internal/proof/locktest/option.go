@@ -31,9 +31,10 @@ func WithRetryDelayFunc(delay func(tries int) time.Duration) redlatch.Option {
 	return Redsync(func(s *dropin.Settings) { s.Delay = delay })
 }
 
-// WithTimeoutFactor sets the node timeout to factor times the expiry.
+// WithTimeoutFactor sets a hard limit of factor times the expiry.
 func WithTimeoutFactor(factor float64) redlatch.Option {
-	return Redsync(func(s *dropin.Settings) { s.TimeoutFactor = factor })
+	//lint:ignore SA1019 the deprecated option must keep working
+	return redlatch.WithTimeoutFactor(factor)
 }
 
 // WithGenValueFunc sets the function that generates the value of each lock.

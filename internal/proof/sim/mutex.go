@@ -127,9 +127,12 @@ func (m *mutex) settings(of *redlatch.Mutex) {
 		SetNXOnExtend: spec.setNX,
 		Shares:        spec.setNX,
 		Shuffle:       spec.shuffle,
+
+		OutwaitsValidity: m.client.waitsLikeDropIn(),
 	}
-	if !spec.setsNodeTimeout() {
-		internals.Settings.TimeoutFactor = spec.timeout
+	if spec.timeout > 0 && !spec.setsNodeTimeout() {
+		//lint:ignore SA1019 the deprecated option must stay a hard limit
+		redlatch.WithTimeoutFactor(spec.timeout)(of)
 	}
 	if spec.tries != forever && !spec.noWait {
 		internals.Settings.Tries = spec.tries

@@ -10,8 +10,23 @@ import (
 
 // This file tells the judge how long a call may wait for a node that its quorum needs.
 
-// maxPatience is how long a call waits for such a node. The judge does not trust the constant of package node.
-const maxPatience = 3 * time.Second
+// A native call waits for such a node for maxPatience. The drop-in waits for the expiry, between these two limits. The
+// judge does not trust the constants of the lock.
+const (
+	maxPatience       = 3 * time.Second
+	maxDropInPatience = 30 * time.Second
+)
+
+// waitsLikeDropIn reports whether the calls of the client have the patience of the drop-in.
+func (c *client) waitsLikeDropIn() bool { return c.extendsLate() && !c.world.s.composite }
+
+// longestWait returns how long a call of a patient client may wait for a node.
+func (c *client) longestWait() time.Duration {
+	if c.waitsLikeDropIn() {
+		return min(max(c.spec.expiry, maxPatience), maxDropInPatience)
+	}
+	return maxPatience
+}
 
 // patient reports whether the client waits longer than the node timeout. A timeout that the user has set is a hard limit.
 func (c *client) patient() bool { return c.spec.timeout == 0 }
@@ -22,19 +37,22 @@ func (c *client) patience(valid time.Duration) time.Duration {
 	if !c.patient() {
 		return timeout
 	}
-	return max(timeout, min(maxPatience, valid))
+	return max(timeout, min(c.longestWait(), valid))
 }
 
 // patienceOf returns how long one round of a call may wait for a node that its quorum needs.
 func (m *mutex) patienceOf(call history.Call) time.Duration {
 	c := m.client
-	if call.Op == history.Lock || m.letsNodesDecide(call) {
+	if m.letsNodesDecide(call) || (c.waitsLikeDropIn() && call.Op != history.Extend) {
+		return c.patience(c.longestWait())
+	}
+	if call.Op == history.Lock {
 		return c.patience(c.validity())
 	}
 	if c.clockChanges() {
 		return c.patience(maxPatience)
 	}
-	return c.patience(c.clock.timeOf(call.Start, m.Until()) - call.Start)
+	return c.patience(min(maxPatience, c.clock.timeOf(call.Start, m.Until())-call.Start))
 }
 
 // extraTime returns how much longer a call may take than with a hard limit.

@@ -58,3 +58,17 @@ func (g *generator) suspendedHolder(s *scenario) {
 	g.twoCycles(s, cycle{method: byDo, workTime: 3 * s.unit}, cycle{thinkTime: s.unit * 3 / 2, actions: []action{{part: g.part(), after: s.unit / 2}}})
 	s.faults = []fault{{part: g.part(), kind: suspend, client: 0, at: g.share(s.unit, 0.02, 0.3), d: s.unit * 3 / 2}}
 }
+
+// stalledDropIn makes all nodes hang for longer than a native call waits, just before the drop-in acquires, extends or
+// releases the lock.
+func (g *generator) stalledDropIn(s *scenario) {
+	step := s.unit / 16
+	actions := []action{{part: g.part(), after: step, op: history.Extend}, {part: g.part(), after: step}}
+	g.twoCycles(s, cycle{thinkTime: step, actions: actions}, cycle{thinkTime: 2 * s.unit})
+	s.clients[0].shuffle = true // see client.waitsLikeDropIn
+	at, d := g.upTo(3*step), g.between(maxPatience, s.unit)
+	s.faults = nil
+	for node := range s.nodes {
+		s.faults = append(s.faults, fault{part: g.part(), kind: hang, node: node, at: at, d: d})
+	}
+}

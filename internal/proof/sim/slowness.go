@@ -39,6 +39,8 @@ func (g *generator) addSlowness(s *scenario) {
 		pick(g, g.overtakenAcquire, g.slowRenewal, g.hungMinority, g.stalledReacquire)(s)
 	case g.chance(0.1):
 		g.suspendedHolder(s)
+	case g.chance(0.3):
+		g.stalledDropIn(s)
 	}
 	s.parts = g.parts
 }

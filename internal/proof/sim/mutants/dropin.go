@@ -31,8 +31,8 @@ var dropInMutants = []mutant{
 		[]edit{{"internal/lock/round/nodes.go", " && !silentFor(limit)", ""}}, byDropInTests,
 	},
 	{
-		"stall ignores hard limit", "calls that wait behind another goroutine wait for 3 s despite WithTimeoutFactor",
-		[]edit{{"internal/lock/line/tries.go", "w.lock.Patience(node.MaxPatience)", "node.MaxPatience"}}, byDropInTests,
+		"stall ignores hard limit", "calls that wait behind another goroutine wait for a stall despite a hard limit",
+		[]edit{{"internal/lock/line/tries.go", "w.lock.TryPatience(w.lock.MaxPatience())", "w.lock.MaxPatience()"}}, byDropInTests,
 	},
 	{
 		"Extend undoes Unlock", "an Extend that overlaps Unlock makes the lock valid for longer",

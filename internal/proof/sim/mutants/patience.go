@@ -15,7 +15,11 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Lock", "an acquire ends after the node timeout",
-		[]edit{{"internal/lock/lease/patience.go", "return k.Patience", "return 0 * k.Patience"}}, 5000,
+		[]edit{{"internal/lock/lease/patience.go", "return k.TryPatience(useful)", "return 0 * useful"}}, 5000,
+	},
+	{
+		"impatient drop-in", "a call of the drop-in ends after 3 s, like a native call",
+		[]edit{{"internal/lock/lease/policy.go", "= 30 * time.Second", "= 3 * time.Second"}}, 5000,
 	},
 	{
 		"impatient Extend", "Extend ends after the node timeout",
