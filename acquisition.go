@@ -30,7 +30,7 @@ var acquisitions atomic.Uint64
 
 // limits returns the limits of a call with the given number of tries.
 func (m *Mutex) limits(tries int) line.Limits {
-	return line.Limits{Tries: tries, MaxWait: m.maxWait, Askers: m.locker.connections()}
+	return line.Limits{Tries: tries, MaxWait: m.maxWait, Askers: m.locker.poolSize.Askers()}
 }
 
 // lock acquires the lock, and calls the hooks. The caller counts as a task of the background group.

@@ -156,7 +156,7 @@ func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*ac
 	if maxWait != math.MaxInt64 {
 		maxWait = max(0, limit)
 	}
-	return m.lock(ctx, line.Limits{Tries: m.terms.Tries(maxWait), MaxWait: maxWait, Spent: spent, Askers: m.locker.connections()})
+	return m.lock(ctx, line.Limits{Tries: m.terms.Tries(maxWait), MaxWait: maxWait, Spent: spent, Askers: m.locker.poolSize.Askers()})
 }
 
 // try tries to acquire the locks from the given index on, without waiting. A lock that the group has lost meanwhile also
@@ -243,11 +243,8 @@ func (g *group) releaseFrom(ctx context.Context, from int) {
 //
 // The caller's goroutine always works. Further goroutines help while the clients have connections to spare.
 func (l *servers) concurrently(from, to int, f func(i int) bool) int {
-	most := int64(math.MaxInt64) // for all calls of the Locker together
-	helpers := max(32, (to-from)/20) - 1
-	if limit := l.renewals.Gate.Limit; limit > 0 { // leave connections for renewals and for the application
-		most, helpers = int64(max(limit/2, limit-max(limit/4, 4))), limit
-	}
+	ofCall, ofLocker := l.poolSize.Workers(to - from)
+	most := int64(ofLocker)
 	var next atomic.Int64
 	var stopped atomic.Bool
 	next.Store(int64(from))
@@ -265,7 +262,7 @@ func (l *servers) concurrently(from, to int, f func(i int) bool) int {
 	}
 	l.workers.Add(1)
 	var all sync.WaitGroup
-	for n := min(helpers, to-from-1); n > 0 && l.workers.Load() < most; n-- {
+	for n := min(ofCall, to-from) - 1; n > 0 && l.workers.Load() < most; n-- {
 		l.workers.Add(1)
 		l.borrow(1)
 		all.Go(func() {

@@ -45,7 +45,8 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.nodes.Direct = count == 1 && list.clients[0].Bounded
 	l.line = line.New(&l.nodes, lines, l.closed)
 	l.renewals.Background = l.background
-	l.renewals.Gate.Limit = connections(list.clients, rule)
+	l.poolSize = node.PoolSize(connections(list.clients, rule))
+	l.renewals.Gate.Limit = l.poolSize.Renewals()
 	l.registry = registry.New(rule, pools, registries, func(i int) bool {
 		return l.nodes.All[i].Condition(time.Now(), l.defaults.terms.Timeout()) == node.Unresponsive
 	}, l.background.Go)

@@ -54,8 +54,9 @@ type servers struct {
 	line       *line.Line
 	renewals   renewer.Group
 	guards     guard.Group
-	workers    atomic.Int64 // the goroutines that acquire or release the locks of DoAll and HoldAll
-	background *tasks.Group // allocated separately, so that a running task does not keep an abandoned Locker alive
+	workers    atomic.Int64  // the goroutines that acquire or release the locks of DoAll and HoldAll
+	poolSize   node.PoolSize // of a quorum of the clients
+	background *tasks.Group  // allocated separately, so that a running task does not keep an abandoned Locker alive
 
 	configuration string // the configuration as text, for errors, reports and hooks; "" if it is invalid
 	registry      *registry.Registry

@@ -64,15 +64,6 @@ func (m *Mutex) checkPermits() error {
 
 var errPermitTries = badConfig("WithPermits does not support a number of tries or a retry delay: use Lock or Locker.Do, and limit the wait with WithMaxWait")
 
-// connections returns how many waiting goroutines may ask for one lock at a time, for permits or as readers. They must
-// leave connections for renewals and for the application.
-func (l *servers) connections() int {
-	if limit := l.renewals.Gate.Limit; limit > 0 {
-		return max(1, limit/2, limit-max(limit/4, 4))
-	}
-	return pool.MaxPermits // the client probably shares its connections between requests, or has no limit
-}
-
 // beginSeeking returns an error unless a call with so many tries may acquire a permit.
 func (m *Mutex) beginSeeking(tries int) error {
 	m.mu.Lock()

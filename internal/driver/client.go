@@ -31,6 +31,16 @@ func PoolSize(client any) int {
 	return size
 }
 
+// KeepsOneConnection reports whether a client of go-redis keeps at most one idle connection to a server.
+func KeepsOneConnection(client any) bool {
+	size := PoolSize(client)
+	if size <= 1 {
+		return size == 1
+	}
+	options := result(reflect.ValueOf(client).MethodByName("Options"))
+	return number(options, "MaxIdleConns") == 1
+}
+
 // AssumedIdle stands for the number of idle connections if a client does not report it.
 const AssumedIdle = 16
 

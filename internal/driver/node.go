@@ -16,6 +16,7 @@ type Node struct {
 	Masters  Masters // nil unless the client can subscribe to the masters of a Redis Cluster
 	Recovery Recovery
 	Several  bool // see Spreads
+	KeepsOne bool // see KeepsOneConnection
 }
 
 var (
@@ -65,6 +66,10 @@ func (n *Node) MayAcquire(value string) bool { return n.state.MayAcquire(value) 
 
 // Spreads implements a method that package node looks for. It reports whether the client has several servers.
 func (n *Node) Spreads() bool { return n.Several }
+
+// KeepsOneConnection implements a method that package node looks for. It reports whether the client closes a second idle
+// connection.
+func (n *Node) KeepsOneConnection() bool { return n.KeepsOne }
 
 // SharedClient implements [pool.Sharer].
 func (n *Node) SharedClient() any { return n.shared }

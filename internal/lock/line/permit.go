@@ -138,10 +138,10 @@ func (k *permits) leave(ctx context.Context) {
 	switch {
 	case k.mayKeepOffer():
 		t.KeepOffer()
-	case k.acquired != lease.NoPermit:
+	case k.acquired != lease.NoPermit && k.line.allowsShortcuts():
 		k.keepSeatDuring(t.DropOffer(ctx, k.acquired, k.last.Elapsed))
 	default:
-		departure := t.Leave(ctx, lease.NoPermit, lease.NoPermit, k.last.Elapsed)
+		departure := t.Leave(ctx, k.acquired, lease.NoPermit, k.last.Elapsed)
 		if !k.last.Unreachable() {
 			departure.Await(ctx) // so that the call needs only one connection
 		}

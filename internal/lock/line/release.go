@@ -41,7 +41,17 @@ func (l *Line) Release(ctx context.Context, lock *lease.Lock, g Grant, e lease.E
 }
 
 // mayFollowRelease reports whether a request may begin while a release is under way. On several nodes, that request could
-// split the vote. With a single connection, it would be in the way of the release.
+// split the vote.
 func (l *Line) mayFollowRelease() bool {
-	return len(l.nodes.All) == 1 && l.nodes.All[0].Connections != 1
+	return len(l.nodes.All) == 1 && l.allowsShortcuts()
+}
+
+// allowsShortcuts reports whether each client has a connection for a request that only saves time.
+func (l *Line) allowsShortcuts() bool {
+	for _, n := range l.nodes.All {
+		if !n.AllowsShortcuts() {
+			return false
+		}
+	}
+	return true
 }

@@ -23,7 +23,8 @@ type Client struct {
 	Rehashes    bool // see pool.Rehasher
 	Connections int  // see pool.Limited
 
-	poolSize int        // the most connections to one server; 0 if there is no known limit
+	poolSize PoolSize   // the most connections to one server
+	keepsOne bool       // the client closes a second idle connection
 	spreads  bool       // the client has several servers, so the silence of one says nothing about the others
 	idler    pool.Idler // the pool, or nil; likewise the next fields
 	starter  starter
@@ -64,9 +65,12 @@ func Describe(p pool.Pool) Client {
 	if p, ok := p.(pool.Limited); ok {
 		c.Connections = p.Connections()
 	}
-	c.poolSize = c.Connections
+	c.poolSize = PoolSize(c.Connections)
 	if p, ok := p.(pool.Sized); ok && c.poolSize == 0 {
-		c.poolSize = p.PoolSize()
+		c.poolSize = PoolSize(p.PoolSize())
+	}
+	if p, ok := p.(interface{ KeepsOneConnection() bool }); ok {
+		c.keepsOne = p.KeepsOneConnection()
 	}
 	if p, ok := p.(interface{ Spreads() bool }); ok {
 		c.spreads = p.Spreads()

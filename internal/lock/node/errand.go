@@ -122,7 +122,7 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 		n.measure(start, err)
 		return a, err
 	}
-	hurried := n.crowded(req.Op, underWay) && !req.Single() && req.Caller.Needs()
+	hurried := n.poolSize.crowded(req.Op, underWay) && !req.Single() && req.Caller.Needs()
 	var finish func(context.Context) (pool.Answer, error)
 	if n.starter != nil && req.Via == nil && !hurried {
 		a, finish = n.start(ctx, req)
@@ -142,14 +142,4 @@ func (n *Node) measure(sent time.Time, err error) {
 	if err == nil {
 		n.took.Store(int64(time.Since(sent)))
 	}
-}
-
-// crowded reports whether a request must make room for probes, if it is one of so many requests under way. Renewals begin
-// to do so earlier, because they would keep their connections for as long as their locks are valid. A request beyond
-// the size of the pool has no connection to give up, and would only lose its place in the client's queue.
-func (n *Node) crowded(op pool.Op, underWay int) bool {
-	if op == pool.Extend && underWay > max(n.poolSize/2, 1) {
-		return underWay <= n.poolSize
-	}
-	return underWay == n.poolSize
 }

@@ -27,7 +27,7 @@ func (n *Node) askWhenFree(ctx context.Context, via pool.Pool, req pool.Request,
 		if !exhausted(err) || req.Timeout <= connectionPoll {
 			return a, err
 		}
-		if !borrowed && n.Borrowed.Load() == 0 && !n.prober.recent() {
+		if !borrowed && !n.lends() {
 			return a, err
 		}
 		select {

@@ -25,10 +25,9 @@ const (
 	// dropped, and its key remains until it expires.
 	maxReleases = 1 << 15
 
-	// While a node answers, it receives one further release at a time for each perSender pending releases, up to
-	// maxSenders. Otherwise, the keys of many calls would outlast an outage by a round trip each.
-	perSender  = 64
-	maxSenders = 32
+	// While a node answers, it receives one further release at a time for each perSender pending releases. Otherwise,
+	// the keys of many calls would outlast an outage by a round trip each.
+	perSender = 64
 
 	// A release that removes a client from a wait queue counts as queueWeight releases. Until it arrives, the lock can be
 	// reserved for that client. If clients gave up faster than they left the queue, the lock would stay idle.
@@ -122,11 +121,8 @@ func (n *Node) sameRelease(r *release) int {
 // until the next one, or 0 if there is no next one. The caller holds mu.
 func (s *Server) takeDue(now time.Time) (due []*release, wait time.Duration) {
 	room := 1
-	if s.confirming {
-		room = min(1+s.backlog()/perSender, maxSenders)
-	}
-	if len(s.releases) > 0 && s.releases[0].node.poolSize > 0 { // leave half of the connections to the program
-		room = min(room, max(1, s.releases[0].node.poolSize/2))
+	if s.confirming && len(s.releases) > 0 {
+		room = min(1+s.backlog()/perSender, s.releases[0].node.poolSize.pendingReleases())
 	}
 	for _, r := range s.releases {
 		if len(due) < room || r.compare(due[room-1]) < 0 {

@@ -22,9 +22,6 @@ const (
 	// requests under way, up to maxIdle.
 	minIdle = 16
 	maxIdle = 64
-
-	// A client with at most fewConnections might have no connection left for the program if several probes are under way.
-	fewConnections = 8
 )
 
 // An urgency tells why a caller wants a probe.
@@ -72,7 +69,7 @@ func (n *Node) probe(ctx context.Context, req *Errand, u urgency) {
 		idle = n.idle(underWay)
 		s.widen(idle)
 	}
-	room := n.room(underWay, s.idle)
+	room := n.poolSize.probes(underWay, s.idle)
 	check := req.Probe(n.probeTimeout(req, s.idle, room), u == needed)
 	for range s.due(now, idle, room, req.spacing()) {
 		s.running++
@@ -155,23 +152,9 @@ func (n *Node) idle(underWay int) int {
 		idle = n.idler.Idle()
 	}
 	if n.poolSize > 0 { // a client with several servers reports the sum
-		return min(idle, n.poolSize)
+		return min(idle, int(n.poolSize))
 	}
 	return idle
-}
-
-// room returns how many probes may be under way. They leave a quarter of the pool to the program. If so many idle
-// connections must take turns anyway, they leave about half of the free connections.
-func (n *Node) room(underWay, idle int) int {
-	switch most := n.poolSize - n.poolSize/4 - underWay; {
-	case n.poolSize == 0:
-		return 1 << 20
-	case n.poolSize <= fewConnections:
-		return 1
-	case idle+1 < most:
-		return most
-	}
-	return max(n.poolSize-underWay, 0)/2 + 1
 }
 
 // probePatience returns how long req can wait for a suspect connection, and still have time to try another connection.

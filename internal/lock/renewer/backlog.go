@@ -60,8 +60,7 @@ func (r *Renewal) warn(ctx context.Context, start time.Time, f *lease.Failure) {
 }
 
 // many is the number of concurrent renewals from which a timeout is probably caused by a lack of connections.
-// It is the default size of a go-redis pool on one processor.
-const many = 10
+const many = node.UsualPoolSize
 
 // explainBacklog adds the remedy to the failure of a renewal that has no answer among many other renewals. Such a renewal
 // has probably waited inside the client, whose number of connections is unknown, or whose connections serve other calls.

@@ -12,7 +12,7 @@ var handoffMutants = []mutant{
 	},
 	{
 		"handoff needs two connections", "the next goroutine competes with the release for the only connection",
-		[]edit{{"internal/lock/line/release.go", " && l.nodes.All[0].Connections != 1", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/release.go", " && l.allowsShortcuts()", ""}}, byLineTests,
 	},
 	{
 		"handoff fails the release", "a release fails because the next goroutine has taken the last free connection",

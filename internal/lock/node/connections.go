@@ -1,0 +1,92 @@
+package node
+
+import "github.com/redlatch/redlatch/pool"
+
+// This file rations the connections of the program's client. Held locks and the program's own commands go before new locks.
+//
+//	use                          when                          of n connections             of 20   if n is unknown
+//	renewals                     always                        n                            20      no limit
+//	tries that keep their place  the client has a queue        n                            20      10
+//	askers of one lock           permits or readers wait       3/4, and leave 4 or half     15      1,024
+//	workers of a Locker          calls have several names      the same                     15      32 or more a call
+//	a shortcut                   a handoff, or a new permit    1, if the client keeps 2     1       1
+//	pending releases             after a failure               1/2                          10      32
+//	probes and all requests      the server is silent          3/4; up to n = 8, one probe  15      no limit
+//	renewals that keep waiting   the server is silent          1/2                          10      no limit
+//	requests that keep waiting   the server is silent          n - 1                        19      no limit
+//
+// Each row is a limit, and reserves nothing. Further renewals wait at a gate, and further tries leave the client's queue
+// after each node timeout. Workers, shortcuts and probes only borrow connections: see [Node.lends].
+
+// A PoolSize is a number of connections of a client. The value 0 means that no limit is known.
+type PoolSize int
+
+const (
+	// UsualPoolSize is the default of go-redis on one processor.
+	UsualPoolSize = 10
+
+	// A client with at most fewConnections might have no connection left for the program if several probes are under way.
+	fewConnections = 8
+
+	maxSenders = 32 // of pending releases
+	unlimited  = 1 << 20
+)
+
+// Renewals returns how many renewals may be under way, or 0 if there is no limit.
+func (n PoolSize) Renewals() int { return int(n) }
+
+// Askers returns how many waiting goroutines may ask for one lock at a time, for permits or as readers.
+func (n PoolSize) Askers() int {
+	if n == 0 {
+		return pool.MaxPermits // the client probably shares its connections between requests, or has no limit
+	}
+	return int(max(1, n/2, n-max(n/4, 4)))
+}
+
+// Workers returns how many goroutines may work for a call with so many names, and for all such calls of a Locker.
+func (n PoolSize) Workers(names int) (ofCall, ofLocker int) {
+	if n == 0 {
+		return max(32, names/20), unlimited
+	}
+	return n.Askers(), n.Askers()
+}
+
+// pendingReleases returns how many pending releases may be under way.
+func (n PoolSize) pendingReleases() int {
+	if n == 0 {
+		return maxSenders
+	}
+	return min(max(1, int(n)/2), maxSenders)
+}
+
+// probes returns how many probes may be under way beside so many requests. If the idle connections must take turns anyway,
+// the probes leave about half of the free connections.
+func (n PoolSize) probes(underWay, idle int) int {
+	switch most := int(n-n/4) - underWay; {
+	case n == 0:
+		return unlimited
+	case n <= fewConnections:
+		return 1
+	case idle+1 < most:
+		return most
+	}
+	return max(int(n)-underWay, 0)/2 + 1
+}
+
+// crowded reports whether a request must make room for probes, if it is one of so many requests under way. Renewals begin
+// to do so earlier, because they would keep their connections for as long as their locks are valid. A request beyond
+// the size of the pool has no connection to give up, and would only lose its place in the client's queue.
+func (n PoolSize) crowded(op pool.Op, underWay int) bool {
+	if op == pool.Extend && underWay > max(int(n)/2, 1) {
+		return underWay <= int(n)
+	}
+	return underWay == int(n)
+}
+
+// AllowsShortcuts reports whether a request may run beside another one only to save time. If the client keeps a single
+// connection, that request would be in the way, or would dial each time.
+func (c *Client) AllowsShortcuts() bool { return c.Connections != 1 && !c.keepsOne }
+
+// lends reports whether workers, shortcuts or probes might occupy connections. Other requests then wait for a connection
+// even if the client would fail them.
+func (n *Node) lends() bool { return n.Borrowed.Load() > 0 || n.prober.recent() }
