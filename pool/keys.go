@@ -149,6 +149,8 @@ type Refusals struct {
 
 	// When to try a queue again, in Unix nanoseconds. The index is the hash of the lock's name.
 	forbidden, moving [64]atomic.Int64
+
+	missing scriptSet // the scripts that the server lacks
 }
 
 // Recent reports whether the server has recently denied access to the named lock's wait queue.

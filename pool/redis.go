@@ -347,18 +347,6 @@ func (c *call) retimed(command []any) []any {
 	return command
 }
 
-// eval runs a script by its hash. If the server has not loaded the script, eval sends the whole
-// script.
-func (c *call) eval(s *Script, command []any) (any, error) {
-	reply, err := c.do(command...)
-	if !refusedWith(err, "NOSCRIPT") {
-		return reply, err
-	}
-	command = slices.Clone(command) // the driver may still read the slice of the first attempt
-	command[0], command[1] = "EVAL", s.Text
-	return c.do(command...)
-}
-
 // do sends a command. It repeats the command if the server has closed the connection or has become
 // a replica. Repeating is safe, because no command changes a key that holds another client's value.
 // In addition, if a repeated Acquire finds an existing key, Ask checks whether an earlier attempt
