@@ -87,6 +87,14 @@ func (l *Lease) Since() time.Time {
 	return l.since
 }
 
+// contestLasts is how long a holder competes with waiting clients for a key. Each of their tries takes that key briefly.
+const contestLasts = 700 * time.Millisecond
+
+// Contested reports whether a node has just refused the lock because another client had the key.
+func (l *Lease) Contested() bool {
+	return l.claim.Contested() && l.Since().Sub(l.acquired) < contestLasts
+}
+
 // Partial reports whether a node has not granted the lock, and the lock has not been extended since.
 func (l *Lease) Partial() bool {
 	l.mu.Lock()

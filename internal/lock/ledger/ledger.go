@@ -16,6 +16,7 @@ type Ledger struct {
 	key     keyState
 	entry   bool // the value may be in a wait queue
 	granted bool // according to the node's latest answer, the value has the key
+	taken   bool // according to the node's latest answer to an acquire, another value has the key
 
 	// releasing means that a release may still take effect although the node has confirmed one: the client has sent it
 	// twice, or repeats it in the background.
@@ -77,6 +78,7 @@ func (l Ledger) answered(req *request.Request, a pool.Answer) Ledger {
 	inOrder := l.key != looming && !a.Resent
 	queued := a.Place != 0 || a.Permits != nil
 	l.granted = a.State == pool.Yes && req.Op == pool.Acquire
+	l.taken = a.State == pool.Other
 	switch {
 	case !req.Joins():
 	case l.granted && queued && inOrder: // the node removes the entry when it grants the lock
@@ -115,6 +117,9 @@ func (l Ledger) Settled() Ledger {
 
 // Granted reports whether the value has the key, according to the node's latest answer.
 func (l Ledger) Granted() bool { return l.granted }
+
+// Contested reports whether the value lacks the key because another value had it.
+func (l Ledger) Contested() bool { return l.taken && !l.granted }
 
 // MayHaveEntry reports whether the value may be in a wait queue.
 func (l Ledger) MayHaveEntry() bool { return l.entry }

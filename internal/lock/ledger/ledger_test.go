@@ -98,13 +98,13 @@ func TestLedgerAfterRequest(t *testing.T) {
 		want    Ledger
 	}{
 		"granted":            {empty, set, yes, nil, Ledger{key: present, granted: true}},
-		"refused":            {empty, set, other, nil, empty},
-		"copy refused":       {empty, set, pool.Answer{State: pool.Other, Resent: true}, nil, Ledger{key: looming}},
+		"refused":            {empty, set, other, nil, Ledger{key: absent, taken: true}},
+		"copy refused":       {empty, set, pool.Answer{State: pool.Other, Resent: true}, nil, Ledger{key: looming, taken: true}},
 		"not sent":           {queued, wait, pool.Answer{}, pool.NotSent(errors.New("refused")), queued},
 		"error reply":        {empty, set, pool.Answer{}, &pool.ServerError{Message: "ERR upstream"}, Ledger{key: present}},
 		"no answer":          {empty, wait, pool.Answer{}, pool.ErrNoAnswer, Ledger{key: looming, entry: true}},
-		"joined":             {empty, wait, pool.Answer{State: pool.Other, Place: 2}, nil, queued},
-		"no queue":           {empty, wait, other, nil, empty},
+		"joined":             {empty, wait, pool.Answer{State: pool.Other, Place: 2}, nil, Ledger{key: absent, entry: true, taken: true}},
+		"no queue":           {empty, wait, other, nil, Ledger{key: absent, taken: true}},
 		"handed over":        {queued, wait, yes, nil, Ledger{key: present, granted: true}},
 		"granted after loss": {Ledger{key: looming, entry: true}, wait, yes, nil, Ledger{key: looming, entry: true, granted: true}},
 		"waits for a permit": {empty, permit, pool.Answer{State: pool.Yes, Permits: new(pool.PermitAnswer)}, nil, queued},

@@ -16,6 +16,10 @@ import (
 // vote has usually released the node by then, and most locks are already released.
 const earlyRenewal = 250 * time.Millisecond
 
+// contestedRenewal is the time between the renewals of a lock whose missing key a waiting client may have. That client
+// asks every 250 ms, so the two do not keep meeting.
+const contestedRenewal = 200 * time.Millisecond
+
 // A Group contains the state that the renewals of one Locker share.
 type Group struct {
 	Gate       Gate
@@ -175,6 +179,9 @@ func (r *Renewal) due() time.Time {
 	interval := r.settings().Expiry / 3
 	if r.began.After(since) {
 		return r.began.Add(interval)
+	}
+	if r.lease.Contested() {
+		return since.Add(min(contestedRenewal, interval))
 	}
 	if r.lease.Partial() {
 		return since.Add(min(earlyRenewal, interval))

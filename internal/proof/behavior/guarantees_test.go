@@ -21,9 +21,9 @@ func TestBareMajorityNeedsItsServersUntilTheFirstRenewal(t *testing.T) {
 		failsAfter, outage time.Duration
 		lost               bool
 	}{
-		"failure before the renewal": {249 * time.Millisecond, 2 * locktest.Expiry, true},
+		"failure before the renewal": {199 * time.Millisecond, 2 * locktest.Expiry, true},
 		"failure after the renewal":  {251 * time.Millisecond, 2 * locktest.Expiry, false},
-		"return in time":             {249 * time.Millisecond, locktest.Expiry / 2, false},
+		"return in time":             {199 * time.Millisecond, locktest.Expiry / 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {
@@ -47,7 +47,7 @@ func TestBareMajorityNeedsItsServersUntilTheFirstRenewal(t *testing.T) {
 	}
 }
 
-// Only a lock that lacks a node is renewed early, and only once. That also holds for a lock from WithValue.
+// Only a lock that lacks a node is renewed early, and only at first. That also holds for a lock from WithValue.
 func TestEarlyRenewal(t *testing.T) {
 	for name, test := range map[string]struct {
 		lacks, given bool
@@ -55,7 +55,7 @@ func TestEarlyRenewal(t *testing.T) {
 		want         []pool.Op
 	}{
 		"granted by all":       {false, false, false, nil},
-		"lacks a node":         {true, false, false, []pool.Op{pool.Extend}},
+		"lacks a node":         {true, false, false, slices.Repeat([]pool.Op{pool.Extend}, 4)},
 		"given, complete":      {false, true, false, nil},
 		"given to a new owner": {false, true, true, nil},
 		"given, lacks a node":  {true, true, false, []pool.Op{pool.Extend}},
@@ -86,6 +86,21 @@ func TestEarlyRenewal(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A waiting client has the missing key during the first renewal.
+func TestEarlyRenewalIsRepeated(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Take(2)
+		held := mustHold(w, w.Locker, locktest.Name)
+		defer held.Release()
+		time.Sleep(300 * time.Millisecond)
+		w.Nodes[2].Clear()
+		time.Sleep(300 * time.Millisecond)
+		w.Faulty[0].Refuse(locktest.ErrDown)
+		time.Sleep(2 * locktest.Expiry)
+		w.WantHeld(held.Context())
+	})
 }
 
 func TestExclusionAndCancellationNeedAMajorityOfTheKeys(t *testing.T) {

@@ -152,8 +152,8 @@ func (j *judge) checkRenewed(f *function, by time.Duration) {
 	}
 }
 
-// earlyRenewal is when a lock is first renewed if one of several nodes has not granted it.
-const earlyRenewal = 250 * time.Millisecond
+// earlyRenewal is the earliest time at which a lock is renewed if one of several nodes has not granted it.
+const earlyRenewal = 200 * time.Millisecond
 
 // renewedEarly reports whether the renewal of f's lock began between the time of an early renewal and the given one. If it
 // has failed, its retries have their own pace, and checkLossNeeded judges them.
