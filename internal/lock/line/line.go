@@ -12,6 +12,7 @@ package line
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/round"
@@ -35,6 +36,7 @@ type Client struct {
 	// These fields belong to the Lockers whose first node has this client.
 	observations observations
 	overloads    overloads
+	starvedUntil atomic.Int64 // in Unix nanoseconds: see Line.starved
 }
 
 // New returns a Line for a Locker that uses the given nodes and their clients. When the caller closes the given channel, all waiting

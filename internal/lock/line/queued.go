@@ -125,7 +125,7 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 func (k *queued) placeOnNodes() lease.Place {
 	p := lease.Place{
 		Waited:    min(k.claimedWait(), time.Since(k.yielded)),
-		Listens:   !k.line.polled(k.Name), // applies only to the nodes that have a subscription
+		Listens:   !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
 		Overtakes: k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
 	}
 	if p.Waited >= pool.Overdue && !k.keepsDelays() {

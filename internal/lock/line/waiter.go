@@ -113,10 +113,12 @@ func (w *waiter) stopped(ctx context.Context) bool { return !pause(ctx, w.line.c
 
 // sleep blocks until the given time, or until something happens that may change the plan.
 func (w *waiter) sleep(ctx context.Context, until time.Time) {
+	start := time.Now()
+	planned := max(until.Sub(start), 0)
 	if w.timer == nil {
-		w.timer = time.NewTimer(time.Until(until))
+		w.timer = time.NewTimer(planned)
 	} else {
-		w.timer.Reset(time.Until(until))
+		w.timer.Reset(planned)
 	}
 	defer w.timer.Stop()
 	var changed, prompt <-chan struct{}
@@ -144,6 +146,7 @@ func (w *waiter) sleep(ctx context.Context, until time.Time) {
 	case <-ctx.Done():
 	case <-w.line.closed:
 	}
+	w.line.recordWakeUp(time.Since(start) - planned)
 }
 
 // agree reports whether the notices come from a quorum of the nodes.
