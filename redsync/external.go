@@ -8,10 +8,12 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -32,6 +34,7 @@ type externalNode struct {
 	shared  any   // see [pool.Sharer]
 	resends bool  // the client library might send a SET NX twice without reporting it
 	known   bool  // the pool comes from the original redsync, so it talks to a real Redis server
+	pooled  bool  // see [driver.Sender.Pooled]
 
 	state    *driver.State
 	recovery driver.Recovery
@@ -47,7 +50,7 @@ var (
 // newExternalNode returns a node that uses p, or nil if the client in p is nil. If p comes from the original redsync,
 // two nodes with the same client have the same ID.
 func newExternalNode(p redis.Pool) pool.Pool {
-	n := &externalNode{pool: p, id: p, resends: true}
+	n := &externalNode{pool: p, id: p, resends: true, pooled: true}
 	if wrapper, ok := wrapperOf(p); ok {
 		n.id, n.own = clientOf(wrapper)
 		if n.id == nil {
@@ -56,6 +59,7 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		n.known = true
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
 		n.recovery.Use(n.id)
+		n.pooled = slices.ContainsFunc(n.own, func(client any) bool { return driver.PoolSize(client) > 0 })
 	}
 	n.shared = driver.SharedClient(n.id, n.own)
 	n.state = driver.StateOf(n.shared)
@@ -110,10 +114,13 @@ func (n *externalNode) send(ctx context.Context, req pool.Request) (pool.Answer,
 	var broken error // the error of the previous attempt, which the server may or may not have executed
 	for try, retries := 0, 0; try <= retries; try++ {
 		again := broken != nil || !req.FirstSent.IsZero()
-		a, err := n.ask(bounded, req, start, again)
+		a, err := n.askWithinQueueLimit(bounded, req, start, again)
 		if err == nil {
 			a.Resent = again
 			return a, nil
+		}
+		if errors.Is(err, scope.ErrLeftQueue) && broken == nil {
+			return pool.Answer{}, err
 		}
 		err = n.explain(ctx, bounded, req, err)
 		switch {

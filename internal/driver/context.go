@@ -17,6 +17,7 @@ type Context struct {
 	mu        sync.Mutex
 	done      chan struct{} // nil until Done is called; guarded by mu
 	err       error         // guarded by mu
+	over      bool          // the command has returned, or its caller has given up; guarded by mu
 	onGivenUp func()        // guarded by mu
 }
 
@@ -58,13 +59,18 @@ func (c *Context) Err() error {
 func (c *Context) Revocable() bool { return scope.IsRevocable(c.values) }
 
 // Revoked reports whether the client must no longer write the command to a connection.
-func (c *Context) Revoked() bool { return c.Err() != nil && c.Revocable() }
+func (c *Context) Revoked() bool {
+	c.mu.Lock()
+	over := c.over
+	c.mu.Unlock()
+	return over && c.Revocable()
+}
 
-// OnGivenUp calls f if the context ends before the command has returned. It replaces an earlier function. The function
+// OnGivenUp calls f if the caller gives up before the command has returned. It replaces an earlier function. The function
 // must not block.
 func (c *Context) OnGivenUp(f func()) {
 	c.mu.Lock()
-	ended := c.err != nil
+	ended := c.over
 	c.onGivenUp = f
 	c.mu.Unlock()
 	if ended {
@@ -83,12 +89,29 @@ func (c *Context) giveUp(err error) {
 func (c *Context) end(err error) func() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.err != nil {
+	if c.over {
 		return nil
+	}
+	c.over = true
+	c.cancel(err)
+	return c.onGivenUp
+}
+
+// leaveQueue cancels the context although the caller keeps waiting. Go-redis and redigo then stop waiting for a connection,
+// but finish a command that has one. A deadline would look like a failing server to a circuit breaker.
+func (c *Context) leaveQueue() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cancel(context.Canceled)
+}
+
+// cancel sets the error, unless the context already has one. The caller holds mu.
+func (c *Context) cancel(err error) {
+	if c.err != nil {
+		return
 	}
 	c.err = err
 	if c.done != nil {
 		close(c.done)
 	}
-	return c.onGivenUp
 }

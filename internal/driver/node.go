@@ -17,6 +17,8 @@ type Node struct {
 	Recovery Recovery
 	Several  bool // see Spreads
 	KeepsOne bool // see KeepsOneConnection
+
+	DialError func() error // see Obstacle; may be nil
 }
 
 var (
@@ -64,12 +66,23 @@ func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(
 // MayAcquire implements a method that package node looks for: see [State.MayAcquire].
 func (n *Node) MayAcquire(value string) bool { return n.state.MayAcquire(value) }
 
+// MayAcquireAny implements a method that package node looks for: see [State.MayAcquireAny].
+func (n *Node) MayAcquireAny() bool { return n.state.MayAcquireAny() }
+
 // Spreads implements a method that package node looks for. It reports whether the client has several servers.
 func (n *Node) Spreads() bool { return n.Several }
 
 // KeepsOneConnection implements a method that package node looks for. It reports whether the client closes a second idle
 // connection.
 func (n *Node) KeepsOneConnection() bool { return n.KeepsOne }
+
+// Obstacle implements a method that package node looks for. It returns why the client cannot connect, or nil.
+func (n *Node) Obstacle() error {
+	if n.DialError == nil {
+		return nil
+	}
+	return n.DialError()
+}
 
 // SharedClient implements [pool.Sharer].
 func (n *Node) SharedClient() any { return n.shared }

@@ -88,3 +88,10 @@ func (s *State) MayAcquire(value string) bool {
 	defer s.mu.Unlock()
 	return s.abandoned[value] > 0
 }
+
+// MayAcquireAny reports whether the client library has yet to return any abandoned acquire.
+func (s *State) MayAcquireAny() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.abandoned) > 0
+}

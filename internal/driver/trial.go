@@ -24,14 +24,14 @@ type Trial struct {
 // Run calls try with the values of ctx, unless a trial is running or has just ended. It blocks until the trial has
 // ended, even if ctx ends first, and returns the result.
 func (t *Trial) Run(ctx context.Context, try func(context.Context) error) error {
-	<-t.begin(ctx, try)
+	<-t.Begin(ctx, try)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.err
 }
 
-// begin starts a trial if one is due. It returns a channel that is closed when the latest trial has ended.
-func (t *Trial) begin(ctx context.Context, try func(context.Context) error) <-chan struct{} {
+// Begin starts a trial if one is due. It returns a channel that is closed when the latest trial has ended.
+func (t *Trial) Begin(ctx context.Context, try func(context.Context) error) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.running != nil {
@@ -53,4 +53,14 @@ func (t *Trial) begin(ctx context.Context, try func(context.Context) error) <-ch
 		t.running, t.err, t.ended = nil, err, time.Now()
 	}()
 	return done
+}
+
+// Err returns the result of the latest trial, or nil if that result is outdated.
+func (t *Trial) Err() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Since(t.ended) > 2*trialLasts { // the result must last until the next trial has ended
+		return nil
+	}
+	return t.err
 }

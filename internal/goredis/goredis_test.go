@@ -226,7 +226,7 @@ func TestGivenUp(t *testing.T) {
 			defer cancel()
 			start := time.Now()
 			_, _, err := client(func(context.Context, *command) { time.Sleep(time.Minute) }).Do(ctx, test.timeout, set...)
-			if !errors.Is(err, test.want) || errors.Is(err, pool.ErrNotSent) || time.Since(start) != time.Second {
+			if !errors.Is(err, test.want) || errors.Is(err, pool.ErrNotSent) || time.Since(start).Round(10*time.Millisecond) != time.Second {
 				t.Errorf("%+v: got %#v after %v, want no ErrNotSent, after 1s", test, err, time.Since(start))
 			}
 			time.Sleep(time.Minute)

@@ -76,6 +76,13 @@ func (c *Call) WaitFor(ctx context.Context, d time.Duration) bool {
 	return c.Returned()
 }
 
+// Await waits until the task has returned, or the duration d has passed.
+func (c *Call) Await(d time.Duration) {
+	for end := time.Now().Add(d); d > 0 && !c.WaitFor(context.Background(), d); {
+		d = time.Until(end)
+	}
+}
+
 // Abandon records that the caller has stopped waiting. It returns false if the task has already returned.
 func (c *Call) Abandon() bool { return c.state.CompareAndSwap(running, abandoned) }
 

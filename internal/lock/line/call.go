@@ -96,6 +96,7 @@ func (c *call) result(failure *lease.Failure) Result {
 	if failure != nil {
 		return Result{Failure: failure, Waited: c.waited}
 	}
+	c.span.watch()
 	return Result{Grant: Grant{Lease: c.lease, Ticket: c.winner, span: &c.span}, Waited: c.waited}
 }
 
@@ -119,6 +120,7 @@ func (c *call) acquire(ctx context.Context, t lease.Try) lease.Outcome {
 func (c *call) timed(t lease.Try) lease.Try {
 	allowance := max(0, time.Until(c.lastTry))
 	t.Spent = max(0, c.spent-allowance)
+	t.Resumes = c.spent > 0
 	t.Left = time.Until(c.end)
 	return t
 }

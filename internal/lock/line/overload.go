@@ -112,7 +112,8 @@ func (all *overloads) recordTurn(name string, waiting int) {
 // deadline is no miss: the deadline may have limited only the wait.
 //
 // Many programs always cancel their context before the release. A cancellation therefore counts only if the caller of an
-// earlier holder has outlived its lock.
+// earlier holder has outlived its lock. A cancellation just after the grant never counts: that context has limited only
+// the wait.
 func (l *Line) finished(name string, s Span, held time.Duration) {
 	now := time.Now()
 	seen, hash := l.observation(name), hashOf(name)
@@ -126,7 +127,7 @@ func (l *Line) finished(name string, s Span, held time.Duration) {
 		seen.outlived.Store(hash)
 		seen.hungUp.CompareAndSwap(hash, 0)
 	case s.hungUp(now) && mostlyWaited && seen.outlived.Load() == hash:
-		if l.recordHangUp(name, s) {
+		if s.sawWork(held) && l.recordHangUp(name, s) {
 			seen.outlived.Store(0)
 		}
 	default:

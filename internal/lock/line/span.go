@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,9 @@ type Span struct {
 	guessed bool
 
 	done <-chan struct{} // of the call's context; nil if the call cannot be cancelled
+
+	// stayed is how long after the grant the caller was last seen. It is nil unless [Span.watch] has begun to look.
+	stayed *atomic.Int64
 }
 
 // spanOf returns the Span of a call that has begun the given time ago. While the callers of an overloaded lock hang up,
@@ -73,4 +77,28 @@ func (s Span) ended() bool {
 func (s Span) hungUp(now time.Time) bool {
 	stayed := now.Sub(s.since)
 	return s.ended() && !s.missed(now) && minHangUp <= stayed && stayed <= maxHangUp
+}
+
+// watch finds out when the caller of a new holder leaves. A context does not record when it was cancelled, and must not
+// be used after its call. So watch looks at the channel, at doubling intervals, for as long as the call has waited.
+func (s *Span) watch() {
+	waited := time.Since(s.since)
+	if s.done == nil || waited < minHangUp/2 || waited > maxHangUp {
+		return
+	}
+	s.stayed = new(atomic.Int64)
+	s.lookAfter(time.Millisecond, waited)
+}
+
+func (s Span) lookAfter(delay, limit time.Duration) {
+	time.AfterFunc(delay, func() {
+		if !s.ended() && s.stayed.Add(int64(delay)) < int64(limit) {
+			s.lookAfter(2*delay, limit)
+		}
+	})
+}
+
+// sawWork reports whether the caller has stayed for a good part of the time for which the lock was held.
+func (s Span) sawWork(held time.Duration) bool {
+	return s.stayed != nil && time.Duration(s.stayed.Load()) > held/4
 }

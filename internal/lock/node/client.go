@@ -29,6 +29,7 @@ type Client struct {
 	idler    pool.Idler // the pool, or nil; likewise the next fields
 	starter  starter
 	late     lateSender
+	dialer   dialer
 }
 
 // A starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start]. Only a
@@ -42,6 +43,15 @@ type starter interface {
 type lateSender interface {
 	// MayAcquire reports whether the client can still send an acquire with the given value.
 	MayAcquire(value string) bool
+
+	// MayAcquireAny reports whether that is true of any value.
+	MayAcquireAny() bool
+}
+
+// A dialer is a pool whose client keeps dialling for a while before it reports an error.
+type dialer interface {
+	// Obstacle returns why the client cannot connect at present, or nil.
+	Obstacle() error
 }
 
 // Describe reads the optional interfaces by which p describes its client.
@@ -81,6 +91,7 @@ func Describe(p pool.Pool) Client {
 	_, c.Listens = p.(pool.Listener)
 	c.idler, _ = p.(pool.Idler)
 	c.late, _ = p.(lateSender)
+	c.dialer, _ = p.(dialer)
 	return c
 }
 

@@ -1,12 +1,16 @@
 package node
 
-import "github.com/redlatch/redlatch/pool"
+import (
+	"cmp"
+
+	"github.com/redlatch/redlatch/pool"
+)
 
 // This file rations the connections of the program's client. Held locks and the program's own commands go before new locks.
 //
 //	use                          when                          of n connections             of 20   if n is unknown
 //	renewals                     always                        n                            20      no limit
-//	tries that keep their place  the client has a queue        n                            20      10
+//	tries that keep their place  the client has a queue        n, less other requests       20      10
 //	askers of one lock           permits or readers wait       3/4, and leave 4 or half     15      1,024
 //	workers of a Locker          calls have several names      the same                     15      32 or more a call
 //	a shortcut                   a handoff, or a new permit    1, if the client keeps 2     1       1
@@ -16,7 +20,7 @@ import "github.com/redlatch/redlatch/pool"
 //	requests that keep waiting   the server is silent          n - 1                        19      no limit
 //
 // Each row is a limit, and reserves nothing. Further renewals wait at a gate, and further tries leave the client's queue
-// after each node timeout. Workers, shortcuts and probes only borrow connections: see [Node.lends].
+// after the node timeout. Workers, shortcuts and probes only borrow connections: see [Node.lends].
 
 // A PoolSize is a number of connections of a client. The value 0 means that no limit is known.
 type PoolSize int
@@ -34,6 +38,10 @@ const (
 
 // Renewals returns how many renewals may be under way, or 0 if there is no limit.
 func (n PoolSize) Renewals() int { return int(n) }
+
+// stayingTries returns up to how many slow requests a try keeps its place in the client's queue. Such tries delay other
+// commands by one round trip.
+func (n PoolSize) stayingTries() int { return cmp.Or(int(n), UsualPoolSize) }
 
 // Askers returns how many waiting goroutines may ask for one lock at a time, for permits or as readers.
 func (n PoolSize) Askers() int {

@@ -12,8 +12,13 @@ import (
 // MaxPatience is how long a call of the native API waits for a node that its quorum needs.
 const MaxPatience = 3 * time.Second
 
-// maxInterval limits the time before the first probe, so that a long node timeout does not use up the Patience.
-const maxInterval = 400 * time.Millisecond
+const (
+	// maxInterval limits the time for a prompt answer, so that a long node timeout does not use up the Patience.
+	maxInterval = 400 * time.Millisecond
+
+	// usualTrust is how long a request waits before the first probe, unless it has a lock to lose.
+	usualTrust = time.Second
+)
 
 // An Errand is a request on its way to one node.
 type Errand struct {
@@ -35,14 +40,28 @@ type Caller interface {
 	Stray(n *Node, anew bool)
 }
 
-// interval returns how long the request waits before the first probe.
+// interval returns how long a prompt answer may take.
 func (r *Errand) interval() time.Duration { return min(r.Timeout, maxInterval) }
+
+// trust returns how long the request waits before the first probe. A probe can make the client open a connection, which
+// then stays in its pool.
+func (r *Errand) trust() time.Duration {
+	if r.Op == pool.Extend {
+		return r.interval()
+	}
+	return usualTrust
+}
 
 // pace returns the time between two steps while the node is silent.
 func (r *Errand) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
 
-// spacing returns the time between two probes that no idle connection calls for.
-func (r *Errand) spacing() time.Duration { return max(2*r.interval(), minSpacing) }
+// spacing returns the time between two probes for req that no idle connection calls for.
+func (n *Node) spacing(req *Errand) time.Duration {
+	if req.Patience == 0 && !n.Only { // calls skip the node until a probe has an answer
+		return max(2*req.interval(), minSpacing)
+	}
+	return max(2*req.trust(), minSpacing)
+}
 
 // poolFor returns the pool that serves req.
 func (n *Node) poolFor(req *Errand) pool.Pool {
@@ -75,7 +94,7 @@ func (n *Node) Await(ctx context.Context, req Errand) (a pool.Answer, err error)
 	if ctx.Err() != nil && req.Linger != 0 && request.Unanswered(err) { // a timeout has passed while the request lingered
 		return a, n.Silent(start, timeout, because(err, ctx.Err()))
 	}
-	return a, err
+	return a, n.withObstacle(err)
 }
 
 // watch returns the context that records which values the client reads for req.
@@ -140,6 +159,8 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 // measure updates the latency if a request that was sent at the given time has an answer.
 func (n *Node) measure(sent time.Time, err error) {
 	if err == nil {
-		n.took.Store(int64(time.Since(sent)))
+		took := int64(time.Since(sent))
+		n.took.Store(took)
+		n.slowest.Store(max(took, n.slowest.Load()/16*15))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/stack"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -68,10 +69,11 @@ func detach(ctx context.Context, before time.Time) (context.Context, context.Can
 
 // send sends a copy of the request.
 func (e *exchange) send() {
-	req := e.nextCopy()
+	req, started := e.nextCopy(), e.started
+	e.started = nil
 	go func() {
 		stack.Reserve()
-		e.results <- e.ask(&req)
+		e.results <- e.ask(&req, started)
 	}()
 }
 
@@ -82,7 +84,7 @@ func (e *exchange) nextCopy() pool.Request {
 	e.running++
 	e.overtaken = false
 	e.sent = time.Now()
-	if first && e.started != nil {
+	if e.started != nil {
 		e.sent = e.start
 	}
 	left := max(e.Patience-e.sent.Sub(e.start), 1)
@@ -95,13 +97,19 @@ func (e *exchange) nextCopy() pool.Request {
 	return e.FirstCopy(left)
 }
 
-// ask passes a copy to the pool. Any goroutine may call it.
-func (e *exchange) ask(req *pool.Request) result {
-	start, started := e.start, e.started
-	if started == nil || !req.FirstSent.IsZero() {
-		start, started = time.Now(), nil
+// ask passes a copy to the pool. If started is not nil, ask only completes that copy. Any goroutine may call ask.
+func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.Answer, error)) result {
+	start := e.start
+	if started == nil {
+		start = time.Now()
 	}
-	a, err := e.node.askWhenFree(e.ctx, e.node.poolFor(&e.Errand), *req, started)
+	ctx := e.ctx
+	if e.node.stay(&e.Errand) {
+		defer e.node.staying.Add(-1)
+	} else {
+		ctx = scope.WithQueueLimit(ctx, e.Timeout)
+	}
+	a, err := e.node.askWhenFree(ctx, e.node.poolFor(&e.Errand), *req, started)
 	e.node.measure(start, err)
 	return result{a, err, req.FirstSent.IsZero()}
 }
@@ -119,6 +127,11 @@ func (e *exchange) wait(ctx context.Context, delay time.Duration) result {
 			}
 			if r.first && e.hurried && request.Unanswered(r.err) && e.ctx.Err() == nil && e.left() > 0 && e.Caller.Needs() {
 				e.send()
+			}
+			if e.running == 0 && errors.Is(r.err, scope.ErrLeftQueue) {
+				if reason := e.requeue(r.err); reason != nil {
+					return e.giveUp(reason)
+				}
 			}
 			if e.running == 0 {
 				return e.giveUp(pool.NoAnswer(e.Patience))
@@ -179,7 +192,8 @@ const (
 )
 
 func (e *exchange) suspicion(now time.Time) suspicion {
-	overdue := e.sent.Add(min(e.node.usualTimeout(e.interval()), max(e.interval(), e.Patience/3)))
+	usual := 2 * time.Duration(e.node.slowest.Load()) // a busy server would otherwise receive probes again and again
+	overdue := e.sent.Add(max(e.trust(), min(usual, e.Patience/3, MaxPatience)))
 	switch {
 	case e.overtaken:
 		return dead
@@ -226,9 +240,9 @@ func (e *exchange) conclusive(r result) bool {
 	return r.Owner != e.Value && (r.Owner != "" || !r.first) // the answer to a plain SET does not name the owner
 }
 
-// finish disposes of the copies that are still under way. Copies of an acquire go on, because only their answers show
-// whether they have set the key again after its release. An answer to Wait does not show that, so such a copy is
-// cancelled. Otherwise, the driver would send the copy again when its dead connection breaks.
+// finish disposes of the copies that are still under way. The client would send such a copy again when its dead
+// connection breaks. Copies of an acquire still go on briefly, because only their answers show whether they have set the
+// key again after its release. An answer to Wait does not show that.
 func (e *exchange) finish() {
 	if e.Op != pool.Acquire || e.Wait || e.running == 0 {
 		e.cancel()
@@ -236,7 +250,9 @@ func (e *exchange) finish() {
 	if e.running == 0 {
 		return
 	}
+	limit := time.AfterFunc(max(MaxPatience-time.Since(e.start), usualTrust), e.cancel)
 	collect := func() {
+		defer limit.Stop()
 		defer e.cancel()
 		for range e.running {
 			e.stray(<-e.results)
@@ -276,6 +292,8 @@ func (e *exchange) giveUp(reason error) result {
 	switch err := e.failure.err; {
 	case err == nil:
 		return result{err: pool.NotSent(reason)}
+	case errors.Is(err, scope.ErrLeftQueue):
+		return result{err: because(err, reason)}
 	case errors.Is(err, pool.ErrNoAnswer) && (e.copies > 1 || e.left() < e.Timeout): // name the time of all copies
 		return result{err: because(err, reason)}
 	}

@@ -194,7 +194,11 @@ func (n *Node) retry(r *release) error {
 func (n *Node) attempt(r *release) ledger.Receipt {
 	early := n.MayAcquire(r.req.Value) // read first, because the acquire can overtake this release
 	timeout := n.usualTimeout(r.req.Timeout)
-	a, err := n.send(r.ctx, &Errand{Request: r.req.Within(timeout)})
+	ctx := r.ctx
+	if r.awaited != nil { // no limit applies to the number of such attempts
+		ctx = scope.WithQueueLimit(ctx, r.req.Timeout)
+	}
+	a, err := n.send(ctx, &Errand{Request: r.req.Within(timeout)})
 	return ledger.Receipt{Answer: a, Err: err, Early: early}
 }
 

@@ -270,6 +270,7 @@ type lateClient struct {
 
 func (c *lateClient) Bounded() bool          { return true }
 func (c *lateClient) MayAcquire(string) bool { return c.holding.Load() }
+func (c *lateClient) MayAcquireAny() bool    { return c.holding.Load() }
 
 func (c *lateClient) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if c.used.Swap(true) {

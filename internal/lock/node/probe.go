@@ -71,7 +71,7 @@ func (n *Node) probe(ctx context.Context, req *Errand, u urgency) {
 	}
 	room := n.poolSize.probes(underWay, s.idle)
 	check := req.Probe(n.probeTimeout(req, s.idle, room), u == needed)
-	for range s.due(now, idle, room, req.spacing()) {
+	for range s.due(now, idle, room, n.spacing(req)) {
 		s.running++
 		p.next = now.Add(req.pace())
 		n.recordProbe(now)
@@ -100,10 +100,14 @@ func (s *search) widen(idle int) {
 // probeTimeout returns the timeout of a probe for req, if so many idle connections share the given room.
 func (n *Node) probeTimeout(req *Errand, idle, room int) time.Duration {
 	if idle+1 < room && n.idler != nil { // no connection has to wait for its turn
-		return n.usualTimeout(min(probeLasts, maxSingles*req.spacing()))
+		return n.usualTimeout(min(probeLasts, maxSingles*n.spacing(req)))
+	}
+	patience := n.probePatience(req)
+	if idle > room { // a native call must have time for the second turn
+		patience = min(patience, (MaxPatience-req.trust())/2)
 	}
 	turns := time.Duration(max(1, idle/room))
-	return n.usualTimeout(max(n.probePatience(req)/turns, req.pace()))
+	return n.usualTimeout(max(patience/turns, req.pace()))
 }
 
 // due returns how many probes to send now, if so many idle connections are left to try. At most room probes may be under

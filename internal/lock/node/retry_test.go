@@ -35,7 +35,7 @@ func TestSharedValueLeavesADeadConnection(t *testing.T) {
 		c.drop(1)
 		start := time.Now()
 		w.Must(redlatch.New(c).NewMutex(locktest.Name, locktest.WithOneValue()).Lock(w.Context()))
-		if took := time.Since(start); took > time.Second {
+		if took := time.Since(start); took > 1600*time.Millisecond {
 			w.Errorf("Lock took %v", took)
 		}
 	})

@@ -14,8 +14,10 @@ import (
 type Server struct {
 	Keys scope.Keys // the context values that the client reads
 
-	took   atomic.Int64 // see latency
-	prober prober
+	took    atomic.Int64 // see Latency
+	slowest atomic.Int64 // the longest recent latency, which fades with each answer
+	prober  prober
+	staying atomic.Int32 // see Node.stay
 
 	served   atomic.Bool // the node has answered a request
 	scripted atomic.Bool // the node has run a script

@@ -53,7 +53,7 @@ type Condition uint8
 
 const (
 	Answering    Condition = iota
-	Slow                   // the latest answer was too late, or several requests wait unusually long
+	Slow                   // several requests wait unusually long
 	Unresponsive           // the node has been silent for longer than a request may take
 )
 
@@ -69,8 +69,6 @@ func (s *Server) condition(now time.Time, timeout time.Duration) Condition {
 	switch length := s.silence.length(now, timeout); {
 	case length > 0 && length >= s.usualTimeout(timeout):
 		return Unresponsive
-	case s.Latency() > timeout && !s.silence.outdated(now, timeout):
-		return Slow
 	case s.silence.requests >= minAsked && length > max(minSlow, slowFactor*s.Latency()):
 		return Slow
 	}
@@ -108,7 +106,14 @@ func (n *Node) begin(now time.Time, req *Errand) (underWay int, silenceEnds <-ch
 func (n *Node) mustWait(now time.Time, req *Errand) bool {
 	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Timeout
 	blocked := n.silence.requests >= maxBlocked && n.clogged()
-	return req.Op == pool.Acquire && (tooMany || blocked) && n.holdsBack(now, req.Timeout)
+	return req.Op == pool.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Timeout)
+}
+
+// redundant reports whether req is one more try of a call while the client still waits for an abandoned try. Each such try
+// would leave another connection in the pool, although the probes already look for a working one.
+func (n *Node) redundant(req *Errand) bool {
+	inBetween := req.Resumes && req.Retries
+	return inBetween && req.Patience > 0 && n.late != nil && n.late.MayAcquireAny()
 }
 
 // clogged reports whether many requests might block in the pool forever. The caller holds mu.
@@ -177,10 +182,8 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	n.mu.Unlock()
 	skipped := &Errand{Request: req.WithoutPatience()}
 	switch {
-	case condition == Slow && n.Latency() > req.Timeout:
-		n.probe(ctx, skipped, spare)
 	case condition != Unresponsive:
-	case !clogged && now.Sub(state.sent) > skipped.spacing()+skipped.pace(): // a partition may have ended since then
+	case !clogged && now.Sub(state.sent) > n.spacing(skipped)+skipped.pace(): // a partition may have ended since then
 	default:
 		n.probe(ctx, skipped, spare)
 		return pool.NotSent(message.Errorf("%w: the node is asked again after it has answered a probe", noAnswerFor(now.Sub(state.since))))
@@ -188,17 +191,34 @@ func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	return nil
 }
 
-// Silent returns the error of a request that began at the given time, and whose context has ended with err. If the request
-// or the server has had no answer for a node timeout, the result also matches [pool.ErrNoAnswer]. Otherwise, it is err.
-func (s *Server) Silent(start time.Time, timeout time.Duration, err error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// Silent returns the error of a request that began at the given time, and whose context has ended with err. The result also
+// matches [pool.ErrNoAnswer] if the client cannot connect, or if the request or the server has had no answer for a node
+// timeout. Otherwise, the result is err.
+func (n *Node) Silent(start time.Time, timeout time.Duration, err error) error {
+	n.mu.Lock()
 	now := time.Now()
-	length := max(now.Sub(start), s.silence.length(now, timeout))
-	if length < timeout {
+	length := max(now.Sub(start), n.silence.length(now, timeout))
+	n.mu.Unlock()
+	if length < timeout && n.obstacle() == nil {
 		return err
 	}
-	return &silentError{noAnswerFor(length), err}
+	return &silentError{n.withObstacle(noAnswerFor(length)), err}
+}
+
+// obstacle returns why the client cannot connect, or nil.
+func (n *Node) obstacle() error {
+	if n.dialer == nil {
+		return nil
+	}
+	return n.dialer.Obstacle()
+}
+
+// withObstacle adds to a timeout why the client cannot connect, if that is known.
+func (n *Node) withObstacle(err error) error {
+	if obstacle := n.obstacle(); obstacle != nil && errors.Is(err, pool.ErrNoAnswer) {
+		return &silentError{message.Errorf("%w: %v", err, obstacle), obstacle}
+	}
+	return err
 }
 
 func noAnswerFor(length time.Duration) error {
@@ -206,8 +226,8 @@ func noAnswerFor(length time.Duration) error {
 }
 
 // A silentError has the text of its first error, and matches both.
-type silentError struct{ noAnswer, ended error }
+type silentError struct{ noAnswer, reason error }
 
 func (e *silentError) Error() string               { return e.noAnswer.Error() }
 func (e *silentError) Word(s message.Style) string { return s.Error(e.noAnswer) }
-func (e *silentError) Unwrap() []error             { return []error{e.noAnswer, e.ended} }
+func (e *silentError) Unwrap() []error             { return []error{e.noAnswer, e.reason} }

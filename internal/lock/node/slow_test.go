@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"runtime"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -139,25 +138,17 @@ func TestLimitsOfSlowAndUnresponsiveNodes(t *testing.T) {
 	}
 }
 
-// A node that answers its probes, but too late, would delay every split vote.
-func TestLateNodeIsSkippedUntilItIsFastAgain(t *testing.T) {
+// The answer that ends a stall is slow, but says nothing about the next answer.
+func TestRecoveredNodeIsAsked(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
-		lockFor := func(d time.Duration) (acquires int) {
-			w.Sent(2)
-			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-				w.Must(w.Lock().Unlock(w.Context()))
-			}
-			return len(slices.DeleteFunc(w.Sent(2), func(op pool.Op) bool { return op != pool.Acquire }))
-		}
-		w.Faulty[2].Delay(0, 2*locktest.NodeTimeout)
-		lockFor(2 * time.Second)
-		if got := lockFor(10 * time.Second); got != 0 {
-			w.Errorf("the late node received %d acquires, want none", got)
-		}
-		w.Faulty[2].Delay(0, 0)
-		lockFor(2 * time.Second)
-		if got := lockFor(time.Second); got != 10 {
-			w.Errorf("the recovered node received %d acquires, want 10", got)
-		}
+		m := w.Lock(redlatch.WithNodeTimeout(locktest.NodeTimeout))
+		synctest.Wait()
+		w.Faulty[2].Hang()
+		w.Must(m.Extend(w.Context()))
+		time.Sleep(time.Second)
+		w.Faulty[2].Resume()
+		synctest.Wait()
+		w.Faulty[1].Hang()
+		w.Must(m.Extend(w.Context()))
 	})
 }

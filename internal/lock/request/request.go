@@ -34,6 +34,9 @@ type Request struct {
 	// overtakes it.
 	Retries bool
 
+	// Resumes means that the previous try of the call has reached no quorum.
+	Resumes bool
+
 	// Decides means that the acquire waits for slow nodes after a split vote. A call sets it for one try at most.
 	Decides bool
 
@@ -70,6 +73,9 @@ func (q *Request) Joins() bool { return q.Wait || (q.Permits != nil && !q.Permit
 
 // LeavesTraces reports whether q can set a key or join a wait queue.
 func (q *Request) LeavesTraces() bool { return q.Op == pool.Acquire || q.Joins() }
+
+// IsTry reports whether q asks for a lock that the client does not hold.
+func (q *Request) IsTry() bool { return q.LeavesTraces() && !q.extends }
 
 // CleansUp reports whether q is a release, or removes a client from the wait queue of permits. The ledger treats both as
 // releases.

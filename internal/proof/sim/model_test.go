@@ -332,7 +332,7 @@ func (s *modelReplay) ask(e model.Event) {
 	delay := time.Duration(s.Delays[e.Client-1]) * modelTick
 	limit := redlatch.WithNodeTimeout(expiry)
 	if s.Thirds {
-		expiry, limit = patientExpiry, func(*redlatch.Mutex) {}
+		expiry, limit = patientExpiry, func(m *redlatch.Mutex) { dropin.Of(m).Settings.OutwaitsValidity = true }
 		delay = time.Duration(s.Delays[e.Client-1]) * patientTick
 		defer s.awaitSecondCopy(e)
 	}

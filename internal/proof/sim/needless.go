@@ -20,7 +20,7 @@ func (j *judge) checkLossNeeded(f *function) {
 	}
 	due := max(f.started, c.clock.timeOf(0, m.Until().Add(c.spec.expiry/3-c.validity())))
 	end := min(f.until, f.maxHoldEnd())
-	if nodes := j.wouldAnswer(m, due, end, true, f.try.keptBy(j, due, end)); m.rule().won(nodes) {
+	if nodes := j.wouldAnswer(m, due, end, renewal, f.try.keptBy(j, due, end)); m.rule().won(nodes) {
 		j.report(ruleNeedlessLoss, "%s lost %s at %v, although the nodes %v would have renewed it after %v", c.name, f.try.value, f.cancelled, nodes, due)
 	}
 }
@@ -48,7 +48,7 @@ func (j *judge) checkWaitedForNodes(ctx context.Context, t *try, call history.Ca
 		end = min(end, t.untilAtCall) // a renewal during the call does not add to its patience
 		able = t.keptBy(j, call.Start, call.End)
 	}
-	if nodes := j.wouldAnswer(m, call.Start, end, false, able); m.rule().won(nodes) {
+	if nodes := j.wouldAnswer(m, call.Start, end, errandOf(call), able); m.rule().won(nodes) {
 		j.report(rulePatience, "%s's %s of %s failed at %v, although the nodes %v would have answered by %v: %s", call.Client, call.Op, t.value, call.End, nodes, end, call.Err)
 	}
 }
@@ -80,12 +80,27 @@ func (j *judge) freeFor(t *try, call history.Call) (nodes quorum.Set, split bool
 	return nodes, split
 }
 
-// wouldAnswer returns those of the given nodes that answer a patient client of m in the given period. The flag tells
-// whether the client retries after an error.
-func (j *judge) wouldAnswer(m *mutex, from, to time.Duration, retries bool, among quorum.Set) quorum.Set {
+// An errand tells how hard a client tries to reach a node.
+type errand uint8
+
+const (
+	otherCall errand = iota // looks for another connection after a second
+	extension               // does so after the node timeout
+	renewal                 // like extension, and retries after an error
+)
+
+func errandOf(call history.Call) errand {
+	if call.Op == history.Extend {
+		return extension
+	}
+	return otherCall
+}
+
+// wouldAnswer returns those of the given nodes that answer a patient client of m in the given period.
+func (j *judge) wouldAnswer(m *mutex, from, to time.Duration, e errand, among quorum.Set) quorum.Set {
 	var nodes quorum.Set
 	for _, i := range among.Nodes() {
-		if j.answersBy(m, i, from, to, retries) < to-slack {
+		if j.answersBy(m, i, from, to, e) < to-slack {
 			nodes = nodes.With(i)
 		}
 	}
@@ -95,7 +110,7 @@ func (j *judge) wouldAnswer(m *mutex, from, to time.Duration, retries bool, amon
 // answersBy returns the latest time at which a client has the answer of a node if it begins to ask at the first given
 // time. It considers the faults that begin before the second time. The result is the constant "never" if one of them
 // can make the request fail.
-func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, retries bool) time.Duration {
+func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, e errand) time.Duration {
 	c, s := m.client, j.world.s
 	if s.hasShortTimeout(c.id) || c.spec.hookPause > 0 || c.pausedFor(from-c.spec.expiry, to) > 0 || s.mayRestoreKeys(node, to) {
 		return never
@@ -122,7 +137,7 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, retries bo
 		case partition, loseRequests, loseReplies:
 			dead++
 		case closeConnections, refuseCommands, refuseHelpers, restart:
-			if !retries {
+			if e != renewal {
 				return never
 			}
 			dead++
@@ -137,7 +152,7 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, retries bo
 	if s.fullLinks {
 		dead++ // a client cannot tell whether its only connection is dead, so it does not wait for long
 	}
-	if dead > 0 && c.spec.valuesRecur && !retries {
+	if dead > 0 && c.spec.valuesRecur && e != renewal {
 		return never // a call sends no second copy of a request whose value can recur
 	}
 	// A driver that ignores timeouts does not give up a dead connection. A very slow node answers no probe in time.
@@ -154,10 +169,14 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, retries bo
 	if dead == 0 {
 		return clear + time.Duration(trips)*trip
 	}
-	// The client waits for a node timeout, doubles its probes four times per node timeout, waits for a probe on a new
+	// The client trusts its connection, doubles its probes four times per node timeout, waits for a probe on a new
 	// connection, and repeats the request. It is more reluctant if the node has been slow.
 	interval := min(s.nodeTimeout(c.id), 400*time.Millisecond)
-	search := 3*interval + time.Duration(bits.Len(uint(dead)))*interval/4 + 2*c.links[node].slowest
+	trust := interval
+	if e == otherCall {
+		trust = time.Second
+	}
+	search := 3*trust + time.Duration(bits.Len(uint(dead)))*interval/4 + 2*c.links[node].slowest
 	if !m.direct() {
 		search *= 2 // an earlier request must end first
 	}

@@ -8,7 +8,7 @@ var clientMutants = []mutant{
 	},
 	{
 		"release without values", "a pending release lacks the context values of its caller",
-		[]edit{{"internal/lock/node/pending.go", "send(r.ctx", "send(context.Background()"}}, 1000,
+		[]edit{{"internal/lock/node/pending.go", "ctx := r.ctx", "ctx := context.Background()"}}, 1000,
 	},
 	{
 		"renewal without values", "a renewal lacks the context values of the holder",

@@ -41,7 +41,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"all callers may hang up", "calls that cannot be cancelled lose their order",
-		[]edit{{"internal/lock/line/span.go", "s.done == nil || ", ""}}, byLineTests,
+		[]edit{{"internal/lock/line/span.go", "s.done == nil || o.", "o."}}, byLineTests,
 	},
 	{
 		"patient calls starve", "fresh calls of the same process always come first",

@@ -84,7 +84,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"silence not reported", "a call whose context ends does not name the server that hangs",
-		[]edit{{"internal/lock/node/silence.go", "if length < timeout {", "if true {"}}, byRootTests,
+		[]edit{{"internal/lock/node/silence.go", "length < timeout &&", ""}}, byRootTests,
 	},
 	{
 		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",

@@ -1,0 +1,43 @@
+package goredis
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"github.com/redlatch/redlatch/internal/driver"
+)
+
+// Go-redis dials for up to 2 s before it reports that a server is down, and hides the reason from a command that ends
+// earlier. The driver therefore dials once for all commands. The result explains their errors, but ends no command.
+
+// tryToConnect implements [driver.Sender.Overdue].
+func (c *commander) tryToConnect(ctx context.Context) {
+	if c.client.Connected() {
+		return
+	}
+	c.Trial.Begin(ctx, func(ctx context.Context) error {
+		err := c.client.Dial(ctx)
+		var network net.Error
+		if errors.As(err, &network) && network.Timeout() { // says no more than the timeout of the command
+			return nil
+		}
+		return err
+	})
+}
+
+// dialError returns why the client has no connection, or nil.
+func (c *commander) dialError() error {
+	if c.Overdue == nil || c.client.Connected() {
+		return nil
+	}
+	return c.Trial.Err()
+}
+
+// failedToDial reports whether err has ended a command while the client was unable to connect.
+func (c *commander) failedToDial(err error) bool {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return driver.DialFailed(err) || c.dialError() != nil
+	}
+	return driver.DialFailed(err)
+}

@@ -1,0 +1,28 @@
+package redsync
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// askWithinQueueLimit is like ask, but applies [scope.WithQueueLimit]. Redsync ends the context of a try at about the same
+// time, so every pool expects that.
+func (n *externalNode) askWithinQueueLimit(ctx context.Context, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
+	limit, ok := scope.QueueLimit(ctx)
+	if !ok || !n.pooled {
+		return n.ask(ctx, req, start, again)
+	}
+	queued, leave := context.WithCancel(ctx)
+	defer leave()
+	timer := time.AfterFunc(limit, leave)
+	a, err := n.ask(queued, req, start, again)
+	if left := !timer.Stop(); left && ctx.Err() == nil && errors.Is(err, context.Canceled) {
+		return a, driver.Because(err, scope.ErrLeftQueue)
+	}
+	return a, err
+}
