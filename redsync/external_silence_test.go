@@ -2,6 +2,7 @@ package redsync_test
 
 import (
 	"context"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -78,6 +79,35 @@ func TestExternalPoolConnectsAfterTheCall(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		if err := m.TryLock(); err != nil {
 			t.Error(err)
+		}
+		time.Sleep(time.Hour)
+	})
+}
+
+func TestPeakLeavesTheQueueOfAnExternalPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		connections := make(chan struct{}, 2)
+		rs := redsync.New(&hookedPool{externalPool{node: memory.New()}, func(ctx context.Context, conn redis.Conn) (redis.Conn, error) {
+			select {
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			case connections <- struct{}{}:
+				time.Sleep(80 * time.Millisecond)
+				<-connections
+				return conn, nil
+			}
+		}})
+		holder := rs.NewMutex(name)
+		if err := holder.Lock(); err != nil {
+			t.Fatal(err)
+		}
+		for i := range 100 {
+			go rs.NewMutex(strconv.Itoa(i)).TryLock()
+		}
+		synctest.Wait()
+		start := time.Now()
+		if ok, err := holder.Extend(); !ok || time.Since(start) > time.Second {
+			t.Errorf("Extend has returned %v after %v, want a success within a second", err, time.Since(start))
 		}
 		time.Sleep(time.Hour)
 	})

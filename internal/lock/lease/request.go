@@ -131,8 +131,9 @@ func (l *Lease) checkRequest() request.Request {
 			Timeout:  k.Timeout(),
 			AsReader: k.Shared,
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: l.answerPatience(),
+		First:             k.firstNode(len(k.Nodes.All)),
+		Patience:          l.answerPatience(),
+		AheadOfExtensions: !l.CanOverlap(),
 	}
 }
 

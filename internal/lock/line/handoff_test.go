@@ -213,3 +213,31 @@ func TestWorkOnAFreePermitBeginsAfterTwoRoundTrips(t *testing.T) {
 		}
 	})
 }
+
+func TestPermitLeavesTheOnlyConnectionToTheWork(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		link := narrow(w, 1, 1)
+		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {
+			time.Sleep(time.Microsecond)
+			if n := link.active.Load(); n > 0 {
+				w.Errorf("%d requests run beside the work", n)
+			}
+			return nil
+		}, redlatch.WithPermits(4)))
+		w.WantNoQueues()
+	})
+}
+
+// A thriftyLink closes a second idle connection.
+type thriftyLink struct{ *narrowLink }
+
+func (thriftyLink) KeepsOneConnection() bool { return true }
+
+func TestHandoffsOpenNoConnection(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		link := narrow(w, 0, 1)
+		w.Locker = redlatch.New(thriftyLink{link})
+		wantHandoffs(w, 2*handoffTrip)
+		link.wantNoRefusals(w)
+	})
+}

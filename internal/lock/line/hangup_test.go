@@ -107,6 +107,24 @@ func TestCancellingAfterLockIsNoOverload(t *testing.T) {
 	})
 }
 
+// Three of four calls cancel their context when they have the lock, or after a first step of their work.
+func TestCancellingAfterSomeLocksIsNoOverload(t *testing.T) {
+	for _, after := range []time.Duration{0, workTime / 5} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			var turns atomic.Int32
+			wantWorkersInOrder(w, replicas(w, 1, true)[0], 4*time.Second, func(m *redlatch.Mutex) error {
+				ctx, cancel := context.WithCancel(w.Context())
+				w.Cleanup(cancel)
+				err := m.Lock(ctx)
+				if turns.Add(1)%4 != 0 {
+					time.AfterFunc(after, cancel)
+				}
+				return err
+			})
+		})
+	}
+}
+
 func TestSingleOrEarlyCancellationsAreNoOverload(t *testing.T) {
 	const early, late = 10 * time.Millisecond, 60 * time.Millisecond
 	for _, cancellations := range [][]time.Duration{{early, early, early}, {late}} {

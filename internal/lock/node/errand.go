@@ -46,7 +46,7 @@ func (r *Errand) interval() time.Duration { return min(r.Timeout, maxInterval) }
 // trust returns how long the request waits before the first probe. A probe can make the client open a connection, which
 // then stays in its pool.
 func (r *Errand) trust() time.Duration {
-	if r.Op == pool.Extend {
+	if r.KeepsLock() {
 		return r.interval()
 	}
 	return usualTrust

@@ -51,6 +51,8 @@ type Request struct {
 
 	Linger Linger
 
+	AheadOfExtensions bool // the extensions of a held lock wait behind the request in its lane
+
 	extends bool // the request is an acquire that serves an extension
 }
 
@@ -76,6 +78,9 @@ func (q *Request) LeavesTraces() bool { return q.Op == pool.Acquire || q.Joins()
 
 // IsTry reports whether q asks for a lock that the client does not hold.
 func (q *Request) IsTry() bool { return q.LeavesTraces() && !q.extends }
+
+// KeepsLock reports whether a held lock can expire while q is unanswered.
+func (q *Request) KeepsLock() bool { return q.Op == pool.Extend || q.extends || q.AheadOfExtensions }
 
 // CleansUp reports whether q is a release, or removes a client from the wait queue of permits. The ledger treats both as
 // releases.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -70,6 +71,13 @@ func (w *world) assignConnections(p *connectionPool, now time.Duration) {
 		p.idle = max(0, p.idle-1)
 		m.stage, m.connectedAt = connected, now
 		w.takeConnection(m, now)
+	}
+}
+
+// leaveQueue ends m if it still waits for a connection.
+func (w *world) leaveQueue(m *message) {
+	if m.stage == unsent {
+		w.deliver(m, result{err: scope.ErrLeftQueue})
 	}
 }
 

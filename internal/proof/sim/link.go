@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -234,6 +235,9 @@ func (l *link) send(ctx context.Context, timeout time.Duration, args []any) *mes
 		return m
 	case l.connections != nil:
 		m.stage = unsent
+		if limit, ok := scope.QueueLimit(ctx); ok {
+			w.push(event{at: now + limit + jitter(m.key), key: m.key, kind: queueLimitPasses, msg: m})
+		}
 		w.push(event{at: now + 1 + jitter(m.key), key: m.key, kind: connectionWanted, msg: m})
 	case l.dead > 0: // requests of the same moment must take the connections in the same order in each replay
 		w.push(event{at: now + 1 + jitter(m.key), key: m.key, kind: requestLeaves, msg: m})

@@ -58,6 +58,7 @@ const (
 	faultEnds                                 // a fault ends
 	connectionWanted                          // a request asks a connectionPool for a connection
 	connectionFreed                           // a request returns its connection to a connectionPool
+	queueLimitPasses
 )
 
 // latency returns how long a message is in transit. The leg argument is 1 for the trip to the node, and 2 for the trip
@@ -271,6 +272,8 @@ func (w *world) tick() {
 			w.takeConnection(e.msg, now)
 		case connectionWanted:
 			w.requestConnection(e.msg, now)
+		case queueLimitPasses:
+			w.leaveQueue(e.msg)
 		case connectionFreed:
 			w.freeConnection(e.msg, e.reply, now)
 		case requestArrives:

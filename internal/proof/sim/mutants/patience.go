@@ -71,6 +71,10 @@ var patienceMutants = []mutant{
 		[]edit{{"internal/lock/ledger/debt.go", "overtaken && q.Final", "overtaken && false"}}, 5000,
 	},
 	{
+		"tries fill the queue", "in a peak, renewals wait behind all tries for a connection",
+		[]edit{{"internal/lock/node/peak.go", "req.IsTry() || ", ""}}, byNodeTests,
+	},
+	{
 		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",
 		[]edit{{"internal/lock/node/errand.go", "hurried := n.poolSize.crowded(", "hurried := false && n.poolSize.crowded("}}, 2000,
 	},

@@ -1,0 +1,79 @@
+package driver_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
+)
+
+func TestQueueLimit(t *testing.T) {
+	waitsForConnection := func(ctx context.Context) error {
+		<-ctx.Done()
+		return pool.NotSent(ctx.Err())
+	}
+	waitsForReply := func(ctx context.Context) error {
+		ctx.(*driver.Context).OnGivenUp(func() { t.Error("the driver has given up a command that has a connection") })
+		time.Sleep(2 * time.Second)
+		return io.ErrNoProgress
+	}
+	for name, test := range map[string]struct {
+		send   func(context.Context) error
+		pooled bool
+		want   error
+		after  time.Duration
+	}{
+		"without a connection": {waitsForConnection, true, scope.ErrLeftQueue, time.Second},
+		"with a connection":    {waitsForReply, true, io.ErrNoProgress, 2 * time.Second},
+		"shared connection":    {waitsForConnection, false, pool.ErrNoAnswer, time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, start := newLibrary(test.send), time.Now()
+			l.Pooled = test.pooled
+			err := l.ask(scope.WithQueueLimit(t.Context(), time.Second), pool.Acquire, time.Minute)
+			if !errors.Is(err, test.want) || time.Since(start) != test.after {
+				t.Errorf("%s: got %v after %v, want %v after %v", name, err, time.Since(start), test.want, test.after)
+			}
+		})
+	}
+}
+
+// A withoutIdle is a library that opens a connection for each further command.
+type withoutIdle struct{ *library }
+
+func (withoutIdle) Idle() int { return 0 }
+
+// Like go-redis, the client ignores the context, and occupies a connection until its read timeout.
+func TestWaitingCallOpensFewConnectionsInAStall(t *testing.T) {
+	for _, expiry := range []time.Duration{time.Second, 8 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			var open atomic.Int32
+			l := withoutIdle{newLibrary(func(context.Context) error {
+				open.Add(1)
+				time.Sleep(5 * time.Second)
+				return context.DeadlineExceeded
+			})}
+			m := redlatch.New(driver.NewNode(l, l.library, l.State, l)).NewMutex("n", redlatch.WithExpiry(expiry))
+			ctx, cancel := context.WithCancel(t.Context())
+			go m.Lock(ctx)
+			time.Sleep(900 * time.Millisecond)
+			if got := open.Load(); expiry > time.Second && got != 1 {
+				t.Errorf("a short stall has cost %d connections, want 1", got)
+			}
+			time.Sleep(3500 * time.Millisecond)
+			if got := open.Load(); got > 5 {
+				t.Errorf("with an expiry of %v: got %d connections, want at most 5", expiry, got)
+			}
+			cancel()
+			time.Sleep(time.Hour)
+		})
+	}
+}

@@ -1,0 +1,30 @@
+package line
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/round"
+)
+
+// No timer is late in virtual time, so the test reports the delays itself.
+func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(new(round.Nodes), []*Client{new(Client)}, nil)
+		k := &queued{waiter: l.newCall(nil).newWaiter(Settings{Name: "n"})}
+		want := func(when string, listens bool) {
+			if got := k.placeOnNodes().Listens; got != listens {
+				t.Errorf("%s: got Listens %v, want %v", when, got, listens)
+			}
+		}
+		k.sleep(t.Context(), time.Now().Add(time.Second))
+		k.sleep(t.Context(), time.Now().Add(-time.Second))
+		l.recordWakeUp(20 * time.Millisecond)
+		want("on time", true)
+		l.recordWakeUp(200 * time.Millisecond)
+		want("starved", false)
+		time.Sleep(starvedFor)
+		want("recovered", true)
+	})
+}

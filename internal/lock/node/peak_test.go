@@ -1,0 +1,141 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A queueingClient has two connections, and serves 25 requests a second in their order.
+type queueingClient struct {
+	pool.Pool
+	connections chan struct{}
+	wrapped     bool // errors do not show that nothing was sent
+}
+
+func (c *queueingClient) Bounded() bool    { return true }
+func (c *queueingClient) Connections() int { return cap(c.connections) }
+
+func (c *queueingClient) Ask(ctx context.Context, req pool.Request) (a pool.Answer, err error) {
+	var leave <-chan time.Time
+	if limit, ok := scope.QueueLimit(ctx); ok {
+		leave = time.After(limit)
+	}
+	select {
+	case c.connections <- struct{}{}:
+		c.use()
+		return c.Pool.Ask(ctx, req)
+	case <-leave:
+		err = scope.ErrLeftQueue
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-time.After(req.Timeout):
+		err = pool.NoAnswer(req.Timeout)
+	}
+	if c.wrapped {
+		return a, err
+	}
+	return a, pool.NotSent(err)
+}
+
+func (c *queueingClient) use() {
+	time.Sleep(80 * time.Millisecond)
+	<-c.connections
+}
+
+// get stands for a command of the program, and returns its duration.
+func (c *queueingClient) get() time.Duration {
+	start := time.Now()
+	c.connections <- struct{}{}
+	c.use()
+	return time.Since(start)
+}
+
+// withQueueingClient calls f with a plain client and with a wrapped one.
+func withQueueingClient(t *testing.T, f func(*locktest.World, *queueingClient)) {
+	for _, wrapped := range []bool{false, true} {
+		t.Run(fmt.Sprint("wrapped=", wrapped), func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				c := &queueingClient{w.Nodes[0], make(chan struct{}, 2), wrapped}
+				w.Locker = redlatch.New(c)
+				f(w, c)
+			})
+		})
+	}
+}
+
+// burst locks so many different names at once, and returns how many calls have failed.
+func burst(w *locktest.World, calls int, option redlatch.Option) int64 {
+	var all sync.WaitGroup
+	var failed atomic.Int64
+	for i := range calls {
+		all.Go(func() {
+			err := w.Locker.Do(w.Context(), fmt.Sprint(i), sleep(time.Millisecond), option)
+			if err == nil {
+				return
+			}
+			failed.Add(1)
+			if !errors.Is(err, pool.ErrNoAnswer) || errors.Is(err, context.Canceled) {
+				w.Errorf("got %v, want ErrNoAnswer without a cancellation", err)
+			}
+		})
+	}
+	all.Wait()
+	return failed.Load()
+}
+
+func TestPeakDelaysNeitherHoldersNorTheProgram(t *testing.T) {
+	for _, wait := range []time.Duration{0, time.Minute} {
+		withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+			var all sync.WaitGroup
+			defer all.Wait()
+			all.Go(func() { w.Must(w.Locker.Do(w.Context(), locktest.Name, sleep(12*time.Second))) })
+			time.Sleep(time.Second)
+			all.Go(func() {
+				if failed := burst(w, 120, redlatch.WithMaxWait(wait)); wait > 0 && failed > 0 {
+					w.Errorf("%d waiting calls have failed", failed)
+				}
+			})
+			for range 20 {
+				if took := c.get(); took > time.Second {
+					w.Errorf("with a wait of %v: a command of the program took %v", wait, took)
+				}
+			}
+		})
+	}
+}
+
+func TestSmallBurstOfSingleTriesSucceeds(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, _ *queueingClient) {
+		if failed := burst(w, 22, redlatch.WithNoWait()); failed > 0 {
+			w.Errorf("%d calls have failed", failed)
+		}
+	})
+}
+
+func TestFewTriesKeepTheirPlaceBehindTheProgram(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+		var readers sync.WaitGroup
+		defer readers.Wait()
+		for range 25 {
+			readers.Go(func() {
+				for range 10 {
+					c.get()
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		if failed := burst(w, 2, redlatch.WithNoWait()); failed > 0 {
+			w.Errorf("%d calls have failed", failed)
+		}
+	})
+}
