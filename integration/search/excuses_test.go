@@ -4,15 +4,13 @@ import "slices"
 
 // These are the rows under "Differences" in docs/from-redsync.md.
 const (
-	hardLimit   = "`WithTimeoutFactor` is set"
-	longStall   = "a server hangs"
-	probes      = "a server is silent for 5 % of the expiry or 400 ms"
+	longStall   = "a server hangs for longer than the expiry"
+	probes      = "a server is silent for a second, or an `Extend` is slow"
 	lateAnswer  = "an answer takes two thirds of the validity"
 	slowGrant   = "go-redis has `ContextTimeoutEnabled`, and a grant is slow"
 	cancelled   = "`Lock` is cancelled"
 	earlyResult = "the result is certain early"
 	handshake   = "a context ends before a new connection is ready"
-	fullPool    = "a peak of calls exhausts the client's connections"
 	generated   = "a call with `WithGenValueFunc` gives up on a slow server"
 	ownKey      = "`Lock` generates the value of a key that was never released"
 	lateExtend  = "`Extend` with `WithGenValueFunc` begins a whole expiry after the last success"
@@ -36,27 +34,18 @@ const (
 	shared = "names=one,four,mostly-unique|load|unlock=expiry names" // calls can find their lock taken
 	silent = "stall|busy=200ms,400ms"
 	slow   = "stall|busy|rtt=20ms,80ms|far"
-	peak   = "load hold=,50ms busy=200ms,400ms|rtt=80ms|far|pool" // 10 to 200 requests a second
-	crowd  = "pool workers busy=200ms,400ms|rtt=80ms|far"
+
+	outlasting = "stall=3.5s,12s stall=12s|expiry=1s,2s expiry=,1s,2s" // the stall outlasts the expiry and 3 s
 )
 
 // excuses lists the losses of the drop-in against redsync that the migration guide states.
 var excuses = slices.Concat(
-	each(hardLimit, "timeout "+slow, failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks),
-	each(hardLimit, "timeout "+slow, finished, freeLockTime, commands, dials, locksLeft),
+	each(longStall, outlasting, failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks),
+	each(longStall, outlasting+" load|delay=2s", finished),
 
-	each(longStall, "stall=12s", failedLocks, failedFreeLocks),
-	each(longStall, "stall=12s load", finished),
-	each(longStall, "stall=2s,3.5s stall=3.5s|expiry=1s,2s load tries=1,3|trylock", finished),
-	each(longStall, "stall=3.5s,12s delay=2s nochannels= values=", finished),
-	each(longStall, "stall=2s,3.5s tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
-	each(longStall, "stall=3.5s,12s", failedExtends, failedValids, failedUnlocks),
-	each(longStall, "stall=2s expiry=1s,2s setnx", failedValids, failedUnlocks),
-
-	each(probes, silent+"|down=hangs", dials, commands),
-	each(probes, "expiry=1s,2s rtt=80ms|far", dials, commands),
-	each(probes, "expiry=1s,2s busy=200ms,400ms rtt=80ms|far|pool", finished, freeLockTime, unlockTime),
-	each(probes, "expiry=1s busy=200ms,400ms rtt=80ms hold=0.6x workers", failedUnlocks),
+	each(probes, "stall=2s,3.5s,12s|down=hangs", dials, commands),
+	each(probes, "keepalive "+silent, dials, commands),
+	each(probes, "keepalive expiry=1s,2s rtt=80ms|far", dials, commands),
 
 	each(lateAnswer, "expiry=1s busy=400ms", failedLocks, failedFreeLocks, finished, freeLockTime),
 	each(lateAnswer, "expiry=1s,2s busy=200ms,400ms drift=0.1,0.3|rtt=80ms|far", failedLocks, failedFreeLocks),
@@ -69,11 +58,6 @@ var excuses = slices.Concat(
 
 	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials, locksLeft),
 	each(handshake, "ctx patience=100ms rtt=20ms busy=20ms", failedLocks, failedFreeLocks, dials),
-
-	each(fullPool, peak, failedLockTime, failedLocks, failedFreeLocks, failedValids, failedUnlocks, unlockTime, locksLeft),
-	each(fullPool, crowd, failedLocks, failedFreeLocks, failedUnlocks, unlockTime, locksLeft),
-	each(fullPool, crowd+" expiry=1s", failedExtends),
-	each(fullPool, "pool workers expiry=1s,2s rtt=20ms|busy", unlockTime),
 
 	each(generated, "values "+silent+" stall=3.5s,12s|ctx|expiry=1s,2s", locksLeft, failedLocks, failedFreeLocks, finished),
 	each(generated, "values stall stallone", locksLeft),
