@@ -189,7 +189,8 @@ func WithPrefix(prefix string) Option {
 //
 // By default, or if d is 0, a call waits up to 3 s for a server that its quorum needs, within its context and the
 // validity of the lock. A renewal waits as long as the lock is valid. Other servers have the default node timeout: a
-// twentieth of the expiry, from 50 ms to 1 s, but at most half the expiry. With the default expiry, that is 400 ms.
+// twentieth of the expiry, from 50 ms to 1 s, but at most half the expiry. With the default expiry, that is 400 ms. Calls of
+// package redsync wait for up to the expiry, from 3 to 30 s.
 //
 // Extend and Unlock return within about two node timeouts after they stop waiting for their quorum. For slow servers
 // and dead connections, see "Timeouts" in docs/reference.md, and NewPool of your driver.

@@ -12,8 +12,8 @@ var ErrLeftQueue = fmt.Errorf("the client had no free connection: %w", context.C
 
 type queueLimitKey struct{}
 
-// WithQueueLimit returns the context for commands that wait for a connection of the client for at most the given time. A
-// command that has a connection by then keeps its whole timeout.
+// WithQueueLimit returns the context for commands that wait for a connection of the client for at most the given time. With
+// most clients, a command that has a connection by then keeps waiting for its reply.
 func WithQueueLimit(ctx context.Context, limit time.Duration) context.Context {
 	return context.WithValue(ctx, queueLimitKey{}, limit)
 }

@@ -85,7 +85,7 @@ func newCommander(p Pool) *commander {
 	own := driver.Unwrap[redis.Pool](p)
 	c := &commander{pool: p, own: driver.Only[redis.Pool](own), shared: driver.SharedClient(p, own)}
 	c.State, c.Send = driver.StateOf(c.shared), c.send
-	c.Pooled = true
+	c.Pooled = c.own == nil || c.own.MaxActive > 0
 	return c
 }
 

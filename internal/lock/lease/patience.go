@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"context"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
@@ -68,6 +69,23 @@ func (k *Lock) patienceOf(t Try) (patience time.Duration, retries bool) {
 		return limit, true
 	}
 	return patience, false
+}
+
+// keepsPlace returns [request.Request.KeepsPlace] for a call that has the given time left. Redsync waits for a connection for
+// a twentieth of the expiry. A try that leaves earlier falls behind the releases of the peak, and takes twice as long. So a
+// try waits as long as in redsync if its call lacks that time, or if its value allows no second copy.
+func (l *Lease) keepsPlace(ctx context.Context, left time.Duration) time.Duration {
+	inRedsync := l.lock.Expiry / 20
+	if inRedsync <= maxTimeout { // the node timeout is as long
+		return 0
+	}
+	if end, ok := ctx.Deadline(); ok {
+		left = min(left, time.Until(end))
+	}
+	if left > 2*inRedsync && !l.recurs() {
+		return 0
+	}
+	return inRedsync
 }
 
 // reach returns how long a try needs if the nodes answer as they last did, and must load its script. On distant nodes, that

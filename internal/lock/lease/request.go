@@ -2,6 +2,7 @@ package lease
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
@@ -12,7 +13,7 @@ import (
 // This file contains one constructor for each kind of request. Package request derives copies, probes and the like.
 
 // tryRequest asks for the lock without joining a wait queue. By default, that is a plain SET NX.
-func (l *Lease) tryRequest(t Try) request.Request {
+func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
 	k := l.lock
 	patience, retries := k.patienceOf(t)
 	return request.Request{
@@ -29,18 +30,19 @@ func (l *Lease) tryRequest(t Try) request.Request {
 			Reused:     k.ReusesValues(),
 			Explain:    t.Explain,
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: patience,
-		Retries:  retries,
-		Resumes:  t.Resumes,
-		Decides:  t.Decides,
-		Recurs:   l.recurs(),
-		Linger:   request.BeforeRelease,
+		First:      k.firstNode(len(k.Nodes.All)),
+		Patience:   patience,
+		KeepsPlace: l.keepsPlace(ctx, max(patience, t.Left)),
+		Retries:    retries,
+		Resumes:    t.Resumes,
+		Decides:    t.Decides,
+		Recurs:     l.recurs(),
+		Linger:     request.BeforeRelease,
 	}
 }
 
 // queuedRequest asks for the lock, and joins the wait queue of each node on which another client has the key.
-func (l *Lease) queuedRequest(t Try, p Place) request.Request {
+func (l *Lease) queuedRequest(ctx context.Context, t Try, p Place) request.Request {
 	k := l.lock
 	patience, retries := k.patienceOf(t)
 	return request.Request{
@@ -62,13 +64,14 @@ func (l *Lease) queuedRequest(t Try, p Place) request.Request {
 			PollsWithin: p.PollsWithin,
 			ReportNext:  len(k.Nodes.All) > 1 || k.YieldsToPollers(), // for the release
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: patience,
-		Retries:  retries,
-		Resumes:  t.Resumes,
-		Decides:  t.Decides,
-		Recurs:   l.recurs(),
-		Linger:   request.BeforeRelease,
+		First:      k.firstNode(len(k.Nodes.All)),
+		Patience:   patience,
+		KeepsPlace: l.keepsPlace(ctx, max(patience, t.Left)),
+		Retries:    retries,
+		Resumes:    t.Resumes,
+		Decides:    t.Decides,
+		Recurs:     l.recurs(),
+		Linger:     request.BeforeRelease,
 	}
 }
 

@@ -38,6 +38,8 @@ type exchange struct {
 	overtaken bool      // a probe that was sent after the latest copy has an answer
 	created   bool      // the copy with the conclusive answer has created the key
 	failure   result    // what to return if no copy has a conclusive answer
+
+	inPeak time.Duration // how long copies have waited in vain for a connection, while the node answered other requests
 }
 
 // A result is the outcome of one copy of a request.
@@ -107,7 +109,7 @@ func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.An
 	if e.node.stay(&e.Errand) {
 		defer e.node.staying.Add(-1)
 	} else {
-		ctx = scope.WithQueueLimit(ctx, e.Timeout)
+		ctx = scope.WithQueueLimit(ctx, max(e.Timeout, e.KeepsPlace))
 	}
 	a, err := e.node.askWhenFree(ctx, e.node.poolFor(&e.Errand), *req, started)
 	e.node.measure(start, err)

@@ -139,3 +139,26 @@ func TestFewTriesKeepTheirPlaceBehindTheProgram(t *testing.T) {
 		}
 	})
 }
+
+// With this expiry, redsync waits for 3 s, and serves all calls.
+func TestTriesWithLittleTimeWaitAsInRedsync(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, _ *queueingClient) {
+		w.Locker = w.Locker.With(redlatch.WithExpiry(time.Minute))
+		if failed := burst(w, 70, redlatch.WithNoWait()); failed > 0 {
+			w.Errorf("%d calls have failed", failed)
+		}
+	})
+}
+
+func TestTriesWithoutAConnectionOutlastAStall(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+		for range cap(c.connections) {
+			c.connections <- struct{}{}
+			time.AfterFunc(2*time.Second, c.use)
+		}
+		w.Locker = w.Locker.With(redlatch.WithExpiry(4 * time.Second))
+		if failed := burst(w, 4, redlatch.WithNoWait()); failed > 0 {
+			w.Errorf("%d calls have failed", failed)
+		}
+	})
+}

@@ -41,6 +41,7 @@ type release struct {
 	ctx     context.Context // has the values of the caller's context, from which the client may derive the key
 	req     request.Request
 	debt    ledger.Debt
+	since   time.Time     // when it became pending
 	due     time.Time     // when to send it
 	until   time.Time     // when the key is sure to have expired; see release.expired
 	last    time.Time     // when the release is dropped in any case
@@ -106,6 +107,7 @@ func (n *Node) newRelease(ctx context.Context, q *request.Request, d ledger.Debt
 		ctx:   context.WithoutCancel(ctx),
 		req:   n.address(q).Pending(),
 		debt:  d,
+		since: now,
 		due:   now.Add(d.Delay),
 		until: expires.Add(silenceLasts),
 		last:  expires.Add(maxUnresponsive),
@@ -157,10 +159,11 @@ func (s *Server) dropExpired(now time.Time) {
 	s.releases = slices.DeleteFunc(s.releases, func(r *release) bool { return r.expired(now) })
 }
 
-// postpone extends the deadline of each pending release whose key the node might still set. The caller holds mu.
+// postpone extends the deadline of each pending release whose key the node might still set. A server that was down has
+// lost all earlier requests. The caller holds mu.
 func (s *Server) postpone(now time.Time) {
 	for _, r := range s.releases {
-		if r.debt.Looms() {
+		if r.debt.Looms() && r.since.After(s.down) {
 			r.until = now.Add(r.req.Expiry).Add(silenceLasts)
 		}
 	}

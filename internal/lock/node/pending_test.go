@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -302,5 +303,28 @@ func TestSilentOnlyNodeReceivesTheRelease(t *testing.T) {
 		w.WantErr(w.NewMutex().TryLock(w.Context()), pool.ErrNoAnswer)
 		synctest.Wait()
 		w.WantNoKeys()
+	})
+}
+
+// The server dies before it answers an acquire. The client then needs more than the node timeout to report a refusal.
+func TestReleaseOnADeadServerEndsWithTheExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const dialling = 100 * time.Millisecond
+		l := redlatch.New(locktest.BoundedFunc(func(_ context.Context, req pool.Request) (pool.Answer, error) {
+			if req.Op == pool.Acquire {
+				return pool.Answer{}, pool.ErrClosed
+			}
+			time.Sleep(min(req.Timeout, dialling))
+			if req.Timeout < dialling {
+				return pool.Answer{}, pool.NoAnswer(req.Timeout)
+			}
+			return pool.Answer{}, pool.NotSent(syscall.ECONNREFUSED)
+		}))
+		l.NewMutex(locktest.Name, redlatch.WithExpiry(time.Second)).TryLock(t.Context())
+		start := time.Now()
+		if err := l.Close(t.Context()); err != nil || time.Since(start) > 4*time.Second {
+			t.Errorf("Close has returned %v after %v, want nil within 4s", err, time.Since(start))
+		}
+		time.Sleep(time.Minute)
 	})
 }

@@ -28,6 +28,7 @@ type Server struct {
 	mu       sync.Mutex
 	silence  silence       // guarded by mu
 	answers  chan struct{} // see silenceEnds; nil if no caller waits for that; guarded by mu
+	down     time.Time     // when the server last refused a connection; guarded by mu
 	underWay int           // the requests that callers wait for; guarded by mu
 
 	releases   []*release // the releases that the node has yet to confirm; guarded by mu

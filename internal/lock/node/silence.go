@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"syscall"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/request"
@@ -101,8 +102,8 @@ func (n *Node) begin(now time.Time, req *Errand) (underWay int, silenceEnds <-ch
 	return n.underWay, nil
 }
 
-// mustWait reports whether req would add to the work that a hung server leaves behind. One acquire in each node timeout is
-// still sent, so that calls succeed soon after a partition. The caller holds mu.
+// mustWait reports whether req would add to the work that a hung server leaves behind. One new call in each node timeout
+// still sends its acquire, so that calls succeed soon after a partition. The caller holds mu.
 func (n *Node) mustWait(now time.Time, req *Errand) bool {
 	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Timeout
 	blocked := n.silence.requests >= maxBlocked && n.clogged()
@@ -150,6 +151,9 @@ func (s *Server) end(err error, timeout time.Duration) (needsProbe bool) {
 func (s *Server) hear(err error) {
 	if request.Unanswered(err) || errors.Is(err, context.Canceled) {
 		return
+	}
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		s.down = time.Now()
 	}
 	s.silence.since, s.silence.requests = time.Time{}, 0
 	if s.answers != nil {
@@ -215,7 +219,10 @@ func (n *Node) obstacle() error {
 
 // withObstacle adds to a timeout why the client cannot connect, if that is known.
 func (n *Node) withObstacle(err error) error {
-	if obstacle := n.obstacle(); obstacle != nil && errors.Is(err, pool.ErrNoAnswer) {
+	if !errors.Is(err, pool.ErrNoAnswer) {
+		return err
+	}
+	if obstacle := n.obstacle(); obstacle != nil {
 		return &silentError{message.Errorf("%w: %v", err, obstacle), obstacle}
 	}
 	return err

@@ -19,6 +19,9 @@ type Request struct {
 	// Patience is how long to wait for a node that the quorum needs. If it is 0, Timeout is a hard limit.
 	Patience time.Duration
 
+	// KeepsPlace is how long a try stays in the client's queue for connections, if that is longer than Timeout.
+	KeepsPlace time.Duration
+
 	// RestoreGuard is used as [pool.Request.Guard] when a lost key is set again.
 	RestoreGuard time.Duration
 

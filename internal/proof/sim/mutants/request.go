@@ -4,11 +4,11 @@ package main
 var requestMutants = []mutant{
 	{
 		"try without guard", "a try outside the wait queue lacks the restart guard",
-		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Guard = 0"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(ctx, t)", "tryRequest(ctx, t)\n\tq.Guard = 0"}}, 10000,
 	},
 	{
 		"claim without fence", "a waiting client claims the lock without a fencing token",
-		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(t, p)", "queuedRequest(t, p)\n\tq.Fenced = false"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(ctx, t, p)", "queuedRequest(ctx, t, p)\n\tq.Fenced = false"}}, 10000,
 	},
 	{
 		"Extend without guard", "an extension lacks the restart guard for a lost or revived key",
@@ -16,7 +16,7 @@ var requestMutants = []mutant{
 	},
 	{
 		"try never recurs", "a try with a generated value can be sent twice, or after its call has returned",
-		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Recurs = false"}}, byRootTests,
+		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(ctx, t)", "tryRequest(ctx, t)\n\tq.Recurs = false"}}, byRootTests,
 	},
 	{
 		"Unlock never recurs", "a holder's release of a generated value outlasts its call",
