@@ -1,9 +1,41 @@
 package search
 
-// prices lists the losses against the last release that the changelog states, one a line. A loss needs a measurement
-// against both judges, and may affect an ordinary program only if redsync has the same loss. For example:
-//
-//	{failedLockTime, "stall=12s ctx=", margin{factor: 3}, "a call to a hung server blocks for longer"},
+import "slices"
+
+// These are parts of lines of the changelog.
+const (
+	longerPatience = "a call to a hung server blocks for longer"
+	softFactor     = "calls wait for a slow server as they do by default"
+	newLocksYield  = "New calls then take longer, and more of them fail"
+	laterProbes    = "a dead connection costs a call about a second"
+	slowMinority   = "A server that stays slow delays contended locks"
+)
+
+// Several prices use these knobs.
+const (
+	hung = "api= stall=2s,3.5s,12s|restart=failover"
+	peak = "burst|load burst|rtt=80ms|busy=200ms,400ms|pool" // the calls exhaust the connections
+)
+
+// prices lists the losses against the last release that the changelog states. A loss needs a measurement against both
+// judges, and may affect an ordinary program only if redsync has the same loss.
 //
 // Empty the list when you add a release to .ci/releases.
-var prices = []allowance{}
+var prices = slices.Concat(
+	upTo(margin{factor: 4}, longerPatience, hung, failedLockTime, commands, dials, connections),
+	upTo(margin{slack: 5000}, softFactor, "timeout down=hangs close", closeTime, failedCloses),
+	upTo(margin{1.3, 20}, newLocksYield, peak, failedLocks, failedFreeLocks),
+	upTo(margin{factor: 1.4}, newLocksYield, peak, finished),
+	upTo(margin{factor: 2}, newLocksYield, peak, lockTime, freeLockTime),
+	upTo(margin{factor: 3}, laterProbes, "restart=failover", lockTime, freeLockTime),
+	upTo(margin{factor: 1.4}, laterProbes, "restart=failover", finished),
+	upTo(margin{factor: 1.5}, slowMinority, shared+" far expiry=1s", finished),
+)
+
+// upTo returns one allowance for each of the measures.
+func upTo(ceiling margin, statement, knobs string, measures ...*measure) (all []allowance) {
+	for _, m := range measures {
+		all = append(all, allowance{m, knobs, ceiling, statement})
+	}
+	return all
+}

@@ -57,10 +57,12 @@ func (r *Errand) pace() time.Duration { return max(r.interval()/4, time.Millisec
 
 // spacing returns the time between two probes for req that no idle connection calls for.
 func (n *Node) spacing(req *Errand) time.Duration {
-	if req.Patience == 0 && !n.Only { // calls skip the node until a probe has an answer
+	skipped := req.Patience == 0 && !n.Only                                             // until a probe has an answer
+	savesLock := req.KeepsLock() && n.Condition(time.Now(), req.Expiry) != Unresponsive // otherwise the key has expired
+	if skipped || savesLock {
 		return max(2*req.interval(), minSpacing)
 	}
-	return max(2*req.trust(), minSpacing)
+	return 2 * usualTrust
 }
 
 // poolFor returns the pool that serves req.
