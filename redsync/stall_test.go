@@ -82,7 +82,6 @@ func TestCallsOutlastAStall(t *testing.T) {
 				time.Sleep(2 * stall)
 				m = w.lock(redsync.WithTimeoutFactor(factor))
 			}
-			//lint:ignore SA1019 programs still call Valid
 			for _, call := range []func() (bool, error){m.Extend, m.Valid, m.Unlock} {
 				synctest.Wait()
 				w.stall(stall)

@@ -150,3 +150,15 @@ func TestPoolSize(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepsOneConnection(t *testing.T) {
+	for options, want := range map[*redis.Options]bool{{}: false, {MaxIdleConns: 2}: false, {MaxIdleConns: 1}: true, {PoolSize: 1}: true} {
+		client := redis.NewClient(options)
+		defer client.Close()
+		for _, p := range []pool.Pool{goredis.NewPool(client), goredis.NewBatchingPool(client), goredis.NewPool(wrapped{client})} {
+			if got := p.(interface{ KeepsOneConnection() bool }).KeepsOneConnection(); got != want {
+				t.Errorf("with %d of %d connections: got %v, want %v", options.MaxIdleConns, options.PoolSize, got, want)
+			}
+		}
+	}
+}

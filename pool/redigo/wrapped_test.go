@@ -100,3 +100,11 @@ func TestLimits(t *testing.T) {
 	drivertest.WantLimits(t, "batching", redigo.NewBatchingPool(p), false, 0)
 	drivertest.WantLimits(t, "unlimited", redigo.NewPool(&redis.Pool{}), false, 0)
 }
+
+func TestKeepsOneConnection(t *testing.T) {
+	for p, want := range map[*redis.Pool]bool{{MaxIdle: 2}: false, {MaxIdle: 1}: true, {MaxIdle: 2, MaxActive: 1}: true} {
+		if got := redigo.NewPool(p).(interface{ KeepsOneConnection() bool }).KeepsOneConnection(); got != want {
+			t.Errorf("with %d of %d connections: got %v, want %v", p.MaxIdle, p.MaxActive, got, want)
+		}
+	}
+}
