@@ -40,8 +40,10 @@ const (
 
 // excuses lists the losses of the drop-in against redsync that the migration guide states.
 var excuses = slices.Concat(
-	each(longStall, outlasting, failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks),
-	each(longStall, outlasting+" load|delay=2s", finished),
+	each(longStall, outlasting+" stall=12s|tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
+	each(longStall, outlasting, failedExtends, failedValids, failedUnlocks),
+	each(longStall, outlasting+" load stall=12s|tries=1,3|trylock", finished),
+	each(longStall, outlasting+" delay=2s nochannels= values=", finished),
 
 	each(probes, "stall=2s,3.5s,12s|down=hangs", dials, commands),
 	each(probes, "keepalive "+silent, dials, commands),

@@ -23,7 +23,7 @@ const (
 // Empty the list when you add a release to .ci/releases.
 var prices = slices.Concat(
 	upTo(margin{factor: 4}, longerPatience, hung, failedLockTime, commands, dials, connections),
-	upTo(margin{slack: 5000}, softFactor, "timeout down=hangs close", closeTime, failedCloses),
+	upTo(margin{1, 5000}, softFactor, "timeout down=hangs close", closeTime, failedCloses),
 	upTo(margin{1.3, 20}, newLocksYield, peak, failedLocks, failedFreeLocks),
 	upTo(margin{factor: 1.4}, newLocksYield, peak, finished),
 	upTo(margin{factor: 2}, newLocksYield, peak, lockTime, freeLockTime),

@@ -26,7 +26,7 @@ var regressions = []struct {
 	{"a peak loses held locks", lostLocks, "rtt=80ms pool=2 burst=120 holders=10 requests=10"},
 	{"a peak of single tries fails GETs", failedGets, "api=Do rtt=80ms pool=2 burst=120 gets=yes trylock=yes requests=10"},
 	{"a peak on redigo fails GETs", failedGets, "client=redigo rtt=80ms pool=2 burst=120 gets=yes requests=10"},
-	{"a stall fills the server", connections, "stall=2s expiry=2s"},
+	{"a stall fills the server", connections, "stall=2s"},
 	{"the default timeout factor fails calls", failedFreeLocks, "timeout=0.05 busy=400ms trylock=yes"},
 	{"callers hang up", finished, "ctx=cancellation stops=yes load=2 hold=50ms names=one processes=2 requests=300"},
 	{"Unlock waits for a dead server despite WithFailFast", unlockTime, "failfast=yes rtt=20ms down=dies servers=3"},

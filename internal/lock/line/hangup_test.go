@@ -107,6 +107,16 @@ func TestCancellingAfterLockIsNoOverload(t *testing.T) {
 	})
 }
 
+func TestCancellingBeforeEachReleaseIsNoOverload(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		wantWorkersInOrder(w, replicas(w, 1, true)[0], 2*time.Second, func(m *redlatch.Mutex) error {
+			ctx, cancel := context.WithCancel(w.Context())
+			defer time.AfterFunc(workTime-time.Microsecond, cancel)
+			return m.Lock(ctx)
+		})
+	})
+}
+
 // Three of four calls cancel their context when they have the lock, or after a first step of their work.
 func TestCancellingAfterSomeLocksIsNoOverload(t *testing.T) {
 	for _, after := range []time.Duration{0, workTime / 5} {
