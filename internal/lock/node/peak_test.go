@@ -78,6 +78,7 @@ func burst(w *locktest.World, calls int, option redlatch.Option) int64 {
 	var all sync.WaitGroup
 	var failed atomic.Int64
 	for i := range calls {
+		time.Sleep(time.Microsecond) // so that the calls reach the client in the order in which the node has counted them
 		all.Go(func() {
 			err := w.Locker.Do(w.Context(), fmt.Sprint(i), sleep(time.Millisecond), option)
 			if err == nil {
