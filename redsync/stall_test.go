@@ -108,7 +108,7 @@ func TestLockGivesUpOnAHungServer(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		w.stall(time.Minute)
 		start := time.Now()
-		err := w.rs.NewMutex(name).Lock()
+		err := w.rs.NewMutex(name, redsync.WithRetryDelay(150*time.Millisecond)).Lock() // the mean of the default delays
 		if took := time.Since(start); err == nil || took > 30*time.Second {
 			w.Errorf("got %v after %v, want an error within 30 s", err, took)
 		}

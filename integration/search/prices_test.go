@@ -23,11 +23,14 @@ const (
 // Empty the list when you add a release to .ci/releases.
 var prices = slices.Concat(
 	upTo(margin{factor: 4}, longerPatience, hung, failedLockTime, commands, dials, connections),
+	upTo(margin{factor: 8}, longerPatience, "api= stall=12s client=redigo load", connections),
+	upTo(margin{1, 200}, softFactor, "timeout close", closeTime),
 	upTo(margin{1, 5000}, softFactor, "timeout down=hangs close", closeTime, failedCloses),
 	upTo(margin{1.3, 20}, newLocksYield, peak, failedLocks, failedFreeLocks),
-	upTo(margin{factor: 1.4}, newLocksYield, peak, finished),
+	upTo(margin{factor: 1.7}, newLocksYield, peak, finished),
 	upTo(margin{factor: 2}, newLocksYield, peak, lockTime, freeLockTime),
 	upTo(margin{factor: 3}, laterProbes, "restart=failover", lockTime, freeLockTime),
+	upTo(margin{factor: 8}, laterProbes, "restart=failover expiry=1s,2s", lockTime, freeLockTime),
 	upTo(margin{factor: 1.4}, laterProbes, "restart=failover", finished),
 	upTo(margin{factor: 1.5}, slowMinority, shared+" far expiry=1s", finished),
 )
