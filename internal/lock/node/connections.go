@@ -39,8 +39,8 @@ const (
 // Renewals returns how many renewals may be under way, or 0 if there is no limit.
 func (n PoolSize) Renewals() int { return int(n) }
 
-// stayingTries returns up to how many slow requests a try keeps its place in the client's queue. Such tries delay other
-// commands by one round trip.
+// stayingTries returns how many requests may stay in the client's queue before further tries must leave. So many tries
+// delay other commands by one round trip.
 func (n PoolSize) stayingTries() int { return cmp.Or(int(n), UsualPoolSize) }
 
 // Askers returns how many waiting goroutines may ask for one lock at a time, for permits or as readers.

@@ -15,7 +15,7 @@ import (
 // stay reports whether a copy of req may wait in the client's queue for its whole timeout. If so, the caller must
 // decrement n.staying when that copy has returned.
 func (n *Node) stay(req *Errand) bool {
-	followsTry := req.CleansUp() && !req.Revocable() && !req.Caller.Needs() // a pending release repeats it
+	followsTry := req.CleansUp() && !req.Revocable() && !req.Caller.Needs() // a pending release repeats the cleanup
 	yields := req.IsTry() || followsTry
 	if int(n.staying.Add(1)) <= n.poolSize.stayingTries() || !yields {
 		return true
@@ -31,7 +31,7 @@ func (e *exchange) requeue(err error) error {
 	if e.node.Condition(time.Now(), e.Timeout) != Unresponsive { // in a stall, the try has its whole patience
 		e.inPeak += time.Since(e.sent)
 	}
-	unsent := errors.Is(err, pool.ErrNotSent) // a wrapper hides that
+	unsent := errors.Is(err, pool.ErrNotSent) // always false behind a wrapper
 	if !e.worthRequeuing() || (e.Single() && !unsent) {
 		return message.Errorf("%w: the client had no free connection", noAnswerFor(time.Since(e.start)))
 	}

@@ -163,3 +163,29 @@ func TestTriesWithoutAConnectionOutlastAStall(t *testing.T) {
 		}
 	})
 }
+
+func TestPatientPeakWithALongExpiryLeavesTheQueue(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+		var peak sync.WaitGroup
+		defer peak.Wait()
+		peak.Go(func() { burst(w, 120, redlatch.WithExpiry(time.Minute)) })
+		time.Sleep(time.Millisecond)
+		if took := c.get(); took > 1500*time.Millisecond {
+			w.Errorf("a command of the program took %v", took)
+		}
+	})
+}
+
+// A second copy could take the key of another client with the same value for the key of the first copy.
+func TestRecurringValueIsNotSentTwiceInAPeak(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+		c.Pool = w.Faulty[0]
+		w.Locker = w.Locker.With(locktest.WithOneValue())
+		burst(w, 22, redlatch.WithNoWait())
+		for _, req := range w.Faulty[0].Requests() {
+			if req.Op == pool.Acquire && !req.FirstSent.IsZero() {
+				w.Errorf("the node has received a second copy for %s", req.Name)
+			}
+		}
+	})
+}

@@ -310,3 +310,19 @@ func TestProbeCompletesASlowHandshake(t *testing.T) {
 		w.Must(m.TryLock(w.Context()))
 	})
 }
+
+// Slow and prompt answers alternate. Only the first slow answer is a reason to look for another connection.
+func TestBusyServerIsProbedOnlyOnce(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		m := w.Lock()
+		for round := range 3 {
+			stall(w, 700*time.Millisecond)
+			w.Must(m.Extend(w.Context()))
+			time.Sleep(time.Second)
+			w.Must(m.Extend(w.Context()))
+			if sent := w.Sent(0); round > 0 && len(sent) != 2 {
+				w.Errorf("round %d: the node received %v, want two extensions", round, sent)
+			}
+		}
+	})
+}
