@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/pool/valkeygo
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20261231150913-4662ff4f9728
+	github.com/redlatch/redlatch v0.0.0-20261231153450-666f2ea9cfc0
 	github.com/valkey-io/valkey-go v1.0.60
 )
 
