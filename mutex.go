@@ -161,7 +161,7 @@ func (m *Mutex) extendByServers(ctx context.Context) error { return m.extendCall
 // Once enough servers have answered to decide the result, Unlock waits briefly for the other servers, and then returns.
 // Even if ctx has ended, Unlock sends the release, and waits for about three round trips, from 20 to 250 ms. A nil ctx
 // means context.Background. If a server does not answer, Unlock retries in the background until the key is certain to
-// have expired, unless a later lock might have the same value: see [WithValue].
+// have expired. If a later lock might have the same value, Unlock waits for the client instead: see [WithValue].
 //
 // The error matches [ErrLost], [ErrNotHeld], [ErrNotReleased] or [ErrConfig]. After ErrNotReleased, other clients may
 // have to wait until the lock expires. If ctx has cut the wait short, ErrNotReleased comes with the error of ctx.

@@ -193,7 +193,8 @@ func WithPrefix(prefix string) Option {
 // package redsync wait for up to the expiry, from 3 to 30 s.
 //
 // Extend and Unlock return within about two node timeouts after they stop waiting for their quorum. For slow servers
-// and dead connections, see "Timeouts" in docs/reference.md, and NewPool of your driver.
+// and dead connections, see "Timeouts" in docs/reference.md, and NewPool of your driver. The release of a generated value
+// can outlast the limit: see [WithValue].
 func WithNodeTimeout(d time.Duration) Option { return func(m *Mutex) { m.terms.NodeTimeout = d } }
 
 // WithDriftFactor sets how much drift between the clocks of clients and servers a lock tolerates, as a fraction of the
@@ -219,7 +220,7 @@ func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.terms.Dr
 // The value can also come from a Mutex of redsync. Without Detach, use the same expiry on both sides, because a delayed
 // Extend of the old holder would restore its own expiry. Pass [WithMinHold] only to the last holder. A hand-over can
 // leave a key on a stalled server until that key expires. If redlatch has not generated the value, a later lock might
-// have the same value, so a failed release is not retried in the background.
+// have the same value, so Unlock waits up to 30 s for the client, even after its context has ended, and retries no release.
 func WithValue(value string) Option {
 	value = strings.Clone(value)
 	return func(m *Mutex) {

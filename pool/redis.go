@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/resend"
 )
 
 // ErrClosed is returned by a [Commander], possibly wrapped, if the server has closed the connection
@@ -303,10 +304,9 @@ func (c *call) explained(reply any) (Answer, error) {
 	return a, nil
 }
 
-// mayFindOwnKey reports whether an earlier attempt of this Acquire might have set the key. A mere suspicion does not count
-// if other clients use the same value, because the call would then release their key.
+// mayFindOwnKey reports whether an earlier attempt of this Acquire might have set the key.
 func (c *call) mayFindOwnKey() bool {
-	return c.resent || (c.redis.own != nil && c.redis.own.HidesResends() && !c.Reused)
+	return c.resent || (c.redis.own != nil && c.redis.own.HidesResends() && resend.Suspected(c.Reused, c.start))
 }
 
 // checkResentAcquire decides whether an Acquire request succeeded if it was sent twice and the

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
+	"github.com/redlatch/redlatch/internal/resend"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync/redis"
@@ -81,6 +82,9 @@ func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
 
 // Spreads is like [driver.Node.Spreads].
 func (n *externalNode) Spreads() bool { return n.recovery.Reload != nil || driver.HasRing(n.own) }
+
+// HasQueue is like [driver.Node.HasQueue].
+func (n *externalNode) HasQueue() bool { return n.pooled }
 
 // Rehashes implements [pool.Rehasher].
 func (n *externalNode) Rehashes() bool { return driver.HasRing(n.own) || driver.HasMultiDB(n.own) }
@@ -169,7 +173,7 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 			return pool.Answer{}, err
 		case set:
 			return pool.Answer{State: pool.Yes}, nil
-		case again || n.resends && !req.Reused:
+		case again || n.resends && resend.Suspected(req.Reused, start):
 			return notSet(conn, req, start)
 		}
 		// The key exists. If the program reuses lock values, the key might even hold req.Value. Assume that another

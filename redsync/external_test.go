@@ -322,6 +322,22 @@ func TestExternalPoolSameValueOnABrokenConnection(t *testing.T) {
 	})
 }
 
+// The client repeats the SET NX after its read timeout, and reports only that the key exists.
+func TestExternalPoolRepeatsAGeneratedValueInAStall(t *testing.T) {
+	inExternalWorld(t, 1, func(w *world, pools []*externalPool) {
+		stall := make(chan struct{})
+		pools[0].change(func() { pools[0].repeat, pools[0].hang = 1, stall })
+		time.AfterFunc(time.Second, func() {
+			pools[0].change(func() { pools[0].hang = nil })
+			close(stall)
+		})
+		err := w.rs.NewMutex(name, constant).TryLock()
+		if keys := w.nodes[0].Keys(); err == nil || len(keys) > 0 {
+			w.Errorf("got %v and the keys %v, want an error and no key", err, keys)
+		}
+	})
+}
+
 // If a release finds no key, Unlock returns ErrLockAlreadyExpired.
 func TestExternalPoolUnlockOfALostLock(t *testing.T) {
 	inExternalWorld(t, 1, func(w *world, pools []*externalPool) {

@@ -82,7 +82,8 @@ func (m *Mutex) Unlock() (bool, error) { return m.UnlockContext(context.Backgrou
 
 // UnlockContext releases the lock on every node. It returns true if a quorum confirms that this client still held the
 // lock. Even if ctx is already done, UnlockContext sends the release, and waits briefly for the nodes. If they do not
-// answer in that time, the release continues in the background, except with [WithGenValueFunc].
+// answer in that time, the release continues in the background. With [WithGenValueFunc], UnlockContext instead waits
+// for the clients of a quorum, for up to 30 s.
 //
 // If a node has closed the connection, UnlockContext uses another one. If the first attempt has already deleted the
 // key, the result is true, unless the lock has expired.

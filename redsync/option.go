@@ -93,11 +93,17 @@ func WithTimeoutFactor(factor float64) Option {
 // calls the function once. If the function returns an error, Lock returns this error unchanged. A value must not be
 // empty, and should be unique. If the function is nil, the value consists of 24 random characters.
 //
-// A late release would delete the next lock with the same value, so the releases of a generated value end with their
-// call. Unlock and a failed try wait for each node that answers, for up to 5 % of the expiry. If a node does not confirm
-// the release, its key stays until it expires, and even blocks a Lock with the same value. A release can still arrive
-// late if it is already on the wire, or if a pool of the original redsync or your own pool is still connecting.
-// NewBatchingPool does not batch the acquires and releases of generated values.
+// To name the holder, prefer WithRedlatch(redlatch.WithOwner(name)), which has none of these limits. A late release would
+// delete the next lock with the same value, so each command is sent once, and the Redis client has 30 s to finish it:
+//
+//   - As with redsync, UnlockContext waits for the client, even after its context has ended. If the release fails, the key
+//     stays until it expires, and even blocks a Lock with the same value.
+//   - LockContext returns when its context ends. If the program exits before the release has followed, the key can stay.
+//   - A dead connection blocks that name and value until the client gives up, so a call can fail after a failover.
+//   - A release that is under way can meet an equal value of another client after the key has expired, and delete that
+//     lock. Unique values have no such risk.
+//   - Waiting calls poll and keep no order, because such a holder looks like redsync.
+//   - NewBatchingPool does not batch the acquires and releases.
 func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 	return OptionFunc(func(m *Mutex) {
 		s := m.settings()
@@ -122,8 +128,7 @@ func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 
 // WithFailFast makes Unlock return as soon as a quorum has confirmed the release, as other successful calls always do. The
-// release continues in the background. With [WithGenValueFunc], Unlock instead waits about 20 ms for the other nodes, and can
-// leave its key on them. A failed Lock still waits briefly for slower nodes, to leave no key.
+// release continues in the background. A failed Lock still waits briefly for slower nodes, to leave no key.
 func WithFailFast(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().FailFast = b })
 }

@@ -11,10 +11,8 @@ const (
 	cancelled   = "`Lock` is cancelled"
 	earlyResult = "the result is certain early"
 	handshake   = "a context ends before a new connection is ready"
-	generated   = "a call with `WithGenValueFunc` gives up on a slow server"
 	ownKey      = "`Lock` generates the value of a key that was never released"
 	lateExtend  = "`Extend` with `WithGenValueFunc` begins a whole expiry after the last success"
-	failFast    = "`WithGenValueFunc` and `WithFailFast` are both set"
 	distant     = "a saturated lock is on a distant or busy server"
 	longWork    = "the work takes about half of a request's time limit, or more"
 	unevenTries = "a lock stays taken, and a server is slow or down"
@@ -61,17 +59,9 @@ var excuses = slices.Concat(
 	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials, locksLeft),
 	each(handshake, "ctx patience=100ms rtt=20ms busy=20ms", failedLocks, failedFreeLocks, dials),
 
-	each(generated, "values "+silent+" stall=3.5s,12s|ctx|expiry=1s,2s", locksLeft, failedLocks, failedFreeLocks, finished),
-	each(generated, "values stall stallone", locksLeft),
-	each(generated, "values far expiry=1s|workers", locksLeft),
-
 	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
 
 	each(lateExtend, "values keepalive expiry=1s busy=400ms", failedExtends),
-
-	each(failFast, "values failfast servers", unlockTime, locksLeft),
-	each(failFast, "values failfast far|down", finished),
-	each(failFast, "values failfast far down", failedLocks, failedFreeLocks, freeLockTime),
 
 	each(distant, shared+" hold=,50ms,300ms rtt=20ms,80ms|busy", finished, failedLocks),
 

@@ -9,6 +9,9 @@ const (
 	newLocksYield  = "New calls then take longer, and more of them fail"
 	laterProbes    = "a dead connection costs a call about a second"
 	slowMinority   = "A server that stays slow delays contended locks"
+	blockedValue   = "a dead connection blocks its name and value until the client gives up"
+	lateReleases   = "`Close` waits for the releases on a failing server"
+	abandonedTries = "abandoned tries cost commands and connections"
 )
 
 // Several prices use these knobs.
@@ -33,6 +36,11 @@ var prices = slices.Concat(
 	upTo(margin{factor: 8}, laterProbes, "restart=failover expiry=1s,2s", lockTime, freeLockTime),
 	upTo(margin{factor: 1.4}, laterProbes, "restart=failover", finished),
 	upTo(margin{factor: 1.5}, slowMinority, shared+" far expiry=1s", finished),
+	upTo(margin{factor: 3}, blockedValue, "values restart=failover", finished),
+	upTo(margin{1, 5000}, lateReleases, "values close down=hangs", closeTime, failedCloses),
+	upTo(margin{1, 500}, lateReleases, "values close down=dies|busy", closeTime),
+	upTo(margin{1, 17}, abandonedTries, "values ctx|servers "+slow, connections),
+	upTo(margin{factor: 1.6}, abandonedTries, "values ctx "+slow, commands),
 )
 
 // upTo returns one allowance for each of the measures.

@@ -203,10 +203,10 @@ func (t *batching) giveUp(command *member, err error) error {
 	return command.GiveUp(err)
 }
 
-// batchable reports whether a command is small, and is a SET NX or a script. Other commands are rare. A
-// revocable command travels alone, because it could not be taken out of a batch.
+// batchable reports whether a command is small, and is a SET NX or a script. Other commands are rare. An
+// awaited command travels alone, because the end of its context must reach the client.
 func batchable(ctx context.Context, args []any) bool {
-	return SetNXOrScript(args) && Size(args) <= maxBatch/4 && !scope.IsRevocable(ctx)
+	return SetNXOrScript(args) && Size(args) <= maxBatch/4 && !scope.IsAwaited(ctx)
 }
 
 // join adds a command to the next batch.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // A Context is the context of one command. It has the values of the caller's context, and the earlier of the caller's
@@ -53,17 +51,6 @@ func (c *Context) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err
-}
-
-// Revocable reports whether the command must not be sent once its caller has given up: see [scope.Revocable].
-func (c *Context) Revocable() bool { return scope.IsRevocable(c.values) }
-
-// Revoked reports whether the client must no longer write the command to a connection.
-func (c *Context) Revoked() bool {
-	c.mu.Lock()
-	over := c.over
-	c.mu.Unlock()
-	return over && c.Revocable()
 }
 
 // OnGivenUp calls f if the caller gives up before the command has returned. It replaces an earlier function. The function

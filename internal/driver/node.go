@@ -17,6 +17,7 @@ type Node struct {
 	Recovery Recovery
 	Several  bool // see Spreads
 	KeepsOne bool // see KeepsOneConnection
+	Pooled   bool // see HasQueue
 
 	DialError func() error // see Obstacle; may be nil
 }
@@ -75,6 +76,9 @@ func (n *Node) Spreads() bool { return n.Several }
 // KeepsOneConnection implements a method that package node looks for. It reports whether the client closes a second idle
 // connection.
 func (n *Node) KeepsOneConnection() bool { return n.KeepsOne }
+
+// HasQueue implements a method that package node looks for: see [Sender.Pooled].
+func (n *Node) HasQueue() bool { return n.Pooled }
 
 // Obstacle implements a method that package node looks for. It returns why the client cannot connect, or nil.
 func (n *Node) Obstacle() error {

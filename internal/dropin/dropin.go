@@ -68,7 +68,7 @@ type Settings struct {
 	// OutwaitsValidity makes a call wait for slow nodes for the expiry, from 3 to 30 s, even if the validity ends first.
 	OutwaitsValidity bool
 
-	// FailFast makes a release return without the nodes outside its quorum. That of a generated value waits briefly.
+	// FailFast makes a release return without the nodes outside its quorum.
 	FailFast bool
 
 	// Shuffle makes each call send its first request to a random node.

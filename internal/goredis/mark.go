@@ -1,7 +1,6 @@
 package goredis
 
 import (
-	"context"
 	"slices"
 	"sync/atomic"
 
@@ -15,9 +14,8 @@ type mark struct {
 	written atomic.Int32 // the attempts that the server may have executed
 	printed atomic.Bool  // a hook has read the text
 
-	cmd    Command         // nil if the command must not be accessed
-	client *Client         // the client of cmd
-	ctx    *driver.Context // the context of cmd
+	cmd    Command // nil if the command must not be accessed
+	client *Client // the client of cmd
 }
 
 // unknown stands for a number of attempts that could not be counted.
@@ -49,12 +47,8 @@ func newMark(args []any, i int) *mark {
 	return m
 }
 
-// MarshalBinary implements encoding.BinaryMarshaler. An error makes go-redis close the connection, so the method fails only
-// for a revoked command. Go-redis does not look at the context between a handshake and the write.
+// MarshalBinary implements encoding.BinaryMarshaler. An error makes go-redis close the connection, so the method never fails.
 func (m *mark) MarshalBinary() ([]byte, error) {
-	if m.ctx != nil && m.ctx.Revoked() {
-		return nil, context.Canceled
-	}
 	if !m.refused() || m.written.Load() == 0 { // a refused attempt has had no effect, so the new one replaces it
 		m.written.Add(1)
 	}

@@ -8,7 +8,7 @@ import (
 
 // send implements [driver.Sender.Send].
 func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) {
-	if c.client.Pipelined == nil || !driver.SetNXOrScript(call.Args) || revocableRelease(call) {
+	if c.client.Pipelined == nil || !driver.SetNXOrScript(call.Args) {
 		return c.sendAlone(call)
 	}
 	args := c.client.arguments(call.Args)
@@ -21,24 +21,16 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 // sendAlone is like send, but bypasses the pipelines of an AutoPipeliner.
 func (c *commander) sendAlone(call *driver.Call) (reply any, resent bool, err error) {
 	args, index := c.client.arguments(call.Args), 0
-	if c.client.Direct || revocableRelease(call) {
+	if c.client.Direct {
 		args, index = carrier(args)
 	}
 	cmd, send := c.client.Command(&call.Context, args)
 	var m *mark
 	if index > 0 {
 		m = newMark(args, index)
-		m.cmd, m.client, m.ctx = cmd, &c.client, &call.Context
-	}
-	if !c.client.Direct { // the mark only revokes the command, because a wrapper might not pass it on
-		m = nil
+		m.cmd, m.client = cmd, &c.client
 	}
 	return c.transfer(call, send, m)
-}
-
-// revocableRelease reports whether a command is a release that needs a mark with any client, so that it is not sent late.
-func revocableRelease(call *driver.Call) bool {
-	return call.Context.Revocable() && driver.RoleOf(call.Args) == driver.Releases
 }
 
 // transfer sends a command with the given function. The mark of the command may be nil.

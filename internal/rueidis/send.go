@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // send implements [driver.Sender.Send].
@@ -13,10 +14,18 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 	if !call.Begin() {
 		return nil, false, context.Canceled
 	}
+	if scope.IsAwaited(&call.Context) { // the caller waits for the client, so the cancellation must not be delayed
+		return c.sendIn(&call.Context, call)
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(&call.Context))
 	defer cancel()
 	call.Context.OnGivenUp(func() { cancelLater(call, cancel) })
-	r := c.attempt(revocable{ctx, call}, c.client.Do, call.Args)
+	return c.sendIn(ctx, call)
+}
+
+// sendIn implements send with the given context for the client.
+func (c *commander) sendIn(ctx context.Context, call *driver.Call) (reply any, resent bool, err error) {
+	r := c.attempt(ctx, c.client.Do, call.Args)
 	if driver.ReadOnly(r.Err) {
 		r = c.leaveReplica(ctx, call, r)
 	}
@@ -28,20 +37,6 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 // even panics in a goroutine of its own.
 func cancelLater(call *driver.Call, cancel context.CancelFunc) {
 	time.AfterFunc(driver.ConnectTime-time.Since(call.Began), cancel)
-}
-
-// A revocable is a context whose Err fails as soon as its command is revoked. The client calls Err between a handshake and
-// the write. Done stays open, so the handshake goes on: see cancelLater.
-type revocable struct {
-	context.Context
-	call *driver.Call
-}
-
-func (r revocable) Err() error {
-	if r.call.Context.Revoked() {
-		return context.Canceled
-	}
-	return r.Context.Err()
 }
 
 // attempt passes a command to the method Do or DoBlocking of a [Client].

@@ -73,7 +73,7 @@ func TestCancelledCall(t *testing.T) {
 	}
 }
 
-func TestRevokedRelease(t *testing.T) {
+func TestRecurringValue(t *testing.T) {
 	t.Parallel()
 	for name, newPool := range map[string]func(redis.UniversalClient) pool.Pool{
 		"single":   goredis.NewPool,
@@ -85,13 +85,10 @@ func TestRevokedRelease(t *testing.T) {
 			t.Cleanup(func() { c.Close() })
 			return newPool(c)
 		}
-		t.Run(name, func(t *testing.T) { drivertest.RunRevoked(t, dial) })
-		if name != "wrapped" {
-			t.Run(name+"/acquire", func(t *testing.T) { drivertest.RunRevokedAcquire(t, dial) })
-		}
+		t.Run(name, func(t *testing.T) { drivertest.RunRecurring(t, dial) })
 	}
 	t.Run("AutoPipeline", func(t *testing.T) {
-		drivertest.RunRevoked(t, func(t testing.TB, addr string) pool.Pool {
+		drivertest.RunRecurring(t, func(t testing.TB, addr string) pool.Pool {
 			return goredis.NewPool(pipeliner(t, newClient(t, addr), "AutoPipeline"))
 		})
 	})

@@ -64,6 +64,7 @@ func NewBatchingPool(p Pool) pool.Pool {
 // node returns a node that sends its commands through front, which is c or passes them to c.
 func (c *commander) node(front pool.Commander) *driver.Node {
 	n := driver.NewNode(c.pool, c.shared, c.State, front)
+	n.Pooled = c.Pooled
 	n.Recovery.PoolSize = c.Connections()
 	n.KeepsOne = c.own != nil && (c.own.MaxIdle == 1 || c.own.MaxActive == 1)
 	return n

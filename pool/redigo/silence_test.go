@@ -43,9 +43,9 @@ func TestConnectionsStayOpen(t *testing.T) {
 	}
 }
 
-func TestRevokedRelease(t *testing.T) {
+func TestRecurringValue(t *testing.T) {
 	t.Parallel()
-	drivertest.RunRevoked(t, func(t testing.TB, addr string) pool.Pool {
+	drivertest.RunRecurring(t, func(t testing.TB, addr string) pool.Pool {
 		p := &redis.Pool{MaxIdle: 32, Dial: func() (redis.Conn, error) {
 			conn, err := redis.Dial("tcp", addr)
 			if err == nil {

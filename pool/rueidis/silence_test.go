@@ -36,7 +36,7 @@ func TestConnectionsStayOpen(t *testing.T) {
 	for name, newPool := range map[string]func(rueidis.Client) pool.Pool{"single": driver.NewPool, "batching": driver.NewBatchingPool} {
 		dial := func(t testing.TB, addr string) pool.Pool { return newPool(newClient(t, addr, kinds["default"])) }
 		t.Run(name+"/cancelled", func(t *testing.T) { drivertest.RunCancelled(t, dial) })
-		t.Run(name+"/revoked", func(t *testing.T) { drivertest.RunRevoked(t, dial) })
+		t.Run(name+"/recurring", func(t *testing.T) { drivertest.RunRecurring(t, dial) })
 		t.Run(name+"/replica", func(t *testing.T) { drivertest.RunReplica(t, dial) })
 	}
 }

@@ -119,7 +119,7 @@ func (l *Lease) CanOverlap() bool { return l.lock.Nodes.Direct }
 // ReportSilence tells the Observer which nodes have not answered an extension within the given time, and returns them.
 func (l *Lease) ReportSilence(ctx context.Context, after time.Duration) *Failure {
 	f := &Failure{Op: pool.Extend, Reason: NoQuorum}
-	for _, i := range l.claim.Awaited().Nodes() {
+	for _, i := range l.lock.Nodes.Silent(&l.claim).Nodes() {
 		err := pool.NoAnswer(after)
 		l.Observe(ctx, i, pool.Extend, err)
 		f.Nodes = append(f.Nodes, Refusal{Node: i, Err: err})

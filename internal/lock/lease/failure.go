@@ -121,7 +121,7 @@ func refusals(t *round.Tally, nodes quorum.Set) (all []Refusal) {
 			all = append(all, r)
 		case t.Absent.Has(i):
 			all = append(all, Refusal{Node: i, Err: dropin.ErrAbsent})
-		case t.Silent.Has(i), t.Err(i) != nil && !(t.Ended && isEnd(t.Err(i))):
+		case errors.Is(t.Err(i), pool.ErrNoAnswer), t.Err(i) != nil && !(t.Ended && isEnd(t.Err(i))):
 			all = append(all, Refusal{Node: i, Err: t.Err(i)})
 		}
 	}

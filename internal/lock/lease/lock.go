@@ -61,7 +61,7 @@ func (k *Lock) New(permit int) (*Lease, *Failure) {
 
 // Inherit returns a lease that another client has acquired. It counts as held, with an unknown validity.
 func (k *Lock) Inherit(value string) *Lease {
-	l := k.lease(value, k.Nodes.NewLanes())
+	l := k.lease(value, k.Nodes.NewLanes(false))
 	l.inherited = true
 	l.state = held
 	return l
@@ -83,7 +83,7 @@ func (k *Lock) lanesFor(value string) round.Lanes {
 		k.lanes = k.freed
 	}
 	if k.lanes == nil {
-		k.lanes = k.Nodes.NewLanes()
+		k.lanes = k.Nodes.NewLanes(k.valuesRecur())
 	}
 	k.latest = value
 	k.freed = nil

@@ -73,7 +73,7 @@ func (k *Lock) patienceOf(t Try) (patience time.Duration, retries bool) {
 
 // keepsPlace returns [request.Request.KeepsPlace] for a call that has the given time left. Redsync waits for a connection for
 // a twentieth of the expiry. A try that leaves earlier falls behind the releases of the peak, and takes twice as long. So a
-// try waits as long as in redsync if its call lacks that time, or if its value allows no second copy.
+// try waits as long as in redsync if its call lacks that time.
 func (l *Lease) keepsPlace(ctx context.Context, left time.Duration) time.Duration {
 	inRedsync := l.lock.Expiry / 20
 	if inRedsync <= maxTimeout { // the node timeout is as long
@@ -82,7 +82,7 @@ func (l *Lease) keepsPlace(ctx context.Context, left time.Duration) time.Duratio
 	if end, ok := ctx.Deadline(); ok {
 		left = min(left, time.Until(end))
 	}
-	if left > 2*inRedsync && !l.recurs() {
+	if left > 2*inRedsync {
 		return 0
 	}
 	return inRedsync

@@ -134,6 +134,18 @@ func (s *Settings) MaxPatience() time.Duration {
 	return node.MaxPatience
 }
 
+// blockedFor is how long go-redis needs by default to give up an acquire and its release on dead connections.
+const blockedFor = 10 * time.Second
+
+// ExtraPatience returns how long the tries of a call may fail before they use up its patience. Tries with one value wait
+// behind each other, so they must outlast the client's timeouts, as they do in redsync.
+func (s *Settings) ExtraPatience() time.Duration {
+	if s.ReusesValues() {
+		return blockedFor
+	}
+	return 0
+}
+
 // subtractsPrecision reports whether the validity of a lock ends earlier by the duration expiryPrecision.
 func (s *Settings) subtractsPrecision() bool { return !s.Redsync.WholeValidity }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -36,7 +37,7 @@ func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
 		Retries:    retries,
 		Resumes:    t.Resumes,
 		Decides:    t.Decides,
-		Recurs:     l.recurs(),
+		Recurrence: l.recurrence(request.Taking),
 		Linger:     request.BeforeRelease,
 	}
 }
@@ -70,7 +71,7 @@ func (l *Lease) queuedRequest(ctx context.Context, t Try, p Place) request.Reque
 		Retries:    retries,
 		Resumes:    t.Resumes,
 		Decides:    t.Decides,
-		Recurs:     l.recurs(),
+		Recurrence: l.recurrence(request.Taking),
 		Linger:     request.BeforeRelease,
 	}
 }
@@ -92,7 +93,7 @@ func (l *Lease) takeoverRequest() request.Request {
 		},
 		First:        k.firstNode(len(k.Nodes.All)),
 		Patience:     k.grantPatience(),
-		Recurs:       l.recurs(),
+		Recurrence:   l.recurrence(request.Holding),
 		Restore:      k.CountsRestoredKeys(),
 		RestoreGuard: k.Guard,
 	}
@@ -116,7 +117,7 @@ func (l *Lease) extendRequest(patience, guard time.Duration, valid bool) request
 		},
 		First:        k.firstNode(len(k.Nodes.All)),
 		Patience:     patience,
-		Recurs:       l.recurs(),
+		Recurrence:   l.recurrence(request.Holding),
 		Restore:      k.CountsRestoredKeys() && valid,
 		RestoreGuard: k.Guard,
 	}
@@ -154,7 +155,10 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 		retainAs = cmp.Or(e.Successor, k.Values.Retained())
 		retainUntil = time.Now().Add(e.Retain)
 	}
-	linger := cmp.Or(l.lastChance(), request.ForCleanup)
+	patience, linger := l.answerPatience(), request.ForCleanup
+	if l.recurs() {
+		patience, linger = k.Patience(scope.AwaitLimit), request.LastChance
+	}
 	if e.AfterWork {
 		linger = request.AfterWork
 	}
@@ -174,12 +178,12 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 			RetainAs:    retainAs,
 			RetainUntil: retainUntil,
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: l.answerPatience(),
-		Recurs:   l.recurs(),
-		FailFast: k.FailsFast(),
-		Final:    k.Guard == 0, // only the guard makes a repetition safe after a failover
-		Linger:   linger,
+		First:      k.firstNode(len(k.Nodes.All)),
+		Patience:   patience,
+		Recurrence: l.recurrence(request.Unlocking),
+		FailFast:   k.FailsFast(),
+		Final:      k.Guard == 0, // only the guard makes a repetition safe after a failover
+		Linger:     linger,
 	}
 }
 
@@ -200,11 +204,10 @@ func (l *Lease) leaveRequest(handOver bool) request.Request {
 			Again:    true,
 			HandOver: handOver || k.Nodes.Direct || k.Shared,
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.TryPatience(node.MaxPatience),
-		Recurs:   l.recurs(),
-		FailFast: k.FailsFast(),
-		Linger:   l.lastChance(),
+		First:      k.firstNode(len(k.Nodes.All)),
+		Patience:   k.TryPatience(node.MaxPatience),
+		Recurrence: l.recurrence(request.Undoing),
+		FailFast:   k.FailsFast(),
 	}
 }
 
@@ -221,11 +224,10 @@ func (l *Lease) giveBackRequest() request.Request {
 			AsReader: k.Shared,
 			HandOver: k.Shared,
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.TryPatience(node.MaxPatience),
-		Recurs:   l.recurs(),
-		FailFast: k.FailsFast(),
-		Linger:   l.lastChance(),
+		First:      k.firstNode(len(k.Nodes.All)),
+		Patience:   k.TryPatience(node.MaxPatience),
+		Recurrence: l.recurrence(request.Undoing),
+		FailFast:   k.FailsFast(),
 	}
 }
 
@@ -264,7 +266,6 @@ func (l *Lease) joinPermitsRequest(permits *pool.PermitRequest, p Place, useful 
 		},
 		First:    k.firstNode(len(k.Nodes.All)),
 		Patience: k.TryPatience(min(node.MaxPatience, useful)),
-		Recurs:   l.recurs(),
 		Linger:   request.BeforeRelease,
 	}
 }
@@ -288,10 +289,10 @@ func (l *Lease) leavePermitsRequest(joined bool) request.Request {
 	}
 }
 
-// lastChance returns the Linger of a release that no retry can follow, or else 0.
-func (l *Lease) lastChance() request.Linger {
+// recurrence returns the given part if the value of l recurs.
+func (l *Lease) recurrence(part request.Recurrence) request.Recurrence {
 	if l.recurs() {
-		return request.LastChance
+		return part
 	}
-	return 0
+	return request.Unique
 }

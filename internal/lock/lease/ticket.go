@@ -34,7 +34,7 @@ const Nearby = pool.Reservation / 10
 
 // NewTicket returns a Ticket with a new value.
 func (k *Lock) NewTicket() *Ticket {
-	return &Ticket{asker: k.lease(k.Values.Next(), k.Nodes.NewLanes())}
+	return &Ticket{asker: k.lease(k.Values.Next(), k.Nodes.NewLanes(false))}
 }
 
 // Value returns the value by which the queues know the client.

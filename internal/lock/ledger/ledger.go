@@ -1,6 +1,6 @@
 // Package ledger decides whether a release is owed, and when it is repeated. A [Ledger] records what a value may have left
 // on a node, and a [Debt] is what the node must still confirm. The package sends nothing: package round passes each unpaid
-// debt to package node, which repeats the release. The debt of a revocable release waits for the next try of its call.
+// debt to package node, which repeats the release. The debt of a recurring value waits for the next try of its call.
 //
 // Invariant: a debt is paid only if no key and no queue entry can remain, or if a repetition could admit a second holder.
 package ledger
@@ -21,6 +21,8 @@ type Ledger struct {
 	// releasing means that a release may still take effect although the node has confirmed one: the client has sent it
 	// twice, or repeats it in the background.
 	releasing bool
+
+	undone bool // see Undone
 }
 
 // A keyState tells whether a node may have a key with the value of a ledger.
@@ -30,7 +32,6 @@ const (
 	inherited keyState = iota // no acquire is recorded, so the key may exist
 	absent                    // the node has refused the lock, or was not asked
 	present                   // the key may exist, and no request can set it later
-	released                  // the node has confirmed the release of a recurring value, so the next try starts afresh
 	looming                   // an unanswered acquire can set the key at any time, even after a release
 	overtaken                 // a copy of an acquire has ended after another copy, and may have set the key
 	recreated                 // such a copy has certainly set the key again
@@ -51,15 +52,13 @@ func OfStray(anew bool) Ledger {
 // Asking returns the ledger while req is under way.
 func (l Ledger) Asking(req *request.Request) Ledger {
 	l.key = looming
+	l.undone = false
 	l.entry = l.entry || req.Joins()
 	return l
 }
 
 // After returns the ledger once req has ended with the given result. The receiver is the ledger before req.
 func (l Ledger) After(req *request.Request, a pool.Answer, err error) Ledger {
-	if l.key == released { // from now on, a key with the value might belong to another call
-		l.key = absent
-	}
 	switch {
 	case request.NoEffect(err):
 		return l
@@ -78,6 +77,7 @@ func (l Ledger) answered(req *request.Request, a pool.Answer) Ledger {
 	inOrder := l.key != looming && !a.Resent
 	queued := a.Place != 0 || a.Permits != nil
 	l.granted = a.State == pool.Yes && req.Op == pool.Acquire
+	l.undone = false
 	l.taken = a.State == pool.Other
 	switch {
 	case !req.Joins():
@@ -109,11 +109,18 @@ func (l Ledger) Released(a pool.Answer, rest Debt) Ledger {
 	return l
 }
 
-// Settled returns the ledger once a revocable release has left no debt.
-func (l Ledger) Settled() Ledger {
-	l.key = released
+// AfterUndoing returns the ledger once the client has returned the release q, which follows a failed try with a recurring
+// value, and leaves the given debt.
+func (l Ledger) AfterUndoing(q *request.Request, rest Debt) Ledger {
+	l.undone = q.Again // otherwise the value stays in the wait queue
+	if rest.Paid() {   // from now on, a key with the value might belong to another call
+		l.key = absent
+	}
 	return l
 }
+
+// Undone reports whether the latest acquire of a recurring value has had its one release.
+func (l Ledger) Undone() bool { return l.undone }
 
 // Granted reports whether the value has the key, according to the node's latest answer.
 func (l Ledger) Granted() bool { return l.granted }

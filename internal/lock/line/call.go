@@ -118,7 +118,7 @@ func (c *call) acquire(ctx context.Context, t lease.Try) lease.Outcome {
 
 // timed adds the time that the call has spent and has left to a try that begins now.
 func (c *call) timed(t lease.Try) lease.Try {
-	allowance := max(0, time.Until(c.lastTry))
+	allowance := max(c.lock.ExtraPatience(), time.Until(c.lastTry))
 	t.Spent = max(0, c.spent-allowance)
 	t.Resumes = c.spent > 0
 	t.Left = time.Until(c.end)
@@ -129,7 +129,7 @@ func (c *call) timed(t lease.Try) lease.Try {
 func (c *call) record(o *lease.Outcome) {
 	c.silent = o.SilentNodes()
 	if o.Unreachable() {
-		c.spent = min(c.spent+o.Elapsed, c.lock.MaxPatience())
+		c.spent = min(c.spent+o.Elapsed, c.lock.MaxPatience()+c.lock.ExtraPatience())
 	} else {
 		c.spent = 0
 	}

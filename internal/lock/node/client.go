@@ -25,6 +25,7 @@ type Client struct {
 
 	poolSize PoolSize   // the most connections to one server
 	keepsOne bool       // the client closes a second idle connection
+	hasQueue bool       // a cancellation takes a command out of the queue for connections, and affects no other command
 	spreads  bool       // the client has several servers, so the silence of one says nothing about the others
 	idler    pool.Idler // the pool, or nil; likewise the next fields
 	starter  starter
@@ -81,6 +82,9 @@ func Describe(p pool.Pool) Client {
 	}
 	if p, ok := p.(interface{ KeepsOneConnection() bool }); ok {
 		c.keepsOne = p.KeepsOneConnection()
+	}
+	if p, ok := p.(interface{ HasQueue() bool }); ok {
+		c.hasQueue = p.HasQueue()
 	}
 	if p, ok := p.(interface{ Spreads() bool }); ok {
 		c.spreads = p.Spreads()

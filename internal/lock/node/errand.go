@@ -27,6 +27,9 @@ type Errand struct {
 
 	// Via serves the request and its probes in place of the node's pool, unless it is nil. It uses the same client.
 	Via pool.Pool
+
+	deadline    time.Time // what the client receives in place of the caller's deadline; zero for none
+	uncancelled bool      // the client receives a context that never ends
 }
 
 // A Caller waits for the answer to an [Errand] with Patience. Its methods are safe for concurrent use.
@@ -119,14 +122,17 @@ func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now
 		if now != start && left <= 0 {
 			return now, 0, pool.NotSent(pool.NoAnswer(limit))
 		}
-		underWay, silenceEnds := n.begin(now, req)
-		if silenceEnds == nil {
+		underWay, turn := n.begin(now, req)
+		if turn == nil {
 			req.Request = req.Within(left)
 			return now, underWay, nil
 		}
-		n.probe(ctx, req, needed)
+		if req.Barrier == nil {
+			n.probe(ctx, req, needed)
+		}
 		select {
-		case <-silenceEnds:
+		case <-turn:
+			req.Request = req.Behind(nil)
 		case <-time.After(min(req.pace(), left)):
 		case <-ctx.Done():
 			return now, 0, pool.NotSent(ctx.Err())
@@ -136,6 +142,9 @@ func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now
 
 // deliver implements Await for a request that begins at the given time, as one of so many requests under way.
 func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underWay int) (a pool.Answer, err error) {
+	if req.Awaited() {
+		ctx = n.prepareAwaited(ctx, req)
+	}
 	if req.Patience == 0 {
 		ctx, lingerer := n.linger(ctx, req)
 		defer lingerer.Stop()

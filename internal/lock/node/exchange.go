@@ -54,6 +54,10 @@ type result struct {
 func (e *exchange) run(ctx context.Context) (pool.Answer, error) {
 	e.results = make(chan result)
 	e.spareEnd = e.start.Add(e.node.usualTimeout(e.Timeout))
+	if e.IsLastRelease() {
+		e.spareEnd = e.start.Add(e.Patience)
+		ctx = withDeadline{ctx, e.deadline}
+	}
 	e.ctx, e.cancel = detach(ctx, e.start.Add(e.Patience))
 	e.send()
 	r := e.wait(ctx, min(e.interval(), e.Patience)-time.Since(e.start))
@@ -106,6 +110,9 @@ func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.An
 		start = time.Now()
 	}
 	ctx := e.ctx
+	if e.uncancelled {
+		ctx = context.WithoutCancel(ctx)
+	}
 	if e.node.stay(&e.Errand) {
 		defer e.node.staying.Add(-1)
 	} else {
@@ -139,7 +146,10 @@ func (e *exchange) wait(ctx context.Context, delay time.Duration) result {
 				return e.giveUp(pool.NoAnswer(e.Patience))
 			}
 		case <-ctx.Done():
-			return e.giveUp(ctx.Err())
+			if !e.IsLastRelease() || e.Caller.Needs() {
+				return e.giveUp(ctx.Err())
+			}
+			ctx = context.Background() // the other nodes have decided the call
 		case <-timer.C:
 			next, err := e.step()
 			if err != nil {
@@ -170,14 +180,11 @@ func (e *exchange) step() (time.Duration, error) {
 	}
 	switch e.suspicion(now) {
 	case suspect:
-		e.node.probe(e.ctx, &e.Errand, needed)
+		e.node.probe(scope.NotAwaited(e.ctx), &e.Errand, needed)
 	case passed:
 		e.overtaken = true
 		return e.pace() / 2, nil // after a stall, a server answers its connections in any order
 	case dead:
-		if e.Single() {
-			return 0, pool.NoAnswer(now.Sub(e.start).Truncate(time.Millisecond))
-		}
 		e.send()
 	}
 	return e.pace(), nil
@@ -203,7 +210,7 @@ func (e *exchange) suspicion(now time.Time) suspicion {
 		return trusted
 	case !e.node.prober.answeredSince(overdue):
 		return suspect
-	case e.Single() && !e.Retries, e.running >= maxCopies:
+	case e.Single(), e.running >= maxCopies:
 		return trusted
 	}
 	return passed

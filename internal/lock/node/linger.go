@@ -55,8 +55,8 @@ func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(contex
 	switch {
 	case req.Linger == request.AfterWork: // it would keep waiting anyway, and watching a context costs time
 		ctx, wait = context.WithoutCancel(ctx), min(wait, unwatched)
-	case req.Op == pool.Release: // some clients would drop the command at the deadline
-		ctx = withoutDeadline{ctx}
+	case req.Op == pool.Release, req.Awaited(): // some clients would drop the command at the deadline
+		ctx = withDeadline{ctx, req.deadline}
 	}
 	return n.starter.Start(ctx, req.FirstCopy(req.Patience), wait)
 }
@@ -64,6 +64,10 @@ func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(contex
 // unwatched is how long a release after the work waits before it looks at its context.
 const unwatched = 50 * time.Millisecond
 
-type withoutDeadline struct{ context.Context }
+// A withDeadline replaces the deadline of a context. The zero time means no deadline.
+type withDeadline struct {
+	context.Context
+	deadline time.Time
+}
 
-func (withoutDeadline) Deadline() (time.Time, bool) { return time.Time{}, false }
+func (c withDeadline) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZero() }

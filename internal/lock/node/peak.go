@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -15,7 +16,7 @@ import (
 // stay reports whether a copy of req may wait in the client's queue for its whole timeout. If so, the caller must
 // decrement n.staying when that copy has returned.
 func (n *Node) stay(req *Errand) bool {
-	followsTry := req.CleansUp() && !req.Revocable() && !req.Caller.Needs() // a pending release repeats the cleanup
+	followsTry := req.CleansUp() && req.Recurrence != request.Unlocking && !req.Caller.Needs() // such a cleanup is repeated
 	yields := req.IsTry() || followsTry
 	if int(n.staying.Add(1)) <= n.poolSize.stayingTries() || !yields {
 		return true
@@ -31,11 +32,10 @@ func (e *exchange) requeue(err error) error {
 	if e.node.Condition(time.Now(), e.Timeout) != Unresponsive { // in a stall, the try has its whole patience
 		e.inPeak += time.Since(e.sent)
 	}
-	unsent := errors.Is(err, pool.ErrNotSent) // always false behind a wrapper
-	if !e.worthRequeuing() || (e.Single() && !unsent) {
+	if !e.worthRequeuing() {
 		return message.Errorf("%w: the client had no free connection", noAnswerFor(time.Since(e.start)))
 	}
-	if unsent {
+	if errors.Is(err, pool.ErrNotSent) { // never behind a wrapper
 		e.copies--
 	}
 	e.send()
@@ -45,5 +45,5 @@ func (e *exchange) requeue(err error) error {
 // worthRequeuing reports whether a grant would still be useful. The validity counts from the first copy, and in a peak, the
 // first renewal needs much time.
 func (e *exchange) worthRequeuing() bool {
-	return e.inPeak < e.Expiry/3 && e.left() > 0 && e.Caller.Needs()
+	return e.inPeak < e.Expiry/3 && e.left() > 0 && (e.Caller.Needs() || e.IsLastRelease())
 }

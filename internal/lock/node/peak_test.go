@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -23,6 +24,7 @@ type queueingClient struct {
 }
 
 func (c *queueingClient) Bounded() bool    { return true }
+func (c *queueingClient) HasQueue() bool   { return true }
 func (c *queueingClient) Connections() int { return cap(c.connections) }
 
 func (c *queueingClient) Ask(ctx context.Context, req pool.Request) (a pool.Answer, err error) {
@@ -176,16 +178,62 @@ func TestPatientPeakWithALongExpiryLeavesTheQueue(t *testing.T) {
 	})
 }
 
-// A second copy could take the key of another client with the same value for the key of the first copy.
-func TestRecurringValueIsNotSentTwiceInAPeak(t *testing.T) {
+func TestSmallBurstWithRecurringValuesSucceeds(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, _ *queueingClient) {
+		w.Locker = w.Locker.With(locktest.WithOneValue())
+		if failed := burst(w, 22, redlatch.WithNoWait()); failed > 0 {
+			w.Errorf("%d calls have failed", failed)
+		}
+	})
+}
+
+func TestPeakWithRecurringValuesDelaysNeitherHoldersNorTheProgram(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+		w.Locker = w.Locker.With(locktest.WithOneValue())
+		var all sync.WaitGroup
+		defer all.Wait()
+		all.Go(func() { w.Must(w.Locker.Do(w.Context(), locktest.Name, sleep(12*time.Second))) })
+		time.Sleep(time.Second)
+		all.Go(func() { burst(w, 120, redlatch.WithNoWait()) })
+		for range 20 {
+			w.WantWithin(time.Second, func() { c.get() })
+		}
+	})
+}
+
+// The program occupies all connections for some seconds, just after the node has granted an abandoned try.
+func TestReleaseOfAnAbandonedTryOutlastsAPeak(t *testing.T) {
+	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
+		var all sync.WaitGroup
+		ctx, cancel := context.WithTimeout(w.Context(), 10*time.Millisecond)
+		defer cancel()
+		m := w.NewMutex(locktest.WithOneValue(), redlatch.WithExpiry(time.Hour))
+		w.WantErr(m.Lock(ctx), context.DeadlineExceeded)
+		for range 100 {
+			all.Go(func() { c.get() })
+		}
+		for i := range 3 {
+			all.Go(func() { w.Locker.NewMutex(fmt.Sprint(i)).TryLock(w.Context()) })
+		}
+		all.Wait()
+		time.Sleep(2 * time.Second)
+		w.WantNoKeys()
+	})
+}
+
+func TestAbandonedTryWithARecurringValueLeavesTheQueue(t *testing.T) {
 	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
 		c.Pool = w.Faulty[0]
-		w.Locker = w.Locker.With(locktest.WithOneValue())
-		burst(w, 22, redlatch.WithNoWait())
-		for _, req := range w.Faulty[0].Requests() {
-			if req.Op == pool.Acquire && !req.FirstSent.IsZero() {
-				w.Errorf("the node has received a second copy for %s", req.Name)
-			}
+		for range 4 {
+			go c.get()
+		}
+		time.Sleep(time.Millisecond)
+		ctx, cancel := context.WithTimeout(w.Context(), 50*time.Millisecond)
+		defer cancel()
+		w.WantErr(w.NewMutex(locktest.WithOneValue()).Lock(ctx), context.DeadlineExceeded)
+		time.Sleep(time.Second)
+		if sent := w.Sent(0); slices.Contains(sent, pool.Acquire) {
+			w.Errorf("the node has received %v, want no acquire", sent)
 		}
 	})
 }

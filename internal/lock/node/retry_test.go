@@ -28,13 +28,18 @@ func TestOnlyTryUsesTheWholeValidity(t *testing.T) {
 	})
 }
 
-// An acquire with a shared value has no second copy, so the call ends the try when a probe has overtaken the acquire.
+// A pooledClient gives each command a connection of its own.
+type pooledClient struct{ *client }
+
+func (pooledClient) HasQueue() bool { return true }
+
+// An acquire with a shared value has no second copy, so the call depends on a client that obeys its deadline.
 func TestSharedValueLeavesADeadConnection(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		c := &client{Pool: w.Faulty[0], size: 10}
 		c.drop(1)
 		start := time.Now()
-		w.Must(redlatch.New(c).NewMutex(locktest.Name, locktest.WithOneValue()).Lock(w.Context()))
+		w.Must(redlatch.New(pooledClient{c}).NewMutex(locktest.Name, locktest.WithOneValue(), locktest.WithRetryDelay(50*time.Millisecond), locktest.WithTries(3)).Lock(w.Context()))
 		if took := time.Since(start); took > 1600*time.Millisecond {
 			w.Errorf("Lock took %v", took)
 		}

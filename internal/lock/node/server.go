@@ -12,7 +12,8 @@ import (
 // therefore does not grow with the number of Lockers. A Server points to a Node, and thus to the client, only while it has
 // work. The zero value is ready for use.
 type Server struct {
-	Keys scope.Keys // the context values that the client reads
+	Keys     scope.Keys // the context values that the client reads
+	Barriers Barriers
 
 	took    atomic.Int64 // see Latency
 	slowest atomic.Int64 // the longest recent latency, which fades with each answer

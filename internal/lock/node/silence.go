@@ -86,10 +86,14 @@ func (s *Server) usualTimeout(timeout time.Duration) time.Duration {
 }
 
 // begin records that req is about to be sent, and returns the number of requests that are then under way. If req must
-// wait for an answer of the server instead, begin returns a channel that is closed when the silence ends.
-func (n *Node) begin(now time.Time, req *Errand) (underWay int, silenceEnds <-chan struct{}) {
+// wait instead, for a barrier or for the end of a silence, begin returns a channel that is closed after that wait.
+func (n *Node) begin(now time.Time, req *Errand) (underWay int, turn <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if req.Barrier != nil {
+		n.silence.wanted = now
+		return 0, req.Barrier
+	}
 	if n.mustWait(now, req) {
 		return 0, n.silenceEnds()
 	}
@@ -106,7 +110,7 @@ func (n *Node) begin(now time.Time, req *Errand) (underWay int, silenceEnds <-ch
 // still sends its acquire, so that calls succeed soon after a partition. The caller holds mu.
 func (n *Node) mustWait(now time.Time, req *Errand) bool {
 	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Timeout
-	blocked := n.silence.requests >= maxBlocked && n.clogged()
+	blocked := n.silence.requests >= maxBlocked && n.clogged(&req.Request)
 	return req.Op == pool.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Timeout)
 }
 
@@ -117,8 +121,10 @@ func (n *Node) redundant(req *Errand) bool {
 	return inBetween && req.Patience > 0 && n.late != nil && n.late.MayAcquireAny()
 }
 
-// clogged reports whether many requests might block in the pool forever. The caller holds mu.
-func (n *Node) clogged() bool { return !n.Bounded && n.underWay >= minAsked }
+// clogged reports whether many requests like req might block in the pool for a long time. The caller holds mu.
+func (n *Node) clogged(req *request.Request) bool {
+	return (!n.Bounded || req.Awaited()) && n.underWay >= minAsked
+}
 
 // holdsBack reports whether requests that can wait should do so until the server answers a probe. The caller holds mu.
 func (n *Node) holdsBack(now time.Time, timeout time.Duration) bool {
@@ -182,7 +188,7 @@ func (s *Server) recordProbe(now time.Time) {
 func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	n.mu.Lock()
 	now := time.Now()
-	condition, state, clogged := n.condition(now, req.Timeout), n.silence, n.clogged()
+	condition, state, clogged := n.condition(now, req.Timeout), n.silence, n.clogged(req)
 	n.mu.Unlock()
 	skipped := &Errand{Request: req.WithoutPatience()}
 	switch {

@@ -27,14 +27,15 @@ type Request struct {
 
 	First int // the node that receives the request first
 
-	// Recurs means that a later lock might have the same value, in any process, so that a delayed release could delete
-	// its key. Such a release never becomes pending, and is revoked when its call stops waiting for it.
-	Recurs bool
+	Recurrence Recurrence
 
-	FailFast bool // a release does not wait for the nodes outside its quorum, or only briefly if it is revocable
+	// Barrier is closed when the client has returned each earlier release with the same name and recurring value. The
+	// request is not sent before. Barrier is nil if there is no such release.
+	Barrier <-chan struct{}
 
-	// Retries means that the call tries again after a failure. A request without a second copy then ends when a probe
-	// overtakes it.
+	FailFast bool // a release does not wait for the nodes outside its quorum
+
+	// Retries means that the call tries again after a failure.
 	Retries bool
 
 	// Resumes means that the previous try of the call has reached no quorum.
@@ -56,7 +57,8 @@ type Request struct {
 
 	AheadOfExtensions bool // the extensions of a held lock wait behind the request in its lane
 
-	extends bool // the request is an acquire that serves an extension
+	extends       bool          // the request is an acquire that serves an extension
+	clientTimeout time.Duration // see Awaiting
 }
 
 // A Linger tells why a call keeps waiting for a node after its context has ended. The zero value means that it does not.
@@ -91,13 +93,8 @@ func (q *Request) CleansUp() bool {
 	return q.Op == pool.Release || (q.Permits != nil && q.Permits.Leave && q.Again)
 }
 
-// Revocable reports whether q is a release that must not outlast its call: see Request.Recurs.
-func (q *Request) Revocable() bool { return q.Recurs && q.Op == pool.Release }
-
 // Single reports whether a delayed copy of q could do harm, so that no second copy may be sent.
-func (q *Request) Single() bool {
-	return q.extends || (q.Recurs && (q.Op == pool.Acquire || q.Op == pool.Release))
-}
+func (q *Request) Single() bool { return q.extends || q.Awaited() }
 
 // Limit returns the longest wait for an answer.
 func (q *Request) Limit() time.Duration { return cmp.Or(q.Patience, q.Timeout) }

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
@@ -36,9 +37,17 @@ func (q Request) WithoutPatience() Request {
 	return q
 }
 
-// WithoutLinger returns the form of q that ends with its context.
-func (q Request) WithoutLinger() Request {
-	q.Linger = 0
+// Awaiting returns the awaited request q with the given Patience, even if q has a hard limit. The pool receives the given
+// timeout in any case.
+func (q Request) Awaiting(patience, clientTimeout time.Duration) Request {
+	q.Patience = patience
+	q.clientTimeout = clientTimeout
+	return q
+}
+
+// Behind returns q with the given Barrier.
+func (q Request) Behind(barrier <-chan struct{}) Request {
+	q.Barrier = barrier
 	return q
 }
 
@@ -53,13 +62,13 @@ func (q Request) WithInbox(name string, open, tested bool) Request {
 
 // FirstCopy returns what a pool receives first.
 func (q Request) FirstCopy(timeout time.Duration) pool.Request {
-	q.Timeout = timeout
+	q.Timeout = cmp.Or(q.clientTimeout, timeout)
 	return q.Request
 }
 
 // LaterCopy returns what a pool receives while the copy from the given time is unanswered.
 func (q Request) LaterCopy(timeout time.Duration, firstSent time.Time, detour bool) pool.Request {
-	q.Timeout = timeout
+	q.Request = q.FirstCopy(timeout)
 	q.FirstSent = firstSent
 	q.Detour = detour
 	q.Explain = q.Op == pool.Acquire // the key may be that of the first copy
@@ -136,7 +145,7 @@ func (q Request) Discarding() Request {
 	q.RetainAs = ""
 	q.Reused = false
 	q.HandOver = true
-	return q
+	return q.As(Undoing)
 }
 
 // Offering returns the form of q, which leaves the wait queue of permits, that also offers a permit to the next client.

@@ -12,12 +12,11 @@ import (
 )
 
 // Abort cleans up after a failed attempt to acquire the lock. It sends the release q to every node that may have the key
-// or a queue entry, even if the caller's context has ended. With several nodes, Abort waits for the answers until the
-// given time, or until ctx ends. A call that fails then waits for the rest with [scope.AwaitCleanup]. A revocable
-// release is over when Abort returns.
+// or a queue entry, even if the caller's context has ended. If c has lanes, Abort waits for the answers until the
+// given time, or until ctx ends. A call that fails then waits for the rest with [scope.AwaitCleanup].
 func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquired *Tally, until time.Time) {
 	c.releaseStrays(ctx, q)
-	if ns.Direct {
+	if c.Lanes == nil {
 		c.abortOnly(ctx, ns.All[0], q)
 		return
 	}
@@ -27,26 +26,15 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquire
 			t.count(i, pool.Answer{}, err)
 		}
 	}
-	if q.Revocable() { // the call cannot leave the release to scope.AwaitCleanup
-		var lingerer scope.Lingerer
-		ctx, lingerer = ns.Lingering(ctx, &q)
-		defer lingerer.Stop()
-	}
 	r.WaitForRemaining(ctx, &t, until)
 }
 
-// abortOnly implements Abort for a Locker's only node. A silent node receives no revocable release, which could overtake
-// the next acquire when the node recovers.
+// abortOnly implements Abort without lanes.
 func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) {
 	l := c.ledger(0)
 	own := q.ForEntry(l.MayHaveEntry()).WithoutPatience()
-	debt := l.Owed(&own)
-	switch {
-	case debt.Paid():
-	case !q.Revocable():
+	if debt := l.Owed(&own); !debt.Paid() {
 		n.ReleaseNow(ctx, &own, debt)
-	case n.Linger(q.Linger, q.Timeout) > 0:
-		c.release(ctx, n, 0, &own, c)
 	}
 }
 
@@ -74,16 +62,14 @@ func (ns *Nodes) Linger(why request.Linger, timeout time.Duration) time.Duration
 }
 
 // Lingering returns the context in which a call waits for the release q. With several nodes, the context ends briefly
-// after ctx. A single node creates such a context itself, and only if its answer is late.
+// after ctx. A single node creates such a context itself, and only if its answer is late. So does each node for an awaited
+// release.
 func (ns *Nodes) Lingering(ctx context.Context, q *request.Request) (context.Context, scope.Lingerer) {
-	if ns.Direct {
+	if ns.Direct || q.Awaited() {
 		return ctx, scope.Lingerer{}
 	}
-	why, timeout, linger := q.Linger, q.Timeout, ns.lingerForQuorum
-	if q.Revocable() { // even without a quorum, the nodes that answer must receive the release now
-		linger = ns.Linger
-	}
-	return scope.Linger(ctx, func() time.Duration { return linger(why, timeout) })
+	why, timeout := q.Linger, q.Timeout
+	return scope.Linger(ctx, func() time.Duration { return ns.lingerForQuorum(why, timeout) })
 }
 
 // lingerForQuorum is like Linger, but returns 0 if a quorum would need a node that is already silent.
@@ -98,9 +84,13 @@ func (ns *Nodes) lingerForQuorum(why request.Linger, timeout time.Duration) time
 	return ns.Linger(why, timeout)
 }
 
-// beginCleanup tells the call that node i is about to receive the release r. The returned function ends that cleanup.
+// beginCleanup tells the call and the node that node i is about to receive the release r. The returned function ends that
+// cleanup.
 func (r *Round) beginCleanup(i int) (end func()) {
-	done := make(chan struct{})
-	scope.AddCleanup(r.ctx, done, r.nodes.All[i].Linger(request.ForCleanup, r.q.Timeout))
+	n, done := r.nodes.All[i], make(chan struct{})
+	scope.AddCleanup(r.ctx, done, n.Linger(request.ForCleanup, r.q.Timeout))
+	if r.q.Awaited() {
+		return n.Barriers.Raise(&r.q, done).Done
+	}
 	return func() { close(done) }
 }

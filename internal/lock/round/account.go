@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/lock/ledger"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
-	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -16,7 +16,8 @@ import (
 // An account contains the ledgers of a Claim. Every request that can leave a key or a queue entry passes through
 // [Claim.ask], and every release through [Claim.release] or [Claim.postpone].
 type account struct {
-	opened bool // see Claim.open
+	opened  bool          // see Claim.open
+	unasked atomic.Uint64 // a quorum.Set: see Claim.unasked
 
 	mu      sync.Mutex
 	ledgers []ledger.Ledger  // one for each node, or nil before the first use; guarded by mu
@@ -38,7 +39,7 @@ var _ node.Caller = (*Claim)(nil)
 func (c *Claim) at(i int) *ledger.Ledger {
 	a := &c.account
 	switch {
-	case c.Lanes == nil:
+	case len(c.Lanes) <= 1:
 		return &a.only[0]
 	case a.ledgers == nil:
 		a.ledgers = make([]ledger.Ledger, len(c.Lanes))
@@ -70,10 +71,15 @@ func (c *Claim) open() {
 		return
 	}
 	c.account.opened = true
+	c.account.unasked.Store(uint64(quorum.First(len(c.Lanes))))
 	for i := range max(len(c.Lanes), 1) { // no request is under way yet
 		*c.at(i) = ledger.New()
 	}
 }
+
+// unasked reports whether the value is new, and none of its requests has joined the lane of node i. Its release then stays
+// out of that lane, which would otherwise grow for as long as the node hangs.
+func (c *Claim) unasked(i int) bool { return quorum.Set(c.account.unasked.Load()).Has(i) }
 
 // ask sends q to node i, and keeps the ledger.
 func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
@@ -82,9 +88,6 @@ func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request
 	}
 	if !q.LeavesTraces() {
 		return send(ctx, n, q, caller)
-	}
-	if q.Recurs { // no release would follow a late acquire
-		ctx = scope.Revocable(ctx)
 	}
 	before := c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Asking(q) })
 	a, err := send(ctx, n, q, caller)
@@ -96,9 +99,6 @@ func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request
 func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {
 	l := c.ledger(i)
 	own := q.ForEntry(l.MayHaveEntry())
-	if q.Revocable() {
-		ctx = scope.Revocable(ctx)
-	}
 	early := l.Looms() && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
 	a, err := n.Ask(ctx, &own, caller)
 	if err == nil && a.State != pool.Yes && a.Resent && c.Owner.Valid() {
@@ -108,8 +108,8 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Req
 	if err == nil && c.Lanes != nil {
 		c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Released(a, rest) })
 	}
-	if q.Revocable() && rest.Paid() {
-		c.update(i, ledger.Ledger.Settled)
+	if q.Recurrence == request.Undoing {
+		c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.AfterUndoing(q, rest) })
 	}
 	pay(ctx, n, &own, rest)
 	return a, err
@@ -122,10 +122,10 @@ func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Req
 	pay(ctx, n, &own, l.Owed(&own))
 }
 
-// pay makes n send the release q in the background until the debt is paid. The debt of a revocable release stays in the
+// pay makes n send the release q in the background until the debt is paid. The debt of a recurring value stays in the
 // ledger instead, where the next failed try of the call finds it.
 func pay(ctx context.Context, n *node.Node, q *request.Request, d ledger.Debt) {
-	if !d.Paid() && !q.Revocable() {
+	if !d.Paid() && q.Recurrence == request.Unique {
 		n.Release(ctx, q, d)
 	}
 }
@@ -156,7 +156,7 @@ func (c *Claim) Contested() bool {
 
 // MayHaveEntry reports whether the value may be in a wait queue, now or after the requests in the lanes.
 func (c *Claim) MayHaveEntry() bool {
-	possible := c.Lanes != nil && c.Awaited() != 0 // read first, because a lane updates the ledger before it ends
+	possible := c.busyLanes() != 0 // read first, because a lane updates the ledger before it ends
 	for i := range max(len(c.Lanes), 1) {
 		possible = possible || c.ledger(i).MayHaveEntry()
 	}

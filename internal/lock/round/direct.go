@@ -13,6 +13,10 @@ import (
 
 // askDirectly implements Ask for a single node. It needs no lane and no Round.
 func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *request.Request) Tally {
+	if q.Awaited() {
+		barrier := ns.All[0].Barriers.Raise(q, make(chan struct{}))
+		defer barrier.Done()
+	}
 	a, err := c.askOnly(ctx, ns.All[0], q)
 	t := ns.newTally(&q.Request)
 	t.Ended = err != nil && ctx.Err() != nil

@@ -34,6 +34,8 @@ type task struct {
 	*Round
 	repair bool
 	done   func() // called after a release; nil for other requests
+
+	barrier <-chan struct{} // see [request.Request.Barrier]
 }
 
 var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
@@ -49,7 +51,7 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	// If the lane is busy, a release joins the queue even if the node does not respond. The request that acquires the
 	// lock may still be queued or under way, so it is too early to tell whether there is a key to delete. That is
 	// checked when the release reaches the front of the queue.
-	if !l.busy || !r.q.CleansUp() {
+	if !l.busy || !r.q.CleansUp() || r.claim.unasked(i) {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
 		}
@@ -57,6 +59,8 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	t := task{Round: r}
 	if r.q.Op == pool.Release {
 		t.done = r.beginCleanup(i)
+	} else {
+		t.barrier = r.nodes.All[i].Barriers.Before(&r.q)
 	}
 	r.enqueue(i, t)
 	return nil, false
@@ -75,6 +79,7 @@ func (r *Round) repair(i int) {
 // enqueue adds t to the lane of node i. The caller holds the lane's mu.
 func (r *Round) enqueue(i int, t task) {
 	l := &r.claim.Lanes[i]
+	r.claim.account.unasked.And(^uint64(quorum.Set(0).With(i)))
 	if n := len(l.queue); n > 0 && l.queue[n-1].repeatedBy(t) { // only the latest try needs to be sent
 		l.queue[n-1] = t
 		return
@@ -118,11 +123,11 @@ func (t task) do(i int) {
 		t.restore(i)
 		return
 	}
-	a, err := t.ask(i)
+	a, err := t.ask(i, t.barrier)
 	if t.done != nil {
 		t.done()
 	}
-	if t.ctx.Err() == nil { // a revoked request says nothing about the node
+	if t.ctx.Err() == nil || errors.Is(err, pool.ErrNoAnswer) { // a cancellation says nothing about the node
 		t.observe(t.ctx, i, err) // hooks must receive the error before the call can return it
 	}
 	t.answers <- answer{t.Round, i, a, err}
@@ -139,7 +144,7 @@ func (r *Round) reasonNotToSend(i int) error {
 		return errNothingToRelease
 	}
 	var err error
-	if !r.insists.Load() {
+	if !r.insists.Load() && !r.lastChance(i) {
 		if err = n.Unavailable(r.ctx, &r.q); err == nil && r.slow.Has(i) {
 			err = errSlow
 		}
@@ -152,12 +157,9 @@ func (r *Round) reasonNotToSend(i int) error {
 	return err
 }
 
-// ask sends the request to node i, and records the result.
-func (r *Round) ask(i int) (pool.Answer, error) {
+// ask sends the request to node i once the barrier has fallen, and records the result.
+func (r *Round) ask(i int, barrier <-chan struct{}) (pool.Answer, error) {
 	l := &r.claim.Lanes[i]
-	if err := r.ctx.Err(); err != nil { // some pools would ignore that the request is revoked
-		return pool.Answer{}, pool.NotSent(err)
-	}
 	l.mu.Lock()
 	err := r.reasonNotToSend(i)
 	l.mu.Unlock()
@@ -175,7 +177,8 @@ func (r *Round) ask(i int) (pool.Answer, error) {
 	}
 	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.
-	a, err := r.sendInLane(i, &r.q)
+	q := r.q.Behind(barrier)
+	a, err := r.sendInLane(i, &q)
 	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
 	if r.q.Op == pool.Extend && r.q.Restore && err == nil && a.State == pool.Absent && r.claim.Owner.Valid() {
 		return r.restore(i)
@@ -203,7 +206,7 @@ func (r *Round) sendInLane(i int, q *request.Request) (pool.Answer, error) {
 // restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in
 // the node's lane, so a later release is sent after this request.
 func (r *Round) restore(i int) (pool.Answer, error) {
-	q := r.q.Restoration()
+	q := r.q.Restoration().As(request.Taking)
 	// Unlock marks the lock as released before it sends the release. As a result, if the lock is still marked as held
 	// here, the release will be sent after this request.
 	if !r.claim.Owner.Holds() {
@@ -215,7 +218,14 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 
 // nothingToRelease reports whether node i can do without the release r.
 func (r *Round) nothingToRelease(i int) bool {
-	return r.claim.ledger(i).Owed(&r.q).Paid()
+	l := r.claim.ledger(i)
+	return l.Owed(&r.q).Paid() || (r.q.Recurrence == request.Undoing && l.Undone())
+}
+
+// lastChance reports whether even a silent node must receive r, because r is a release that cannot become pending. A
+// silent node receives few acquires, so only the releases of inherited values need a limit.
+func (r *Round) lastChance(i int) bool {
+	return r.q.IsLastRelease() && (r.claim.account.opened || !r.nodes.All[i].Barriers.Many())
 }
 
 // recordReleased sets releasedValue.

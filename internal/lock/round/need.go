@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -57,6 +58,8 @@ func (r *Round) Stray(n *node.Node, anew bool) { r.claim.Stray(n, anew) }
 // limit returns how long the round waits for a node, counted from its start.
 func (r *Round) limit() time.Duration {
 	switch n := r.need.load(); {
+	case r.q.Recurrence == request.Unlocking:
+		return scope.AwaitLimit
 	case r.q.Patience == 0, n == needsNothing:
 		return r.q.Timeout
 	case n == needsCastingVote: // the client blocks other clients meanwhile, so it waits only as long as redsync does
@@ -152,11 +155,16 @@ func (r *Round) dismiss() {
 	}
 }
 
-// Awaited returns the nodes that have yet to answer. The caller knows that a request of c is under way.
-func (c *Claim) Awaited() quorum.Set {
-	if c.Lanes == nil {
+// Silent returns the nodes that have yet to answer. The caller knows that a request of c is under way.
+func (ns *Nodes) Silent(c *Claim) quorum.Set {
+	if ns.Direct {
 		return quorum.First(1)
 	}
+	return c.busyLanes()
+}
+
+// busyLanes returns the nodes whose lanes have work.
+func (c *Claim) busyLanes() quorum.Set {
 	var busy quorum.Set
 	for i := range c.Lanes {
 		l := &c.Lanes[i]

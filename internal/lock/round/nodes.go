@@ -21,7 +21,7 @@ type Nodes struct {
 	Scopes     scope.Clients // the context values that the clients of the nodes read
 
 	// Direct is true if there is only one node, and calls to its pool never block past their timeout. Requests then
-	// go directly to the node, instead of through a lane.
+	// go directly to the node, instead of through a lane, unless they need one: see [request.Request.NeedsLane].
 	Direct bool
 }
 
@@ -61,9 +61,9 @@ func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
 	return shortest, longest
 }
 
-// NewLanes returns an empty command queue for each node, or nil if Direct is true.
-func (ns *Nodes) NewLanes() Lanes {
-	if ns.Direct {
+// NewLanes returns an empty command queue for each node. If Direct is true, only a value that recurs needs a lane.
+func (ns *Nodes) NewLanes(recurs bool) Lanes {
+	if ns.Direct && !recurs {
 		return nil
 	}
 	return make(Lanes, len(ns.All))

@@ -38,10 +38,8 @@ type Round struct {
 	lost quorum.Set // nodes that had no key; guarded by mu
 
 	// ctx has the values of the caller's context, but is not cancelled with it. A command that was sent therefore runs
-	// to completion, and its effect is known. Only a revoked command ends earlier.
+	// to completion, and its effect is known. For the exceptions, see contextOf.
 	ctx context.Context
-
-	revoke context.CancelFunc // cancels ctx; nil unless the request is revocable
 }
 
 type answer struct {
@@ -57,7 +55,7 @@ const minRemainingWait = 20 * time.Millisecond
 
 // Ask sends q to the nodes. It returns their answers as soon as these answers decide whether the request has succeeded,
 // or when ctx ends. Requests that are still under way continue in the background, for about a node timeout, unless
-// they are revocable. WaitForRemaining waits for their answers. The Round is nil if Direct is true.
+// they are awaited. WaitForRemaining waits for their answers. The Round is nil if q has needed no lane.
 func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *Round) {
 	mayStray := !ns.Direct || c.resent.Load()
 	if q.Final && mayStray {
@@ -69,7 +67,7 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *
 	if q.Op == pool.Release && q.Patience > 0 && mayStray {
 		defer c.releaseStrays(ctx, q)
 	}
-	if ns.Direct {
+	if ns.Direct && !q.NeedsLane() {
 		return ns.askDirectly(ctx, c, &q), nil
 	}
 	return ns.askAll(ctx, c, &q)
@@ -81,14 +79,18 @@ func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Request) (Tall
 	defer r.timer.Stop()
 	r.need.store(needsQuorum)
 	t := r.send(ctx, quorum.First(len(ns.All)))
-	r.decide(ctx, &t)
+	if q.Recurrence == request.Unlocking { // the clients receive the end of ctx, and the call waits for them
+		r.decide(context.WithoutCancel(ctx), &t)
+	} else {
+		r.decide(ctx, &t)
+	}
 	if q.Op == pool.Extend {
 		repairs := t.Verdict == quorum.Won && c.Owner.Holds() // a late extension restores no key
 		for _, i := range r.end(repairs).Nodes() {
 			r.repair(i)
 		}
 	}
-	if q.Revocable() || t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting
+	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting
 		r.WaitForRemaining(ctx, &t, RemainingDeadline(q.Timeout, time.Since(r.start)))
 	}
 	return t, r
@@ -118,15 +120,7 @@ func (r *Round) decide(ctx context.Context, t *Tally) {
 // WaitForRemaining waits for the nodes that had not answered when the round was decided. It stops waiting at the given
 // time, or when ctx ends. Callers use the additional answers to list every node in an error, or to check that a release
 // has succeeded.
-//
-// A revocable release has no second chance. WaitForRemaining gives it at least the node timeout, and then revokes it.
 func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time) {
-	if r.revoke != nil {
-		defer r.revoke()
-	}
-	if r.revoke != nil && !r.q.FailFast {
-		until = r.start.Add(max(until.Sub(r.start), r.q.Timeout))
-	}
 	r.timer.Reset(time.Until(until))
 	defer r.timer.Stop()
 	for !t.complete() && (len(r.answers) > 0 || time.Now().Before(until)) {
@@ -141,9 +135,9 @@ func (r *Round) WaitForRemaining(ctx context.Context, t *Tally, until time.Time)
 }
 
 // WaitForPeers waits for the remaining nodes, but for at most twice as long as the round has taken. It does not wait
-// for nodes that are known to be slow, for a request that is revoked, or with FailFast.
+// for nodes that are known to be slow, or with FailFast.
 func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
-	if r.ctx.Err() != nil || r.q.FailFast {
+	if r.q.FailFast {
 		return
 	}
 	now := time.Now()
@@ -230,29 +224,31 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Request) *Rou
 	if q.Fenced {
 		room *= 2 // for the answers to RaiseFence
 	}
-	r := &Round{
+	return &Round{
 		nodes:   ns,
 		claim:   c,
 		q:       q,
 		start:   time.Now(), // the node timeout begins before the first command is sent
 		answers: make(chan answer, room),
 		timer:   time.NewTimer(firstWait(&q)), // also for drivers that exceed the timeout of the request
-		ctx:     context.WithoutCancel(ctx),
+		ctx:     ns.contextOf(ctx, &q),
 	}
-	if q.Revocable() {
-		r.ctx, r.revoke = context.WithCancel(r.ctx)
-		r.q = q.WithoutLinger() // the call has already lingered when it revokes the request
+}
+
+// contextOf returns the context in which the lanes send q. The clients receive the caller's context for the release of a
+// recurring value. So does a Locker's only node for a try, which then leaves the client's queue when its call ends.
+func (ns *Nodes) contextOf(ctx context.Context, q *request.Request) context.Context {
+	if q.Recurrence == request.Unlocking || ns.Direct {
+		return ctx
 	}
-	return r
+	return context.WithoutCancel(ctx)
 }
 
 // send sends the request to the given nodes.
 func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
 	slow, unresponsive := ns.slow(r.start, r.q.Timeout)
-	if !r.q.Revocable() { // no pending release would follow
-		r.slow = slow
-	}
+	r.slow = slow
 	t := ns.newTally(&r.q.Request)
 	if r.need.load() != needsNothing && t.noQuorumWithout(unresponsive) {
 		r.insists.Store(true)

@@ -11,9 +11,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
-	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -101,43 +99,6 @@ func TestFailedTryKeepsTheNextLockOfItsValue(t *testing.T) {
 	})
 }
 
-// The release for node 2 waits for an acquire that is answered only after Unlock has returned.
-func TestQueuedReleaseKeepsTheNextLockOfItsValue(t *testing.T) {
-	locktest.RunUnbounded(t, 3, func(w *locktest.World) {
-		options := recurring["drop-in"]
-		w.Faulty[2].Delay(0, time.Second)
-		m := w.Lock(options...)
-		w.WantWithin(locktest.NodeTimeout, func() { w.Must(m.Unlock(w.Context())) })
-		wantNextLockKept(w, options)
-	})
-}
-
-// No retry follows in the background, so the call waits for a node that is only further away.
-func TestRecurringValueIsReleasedOnADistantNode(t *testing.T) {
-	for kind, options := range recurring {
-		t.Run(kind, func(t *testing.T) {
-			locktest.Run(t, 3, func(w *locktest.World) {
-				w.Faulty[2].Delay(50*time.Millisecond, 50*time.Millisecond)
-				w.Must(w.Lock(options...).Unlock(w.Context()))
-				w.WantNoKeys()
-				w.Take(0, 1)
-				w.WantErr(w.NewMutex(options...).TryLock(w.Context()), redlatch.ErrTaken)
-				w.WantKeys("another", "another", "")
-			})
-		})
-	}
-}
-
-func TestFailFastDoesNotWaitForADistantNode(t *testing.T) {
-	locktest.Run(t, 3, func(w *locktest.World) {
-		w.Faulty[2].Delay(50*time.Millisecond, 50*time.Millisecond)
-		m := w.Lock(namesWorker, locktest.Redsync(func(s *dropin.Settings) { s.FailFast = true }))
-		w.WantWithin(locktest.Cleanup, func() { w.Must(m.Unlock(w.Context())) })
-		time.Sleep(100 * time.Millisecond)
-		wantNextLockKept(w, recurring["drop-in"])
-	})
-}
-
 func TestRecurringValueIsReleasedAfterTheContextHasEnded(t *testing.T) {
 	runRecurring(t, func(w *locktest.World, options []redlatch.Option) {
 		for _, faulty := range w.Faulty {
@@ -205,8 +166,7 @@ func TestLaterTriesKeepAnotherLockOfTheSameValue(t *testing.T) {
 	})
 }
 
-// A revoked release is no failure of its node.
-func TestRevokedReleaseCausesNoEvent(t *testing.T) {
+func TestReleaseAfterItsCallCausesNoEvent(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		var failures atomic.Int32
 		m := w.Lock(namesWorker, redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
@@ -235,28 +195,5 @@ func TestReleaseOfAValueFromDetachIsRetried(t *testing.T) {
 		w.Faulty[0].Refuse(nil)
 		time.Sleep(time.Second)
 		w.WantNoKeys()
-	})
-}
-
-// No release would follow a late acquire of a recurring value, so it is sent once, and only while its call lasts.
-func TestRecurringAcquireCannotArriveLate(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
-		w.Faulty[0].Hang() // stands for a dead connection, which the probes overtake
-		defer w.Faulty[0].Resume()
-		var acquires atomic.Int32
-		l := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
-			if req.Op != pool.Acquire {
-				return w.Nodes[0].Ask(ctx, req)
-			}
-			acquires.Add(1)
-			if !scope.IsRevocable(ctx) {
-				w.Error("the driver may send the acquire after its call has returned")
-			}
-			return w.Faulty[0].Ask(ctx, req)
-		}))
-		w.WantErr(l.NewMutex(locktest.Name, locktest.WithOneValue()).TryLock(w.Context()), redlatch.ErrNoQuorum)
-		if got := acquires.Load(); got != 1 {
-			w.Errorf("got %d acquires, want 1", got)
-		}
 	})
 }

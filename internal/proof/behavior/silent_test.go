@@ -84,9 +84,6 @@ func TestHungServerIsReportedToShortCalls(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withHungServers(t, func(w *locktest.World, hang func(), events *locktest.Recorder) {
 				limit := locktest.NodeTimeout * 3 / 4
-				if name == "polling" { // the release of its value prolongs the call by up to 250 ms
-					limit = locktest.NodeTimeout / 4
-				}
 				short := func() error {
 					return within(w, limit, func(ctx context.Context) error { return call(ctx, w.Locker) })
 				}

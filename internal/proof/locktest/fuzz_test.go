@@ -342,6 +342,9 @@ func (s *settings) wantTimeout() {
 	if !s.hard() { // the validity limits the patience
 		slack = max(0, min(s.expiry, locktest.Patience)-want)
 	}
+	if s.is(givenGenerator) { // only the call ends at the node timeout
+		want, slack = 30*time.Second, 0
+	}
 	for _, faulty := range s.faulty {
 		for _, req := range faulty.Requests() {
 			if got := req.Timeout; want-got > 1+want>>40 || got-want > slack+1+want>>40 {

@@ -63,7 +63,8 @@ type state struct {
 	lastIssued   int8  // the greatest fencing token that any node has issued so far
 	issuedBefore int8  // the value of lastIssued before the latest tick
 	usedConfigs  uint8 // the configurations that clients have used since the latest tick, one bit for each
-	valueIsFree  bool  // the last call of client 1 has returned: see recurrence
+
+	firstUse firstUse // see recurrence
 }
 
 // The data type contains the data that one server stores for the lock.
@@ -229,6 +230,7 @@ func (s *step) holdLock() bool {
 		s.broken = TokenFalls
 	}
 	s.client.phase, s.lastToken = holding, max(s.lastToken, s.client.token)
+	s.recordFirstHolder()
 	s.forgetAnswers()
 	return true
 }

@@ -23,7 +23,9 @@ type World struct {
 	// renewal is under way.
 	Thirds bool
 
-	ValueRecurs bool // client 2 has the value of client 1: see recurrence
+	ValueRecurs    bool // client 2 has the value of client 1: see recurrence
+	OneRedisClient bool // both use the same Redis client
+	LeavesRelease  bool // a Lock that gives up returns while its release is under way
 
 	ChecksRelease   bool // the key of a released lock must not return: see checkKeys
 	ChecksRetention bool // the key of a retained lock must not expire early: see checkKeys
@@ -39,7 +41,7 @@ type World struct {
 	Overlap      bool // two simultaneous holders are allowed, and only fencing tokens are checked
 
 	LosesConfirmation bool // during a failover, the reply to a release is lost, so the client retries the release
-	ReleaseOnTheWire  bool // a release that was sent during a call arrives after the call has returned
+	ReleaseOnTheWire  bool // a release arrives after the Redis client has given it up
 	ServesPastKey     bool // an old master still serves when a key expires there that the new master has extended
 
 	// Setting one of these fields adds a deliberate bug to the protocol.
@@ -53,7 +55,9 @@ type World struct {
 	RepeatsRelease  bool // a release that one master has confirmed is repeated on the other
 	CountsReplica   bool // a client believes a replica that lacks its key
 
-	ReleasesAfterReturn bool // a client sends the release of a recurring value after its call has returned
+	RetriesRelease   bool // a client sends the release of a recurring value again after a failure
+	OvertakesRelease bool // an acquire does not wait for the release of its value
+	UnlocksEarly     bool // Unlock returns while the Redis client can still send the release of a recurring value
 
 	ExtendsMissingKey     bool // a renewal sets the key if there is none
 	RestoresLate          bool // a restored key counts although the validity has ended

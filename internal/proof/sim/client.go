@@ -463,7 +463,6 @@ func (c *client) finishUnlock(m *mutex, call history.Call, err error, unconfirme
 	if c.killed || unconfirmed {
 		t := w.judge.tries[call.Value]
 		t.unlocked, t.ended = true, min(t.ended, call.End)
-		t.returned = call.End
 		w.judge.resultLost(call)
 		return
 	}

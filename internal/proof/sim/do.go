@@ -284,7 +284,6 @@ func (c *client) finishFunctionCycle(ctx context.Context, m *mutex, cy *cycle, f
 	}
 	w.judge.checkResult(f, cy.result, err, panicked)
 	w.mu.Lock()
-	f.try.contextEnded = f.try.contextEnded || ctx.Err() != nil
 	w.mu.Unlock()
 	call := history.Call{Client: c.name, Name: lockNames[m.lock], Value: f.try.value, Op: history.Unlock, Start: f.returned}
 	if f.unlocked { // the function or another worker has called Unlock, so err says nothing about the release

@@ -55,7 +55,7 @@ func (t *try) recordRelease(node int, asked time.Duration) {
 // unlockBegins records that the program asks for the release of the lock.
 func (t *try) unlockBegins(now time.Duration) {
 	t.unlockCalls++
-	t.unlockCalled, t.returned = now, never
+	t.unlockCalled = now
 }
 
 // checkReleaseRequest checks that a client does not repeat a confirmed release of its own accord. The rule applies even

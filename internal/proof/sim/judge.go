@@ -53,13 +53,11 @@ type try struct {
 	value           string
 	started         time.Duration
 	ended           time.Duration // when the attempt failed or the lock was released, or never
-	returned        time.Duration // when the latest call that releases the value has returned, or never
 	until           time.Duration // when the lock expires according to the client; 0 if it was not acquired
 	untilAtCall     time.Duration // when the lock was due to expire at the beginning of the latest call of its holder
 	answers         []answer
 	extendsSent     []time.Duration // when each request to extend the lock was sent
 	rounds          []round         // in the order in which they began
-	contextEnded    bool            // the context of a call had ended when that call returned
 	unlocked        bool
 	unlockedByOther bool      // a worker other than the owner has called Unlock
 	function        *function // the function that runs while the lock is held; nil if there is none
@@ -152,7 +150,7 @@ func (j *judge) tryStarted(m *mutex, value string, now time.Duration) {
 	if m.firstTry == 0 {
 		m.firstTry = now
 	}
-	m.try = &try{mutex: m, value: value, started: now, ended: never, returned: never, caller: m.caller}
+	m.try = &try{mutex: m, value: value, started: now, ended: never, caller: m.caller}
 	j.tries[value] = m.try
 }
 
@@ -161,7 +159,7 @@ func (j *judge) tryFailed(t *try, now time.Duration) bool {
 	if t.until != 0 || t.ended != never {
 		return false
 	}
-	t.ended, t.returned = now, now
+	t.ended = now
 	return true
 }
 
@@ -269,9 +267,6 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 	if call.Value == "" && !m.client.spec.shared && m.try != nil && m.try.started >= call.Start {
 		t = m.try
 	}
-	if t != nil && ctx.Err() != nil {
-		t.contextEnded = true
-	}
 	if call.Op == history.Lock && !call.OK && ctx.Err() == nil && !m.isClosed() && m.client.triedLongEnough(call.End-call.Start) {
 		j.gaveUp = append(j.gaveUp, failedLock{call, m.client.spec.noWait})
 	}
@@ -323,7 +318,7 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 		}
 	case history.Unlock:
 		t.unlocked = true
-		t.ended, t.returned = min(t.ended, call.End), call.End
+		t.ended = min(t.ended, call.End)
 	}
 	j.checkVotes(ctx, t, call)
 }

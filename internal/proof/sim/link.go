@@ -24,6 +24,7 @@ type link struct {
 	pending       int    // how many requests are under way
 	detours       int    // how many of them are probes or copies of an unanswered request
 	subscriptions uint64 // the number of subscriptions and test notifications so far
+	awaited       []*awaitedRequest
 
 	dead          int           // how many idle connections are dead
 	everDead      int           // how many idle connections have died so far
@@ -59,13 +60,13 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	}
 	req = w.replaceRetainedValue(req)
 	w.judge.checkCaller(ctx, l, req)
-	w.judge.checkReleasedInCall(l, req)
 	key := l.requestKey(withReproducibleValue(ctx, req))
 	c.maybePause(key, 1)
 	w.mu.Lock()
 	l.countRequest(req, 1)
 	asked := w.now()
 	w.judge.requestSent(l, req, round, asked)
+	awaitedDone := w.judge.awaitedSent(ctx, l, req)
 	if w.log != nil {
 		w.logEvent(asked, c.name, "%s %s → %d", requestText(req), req.Value, l.node)
 	}
@@ -76,6 +77,7 @@ func (l *link) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l.countRequest(req, -1)
+	awaitedDone(err)
 	now := w.now()
 	if err == nil {
 		l.slowest = max(l.slowest, now-asked)
@@ -202,6 +204,9 @@ func (l *link) exchange(ctx context.Context, timeout time.Duration, args []any, 
 	case r := <-m.reply:
 		return r
 	case <-done:
+		if scope.IsAwaited(ctx) {
+			return l.world.awaitReply(m)
+		}
 		r := l.world.abandon(m, ctx.Err())
 		time.Sleep(1 + jitter(m.key)) // so that the request does not end at the same moment as the call
 		return r

@@ -14,6 +14,7 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/proof/model"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -106,8 +107,9 @@ type modelClient struct {
 	held         *redlatch.Held // nil until the client has acquired the lock
 	acquired     time.Time
 	released     bool
-	revived      bool      // Extend has succeeded after the release
-	retained     time.Time // until when WithMinHold keeps the lock after Release
+	releasing    atomic.Bool // Release has not returned
+	revived      bool        // Extend has succeeded after the release
+	retained     time.Time   // until when WithMinHold keeps the lock after Release
 }
 
 // A command is a Redis command in transit from a client to a node.
@@ -163,6 +165,9 @@ func (m *connection) Do(ctx context.Context, timeout time.Duration, args ...any)
 		m.deliver(c)
 	}
 	m.mu.Unlock()
+	if scope.IsAwaited(ctx) {
+		ctx = context.WithoutCancel(ctx)
+	}
 	var late <-chan time.Time
 	if timeout > 0 {
 		late = time.After(timeout)
@@ -292,8 +297,9 @@ var eventFunctions = map[string]func(*modelReplay, model.Event){
 	"the old master of {node} receives the release of {client}":                                     onOldMaster((*modelReplay).receiveRelease),
 	"the old master of {node} receives the release of its key, and reserves the lock for {client}":  onOldMaster((*modelReplay).handOver),
 
-	"the last call of {client} returns":          (*modelReplay).returnFromCall,
-	"{node} receives a late release of {client}": (*modelReplay).releaseLate,
+	"the last call of {client} returns":                (*modelReplay).returnFromCall,
+	"the Redis client returns the release of {client}": (*modelReplay).returnRelease,
+	"{node} receives a late release of {client}":       (*modelReplay).releaseLate,
 
 	"{node} restarts without its data":                         (*modelReplay).restartWithoutData,
 	"{node} loses its data without a restart":                  (*modelReplay).loseData,
@@ -309,6 +315,9 @@ func (s *modelReplay) ask(e model.Event) {
 	c := s.client(e)
 	if c.locker != nil {
 		return // an earlier call of Hold still asks the nodes for the lock
+	}
+	if s.valueInUse(e) {
+		return
 	}
 	var groups [2][]pool.Pool
 	nodes := make(map[rune]pool.Pool)
@@ -401,7 +410,9 @@ func (s *modelReplay) release(e model.Event) {
 		return
 	}
 	c.released = true
+	c.releasing.Store(true)
 	go func() {
+		defer c.releasing.Store(false)
 		if err := c.held.Release(); err == nil && s.Retains {
 			c.retained = c.acquired.Add(s.minHold())
 		}

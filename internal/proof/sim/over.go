@@ -21,9 +21,6 @@ func (c *client) cleanupWait() time.Duration {
 	if c.spec.poolSize > 0 || len(c.pauses) > 0 { // a client also counts the time before a request is sent
 		return maxCleanupWait
 	}
-	if c.spec.valuesRecur { // no retry follows the release
-		return maxCleanupWait
-	}
 	return min(wait*3/2, maxCleanupWait) // a call can first wait for the answer to its acquire
 }
 
@@ -36,7 +33,7 @@ func (j *judge) checkOver(m *mutex, call history.Call) {
 	}
 	left := func(value string) bool {
 		t := j.tries[value]
-		return t != nil && t.mutex.workerState == m.workerState && t.started >= call.Start && !t.mayLeaveTraces()
+		return t != nil && t.mutex.workerState == m.workerState && t.started >= call.Start
 	}
 	for i, server := range j.world.servers {
 		if c.excuses(i, call.Start, call.End) || s.mayRestoreKeys(i, never) {

@@ -43,6 +43,9 @@ func (c *client) patience(valid time.Duration) time.Duration {
 // patienceOf returns how long one round of a call may wait for a node that its quorum needs.
 func (m *mutex) patienceOf(call history.Call) time.Duration {
 	c := m.client
+	if call.Op == history.Unlock && c.spec.valuesRecur {
+		return awaitLimit
+	}
 	if m.letsNodesDecide(call) || (c.waitsLikeDropIn() && call.Op != history.Extend) {
 		return c.patience(c.longestWait())
 	}

@@ -1,15 +1,19 @@
 package sim
 
 import (
-	"slices"
+	"context"
+	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/proof/history"
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
 )
 
 // A value from WithGenValueFunc can recur in any process, where a late release would delete the new key. The judge tells
 // attempts apart by their values, so simulated values never recur. Some clients do not know that, and the judge checks
-// that they send no release after their call.
+// the order of their acquires and releases.
 
 // hasRecurringValues reports whether addRecurringValues changes the scenario of a seed. The salt is chosen so that the
 // seeds of the tests in this package keep their scenarios.
@@ -24,35 +28,124 @@ func (g *generator) addRecurringValues(s *scenario) {
 	}
 }
 
-// checkReleasedInCall checks that a client with recurring values passes a release to its pool only during the call that
-// has asked for the release. The caller must not hold the world's mu.
-func (j *judge) checkReleasedInCall(l *link, req pool.Request) {
-	if !l.client.spec.valuesRecur || req.Op != pool.Release {
-		return
+// awaitLimit is how long a client waits for an acquire or a release of a recurring value.
+const awaitLimit = 30 * time.Second
+
+// An awaitedRequest is an acquire or a release of a recurring value, from the moment at which the pool receives it.
+type awaitedRequest struct {
+	value    string
+	op       pool.Op
+	restores bool          // the acquire serves an extension
+	from, to time.Duration // to is never while the pool has the request
+	err      error
+}
+
+// awaitedSent checks that a client with recurring values keeps the order of redsync, and returns the function that records
+// the end of the request. The caller of either function holds the world's mu.
+func (j *judge) awaitedSent(ctx context.Context, l *link, req pool.Request) (done func(error)) {
+	c, t := l.client, j.tries[req.Value]
+	if !c.spec.valuesRecur || t == nil || (req.Op != pool.Acquire && req.Op != pool.Release) {
+		return func(error) {}
 	}
-	j.world.mu.Lock()
-	defer j.world.mu.Unlock()
-	if t := j.tries[req.Value]; t != nil && j.world.now() > t.returned {
-		j.report(ruleLateRelease, "%s sends a release of %s to node %d, although the call returned at %v", l.client.name, t.value, l.node, t.returned)
+	restores := req.Op == pool.Acquire && t.until != 0 && t.mutex.direct()
+	endsEarly := req.Op == pool.Acquire && !l.HasQueue() && req.Timeout < awaitLimit
+	if !restores && (!scope.IsAwaited(ctx) || endsEarly) {
+		j.report(ruleLateRelease, "%s would leave the %v of %s to its client for node %d", c.name, req.Op, t.value, l.node)
+	}
+	if !restores {
+		j.checkOrder(l, t, req)
+	}
+	r := &awaitedRequest{value: req.Value, op: req.Op, restores: restores, from: j.world.now(), to: never}
+	l.awaited = append(l.awaited, r)
+	return func(err error) { r.to, r.err = j.world.now(), err }
+}
+
+// checkOrder checks that req overtakes no request of its value, and that no release is repeated.
+func (j *judge) checkOrder(l *link, t *try, req pool.Request) {
+	releases := 0 // since the latest acquire
+	for _, r := range l.awaited {
+		if r.value != req.Value || r.restores || errors.Is(r.err, scope.ErrLeftQueue) {
+			continue
+		}
+		if r.to == never && (r.op == pool.Acquire || req.Op == pool.Acquire) {
+			j.report(ruleLateRelease, "%s's %v of %s overtakes its %v on node %d", l.client.name, req.Op, t.value, r.op, l.node)
+		}
+		releases++
+		if r.op == pool.Acquire {
+			releases = 0
+		}
+	}
+	allowed := max(1, t.unlockCalls)
+	if t.lastRound().key != noQueueKey { // a waiting client also gives back the keys of split votes
+		allowed += len(t.rounds)
+	}
+	if req.Op == pool.Release && releases >= allowed {
+		j.report(ruleLateRelease, "%s repeats the release of %s on node %d", l.client.name, t.value, l.node)
 	}
 }
 
-// releaseWait returns how much longer a call of the client may wait for a release, because no retry follows.
-func (c *client) releaseWait() time.Duration {
-	if !c.spec.valuesRecur {
-		return 0
+// checkUnlockAwaited checks that Unlock has not returned while the pools of a quorum still have its release.
+func (j *judge) checkUnlockAwaited(m *mutex, call history.Call) {
+	var open quorum.Set
+	for _, l := range m.client.links {
+		for _, r := range l.awaited {
+			if r.value == call.Value && r.op == pool.Release && r.from >= call.Start && r.to == never {
+				open = open.With(l.node)
+			}
+		}
 	}
-	return c.world.s.nodeTimeout(c.id) + slack
+	if m.rule().won(open) && call.End-call.Start < awaitLimit {
+		j.report(ruleLateRelease, "%s's Unlock returned at %v, while the nodes %v could still receive its release", call.Client, call.End, open)
+	}
 }
 
-// mayLeaveTraces reports whether a key or a queue entry of t may stay even without faults, because the release of a
-// recurring value ends with its call. Once the context has ended, the call does not wait for distant nodes, and does not
-// repeat a release that may have overtaken an acquire.
-func (t *try) mayLeaveTraces() bool {
-	c := t.mutex.client
-	if !c.spec.valuesRecur || !t.contextEnded {
-		return false
+// awaitedUntil returns when the pool had returned all awaited requests that it has received by the given time.
+func (l *link) awaitedUntil(sent time.Duration) (until time.Duration) {
+	for _, r := range l.awaited {
+		if r.from <= sent {
+			until = max(until, min(r.to, l.world.now()))
+		}
 	}
-	unanswered := func(a answer) bool { return a.op == pool.Acquire && !a.yes && !a.no }
-	return c.maxResponseTime() > minCleanupWait || slices.ContainsFunc(t.answers, unanswered)
+	return until
+}
+
+// unlockAwaitsUntil returns until when an Unlock may have waited for its pools.
+func (c *client) unlockAwaitsUntil(call history.Call) (until time.Duration) {
+	for _, l := range c.links {
+		until = max(until, l.awaitedUntil(call.End))
+		if c.spec.driver == ignoresTimeouts && l.pending > 0 { // the release waits behind any request that the pool keeps
+			until = call.End
+		}
+	}
+	return min(until, call.Start+awaitLimit) + c.cleanupWait() + slack
+}
+
+// checkKeyUndone checks that a key with a recurring value has not outlasted a stall. The node has answered each request,
+// so redsync would have deleted the key.
+func (j *judge) checkKeyUndone(t *try, node int, gone time.Duration) {
+	c, last := t.mutex.client, t.ended
+	for _, r := range c.links[node].awaited {
+		if r.value != t.value {
+			continue
+		}
+		if r.to == never || r.err != nil || r.restores || r.op == pool.Release {
+			return
+		}
+		last = max(last, r.to)
+	}
+	if gone > last+2*maxPatience+c.pausedFor(last, gone) && !c.excuses(node, gone-time.Second, gone) {
+		j.report(ruleKeyReleased, "%s was on node %d until %v, and no release has followed the grant", t.value, node, gone)
+	}
+}
+
+// HasQueue implements a method that package node looks for.
+func (l *link) HasQueue() bool { return l.connections != nil }
+
+// awaitReply implements [scope.Awaited] for a message whose context has ended. It only ends the wait for a connection.
+func (w *world) awaitReply(m *message) result {
+	w.mu.Lock()
+	w.push(event{at: w.now() + 1 + jitter(m.key), key: m.key, kind: queueLimitPasses, msg: m})
+	w.resetTimer()
+	w.mu.Unlock()
+	return <-m.reply
 }

@@ -110,8 +110,8 @@ const (
 	// a promoted replica, the key excludes other clients while the old master grants the lock to the next holder.
 	ruleRepeatedRelease = "release repeated"
 
-	// A client whose values can recur must not send a release after its call has returned.
-	ruleLateRelease = "release after the call"
+	// A client whose values can recur sends each acquire and release once, in order, and waits until its pool returns them.
+	ruleLateRelease = "recurring value out of order"
 
 	// Every request must carry the context values of its caller, even if it is sent in the background.
 	ruleCaller = "wrong context values"
@@ -227,6 +227,10 @@ func (j *judge) checkDuration(ctx context.Context, m *mutex, call history.Call) 
 	if ended, ok := j.contextEnd(ctx); ok {
 		last := max(ended, call.Start) + c.cleanupWait() + slack
 		end = min(end, last)
+	}
+	if call.Op == history.Unlock && c.spec.valuesRecur {
+		j.checkUnlockAwaited(m, call)
+		end = max(end, c.unlockAwaitsUntil(call))
 	}
 	end += c.pausedFor(call.Start, call.End)
 	if call.End > end {
@@ -423,7 +427,7 @@ func (j *judge) checkCallSucceeded(ctx context.Context, t *try, call history.Cal
 	if call.Op == history.Unlock {
 		// Allow Unlock more time. After a quorum has answered, Unlock waits for the remaining nodes for twice as long
 		// as the quorum took. Its requests may also have been queued behind those of two earlier calls.
-		to += 8*c.maxResponseTime() + c.releaseWait()
+		to += 8 * c.maxResponseTime()
 	}
 	if call.Op == history.Unlock && (ctx.Err() != nil || t.function != nil) { // the context of Do may have ended
 		to += c.cleanupWait()
@@ -452,10 +456,11 @@ func (j *judge) keyGone(node int, k key, at time.Duration) {
 	}
 	c := t.mutex.client
 	soon := t.ended + 2*c.maxResponseTime() + overtakeTolerance
-	if at > soon && !c.excuses(node, t.started, soon) && !t.mayLeaveTraces() {
+	if at > soon && !c.excuses(node, t.started, soon) {
 		j.report(ruleKeyReleased, "%s was on node %d until %v, although the lock ended at %v and there were no faults", k.value, node, at, t.ended)
 	}
 	if c.spec.valuesRecur {
+		j.checkKeyUndone(t, node, at)
 		return // the client must not retry its release: see ruleLateRelease
 	}
 	// A client that learns of a key from an overtaken acquire must release that key as well.
@@ -527,7 +532,7 @@ func (j *judge) checkQueuesEmpty() {
 			for _, e := range *s.queue(lock, w.now()) {
 				// A client that has acquired the lock from other nodes stays in this node's queue until it unlocks.
 				t, k := j.tries[e.Value], j.compositeValues[e.Value]
-				if t != nil && (t.until == 0 || t.unlocked) && !t.mayLeaveTraces() && !w.s.hasShortTimeout(t.mutex.client.id) || k != nil && !w.s.hasShortTimeout(k.client.id) {
+				if t != nil && (t.until == 0 || t.unlocked) && !w.s.hasShortTimeout(t.mutex.client.id) || k != nil && !w.s.hasShortTimeout(k.client.id) {
 					j.report(ruleCleanup, "%s is still in a wait queue on node %d", e.Value, i)
 				}
 			}

@@ -104,6 +104,8 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 		return findInTests(root, overlay, "^Test", ".", "./internal/proof/behavior")
 	case byDropInTests:
 		return findInTests(root, overlay, "^Test", "./redsync")
+	case byDriverTests:
+		return findInTests(root, overlay, "^Test", "./internal/driver")
 	case byNodeTests:
 		return findInTests(root, overlay, "^Test", "./internal/lock/node")
 	}

@@ -14,7 +14,7 @@ type mutant struct {
 // An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants, delayMutants, readerMutants, dropInMutants, requestMutants, handoffMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants, delayMutants, readerMutants, dropInMutants, requestMutants, handoffMutants, recurringMutants)
 
 var lockMutants = []mutant{
 	{

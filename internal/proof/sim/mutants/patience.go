@@ -31,7 +31,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
-		[]edit{{"internal/lock/round/lane.go", "if !r.insists.Load() {", "if true {"}}, 20000,
+		[]edit{{"internal/lock/round/lane.go", "if !r.insists.Load() && ", "if "}}, 20000,
 	},
 	{
 		"late renewal counts", "the answer to a renewal or an Extend counts although the lock has expired meanwhile",

@@ -15,15 +15,15 @@ var requestMutants = []mutant{
 		[]edit{{"internal/lock/lease/request.go", "valid,\n\t\tRestoreGuard: k.Guard,", "valid,"}}, 50000,
 	},
 	{
-		"try never recurs", "a try with a generated value can be sent twice, or after its call has returned",
-		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(ctx, t)", "tryRequest(ctx, t)\n\tq.Recurs = false"}}, byRootTests,
+		"try never recurs", "a try with a generated value can be sent twice, and its release can overtake it",
+		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(ctx, t)", "tryRequest(ctx, t)\n\tq.Recurrence = request.Unique"}}, byRootTests,
 	},
 	{
 		"Unlock never recurs", "a holder's release of a generated value outlasts its call",
-		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Recurs = false\n\tr.Wait, r.Lingerer"}}, 10000,
+		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Recurrence = request.Unique\n\tr.Wait, r.Lingerer"}}, 10000,
 	},
 	{
-		"leave never recurs", "a failed attempt's release of a generated value outlasts its call",
-		[]edit{{"internal/lock/lease/acquire.go", "l.lock.Nodes.Abort(ctx, &l.claim, l.leaveRequest(handOver)", "q := l.leaveRequest(handOver)\n\tq.Recurs = false\n\tl.lock.Nodes.Abort(ctx, &l.claim, q"}}, 10000,
+		"leave never recurs", "a failed attempt's release of a generated value is repeated",
+		[]edit{{"internal/lock/lease/acquire.go", "l.lock.Nodes.Abort(ctx, &l.claim, l.leaveRequest(handOver)", "q := l.leaveRequest(handOver)\n\tq.Recurrence = request.Unique\n\tl.lock.Nodes.Abort(ctx, &l.claim, q"}}, 10000,
 	},
 }

@@ -19,39 +19,12 @@ var returnMutants = []mutant{
 		[]edit{{"internal/scope/call.go", "c.clients.Of(c.caller).Context(), nil", "context.Background(), nil"}}, 1000,
 	},
 	{
-		"release without tenant", "the release of a generated value outlasts its call, and can reach another tenant's key",
-		[]edit{{"internal/lock/request/request.go", "return q.Recurs", "return false"}}, byRootTests,
-	},
-	{
 		"leave not owed", "a client stays in the permits' wait queue of a slow server",
 		[]edit{{"internal/lock/request/request.go", "q.Again", "false"}}, byRootTests,
 	},
 	{
 		"leave not repeated", "a client stays in the permits' wait queue if its request to join arrives last",
 		[]edit{{"internal/lock/ledger/debt.go", " && r.Permits == nil", ""}}, byRootTests,
-	},
-	{
-		"recurring release retried", "the release of a generated value is retried after its call has returned",
-		[]edit{{"internal/lock/round/account.go", " && !q.Revocable()", ""}}, 2000,
-	},
-	{
-		"recurring release queued", "the release of a generated value leaves its lane after its call has returned",
-		[]edit{{"internal/lock/round/round.go", "defer r.revoke()", ""}}, byRootTests,
-	},
-	{
-		"given value is unique", "the release of a generated value is retried if the value comes from WithValue",
-		[]edit{{"internal/lock/lease/lease.go", "!owner.IsSigned", "false && !owner.IsSigned"}}, byRootTests,
-	},
-	{
-		"earlier try forgotten", "the key of an unanswered try blocks the later tries of the same call",
-		[]edit{
-			{"internal/lock/line/call.go", "return nil //", "c.lease = c.lease.Afresh()\n\t\treturn nil //"},
-			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Afresh() *Lease { return l.lock.lease(l.Value(), l.lock.lanesFor(l.Value())) }\n\nvar _ "},
-		}, byRootTests,
-	},
-	{
-		"settled try released again", "each failed try releases a generated value, although another call may hold the lock with it",
-		[]edit{{"internal/lock/ledger/ledger.go", "l.key = released", ""}}, byRootTests,
 	},
 	{
 		"name not copied", "a lock follows its caller's string when a framework reuses the bytes",

@@ -12,6 +12,7 @@ import (
 const (
 	byNodeTests = -1 - iota
 	byPoolTests
+	byDriverTests
 	byRoundTests
 	byLineTests
 	byQueueTests  // the tests of the scripts for the wait queue

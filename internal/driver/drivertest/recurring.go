@@ -11,16 +11,25 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// RunRevoked tests that a client does not send the release of a generated value if its handshake outlasts Unlock. The
-// release would delete the next lock with that value.
-func RunRevoked(t *testing.T, dial Dial) {
+// RunRecurring tests calls with a generated value that are cancelled while the server is stopped. A busy machine can only
+// hide a late command.
+func RunRecurring(t *testing.T, dial Dial) {
+	t.Run("Unlock sends nothing after its return", func(t *testing.T) { unlockInHandshake(t, dial) })
+	t.Run("Lock leaves no key", func(t *testing.T) { lockInHandshake(t, dial) })
+}
+
+func unlockInHandshake(t *testing.T, dial Dial) {
 	n := newNetwork(t, dial)
 	loadsScript := request(pool.Release, "another lock", "w")
 	loadsScript.HandOver = true
 	want(t.Context(), t, n.node, loadsScript, pool.Absent)
 	m := redlatch.New(n.node).NewMutex("lock", redlatch.WithValue("worker"))
-	if err := n.cancelInHandshake(t, m.Unlock); !errors.Is(err, redlatch.ErrNotReleased) {
-		t.Fatalf("got %v, want ErrNotReleased", err)
+	result := n.cancelInHandshake(t, m.Unlock)
+	select {
+	case <-result:
+	case <-time.After(time.Second): // the client ignores the cancellation
+		n.proxy.Resume()
+		<-result
 	}
 	next := dial(t, n.server.Addr())
 	want(t.Context(), t, next, request(pool.Acquire, "lock", "worker"), pool.Yes)
@@ -28,20 +37,23 @@ func RunRevoked(t *testing.T, dial Dial) {
 	want(t.Context(), t, next, request(pool.Check, "lock", "worker"), pool.Yes)
 }
 
-// RunRevokedAcquire is like [RunRevoked] for an acquire, whose key would stay until it expires.
-func RunRevokedAcquire(t *testing.T, dial Dial) {
+func lockInHandshake(t *testing.T, dial Dial) {
 	n := newNetwork(t, dial)
-	m := redlatch.New(n.node).NewMutex("lock")
+	locker := redlatch.New(n.node)
+	m := locker.NewMutex("lock", redlatch.WithExpiry(time.Hour))
 	dropin.Of(m).Settings.Generate = func() (string, error) { return "worker", nil }
-	if err := n.cancelInHandshake(t, m.TryLock); err == nil {
-		t.Fatal("a stopped server has granted the lock")
+	if err := <-n.cancelInHandshake(t, m.Lock); !errors.Is(err, context.Canceled) {
+		t.Fatalf("got %v, want the error of the context", err)
 	}
 	n.finishHandshakes()
+	if err := locker.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	want(t.Context(), t, dial(t, n.server.Addr()), request(pool.Check, "lock", "worker"), pool.Absent)
 }
 
-// cancelInHandshake stops the server, cancels the call once its client is connecting, and returns the call's error.
-func (n *network) cancelInHandshake(t *testing.T, call func(context.Context) error) error {
+// cancelInHandshake stops the server, starts the call, and cancels the call once its client is connecting.
+func (n *network) cancelInHandshake(t *testing.T, call func(context.Context) error) <-chan error {
 	n.proxy.Stop()
 	n.proxy.Cut()
 	opened := n.opened.Load()
@@ -50,11 +62,10 @@ func (n *network) cancelInHandshake(t *testing.T, call func(context.Context) err
 	go func() { result <- call(ctx) }()
 	Await(t, "a new connection", func() bool { return n.opened.Load() > opened || len(result) > 0 })
 	cancel()
-	return <-result
+	return result
 }
 
-// finishHandshakes resumes the server, and gives the client time to send a late command. A busy machine can only hide
-// such a command.
+// finishHandshakes resumes the server, and gives the client time to send a late command.
 func (n *network) finishHandshakes() {
 	n.proxy.Resume()
 	<-time.After(handshake)

@@ -1,0 +1,31 @@
+package request
+
+// A Recurrence is the part that a request plays for a value that a later lock might have too, in any process. A late
+// release would delete the key of that lock, so no such release becomes pending. Instead, acquires and releases are
+// awaited, as in redsync: each is sent once, and is over only when the client has returned it.
+type Recurrence uint8
+
+const (
+	Unique    Recurrence = iota // the value does not recur
+	Holding                     // an extension, which is not awaited
+	Taking                      // an acquire, which its lane awaits
+	Undoing                     // the release after a failed try, which its lane awaits
+	Unlocking                   // the release of a holder, which its call awaits
+)
+
+// Awaited reports whether q is over only when the client has returned it.
+func (q *Request) Awaited() bool { return q.Recurrence >= Taking }
+
+// IsLastRelease reports whether q is a release that no pending release would repeat.
+func (q *Request) IsLastRelease() bool { return q.Recurrence >= Undoing }
+
+// NeedsLane reports whether q is awaited even after its call has returned.
+func (q *Request) NeedsLane() bool { return q.Recurrence == Taking || q.Recurrence == Undoing }
+
+// As returns q in another part, unless its value is unique.
+func (q Request) As(part Recurrence) Request {
+	if q.Recurrence != Unique {
+		q.Recurrence = part
+	}
+	return q
+}
