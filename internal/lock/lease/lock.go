@@ -24,10 +24,8 @@ type Lock struct {
 	Nodes    *round.Nodes
 	Observer Observer
 
-	mu     sync.Mutex
-	latest string      // the value of the latest lease; guarded by mu
-	lanes  round.Lanes // the lanes of that lease; guarded by mu
-	freed  round.Lanes // the lanes of the latest release, until the next lease uses them; guarded by mu
+	mu    sync.Mutex
+	freed round.Lanes // the lanes of the latest release or takeover, until the next lease uses them; guarded by mu
 }
 
 // An Observer receives the events of a [Lock]. Its methods are safe for concurrent use, and are called without any mutex.
@@ -54,7 +52,7 @@ func (k *Lock) New(permit int) (*Lease, *Failure) {
 	if k.Shared {
 		value = readerValue(value)
 	}
-	l := k.lease(value, k.lanesFor(value))
+	l := k.lease(value, k.nextLanes())
 	l.permit = permit
 	return l, nil
 }
@@ -67,27 +65,23 @@ func (k *Lock) Inherit(value string) *Lease {
 	return l
 }
 
-// Follow makes the requests of the next lease wait for those of l, so that they do not overtake its release.
+// Follow makes the requests of the next lease wait for those of l, so that they do not overtake its release or takeover.
 func (k *Lock) Follow(l *Lease) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.freed = l.claim.Lanes
 }
 
-// lanesFor returns the lanes of a new lease. On each node, its requests follow all earlier requests with the same value, or
-// else the latest release.
-func (k *Lock) lanesFor(value string) round.Lanes {
+// nextLanes returns the lanes of a new lease: see Follow.
+func (k *Lock) nextLanes() round.Lanes {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if value != k.latest {
-		k.lanes = k.freed
-	}
-	if k.lanes == nil {
-		k.lanes = k.Nodes.NewLanes(k.valuesRecur())
-	}
-	k.latest = value
+	lanes := k.freed
 	k.freed = nil
-	return k.lanes
+	if lanes == nil {
+		return k.Nodes.NewLanes(k.valuesRecur())
+	}
+	return lanes
 }
 
 func (k *Lock) lease(value string, lanes round.Lanes) *Lease {

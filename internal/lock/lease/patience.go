@@ -76,9 +76,6 @@ func (k *Lock) patienceOf(t Try) (patience time.Duration, retries bool) {
 // try waits as long as in redsync if its call lacks that time.
 func (l *Lease) keepsPlace(ctx context.Context, left time.Duration) time.Duration {
 	inRedsync := l.lock.Expiry / 20
-	if inRedsync <= maxTimeout { // the node timeout is as long
-		return 0
-	}
 	if end, ok := ctx.Deadline(); ok {
 		left = min(left, time.Until(end))
 	}

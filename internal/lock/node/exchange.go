@@ -137,13 +137,14 @@ func (e *exchange) wait(ctx context.Context, delay time.Duration) result {
 			if r.first && e.hurried && request.Unanswered(r.err) && e.ctx.Err() == nil && e.left() > 0 && e.Caller.Needs() {
 				e.send()
 			}
-			if e.running == 0 && errors.Is(r.err, scope.ErrLeftQueue) {
-				if reason := e.requeue(r.err); reason != nil {
-					return e.giveUp(reason)
-				}
+			if e.running > 0 {
+				continue
 			}
-			if e.running == 0 {
+			if !errors.Is(r.err, scope.ErrLeftQueue) {
 				return e.giveUp(pool.NoAnswer(e.Patience))
+			}
+			if reason := e.requeue(r.err); reason != nil {
+				return e.giveUp(reason)
 			}
 		case <-ctx.Done():
 			if !e.IsLastRelease() || e.Caller.Needs() {

@@ -101,11 +101,11 @@ func (c *Claim) release(ctx context.Context, n *node.Node, i int, q *request.Req
 	own := q.ForEntry(l.MayHaveEntry())
 	early := l.Looms() && n.MayAcquire(q.Value) // read first, because the acquire can overtake the release
 	a, err := n.Ask(ctx, &own, caller)
-	if err == nil && a.State != pool.Yes && a.Resent && c.Owner.Valid() {
+	if err == nil && a.Resent && c.Owner.Valid() {
 		a.State = pool.Yes // the first copy has deleted the key, and only its reply was lost
 	}
 	rest := l.OwedAfter(&own, ledger.Receipt{Answer: a, Err: err, Early: early})
-	if err == nil && c.Lanes != nil {
+	if err == nil {
 		c.update(i, func(l ledger.Ledger) ledger.Ledger { return l.Released(a, rest) })
 	}
 	if q.Recurrence == request.Undoing {

@@ -38,10 +38,7 @@ func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *request.Request) (
 	if q.Op != pool.Release && ctx.Err() != nil {
 		return pool.Answer{}, pool.NotSent(ctx.Err())
 	}
-	var start time.Time
-	if q.Restore {
-		start = time.Now()
-	}
+	start := time.Now()
 	a, err := c.ask(ctx, n, 0, q, c)
 	if a.Resent {
 		c.resent.Store(true)
@@ -50,11 +47,15 @@ func (c *Claim) askOnly(ctx context.Context, n *node.Node, q *request.Request) (
 	case err != nil:
 	case q.LeavesTraces() && ctx.Err() != nil: // the call has waited for this answer only to clean up
 		return pool.Answer{}, ctx.Err()
-	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
-	case q.Op == pool.Extend && q.Restore && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid():
+	case c.restores(q, a):
 		return c.restore(ctx, n, q, start)
 	}
 	return a, err
+}
+
+// restores reports whether the request q sets the key again after the answer a. It does not if the expiry is unknown.
+func (c *Claim) restores(q *request.Request, a pool.Answer) bool {
+	return q.Restore && a.State == pool.Absent && c.Owner.Holds() && c.Owner.Valid()
 }
 
 // restore sets the key again after the extension q, which began at the given time, has not found it.

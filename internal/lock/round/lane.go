@@ -166,7 +166,7 @@ func (r *Round) ask(i int, barrier <-chan struct{}) (pool.Answer, error) {
 	if err != nil {
 		return pool.Answer{}, err
 	}
-	if r.q.Op == pool.Extend && r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
+	if r.q.RestoreGuard > 0 && l.hasReleased(r.claim.Value) {
 		// The node has already confirmed a release of this value. If it still has the key, there are two possible
 		// reasons. Either the node has handed the lock to this client, or it was replaced by a replica that missed the
 		// release. Such a replica may also be unaware that the old server has since granted the lock to another client.
@@ -179,8 +179,7 @@ func (r *Round) ask(i int, barrier <-chan struct{}) (pool.Answer, error) {
 	// answer would not show that the node is unresponsive. The round has its own timer.
 	q := r.q.Behind(barrier)
 	a, err := r.sendInLane(i, &q)
-	// Valid returns false if the expiry of the lock is unknown. Extend then does not set the key again.
-	if r.q.Op == pool.Extend && r.q.Restore && err == nil && a.State == pool.Absent && r.claim.Owner.Valid() {
+	if err == nil && r.claim.restores(&q, a) {
 		return r.restore(i)
 	}
 	return a, err
@@ -247,9 +246,7 @@ func (l *lane) hasReleased(value string) bool {
 func (r *Round) recordMissingKey(i int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.over {
-		r.lost = r.lost.With(i)
-	}
+	r.lost = r.lost.With(i)
 	return r.won
 }
 
@@ -257,7 +254,7 @@ func (r *Round) recordMissingKey(i int) bool {
 func (r *Round) end(won bool) quorum.Set {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.over, r.won = true, won
+	r.won = won
 	if !won {
 		return 0
 	}

@@ -33,7 +33,6 @@ type Round struct {
 	skipped quorum.Set // nodes that were not asked, because they are slow or unresponsive; guarded by mu
 
 	// These fields are used only when the request extends a lock.
-	over bool       // the nodes have decided, or the caller has given up; guarded by mu
 	won  bool       // the nodes have extended the lock while it was valid; guarded by mu
 	lost quorum.Set // nodes that had no key; guarded by mu
 
@@ -57,14 +56,14 @@ const minRemainingWait = 20 * time.Millisecond
 // or when ctx ends. Requests that are still under way continue in the background, for about a node timeout, unless
 // they are awaited. WaitForRemaining waits for their answers. The Round is nil if q has needed no lane.
 func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *Round) {
-	mayStray := !ns.Direct || c.resent.Load()
-	if q.Final && mayStray {
+	if q.Final {
 		c.forgetStrays()
 	}
 	if q.LeavesTraces() {
 		c.open()
 	}
-	if q.Op == pool.Release && q.Patience > 0 && mayStray {
+	mayStray := !ns.Direct || c.resent.Load()
+	if q.Op == pool.Release && mayStray {
 		defer c.releaseStrays(ctx, q)
 	}
 	if ns.Direct && !q.NeedsLane() {

@@ -86,7 +86,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"repair is a vote", "a node whose key Extend has restored counts as one that still had it",
-		[]edit{{"internal/lock/round/lane.go", "&& r.q.Restore &&", "&&"}}, 10000,
+		[]edit{{"internal/lock/round/lane.go", "r.claim.restores(&q, a)", "q.Op == pool.Extend && a.State == pool.Absent && r.claim.Owner.Valid()"}}, 10000,
 	},
 	{
 		"Extend creates a key", "Extend sets a key that no longer exists",
@@ -98,7 +98,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"Unlock without a key", "Unlock returns nil although the key no longer existed",
-		[]edit{{"internal/lock/round/account.go", "a.State != pool.Yes && a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
+		[]edit{{"internal/lock/round/account.go", "a.Resent && c.Owner.Valid()", "a.State == pool.Absent"}}, 10000,
 	},
 	{
 		"waits for all nodes", "a call waits for the answers of all nodes, not of a quorum",

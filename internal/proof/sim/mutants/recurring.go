@@ -10,7 +10,7 @@ var recurringMutants = []mutant{
 		"earlier try forgotten", "the key of an unanswered try blocks the later tries of the same call",
 		[]edit{
 			{"internal/lock/line/call.go", "return nil //", "c.lease = c.lease.Afresh()\n\t\treturn nil //"},
-			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Afresh() *Lease { return l.lock.lease(l.Value(), l.lock.lanesFor(l.Value())) }\n\nvar _ "},
+			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Afresh() *Lease { return l.lock.lease(l.Value(), l.lock.nextLanes()) }\n\nvar _ "},
 		}, byRootTests,
 	},
 	{
