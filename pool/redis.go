@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/internal/resend"
 )
 
 // ErrClosed is returned by a [Commander], possibly wrapped, if the server has closed the connection
@@ -85,6 +84,9 @@ var _ Listener = (*Redis)(nil)
 type ownDriver interface {
 	// HidesResends reports whether the client might send a command twice although Do does not report that.
 	HidesResends() bool
+
+	// ReadTimeout returns how long the client waits for a reply before it might send the command again.
+	ReadTimeout() time.Duration
 
 	// Pause records that new connections have not helped a command. Paused then returns true for a while.
 	Pause()
@@ -304,9 +306,11 @@ func (c *call) explained(reply any) (Answer, error) {
 	return a, nil
 }
 
-// mayFindOwnKey reports whether an earlier attempt of this Acquire might have set the key.
+// mayFindOwnKey reports whether an earlier attempt of this Acquire might have set the key. If other clients use the same
+// value, a false suspicion would release their key, so it counts only once the client's read timeout has passed.
 func (c *call) mayFindOwnKey() bool {
-	return c.resent || (c.redis.own != nil && c.redis.own.HidesResends() && resend.Suspected(c.Reused, c.start))
+	hides := c.redis.own != nil && c.redis.own.HidesResends()
+	return c.resent || (hides && (!c.Reused || time.Since(c.start) >= c.redis.own.ReadTimeout()))
 }
 
 // checkResentAcquire decides whether an Acquire request succeeded if it was sent twice and the

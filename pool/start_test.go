@@ -120,9 +120,10 @@ func TestRequestsThatAreNotStarted(t *testing.T) {
 // A hiding server belongs to a driver that cannot count the retries of its client.
 type hiding struct{ starting }
 
-func (*hiding) HidesResends() bool { return true }
-func (*hiding) Pause()             {}
-func (*hiding) Paused() bool       { return false }
+func (*hiding) HidesResends() bool         { return true }
+func (*hiding) ReadTimeout() time.Duration { return time.Second }
+func (*hiding) Pause()                     {}
+func (*hiding) Paused() bool               { return false }
 
 // A check follows the failed SET. Start must leave it to its function, which would take its reply for that of the SET.
 func TestStartWithHiddenResends(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
-	"github.com/redlatch/redlatch/internal/resend"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync/redis"
@@ -173,7 +172,7 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 			return pool.Answer{}, err
 		case set:
 			return pool.Answer{State: pool.Yes}, nil
-		case again || n.resends && resend.Suspected(req.Reused, start):
+		case again || n.resends && (!req.Reused || time.Since(start) >= driver.ReadTimeout(n.own)):
 			return notSet(conn, req, start)
 		}
 		// The key exists. If the program reuses lock values, the key might even hold req.Value. Assume that another

@@ -327,7 +327,7 @@ func TestExternalPoolRepeatsAGeneratedValueInAStall(t *testing.T) {
 	inExternalWorld(t, 1, func(w *world, pools []*externalPool) {
 		stall := make(chan struct{})
 		pools[0].change(func() { pools[0].repeat, pools[0].hang = 1, stall })
-		time.AfterFunc(time.Second, func() {
+		time.AfterFunc(3*time.Second, func() {
 			pools[0].change(func() { pools[0].hang = nil })
 			close(stall)
 		})

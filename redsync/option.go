@@ -94,9 +94,9 @@ func WithTimeoutFactor(factor float64) Option {
 // empty, and should be unique. If the function is nil, the value consists of 24 random characters.
 //
 // To name the holder, prefer WithRedlatch(redlatch.WithOwner(name)), which has none of these limits. A late release would
-// delete the next lock with the same value, so each command is sent once, and the Redis client has 30 s to finish it:
+// delete the next lock with the same value, so none is retried in the background. The Redis client has 30 s for each command:
 //
-//   - As with redsync, UnlockContext waits for the client, even after its context has ended. If the release fails, the key
+//   - In a stall, UnlockContext waits for the client, even after its context has ended. If the release fails, the key
 //     stays until it expires, and even blocks a Lock with the same value.
 //   - LockContext returns when its context ends. If the program exits before the release has followed, the key can stay.
 //   - A dead connection blocks that name and value until the client gives up, so a call can fail after a failover.

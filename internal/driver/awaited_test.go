@@ -85,7 +85,7 @@ func (hidingLibrary) HidesResends() bool { return true }
 
 // The acquire finds a new key with its own value. Only after a timeout can that key come from an earlier attempt.
 func TestSlowAcquireSuspectsItsOwnKey(t *testing.T) {
-	for took, suspects := range map[time.Duration]bool{100 * time.Millisecond: false, 200 * time.Millisecond: true} {
+	for took, suspects := range map[time.Duration]bool{2900 * time.Millisecond: false, 3 * time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {
 			l := hidingLibrary{newLibrary(nil)}
 			l.Send = func(*driver.Call) (any, bool, error) {

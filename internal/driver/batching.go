@@ -20,7 +20,8 @@ type Batcher interface {
 	pool.Starter
 	Pause()
 	Paused() bool
-	HidesResends() bool // see [pool.Redis]
+	HidesResends() bool // see [pool.Redis]; likewise ReadTimeout
+	ReadTimeout() time.Duration
 
 	// DoAll sends the commands of a batch in one write, and returns one result for each command. The caller never
 	// cancels ctx. If the client supports timeouts, DoAll returns within the timeout.

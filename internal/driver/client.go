@@ -1,9 +1,11 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
+	"time"
 )
 
 // This file reads exported fields and methods of the clients of redigo and of all versions of go-redis. It uses reflection,
@@ -39,6 +41,20 @@ func KeepsOneConnection(client any) bool {
 	}
 	options := result(reflect.ValueOf(client).MethodByName("Options"))
 	return number(options, "MaxIdleConns") == 1
+}
+
+// assumedReadTimeout is the shortest default of go-redis.
+const assumedReadTimeout = 3 * time.Second
+
+// ReadTimeout returns the read timeout of the first client of go-redis, or else assumedReadTimeout. The clients come from
+// [Unwrap] or [UnwrapAny].
+func ReadTimeout(clients []any) time.Duration {
+	i := slices.IndexFunc(clients, func(c any) bool { return PoolSize(Pipelined(c)) > 0 })
+	if i < 0 {
+		return assumedReadTimeout
+	}
+	options := result(reflect.ValueOf(Pipelined(clients[i])).MethodByName("Options"))
+	return cmp.Or(numberAs[time.Duration](options, "ReadTimeout"), assumedReadTimeout)
 }
 
 // AssumedIdle stands for the number of idle connections if a client does not report it.
@@ -97,16 +113,19 @@ func result(method reflect.Value) reflect.Value {
 }
 
 // number returns a field of the struct that v points to. It returns 0 unless the field is a positive integer.
-func number(v reflect.Value, name string) int {
+func number(v reflect.Value, name string) int { return numberAs[int](v, name) }
+
+// numberAs is like number, with another type of result.
+func numberAs[T int | time.Duration](v reflect.Value, name string) T {
 	v = reflect.Indirect(v)
 	if v.Kind() != reflect.Struct {
 		return 0
 	}
 	switch field := v.FieldByName(name); {
 	case field.CanInt():
-		return max(int(field.Int()), 0)
+		return max(T(field.Int()), 0)
 	case field.CanUint():
-		return int(field.Uint())
+		return T(field.Uint())
 	}
 	return 0
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // send implements [driver.Sender.Send].
@@ -14,17 +13,9 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 	if !call.Begin() {
 		return nil, false, context.Canceled
 	}
-	if scope.IsAwaited(&call.Context) { // the caller waits for the client, so the cancellation must not be delayed
-		return c.sendIn(&call.Context, call)
-	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(&call.Context))
 	defer cancel()
 	call.Context.OnGivenUp(func() { cancelLater(call, cancel) })
-	return c.sendIn(ctx, call)
-}
-
-// sendIn implements send with the given context for the client.
-func (c *commander) sendIn(ctx context.Context, call *driver.Call) (reply any, resent bool, err error) {
 	r := c.attempt(ctx, c.client.Do, call.Args)
 	if driver.ReadOnly(r.Err) {
 		r = c.leaveReplica(ctx, call, r)

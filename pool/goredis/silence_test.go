@@ -159,3 +159,14 @@ func TestKeepsOneConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestReadTimeout(t *testing.T) {
+	client := redis.NewClient(&redis.Options{ReadTimeout: time.Minute})
+	defer client.Close()
+	for _, p := range []pool.Pool{goredis.NewPool(wrapped{client}), goredis.NewBatchingPool(client), goredis.NewPool(pipeliner(t, client, "AutoPipeline"))} {
+		commander := p.(interface{ Commander() pool.Commander }).Commander()
+		if got := commander.(interface{ ReadTimeout() time.Duration }).ReadTimeout(); got != time.Minute {
+			t.Errorf("got %v, want a minute", got)
+		}
+	}
+}

@@ -28,7 +28,7 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 		return nil, false, pool.NotSent(context.Canceled)
 	}
 	busy := &busyConn{conn: conn}
-	call.Context.OnGivenUp(func() { time.AfterFunc(min(call.Left(), replyWait), busy.interrupt) })
+	call.Context.OnGivenUp(func() { time.AfterFunc(max(call.Awaits, min(call.Left(), replyWait)), busy.interrupt) })
 	reply, err = conn.Do(call.Args[0].(string), arguments(call.Args)...)
 	busy.finish()
 	if err != nil {

@@ -1,10 +1,16 @@
 package redigo_test
 
 import (
+	"context"
+	"io"
+	"net"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
 	"github.com/redlatch/redlatch/pool"
@@ -55,5 +61,23 @@ func TestRecurringValue(t *testing.T) {
 		}}
 		t.Cleanup(func() { p.Close() })
 		return redigo.NewPool(p)
+	})
+}
+
+// A closed connection would not keep the server from running the release later.
+func TestUnlockOfARecurringValueKeepsItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &redis.Pool{Dial: func() (redis.Conn, error) {
+			client, server := net.Pipe()
+			go io.Copy(io.Discard, server)
+			time.AfterFunc(10*time.Second, func() { io.WriteString(server, ":1\r\n") })
+			return redis.NewConn(client, 0, 0), nil
+		}}
+		defer time.Sleep(time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if err := redlatch.New(redigo.NewPool(p)).NewMutex("lock", redlatch.WithValue("worker")).Unlock(ctx); err != nil {
+			t.Error(err)
+		}
 	})
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/internal/resend"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -109,7 +108,7 @@ func RunUncounted(t *testing.T, open Open) {
 		for _, req := range []pool.Request{reused, explained, request(pool.Release, name, "expired")} {
 			start := time.Now()
 			a, err := ask(ctx, node, req)
-			if err != nil && req.Reused && resend.Suspected(true, start) { // the machine is busy
+			if err != nil && req.Reused && time.Since(start) > time.Second { // on a busy machine, the read timeout can pass
 				continue
 			}
 			if a.State != pool.Other || a.Resent || err != nil {

@@ -41,7 +41,7 @@ type Outcome struct {
 	Elapsed   time.Duration
 	Patience  time.Duration // of the request
 
-	vote *round.Round // nil with a single node
+	vote *round.Round // nil if the try has needed no lane
 }
 
 // Acquire asks the nodes for the lock, without joining a wait queue.
@@ -88,9 +88,7 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 	case o.Verdict != quorum.Won:
 		o.Failure = k.refusal(ctx, &o.Tally)
 		o.Permanent = k.Nodes.Permanent(&o.Tally)
-	case until.Passed(now): // a majority has granted the lock, but its validity is over (S6)
-		o.Failure = grantedTooLate()
-	case k.prefersRetry(q, o.Elapsed):
+	case until.Passed(now), k.prefersRetry(q, o.Elapsed): // the validity is over (S6), or nearly so
 		o.Failure = grantedTooLate()
 	default:
 		l.next = o.Next()

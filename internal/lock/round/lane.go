@@ -13,7 +13,7 @@ import (
 )
 
 // Lanes contains one command queue (a lane) for each node. After a mutex releases a lock, it reuses the lanes for its
-// next attempt to acquire the lock. Attempts that use the same lock value also share their lanes.
+// next attempt to acquire the lock.
 type Lanes []lane
 
 // A lane is a queue of commands for one node. A goroutine sends the commands one at a time, in the order in which they
@@ -131,7 +131,7 @@ func (t task) do(i int) {
 		t.observe(t.ctx, i, err) // hooks must receive the error before the call can return it
 	}
 	t.answers <- answer{t.Round, i, a, err}
-	if t.q.Op == pool.Extend && err == nil && a.State == pool.Absent && t.recordMissingKey(i) {
+	if err == nil && a.State == pool.Absent && t.recordMissingKey(i) {
 		t.restore(i)
 	}
 }

@@ -63,7 +63,7 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *
 		c.open()
 	}
 	mayStray := !ns.Direct || c.resent.Load()
-	if q.Op == pool.Release && mayStray {
+	if q.Op == pool.Release && q.Patience > 0 && mayStray {
 		defer c.releaseStrays(ctx, q)
 	}
 	if ns.Direct && !q.NeedsLane() {
@@ -234,8 +234,8 @@ func (ns *Nodes) newRound(ctx context.Context, c *Claim, q request.Request) *Rou
 	}
 }
 
-// contextOf returns the context in which the lanes send q. The clients receive the caller's context for the release of a
-// recurring value. So does a Locker's only node for a try, which then leaves the client's queue when its call ends.
+// contextOf returns the context in which the lanes send q. Unlock passes its context on if the value recurs. So do all
+// calls to a Locker's only node, so that a try leaves the client's queue when its call ends.
 func (ns *Nodes) contextOf(ctx context.Context, q *request.Request) context.Context {
 	if q.Recurrence == request.Unlocking || ns.Direct {
 		return ctx

@@ -39,7 +39,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"expired lock", "Lock returns a lock that has already expired",
-		[]edit{{"internal/lock/lease/acquire.go", "until.Passed(now):", "false:"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "until.Passed(now),", ""}}, 10000,
 	},
 	{
 		"wall clock alone", "Until follows only the wall clock",

@@ -60,7 +60,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"hidden resend refused", "an acquire that the client library has resent unnoticed counts as refused by its own key",
-		[]edit{{"pool/redis.go", "c.redis.own.HidesResends() &&", "false &&"}}, byPoolTests,
+		[]edit{{"pool/redis.go", "c.redis.own.HidesResends()", "false"}}, byPoolTests,
 	},
 	{
 		"stray not released", "an overtaken acquire sets the key again after the release, and the client leaves that key",

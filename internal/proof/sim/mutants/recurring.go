@@ -27,7 +27,7 @@ var recurringMutants = []mutant{
 	},
 	{
 		"hidden retry trusted", "a try leaves the key that a wrapped client has set before its retry",
-		[]edit{{"internal/resend/resend.go", " || time.Since(start) >= shortTimeout", ""}}, byDropInTests,
+		[]edit{{"pool/redis.go", " || time.Since(c.start) >= c.redis.own.ReadTimeout()", ""}}, byDriverTests,
 	},
 	{
 		"no barrier", "an acquire overtakes the release of its value",
