@@ -39,8 +39,9 @@ var prices = slices.Concat(
 	upTo(margin{factor: 3}, blockedValue, "values restart=failover", finished),
 	upTo(margin{1, 5000}, lateReleases, "values close down=hangs", closeTime, failedCloses),
 	upTo(margin{1, 500}, lateReleases, "values close down=dies|busy", closeTime),
-	upTo(margin{1, 17}, abandonedTries, "values ctx|servers "+slow, connections),
-	upTo(margin{factor: 1.6}, abandonedTries, "values ctx "+slow, commands),
+	upTo(margin{1, 18}, abandonedTries, "values ctx|ctxtimeouts|servers "+slow, connections),
+	upTo(margin{factor: 2.3}, abandonedTries, "values ctx "+slow, commands),
+	upTo(margin{factor: 2}, abandonedTries, "values ctx|ctxtimeouts "+slow, dials),
 )
 
 // upTo returns one allowance for each of the measures.

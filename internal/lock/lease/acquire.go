@@ -66,7 +66,7 @@ func (l *Lease) Reuse() { l.reused = true }
 func (k *Lock) TakeOver(ctx context.Context, value string) (*Lease, Outcome) {
 	l := k.lease(value, k.nextLanes())
 	l.inherited = true
-	k.Follow(l) // a further try has the same value
+	k.keepLanes(l) // a further try has the same value
 	q := l.takeoverRequest()
 	o := l.ask(ctx, &q)
 	if o.Gone() {

@@ -177,7 +177,7 @@ func (l *Lease) Forfeit() bool {
 
 // Successor returns the lease for the new value that a release from the given time has handed the lock to.
 func (l *Lease) Successor(value string, start time.Time) *Lease {
-	next := l.lock.lease(value, l.lock.nextLanes())
+	next := l.lock.lease(value, l.claim.Lanes)
 	next.fence = l.fence
 	next.extended = true // by the takeover
 	next.hold(start, l.acquired, l.lock.validUntil(start))

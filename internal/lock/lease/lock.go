@@ -65,8 +65,16 @@ func (k *Lock) Inherit(value string) *Lease {
 	return l
 }
 
-// Follow makes the requests of the next lease wait for those of l, so that they do not overtake its release or takeover.
+// Follow makes the requests of the next lease wait for those of l, so that they do not overtake its release. A recurring
+// value has a barrier instead, because its lanes can stay blocked until the client gives up.
 func (k *Lock) Follow(l *Lease) {
+	if !l.recurs() {
+		k.keepLanes(l)
+	}
+}
+
+// keepLanes passes the lanes of l to the next lease.
+func (k *Lock) keepLanes(l *Lease) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.freed = l.claim.Lanes

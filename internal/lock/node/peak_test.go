@@ -212,8 +212,9 @@ func TestReleaseOfAnAbandonedTryOutlastsAPeak(t *testing.T) {
 		for range 100 {
 			all.Go(func() { c.get() })
 		}
-		for i := range 3 {
-			all.Go(func() { w.Locker.NewMutex(fmt.Sprint(i)).TryLock(w.Context()) })
+		time.Sleep(time.Millisecond)
+		for i := range 3 { // these requests keep their places, so the release must yield
+			all.Go(func() { w.Locker.NewMutex(fmt.Sprint(i), redlatch.WithValue("holder")).Unlock(w.Context()) })
 		}
 		all.Wait()
 		time.Sleep(2 * time.Second)

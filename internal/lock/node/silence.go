@@ -91,7 +91,7 @@ func (n *Node) begin(now time.Time, req *Errand) (underWay int, turn <-chan stru
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if req.Barrier != nil {
-		n.silence.wanted = now
+		n.silence.sent, n.silence.wanted = now, now // so that further calls keep skipping a hung minority
 		return 0, req.Barrier
 	}
 	if n.mustWait(now, req) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/lock/ledger"
 	"github.com/redlatch/redlatch/internal/lock/node"
@@ -16,8 +15,7 @@ import (
 // An account contains the ledgers of a Claim. Every request that can leave a key or a queue entry passes through
 // [Claim.ask], and every release through [Claim.release] or [Claim.postpone].
 type account struct {
-	opened  bool          // see Claim.open
-	unasked atomic.Uint64 // a quorum.Set: see Claim.unasked
+	opened bool // see Claim.open
 
 	mu      sync.Mutex
 	ledgers []ledger.Ledger  // one for each node, or nil before the first use; guarded by mu
@@ -71,15 +69,10 @@ func (c *Claim) open() {
 		return
 	}
 	c.account.opened = true
-	c.account.unasked.Store(uint64(quorum.First(len(c.Lanes))))
 	for i := range max(len(c.Lanes), 1) { // no request is under way yet
 		*c.at(i) = ledger.New()
 	}
 }
-
-// unasked reports whether the value is new, and none of its requests has joined the lane of node i. Its release then stays
-// out of that lane, which would otherwise grow for as long as the node hangs.
-func (c *Claim) unasked(i int) bool { return quorum.Set(c.account.unasked.Load()).Has(i) }
 
 // ask sends q to node i, and keeps the ledger.
 func (c *Claim) ask(ctx context.Context, n *node.Node, i int, q *request.Request, caller node.Caller) (pool.Answer, error) {

@@ -51,7 +51,7 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	// If the lane is busy, a release joins the queue even if the node does not respond. The request that acquires the
 	// lock may still be queued or under way, so it is too early to tell whether there is a key to delete. That is
 	// checked when the release reaches the front of the queue.
-	if !l.busy || !r.q.CleansUp() || r.claim.unasked(i) {
+	if !l.busy || !r.q.CleansUp() {
 		if err := r.reasonNotToSend(i); err != nil {
 			return err, true
 		}
@@ -79,7 +79,6 @@ func (r *Round) repair(i int) {
 // enqueue adds t to the lane of node i. The caller holds the lane's mu.
 func (r *Round) enqueue(i int, t task) {
 	l := &r.claim.Lanes[i]
-	r.claim.account.unasked.And(^uint64(quorum.Set(0).With(i)))
 	if n := len(l.queue); n > 0 && l.queue[n-1].repeatedBy(t) { // only the latest try needs to be sent
 		l.queue[n-1] = t
 		return

@@ -150,6 +150,12 @@ func TestStalledMinorityReceivesEachRelease(t *testing.T) {
 		}
 		held[20] = l.NewMutex("20", redlatch.WithValue(worker))
 		stalled.Store(true)
+		reused := l.NewMutex("reused")
+		for range 100 { // most of these locks skip node 2, so their releases must not pile up there
+			w.Must(reused.Lock(w.Context()))
+			w.Must(reused.Unlock(w.Context()))
+			time.Sleep(100 * time.Millisecond)
+		}
 		for _, m := range held {
 			w.Must(within(w, time.Minute, m.Unlock))
 			time.Sleep(100 * time.Millisecond)
@@ -221,5 +227,20 @@ func TestFewTriesOutlastADeadConnection(t *testing.T) {
 		w.Faulty[0].LoseReplies(1)
 		time.AfterFunc(5*time.Second, w.Faulty[0].Resume)
 		w.Lock(namesWorker, locktest.WithOneValue(), locktest.WithTries(3))
+	})
+}
+
+// The client gives up the first acquire, which arrives after its release.
+func TestLaterTryReleasesALateKey(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var broken atomic.Bool
+		w.Locker = redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if broken.Swap(true) {
+				return w.Nodes[0].Ask(ctx, req)
+			}
+			time.AfterFunc(10*time.Millisecond, func() { w.Nodes[0].Ask(w.Context(), req) })
+			return pool.Answer{}, pool.ErrClosed
+		}))
+		w.WantWithin(time.Second, func() { w.Lock(recurring["drop-in"]...) })
 	})
 }

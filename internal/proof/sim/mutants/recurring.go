@@ -30,6 +30,10 @@ var recurringMutants = []mutant{
 		[]edit{{"pool/redis.go", " || time.Since(c.start) >= c.redis.own.ReadTimeout()", ""}}, byDriverTests,
 	},
 	{
+		"releases pile up", "each lock of a mutex leaves a release in the lane of a hung node",
+		[]edit{{"internal/lock/lease/lock.go", "!l.recurs()", "true"}}, byRootTests,
+	},
+	{
 		"no barrier", "an acquire overtakes the release of its value",
 		[]edit{{"internal/lock/node/barrier.go", "return b.fallen", "return nil"}}, byRootTests,
 	},
