@@ -35,6 +35,9 @@ func (c *queueingClient) Ask(ctx context.Context, req pool.Request) (a pool.Answ
 	select {
 	case c.connections <- struct{}{}:
 		c.use()
+		if scope.IsAwaited(ctx) {
+			ctx = context.WithoutCancel(ctx)
+		}
 		return c.Pool.Ask(ctx, req)
 	case <-leave:
 		err = scope.ErrLeftQueue

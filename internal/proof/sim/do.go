@@ -283,8 +283,6 @@ func (c *client) finishFunctionCycle(ctx context.Context, m *mutex, cy *cycle, f
 		w.judge.lockAndReport(ruleCancelsContext, "%s's %v of %s has returned, but the function's context is not cancelled", c.name, f.method, f.try.value)
 	}
 	w.judge.checkResult(f, cy.result, err, panicked)
-	w.mu.Lock()
-	w.mu.Unlock()
 	call := history.Call{Client: c.name, Name: lockNames[m.lock], Value: f.try.value, Op: history.Unlock, Start: f.returned}
 	if f.unlocked { // the function or another worker has called Unlock, so err says nothing about the release
 		w.mu.Lock()
