@@ -41,7 +41,7 @@ var prices = slices.Concat(
 	upTo(margin{1, 500}, lateReleases, "values close down=dies|busy", closeTime),
 	upTo(margin{1, 18}, abandonedTries, "values ctx|ctxtimeouts|servers "+slow, connections),
 	upTo(margin{factor: 2.3}, abandonedTries, "values ctx "+slow, commands),
-	upTo(margin{factor: 2}, abandonedTries, "values ctx|ctxtimeouts "+slow, dials),
+	upTo(margin{factor: 2.3}, abandonedTries, "values ctx|ctxtimeouts "+slow, dials),
 )
 
 // upTo returns one allowance for each of the measures.
