@@ -160,7 +160,7 @@ func (m *Mutex) lockWithin(ctx context.Context, limit, spent time.Duration) (*ac
 }
 
 // try tries to acquire the locks from the given index on, without waiting. A lock that the group has lost meanwhile also
-// counts as a miss. If the caller may wait, try does not overtake waiting goroutines of the Locker.
+// counts as a miss. If the caller may wait, try does not go ahead of waiting goroutines of the Locker.
 func (g *group) try(ctx context.Context, from int, mayWait bool) miss {
 	began := time.Now()
 	var mu sync.Mutex
@@ -191,7 +191,7 @@ func (g *group) try(ctx context.Context, from int, mayWait bool) miss {
 // tryOne implements try for the lock with the index i. It also returns nil if it leaves the lock to other goroutines.
 func (g *group) tryOne(ctx context.Context, i int, mayWait bool) error {
 	m := g.mutexes[i]
-	if mayWait && m.locker.line.Awaited(m.engine.Key) {
+	if mayWait && m.locker.line.HasWaiters(m.engine.Key) {
 		return nil
 	}
 	start := m.clock()

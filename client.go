@@ -30,7 +30,7 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	pools, lines, registries := make([]pool.Pool, count), make([]*line.Client, count), make([]*registry.Client, count)
 	l.nodes.All = make([]*node.Node, count)
 	for i, described := range list.clients {
-		c := clients.Of(described.Shared)
+		c := clients.Of(described.Underlying)
 		n := node.New(described, &c.server, l.background)
 		n.Only = count == 1
 		l.nodes.Scopes = append(l.nodes.Scopes, &c.server.Keys)

@@ -216,7 +216,7 @@ func (c *lockContext) joinErrors(reasons []error, err error) error {
 func (m *Mutex) checkNesting(ctx context.Context) error {
 	for c := lockContextOf(ctx); c != nil; c = lockContextOf(c.caller) {
 		l := c.find(m.engine.Key)
-		if l == nil || !l.mutex.locker.shares(m.locker) || !l.Lease.Holds() {
+		if l == nil || !l.mutex.locker.overlaps(m.locker) || !l.Lease.Holds() {
 			continue
 		}
 		outer := l.mutex

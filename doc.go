@@ -42,7 +42,7 @@
 // option, with a sufficient duration.
 //
 // Clients acquire the lock in the order in which they began to wait. With several servers, and after failures, the
-// order can differ. A client that receives no notifications polls. Other clients can overtake it, but it does not
+// order can differ. A client that receives no notifications polls. Other clients can go ahead of it, but it does not
 // starve. Some names and servers allow no wait queue, and processes then acquire the lock in any order. Clients of
 // redsync do not join the wait queue, and can starve while other clients keep the lock busy.
 //

@@ -158,8 +158,8 @@ func (l *poolList) index(id any) int {
 	return len(l.clients)
 }
 
-// shares reports whether l and other have a server in common.
-func (l *servers) shares(other *servers) bool {
+// overlaps reports whether l and other have a server in common.
+func (l *servers) overlaps(other *servers) bool {
 	if l == other {
 		return true
 	}

@@ -231,7 +231,7 @@ const (
 	Reservation = 300 * time.Millisecond
 
 	// Overdue is how long a polling client waits before it sets Request.PollsWithin. Until then, other
-	// clients can overtake it.
+	// clients can go ahead of it.
 	Overdue = 250 * time.Millisecond
 
 	// QueueTTL is the longest time to live of a wait queue. Each request of a waiting client resets

@@ -75,7 +75,8 @@ type Settings struct {
 	Shuffle bool
 
 	// Shares gives clients of redsync a chance to acquire a lock that is always in demand. Every few seconds, clients
-	// with this setting briefly refrain from acquiring a lock that was just released.
+	// with this setting briefly refrain from acquiring a lock that was just released. The engine calls this
+	// YieldsToPollers. The field keeps its name because released versions of module redsync set it.
 	Shares bool
 
 	// WholeValidity makes Mutex.Until return a time that is 2 ms later, to match redsync. By default, redlatch

@@ -59,7 +59,7 @@ func (n *Node) join(req pool.Request, k key, now time.Time) (pool.Answer, error)
 	return a, nil
 }
 
-// writerBefore returns the value of a writer that the reader must not overtake, or "". If there is such a writer, a free
+// writerBefore returns the value of a writer that the reader must wait for, or "". If there is such a writer, a free
 // lock is reserved for the first client in the queue. The caller holds mu.
 func (n *Node) writerBefore(req pool.Request, k key, now time.Time) (writer string) {
 	if k.value == req.Value {

@@ -20,15 +20,15 @@ type Try struct {
 	Left    time.Duration // how long the call keeps trying
 }
 
-// A Place describes a client in the wait queues. For the first three fields, see [pool.Request].
-type Place struct {
+// An Entry describes a client in the wait queues. For the first three fields, see [pool.Request].
+type Entry struct {
 	Waited      time.Duration
 	Listens     bool
 	PollsWithin time.Duration
 
-	// Overtakes means that the client asks without a notification, while other clients are ahead of it. If it acquires the
+	// JumpsQueue means that the client asks without a notification, while other clients are ahead of it. If it acquires the
 	// lock that way, those clients have missed their turn: see [pool.Request.RollCall].
-	Overtakes bool
+	JumpsQueue bool
 }
 
 // An Outcome is the result of a try. Unless the try has won, some nodes may have set the key, so the caller must try again
@@ -51,11 +51,11 @@ func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
 }
 
 // Join asks the nodes for the lock, and joins the wait queues of those on which another client holds it.
-func (l *Lease) Join(ctx context.Context, t Try, p Place) Outcome {
-	q := l.queuedRequest(ctx, t, p)
+func (l *Lease) Join(ctx context.Context, t Try, e Entry) Outcome {
+	q := l.queuedRequest(ctx, t, e)
 	l.claim.Queued = true
 	l.reused = true
-	l.overtook = p.Overtakes
+	l.jumped = e.JumpsQueue
 	return l.ask(ctx, &q)
 }
 
@@ -151,7 +151,7 @@ func (l *Lease) Granted() quorum.Set { return l.claim.Granted() }
 
 // GiveBack releases the keys on the given nodes after the failed try o, and reports whether l may try again.
 func (l *Lease) GiveBack(ctx context.Context, o *Outcome, granted quorum.Set) bool {
-	return l.lock.Nodes.Release(ctx, &l.claim, l.giveBackRequest(), granted, l.restDeadline(o))
+	return l.lock.Nodes.GiveBack(ctx, &l.claim, l.giveBackRequest(), granted, l.restDeadline(o))
 }
 
 // Leave releases the keys that the failed try o may have set, and leaves the wait queues, even if ctx has ended. With

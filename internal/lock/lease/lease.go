@@ -24,7 +24,7 @@ type Lease struct {
 	next      string // the client to which the nodes hand the lock; "" if each node chooses one
 	inherited bool   // the value comes from WithValue
 	reused    bool   // several acquires of the value may be under way
-	overtook  bool   // see Place.Overtakes
+	jumped    bool   // see Entry.JumpsQueue
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -70,8 +70,8 @@ func (l *Lease) Acquired() time.Time { return l.acquired }
 // Inherited reports whether another client has chosen the value.
 func (l *Lease) Inherited() bool { return l.inherited }
 
-// Awaited reports whether the nodes have named a waiting client when they granted the lock.
-func (l *Lease) Awaited() bool { return l.next != "" }
+// HasSuccessor reports whether the nodes have named a waiting client when they granted the lock.
+func (l *Lease) HasSuccessor() bool { return l.next != "" }
 
 // Until returns the end of the validity, which is zero if it is unknown.
 func (l *Lease) Until() machine.Deadline {
@@ -123,8 +123,8 @@ func (l *Lease) Holds() bool {
 	return l.state == held && !l.expired(l.now())
 }
 
-// Restored implements [round.Owner].
-func (l *Lease) Restored() (holds bool) {
+// ForfeitIfExpired implements [round.Owner].
+func (l *Lease) ForfeitIfExpired() (holds bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.forfeited = l.forfeited || l.expired(l.now())

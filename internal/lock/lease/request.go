@@ -43,7 +43,7 @@ func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
 }
 
 // queuedRequest asks for the lock, and joins the wait queue of each node on which another client has the key.
-func (l *Lease) queuedRequest(ctx context.Context, t Try, p Place) request.Request {
+func (l *Lease) queuedRequest(ctx context.Context, t Try, e Entry) request.Request {
 	k := l.lock
 	patience, retries := k.patienceOf(t)
 	return request.Request{
@@ -60,9 +60,9 @@ func (l *Lease) queuedRequest(ctx context.Context, t Try, p Place) request.Reque
 			Reused:      l.reused,
 			Wait:        true,
 			Again:       l.claim.Queued,
-			Waited:      p.Waited,
-			Listens:     p.Listens,
-			PollsWithin: p.PollsWithin,
+			Waited:      e.Waited,
+			Listens:     e.Listens,
+			PollsWithin: e.PollsWithin,
 			ReportNext:  len(k.Nodes.All) > 1 || k.YieldsToPollers(), // for the release
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
@@ -174,7 +174,7 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 			Again:       true, // leaves each wait queue in which the ledger shows an entry
 			HandOver:    handOver,
 			Next:        next,
-			RollCall:    l.overtook,
+			RollCall:    l.jumped,
 			RetainAs:    retainAs,
 			RetainUntil: retainUntil,
 		},
@@ -251,7 +251,7 @@ func (l *Lease) expiredRequest() request.Request {
 }
 
 // joinPermitsRequest joins the wait queues of permits, or confirms the place there. An answer is useful for the given time.
-func (l *Lease) joinPermitsRequest(permits *pool.PermitRequest, p Place, useful time.Duration) request.Request {
+func (l *Lease) joinPermitsRequest(permits *pool.PermitRequest, e Entry, useful time.Duration) request.Request {
 	k := l.lock
 	return request.Request{
 		Request: pool.Request{
@@ -261,8 +261,8 @@ func (l *Lease) joinPermitsRequest(permits *pool.PermitRequest, p Place, useful 
 			Expiry:  k.keyExpiry(),
 			Timeout: k.TryTimeout(),
 			Permits: permits,
-			Waited:  p.Waited,
-			Listens: p.Listens,
+			Waited:  e.Waited,
+			Listens: e.Listens,
 		},
 		First:    k.firstNode(len(k.Nodes.All)),
 		Patience: k.TryPatience(min(node.MaxPatience, useful)),

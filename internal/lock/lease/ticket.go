@@ -52,9 +52,9 @@ func (t *Ticket) Head(ctx context.Context) (head string) {
 }
 
 // Join joins the wait queues, or confirms the client's place there. An answer is useful for the given time.
-func (t *Ticket) Join(ctx context.Context, permits pool.PermitRequest, p Place, useful time.Duration) Outcome {
+func (t *Ticket) Join(ctx context.Context, permits pool.PermitRequest, e Entry, useful time.Duration) Outcome {
 	start := time.Now()
-	tally, r := t.ask(ctx, t.asker.joinPermitsRequest(&permits, p, useful))
+	tally, r := t.ask(ctx, t.asker.joinPermitsRequest(&permits, e, useful))
 	if r != nil && disagree(&tally) { // a node sends no notification about an offer that is part of its answer
 		r.WaitForPeers(ctx, &tally)
 	}

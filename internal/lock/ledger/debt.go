@@ -45,9 +45,9 @@ func (l Ledger) Owed(q *request.Request) Debt {
 	switch {
 	case l.key == looming:
 		return Debt{times: thrice, several: q.Reused}
-	case l.key == overtaken && q.Final:
+	case l.key == strayed && q.Final:
 		return Debt{}
-	case l.key == overtaken: // the release of the other copy goes first
+	case l.key == strayed: // the release of the other copy goes first
 		return Debt{times: thrice, several: q.Reused, Delay: soon(q)}
 	case l.key == absent && !(l.entry && q.Again):
 		return Debt{}

@@ -33,7 +33,7 @@ const (
 	absent                    // the node has refused the lock, or was not asked
 	present                   // the key may exist, and no request can set it later
 	looming                   // an unanswered acquire can set the key at any time, even after a release
-	overtaken                 // a copy of an acquire has ended after another copy, and may have set the key
+	strayed                   // a copy of an acquire has ended after another copy, and may have set the key
 	recreated                 // such a copy has certainly set the key again
 )
 
@@ -46,7 +46,7 @@ func OfStray(anew bool) Ledger {
 	if anew {
 		return Ledger{key: recreated}
 	}
-	return Ledger{key: overtaken}
+	return Ledger{key: strayed}
 }
 
 // Asking returns the ledger while req is under way.

@@ -71,8 +71,8 @@ func TestOwed(t *testing.T) {
 		"one of several released":     {Ledger{key: looming}, reused, deleted, thriceSoon},
 		"reservation released":        {Ledger{key: looming, entry: true}, leave, deleted, thriceSoon},
 		"final release confirmed":     {Ledger{key: looming, entry: true}, final, deleted, none},
-		"stray":                       {Ledger{key: overtaken}, leave, unsent, thriceSoon},
-		"stray after final release":   {Ledger{key: overtaken}, final, unsent, none},
+		"stray":                       {Ledger{key: strayed}, leave, unsent, thriceSoon},
+		"stray after final release":   {Ledger{key: strayed}, final, unsent, none},
 		"stray has set the key again": {Ledger{key: recreated}, final, unsent, one},
 	} {
 		got := test.ledger.Owed(&test.release)

@@ -63,14 +63,14 @@ func (c *call) settings(limits Limits) Settings {
 		readers = min(maxReaderSeats, limits.Askers)
 	}
 	return Settings{
-		Name:         k.Key,
-		Span:         c.span,
-		Tries:        limits.Tries,
-		MaxWait:      limits.MaxWait,
-		CustomDelays: k.HasCustomDelays(),
-		KeepsValue:   k.GeneratesValues(),
-		Readers:      readers,
-		Shares:       k.YieldsToPollers(),
+		Name:            k.Key,
+		Span:            c.span,
+		Tries:           limits.Tries,
+		MaxWait:         limits.MaxWait,
+		CustomDelays:    k.HasCustomDelays(),
+		KeepsValue:      k.GeneratesValues(),
+		Readers:         readers,
+		YieldsToPollers: k.YieldsToPollers(),
 	}
 }
 

@@ -58,8 +58,8 @@ func (l *Line) busy(name string) bool {
 	return l.contended(name) || l.leftFree(name) || l.queue.has(name)
 }
 
-// Awaited reports whether goroutines of the Locker wait for a lock with the given name.
-func (l *Line) Awaited(name string) bool { return l.queue.has(name) }
+// HasWaiters reports whether goroutines of the Locker wait for a lock with the given name.
+func (l *Line) HasWaiters(name string) bool { return l.queue.has(name) }
 
 // Close ends the subscriptions that no other Locker uses. After that, this Line begins no new subscription.
 func (l *Line) Close() { l.subscriptions.close() }
@@ -86,12 +86,12 @@ type Settings struct {
 	// may ask at a time.
 	Readers int
 
-	Shares bool // from time to time, the call lets polling clients acquire the lock first
+	YieldsToPollers bool // from time to time, the call lets polling clients acquire the lock first
 
 }
 
 // keepsDelays reports whether a call without notifications polls only after the user's delays.
-func (s *Settings) keepsDelays() bool { return s.Shares && s.CustomDelays }
+func (s *Settings) keepsDelays() bool { return s.YieldsToPollers && s.CustomDelays }
 
 // queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.
 func (s *Settings) queueName() string {

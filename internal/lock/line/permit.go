@@ -151,11 +151,11 @@ func (k *permits) leave(ctx context.Context) {
 
 // keepSeatDuring lets the call return, but passes its seat on only after d, because each seat has only one connection.
 func (k *permits) keepSeatDuring(d lease.Departure) {
-	seat := k.place
+	seat := k.member
 	if seat == nil {
 		return
 	}
-	k.place = nil
+	k.member = nil
 	k.line.nodes.Background.Go(func() {
 		d.Await(context.Background())
 		k.line.queue.leave(seat, true)

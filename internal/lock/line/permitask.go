@@ -57,7 +57,7 @@ func (k *permits) ask(ctx context.Context) *lease.Failure {
 func (k *permits) prepare(ctx context.Context) {
 	if k.ticket == nil {
 		k.ticket = k.lock.NewTicket()
-		k.line.queue.recordValues(k.place, k.ticket.Value())
+		k.line.queue.recordValues(k.member, k.ticket.Value())
 	}
 	if k.listensAs != "" || k.tries.isLast() || k.blind() {
 		return
@@ -83,12 +83,12 @@ func (k *permits) scan(ctx context.Context, p pool.PermitRequest) {
 
 // send sends one request to the wait queues, and adds the answers to the view.
 func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
-	place := lease.Place{Waited: k.claimedWait(), Listens: k.listensAs != ""}
+	entry := lease.Entry{Waited: k.claimedWait(), Listens: k.listensAs != ""}
 	useful := node.MaxPatience
 	if k.last.Errs != nil && k.last.Unreachable() { // the call has used up its patience
 		useful = time.Until(k.tries.until)
 	}
-	k.last = k.ticket.Join(ctx, p, place, useful)
+	k.last = k.ticket.Join(ctx, p, entry, useful)
 	k.checkSubscriptions()
 
 	var notifying quorum.Set
@@ -98,7 +98,7 @@ func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
 		if a.Permits == nil {
 			continue
 		}
-		if place.Listens && !a.NotSubscribed && k.line.nodes.All[i].Notifies() {
+		if entry.Listens && !a.NotSubscribed && k.line.nodes.All[i].Notifies() {
 			notifying = notifying.With(i)
 		}
 		if a.Permits.Next > 0 {
@@ -110,7 +110,7 @@ func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
 	}
 	k.free += free
 	k.view.notified = k.line.nodes.Rule.Judge(quorum.Votes{Yes: notifying}) == quorum.Won
-	k.line.queue.recordValues(k.place, k.head)
+	k.line.queue.recordValues(k.member, k.head)
 }
 
 // distribute passes the offers of a node to the goroutines that they are for.

@@ -24,7 +24,7 @@ func (c *call) poll(ctx context.Context, s Settings) *lease.Failure {
 // pollsFor reports whether a call waits exactly as redsync does: beside clients that only poll, or if the nodes refuse
 // notifications to a call that keeps its delays. In a queue, such a call would leave the lock idle during each delay.
 func (l *Line) pollsFor(s *Settings) bool {
-	return s.Shares && l.polled(s.Name) || s.keepsDelays() && l.subscriptions.refused()
+	return s.YieldsToPollers && l.polled(s.Name) || s.keepsDelays() && l.subscriptions.refused()
 }
 
 // mustPoll reports whether a goroutine that waits for a plain lock must leave all queues. This is the case if
@@ -63,7 +63,7 @@ func (k *polling) try(ctx context.Context) (done bool, failure *lease.Failure) {
 	if o.Won {
 		return true, nil
 	}
-	k.line.recordPoller(k.Name, k.Shares, &o.Tally)
+	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
 	failure = k.lease.Abort(ctx, o)
 	ended := ctx.Err() != nil && failure.Matches(ctx.Err())
 	return ended || o.Permanent || k.tries.isLast(), failure

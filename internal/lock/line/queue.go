@@ -24,9 +24,9 @@ type processQueue struct {
 	overloads *overloads
 
 	mu      sync.Mutex
-	byName  map[string]int         // the number of waiting goroutines; guarded by mu
-	byScope map[scopedName]members // guarded by mu
-	byValue map[string]*lockQueue  // see lockQueue.values; guarded by mu
+	byName  map[string]int           // the number of waiting goroutines; guarded by mu
+	byScope map[scopedName]headcount // guarded by mu
+	byValue map[string]*lockQueue    // see lockQueue.values; guarded by mu
 }
 
 type scopedName struct {
@@ -34,8 +34,8 @@ type scopedName struct {
 	scope scope.Scope
 }
 
-// members counts the goroutines with one name and scope. All of them are in the same queue.
-type members struct {
+// A headcount counts the goroutines with one name and scope. All of them are in the same queue.
+type headcount struct {
 	queue *lockQueue
 	count int
 }
@@ -48,7 +48,7 @@ func (q *processQueue) has(name string) bool {
 }
 
 // behind returns the first goroutine that waits for the lock whose holder has the given value, or nil.
-func (q *processQueue) behind(value string) *place {
+func (q *processQueue) behind(value string) *member {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if l := q.byValue[value]; l != nil {
@@ -72,56 +72,56 @@ func (q *processQueue) ambiguous(ctx context.Context, name string) bool {
 	return q.byName[name] > 0 && q.byScope[scopedName{name, q.scopes.Of(ctx)}].count == 0
 }
 
-// enter adds a new place to the end of the lock's queue, and returns this place. The last argument is a value that
+// enter adds a new member to the end of the lock's queue, and returns this member. The last argument is a value that
 // identifies the lock, such as that of its holder, or "".
-func (q *processQueue) enter(ctx context.Context, s *Settings, holder string) *place {
+func (q *processQueue) enter(ctx context.Context, s *Settings, holder string) *member {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.byName == nil {
-		q.byName, q.byScope, q.byValue = make(map[string]int), make(map[scopedName]members), make(map[string]*lockQueue)
+		q.byName, q.byScope, q.byValue = make(map[string]int), make(map[scopedName]headcount), make(map[string]*lockQueue)
 	}
-	p := &place{
+	m := &member{
 		Settings: s, scopedName: scopedName{s.queueName(), q.scopes.Of(ctx)},
 		changed: make(chan struct{}, 1), prompt: make(chan struct{}, 1),
 	}
-	q.add(p, holder)
-	q.remember(p.queue, holder)
-	if first := p.queue.seated.first(); first != p {
-		signal(first.prompt) // the lock may be free, and p must not wait for the next poll of another goroutine
+	q.add(m, holder)
+	q.remember(m.queue, holder)
+	if first := m.queue.seated.first(); first != m {
+		signal(first.prompt) // the lock may be free, and m must not wait for the next poll of another goroutine
 	}
-	return p
+	return m
 }
 
-// add appends p to the queue for its scope or for the given holder, or else to a new queue. The caller holds mu.
-func (q *processQueue) add(p *place, holder string) {
-	m := q.byScope[p.scopedName]
-	switch same := q.byValue[holder+p.mode()]; {
-	case m.queue != nil:
-	case same != nil && same.seated.first().name == p.name:
-		m.queue = same
+// add appends m to the queue for its scope or for the given holder, or else to a new queue. The caller holds mu.
+func (q *processQueue) add(m *member, holder string) {
+	h := q.byScope[m.scopedName]
+	switch same := q.byValue[holder+m.mode()]; {
+	case h.queue != nil:
+	case same != nil && same.seated.first().name == m.name:
+		h.queue = same
 	default:
-		m.queue = &lockQueue{name: p.Name, mode: p.mode(), seats: max(p.Seats, 1)}
+		h.queue = &lockQueue{name: m.Name, mode: m.mode(), seats: max(m.Seats, 1)}
 	}
-	m.count++
-	q.byScope[p.scopedName] = m
-	q.byName[p.name]++
-	m.queue.add(p, q.overloads.of(p.Name))
-	q.assignSeats(m.queue)
+	h.count++
+	q.byScope[m.scopedName] = h
+	q.byName[m.name]++
+	h.queue.add(m, q.overloads.of(m.Name))
+	q.assignSeats(h.queue)
 }
 
 // assignSeats brings the seats of l up to date. The caller holds mu.
 func (q *processQueue) assignSeats(l *lockQueue) { l.assignSeats(q.overloads.of(l.name), time.Now()) }
 
 // turnOf returns what the goroutine may do now.
-func (q *processQueue) turnOf(p *place) turn {
+func (q *processQueue) turnOf(m *member) turn {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	l := p.queue
-	if p.list != &l.seated {
-		return turn{crowded: l.failure != nil || l.len() > p.Permits, refused: l.refused}
+	l := m.queue
+	if m.list != &l.seated {
+		return turn{crowded: l.failure != nil || l.len() > m.Permits, refused: l.refused}
 	}
-	q.assignSeats(l) // p may have become stale
-	return turn{rank: p.rank, first: p == l.seated.first()}
+	q.assignSeats(l) // m may have become stale
+	return turn{rank: m.rank, first: m == l.seated.first()}
 }
 
 // holderOf returns a value that a node has found in the lock's key, or "". The marker of readers is equal for all locks, so
@@ -138,16 +138,16 @@ func holderOf(t *round.Tally) string {
 	return ""
 }
 
-// recordValues records values that belong to the lock for which p waits. p may be nil.
-func (q *processQueue) recordValues(p *place, values ...string) {
-	if p == nil {
+// recordValues records values that belong to the lock for which m waits. m may be nil.
+func (q *processQueue) recordValues(m *member, values ...string) {
+	if m == nil {
 		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	p.behindReaders = slices.Contains(values, pool.ReadersMarker)
+	m.behindReaders = slices.Contains(values, pool.ReadersMarker)
 	for _, value := range values {
-		q.remember(p.queue, value)
+		q.remember(m.queue, value)
 	}
 }
 
@@ -170,11 +170,11 @@ func (q *processQueue) forget(l *lockQueue, keep int) {
 
 // recordFailure records the failure of the latest attempt to acquire the lock. Goroutines without a seat send no requests
 // themselves, so they report this failure when they give up. The last argument tells whether the nodes have answered.
-func (q *processQueue) recordFailure(p *place, failure *lease.Failure, refused bool) {
+func (q *processQueue) recordFailure(m *member, failure *lease.Failure, refused bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	l := p.queue
-	if l.failure == nil && l.seats < p.Permits { // see turn.crowded
+	l := m.queue
+	if l.failure == nil && l.seats < m.Permits { // see turn.crowded
 		for _, other := range l.all() {
 			signal(other.changed)
 		}
@@ -183,45 +183,45 @@ func (q *processQueue) recordFailure(p *place, failure *lease.Failure, refused b
 }
 
 // lastFailure returns the latest failure that recordFailure has recorded, or nil if there is none.
-func (q *processQueue) lastFailure(p *place) *lease.Failure {
+func (q *processQueue) lastFailure(m *member) *lease.Failure {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return p.queue.failure
+	return m.queue.failure
 }
 
-// leave removes the place from its queue. The last argument tells whether the goroutine has acquired the lock.
-func (q *processQueue) leave(p *place, won bool) {
+// leave removes the member from its queue. The last argument tells whether the goroutine has acquired the lock.
+func (q *processQueue) leave(m *member, won bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if l := p.queue; won {
-		l.patientsTurn = q.overloads.of(l.name).presses(p.Span)
+	if l := m.queue; won {
+		l.patientsTurn = q.overloads.of(l.name).presses(m.Span)
 		if l.patientsTurn {
 			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())
 		}
 	}
-	q.remove(p)
-	if won && p.Readers > 0 {
-		p.queue.callReaders(p.Readers, q.overloads.of(p.Name))
+	q.remove(m)
+	if won && m.Readers > 0 {
+		m.queue.callReaders(m.Readers, q.overloads.of(m.Name))
 	}
 }
 
-// remove removes the place from its queue. The caller holds mu.
-func (q *processQueue) remove(p *place) {
-	l := p.queue
-	if p == l.seated.first() && p.next() != nil {
-		signal(p.next().changed)
+// remove removes the member from its queue. The caller holds mu.
+func (q *processQueue) remove(m *member) {
+	l := m.queue
+	if m == l.seated.first() && m.next() != nil {
+		signal(m.next().changed)
 	}
-	p.moveTo(nil)
+	m.moveTo(nil)
 	q.assignSeats(l)
 	if l.len() == 0 {
 		q.forget(l, 0)
 	}
-	if q.byName[p.name]--; q.byName[p.name] == 0 {
-		delete(q.byName, p.name)
+	if q.byName[m.name]--; q.byName[m.name] == 0 {
+		delete(q.byName, m.name)
 	}
-	if m := q.byScope[p.scopedName]; m.count > 1 {
-		q.byScope[p.scopedName] = members{l, m.count - 1}
+	if h := q.byScope[m.scopedName]; h.count > 1 {
+		q.byScope[m.scopedName] = headcount{l, h.count - 1}
 	} else {
-		delete(q.byScope, p.scopedName)
+		delete(q.byScope, m.scopedName)
 	}
 }

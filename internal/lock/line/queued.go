@@ -23,8 +23,8 @@ import (
 //	one or two round trips after a split vote           no client has a quorum
 type queued struct {
 	*waiter
-	claim  *lease.Lease // call.lease while it may have keys or entries; nil if the next request needs a new value
-	splits int          // how often in a row the vote was split
+	attempt *lease.Lease // call.lease while it may have keys or entries; nil if the next request needs a new value
+	splits  int          // how often in a row the vote was split
 
 	yielded time.Time // when a reader last gave up its rank after a split vote, or the zero time
 
@@ -49,7 +49,7 @@ func (c *call) queueUp(ctx context.Context, s Settings, first *lease.Outcome) *l
 		}
 	}
 	w.enter(ctx, holderOf(&w.last.Tally))
-	w.turn = l.queue.turnOf(w.place)
+	w.turn = l.queue.turnOf(w.member)
 	if w.failure == nil {
 		return w.run(ctx)
 	}
@@ -69,8 +69,8 @@ func (c *call) queueUp(ctx context.Context, s Settings, first *lease.Outcome) *l
 func (k *queued) adopt(o *lease.Outcome) {
 	k.last = *o
 	k.failure = o.Failure
-	k.claim = k.lease
-	k.claim.Reuse()
+	k.attempt = k.lease
+	k.attempt.Reuse()
 }
 
 // findHolder tries to acquire the lock without joining a queue. If the lock is taken, the value of its holder shows
@@ -99,46 +99,46 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	if k.view.at.IsZero() && !k.leaveFree(ctx) {
 		return k.failed(ctx)
 	}
-	if k.claim == nil {
+	if k.attempt == nil {
 		if failure := k.newLease(); failure != nil {
 			return failure
 		}
-		k.claim = k.lease
+		k.attempt = k.lease
 	}
-	c := k.claim
-	k.listen(ctx, c.Value()) // before the request, so that no notification is missed
-	place := k.placeOnNodes()
+	attempt := k.attempt
+	k.listen(ctx, attempt.Value()) // before the request, so that no notification is missed
+	entry := k.entry()
 	k.takeNotices() // all nodes are about to be asked anyway
-	if len(k.place.prompt) > 0 {
-		<-k.place.prompt
+	if len(k.member.prompt) > 0 {
+		<-k.member.prompt
 	}
-	k.last = c.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), place)
+	k.last = attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
 	k.record(&k.last)
-	k.line.queue.recordValues(k.place, holderOf(&k.last.Tally), c.Value())
+	k.line.queue.recordValues(k.member, holderOf(&k.last.Tally), attempt.Value())
 	if !k.last.Won {
-		k.observe(ctx, place.Listens)
+		k.observe(ctx, entry.Listens)
 	}
 	return nil
 }
 
-// placeOnNodes returns what the next request tells the wait queues about the client.
-func (k *queued) placeOnNodes() lease.Place {
-	p := lease.Place{
-		Waited:    min(k.claimedWait(), time.Since(k.yielded)),
-		Listens:   !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
-		Overtakes: k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
+// entry returns what the next request tells the wait queues about the client.
+func (k *queued) entry() lease.Entry {
+	e := lease.Entry{
+		Waited:     min(k.claimedWait(), time.Since(k.yielded)),
+		Listens:    !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
+		JumpsQueue: k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
 	}
-	if p.Waited >= pool.Overdue && !k.keepsDelays() {
-		p.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
+	if e.Waited >= pool.Overdue && !k.keepsDelays() {
+		e.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
 	}
-	return p
+	return e
 }
 
 // observe updates the view after a request that has not acquired the lock.
 func (k *queued) observe(ctx context.Context, listens bool) {
 	o := &k.last
-	k.line.recordPoller(k.Name, k.Shares, &o.Tally)
-	k.claim.AwaitRest(ctx, o) // the nodes that have not answered yet may have granted the lock
+	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
+	k.attempt.AwaitRest(ctx, o) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
 	k.view.notified = k.view.notified && listens
@@ -187,7 +187,7 @@ func (k *queued) next() plan {
 		return plan{at: k.view.soon}
 	}
 	at := k.view.next(k.lock.Expiry, k.CustomDelays)
-	if k.Shares {
+	if k.YieldsToPollers {
 		at = afterFree(at)
 	}
 	return plan{at, !k.view.skipsTry(k.CustomDelays)}
@@ -199,14 +199,14 @@ func (k *queued) leave(ctx context.Context) { k.release(ctx, true) }
 // release deletes any keys that the current attempt has set, and leaves the wait queues of the nodes. If handOver is
 // true, the nodes hand the lock to the next client.
 func (k *queued) release(ctx context.Context, handOver bool) {
-	if c := k.claim; c != nil {
+	if attempt := k.attempt; attempt != nil {
 		k.endAttempt()
-		c.Leave(ctx, &k.last, handOver)
+		attempt.Leave(ctx, &k.last, handOver)
 	}
 }
 
-// endAttempt stops the notifications for the current attempt, and clears k.claim.
+// endAttempt stops the notifications for the current attempt, and clears k.attempt.
 func (k *queued) endAttempt() {
 	k.stopListening()
-	k.claim = nil
+	k.attempt = nil
 }

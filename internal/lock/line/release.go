@@ -12,7 +12,7 @@ func (l *Line) Release(ctx context.Context, lock *lease.Lock, g Grant, e lease.E
 	if g.span != nil && !e.Repeated {
 		l.finished(lock.Key, *g.span, lock.Machine.Now().Sub(g.Lease.Acquired()))
 	}
-	handOver := !lock.YieldsToPollers() || l.handsOver(lock.Key, g.Lease.Awaited())
+	handOver := !lock.YieldsToPollers() || l.handsOver(lock.Key, g.Lease.HasSuccessor())
 	var start time.Time
 	if g.Ticket != nil {
 		g.Ticket.Releasing(context.WithoutCancel(ctx), g.Lease.Permit(), e.Retain > 0)

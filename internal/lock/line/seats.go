@@ -23,10 +23,10 @@ type lockQueue struct {
 	mode  string // see Settings.mode
 	seats int
 
-	seated  places
-	patient places
-	fresh   places // pressed; goroutines that are no longer fresh are removed when they reach the front
-	late    places // pressed, and no longer fresh
+	seated  members
+	patient members
+	fresh   members // pressed; goroutines that are no longer fresh are removed when they reach the front
+	late    members // pressed, and no longer fresh
 
 	patientsTurn bool // the latest goroutine to acquire the lock was pressed
 
@@ -35,8 +35,8 @@ type lockQueue struct {
 	values  []string       // the latest unique values that identify the lock: see processQueue.remember
 }
 
-// A place represents one waiting goroutine in a processQueue.
-type place struct {
+// A member represents one waiting goroutine in a processQueue.
+type member struct {
 	*Settings
 
 	changed chan struct{} // signals that the goroutine must look at its turn again; has room for one signal
@@ -45,10 +45,10 @@ type place struct {
 
 	// The mu of the processQueue guards these fields.
 	scopedName
-	queue *lockQueue
-	list  *places       // the list of queue that contains the place; nil after the place was removed
-	entry *list.Element // in list
-	rank  time.Time     // see turn.rank
+	queue   *lockQueue
+	list    *members      // the list of queue that contains the member; nil after the member was removed
+	element *list.Element // in list
+	rank    time.Time     // see turn.rank
 
 	behindReaders bool // the goroutine is a writer, and readers held the lock at its latest request
 }
@@ -66,72 +66,72 @@ type turn struct {
 
 func (t turn) seated() bool { return !t.rank.IsZero() }
 
-// places is a list of *place.
-type places struct{ list.List }
+// members is a list of *member.
+type members struct{ list.List }
 
-// first returns the first place, or nil.
-func (ps *places) first() *place { return placeIn(ps.Front()) }
+// first returns the first member, or nil.
+func (ms *members) first() *member { return memberIn(ms.Front()) }
 
-// next returns the place that follows p in its list, or nil.
-func (p *place) next() *place { return placeIn(p.entry.Next()) }
+// next returns the member that follows m in its list, or nil.
+func (m *member) next() *member { return memberIn(m.element.Next()) }
 
-func placeIn(e *list.Element) *place {
+func memberIn(e *list.Element) *member {
 	if e == nil {
 		return nil
 	}
-	return e.Value.(*place)
+	return e.Value.(*member)
 }
 
-// moveTo removes p from its list, and appends it to the given list, unless that is nil.
-func (p *place) moveTo(ps *places) {
-	if p.list != nil {
-		p.list.Remove(p.entry)
+// moveTo removes m from its list, and appends it to the given list, unless that is nil.
+func (m *member) moveTo(ms *members) {
+	if m.list != nil {
+		m.list.Remove(m.element)
 	}
-	p.list, p.rank = ps, time.Time{}
-	if ps != nil {
-		p.entry = ps.PushBack(p)
+	m.list, m.rank = ms, time.Time{}
+	if ms != nil {
+		m.element = ms.PushBack(m)
 	}
 }
 
 // setRank changes the turn of the goroutine.
-func (p *place) setRank(rank time.Time) {
-	if !rank.Equal(p.rank) {
-		p.rank = rank
-		signal(p.changed)
+func (m *member) setRank(rank time.Time) {
+	if !rank.Equal(m.rank) {
+		m.rank = rank
+		signal(m.changed)
 	}
 }
 
 // followRelease tells the goroutine that a holder of its Locker begins to release the lock.
-func (p *place) followRelease() {
-	p.follows.Store(true)
-	signal(p.changed)
+func (m *member) followRelease() {
+	m.follows.Store(true)
+	signal(m.changed)
 }
 
 // stale reports whether the goroutine must give way to others. A writer that waits for readers stays, because further
 // readers would enter at once, and the next writer would have to wait for them.
-func (p *place) stale(o overload, now time.Time) bool {
-	return o.presses(p.Span) && !p.KeepsValue && !p.behindReaders && !now.Before(p.Span.halfway())
+func (m *member) stale(o overload, now time.Time) bool {
+	return o.presses(m.Span) && !m.KeepsValue && !m.behindReaders && !now.Before(m.Span.halfway())
 }
 
 func (l *lockQueue) len() int { return l.seated.Len() + l.patient.Len() + l.fresh.Len() + l.late.Len() }
 
-// all returns all places. Without an overload, they are in the order of arrival.
-func (l *lockQueue) all() (all []*place) {
-	for _, ps := range []*places{&l.seated, &l.patient, &l.late, &l.fresh} {
-		for p := ps.first(); p != nil; p = p.next() {
-			all = append(all, p)
+// all returns all members. Without an overload, they are in the order of arrival.
+func (l *lockQueue) all() (all []*member) {
+	for _, ms := range []*members{&l.seated, &l.patient, &l.late, &l.fresh} {
+		for m := ms.first(); m != nil; m = m.next() {
+			all = append(all, m)
 		}
 	}
 	return all
 }
 
-// add appends p, which has no seat until the next call of assignSeats.
-func (l *lockQueue) add(p *place, o overload) {
-	p.queue = l
-	if o.presses(p.Span) {
-		p.moveTo(&l.fresh)
+// add appends m, which has no seat until the next call of assignSeats.
+func (l *lockQueue) add(m *member, o overload) {
+	m.queue = l
+	if o.presses(m.Span) {
+		m.moveTo(&l.fresh)
 	} else {
-		p.moveTo(&l.patient)
+		m.moveTo(&l.patient)
 	}
 }
 
@@ -142,8 +142,8 @@ func (l *lockQueue) assignSeats(o overload, now time.Time) {
 	if !o.over(now) {
 		l.replaceStale(o, now)
 	}
-	if p := l.seated.first(); p != nil && p != first {
-		signal(p.changed)
+	if m := l.seated.first(); m != nil && m != first {
+		signal(m.changed)
 	}
 }
 
@@ -151,7 +151,7 @@ func (l *lockQueue) assignSeats(o overload, now time.Time) {
 func (l *lockQueue) fillSeats(seats int, o overload, now time.Time) {
 	for l.seated.Len() < seats {
 		l.sort(o, now)
-		patient, pressed := l.patient.first(), cmp.Or(l.fresh.first(), placeIn(l.late.Back()))
+		patient, pressed := l.patient.first(), cmp.Or(l.fresh.first(), memberIn(l.late.Back()))
 		next := cmp.Or(pressed, patient)
 		if l.patientsTurn {
 			next = cmp.Or(patient, pressed)
@@ -165,64 +165,64 @@ func (l *lockQueue) fillSeats(seats int, o overload, now time.Time) {
 
 // callReaders makes up to the given number of readers ask the nodes, because one of them has acquired the lock.
 func (l *lockQueue) callReaders(seats int, o overload) {
-	for p := l.seated.first(); p != nil; p = p.next() {
-		signal(p.prompt)
+	for m := l.seated.first(); m != nil; m = m.next() {
+		signal(m.prompt)
 	}
 	l.fillSeats(seats, o, time.Now())
 }
 
 func (l *lockQueue) replaceStale(o overload, now time.Time) {
-	var next *place
-	for p := l.seated.first(); p != nil; p = next {
-		next = p.next()
-		if !p.stale(o, now) {
+	var next *member
+	for m := l.seated.first(); m != nil; m = next {
+		next = m.next()
+		if !m.stale(o, now) {
 			continue
 		}
 		l.sort(o, now)
 		switch {
 		case l.patientsTurn && l.patient.Len() > 0 && l.seats == 1:
-			// A pressed goroutine can still win just after losing its seat to p. With permits, this one turn would give
+			// A pressed goroutine can still win just after losing its seat to m. With permits, this one turn would give
 			// all stale seats to patient goroutines.
-			l.replace(p, l.patient.first(), o)
+			l.replace(m, l.patient.first(), o)
 		case l.fresh.Len() > 0:
-			l.replace(p, l.fresh.first(), o)
+			l.replace(m, l.fresh.first(), o)
 		case l.patient.Len() == 0:
-			p.setRank(p.Span.deadline) // behind each client that comes in time
-		case p.rank.After(now): // at the end of the nodes' queues, p cannot stand in for a patient goroutine
-			l.replace(p, l.patient.first(), o)
+			m.setRank(m.Span.deadline) // behind each client that comes in time
+		case m.rank.After(now): // at the end of the nodes' queues, m cannot stand in for a patient goroutine
+			l.replace(m, l.patient.first(), o)
 		}
 	}
 }
 
-// replace gives the seat of p to its successor.
-func (l *lockQueue) replace(p, successor *place, o overload) {
-	p.moveTo(&l.late)
-	signal(p.changed)
+// replace gives the seat of m to its successor.
+func (l *lockQueue) replace(m, successor *member, o overload) {
+	m.moveTo(&l.late)
+	signal(m.changed)
 	l.seat(successor, o)
 }
 
 // sort makes sure that the first goroutine of each list without seats still belongs there.
 func (l *lockQueue) sort(o overload, now time.Time) {
-	for p := l.patient.first(); p != nil && o.presses(p.Span); p = l.patient.first() {
-		p.moveTo(&l.fresh) // p has come before the process noticed the overload
+	for m := l.patient.first(); m != nil && o.presses(m.Span); m = l.patient.first() {
+		m.moveTo(&l.fresh) // m has come before the process noticed the overload
 	}
-	for p := l.fresh.first(); p != nil && !p.Span.fresh(now); p = l.fresh.first() {
-		p.moveTo(&l.late)
+	for m := l.fresh.first(); m != nil && !m.Span.fresh(now); m = l.fresh.first() {
+		m.moveTo(&l.late)
 	}
-	for p := l.late.first(); p != nil && p.Span.misjudged(); p = l.late.first() {
-		p.moveTo(&l.patient)
+	for m := l.late.first(); m != nil && m.Span.misjudged(); m = l.late.first() {
+		m.moveTo(&l.patient)
 	}
 }
 
-// seat gives a seat to p. A pressed goroutine also stands in for the patient ones, which must not lose their order.
-func (l *lockQueue) seat(p *place, o overload) {
-	p.moveTo(&l.seated)
-	rank := p.Span.since
-	if o.presses(p.Span) {
+// seat gives a seat to m. A pressed goroutine also stands in for the patient ones, which must not lose their order.
+func (l *lockQueue) seat(m *member, o overload) {
+	m.moveTo(&l.seated)
+	rank := m.Span.since
+	if o.presses(m.Span) {
 		rank = earliest(rank, o.since)
 		if patient := l.patient.first(); patient != nil {
 			rank = earliest(rank, patient.Span.since)
 		}
 	}
-	p.setRank(rank)
+	m.setRank(rank)
 }

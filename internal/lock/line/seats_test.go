@@ -10,8 +10,8 @@ func TestSeatUnderOverload(t *testing.T) {
 	const ms = time.Millisecond
 	now := time.Now()
 	o := overload{until: now.Add(time.Minute), limit: time.Second}
-	call := func(l *lockQueue, waited time.Duration, deadline bool) *place {
-		p := &place{Settings: &Settings{Span: Span{since: now.Add(-waited)}}}
+	call := func(l *lockQueue, waited time.Duration, deadline bool) *member {
+		p := &member{Settings: &Settings{Span: Span{since: now.Add(-waited)}}}
 		if deadline {
 			p.Span.deadline = p.Span.since.Add(time.Second)
 		}

@@ -62,7 +62,7 @@ func (c *call) tryNow(ctx context.Context, last bool) (lease.Outcome, *lease.Fai
 func (k *queued) resolve(ctx context.Context) {
 	o := &k.last
 	base := max(o.Elapsed, minPoll)
-	mine := o.Votes.Yes | k.claim.Granted() // a node may have granted the lock after the attempt had failed
+	mine := o.Votes.Yes | k.attempt.Granted() // a node may have granted the lock after the attempt had failed
 	switch {
 	// The lock was granted too late, or without the required fencing token or restart guard.
 	case o.Verdict == quorum.Won, k.line.nodes.Direct && o.NoVote != 0:
@@ -76,7 +76,7 @@ func (k *queued) resolve(ctx context.Context) {
 		}
 		return
 	}
-	standing := standingOf(&o.Tally, k.line.nodes, k.claim.Value(), mine)
+	standing := standingOf(&o.Tally, k.line.nodes, k.attempt.Value(), mine)
 	readerSplit := k.Readers > 0 && mine != 0 && standing != taken
 	switch {
 	case readerSplit && k.splits > 0: // after the first split, a release may only have been under way
@@ -87,7 +87,7 @@ func (k *queued) resolve(ctx context.Context) {
 		k.splits++
 		k.view.soon = time.Now().Add(base/2 + k.lock.Machine.N(base))
 		return
-	case !k.claim.GiveBack(ctx, o, mine):
+	case !k.attempt.GiveBack(ctx, o, mine):
 		k.release(ctx, false)
 	}
 	if standing == taken || mine == 0 {

@@ -14,7 +14,7 @@ func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
 		l := New(new(round.Nodes), []*Client{new(Client)}, nil)
 		k := &queued{waiter: l.newCall(nil).newWaiter(Settings{Name: "n"})}
 		want := func(when string, listens bool) {
-			if got := k.placeOnNodes().Listens; got != listens {
+			if got := k.entry().Listens; got != listens {
 				t.Errorf("%s: got Listens %v, want %v", when, got, listens)
 			}
 		}

@@ -58,7 +58,7 @@ func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 // while another goroutine sends the requests.
 func (w *waiter) countTry(now time.Time) bool {
 	longest := max(w.lock.TryPatience(w.lock.MaxPatience()), w.lock.TryTimeout())
-	if w.Shares && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
+	if w.YieldsToPollers && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
 		w.tries.due = now.Add(stallStep)
 	}
 	return w.tries.count(now)
@@ -84,7 +84,7 @@ func (w *waiter) nextTry(sends bool) time.Time {
 // saved returns the time of the given number of round trips that a try saves. A failed try of redsync takes two, so without
 // this time, a call of the drop-in would give up earlier than one of redsync.
 func (w *waiter) saved(roundTrips time.Duration) time.Duration {
-	if !w.Shares {
+	if !w.YieldsToPollers {
 		return 0
 	}
 	shortest, each := w.line.nodes.RoundTrips()

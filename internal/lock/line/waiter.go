@@ -43,9 +43,9 @@ type waiter struct {
 	kind  kind
 	tries tries
 
-	place *place // nil if the goroutine is not in the queue of its process
-	turn  turn
-	first time.Time // since when turn.first is true
+	member *member // nil if the goroutine is not in the queue of its process
+	turn   turn
+	first  time.Time // since when turn.first is true
 
 	last    lease.Outcome  // the answers to the latest request
 	view    view           // summarizes these answers
@@ -122,8 +122,8 @@ func (w *waiter) sleep(ctx context.Context, until time.Time) {
 	}
 	defer w.timer.Stop()
 	var changed, prompt <-chan struct{}
-	if w.place != nil {
-		changed, prompt = w.place.changed, w.place.prompt
+	if w.member != nil {
+		changed, prompt = w.member.changed, w.member.prompt
 	}
 	var incoming <-chan notice
 	if w.listensAs != "" { // otherwise a notice is about a value that the goroutine has given up
@@ -160,7 +160,7 @@ func (w *waiter) agree(notices []notice) bool {
 
 // enter adds the goroutine to the queue of its process. For holder, see [processQueue.enter].
 func (w *waiter) enter(ctx context.Context, holder string) {
-	w.place = w.line.queue.enter(ctx, &w.Settings, holder)
+	w.member = w.line.queue.enter(ctx, &w.Settings, holder)
 	if w.failure != nil {
 		w.recordFailure(w.failure)
 	}
@@ -168,18 +168,18 @@ func (w *waiter) enter(ctx context.Context, holder string) {
 
 // takeTurn adapts the goroutine to its turn in the queue of its process.
 func (w *waiter) takeTurn(ctx context.Context) {
-	if w.place == nil {
+	if w.member == nil {
 		return
 	}
 	before := w.turn
-	w.turn = w.line.queue.turnOf(w.place)
+	w.turn = w.line.queue.turnOf(w.member)
 	if w.turn.first && !before.first {
 		w.first = time.Now()
 	}
 	if before.seated() && !before.rank.Equal(w.turn.rank) {
 		w.leaveNodes(ctx)
 	}
-	if w.place.follows.Swap(false) {
+	if w.member.follows.Swap(false) {
 		w.view.followRelease()
 	}
 	if w.turn.crowded {
@@ -214,10 +214,10 @@ func (w *waiter) leaveNodes(ctx context.Context) {
 
 // leaveProcess leaves the queue of the process.
 func (w *waiter) leaveProcess() {
-	if w.place != nil {
+	if w.member != nil {
 		w.failure = w.lastFailure()
-		w.line.queue.leave(w.place, w.won)
-		w.place = nil
+		w.line.queue.leave(w.member, w.won)
+		w.member = nil
 	}
 }
 
@@ -247,18 +247,18 @@ func (w *waiter) reportWait(ctx context.Context) {
 // recordFailure records why the latest try has failed.
 func (w *waiter) recordFailure(failure *lease.Failure) {
 	w.failure = failure
-	if w.place != nil {
-		w.line.queue.recordFailure(w.place, failure, !w.last.Unreachable())
+	if w.member != nil {
+		w.line.queue.recordFailure(w.member, failure, !w.last.Unreachable())
 	}
 }
 
 // lastFailure returns why the latest try has failed, even if another goroutine of this process has made that try. It
 // returns nil if no try has failed yet.
 func (w *waiter) lastFailure() *lease.Failure {
-	if w.place == nil {
+	if w.member == nil {
 		return w.failure
 	}
-	return w.line.queue.lastFailure(w.place)
+	return w.line.queue.lastFailure(w.member)
 }
 
 // failed returns the failure of a goroutine that stops waiting because ctx has ended, or the Locker was closed.

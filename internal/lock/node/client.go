@@ -15,8 +15,8 @@ type Client struct {
 	// ID is equal for all pools of the same node. It is nil if the pool has no such value.
 	ID any
 
-	// Shared is equal for all pools with the same connections, even if their clients are different wrappers.
-	Shared any
+	// Underlying is equal for all pools with the same connections, even if their clients are different wrappers.
+	Underlying any
 
 	Bounded     bool // see pool.Bounded
 	Listens     bool // see pool.Listener
@@ -57,15 +57,15 @@ type dialer interface {
 
 // Describe reads the optional interfaces by which p describes its client.
 func Describe(p pool.Pool) Client {
-	c := Client{Pool: p, Shared: p}
+	c := Client{Pool: p, Underlying: p}
 	if p, ok := p.(pool.Identified); ok {
-		c.Shared = p.ID()
+		c.Underlying = p.ID()
 	}
-	if identifies(c.Shared) {
-		c.ID = c.Shared
+	if identifies(c.Underlying) {
+		c.ID = c.Underlying
 	}
 	if p, ok := p.(pool.Sharer); ok {
-		c.Shared = p.SharedClient()
+		c.Underlying = p.SharedClient()
 	}
 	if p, ok := p.(pool.Bounded); ok {
 		c.Bounded = p.Bounded()

@@ -64,7 +64,7 @@ func New(c Client, s *Server, background *tasks.Group) *Node {
 //   - The name of the lock is in another slot than the key that such a feature requires.
 func (n *Node) Permanent(req *pool.Request, err error) bool {
 	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, ErrNoVote) {
-		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || (req.AsReader && !n.shares.Load()) ||
+		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || (req.AsReader && !n.servedReader.Load()) ||
 			refusedWith(err, "crossslot ")
 	}
 	if _, permanent := pool.Remedy(err); !permanent {
@@ -100,7 +100,7 @@ func (n *Node) send(ctx context.Context, req *Errand) (pool.Answer, error) {
 		n.fenced.Store(true)
 	}
 	if req.AsReader && err == nil {
-		n.shares.Store(true)
+		n.servedReader.Store(true)
 	}
 	switch {
 	case !req.Wait || err != nil:

@@ -47,7 +47,7 @@ type release struct {
 	last    time.Time     // when the release is dropped in any case
 	backoff time.Duration // the delay after the latest failure
 
-	awaited chan struct{} // closed when a call need not wait any longer; nil afterwards, or if no call waits
+	cleanedUp chan struct{} // closed when a call need not wait any longer; nil afterwards, or if no call waits
 }
 
 // expired reports whether the release is no longer needed, or has failed for too long.
@@ -67,9 +67,9 @@ func (r *release) compare(other *release) int {
 	return strings.Compare(r.req.Value, other.req.Value)
 }
 
-// Release sends q in the background until the debt is paid. No later lock may have the value of q. Each attempt carries the
-// values of ctx, but is not cancelled with ctx.
-func (n *Node) Release(ctx context.Context, q *request.Request, d ledger.Debt) {
+// AddPending makes q a pending release, which the node sends in the background until the debt is paid.
+// No later lock may have the value of q. Each attempt carries the values of ctx, but is not cancelled with ctx.
+func (n *Node) AddPending(ctx context.Context, q *request.Request, d ledger.Debt) {
 	r := n.newRelease(ctx, q, d)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -84,21 +84,21 @@ func (n *Node) Release(ctx context.Context, q *request.Request, d ledger.Debt) {
 	n.maintain()
 }
 
-// ReleaseNow is like Release, but the first attempt does not wait for other pending releases, and is a cleanup of the
-// call: see [scope.AwaitCleanup]. If the node is already silent, ReleaseNow is the same as Release.
-func (n *Node) ReleaseNow(ctx context.Context, q *request.Request, d ledger.Debt) {
+// AddPendingNow is like AddPending, but the first attempt does not wait for other pending releases, and is a cleanup of the
+// call: see [scope.AwaitCleanup]. If the node is already silent, AddPendingNow is the same as AddPending.
+func (n *Node) AddPendingNow(ctx context.Context, q *request.Request, d ledger.Debt) {
 	limit := n.Linger(request.ForCleanup, q.Timeout)
 	if limit == 0 {
-		n.Release(ctx, q, d)
+		n.AddPending(ctx, q, d)
 		return
 	}
 	r := n.newRelease(ctx, q, d)
-	r.awaited = make(chan struct{})
-	scope.AddCleanup(ctx, r.awaited, limit)
+	r.cleanedUp = make(chan struct{})
+	scope.AddCleanup(ctx, r.cleanedUp, limit)
 	n.background.Go(func() { n.retry(r) })
 }
 
-// newRelease returns the release for the arguments of Release.
+// newRelease returns the release for the arguments of AddPending.
 func (n *Node) newRelease(ctx context.Context, q *request.Request, d ledger.Debt) *release {
 	now := time.Now()
 	expires := now.Add(q.Expiry) // added separately, because a sum of durations could overflow
@@ -178,9 +178,9 @@ func (n *Node) retry(r *release) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.confirming = err == nil
-	if r.awaited != nil && (err != nil || !r.debt.Looms()) { // the last confirmation is a node timeout later
-		close(r.awaited)
-		r.awaited = nil
+	if r.cleanedUp != nil && (err != nil || !r.debt.Looms()) { // the last confirmation is a node timeout later
+		close(r.cleanedUp)
+		r.cleanedUp = nil
 	}
 	if !r.debt.Paid() && !n.Permanent(&r.req.Request, err) {
 		r.schedule(now)
@@ -198,7 +198,7 @@ func (n *Node) attempt(r *release) ledger.Receipt {
 	early := n.MayAcquire(r.req.Value) // read first, because the acquire can overtake this release
 	timeout := n.usualTimeout(r.req.Timeout)
 	ctx := r.ctx
-	if r.awaited != nil { // no limit applies to the number of such attempts
+	if r.cleanedUp != nil { // no limit applies to the number of such attempts
 		ctx = scope.WithQueueLimit(ctx, r.req.Timeout)
 	}
 	a, err := n.send(ctx, &Errand{Request: r.req.Within(timeout)})

@@ -20,11 +20,11 @@ type Server struct {
 	prober  prober
 	staying atomic.Int32 // see Node.stay
 
-	served   atomic.Bool // the node has answered a request
-	scripted atomic.Bool // the node has run a script
-	guarded  atomic.Bool // the node's restart guard has worked
-	fenced   atomic.Bool // the node has issued a fencing token
-	shares   atomic.Bool // the node has served a reader
+	served       atomic.Bool // the node has answered a request
+	scripted     atomic.Bool // the node has run a script
+	guarded      atomic.Bool // the node's restart guard has worked
+	fenced       atomic.Bool // the node has issued a fencing token
+	servedReader atomic.Bool // the node has served a reader
 
 	mu       sync.Mutex
 	silence  silence       // guarded by mu

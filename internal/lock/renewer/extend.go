@@ -92,7 +92,7 @@ func (r *Renewal) Record(e lease.Extension) {
 	case e.Gone:
 		r.lease.Drop()
 		r.lose(r.now(), e.Failure)
-	case e.Failure == nil && !r.overtaken(e):
+	case e.Failure == nil && !r.superseded(e):
 		r.failure = nil
 		r.retry = time.Time{}
 		r.setTimer()
@@ -107,7 +107,7 @@ func (r *Renewal) endRequest(ctx context.Context, e lease.Extension, alone bool)
 	if alone {
 		r.renewing = false
 	}
-	counts = ctx.Err() == nil && (alone || !r.overtaken(e))
+	counts = ctx.Err() == nil && (alone || !r.superseded(e))
 	if counts && e.Failure != nil {
 		pace := r.group.pace(r.settings().Timeout())
 		r.failure = e.Failure
@@ -117,5 +117,5 @@ func (r *Renewal) endRequest(ctx context.Context, e lease.Extension, alone bool)
 	return counts
 }
 
-// overtaken reports whether an extension that began after e has succeeded.
-func (r *Renewal) overtaken(e lease.Extension) bool { return r.lease.Since().After(e.Start) }
+// superseded reports whether an extension that began after e has succeeded.
+func (r *Renewal) superseded(e lease.Extension) bool { return r.lease.Since().After(e.Start) }

@@ -34,14 +34,14 @@ func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) 
 	l := c.ledger(0)
 	own := q.ForEntry(l.MayHaveEntry()).WithoutPatience()
 	if debt := l.Owed(&own); !debt.Paid() {
-		n.ReleaseNow(ctx, &own, debt)
+		n.AddPendingNow(ctx, &own, debt)
 	}
 }
 
-// Release sends the release q to the nodes that have granted the lock, and reports whether the client can reuse the
+// GiveBack sends the release q to the nodes that have granted the lock, and reports whether the client can reuse the
 // value. That requires all of them to confirm the release, and no repetition or copy of it to follow. Such a request could
 // otherwise delete the key of a later grant, after the client has counted that vote.
-func (ns *Nodes) Release(ctx context.Context, c *Claim, q request.Request, granted quorum.Set, until time.Time) bool {
+func (ns *Nodes) GiveBack(ctx context.Context, c *Claim, q request.Request, granted quorum.Set, until time.Time) bool {
 	t, r := ns.askSome(ctx, c, q, granted)
 	r.WaitForRemaining(ctx, &t, until)
 	for _, i := range granted.Nodes() {

@@ -119,7 +119,7 @@ func (c *Claim) postpone(ctx context.Context, n *node.Node, i int, q request.Req
 // ledger instead, where the next failed try of the call finds it.
 func pay(ctx context.Context, n *node.Node, q *request.Request, d ledger.Debt) {
 	if !d.Paid() && q.Recurrence == request.Unique {
-		n.Release(ctx, q, d)
+		n.AddPending(ctx, q, d)
 	}
 }
 

@@ -66,7 +66,7 @@ func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Request, s
 		again = again.Within(max(1, q.Timeout-spent))
 	}
 	a, err := c.ask(ctx, n, 0, &again, c)
-	if holds := c.Owner.Restored(); !holds { // even if Unlock was called, its release may have arrived before the key was set
+	if holds := c.Owner.ForfeitIfExpired(); !holds { // even if Unlock was called, its release may have arrived before the key was set
 		c.postpone(ctx, n, 0, q.Restoration().Reversal())
 	}
 	return a, err

@@ -210,7 +210,7 @@ func (r *Round) restore(i int) (pool.Answer, error) {
 	if !r.claim.Owner.Holds() {
 		return pool.Answer{State: pool.Absent}, nil
 	}
-	defer r.claim.Owner.Restored()
+	defer r.claim.Owner.ForfeitIfExpired()
 	return r.sendInLane(i, &q)
 }
 

@@ -92,9 +92,9 @@ type Owner interface {
 	// expired.
 	Holds() bool
 
-	// Restored is called after a request that may have set a missing key again. If the lock has expired by then, no
+	// ForfeitIfExpired is called after a request that may have set a missing key again. If the lock has expired by then, no
 	// extension makes it valid again, because another client may have held it before that request arrived.
-	Restored() (holds bool)
+	ForfeitIfExpired() (holds bool)
 
 	// Valid reports whether the lock is still valid. It returns false if the expiry is unknown.
 	Valid() bool

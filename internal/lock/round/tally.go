@@ -128,7 +128,7 @@ func (t *Tally) noQuorumWithout(nodes quorum.Set) bool {
 }
 
 // Next returns the client to which the nodes should hand the lock next. Each node reports the first client in its wait
-// queue, and Next picks the client reported most often. It names no reader, which could then overtake a writer that
+// queue, and Next picks the client reported most often. It names no reader, which could then go ahead of a writer that
 // has waited in the queue of its process.
 func (t *Tally) Next() string {
 	most, next := 0, ""

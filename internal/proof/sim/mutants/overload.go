@@ -69,11 +69,11 @@ var overloadMutants = []mutant{
 	},
 	{
 		"stale call stays in front", "a call that is alone in its Locker receives the lock just before its deadline",
-		[]edit{{seatsFile, "p.setRank(p.Span.deadline)", ""}}, byLineTests,
+		[]edit{{seatsFile, "m.setRank(m.Span.deadline)", ""}}, byLineTests,
 	},
 	{
 		"generated value rejoins", "a call leaves the queue, and asks again with a value that may be the same",
-		[]edit{{seatsFile, " && !p.KeepsValue", ""}}, byLineTests,
+		[]edit{{seatsFile, " && !m.KeepsValue", ""}}, byLineTests,
 	},
 	{
 		"all ask for permits", "each goroutine that waits for a permit asks the nodes",

@@ -68,7 +68,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
-		[]edit{{"internal/lock/ledger/debt.go", "overtaken && q.Final", "overtaken && false"}}, 5000,
+		[]edit{{"internal/lock/ledger/debt.go", "strayed && q.Final", "strayed && false"}}, 5000,
 	},
 	{
 		"tries fill the queue", "in a peak, renewals wait behind all tries for a connection",

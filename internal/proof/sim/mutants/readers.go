@@ -82,7 +82,7 @@ var readerMutants = []mutant{
 	},
 	{
 		"readers one by one", "the readers of a process enter one after the other",
-		[]edit{{"internal/lock/line/queue.go", "won && p.Readers > 0", "false"}}, byRootTests,
+		[]edit{{"internal/lock/line/queue.go", "won && m.Readers > 0", "false"}}, byRootTests,
 	},
 	{
 		"readers starve the drop-in", "the drop-in takes the marker for a value of redsync, and leaves the queue",
@@ -90,7 +90,7 @@ var readerMutants = []mutant{
 	},
 	{
 		"writer yields to readers", "a pressed writer gives up its place while it waits for readers",
-		[]edit{{"internal/lock/line/seats.go", " && !p.behindReaders", ""}}, byRootTests,
+		[]edit{{"internal/lock/line/seats.go", " && !m.behindReaders", ""}}, byRootTests,
 	},
 	{
 		"reader not restored", "a reader cannot regain a node while a writer waits",

@@ -18,7 +18,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		"poll never announced", "a polling client starves while other clients take turns",
-		[]edit{{"internal/lock/line/queued.go", "p.Waited >=", "false && p.Waited >="}}, byLineTests,
+		[]edit{{"internal/lock/line/queued.go", "e.Waited >=", "false && e.Waited >="}}, byLineTests,
 	},
 	{
 		"redsync unnoticed", "calls without the settings of the drop-in starve clients of redsync",
@@ -26,7 +26,7 @@ var waitingMutants = []mutant{
 	},
 	{
 		"witness leaves the queue", "a process that has seen a holder of redsync is starved by those that have not",
-		[]edit{{"internal/lock/line/poll.go", "return s.Shares && l.polled", "return l.polled"}}, byLineTests,
+		[]edit{{"internal/lock/line/poll.go", "return s.YieldsToPollers && l.polled", "return l.polled"}}, byLineTests,
 	},
 	{
 		"value reused after repeat", "a repeated release of a split vote deletes the key of a later grant with the same value",
