@@ -55,7 +55,8 @@ func New(nodes *round.Nodes, clients []*Client, closed <-chan struct{}) *Line {
 
 // busy reports whether the lock with the given name is probably taken.
 func (l *Line) busy(name string) bool {
-	return l.contended(name) || l.leftFree(name) || l.queue.has(name)
+	seen := l.observations().of(name)
+	return seen.contended.lasts() || seen.gap.lasts() || l.queue.has(name)
 }
 
 // HasWaiters reports whether goroutines of the Locker wait for a lock with the given name.

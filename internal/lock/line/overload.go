@@ -116,7 +116,7 @@ func (all *overloads) recordTurn(name string, waiting int) {
 // the wait.
 func (l *Line) finished(name string, s Span, held time.Duration) {
 	now := time.Now()
-	seen, hash := l.observation(name), hashOf(name)
+	seen := l.observations()
 	mostlyWaited := held < now.Sub(s.since)/2
 	switch {
 	case s.missed(now):
@@ -124,23 +124,28 @@ func (l *Line) finished(name string, s Span, held time.Duration) {
 			l.queue.overloads.recordMiss(name, s)
 		}
 	case !s.ended():
-		seen.outlived.Store(hash)
-		seen.hungUp.CompareAndSwap(hash, 0)
-	case s.hungUp(now) && mostlyWaited && seen.outlived.Load() == hash:
+		seen.amend(name, func(o *observation) {
+			o.outlived = true
+			o.hungUpAt = time.Time{}
+		})
+	case s.hungUp(now) && mostlyWaited && seen.of(name).outlived:
 		if s.sawWork(held) && l.recordHangUp(name, s) {
-			seen.outlived.Store(0)
+			seen.amend(name, func(o *observation) { o.outlived = false })
 		}
 	default:
-		seen.hungUp.CompareAndSwap(hash, 0)
+		seen.amend(name, func(o *observation) { o.hungUpAt = time.Time{} })
 	}
 }
 
 // recordHangUp records that a caller has hung up, and reports whether that counts as a miss. A single impatient caller
 // says nothing about the others, so an overload begins only with two hang-ups in a row.
 func (l *Line) recordHangUp(name string, s Span) bool {
-	seen, hash := l.observation(name), hashOf(name)
-	previous := time.Unix(0, seen.hungUpAt.Swap(time.Now().UnixNano()))
-	inARow := seen.hungUp.Swap(hash) == hash && s.since.Sub(previous) < calm
+	var previous time.Time
+	l.observations().record(name, func(o *observation) {
+		previous = o.hungUpAt
+		o.hungUpAt = time.Now()
+	})
+	inARow := s.since.Before(previous.Add(calm))
 	if !inARow && !s.guessed {
 		return false
 	}

@@ -25,12 +25,6 @@ const (
 	pollerTTL = time.Minute
 )
 
-// A gap is a period in which this process has left a lock free, although another client was in its wait queue.
-type gap struct {
-	name string
-	end  time.Time
-}
-
 // handsOver is called before a release with Settings.YieldsToPollers. It reports whether the release should hand the lock to the
 // next client in the wait queue, or else leave it free. hasSuccessor tells whether the holder has seen such a client.
 func (l *Line) handsOver(name string, hasSuccessor bool) bool {
@@ -38,16 +32,13 @@ func (l *Line) handsOver(name string, hasSuccessor bool) bool {
 	end := afterFree(now)
 	inGap := end.After(now)
 	if inGap && hasSuccessor {
-		l.observation(name).gap.Store(&gap{name, end})
+		l.observations().record(name, func(o *observation) { o.gap = period{end} })
 	}
 	return !inGap && !l.polled(name)
 }
 
 // leftFree reports whether the lock is in a gap of this process.
-func (l *Line) leftFree(name string) bool {
-	g := l.observation(name).gap.Load()
-	return g != nil && g.name == name && time.Now().Before(g.end)
-}
+func (l *Line) leftFree(name string) bool { return l.observations().of(name).gap.lasts() }
 
 // afterFree returns the earliest time at which a call with Settings.YieldsToPollers is allowed to acquire a contended lock. The
 // result is never before t.
@@ -79,13 +70,10 @@ func (l *Line) recordPoller(name string, yields bool, t *round.Tally) {
 			continue
 		}
 		if owner.IsRedsync(a.Owner) || (yields && a.Owner != "" && !owner.IsOurs(a.Owner)) {
-			l.observation(name).polled.Store(time.Now().Add(pollerTTL).UnixNano())
+			l.observations().record(name, func(o *observation) { o.polled = periodOf(pollerTTL) })
 		}
 	}
 }
 
 // polled reports whether a client that only polls has held the lock in the last minute.
-func (l *Line) polled(name string) bool {
-	until := l.observation(name).polled.Load()
-	return until != 0 && time.Now().UnixNano() < until
-}
+func (l *Line) polled(name string) bool { return l.observations().of(name).polled.lasts() }

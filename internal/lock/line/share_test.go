@@ -134,6 +134,29 @@ func TestCallPollsBehindRedsync(t *testing.T) {
 	})
 }
 
+// A holder that uses redsync changes only how calls wait for its own lock. All other locks are still handed over at once.
+func TestRedsyncHolderDelaysNoOtherLock(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		const hold = 5 * time.Millisecond
+		waitBehind := func(name string, option redlatch.Option) time.Duration {
+			holder, waiter := w.Locker.NewMutex(name, option), w.Locker.NewMutex(name, sharing)
+			w.Must(holder.Lock(w.Context()))
+			time.AfterFunc(hold, func() { w.Must(holder.Unlock(w.Context())) })
+			start := time.Now()
+			w.Must(waiter.Lock(w.Context()))
+			w.Must(waiter.Unlock(w.Context()))
+			return time.Since(start)
+		}
+		time.Sleep(200 * time.Millisecond) // the test fits between two gaps
+		waitBehind(locktest.Name, polling)
+		for i := range 300 {
+			if took := waitBehind(fmt.Sprint("order:", i), sharing); took > hold+time.Millisecond {
+				w.Fatalf("lock %d: got a wait of %v, want %v", i, took, hold)
+			}
+		}
+	})
+}
+
 // The only process that has seen a holder of redsync is not starved by processes that hand the lock to each other.
 func TestWitnessOfRedsyncDoesNotStarve(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {

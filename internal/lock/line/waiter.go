@@ -239,6 +239,7 @@ func (w *waiter) finish(ctx context.Context) {
 func (w *waiter) reportWait(ctx context.Context) {
 	if !w.waited {
 		w.waited = true
+		w.line.observations().open(w.Name) // for Line.finished; the queues of readers and permits have other names
 		w.line.recordWait(w.queueName(), true)
 		w.lock.Observer.Waiting(ctx, w.failure)
 	}

@@ -37,7 +37,7 @@ var overloadMutants = []mutant{
 	},
 	{
 		"any cancellation is a miss", "calls lose their order because the program cancels each context before the release",
-		[]edit{{overloadFile, " && seen.outlived.Load() == hash", ""}}, byLineTests,
+		[]edit{{overloadFile, " && seen.of(name).outlived", ""}}, byLineTests,
 	},
 	{
 		"all callers may hang up", "calls that cannot be cancelled lose their order",
