@@ -126,23 +126,25 @@ model: ## check every order of events in small models, and print the shortest on
 	@go test -count=1 -timeout 0 -v -run '^TestScenarios$$' ./internal/proof/model -args -model.all
 	@go test -count=1 -timeout 0 -run 'OfTheModel$$' ./internal/proof/sim -args -model.all
 
-# The simulator first runs SIM_SEEDS fixed seeds, and then random seeds for the time SIM_FOR. CI runs no random seeds.
-# Otherwise, a change could fail in CI because of a bug in older code.
+# The simulator first runs SIM_SEEDS fixed seeds, and stops at the first failure. Random seeds run only on request, because
+# they can find a bug in older code. SIM_RANDOM limits their number and SIM_FOR their time, and all failures are listed.
+# internal/proof/sim/sim_test.go lists the flags for ARGS.
 SIM_SEEDS ?= $(if $(CI),30000,5000)
-SIM_FOR ?= $(if $(CI),0s,1m)
 .PHONY: sim
-sim: ## run random scenarios in virtual time; SIM_FOR=1h runs longer, SIM_SEED=1 runs one and prints its events
-	@go test -count=1 -timeout 0 -v -run '^TestSim$$' ./internal/proof/sim -args -sim.for $(SIM_FOR) -sim.seeds $(SIM_SEEDS) \
-		-sim.seed '$(or $(SIM_SEED),0)' -sim.drop '$(SIM_DROP)'
+sim: ## play fixed seeds in virtual time; SIM_RANDOM=200000 or SIM_FOR=1h adds random ones, SIM_SEED=1 prints one
+	@go test -count=1 -timeout 0 -v -run '^TestSim$$' ./internal/proof/sim -args -sim.seeds $(SIM_SEEDS) \
+		-sim.random $(or $(SIM_RANDOM),0) -sim.for $(or $(SIM_FOR),0) \
+		-sim.seed '$(or $(SIM_SEED),0)' -sim.drop '$(SIM_DROP)' $(ARGS)
 
-# A seed with a finding takes a hundred times as long as others, so without SEARCH_SEEDS, the time limits the search.
+# The search plays the seeds 1 to 100. Instead, SEARCH_SEEDS plays a number of random seeds, and SEARCH_FOR plays random
+# seeds for a time. JUDGES=0.4.0 selects the judges, and SCENARIO='rtt=80ms' prints one scenario.
 # integration/search/search_test.go lists the flags for ARGS.
-SEARCH_FOR ?= 3m
+search_seeds = $(if $(SEARCH_SEEDS)$(SEARCH_FOR),-seeds $(or $(SEARCH_SEEDS),0) -for $(or $(SEARCH_FOR),0),-from 1 -seeds 100)
 .PHONY: search
-search: ## look for programs that do better with redsync or the last release; JUDGES=0.4.0, SEARCH_SEEDS=3000, SCENARIO='rtt=80ms'
+search: ## compare with redsync and the last release on 100 fixed seeds; SEARCH_SEEDS=3000 or SEARCH_FOR=10m plays random ones
 	@go test -c -o bin/search ./integration/search
 	@cd integration/search && GOTMPDIR="$(CURDIR)/bin" ../../bin/search -test.run '^TestSearch$$' \
-		-seeds $(or $(SEARCH_SEEDS),0) -for $(SEARCH_FOR) -judges '$(JUDGES)' -scenario '$(SCENARIO)' $(ARGS)
+		$(search_seeds) -judges '$(JUDGES)' -scenario '$(SCENARIO)' $(ARGS)
 
 # The benchmark starts three servers and up to 64 processes at a time. Its results vary less if no other programs run on
 # the machine.

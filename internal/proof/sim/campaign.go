@@ -18,6 +18,7 @@ import (
 type campaign struct {
 	seeds       func() (seed uint64, more bool) // called by several goroutines at once
 	reportEvery time.Duration                   // how often to report the progress; 0: never
+	keepGoing   bool                            // print each failure at once, and play the remaining seeds
 	out         io.Writer
 
 	running  []running // the scenario that each goroutine plays
@@ -57,7 +58,7 @@ type totals struct {
 // time.
 const stuckAfter = time.Minute
 
-// run plays scenarios until one of them has failed, or no seeds are left.
+// run plays scenarios until no seeds are left. Without keepGoing, it stops at the first failure.
 func (c *campaign) run(t *testing.T) {
 	// Collect garbage less often. Each collection frees little, because a scenario needs most of its memory until it
 	// ends.
@@ -73,7 +74,7 @@ func (c *campaign) run(t *testing.T) {
 	var group sync.WaitGroup
 	for i := range c.running {
 		group.Go(func() {
-			for c.ok() {
+			for c.keepGoing || c.ok() {
 				seed, more := c.seeds()
 				if !more {
 					return
@@ -133,6 +134,9 @@ func (c *campaign) add(seed uint64, o outcome) {
 	defer c.mu.Unlock()
 	if len(o.violations) > 0 {
 		c.failures = append(c.failures, failure{seed, o.violations[0]})
+		if c.keepGoing {
+			fmt.Fprintf(c.out, "seed %d: %s\n", seed, o.violations[0])
+		}
 	}
 	c.totals.scenarios++
 	if w := o.world; w != nil {

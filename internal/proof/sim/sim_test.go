@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -12,6 +13,8 @@ import (
 
 var (
 	simFor       = flag.Duration("sim.for", 0, "how long to play random seeds")
+	simRandom    = flag.Uint64("sim.random", 0, "how many random seeds to play")
+	simAfter     = flag.Uint64("sim.after", 0, "the number after which the random seeds begin, to repeat or continue a run")
 	simSeeds     = flag.Int("sim.seeds", 200, "how many fixed seeds to play, from 1 on")
 	simComposite = flag.Int("sim.composite", -1, "how many fixed seeds with composite calls to play; by default a quarter of -sim.seeds")
 	simReaders   = flag.Int("sim.readers", -1, "how many fixed seeds with readers to play; by default an eighth of -sim.seeds")
@@ -20,8 +23,8 @@ var (
 	simBrief     = flag.Bool("sim.brief", false, "print only the seed of a failure")
 )
 
-// The scenarios of the fixed seeds must not break any rule. With the flag -sim.for, the test also plays scenarios with
-// random seeds.
+// The scenarios of the fixed seeds must not break any rule. With the flag -sim.random or -sim.for, the test also plays
+// scenarios with random seeds.
 func TestSim(t *testing.T) { // slow with -race
 	if *simSeed != 0 {
 		drop, err := parseParts(*simDrop)
@@ -44,23 +47,40 @@ func TestSim(t *testing.T) { // slow with -race
 	playFixedSeeds(t, "fixed seeds", 0, *simSeeds)
 	playFixedSeeds(t, "fixed seeds with composite calls", firstCompositeSeed, *simComposite)
 	playFixedSeeds(t, "fixed seeds with readers", firstReaderSeed, *simReaders)
-	if t.Failed() || *simFor == 0 {
+	if *simRandom > 0 || *simFor > 0 {
+		playRandomSeeds(t)
+	}
+}
+
+// playRandomSeeds plays random seeds until it reaches -sim.random or -sim.for, unless the test has already failed. It
+// lists every seed that breaks a rule.
+func playRandomSeeds(t *testing.T) {
+	if t.Failed() {
 		return
 	}
 	// Random seeds are greater than all fixed seeds, but still short enough to copy.
-	first := 1<<32 + rand.Uint64N(1<<40)
-	var next atomic.Uint64
-	next.Store(first)
-	end := time.Now().Add(*simFor)
-	playSeeds(t, fmt.Sprintf("random seeds from %d on", first), func() (uint64, bool) {
-		seed := next.Add(1)
-		if seed%8 == 1 || (*simSeeds == 0 && *simReaders > 0) {
-			seed += firstReaderSeed
-		} else if seed%4 == 0 || *simSeeds == 0 && *simComposite > 0 {
-			seed += firstCompositeSeed
-		}
-		return seed, time.Now().Before(end)
-	})
+	after := cmp.Or(*simAfter, 1<<32+rand.Uint64N(1<<40))
+	fmt.Printf("playing random seeds with -sim.after %d\n", after)
+	start := time.Now()
+	var played atomic.Uint64
+	playSeeds(t, "random seeds", &campaign{keepGoing: true, seeds: func() (uint64, bool) {
+		i := played.Add(1)
+		enough := *simRandom > 0 && i > *simRandom
+		late := *simFor > 0 && time.Since(start) >= *simFor
+		return mixedSeed(after + i), !enough && !late
+	}})
+}
+
+// mixedSeed returns the seed for the number n. An eighth of the seeds have readers, and a quarter have composite calls.
+// With -sim.seeds=0, the flag -sim.readers or -sim.composite selects its kind instead of the plain seeds.
+func mixedSeed(n uint64) uint64 {
+	switch {
+	case n%8 == 1, *simSeeds == 0 && *simReaders > 0:
+		return firstReaderSeed + n
+	case n%4 == 0, *simSeeds == 0 && *simComposite > 0:
+		return firstCompositeSeed + n
+	}
+	return n
 }
 
 // playFixedSeeds plays the n seeds after the given one, unless the test has already failed.
@@ -69,10 +89,10 @@ func playFixedSeeds(t *testing.T, title string, after uint64, n int) {
 		return
 	}
 	var played atomic.Uint64
-	playSeeds(t, title, func() (uint64, bool) {
+	playSeeds(t, title, &campaign{seeds: func() (uint64, bool) {
 		i := played.Add(1)
 		return after + i, i <= uint64(n)
-	})
+	}})
 }
 
 // Each of these seeds once found a bug, which is fixed now. If the generator of scenarios changes, the seeds produce
@@ -107,9 +127,9 @@ func TestSeedsThatFoundBugs(t *testing.T) {
 	}
 }
 
-// playSeeds plays the scenarios of the seeds, and reports the first failure.
-func playSeeds(t *testing.T, title string, seeds func() (uint64, bool)) {
-	c := campaign{seeds: seeds, out: os.Stdout}
+// playSeeds runs the campaign, lists its failures, and explains the first one.
+func playSeeds(t *testing.T, title string, c *campaign) {
+	c.out = os.Stdout
 	if testing.Verbose() {
 		c.reportEvery = 10 * time.Second
 	}
@@ -117,12 +137,10 @@ func playSeeds(t *testing.T, title string, seeds func() (uint64, bool)) {
 	if testing.Verbose() {
 		fmt.Printf("%s\n%v\n", title, &c.totals)
 	}
-	if len(c.failures) == 0 {
-		return
+	for _, f := range c.failures {
+		t.Errorf("seed %d: %s", f.seed, f.rule)
 	}
-	first := c.failures[0]
-	t.Errorf("seed %d: %s", first.seed, first.rule)
-	if !*simBrief {
-		report(t, os.Stdout, first.seed)
+	if len(c.failures) > 0 && !*simBrief {
+		report(t, os.Stdout, c.failures[0].seed)
 	}
 }
