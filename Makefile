@@ -46,6 +46,9 @@ STATICCHECK := go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -checks all,-ST1
 # $(call packages,MODULES) lists the packages of the modules, in the form that go commands expect.
 packages = $(patsubst %,./%/...,$(1))
 
+# With CI=true, $(call timed,NAME) before a command prints the time of that command.
+timed = $(if $(CI),"$(CURDIR)/.ci/timed" '$(1)')
+
 .PHONY: help
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -85,15 +88,17 @@ quick: ## run the tests of the root module in seconds, without race detector and
 .PHONY: test
 test: IMAGES = $(if $(CI),,-short)
 test: try-images ## run most linters and tests, in minutes; CI=true runs all of them
-	@$(short_build) $(MAKE) --no-print-directory $(if $(CI),lint,short-lint)
-	$(if $(race),,$(short_build)) .ci/race go test -vet=off $(race) $(if $(CI),,-skip $(slow)) -p 4 $(call packages,$(CONCURRENT))
+	@$(short_build) $(call timed,lint) $(MAKE) --no-print-directory $(if $(CI),lint,short-lint)
+	$(if $(race),,$(short_build)) $(call timed,root module and redsync) \
+		.ci/race go test -vet=off $(race) $(if $(CI),,-skip $(slow)) -p 4 $(call packages,$(CONCURRENT))
 	$(if $(CI),,$(short_build) go test -vet=off -run $(slow) $(slow_packages))
-	$(short_build) .ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
-	$(if $(CI),go test -vet=off ./integration/search)
-	$(if $(CI),@$(MAKE) --no-print-directory oldest)
-	$(if $(CI),@$(MAKE) --no-print-directory model)
-	$(if $(CI),@$(MAKE) --no-print-directory compat)
-	cd integration && $(if $(no_images),REDLATCH_DOCKER=skip )$(short_build) go test -vet=off $(if $(CI),$(race),-short) -timeout 30m
+	$(short_build) $(call timed,other modules) .ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
+	$(if $(CI),$(call timed,regression tests of the search) go test -vet=off ./integration/search)
+	$(if $(CI),@$(call timed,oldest) $(MAKE) --no-print-directory oldest)
+	$(if $(CI),@$(call timed,model) $(MAKE) --no-print-directory model)
+	$(if $(CI),@$(call timed,compat) $(MAKE) --no-print-directory compat)
+	cd integration && $(if $(no_images),REDLATCH_DOCKER=skip )$(short_build) $(call timed,container tests) \
+		go test -vet=off $(if $(CI),$(race),-short) -timeout 30m
 	@$(if $(race),,echo "Left out: the race detector, which needs a C compiler. Install gcc or clang to use it.")
 	@$(if $(CI),,echo "Left to CI (make test CI=true):" && printf '  - %s\n' $(LONG))
 	@$(if $(no_images),echo "Left out: the container tests. $$(tail -n 1 $(NO_IMAGES))")
@@ -222,7 +227,7 @@ no_images = $(shell [ ! -e $(NO_IMAGES) ] || echo yes)
 .PHONY: try-images
 try-images:
 	@mkdir -p bin
-	@if integration/images.sh $(IMAGES) 2>$(NO_IMAGES); then rm -f $(NO_IMAGES); else \
+	@if $(call timed,images) integration/images.sh $(IMAGES) 2>$(NO_IMAGES); then rm -f $(NO_IMAGES); else \
 		cat $(NO_IMAGES) >&2; $(if $(CI)$(filter require,$(REDLATCH_DOCKER)),exit 1;) fi
 
 .PHONY: tidy
