@@ -1,0 +1,30 @@
+package sim
+
+import "testing"
+
+// checkSeed plays the whole scenario of a seed, and the smaller one without the parts in drop. Neither may break a rule.
+func checkSeed(t *testing.T, seed uint64, drop string) {
+	t.Helper()
+	for _, parts := range []string{"", drop} {
+		if _, violation := firstViolation(t, generateWithout(t, seed, parts)); violation != "" {
+			t.Errorf("make sim SIM_SEED=%d SIM_DROP=%s: %s", seed, parts, violation)
+		}
+	}
+}
+
+func generateWithout(t *testing.T, seed uint64, drop string) *scenario {
+	t.Helper()
+	parts, err := parseParts(drop)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return generate(seed).without(parts)
+}
+
+// A node that has recovered must not be skipped because its latest answer was late.
+func TestRecoveredNodeIsAsked(t *testing.T) {
+	checkSeed(t, 83000001845, "0-13,17-18,22,24,26-29")
+	checkSeed(t, 71000014686, "3-19,22-24,28")
+	checkSeed(t, 10677033724820, "0-2,7-8,11,13,17-18,20-27")
+	checkSeed(t, 20447950589825, "1-3,6,10-12,14-15,17-21,23-24,26-30,32-38,40-44,46,48-51,53-75")
+}
