@@ -69,19 +69,20 @@ func (t *try) confirmed(rule naive, round, start, decided, last time.Duration) (
 	return yes, never
 }
 
-// A clockToken records that a node derived a fencing token from its clock, and not from its counter.
+// A clockToken records that a node relied on its clock for a fencing token. Either the clock was ahead of the counter, or
+// the counter came from an earlier incarnation, and may have lost writes.
 type clockToken struct {
 	at    time.Duration
-	clock int64 // the time on the clock from which the node derived the token
+	floor int64 // the greater of the clock and the counter
 }
 
 // clockWasBehind reports whether the clock of a node explains why the second fencing token is not greater than the
-// first one. This is the case if a node derived a token from its clock while the clock's reading was less than the
+// first one. This is the case if a node relied on its clock while both the clock and the counter were less than the
 // first token. Such a token counts only if the node issued it after the first client had asked for the lock, and before
 // the second client had acquired it.
 func (j *judge) clockWasBehind(lock int, first, second fencedLock) bool {
 	for _, a := range j.clockTokens[lock] {
-		if first.asked <= a.at && a.at <= second.acquired && uint64(a.clock) < first.fence {
+		if first.asked <= a.at && a.at <= second.acquired && uint64(a.floor) < first.fence {
 			j.clocksBehind++
 			return true
 		}

@@ -57,3 +57,8 @@ func TestOvertakenProbe(t *testing.T) {
 		t.Error(o.violations)
 	}
 }
+
+// A promoted replica has an old counter, and a clock that was set back even further. Its token cannot rise.
+func TestOldCounterAheadOfTheClock(t *testing.T) {
+	checkSeed(t, 10493220614956, "2-5,7-11,13-15,18-23,25-37,39-40,42")
+}

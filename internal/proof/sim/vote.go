@@ -70,10 +70,11 @@ func (s *server) latestFence(lock int, t time.Duration) int64 {
 	if c.replID == s.incarnation.replID {
 		clock -= clock % 1_000_000
 	}
-	if clock > c.token {
-		s.tokenByClock(lock, clockToken{t, clock})
+	latest := max(c.token, clock)
+	if clock > c.token || c.replID != s.incarnation.replID {
+		s.tokenByClock(lock, clockToken{t, latest})
 	}
-	return max(c.token, clock)
+	return latest
 }
 
 // fenceCounter returns the counter of a lock's fencing tokens. The counter is empty if it has expired.
