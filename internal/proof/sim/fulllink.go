@@ -67,9 +67,14 @@ func (j *judge) checkGuardsWatched() {
 	watched := false
 	for _, t := range j.tries {
 		c := t.mutex.client
-		// A Locker begins to watch when a node has replied to an acquire.
+		// A Locker begins to watch when a node has replied to an acquire. Only a direct request still reads its reply
+		// after the context has ended.
+		last := t.ended
+		if !t.mutex.direct() {
+			last = min(last, t.deadline)
+		}
 		replied := slices.ContainsFunc(t.answers, func(a answer) bool {
-			return a.op == pool.Acquire && (a.yes || a.no || a.quarantined) && a.at <= t.ended && a.at-a.asked < w.s.nodeTimeout(c.id)
+			return a.op == pool.Acquire && (a.yes || a.no || a.quarantined) && a.at <= last && a.at-a.asked < w.s.nodeTimeout(c.id)
 		})
 		watched = watched || replied && c.spec.guard > 0 && !c.killed && !t.mutex.isClosed() && !w.s.hasShortTimeout(c.id)
 	}

@@ -53,6 +53,7 @@ type try struct {
 	value           string
 	started         time.Duration
 	ended           time.Duration // when the attempt failed or the lock was released, or never
+	deadline        time.Duration // when the context of the failed call ends; never for other calls, and for earlier tries
 	until           time.Duration // when the lock expires according to the client; 0 if it was not acquired
 	untilAtCall     time.Duration // when the lock was due to expire at the beginning of the latest call of its holder
 	answers         []answer
@@ -150,7 +151,7 @@ func (j *judge) tryStarted(m *mutex, value string, now time.Duration) {
 	if m.firstTry == 0 {
 		m.firstTry = now
 	}
-	m.try = &try{mutex: m, value: value, started: now, ended: never, caller: m.caller}
+	m.try = &try{mutex: m, value: value, started: now, ended: never, deadline: never, caller: m.caller}
 	j.tries[value] = m.try
 }
 
@@ -300,6 +301,9 @@ func (j *judge) callReturned(ctx context.Context, m *mutex, call history.Call) {
 			j.recordFence(m, call, t.lastRound().start)
 		} else {
 			j.tryFailed(t, call.End)
+			if ended, ok := j.contextEnd(ctx); ok {
+				t.deadline = ended
+			}
 			last := t.lastRound()
 			if ended, ok := j.contextEnd(ctx); m.isClosed() {
 				break // the attempt may have failed only because the Locker was closed

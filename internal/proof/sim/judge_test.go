@@ -62,3 +62,8 @@ func TestOvertakenProbe(t *testing.T) {
 func TestOldCounterAheadOfTheClock(t *testing.T) {
 	checkSeed(t, 10493220614956, "2-5,7-11,13-15,18-23,25-37,39-40,42")
 }
+
+// The context of the only guarded call ends before any reply, so its Locker need not watch the restart guard.
+func TestGuardedCallWithoutReply(t *testing.T) {
+	checkSeed(t, 555000007351, "0-15,22,24-26")
+}
