@@ -2,6 +2,7 @@ package sim
 
 import (
 	"testing"
+	"time"
 
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -66,4 +67,19 @@ func TestOldCounterAheadOfTheClock(t *testing.T) {
 // The context of the only guarded call ends before any reply, so its Locker need not watch the restart guard.
 func TestGuardedCallWithoutReply(t *testing.T) {
 	checkSeed(t, 555000007351, "0-15,22,24-26")
+}
+
+// While a client raises its fencing token, a third node grants the lock after two thirds of the validity. The try no
+// longer counts that grant, so it may wait for the confirmation of the second node.
+func TestGrantAfterTwoThirdsOfTheValidity(t *testing.T) {
+	const seed, drop = 1073872502037, "0-17,20,22-34,36,38-39"
+	checkSeed(t, seed, drop)
+
+	s := generateWithout(t, seed, drop)
+	third := s.faults[1] // node 1 hangs
+	third.node, third.at = 2, third.at+11*time.Millisecond
+	s.faults = append(s.faults, third)
+	if _, violation := firstViolation(t, s); violation != "" {
+		t.Error(violation)
+	}
 }

@@ -58,6 +58,15 @@ func (m *mutex) patienceOf(call history.Call) time.Duration {
 	return c.patience(min(maxPatience, c.clock.timeOf(call.Start, m.Until())-call.Start))
 }
 
+// countsGrantsUntil returns the time after which a try that began at start may ignore grants despite its patience, or the
+// constant "never". A native Lock that can try again waits for only two thirds of the validity.
+func (c *client) countsGrantsUntil(start time.Duration) time.Duration {
+	if !c.patient() || c.waitsLikeDropIn() || c.spec.tries == 1 {
+		return never
+	}
+	return start + c.patience(c.validity()/3*2)
+}
+
 // extraTime returns how much longer a call may take than with a hard limit.
 //
 // A call has its patience once. A Lock has it again after each try that has found the lock taken, or has won the vote,

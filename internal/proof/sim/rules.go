@@ -288,8 +288,13 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 			}
 		}
 	}
+	due := decided // the time at which the client must have seen the decision
 	if call.Op == history.Lock && c.spec.fenced && decided != never {
+		_, due = t.confirmed(rule, round, start, decided, min(last, c.countsGrantsUntil(start)))
 		yes, decided = t.confirmed(rule, round, start, decided, last)
+		if due == never { // a client that has succeeded has counted a later grant
+			due = decided
+		}
 	}
 	if call.OK && decided > call.End {
 		j.report(ruleVotes, "%s's %s of %s succeeded, although only the nodes %v had confirmed it", call.Client, call.Op, call.Value, yes)
@@ -304,8 +309,8 @@ func (j *judge) checkVotes(ctx context.Context, t *try, call history.Call) {
 	// If an answer arrives right after the time limit, the judge might count it even if the client does not.
 	inTime := decided <= start+t.mutex.patienceOf(call)-slack
 	// The client may first cancel another copy of the request, which takes a moment.
-	if call.OK && call.Op == history.Lock && !paused && inTime && decided+maxJitter+c.pausedFor(decided, call.End) < call.End {
-		j.report(ruleDuration, "%s's %s of %s was decided at %v, but returned later", call.Client, call.Op, call.Value, decided)
+	if call.OK && call.Op == history.Lock && !paused && inTime && due+maxJitter+c.pausedFor(due, call.End) < call.End {
+		j.report(ruleDuration, "%s's %s of %s was decided at %v, but returned later", call.Client, call.Op, call.Value, due)
 	}
 	if call.OK || c.clockChanges() {
 		return
