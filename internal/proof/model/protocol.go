@@ -132,7 +132,7 @@ const (
 type step struct {
 	*World
 	*state
-	rule      rule
+	rule      *rule
 	client    *client
 	clientID  int8 // the number of the client, from 1
 	node      *node

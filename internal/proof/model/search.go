@@ -39,6 +39,7 @@ func (w *World) Search() Result {
 		start.clients[i].phase = ended
 	}
 	start.usedConfigs = start.inUse()
+	moves := w.moves()
 
 	// This map leads from the hash of each visited state to the hash of the state from which it was reached.
 	before := map[uint64]uint64{w.hash(&start): 0}
@@ -46,7 +47,7 @@ func (w *World) Search() Result {
 		var next []state
 		for i := range level {
 			from := w.hash(&level[i])
-			for s := range w.steps(&level[i]) {
+			for s := range w.steps(&level[i], moves) {
 				if s.broken != "" {
 					return Result{len(before), s.broken, w.eventsTo(start, before, from)}
 				}
@@ -62,25 +63,39 @@ func (w *World) Search() Result {
 	return Result{States: len(before)}
 }
 
+// A move is a rule, applied to one client and one node. Both count from 0.
+type move struct {
+	rule         *rule
+	client, node int
+}
+
+// moves returns the moves that a search tries in each state.
+func (w *World) moves() (moves []move) {
+	for _, r := range slices.Backward(slices.Concat(w.Faults, protocol)) {
+		clients, nodes := w.targets(&r)
+		for client := range clients {
+			for node := range nodes {
+				moves = append(moves, move{&r, client, node})
+			}
+		}
+	}
+	return moves
+}
+
 // steps yields every step that can happen in a state. Callers must not keep a step, because the iterator reuses it.
-func (w *World) steps(from *state) iter.Seq[*step] {
+func (w *World) steps(from *state, moves []move) iter.Seq[*step] {
 	return func(yield func(*step) bool) {
 		s := &step{World: w, state: new(state)}
-		for _, r := range slices.Backward(append(w.Faults[:len(w.Faults):len(w.Faults)], protocol...)) {
-			clients, nodes := w.targets(&r)
-			for client := range clients {
-				for node := range nodes {
-					*s.state = *from
-					s.rule, s.broken = r, ""
-					s.client, s.clientID = &s.clients[client], int8(client+1)
-					s.node, s.nodeIndex = &s.nodes[node], node
-					if !r.do(s) || s.lastIssued > w.Tokens {
-						continue
-					}
-					if s.checkKeys(); !yield(s) {
-						return
-					}
-				}
+		for _, m := range moves {
+			*s.state = *from
+			s.rule, s.broken = m.rule, ""
+			s.client, s.clientID = &s.clients[m.client], int8(m.client+1)
+			s.node, s.nodeIndex = &s.nodes[m.node], m.node
+			if !m.rule.do(s) || s.lastIssued > w.Tokens {
+				continue
+			}
+			if s.checkKeys(); !yield(s) {
+				return
 			}
 		}
 	}
@@ -109,7 +124,7 @@ func (w *World) eventsTo(start state, before map[uint64]uint64, last uint64) (ev
 	}
 	now := start
 	for _, h := range slices.Backward(states) {
-		for s := range w.steps(&now) {
+		for s := range w.steps(&now, w.moves()) {
 			if w.hash(s.state) == h || h == 0 && s.broken != "" {
 				events = append(events, Event{s.rule.text, int(s.clientID), s.nodeIndex, w.Configurations[s.client.config]})
 				now = *s.state
