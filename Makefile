@@ -23,6 +23,9 @@ slow_names = $(subst $() ,|,$(shell sed -n 's|^func \(Test[[:alnum:]_]*\).* // s
 slow_packages = $(sort $(dir $(shell grep -lwE '^func ($(slow_names))' $(test_files) /dev/null)))
 slow = '^($(slow_names))$$'
 
+# The search of the model has one goroutine, so it needs no race detector. With CI=true, only `make model` runs it.
+MODEL_TEST := '^TestScenarios$$'
+
 # All other packages whose tests need only Go. The tests of the measuring tools, and those that need SQL databases or
 # the exporter for Prometheus, run only with CI=true.
 OTHERS := $(filter-out $(CONCURRENT),$(PUBLISHED)) \
@@ -90,7 +93,7 @@ test: IMAGES = $(if $(CI),,-short)
 test: try-images ## run most linters and tests, in minutes; CI=true runs all of them
 	@$(short_build) $(call timed,lint) $(MAKE) --no-print-directory $(if $(CI),lint,short-lint)
 	$(if $(race),,$(short_build)) $(call timed,root module and redsync) \
-		.ci/race go test -vet=off $(race) $(if $(CI),,-skip $(slow)) -p 4 $(call packages,$(CONCURRENT))
+		.ci/race go test -vet=off $(race) -skip $(if $(CI),$(MODEL_TEST),$(slow)) -p 4 $(call packages,$(CONCURRENT))
 	$(if $(CI),,$(short_build) go test -vet=off -run $(slow) $(slow_packages))
 	$(short_build) $(call timed,other modules) .ci/race go test -vet=off $(if $(CI),$(race)) -p 6 $(call packages,$(OTHERS))
 	$(if $(CI),$(call timed,regression tests of the search) go test -vet=off ./integration/search)
@@ -128,8 +131,8 @@ floor: ## test the published modules with the oldest Go version that they suppor
 
 .PHONY: model
 model: ## check every order of events in small models, and print the shortest one that breaks a guarantee
-	@go test -count=1 -timeout 0 -v -run '^TestScenarios$$' ./internal/proof/model -args -model.all
-	@go test -count=1 -timeout 0 -run 'OfTheModel$$' ./internal/proof/sim -args -model.all
+	@go test -count=1 -timeout 0 -v -run $(MODEL_TEST) ./internal/proof/model -args -model.all
+	@go test -count=1 -timeout 0 -v -run 'OfTheModel$$' ./internal/proof/sim -args -model.all
 
 # The simulator first runs SIM_SEEDS fixed seeds, and stops at the first failure. Random seeds run only on request, because
 # they can find a bug in older code. SIM_RANDOM limits their number and SIM_FOR their time, and all failures are listed.

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -21,15 +20,12 @@ func read(t *testing.T, file string) string {
 	return string(content)
 }
 
+// The tests of package sim search Assumptions and Errors, because they replay the events with the real code.
 func TestScenarios(t *testing.T) { // slow with -race
-	for _, sc := range Selected(slices.Concat(Promises, Assumptions, Errors, Readers, Lapses)) {
+	for _, sc := range Selected(slices.Concat(Promises, Readers, Lapses)) {
 		t.Run(sc.Name, func(t *testing.T) {
 			result := sc.Search()
-			var events strings.Builder
-			for i, event := range result.Events {
-				fmt.Fprintf(&events, "%2d  %s\n", i+1, event)
-			}
-			fmt.Fprintf(t.Output(), "%s, %d states visited\n%s", cmp.Or(result.Broken, "every promise is kept"), result.States, &events)
+			fmt.Fprintln(t.Output(), result)
 			if result.Broken != sc.Broken {
 				t.Errorf("got %q, want %q", result.Broken, sc.Broken)
 			}

@@ -1,6 +1,8 @@
 package model
 
 import (
+	"cmp"
+	"fmt"
 	"hash/maphash"
 	"iter"
 	"slices"
@@ -27,6 +29,16 @@ type Result struct {
 	States int     // the number of states that the search has visited
 	Broken string  // a promise that the lock can break; empty if there is none
 	Events []Event // the shortest sequence of events that breaks the promise
+}
+
+// String describes the result, with one line for each event.
+func (r Result) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s, %d states visited", cmp.Or(r.Broken, "every promise is kept"), r.States)
+	for i, event := range r.Events {
+		fmt.Fprintf(&b, "\n%2d  %s", i+1, event)
+	}
+	return b.String()
 }
 
 // Search visits every state that the world can reach, in a breadth-first search. It stops at the first broken promise.

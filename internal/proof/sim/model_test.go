@@ -23,7 +23,7 @@ import (
 func TestAssumptionsOfTheModel(t *testing.T) {
 	for _, sc := range model.Selected(model.Assumptions) {
 		t.Run(sc.Name, func(t *testing.T) {
-			if broken := playEvents(t, &sc); broken != sc.Broken {
+			if broken := replayEvents(t, sc.World, findEvents(t, &sc)); broken != sc.Broken {
 				t.Errorf("got %q, want %q", broken, sc.Broken)
 			}
 		})
@@ -34,11 +34,12 @@ func TestAssumptionsOfTheModel(t *testing.T) {
 // does not have these errors, so the same events must cause no violation.
 func TestErrorsOfTheModel(t *testing.T) { // slow with -race
 	for _, sc := range model.Selected(model.Errors) {
-		if sc.ReleasesWhileWaiting {
-			continue // the real code does this only if several clients wait: see TestRevivedKeyIsNotAVote
-		}
 		t.Run(sc.Name, func(t *testing.T) {
-			if broken := playEvents(t, &sc); broken != "" {
+			events := findEvents(t, &sc)
+			if sc.ReleasesWhileWaiting {
+				return // the real code does this only if several clients wait: see TestRevivedKeyIsNotAVote
+			}
+			if broken := replayEvents(t, sc.World, events); broken != "" {
 				t.Error(broken)
 			}
 		})
@@ -51,13 +52,18 @@ const (
 	modelMinHold = 3 * modelTick
 )
 
-// playEvents searches the model for events that violate a guarantee of the lock. It replays these events with the real
-// code, in virtual time. It returns the guarantee that the real code violates, or an empty string.
-func playEvents(t *testing.T, sc *model.Scenario) (broken string) {
-	return replayEvents(t, sc.World, sc.Search().Events)
+// findEvents searches the model for the events that violate the guarantee sc.Broken.
+func findEvents(t *testing.T, sc *model.Scenario) []model.Event {
+	result := sc.Search()
+	fmt.Fprintln(t.Output(), result)
+	if result.Broken != sc.Broken {
+		t.Fatalf("got %q in the model, want %q", result.Broken, sc.Broken)
+	}
+	return result.Events
 }
 
-// replayEvents is like playEvents, for a given list of events.
+// replayEvents plays events of the model with the real code, in virtual time. It returns the guarantee that the real code
+// violates, or an empty string.
 func replayEvents(t *testing.T, w model.World, events []model.Event) (broken string) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newModelReplay(w)
