@@ -3,10 +3,6 @@ package main
 // clientMutants contains bugs in the way that a Locker uses the Redis client of the program.
 var clientMutants = []mutant{
 	{
-		"outer clock unchecked", "after a pause, a nested call begins its work although the outer lock has expired",
-		[]edit{{"internal/scope/call.go", "if c.done == nil {", "if !closed(c.done) {"}}, byRootTests,
-	},
-	{
 		"release without values", "a pending release lacks the context values of its caller",
 		[]edit{{"internal/lock/node/pending.go", "ctx := r.ctx", "ctx := context.Background()"}}, 1000,
 	},

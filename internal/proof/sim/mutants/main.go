@@ -66,9 +66,9 @@ func run(only string, verbose bool) error {
 			fmt.Printf("%-26s %v\n", m.name, err)
 		case seed == "":
 			notFound = append(notFound, m.name)
-			fmt.Printf("%-26s %14s %8d  NOT FOUND: %s\n", m.name, "-", max(m.limit, 0), m.what)
+			fmt.Printf("%-26s %14s %8d  NOT FOUND: %s\n", m.name, "-", m.limit, m.what)
 		default:
-			fmt.Printf("%-26s %14s %8d  %-24s (%.1f s)  %s\n", m.name, seed, max(m.limit, 0), rule, time.Since(start).Seconds(), m.what)
+			fmt.Printf("%-26s %14s %8d  %-24s (%.1f s)  %s\n", m.name, seed, m.limit, rule, time.Since(start).Seconds(), m.what)
 		}
 	}
 	if notFound != nil {
@@ -86,28 +86,6 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	overlay, err := m.overlay(root, dir)
 	if err != nil {
 		return "", "", "", err
-	}
-	switch m.limit {
-	case byScriptTests: // other tests count commands, and the new hash of an edited script costs one more command
-		return findInTests(root, overlay, "^Test(Old|ShortCounter|Scan)", "./integration/scripts")
-	case byQueueTests:
-		return findInTests(root, overlay, queueTests, "./integration/scripts", "./integration/oldminiredis")
-	case byReaderTests:
-		return findInTests(root, overlay, "Reader|Marker", "./integration/scripts")
-	case byLineTests:
-		return findInTests(root, overlay, "^Test", "./internal/lock/line")
-	case byPoolTests:
-		return findInTests(root, overlay, "^Test", "./pool")
-	case byRoundTests:
-		return findInTests(root, overlay, "^Test", "./internal/lock/round")
-	case byRootTests:
-		return findInTests(root, overlay, "^Test", ".", "./internal/proof/behavior")
-	case byDropInTests:
-		return findInTests(root, overlay, "^Test", "./redsync")
-	case byDriverTests:
-		return findInTests(root, overlay, "^Test", "./internal/driver")
-	case byNodeTests:
-		return findInTests(root, overlay, "^Test", "./internal/lock/node")
 	}
 	program := filepath.Join(dir, "sim.test")
 	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./internal/proof/sim")

@@ -3,18 +3,19 @@ package main
 import "slices"
 
 // A mutant is a deliberate bug that is introduced by editing the source code. Some mutants reproduce real bugs that
-// have since been fixed. Each mutant breaks a guarantee: tuning, such as pauses and numbers of commands, has no mutants.
+// have since been fixed. Each mutant breaks a guarantee that the simulator checks. Tuning has no mutants, and neither
+// has a bug that only a unit test can find.
 type mutant struct {
 	name  string
 	what  string // describes the bug
 	edits []edit
-	limit int // the simulator must find the bug with one of the seeds from 1 to limit; or byScriptTests
+	limit int // the simulator must find the bug with one of the seeds from 1 to limit
 }
 
 // An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, scriptMutants, waitingMutants, overloadMutants, queueMutants, compositeMutants, outcomeMutants, featureMutants, counterMutants, startMutants, returnMutants, delayMutants, readerMutants, dropInMutants, requestMutants, handoffMutants, recurringMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, compositeMutants, startMutants, returnMutants, readerMutants, requestMutants, recurringMutants)
 
 var lockMutants = []mutant{
 	{
@@ -123,10 +124,6 @@ var lockMutants = []mutant{
 	{
 		"node never asked again", "a node that did not answer once never receives a request again",
 		[]edit{{"internal/lock/node/probe.go", "n.hear(err)", ""}}, 10000,
-	},
-	{
-		"own key after resend", "an acquire that was sent twice counts as refused if the second one finds the client's own key",
-		[]edit{{"pool/redis.go", "case !c.mayFindOwnKey():", "case true:"}}, byPoolTests,
 	},
 	{
 		"release dropped too early", "a pending release is dropped after the expiry, although a node that hangs may still run the acquire before it",

@@ -51,28 +51,12 @@ var patienceMutants = []mutant{
 		}, 5000,
 	},
 	{
-		"copy refused by own key", "a repeated acquire counts as refused if it finds the key of the first copy",
-		[]edit{{"internal/lock/node/exchange.go", "r.State == pool.Yes || e.copies == 1:", "true:"}}, byNodeTests,
-	},
-	{
-		"copy unaware of the first", "a pool does not take the key of the first copy for the key of a repeated acquire",
-		[]edit{{"pool/redis.go", "resent: !req.FirstSent.IsZero()}", "resent: false}"}}, byPoolTests,
-	},
-	{
-		"hidden resend refused", "an acquire that the client library has resent unnoticed counts as refused by its own key",
-		[]edit{{"pool/redis.go", "c.redis.own.HidesResends()", "false"}}, byPoolTests,
-	},
-	{
 		"stray not released", "an overtaken acquire sets the key again after the release, and the client leaves that key",
 		[]edit{{"internal/lock/ledger/ledger.go", "if anew {", "if false {"}}, 10000,
 	},
 	{
 		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
 		[]edit{{"internal/lock/ledger/debt.go", "strayed && q.Final", "strayed && false"}}, 5000,
-	},
-	{
-		"tries fill the queue", "in a peak, renewals wait behind all tries for a connection",
-		[]edit{{"internal/lock/node/peak.go", "req.IsTry() || ", ""}}, byNodeTests,
 	},
 	{
 		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",
@@ -83,28 +67,12 @@ var patienceMutants = []mutant{
 		[]edit{{"internal/lock/node/probe.go", "idle = n.idle(underWay)", "idle = 0"}}, 5000,
 	},
 	{
-		"released before it is sent", "the client library sends an abandoned acquire after its last release",
-		[]edit{{"internal/lock/ledger/debt.go", "if r.Early", "if false"}}, byNodeTests,
-	},
-	{
-		"silence not reported", "a call whose context ends does not name the server that hangs",
-		[]edit{{"internal/lock/node/silence.go", "length < timeout &&", ""}}, byRootTests,
-	},
-	{
 		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",
 		[]edit{{"internal/lock/lease/settings.go", "s.NodeTimeout > 0 || ", ""}}, 2000,
 	},
 	{
 		"timeout factor not hard", "a call waits longer than WithTimeoutFactor allows",
 		[]edit{{"internal/lock/lease/settings.go", " || s.timeoutShare() > 0", ""}}, 2000,
-	},
-	{
-		"waits for hung minority", "after a split vote, Lock waits for a minority of hung nodes",
-		[]edit{{"internal/lock/round/need.go", "return needsNothing", "return needsQuorum"}}, byRoundTests,
-	},
-	{
-		"split vote not decided", "after a split vote, the last try does not wait for a slow node",
-		[]edit{{"internal/lock/round/need.go", "!q.Decides", "true"}}, byRoundTests,
 	},
 	{
 		"patience for each try", "each try of a Lock waits for 3 s",
@@ -117,13 +85,5 @@ var patienceMutants = []mutant{
 	{
 		"patience after validity", "a call keeps waiting although the lock has expired",
 		[]edit{{"internal/lock/lease/patience.go", "!until.IsZero()", "false"}}, 5000,
-	},
-	{
-		"reacquire waits twice", "the drop-in's Extend waits for 3 s to release an expired lock, and again to acquire it",
-		[]edit{{"internal/lock/lease/request.go", "Patience(0)", "Patience(node.MaxPatience)"}}, byNodeTests,
-	},
-	{
-		"resent stray not released", "the client resends an overtaken acquire after the release, and its key remains",
-		[]edit{{"internal/lock/node/exchange.go", `r.Owner == "" && !e.Wait`, `r.Owner == "" && !e.Wait && !r.Resent`}}, byNodeTests,
 	},
 }

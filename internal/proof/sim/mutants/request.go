@@ -15,10 +15,6 @@ var requestMutants = []mutant{
 		[]edit{{"internal/lock/lease/request.go", "valid,\n\t\tRestoreGuard: k.Guard,", "valid,"}}, 50000,
 	},
 	{
-		"try never recurs", "a try with a generated value can be sent twice, and its release can overtake it",
-		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(ctx, t)", "tryRequest(ctx, t)\n\tq.Recurrence = request.Unique"}}, byRootTests,
-	},
-	{
 		"Unlock never recurs", "a holder's release of a generated value outlasts its call",
 		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Recurrence = request.Unique\n\tr.Wait, r.Lingerer"}}, 10000,
 	},
