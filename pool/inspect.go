@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/role"
 )
 
 // An Inspector is a Pool that can report the state of its node, and test which features the node
@@ -116,8 +118,8 @@ var inspectLockText string
 var deniedText string
 
 var (
-	inspectScript     = script("c678c2024635d2ff6bd5ef75fe277007cb903eb5", infoFieldText+guardText+deniedText+inspectText)
-	inspectLockScript = script("4a68ce0cfbb6a67cd865b580b6995d25f9ea04f5", deniedText+inspectLockText)
+	inspectScript     = script(role.Repeatable, "c678c2024635d2ff6bd5ef75fe277007cb903eb5", infoFieldText+guardText+deniedText+inspectText)
+	inspectLockScript = script(role.Repeatable, "4a68ce0cfbb6a67cd865b580b6995d25f9ea04f5", deniedText+inspectLockText)
 )
 
 // Inspect implements [Inspector].

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/role"
 )
 
 // An Entry describes the key of one lock on one node.
@@ -45,7 +47,7 @@ var entryText string
 //go:embed scripts/read.lua
 var readText string
 
-var readScript = script("ed61d7e41794ea4161d9a13a2e85a317aa877016", replicaText+holdersText+entryText+readText)
+var readScript = script(role.Repeatable, "ed61d7e41794ea4161d9a13a2e85a317aa877016", replicaText+holdersText+entryText+readText)
 
 var _ Reader = (*Redis)(nil)
 

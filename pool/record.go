@@ -5,6 +5,8 @@ import (
 	_ "embed" // for go:embed
 	"fmt"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/role"
 )
 
 // A Record describes what a node stores for one lock.
@@ -52,9 +54,9 @@ var recordText string
 var forceText string
 
 var (
-	recordScript = script("4000736070b9eb7fa451cfd6b69f14ef54ae4f22", around(peekText, holdersText, recordText))
-	peekScript   = script("d88ab001baa93141a53f0bd882b6075b14aa8d4e", peekText)
-	forceScript  = script("c15214bc8b5d139c75ed624677c5f3b476e9a009", replicaText+forceText)
+	recordScript = script(role.Repeatable, "4000736070b9eb7fa451cfd6b69f14ef54ae4f22", around(peekText, holdersText, recordText))
+	peekScript   = script(role.Repeatable, "d88ab001baa93141a53f0bd882b6075b14aa8d4e", peekText)
+	forceScript  = script(role.Repeatable, "c15214bc8b5d139c75ed624677c5f3b476e9a009", replicaText+forceText)
 )
 
 // Record returns what the server stores for the lock with the given name. The timeout has the same

@@ -5,6 +5,8 @@ import (
 	_ "embed" // for go:embed
 	"fmt"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/role"
 )
 
 // A Registrar is a Pool that stores the configurations of its clients, so that clients can detect
@@ -51,7 +53,7 @@ var _ Registrar = (*Redis)(nil)
 //go:embed scripts/register.lua
 var registerText string
 
-var registerScript = script("0d8cd780d086cfe1dd5def4355afb46c8b115b3a", registerText)
+var registerScript = script(role.Repeatable, "0d8cd780d086cfe1dd5def4355afb46c8b115b3a", registerText)
 
 const (
 	nodeKey           = serverKeys + "node"

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/role"
 )
 
 // Sharded is implemented by a [Commander] whose client might spread keys over several servers.
@@ -20,7 +22,7 @@ type Sharded interface {
 //go:embed scripts/scan.lua
 var scanText string
 
-var scanScript = script("390e94759b934405a327e793f47478a8b4ef0703", replicaText+holdersText+entryText+scanText)
+var scanScript = script(role.Repeatable, "390e94759b934405a327e793f47478a8b4ef0703", replicaText+holdersText+entryText+scanText)
 
 var (
 	errUnknownShards = &unsupported{

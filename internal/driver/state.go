@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/role"
 	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -62,7 +63,7 @@ func (s *State) Paused() bool {
 // abandon records that the client library can still send a command whose caller has given up. Call the returned function
 // when the library has returned the command.
 func (s *State) abandon(args []any) (forget func()) {
-	if RoleOf(args) != Acquires {
+	if RoleOf(args) != role.Acquires {
 		return func() {}
 	}
 	value := lockValue(args)

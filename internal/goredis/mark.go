@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/role"
 )
 
 // A mark is a command argument that counts how often the command is sent. Counting works because go-redis calls the
@@ -22,12 +23,12 @@ type mark struct {
 const unknown = -1
 
 // carrier returns the command with a place for a mark, and the index of that place. The index is 0 if the attempts of the
-// command need not be counted.
+// command are not counted.
 //
 // A mark never replaces a key, a value or another string, because hooks rely on their type. It takes the place of the
 // expiry. A release has no expiry, and receives a spare argument that its script ignores.
 func carrier(args []any) (_ []any, index int) {
-	if driver.RoleOf(args) == driver.Repeatable {
+	if r := driver.RoleOf(args); r == role.Repeatable || r == role.Unknown { // an unknown script might read a spare argument
 		return args, 0
 	}
 	expiry := slices.IndexFunc(args, func(arg any) bool {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/role"
 )
 
 // send implements [driver.Sender.Send].
@@ -94,7 +95,7 @@ func (c *commander) conclude(s *sending, args []any, r driver.Result) driver.Res
 	if r.Err != nil {
 		r.Reply, r.Err = nil, c.explain(once, r.Err)
 	}
-	if !once && r.Err == nil && driver.RoleOf(args) == driver.Acquires {
+	if !once && r.Err == nil && driver.RoleOf(args) == role.Acquires {
 		c.uncounted.Store(true)
 	}
 	return r

@@ -1,0 +1,24 @@
+// Package role lets package pool tell the drivers what each of its scripts does to a lock, without a public name.
+package role
+
+// A Role tells whether it matters that a command is sent twice, or late.
+type Role uint8
+
+const (
+	Unknown    Role = iota // the command might do anything, so a driver passes it on unchanged
+	Repeatable             // a second copy of the command does no harm
+	Acquires               // a second copy finds the key of the first copy, and a late copy sets the key again
+	Releases               // a second copy finds no key
+)
+
+// scripts contains the declared roles, by hash and by text. It is read-only once package pool is initialized.
+var scripts = make(map[string]Role)
+
+// Declare records the role of a script. Call it only during the initialization of a package.
+func Declare(r Role, hash, text string) {
+	scripts[hash] = r
+	scripts[text] = r
+}
+
+// OfScript returns the declared role of a script, or Unknown.
+func OfScript(hashOrText string) Role { return scripts[hashOrText] }
