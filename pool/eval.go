@@ -5,25 +5,42 @@ import (
 	"sync/atomic"
 )
 
-// eval runs a script by its hash. If the server has not loaded the script, eval sends the whole
-// script. With a busy client, a request may have time for only one command, so later requests begin
+// eval runs a script, for which args is the EVALSHA command.
+func (c *call) eval(s *Script, args []any) (any, error) {
+	cmd := c.prepare(s, args)
+	return c.replyTo(cmd, c.send(cmd.args))
+}
+
+// prepare returns the command that runs a script, usually by its hash. With a busy client, a request
+// may have time for only one command. Once the server has missed a script, requests therefore begin
 // with the whole script until one of them has a reply.
-func (c *call) eval(s *Script, command []any) (any, error) {
-	missing := &c.redis.refusals.missing
-	whole := slices.Contains(missing.all(), s)
-	if whole {
-		command = s.inPlaceOfHash(command)
+func (c *call) prepare(s *Script, args []any) prepared {
+	if slices.Contains(c.redis.refusals.missing.all(), s) {
+		return prepared{script: s, args: s.inPlaceOfHash(args), whole: true}
 	}
-	reply, err := c.do(command...)
-	if refusedWith(err, "NOSCRIPT") {
-		missing.add(s)
-		whole = true
-		reply, err = c.do(s.inPlaceOfHash(command)...)
+	return prepared{script: s, args: args}
+}
+
+// replyTo returns the reply to cmd after its first attempt. If the server has not loaded the script,
+// replyTo sends the whole script.
+func (c *call) replyTo(cmd prepared, first attempt) (any, error) {
+	reply, err := c.retry(cmd.args, first)
+	if !cmd.isSet() && refusedWith(err, "NOSCRIPT") {
+		c.redis.refusals.missing.add(cmd.script)
+		cmd.whole = true
+		reply, err = c.do(cmd.script.inPlaceOfHash(cmd.args)...)
 	}
-	if whole && (err == nil || refusedWith(err, "")) {
-		missing.remove(s)
+	if err == nil || refusedWith(err, "") {
+		c.noteLoaded(cmd)
 	}
 	return reply, err
+}
+
+// noteLoaded records that the server has replied to cmd, so that later requests use the hash again.
+func (c *call) noteLoaded(cmd prepared) {
+	if cmd.whole {
+		c.redis.refusals.missing.remove(cmd.script)
+	}
 }
 
 // inPlaceOfHash returns the EVAL for an EVALSHA.

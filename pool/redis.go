@@ -114,17 +114,6 @@ func (r *Redis) Commander() Commander { return r.commander }
 // out whether an earlier attempt set it.
 func (r *Redis) Ask(ctx context.Context, req Request) (Answer, error) {
 	c := call{redis: r, ctx: ctx, start: time.Now(), Request: req, resent: !req.FirstSent.IsZero()}
-	return c.answer()
-}
-
-// answer implements Ask.
-func (c *call) answer() (Answer, error) {
-	if err := c.validate(); err != nil {
-		return Answer{}, err
-	}
-	if c.required()&withGuard != 0 && c.redis.Rehashes() {
-		return Answer{}, errGuardOnRing
-	}
 	return c.conclude(c.ask())
 }
 
@@ -163,26 +152,96 @@ type call struct {
 
 	resentByClient bool // the client library may have sent a command again, for an unknown reason
 
-	wait   time.Duration // see Starter.Start; 0 if the call waits for its end
-	finish Finish        // waits for the command that Start has sent; nil if there is no such command
-
 	noQueue      bool // the request avoids the wait queue
 	queueRefused bool // the server temporarily denies access to the wait queue
 	Request
 }
 
+// A prepared command is ready to be sent. Its other fields tell how to read the reply.
+type prepared struct {
+	args    []any
+	script  *Script // nil for a plain SET
+	whole   bool    // args contains the text of the script instead of its hash
+	helpers helpers // the helper keys in args
+}
+
+func (cmd prepared) isSet() bool { return cmd.script == nil }
+
+// ask serves the request from its beginning.
 func (c *call) ask() (Answer, error) {
-	if c.Op == Acquire && !c.Wait && !c.Explain && c.required() == 0 {
-		return c.set()
+	cmd, err := c.build()
+	if err != nil {
+		return Answer{}, err
+	}
+	return c.complete(cmd, c.send(cmd.args))
+}
+
+// build returns the first command of the request, or the reason why the request cannot work.
+func (c *call) build() (prepared, error) {
+	if err := c.validate(); err != nil {
+		return prepared{}, err
+	}
+	required := c.required()
+	if required&withGuard != 0 && c.redis.Rehashes() {
+		return prepared{}, errGuardOnRing
+	}
+	k := c.redis.keys.of(c.Name)
+	if c.Op == Acquire && !c.Wait && !c.Explain && required == 0 {
+		return prepared{args: []any{"SET", k.lock, c.Value, "NX", "PX", c.milliseconds()}}, nil
 	}
 	c.PrepareRetain()
-	reply, used, err := c.run()
-	if err == errNotRetained { // c.RetainAs is empty now
-		reply, used, err = c.run()
+	if k.queue == nil || c.redis.refusals.Recent(c.Name) {
+		c.noQueue = true
+		c.queueRefused = k.queue != nil && c.redis.refusals.Moving(c.Name)
+	}
+	wanted := c.helpers()
+	if c.noQueue {
+		wanted &^= withQueue
+	}
+	cmd := c.prepare(c.command(k, wanted))
+	cmd.helpers = wanted
+	return cmd, nil
+}
+
+// complete returns the answer after the first attempt of cmd. It sends any further commands that the request needs.
+func (c *call) complete(cmd prepared, first attempt) (Answer, error) {
+	reply, err := c.replyTo(cmd, first)
+	if refusesKeys(err) && cmd.helpers != c.required() {
+		reply, err = c.withoutOptionalKeys(cmd, err)
+		cmd.helpers = c.required()
 	}
 	switch {
+	case err == errNotRetained: // c.RetainAs is empty now, so the request has become a plain release
+		return c.ask()
 	case err != nil:
-		return Answer{}, err
+		return Answer{}, c.whyRefused(err)
+	case c.needsKeyCheck(cmd, reply):
+		return c.checkResentAcquire()
+	}
+	return c.read(cmd, reply)
+}
+
+// withoutOptionalKeys repeats the request after the server has denied access to the keys of the refused command.
+func (c *call) withoutOptionalKeys(refused prepared, refusal error) (any, error) {
+	reply, err := c.eval(c.command(c.redis.keys.of(c.Name), c.required()))
+	if err == nil && refused.helpers&withQueue != 0 {
+		c.redis.refusals.Note(c.Name, refusal)
+		c.queueRefused = !Forbidden(refusal)
+	}
+	return reply, err
+}
+
+// needsKeyCheck reports whether cmd is a SET, and has found a key that an earlier attempt might have set.
+func (c *call) needsKeyCheck(cmd prepared, reply any) bool {
+	return cmd.isSet() && reply == nil && c.mayFindOwnKey()
+}
+
+// read converts the reply to cmd into an Answer. It sends nothing.
+func (c *call) read(cmd prepared, reply any) (Answer, error) {
+	used := cmd.helpers
+	switch {
+	case cmd.isSet():
+		return setAnswer(reply)
 	case c.Op == Acquire:
 		return c.acquired(reply, used)
 	case c.Permits != nil && used&withQueue != 0:
@@ -198,47 +257,15 @@ func (c *call) ask() (Answer, error) {
 	return a, err
 }
 
-// set acquires the lock with a plain SET.
-func (c *call) set() (Answer, error) {
-	reply, err := c.do("SET", c.redis.keys.of(c.Name).lock, c.Value, "NX", "PX", c.milliseconds())
-	switch {
-	case err != nil:
-		return Answer{}, err
-	case reply == "OK":
+// setAnswer converts the reply of a plain SET into an Answer.
+func setAnswer(reply any) (Answer, error) {
+	switch reply {
+	case "OK":
 		return Answer{State: Yes}, nil
-	case reply != nil:
-		return Answer{}, unexpected(c.Op, reply)
-	case !c.mayFindOwnKey():
+	case nil:
 		return Answer{State: Other}, nil
-	case c.wait > 0: // Start sends only one command
-		return Answer{}, errKeyUnchecked
 	}
-	return c.checkResentAcquire()
-}
-
-// run runs the script for the request, and returns the reply and the helper keys that the script
-// has used. If the server denies access to optional helper keys, run repeats the request without
-// them.
-func (c *call) run() (reply any, used helpers, err error) {
-	k := c.redis.keys.of(c.Name)
-	wanted, required := c.helpers(), c.required()
-	if c.finish == nil && (k.queue == nil || c.redis.refusals.Recent(c.Name)) { // a started command keeps its keys
-		c.noQueue, c.queueRefused = true, k.queue != nil && c.redis.refusals.Moving(c.Name)
-	}
-	if c.noQueue {
-		wanted &^= withQueue
-	}
-	reply, err = c.eval(c.command(k, wanted))
-	if wanted == required || !refusesKeys(err) {
-		return reply, wanted, c.whyRefused(err)
-	}
-	refusal := err
-	reply, err = c.eval(c.command(k, required))
-	if err == nil && wanted&withQueue != 0 {
-		c.redis.refusals.Note(c.Name, refusal)
-		c.queueRefused = !Forbidden(refusal)
-	}
-	return reply, required, c.whyRefused(err)
+	return Answer{}, unexpected(Acquire, reply)
 }
 
 // refusesKeys reports whether the server may have refused a command because of its keys. Only then
@@ -351,29 +378,52 @@ func (c *call) retimed(command []any) []any {
 	return command
 }
 
-// do sends a command. It repeats the command if the server has closed the connection or has become
+// An attempt is the result of passing a command to a Commander once.
+type attempt struct {
+	via    Commander
+	reply  any
+	resent bool
+	err    error
+}
+
+// do sends a command, with the retries of [call.retry].
+func (c *call) do(args ...any) (any, error) { return c.retry(args, c.send(args)) }
+
+// send makes the first attempt of a command.
+func (c *call) send(args []any) attempt { return c.sendVia(c.redis.route(c.Detour), args) }
+
+// sendVia makes one attempt of a command, unless it is too late.
+func (c *call) sendVia(via Commander, args []any) attempt {
+	left, ok := c.left()
+	if !ok {
+		return attempt{via: via, err: NotSent(NoAnswer(c.Timeout))}
+	}
+	if c.RetainAs != "" {
+		if args = c.retimed(args); args == nil {
+			return attempt{via: via, err: errNotRetained}
+		}
+	}
+	reply, resent, err := via.Do(c.ctx, left, args...)
+	return attempt{via: via, reply: reply, resent: resent, err: err}
+}
+
+// retry returns the result of a command after its latest attempt.
+// It repeats the command if the server has closed the connection or has become
 // a replica. Repeating is safe, because no command changes a key that holds another client's value.
 // In addition, if a repeated Acquire finds an existing key, Ask checks whether an earlier attempt
 // set this key.
-func (c *call) do(args ...any) (any, error) {
-	commander, stale := c.redis.route(c.Detour), -1
+func (c *call) retry(args []any, latest attempt) (any, error) {
+	stale := -1
 	var broken error // the error of an earlier attempt, which may have had an effect
 	for {
-		left, ok := c.left()
-		if !ok && c.finish == nil {
-			return nil, NotSent(NoAnswer(c.Timeout))
+		err := latest.err
+		if latest.resent {
+			c.sent, c.resent, c.resentByClient = true, true, true
 		}
-		if c.RetainAs != "" {
-			if args = c.retimed(args); args == nil {
-				return nil, errNotRetained
-			}
-		}
-		reply, resent, err := c.send(commander, left, args)
-		c.resent, c.resentByClient = c.resent || resent, c.resentByClient || resent
-		c.sent = c.sent || resent || err == nil
 		switch {
 		case err == nil:
-			return reply, nil
+			c.sent = true
+			return latest.reply, nil
 		case errors.Is(err, ErrNoAnswer) && errors.Is(err, ErrNotSent):
 			return nil, NotSent(NoAnswer(c.Timeout))
 		case errors.Is(err, ErrNoAnswer):
@@ -386,7 +436,7 @@ func (c *call) do(args ...any) (any, error) {
 			return nil, err
 		}
 		if stale < 0 {
-			stale = c.redis.retries(commander)
+			stale = c.redis.retries(latest.via)
 		}
 		if stale == 0 {
 			c.redis.pause()
@@ -396,6 +446,7 @@ func (c *call) do(args ...any) (any, error) {
 		if !refusedWith(err, "") { // a refused command has had no effect
 			broken, c.sent, c.resent = err, true, true
 		}
+		latest = c.sendVia(latest.via, args)
 	}
 }
 
@@ -423,9 +474,6 @@ func (r *Redis) pause() {
 func (c *call) left() (time.Duration, bool) {
 	if c.Timeout == 0 {
 		return 0, true
-	}
-	if c.wait > 0 { // Start has just read the clock
-		return c.Timeout, c.Timeout > 0
 	}
 	left := c.Timeout - time.Since(c.start)
 	return left, left > 0

@@ -2,7 +2,6 @@ package pool
 
 import (
 	"context"
-	"errors"
 	"time"
 )
 
@@ -29,57 +28,53 @@ func (r *Redis) CanStart() bool { return r.starter != nil }
 // Start is to [Redis.Ask] what [Starter.Start] is to Do. It returns either the answer, or a function that completes
 // the request. The caller must call that function exactly once.
 func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a Answer, finish func(context.Context) (Answer, error)) {
-	c := call{redis: r, ctx: ctx, start: time.Now(), Request: *req, resent: !req.FirstSent.IsZero(), wait: wait}
-	if r.starter == nil || wait <= 0 || req.Detour || c.resent || req.RetainAs != "" {
-		return Answer{}, c.resumeAt((*call).answer)
+	c := call{redis: r, ctx: ctx, start: time.Now(), Request: *req, resent: !req.FirstSent.IsZero()}
+	if !c.startsWithin(wait) {
+		return Answer{}, c.later((*call).ask)
 	}
-	a, err := c.answer()
-	switch err {
-	case nil:
-		return a, nil
-	case errUnfinished:
-		return Answer{}, c.resumeAt((*call).answer)
-	case errKeyUnchecked:
-		return Answer{}, c.resumeAt((*call).checkKey)
+	cmd, err := c.build()
+	if err != nil {
+		return Answer{}, failWith(err)
 	}
-	return Answer{}, func(context.Context) (Answer, error) { return Answer{}, err }
+	reply, unfinished := r.starter.Start(ctx, c.Timeout, wait, cmd.args)
+	if unfinished != nil {
+		return Answer{}, c.later(func(c *call) (Answer, error) { return c.complete(cmd, c.await(unfinished)) })
+	}
+	c.sent = true
+	c.noteLoaded(cmd)
+	if c.needsKeyCheck(cmd, reply) { // Start sends only one command
+		return Answer{}, c.later((*call).checkResentAcquire)
+	}
+	answer, err := c.read(cmd, reply)
+	if err != nil {
+		return Answer{}, failWith(err)
+	}
+	return answer, nil
 }
 
-// These errors tell [Redis.Start] how far a request has come. They never reach its caller.
-var (
-	// errUnfinished is returned by [call.do] if the first command of a request is still under way.
-	errUnfinished = errors.New("the command is under way")
+// startsWithin reports whether [Starter.Start] can send the first command of the request with the given wait.
+func (c *call) startsWithin(wait time.Duration) bool {
+	ordinary := !c.Detour && !c.resent && c.RetainAs == ""
+	fits := 0 < wait && wait < c.Timeout
+	return c.redis.CanStart() && ordinary && fits
+}
 
-	// errKeyUnchecked is returned by [call.set] if the SET has found a key that an earlier attempt might have set.
-	errKeyUnchecked = errors.New("the key has not been checked")
-)
-
-// resumeAt returns the function that completes a request with the given step.
-func (c *call) resumeAt(step func(*call) (Answer, error)) func(context.Context) (Answer, error) {
-	later := *c // a copy, so that a call with a prompt answer stays on the stack
-	later.wait = 0
+// later returns the function that completes a request with its remaining step.
+func (c *call) later(step func(*call) (Answer, error)) func(context.Context) (Answer, error) {
+	rest := *c // a copy, so that a call with a prompt answer stays on the stack
 	return func(ctx context.Context) (Answer, error) {
-		later.ctx = ctx
-		return step(&later)
+		rest.ctx = ctx
+		return rest.conclude(step(&rest))
 	}
 }
 
-// checkKey completes a request that has stopped with errKeyUnchecked.
-func (c *call) checkKey() (Answer, error) { return c.conclude(c.checkResentAcquire()) }
+// failWith returns the function for a request that has already failed.
+func failWith(err error) func(context.Context) (Answer, error) {
+	return func(context.Context) (Answer, error) { return Answer{}, err }
+}
 
-// send passes a command to the Commander. If [Redis.Start] has already sent this command, send waits for its reply.
-func (c *call) send(commander Commander, timeout time.Duration, args []any) (reply any, resent bool, err error) {
-	switch finish := c.finish; {
-	case finish != nil:
-		c.finish = nil
-		return finish(c.ctx)
-	case c.wait == 0:
-		return commander.Do(c.ctx, timeout, args...)
-	case timeout <= c.wait:
-		return nil, false, errUnfinished
-	}
-	if reply, c.finish = c.redis.starter.Start(c.ctx, timeout, c.wait, args); c.finish != nil {
-		return nil, false, errUnfinished
-	}
-	return reply, false, nil
+// await waits for a started command. It does so even after the timeout, because the command may have taken effect.
+func (c *call) await(finish Finish) attempt {
+	reply, resent, err := finish(c.ctx)
+	return attempt{via: c.redis.commander, reply: reply, resent: resent, err: err}
 }

@@ -52,11 +52,11 @@ var lockMutants = []mutant{
 	},
 	{
 		"release by DEL", "a release deletes the key even if another client owns it",
-		[]edit{{"pool/redis.go", "reply, err = c.eval(c.command(k, wanted))\n", "if wanted == 0 && c.Op == Release {\n\t\treply, err = c.do(\"DEL\", c.Name)\n\t} else {\n\t\treply, err = c.eval(c.command(k, wanted))\n\t}\n"}}, 2000,
+		[]edit{{"pool/redis.go", "cmd.helpers = wanted\n", "cmd.helpers = wanted\n\tif wanted == 0 && c.Op == Release {\n\t\tcmd.args = []any{\"DEL\", c.Name}\n\t}\n"}}, 2000,
 	},
 	{
 		"helper keys required", "an operation fails if a server refuses helper keys",
-		[]edit{{"pool/redis.go", "wanted == required || !refusesKeys(err)", "wanted == required || err != nil || !refusesKeys(err)"}}, 10000,
+		[]edit{{"pool/redis.go", "cmd.helpers != c.required()", "false"}}, 10000,
 	},
 	{
 		"commands out of order", "a command does not wait for earlier commands to the same node",
