@@ -24,7 +24,7 @@ func duels(r report.Results) (all []duel) {
 	}
 	all = slices.Concat(all, latencyDuels(), []duel{
 		awayHandoffDuel, awayWaitDuel, hotNameDuel, earlyFaultDuel, waitingCommands, waitingMemory, crashDuel, severalDuel,
-		allocationDuel, binaryDuel,
+		allocationDuel, binaryDuel, distantPermitsDuel, peakLostDuel, peakGetsDuel, peakCallsDuel,
 	})
 	return slices.DeleteFunc(all, func(d duel) bool { return !d.measured(r) })
 }

@@ -114,6 +114,8 @@ func (u unit) format(v float64) string {
 	switch u {
 	case inNanoseconds:
 		return report.Duration(time.Duration(v))
+	case asCount:
+		return report.Number(v)
 	case perSecond:
 		return report.Number(v) + "/s"
 	}

@@ -17,6 +17,8 @@ func contentionGoals(r report.Results) []report.Goal {
 	return []report.Goal{
 		report.AtLeast(1.1, "overload: requests in time †", inTimeRatios(r, deadlines150, deadlines200)),
 		report.AtLeast(1, "the same if callers hang up †", inTimeRatios(r, hangUps150, hangUps200)),
+		report.AtMost(0, "beside a burst: held locks lost", peakLostDuel.own(r)),
+		report.AtMost(0, "beside a burst: failed GETs, in %", peakGetsDuel.own(r)),
 		report.AtMost(0, "below capacity: late or failed requests, in %", failedDuel.own(r)),
 		report.AtMost(0.6, "below capacity: p99 wait †", ratios(r, redsync, p99Duel)),
 		report.AtMost(9, "below capacity: overtaken calls, in %", overtakenDuel.own(r)),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,19 +20,20 @@ import (
 
 // A stream is a series of requests for one lock, whose callers give up after some time.
 type stream struct {
-	name   string
-	demand workload.Demand
-	lasts  time.Duration
+	name     string
+	demand   workload.Demand
+	lasts    time.Duration
+	distance time.Duration // the round trip to the server; 0 for a local server
 }
 
 const streamProcesses = 4
 
 var (
-	belowCapacity = stream{"below capacity", workload.Deadlines(0.8), 6 * time.Second}
-	deadlines150  = stream{"deadlines 150", workload.Deadlines(1.5), 6 * time.Second}
-	deadlines200  = stream{"deadlines 200", workload.Deadlines(2), 6 * time.Second}
-	hangUps150    = stream{"hang-ups 150", hangUps(1.5), 18 * time.Second}
-	hangUps200    = stream{"hang-ups 200", hangUps(2), 18 * time.Second}
+	belowCapacity = stream{name: "below capacity", demand: workload.Deadlines(0.8), lasts: 6 * time.Second}
+	deadlines150  = stream{name: "deadlines 150", demand: workload.Deadlines(1.5), lasts: 6 * time.Second}
+	deadlines200  = stream{name: "deadlines 200", demand: workload.Deadlines(2), lasts: 6 * time.Second}
+	hangUps150    = stream{name: "hang-ups 150", demand: hangUps(1.5), lasts: 18 * time.Second}
+	hangUps200    = stream{name: "hang-ups 200", demand: hangUps(2), lasts: 18 * time.Second}
 
 	streamPeers = []peer.Peer{ours, dropIn, redsync}
 )
@@ -67,14 +69,11 @@ func requests(ctx context.Context, b *bench) error {
 func (s stream) play(ctx context.Context, server string) (map[peer.Peer]outcome, error) {
 	ctx, end := context.WithCancel(ctx) // kills the processes
 	defer end()
-	processes := make([]*process.Process, streamProcesses)
-	for i := range processes {
-		var err error
-		if processes[i], err = openWarm(ctx, peer.Config{Servers: []string{server}, Expiry: expiry, Validity: true}, streamPeers); err != nil {
-			return nil, err
-		}
+	processes, err := openReplicas(ctx, peer.Config{Servers: []string{server}, Expiry: expiry, Validity: true}, streamPeers)
+	if err != nil {
+		return nil, err
 	}
-	plans := s.demand.Plans(streamProcesses, workload.LocalRoundTrip, s.lasts)
+	plans := s.demand.Plans(streamProcesses, cmp.Or(s.distance, workload.LocalRoundTrip), s.lasts)
 	start := soak.Clock() + 100*time.Millisecond
 	calls := make([][streamProcesses][]workload.Call, len(streamPeers))
 	var group errgroup.Group
@@ -95,6 +94,18 @@ func (s stream) play(ctx context.Context, server string) (map[peer.Peer]outcome,
 		outcomes[name] = outcomeOf(slices.Concat(calls[k][:]...), start+s.demand.WarmUp(), start+s.lasts)
 	}
 	return outcomes, nil
+}
+
+// openReplicas starts the processes among which a load is divided.
+func openReplicas(ctx context.Context, c peer.Config, peers []peer.Peer) ([]*process.Process, error) {
+	processes := make([]*process.Process, streamProcesses)
+	for i := range processes {
+		var err error
+		if processes[i], err = openWarm(ctx, c, peers); err != nil {
+			return nil, err
+		}
+	}
+	return processes, nil
 }
 
 // An outcome contains the figures of one peer in a stream.
@@ -164,6 +175,9 @@ func (s stream) inTimeDuel() duel {
 	if s.demand.HangUp {
 		limit = "callers that hang up"
 	}
+	if s.distance > 0 {
+		limit += ", " + report.Duration(s.distance) + " away"
+	}
 	what := fmt.Sprintf("%v times the capacity, %s: requests in time", s.demand.Share, limit)
 	d := requestDuel(what, "in time, "+s.name, perSecond)
 	d.better = higher
@@ -171,8 +185,12 @@ func (s stream) inTimeDuel() duel {
 }
 
 func requestDuels() []duel {
-	return []duel{
+	all := []duel{
 		deadlines150.inTimeDuel(), deadlines200.inTimeDuel(), hangUps150.inTimeDuel(), hangUps200.inTimeDuel(),
 		failedDuel, p99Duel, overtakenDuel, gapDuel,
 	}
+	for _, s := range distantStreams {
+		all = append(all, s.inTimeDuel())
+	}
+	return all
 }

@@ -21,6 +21,8 @@ var sections = []section{
 	{"awayhandoff", "two processes that contend for a lock 1 ms away", 5, awayHandoff},
 	{"hotname", "64 goroutines of one process that contend for a lock 1 ms away", 5, hotName},
 	{"requests", "callers that give up, below and above the capacity of a lock", 5, requests},
+	{"distant", "overloaded locks and saturated permits on a server 40 ms away", 3, distant},
+	{"peak", "held locks and GETs beside a burst that exhausts the client's connections", 3, peak},
 	{"earlyfault", "three servers, one of which fails early in a hold", 1, earlyFault},
 	{"waiting", "2,000 goroutines that wait for one lock", 5, waiting},
 	{"crash", "holders that crash", 3, crash},

@@ -16,15 +16,16 @@ type RequestArgs struct {
 	Demand workload.Demand
 	Plan   workload.Plan
 	Start  time.Duration // on soak.Clock
+	End    time.Duration // on soak.Clock; only for a plan that acquires its lock in a loop
 }
 
-// Requests makes a call for each arrival of a plan, and returns the records. The peer must support [peer.Until].
+// Requests makes the calls of a plan, and returns the records. The peer must support [peer.Until].
 func (w *Worker) Requests(a RequestArgs, calls *[]workload.Call) error {
 	caller := workload.Caller{
 		Library: a.Peer.Library(), Do: w.peers[a.Peer], Until: peer.Until, Demand: a.Demand, MaxWait: maxWait,
 		Name: func(lock int) string { return fmt.Sprint(a.Prefix, lock) },
 	}
-	caller.Follow(context.Background(), a.Plan, a.Start, a.Start)
+	caller.Follow(context.Background(), a.Plan, a.Start, a.End)
 	*calls = caller.Calls()
 	return nil
 }
