@@ -111,15 +111,24 @@ func run(ctx context.Context, engine *servers.Engine, s settings) error {
 	if err != nil {
 		return err
 	}
-	if err := b.measure(ctx, s.only); err != nil {
-		return err
+	failures := b.measure(ctx, s.only)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
-	return publish(os.Stdout, s, record{About: about(info, s.quick), Results: b.results})
+	rec := record{About: about(info, s.quick), Results: b.results}
+	if failures != nil {
+		rec.About += "\n\n**Some measurements failed, so their figures are missing or unreliable.**"
+	}
+	return errors.Join(failures, publish(os.Stdout, s, rec))
 }
 
-// measure runs the sections with the given names. Without names, it runs all sections.
-func (b *bench) measure(ctx context.Context, only []string) error {
+// measure runs the sections with the given names. Without names, it runs all sections. A failed run ends only its
+// own section.
+func (b *bench) measure(ctx context.Context, only []string) (failures error) {
 	for _, s := range sections {
+		if ctx.Err() != nil {
+			break
+		}
 		if only != nil && !slices.Contains(only, s.name) {
 			continue
 		}
@@ -130,12 +139,13 @@ func (b *bench) measure(ctx context.Context, only []string) error {
 		for i := range runs {
 			start := time.Now()
 			if err := b.once(ctx, s); err != nil {
-				return fmt.Errorf("%s: %w", s.name, err)
+				failures = errors.Join(failures, fmt.Errorf("%s: %w", s.name, err))
+				break
 			}
 			fmt.Fprintf(os.Stderr, "%-12s run %d of %d took %v\n", s.name, i+1, runs, time.Since(start).Round(100*time.Millisecond))
 		}
 	}
-	return nil
+	return failures
 }
 
 // This method runs one section of the benchmark a single time, on empty servers. Afterwards, it kills all processes
