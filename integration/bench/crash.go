@@ -18,7 +18,6 @@ import (
 var crashDuel = duel{
 	what: "takeover after a crashed holder's key expires", figure: "crash",
 	ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, redislock, rueidislock}, unit: inNanoseconds,
-	cause: pollsAtExpiry,
 }
 
 // The function crash measures how soon after a lock has expired another process acquires it.

@@ -83,8 +83,8 @@ func numbered(figure string, numbers []int) (names []string) {
 func data(r report.Results) [][]string {
 	causes := make(map[string]string)
 	for _, d := range duels(r) {
-		if loss, lost := d.loss(r); lost {
-			causes[ratioKey(d.figure, d.ours, d.rival(r))] = loss.Cause.Name
+		if _, lost := d.loss(r); lost {
+			causes[ratioKey(d.figure, d.ours, d.rival(r))] = cmp.Or(d.cause.name, "Not explained")
 		}
 	}
 	known := meanings(r)

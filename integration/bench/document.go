@@ -18,11 +18,11 @@ func page(rec record) report.Page {
 		Name:         "results",
 		Title:        "Benchmarks",
 		Introduction: "This page compares redlatch with its peers: redsync, redislock and rueidislock. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
-		Summary:      report.Paragraphs(summaryTable(r), summaryNote, throughputNote(r)+capacityNote(r)+tasksNote(r)),
+		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r)),
 		GoalsNote:    goalsNote,
 		Goals:        goals(r),
 		LossesTitle:  "Where redlatch loses",
-		LossesNote:   fmt.Sprintf("The table counts the losses among %d comparisons. A loss is within the noise if it does not occur in every run.", len(duels(r))),
+		LossesNote:   fmt.Sprintf("The table counts the losses among %d comparisons. Bold labels name differences in design, not measured causes.\nA loss is within the noise if it does not occur in every run.", len(duels(r))),
 		Losses:       losses(r),
 		Method:       report.Paragraphs("`make bench` writes this page. "+rec.About, method, paceNote(r)),
 		Data:         data(r),
@@ -72,14 +72,41 @@ func freeSpeeds(r report.Results, uses ...peer.Library) (all []float64) {
 	return all
 }
 
-func throughputNote(r report.Results) string {
-	plain := freeSpeeds(r, peer.Default, peer.Guarded)
-	if plain == nil {
+// ratiosTable shows the figures of redlatch relative to redsync's.
+func ratiosTable(r report.Results) string {
+	rows := [][]string{{"on the same client", "redlatch / redsync"}}
+	add := func(what string, values []float64) {
+		if len(values) > 0 {
+			rows = append(rows, []string{what, report.Range(values, report.Ratio)})
+		}
+	}
+	add("p99 wait below capacity", ratios(r, redsync, p99Duel))
+	add(nearOverload, inTimeRatios(r, overloadStreams...))
+	add(distantOverload, inTimeRatios(r, distantStreams...))
+	add(distantPermitsDuel.what, ratios(r, redsync, distantPermitsDuel))
+	add("time of a free call", ratios(r, redsyncOnRedigo, singleDuel))
+	add("free locks per second, go-redis", speeds(r, ours, redsync, oneGoroutine, names64, names640, onCluster))
+	add("the same, across clients and protections", freeSpeeds(r, peer.Default, peer.Guarded))
+	add("the same with [`NewBatchingPool`](../reference.md#client-hooks-and-batching)", freeSpeeds(r, peer.Batching))
+	return report.Table(rows)
+}
+
+// These rows occur on the page and in the README.
+const (
+	nearOverload    = "requests finished in time at 1.5 to 2 × capacity, local server"
+	distantOverload = "requests finished in time at 2 to 10 × capacity, server 40 ms away"
+)
+
+const ratiosNote = "Capacity is the rate at which one lock can serve requests."
+
+func peakNote(r report.Results) string {
+	if !peakLostDuel.measured(r) {
 		return ""
 	}
-	return fmt.Sprintf("- On free locks, redlatch has %s times redsync's throughput, depending on client and load.\n"+
-		"  With `NewBatchingPool`, which combines concurrent calls, the ratio is %s.\n",
-		report.Range(plain, report.Ratio), report.Range(freeSpeeds(r, peer.Batching), report.Ratio))
+	return fmt.Sprintf("- When a burst of other names exhausts the client's connections, redlatch loses %s of %d held locks (redsync: %s),\n"+
+		"  and %s of the program's GETs fail (redsync: %s).\n",
+		peakLostDuel.median(r, ours), peakLocks, peakLostDuel.median(r, extending),
+		peakGetsDuel.median(r, ours), peakGetsDuel.median(r, extending))
 }
 
 func capacityNote(r report.Results) string {
@@ -118,22 +145,24 @@ func headlines(r report.Results) []report.Headline {
 	few, many := slices.Min(processCounts), slices.Max(processCounts)
 	times := func(what string, of func(int) duel) report.Headline {
 		cell := func(name peer.Peer) string { return of(few).median(r, name) + " / " + of(many).median(r, name) }
-		return report.Headline{What: fmt.Sprintf("%s, %d / %d processes", what, few, many), Redlatch: cell(ours), Redsync: cell(redsync)}
+		return report.Headline{What: fmt.Sprintf("%s, %d / %d processes, local server", what, few, many), Redlatch: cell(ours), Redsync: cell(redsync)}
 	}
 	relative := func(what string, ratios []float64) report.Headline {
 		return report.Headline{What: what, Redlatch: report.Range(ratios, report.Ratio) + " ×", Redsync: "1 ×"}
 	}
 	return []report.Headline{
-		times("longest wait", longestWaitDuel),
-		times("handoff to a waiter", handoffDuel),
-		relative("requests finished in time at 1.5 to 2 × capacity", inTimeRatios(r, deadlines150, deadlines200, hangUps150, hangUps200)),
-		relative("throughput of free locks", freeSpeeds(r, peer.Default, peer.Guarded)),
+		times("longest wait with 2 ms holds", longestWaitDuel),
+		times("median gap between holders", handoffDuel),
+		relative(nearOverload, inTimeRatios(r, overloadStreams...)),
+		relative(distantOverload, inTimeRatios(r, distantStreams...)),
+		relative("uncontended throughput, by client, load and protection", freeSpeeds(r, peer.Default, peer.Guarded)),
+		{What: "added binary size", Redlatch: binaryDuel.median(r, ours), Redsync: binaryDuel.median(r, redsync)},
 	}
 }
 
 const method = "- redlatch runs `Do`. A peer acquires and releases its lock. No library limits its tries.\n" +
 	"- For speed, the libraries take turns on one client object, except for rueidislock. Ratios compare adjacent turns.\n" +
-	"- Most figures are medians of five runs. There is no network unless a row names a distance.\n\n" +
+	"- Most figures are medians of five runs. There is no network except in the burst and where a distance is named.\n\n" +
 	"The [full method](../../integration/bench/method.md) describes each measurement."
 
 // about describes the run. The argument info is the server's reply to INFO.

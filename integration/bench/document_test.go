@@ -45,17 +45,17 @@ func TestPageFollowsTheFigures(t *testing.T) {
 	p := page(record{Results: r})
 	for _, want := range []string{
 		"| 1,050/s | 1,000/s |",
-		"has 0.50 to 1.05 times",
-		"the ratio is 0.50 to 3.00.",
+		"protections | 0.50 to 1.05 |",
+		"batching) | 0.50 to 3.00 |",
 		"Cluster † | ≥ 1 | 1.05 | yes |",
 		"one name † | ≥ 1.1 | 1.05 | **no** |",
 	} {
-		if !strings.Contains(p.Findings(), want) {
-			t.Errorf("the page lacks %q:\n%s", want, p.Findings())
+		if !strings.Contains(p.Terminal(), want) {
+			t.Errorf("the page lacks %q:\n%s", want, p.Terminal())
 		}
 	}
 	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free
-	want := report.Headline{What: "throughput of free locks", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
+	want := report.Headline{What: "uncontended throughput, by client, load and protection", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
 	if got := headlines(r); !slices.Contains(got, want) {
 		t.Errorf("got %v, want %v among them", got, want)
 	}
@@ -65,7 +65,7 @@ func TestLossesFollowTheFigures(t *testing.T) {
 	if got := losses(rates(map[peer.Peer]float64{rawRueidis: 9000})); got != nil {
 		t.Errorf("got %v, want no loss among equally fast lock libraries", got)
 	}
-	if got := losses(rates(map[peer.Peer]float64{guarded: 800})); len(got) != 1 || got[0].Cause != usesScript || got[0].Factor != 1.25 {
+	if got := losses(rates(map[peer.Peer]float64{guarded: 800})); len(got) != 1 || !strings.Contains(got[0].Group, usesScript.name) || got[0].Factor != 1.25 {
 		t.Errorf("got %v, want only the loss with the restart guard", got)
 	}
 	for _, c := range []struct {
@@ -86,12 +86,32 @@ func TestLossesFollowTheFigures(t *testing.T) {
 	}
 }
 
+func TestPageShowsDistanceAndBurst(t *testing.T) {
+	b := &bench{results: make(report.Results)}
+	distantStreams[0].record(b, map[peer.Peer]outcome{ours: {inTime: 6}, redsync: {inTime: 10}})
+	b.record(distantPermitsDuel.figure, samples{ours: {20}, redsync: {50}})
+	b.record(peakLostDuel.figure, samples{ours: {3}, extending: {0}})
+	b.record(peakGetsDuel.figure, samples{ours: {1}, extending: {2}})
+	got := page(record{Results: b.results}).Findings()
+	for _, want := range []string{
+		"40 ms away | 0.60 |",
+		"turns | 0.40 |",
+		"loses 3 of 20 held locks (redsync: 0)",
+		"1 % of the program's GETs fail (redsync: 2 %)",
+		"| burst: held locks lost | 1 | 0 | 3 (redlatch) against 0 (",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page lacks %q:\n%s", want, got)
+		}
+	}
+}
+
 func TestDataHasEveryRun(t *testing.T) {
 	b := &bench{results: report.Results{"new": {1, 2}, lockScaling.figure("memory", 1000): {1670.2}}}
 	b.record(p99Duel.figure, samples{ours: {3e6}, redsync: {2e6}})
 	want := [][]string{
 		{p99Duel.what, string(ours), "", "ns", "1", "3000000", "3000000", ""},
-		{p99Duel.what, string(ours), string(redsync), "ratio", "1", "1.5", "1.5", "Not explained: " + p99Duel.what},
+		{p99Duel.what, string(ours), string(redsync), "ratio", "1", "1.5", "1.5", "Not explained"},
 		{p99Duel.what, string(redsync), "", "ns", "1", "2000000", "2000000", ""},
 		{"each of 1000 held locks: memory", "", "", "bytes", "1", "1670", "1670", ""},
 		{"new", "", "", "", "1", "1", "1.5", ""},

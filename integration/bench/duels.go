@@ -36,7 +36,7 @@ func longestWaitDuel(processes int) duel { return contentionDuel("longest wait",
 func contentionDuel(what, figure string, processes int) duel {
 	return duel{
 		what: fmt.Sprintf("%s, %d processes", what, processes), figure: fmt.Sprint(figure, " ", processes),
-		ours: ours, peers: handoffRivals, unit: inNanoseconds, cause: keepsOrder,
+		ours: ours, peers: handoffRivals, unit: inNanoseconds,
 	}
 }
 
@@ -78,12 +78,12 @@ func (l load) duels(r report.Results) (all []duel) {
 	return all
 }
 
-// cause returns the main difference between a use of redlatch and a rival under this load.
-func (l load) cause(own, rival peer.Peer) report.Cause {
+// cause returns the main difference between a use of redlatch and a rival under this load, if one is known.
+func (l load) cause(own, rival peer.Peer) cause {
 	pipelines := rival.Client() == peer.AutoPipeline || rival.Client() == peer.Rueidis
 	switch {
 	case l.contended():
-		return keepsOrder
+		return cause{}
 	case own == guarded:
 		return usesScript
 	case own == ours && pipelines && l.goroutines > 1:

@@ -21,7 +21,6 @@ var (
 	earlyFaultDuel = duel{
 		what: "locks lost if one of three servers fails early in a hold", figure: "early fault",
 		ours: ours, peers: []peer.Peer{extending, restoring}, unit: inPercent,
-		cause: racesWaiters,
 	}
 )
 

@@ -64,7 +64,7 @@ type duel struct {
 	peers  []peer.Peer
 	better direction
 	unit   unit
-	cause  report.Cause // of a loss; zero if no cause is known
+	cause  cause // of a loss; zero if no cause is known
 }
 
 func (d duel) all() []peer.Peer { return append([]peer.Peer{d.ours}, d.peers...) }

@@ -152,11 +152,11 @@ func awayHandoff(ctx context.Context, b *bench) error {
 var (
 	awayHandoffDuel = duel{
 		what: "handoff, 1 ms away", figure: "away handoff",
-		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, unit: inNanoseconds, cause: keepsOrder,
+		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, unit: inNanoseconds,
 	}
 	awayWaitDuel = duel{
 		what: "longest wait, 1 ms away", figure: "away wait",
-		ours: oursOnRedigo, peers: awayHandoffDuel.peers, unit: inNanoseconds, cause: keepsOrder,
+		ours: oursOnRedigo, peers: awayHandoffDuel.peers, unit: inNanoseconds,
 	}
 )
 

@@ -13,7 +13,7 @@ const hotNameRatio = "hot name / best peer"
 
 var hotNameDuel = duel{
 	what: "one hot name in one process, 1 ms away: turns", figure: "hot name",
-	ours: ours, peers: []peer.Peer{redsync, redsyncPiped, rueidislock}, better: higher, unit: perSecond, cause: keepsOrder,
+	ours: ours, peers: []peer.Peer{redsync, redsyncPiped, rueidislock}, better: higher, unit: perSecond,
 }
 
 // hotName measures how fast 64 goroutines of one process take turns under a lock whose server is 1 ms away. Each turn

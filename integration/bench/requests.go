@@ -35,6 +35,8 @@ var (
 	hangUps150    = stream{name: "hang-ups 150", demand: hangUps(1.5), lasts: 18 * time.Second}
 	hangUps200    = stream{name: "hang-ups 200", demand: hangUps(2), lasts: 18 * time.Second}
 
+	overloadStreams = []stream{deadlines150, deadlines200, hangUps150, hangUps200}
+
 	streamPeers = []peer.Peer{ours, dropIn, redsync}
 )
 
@@ -185,11 +187,8 @@ func (s stream) inTimeDuel() duel {
 }
 
 func requestDuels() []duel {
-	all := []duel{
-		deadlines150.inTimeDuel(), deadlines200.inTimeDuel(), hangUps150.inTimeDuel(), hangUps200.inTimeDuel(),
-		failedDuel, p99Duel, overtakenDuel, gapDuel,
-	}
-	for _, s := range distantStreams {
+	all := []duel{failedDuel, p99Duel, overtakenDuel, gapDuel}
+	for _, s := range slices.Concat(overloadStreams, distantStreams) {
 		all = append(all, s.inTimeDuel())
 	}
 	return all

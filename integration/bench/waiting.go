@@ -20,7 +20,7 @@ var (
 	}
 	waitingMemory = duel{
 		what: "process memory for each of 2,000 waiters", figure: "waiting memory",
-		ours: oursOnRedigo, peers: waitingCommands.peers, unit: inBytes, cause: keepsOrder,
+		ours: oursOnRedigo, peers: waitingCommands.peers, unit: inBytes,
 	}
 )
 

@@ -50,11 +50,10 @@ func data(rows []row) [][]string {
 		measured = append(measured, column.title)
 	}
 	measured = append(measured, "extra_connections_allowed", "capacity_requests", "cpu_percent")
-	heading := slices.Concat([]string{"deployment", "client", "load", "event"}, measured, []string{"verdict", "cause", "differences"})
+	heading := slices.Concat([]string{"deployment", "client", "load", "event"}, measured, []string{"verdict", "differences"})
 	lines := [][]string{heading}
 	for _, r := range rows {
-		loss, _ := r.loss()
-		result := []string{string(r.verdict()), loss.Cause.Name, r.reason()}
+		result := []string{string(r.verdict()), r.reason()}
 		if r.missing() {
 			lines = append(lines, slices.Concat(r.values(), make([]string, len(measured)), result))
 		}

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
@@ -15,17 +14,16 @@ func page(rows []row, about string) report.Page {
 		Title: "Comparison with redsync",
 		Introduction: "redsync, redlatch's [drop-in](../from-redsync.md) and redlatch's `Do` run side by side on real servers. A situation combines a\n" +
 			"deployment, a client, a load and an event, such as a crash. The [benchmarks](results.md) compare the speed.",
-		Summary: report.Paragraphs(verdicts(rows), totals(rows), totalsNote, safety(rows)),
+		Summary: report.Paragraphs(verdicts(rows), totals(rows), totalsNote),
 		GoalsNote: "The goals apply to both the drop-in and `Do`. A request is in time if its work ends before its deadline. The capacity\n" +
 			"is the rate at which a lock can serve requests. A handoff is the time from a release until a waiter's turn.",
 		Goals:       goals(rows),
 		LossesTitle: "Where redlatch is worse",
-		LossesNote: "Each situation counts once, under its most serious difference, and a difference beyond the noise comes first.\n" +
-			"[Rules](../../integration/parity/causes.go) assign the known causes by figure and situation.",
-		Losses:    losses(rows),
-		Method:    report.Paragraphs("`make parity` writes this page. "+about, method()),
-		Data:      data(rows),
-		Headlines: headlines(rows),
+		LossesNote:  "Each row counts the situations in which one figure is worse than redsync's. The runs do not show the causes.",
+		Losses:      losses(rows),
+		Method:      report.Paragraphs("`make parity` writes this page. "+about, method()),
+		Data:        data(rows),
+		Headlines:   headlines(rows),
 	}
 }
 
@@ -39,7 +37,7 @@ func verdicts(rows []row) string {
 			continue
 		}
 		count[r.verdict()]++
-		if f, _ := r.mainFault(); r.verdict() == worse && slices.Contains(anyConnections, f.concern) {
+		if r.verdict() == worse && !slices.ContainsFunc(r.worstFaults(), fault.serious) {
 			connections++
 		}
 	}
@@ -54,40 +52,19 @@ func verdicts(rows []row) string {
 	return text + fmt.Sprintf("In %d of the %d worse situations, only the connections exceed the noise.", connections, count[worse])
 }
 
-// safety lists the situations with more second holders or lost locks. Within the noise, such a fault can be missing from
-// the table of causes. The list explains only the causes that the table lacks.
-func safety(rows []row) string {
-	explained := make(map[report.Cause]bool)
-	for _, loss := range losses(rows) {
-		explained[loss.Cause] = true
-	}
-	var items []string
-	for _, r := range rows {
-		faults := slices.DeleteFunc(r.sum().faults(r.situation), func(f fault) bool { return f.concern != doubleHolds && f.concern != lostLocks })
-		if len(faults) == 0 {
-			continue
-		}
-		loss := slices.MinFunc(faults, bySeriousness).loss(r.situation)
-		item := fmt.Sprintf("- %s. **%s.**", loss.Text, loss.Cause.Name)
-		if !explained[loss.Cause] {
-			item += " " + loss.Cause.Text
-			explained[loss.Cause] = true
-		}
-		items = append(items, item)
-	}
-	count := fmt.Sprintf("Situations with more second holders or lost locks than redsync, by any amount: %d.", len(items))
-	return report.Paragraphs(count, strings.Join(items, "\n"))
-}
+// serious reports whether a fault exceeds the noise, and concerns another figure than the connections.
+func (f fault) serious() bool { return !f.noise && f.concern < peakConnections }
 
 func withoutDeadlines(s situation) bool { return !s.Load.hasDeadlines() }
 
 // saturating reports whether the processes ask for one lock in a loop. Calls of redsync can then fail without any fault.
 func saturating(s situation) bool { return s.Load == saturated || s.Load.onRedsync() > 0 }
 
+var faultEvents = []event{stall, longStall, dropped, failover, crash, hungMaster}
+
 // faulty reports whether a server or its connections fail, under a load that does not itself make calls fail.
 func faulty(s situation) bool {
-	faults := []event{stall, longStall, dropped, failover, crash, hungMaster}
-	return withoutDeadlines(s) && !saturating(s) && slices.Contains(faults, s.Event)
+	return withoutDeadlines(s) && !saturating(s) && slices.Contains(faultEvents, s.Event)
 }
 
 func healthy(s situation) bool { return withoutDeadlines(s) && !saturating(s) && !faulty(s) }
@@ -107,7 +84,7 @@ func failuresOf(f figures) int    { return f.failed }
 func connectionsOf(f figures) int { return f.connections }
 
 func totals(rows []row) string {
-	table := [][]string{{"first runs without deadlines", "redsync", "drop-in", "`Do`"}}
+	table := [][]string{{"sums of first runs without deadlines", "redsync", "drop-in", "`Do`"}}
 	add := func(what string, wanted func(situation) bool, figure func(figures) int) {
 		line := []string{what}
 		for c := range contenders {
@@ -128,7 +105,8 @@ func totals(rows []row) string {
 }
 
 const totalsNote = `Faults are stalls, dropped connections, failovers and crashes. Saturated locks count separately, because their callers can
-time out without any fault. A second holder acquires a lock that is still held. GETs stand for the program's other commands.`
+time out without any fault. GETs stand for the program's other commands. A second holder acquires a lock that is still
+held. The [restart guard](../operating.md#choosing-a-protection) is off, and crashed servers lose their data.`
 
 // headlines returns this benchmark's rows of the README.
 func headlines(rows []row) []report.Headline {
@@ -136,22 +114,31 @@ func headlines(rows []row) []report.Headline {
 	failed := func(c contender) string {
 		return report.Number(100*total(faults, c, failuresOf)/total(faults, c, callsOf)) + " %"
 	}
-	plain := filter(rows, withoutDeadlines)
-	connections := total(plain, do, connectionsOf) / total(plain, original, connectionsOf)
+	ratios := connectionRatios(rows)
+	connections := report.Ratio(report.Quantile(ratios, 0.5)) + " × / " + report.Ratio(report.Quantile(ratios, 1)) + " ×"
 	return []report.Headline{
-		{What: "failed calls under faults", Redlatch: failed(do), Redsync: failed(original)},
-		{What: "connections", Redlatch: report.Ratio(connections) + " ×", Redsync: "1 ×"},
+		{What: "failed calls across stalls, disconnects, failovers and crashes, below capacity", Redlatch: failed(do), Redsync: failed(original)},
+		{What: "peak connections, median / worst scenario", Redlatch: connections, Redsync: "1 ×"},
 	}
+}
+
+// connectionRatios divides the peak connections of Do by redsync's, for each row in which both have run.
+func connectionRatios(rows []row) (ratios []float64) {
+	for _, r := range rows {
+		if f := r.sum().figures; f[original].connections > 0 {
+			ratios = append(ratios, float64(f[do].connections)/float64(f[original].connections))
+		}
+	}
+	return ratios
 }
 
 func method() string {
 	return fmt.Sprintf(`- Each run starts new servers. The contenders run at the same time, with their own lock names and usually %d processes each.
 - All contenders have the same limits: locks expire after 8 s, and a call may wait %.0f s, or %.0f s on the distant server.
 - The situations cover every possible pair of deployment, client, load and event, but not every combination.
-- redlatch may use one extra connection for each process and master, and must reach %v of redsync's turns on a saturated lock.
-- A count is within the noise if it exceeds redsync's by at most the square root of their sum, and redsync's is not 0.
-  If time allows, a worse situation runs again, and the sum decides.
+- One extra connection per process and master, or %v of redsync's turns on a saturated lock, does not count as worse.
+- If time allows, a worse situation runs again, and its figures cover both runs.
 
-The [full method](../../integration/parity/method.md) defines every situation, figure and margin.`,
+The [full method](../../integration/parity/method.md) defines the situations, figures, margins and noise.`,
 		processes, oneServer.maxWait().Seconds(), distantTLS.maxWait().Seconds(), minTurns)
 }

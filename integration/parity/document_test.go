@@ -11,7 +11,7 @@ import (
 
 func wantFindings(t *testing.T, rows []row, texts ...string) {
 	t.Helper()
-	got := page(rows, "").Findings()
+	got := page(rows, "").Terminal()
 	for _, want := range texts {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page lacks %q:\n%s", want, got)
@@ -76,28 +76,27 @@ func TestCountsAddUp(t *testing.T) {
 		fmt.Sprintf("Of %d situations, redlatch is no worse than redsync in %d, worse within the noise in %d, and worse in %d.", 4*n+2, n, n, 2*n),
 		"The remaining 1 use permits, which redsync lacks.\n**Not measured: 1.**",
 		fmt.Sprintf("In %d of the %d worse", n, 2*n),
-		fmt.Sprintf("by any amount: %d.", 2*n),
-		fmt.Sprintf("| total | %d | %d |", 2*n, n),
 	)
 }
 
-func TestCauseOfTheMostSeriousFault(t *testing.T) {
-	for _, c := range []struct {
-		deployment deployment
-		event      event
-		holders    int // redsync has one
-		want       string
-	}{
-		{oneServer, crash, 9, "Restart without data"},
-		{threeServers, crash, 9, "Not explained: second holders"},
-		{oneServer, stall, 9, "Not explained: second holders"},
-		{oneServer, stall, 1, "Probes"},
-		{oneServer, noEvent, 1, "Not explained: connections"},
-	} {
-		r := rowWith(situation{c.deployment, goRedis9, manyNames, c.event}, func(f *figures) { f.secondHolders, f.connections = c.holders, 500 })
-		if got := losses([]row{r}); len(got) != 1 || got[0].Cause.Name != c.want {
-			t.Errorf("%s: got %v, want one loss with the cause %q", r.situation, got, c.want)
-		}
+func TestEachWorseFigureIsListed(t *testing.T) {
+	crashed := rowWith(situation{oneServer, goRedis9, manyNames, crash}, func(f *figures) { f.secondHolders, f.connections = 2, 500 })
+	crashed.runs[0].figures[dropIn].connections = 400
+	calm := rowWith(situation{oneServer, goRedis9, manyNames, noEvent}, func(f *figures) { f.connections = 300 })
+	wantFindings(t, []row{crashed, calm},
+		"| second holders under faults | 0 | 1 | 2 against 1 (Do, one-server/go-redis-v9/many-names/crash) |",
+		"| connections under faults | 1 | 0 | 500 against",
+		"| connections | 1 | 0 | 300 against",
+	)
+}
+
+func TestHeadlineShowsTheWorstConnections(t *testing.T) {
+	rows := []row{{situation: sixRow, err: errors.New("no server")}}
+	for _, factor := range []int{1, 9, 2} {
+		rows = append(rows, rowWith(sixRow, func(f *figures) { f.connections *= factor }))
+	}
+	if got, want := headlines(rows)[1].Redlatch, "2.00 × / 9.00 ×"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -3,7 +3,7 @@
 //
 // The file cover.go selects the situations, measure.go schedules their runs, and play.go performs one run. The files
 // figures.go, verdict.go and goals.go evaluate the runs, and record.go saves their raw data. The files document.go and
-// data.go fill the page and its CSV file, and causes.go explains the situations that are worse.
+// data.go fill the page and its CSV file, and losses.go lists the figures that are worse.
 package main
 
 import (
@@ -44,7 +44,8 @@ func compare(ctx context.Context, engine *servers.Engine, s settings) error {
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
-	if err := publish(os.Stdout, s, newRecord(rows, time.Since(began))); err != nil {
+	fmt.Fprintf(s.progress, "The run took %v.\n", time.Since(began).Round(time.Second))
+	if err := publish(os.Stdout, s, newRecord(rows)); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(rows, row.missing) {

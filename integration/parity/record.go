@@ -29,8 +29,8 @@ type observation struct {
 	Busy      string        // see run
 }
 
-func newRecord(rows []row, took time.Duration) record {
-	rec := record{About: fmt.Sprintf("The run took %.0f minutes. %s", took.Minutes(), report.Machine(image))}
+func newRecord(rows []row) record {
+	rec := record{About: report.Machine(image)}
 	for _, r := range rows {
 		saved := recordedRow{Situation: r.situation}
 		for _, one := range r.runs {
@@ -93,7 +93,7 @@ func render(w io.Writer, s settings) error {
 func present(w io.Writer, s settings, rec record) error {
 	rows := rowsOf(rec)
 	p := page(rows, rec.About)
-	fmt.Fprint(w, report.Paragraphs(p.Findings(), reasons(rows)))
+	fmt.Fprint(w, report.Paragraphs(p.Terminal(), reasons(rows)))
 	if !s.full || s.docs == "" {
 		return nil
 	}

@@ -34,12 +34,12 @@ func TestRenderRepeatsThePageOfTheFullRun(t *testing.T) {
 	if err := render(io.Discard, s); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want a missing record", err)
 	}
-	if err := publish(io.Discard, s, newRecord(rows, time.Minute)); !errors.Is(err, os.ErrNotExist) {
+	if err := publish(io.Discard, s, newRecord(rows)); !errors.Is(err, os.ErrNotExist) {
 		t.Fatalf("got %v, want a missing README", err)
 	}
 	s.docs = t.TempDir()
 	path := filepath.Join(s.docs, "bench", "parity.md")
-	if err := publish(io.Discard, settings{docs: s.docs, data: s.data}, newRecord(rows[:2], time.Second)); err != nil {
+	if err := publish(io.Discard, settings{docs: s.docs, data: s.data}, newRecord(rows[:2])); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {

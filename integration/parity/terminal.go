@@ -58,8 +58,8 @@ func frequentErrors(label string, texts []string) string {
 func reasons(rows []row) string {
 	var b strings.Builder
 	for _, r := range rows {
-		if loss, lost := r.loss(); lost || r.err != nil {
-			fmt.Fprintf(&b, "%s [%s] [%s] %s\n", r.situation, r.verdict(), loss.Cause.Name, r.reason())
+		if len(r.worstFaults()) > 0 || r.err != nil {
+			fmt.Fprintf(&b, "%s [%s] %s\n", r.situation, r.verdict(), r.reason())
 		}
 	}
 	return b.String()

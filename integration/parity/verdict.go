@@ -97,11 +97,13 @@ type fault struct {
 	noise        bool  // chance can explain the difference
 }
 
-func (f fault) String() string {
+func (f fault) String() string { return f.concern.String() + " " + f.amounts() }
+
+func (f fault) amounts() string {
 	if f.concern == slowGets || f.concern == longWaits {
-		return fmt.Sprintf("%s %s against %s", f.concern, report.Duration(time.Duration(f.ours)), report.Duration(time.Duration(f.theirs)))
+		return fmt.Sprintf("%s against %s", report.Duration(time.Duration(f.ours)), report.Duration(time.Duration(f.theirs)))
 	}
-	return fmt.Sprintf("%s %d against %d", f.concern, f.ours, f.theirs)
+	return fmt.Sprintf("%d against %d", f.ours, f.theirs)
 }
 
 // factor divides the greater figure by the smaller one. A figure of 0 counts as 1.

@@ -6,45 +6,33 @@ import (
 	"slices"
 )
 
-// A Cause explains why another library is ahead of redlatch.
-type Cause struct {
-	Name string // a few words, which also mark the rows of the CSV file
-	Text string
-}
-
-// Unexplained returns the cause of the losses in a figure to which no known cause applies.
-func Unexplained(figure string) Cause { return Cause{Name: "Not explained: " + figure} }
-
 // A Loss is a comparison in which another library is ahead of redlatch.
 type Loss struct {
-	Cause  Cause
+	Group  string  // the first cell of the row that counts the loss
 	Text   string  // the case and the figures of both sides
-	Factor float64 // how far the other library is ahead; only ranks the losses of a cause
+	Factor float64 // how far the other library is ahead; only ranks the losses of a group
 	Noise  bool    // chance can explain the difference
 }
 
-// lossesTable returns a row for each cause, in the order of their first losses, and a row with the totals.
+// lossesTable returns a row for each group, in the order of their first losses.
 func lossesTable(losses []Loss) string {
 	if len(losses) == 0 {
 		return "No other library was ahead."
 	}
-	var causes []Cause
-	groups := make(map[Cause][]Loss)
+	var order []string
+	groups := make(map[string][]Loss)
 	for _, l := range losses {
-		if groups[l.Cause] == nil {
-			causes = append(causes, l.Cause)
+		if groups[l.Group] == nil {
+			order = append(order, l.Group)
 		}
-		groups[l.Cause] = append(groups[l.Cause], l)
+		groups[l.Group] = append(groups[l.Group], l)
 	}
-	rows := [][]string{{"cause", "worse", "within noise", "worst case"}}
-	add := func(label string, group []Loss, example string) {
+	rows := [][]string{{"", "worse", "within noise", "worst case"}}
+	for _, name := range order {
+		group := groups[name]
 		n := len(beyondNoise(group))
-		rows = append(rows, []string{label, fmt.Sprint(n), fmt.Sprint(len(group) - n), example})
+		rows = append(rows, []string{name, fmt.Sprint(n), fmt.Sprint(len(group) - n), worst(group).Text})
 	}
-	for _, c := range causes {
-		add("**"+c.Name+".** "+c.Text, groups[c], worst(groups[c]).Text)
-	}
-	add("total", losses, "")
 	return Table(rows)
 }
 

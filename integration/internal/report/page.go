@@ -16,7 +16,7 @@ type Page struct {
 	Introduction string
 	Summary      string
 	GoalsNote    string
-	Goals        []Goal
+	Goals        []Goal // only for the terminal
 	LossesTitle  string
 	LossesNote   string // says how the losses are counted
 	Losses       []Loss
@@ -25,13 +25,14 @@ type Page struct {
 	Headlines    []Headline
 }
 
-// Findings returns the summary, the goals and the losses.
+// Findings returns the summary and the losses.
 func (p Page) Findings() string {
-	return Paragraphs(
-		"## Summary", p.Summary,
-		"## Goals", p.GoalsNote, goalsText(p.Goals),
-		"## "+p.LossesTitle, p.LossesNote, lossesTable(p.Losses),
-	)
+	return Paragraphs("## Summary", p.Summary, "## "+p.LossesTitle, p.LossesNote, lossesTable(p.Losses))
+}
+
+// Terminal returns the text for contributors: the findings, and the project's goals, which the written page omits.
+func (p Page) Terminal() string {
+	return Paragraphs(p.Findings(), "## Goals", p.GoalsNote, goalsText(p.Goals))
 }
 
 // Write writes the page and its CSV file into the directory. It also replaces the page's headlines in the file readme,

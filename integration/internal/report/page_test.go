@@ -35,21 +35,33 @@ func TestGoals(t *testing.T) {
 }
 
 func TestEachLossCountsOnce(t *testing.T) {
-	queue := Cause{"Queue", "Calls wait."}
 	got := lossesTable([]Loss{
-		{Cause: queue, Text: "small", Factor: 2},
-		{Cause: Unexplained("turns"), Text: "other", Factor: 2, Noise: true},
-		{Cause: queue, Text: "large", Factor: 3},
-		{Cause: queue, Text: "chance", Factor: 9, Noise: true},
+		{Group: "waits", Text: "small", Factor: 2},
+		{Group: "turns", Text: "other", Factor: 2, Noise: true},
+		{Group: "waits", Text: "large", Factor: 3},
+		{Group: "waits", Text: "chance", Factor: 9, Noise: true},
 	})
-	const want = `| cause | worse | within noise | worst case |
+	const want = `|  | worse | within noise | worst case |
 |---|---|---|---|
-| **Queue.** Calls wait. | 2 | 1 | large |
-| **Not explained: turns.**  | 0 | 1 | other |
-| total | 2 | 2 |  |
+| waits | 2 | 1 | large |
+| turns | 0 | 1 | other |
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestGoalsAreOnlyForTheTerminal(t *testing.T) {
+	p := Page{Name: "page", Goals: []Goal{AtMost(2, "ambition", []float64{1})}}
+	dir := t.TempDir()
+	if err := p.Write(dir, ""); err != nil {
+		t.Fatal(err)
+	}
+	if got := read(t, dir, "page.md"); strings.Contains(got, "ambition") {
+		t.Errorf("got the page %q, want no goal", got)
+	}
+	if got := p.Terminal(); !strings.Contains(got, "ambition") {
+		t.Errorf("got the output %q, want the goal", got)
 	}
 }
 
