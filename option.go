@@ -84,8 +84,9 @@ func WithMaxWait(d time.Duration) Option {
 // an error, a panic or the loss of the lock, another replica can acquire the lock and do the work at once. With
 // [Held.Release], the servers keep the lock if it is still valid.
 //
-// As long as the servers keep the key, at most one call of Do returns nil in each period. The work can still be done
-// twice if a process crashes after its work, but before the servers have confirmed that they will keep the lock.
+// If the schedules of the replicas are aligned, and the servers keep the key, at most one call of Do returns nil in each
+// period. The work can still be done twice if a process crashes after its work, but before the servers have confirmed that
+// they will keep the lock.
 //
 // [Locker.Close] does not release a lock that the servers keep in this way, and does not wait for it to expire. If
 // [WithRestartGuard] is used as well, its duration must be at least d.
