@@ -42,6 +42,9 @@ func WithExpiry(expiry time.Duration) Option { return WithRedlatch(redlatch.With
 
 // WithTries sets how many times Lock tries to acquire the lock before it fails. The default is 32 tries, which take
 // about 5 s with the default delays. If tries is less than 1, Lock always fails. TryLock ignores this option.
+//
+// On a hung server, one try waits for the expiry, from 3 to 30 s, and the further tries are brief. Behind another goroutine,
+// Lock can wait that long twice.
 func WithTries(tries int) Option {
 	return OptionFunc(func(m *Mutex) {
 		if tries < 1 {
@@ -55,6 +58,9 @@ var errNoTries = fmt.Errorf("%w: %w: the number of tries must be at least 1", Er
 
 // WithRetryDelay sets how long Lock waits between two tries. The default is a random time from 50 to 250 ms. If the nodes
 // notify a waiting call of a release, the call acquires the lock without this delay.
+//
+// Prefer a random delay if calls must poll. After a stall, calls with a fixed delay poll in step, and only one succeeds per
+// delay. Redsync avoids that if go-redis has ContextTimeoutEnabled.
 func WithRetryDelay(delay time.Duration) Option {
 	return WithRetryDelayFunc(func(int) time.Duration { return delay })
 }
@@ -68,6 +74,12 @@ func WithRetryDelayFunc(delayFunc DelayFunc) Option {
 // WithSetNXOnExtend makes Extend acquire an expired lock again, unless another client holds it. If the keys are missing
 // after [Mutex.Until], the result is a new lock with a new [Mutex.Value]. Extend still fails
 // if the Mutex has never acquired the lock, or has released it.
+//
+// Redsync does better in two cases:
+//
+//   - If the key is missing, Extend needs up to three commands instead of one. Beside Unlock, either call can then fail.
+//   - If waiting clients have split the vote of distant servers, and one server dies, the lock is lost more often. A waiting
+//     client can briefly have the key that the holder lacks.
 func WithSetNXOnExtend() Option {
 	return OptionFunc(func(m *Mutex) { m.settings().SetNXOnExtend = true })
 }
@@ -96,14 +108,19 @@ func WithTimeoutFactor(factor float64) Option {
 // To name the holder, prefer WithRedlatch(redlatch.WithOwner(name)), which has none of these limits. A late release would
 // delete the next lock with the same value, so none is retried in the background. The Redis client has 30 s for each command:
 //
-//   - In a stall, UnlockContext waits for the client, even after its context has ended. If the release fails, the key
-//     stays until it expires, and even blocks a Lock with the same value.
+//   - In a stall, UnlockContext waits for the client, even after its context has ended. Redsync does not wait with
+//     rueidis, or if the context has already ended. If the release fails, the key stays until it expires.
 //   - LockContext returns when its context ends. If the program exits before the release has followed, the key can stay.
 //   - A dead connection blocks that name and value until the client gives up, so a call can fail after a failover.
 //   - A release that is under way can meet an equal value of another client after the key has expired, and delete that
 //     lock. Unique values have no such risk.
 //   - Waiting calls poll and keep no order, because such a holder looks like redsync.
 //   - NewBatchingPool does not batch the acquires and releases.
+//
+// Unlike in redsync, a key with the same value counts as the lock of another holder:
+//
+//   - Lock waits for such a key to expire, and does not delete it unless a reply is lost.
+//   - Extend fails if it begins a whole expiry after the last success.
 func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 	return OptionFunc(func(m *Mutex) {
 		s := m.settings()
@@ -125,10 +142,16 @@ func WithGenValueFunc(genValueFunc func() (string, error)) Option {
 // WithValue makes the Mutex take over a lock that another Mutex has acquired, for example in another process. Pass the
 // [Mutex.Value] of the other Mutex. The new Mutex can extend and release the lock. If the new Mutex acquires the lock
 // again later, its value changes.
+//
+// Unlike in redsync, Lock does not wait for a slow minority of the servers. If the new Mutex unlocks just after Lock, its
+// release can overtake the acquire on such a server, whose key then stays until it expires.
 func WithValue(v string) Option { return WithRedlatch(redlatch.WithValue(v)) }
 
 // WithFailFast makes Unlock return as soon as a quorum has confirmed the release, as other successful calls always do. The
 // release continues in the background. A failed Lock still waits briefly for slower nodes, to leave no key.
+//
+// During a rollout, redsync with this option can leave more keys on a distant server. Its cancelled UnlockContext works only
+// after some process has loaded redsync's script, which this package never does.
 func WithFailFast(b bool) Option {
 	return OptionFunc(func(m *Mutex) { m.settings().FailFast = b })
 }

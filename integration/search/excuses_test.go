@@ -2,29 +2,33 @@ package search
 
 import "slices"
 
-// These are the rows under "Differences" in docs/from-redsync.md.
+// These are parts of the rows under "Differences" in docs/from-redsync.md.
 const (
-	longStall   = "a server hangs for longer than the expiry"
-	probes      = "a server is silent for a second, or an `Extend` is slow"
-	lateAnswer  = "an answer takes two thirds of the validity"
-	slowGrant   = "go-redis has `ContextTimeoutEnabled`, and a grant is slow"
-	cancelled   = "`Lock` is cancelled"
-	earlyResult = "the result is certain early"
-	handshake   = "a context ends before a new connection is ready"
-	ownKey      = "`Lock` generates the value of a key that was never released"
-	lateExtend  = "`Extend` with `WithGenValueFunc` begins a whole expiry after the last success"
-	distant     = "a saturated lock is on a distant or busy server"
-	longWork    = "the work takes about half of a request's time limit, or more"
-	unevenTries = "a lock stays taken, and a server is slow or down"
-	requeuing   = "calls keep giving up on a taken lock"
-	inStep      = "calls poll with a fixed delay, and a server stalls"
-	noChannels  = "the Redis user may not use channels"
-	skipped     = "one of several servers is slower than the others, even briefly"
-	overtaking  = "a mutex from `WithValue` unlocks just after `Lock`"
-	firstValid  = "a server receives its first `Valid`"
-	oldScript   = "redsync runs beside the drop-in, with `WithFailFast` and a distant server"
-	splitVote   = "waiters have split the vote of distant servers, and one server dies"
-	reacquiring = "`WithSetNXOnExtend` finds no key"
+	distant     = "a handoff takes up to two round trips"
+	longWork    = "the work takes half of a request's time limit or more"
+	handshake   = "its context ends before a new connection is ready"
+	cancelled   = "A cancelled `Lock` waits briefly to release its key"
+	longStall   = "redsync waits as long as its client does"
+	probes      = "probes look for a working connection"
+	lateAnswer  = "`Lock` tries again rather than accept less than a third of the validity"
+	slowGrant   = "redsync rejects slow grants sooner"
+	requeuing   = "A brief call sends four commands instead of two"
+	unevenTries = "`Lock` gives up earlier or later"
+	noChannels  = "Calls poll more often"
+	skipped     = "Calls can skip a slower server"
+)
+
+// These are parts of the comments to which those rows refer.
+const (
+	inStep      = "calls with a fixed delay poll in step"
+	reacquiring = "Extend needs up to three commands"
+	splitVote   = "waiting clients have split the vote of distant servers"
+	ownKey      = "Lock waits for such a key to expire"
+	lateExtend  = "Extend fails if it begins a whole expiry after the last success"
+	overtaking  = "release can overtake the acquire"
+	earlyResult = "A failed Lock still waits briefly for slower nodes"
+	oldScript   = "redsync with this option can leave more keys"
+	firstValid  = "The first call on a server loads a script"
 )
 
 // Several excuses use these knobs.

@@ -3,21 +3,23 @@ package search
 import (
 	"maps"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
 // This file tests the search itself.
 
-func TestExcusesNameTheirRowsAndKnobs(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/from-redsync.md")
-	if err != nil {
-		t.Fatal(err)
+func TestExcusesNameTheirStatementsAndKnobs(t *testing.T) {
+	var stated strings.Builder
+	for _, file := range []string{"docs/from-redsync.md", "redsync/option.go", "redsync/mutex.go"} {
+		text, err := os.ReadFile(filepath.Join(repository, file))
+		must(t, err)
+		stated.Write(text)
 	}
-	_, differences, _ := strings.Cut(string(guide), "\n## Differences\n")
 	for _, e := range excuses {
-		if !strings.Contains(differences, "\n| "+e.statement+" |") {
-			t.Errorf("the guide has no row %q", e.statement)
+		if !strings.Contains(stated.String(), e.statement) {
+			t.Errorf("neither the guide nor a comment of the drop-in states %q", e.statement)
 		}
 		checkKnobs(t, e)
 	}

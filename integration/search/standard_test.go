@@ -25,7 +25,7 @@ type allowance struct {
 
 	ceiling margin
 
-	// For an excuse, statement is the first cell of a row under "Differences" in docs/from-redsync.md. For a price,
+	// For an excuse, statement is a part of a line of docs/from-redsync.md, or of a comment of the drop-in. For a price,
 	// statement is a part of a line of the changelog.
 	statement string
 }
