@@ -88,7 +88,9 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 		return "", "", "", err
 	}
 	program := filepath.Join(dir, "sim.test")
-	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", program, "./internal/proof/sim")
+	// Inlining and debug information take much of the time of a build, and do not make the simulator faster.
+	build := exec.Command("go", "test", "-c", "-vet=off", "-gcflags=github.com/redlatch/...=-l -dwarf=false", "-ldflags=-s -w",
+		"-overlay", overlay, "-o", program, "./internal/proof/sim")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", "", "", fmt.Errorf("the mutant does not compile:\n%s", out)
