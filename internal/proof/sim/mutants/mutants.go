@@ -132,7 +132,7 @@ var lockMutants = []mutant{
 	{
 		"notification is a lock", "a waiting client treats the notification of a handover as the lock itself, and does not claim the key",
 		[]edit{
-			{"internal/lock/line/queued.go", "k.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tc.Assume()\n\t\treturn nil\n\t}\n\tk.listen("},
+			{"internal/lock/line/queued.go", "k.listen(", "if k.agree(k.notices) {\n\t\tk.last.Won = true\n\t\tattempt.Assume()\n\t\treturn nil\n\t}\n\tk.listen("},
 			{"internal/lock/lease/lease.go", "var _ ", "func (l *Lease) Assume() { now := l.now(); l.hold(now, now, l.lock.validUntil(now)) }\n\nvar _ "},
 		}, 1000,
 	},
@@ -223,7 +223,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
-		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(ctx, t, e)", "queuedRequest(ctx, t, p)\n\tq.Guard = 0"}}, 20000,
+		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(ctx, t, e)", "queuedRequest(ctx, t, e)\n\tq.Guard = 0"}}, 20000,
 	},
 	{
 		"retained by a minority", "Do returns nil if any node retains the lock",

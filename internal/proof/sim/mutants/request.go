@@ -8,7 +8,7 @@ var requestMutants = []mutant{
 	},
 	{
 		"claim without fence", "a waiting client claims the lock without a fencing token",
-		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(ctx, t, e)", "queuedRequest(ctx, t, p)\n\tq.Fenced = false"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(ctx, t, e)", "queuedRequest(ctx, t, e)\n\tq.Fenced = false"}}, 10000,
 	},
 	{
 		"Extend without guard", "an extension lacks the restart guard for a lost or revived key",
