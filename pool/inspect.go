@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/role"
+	"github.com/redlatch/redlatch/internal/driver/role"
 )
 
 // An Inspector is a Pool that can report the state of its node, and test which features the node

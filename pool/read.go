@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/role"
+	"github.com/redlatch/redlatch/internal/driver/role"
 )
 
 // An Entry describes the key of one lock on one node.

@@ -4,7 +4,7 @@ import (
 	_ "embed" // for go:embed
 	"strings"
 
-	"github.com/redlatch/redlatch/internal/role"
+	"github.com/redlatch/redlatch/internal/driver/role"
 )
 
 const (

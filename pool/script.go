@@ -3,7 +3,7 @@ package pool
 import (
 	_ "embed" // for go:embed
 
-	"github.com/redlatch/redlatch/internal/role"
+	"github.com/redlatch/redlatch/internal/driver/role"
 )
 
 // A Script is a Lua script for a Redis server. Hash is the SHA-1 hash of Text in hexadecimal, which

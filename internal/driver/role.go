@@ -1,6 +1,6 @@
 package driver
 
-import "github.com/redlatch/redlatch/internal/role"
+import "github.com/redlatch/redlatch/internal/driver/role"
 
 // RoleOf returns the role of a command. It is Unknown unless the command is a SET NX, or a declared script with arguments.
 func RoleOf(args []any) role.Role {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/internal/role"
+	"github.com/redlatch/redlatch/internal/driver/role"
 	"github.com/redlatch/redlatch/pool"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/role"
+	"github.com/redlatch/redlatch/internal/driver/role"
 	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/pool"
 )

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/internal/role"
+	"github.com/redlatch/redlatch/internal/driver/role"
 )
 
 // A mark is a command argument that counts how often the command is sent. Counting works because go-redis calls the
