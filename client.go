@@ -46,7 +46,7 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.line = line.New(&l.nodes, lines, l.closed)
 	l.renewals.Background = l.background
 	l.poolSize = node.PoolSize(connections(list.clients, rule))
-	l.renewals.Gate.Limit = l.poolSize.Renewals()
+	l.renewals.Gate.Limit = func() int { return l.poolSize.Renewals(l.nodes.All) }
 	l.registry = registry.New(rule, pools, registries, func(i int) bool {
 		return l.nodes.All[i].Condition(time.Now(), l.defaults.terms.Timeout()) == node.Unresponsive
 	}, l.background.Go)

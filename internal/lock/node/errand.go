@@ -153,6 +153,7 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 		return a, err
 	}
 	hurried := n.poolSize.crowded(req.Op, underWay) && !req.Single() && req.Caller.Needs()
+	answeredBefore := n.answered.Load()
 	var finish func(context.Context) (pool.Answer, error)
 	if n.starter != nil && req.Via == nil && !hurried {
 		a, finish = n.start(ctx, req)
@@ -163,14 +164,15 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	}
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
-	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
+	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish, answeredBefore: answeredBefore}
 	return e.run(ctx)
 }
 
-// measure updates the latency if a request that was sent at the given time has an answer.
+// measure records the answer and the latency if a request that was sent at the given time has succeeded.
 func (n *Node) measure(sent time.Time, err error) {
 	if err == nil {
 		took := int64(time.Since(sent))
+		n.answered.Add(1)
 		n.took.Store(took)
 		n.slowest.Store(max(took, n.slowest.Load()/16*15))
 	}

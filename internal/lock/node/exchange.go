@@ -39,7 +39,8 @@ type exchange struct {
 	created   bool      // the copy with the conclusive answer has created the key
 	failure   result    // what to return if no copy has a conclusive answer
 
-	inPeak time.Duration // how long copies have waited in vain for a connection, while the node answered other requests
+	inPeak         time.Duration // how long copies have waited in vain for a connection, while the node answered other requests
+	answeredBefore int64         // Server.answered at the time start
 }
 
 // A result is the outcome of one copy of a request.
@@ -105,9 +106,9 @@ func (e *exchange) nextCopy() pool.Request {
 
 // ask passes a copy to the pool. If started is not nil, ask only completes that copy. Any goroutine may call ask.
 func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.Answer, error)) result {
-	start := e.start
+	start, answeredBefore := e.start, e.answeredBefore
 	if started == nil {
-		start = time.Now()
+		start, answeredBefore = time.Now(), e.node.answered.Load()
 	}
 	ctx := e.ctx
 	if e.uncancelled {
@@ -120,6 +121,7 @@ func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.An
 	}
 	a, err := e.node.askWhenFree(ctx, e.node.poolFor(&e.Errand), *req, started)
 	e.node.measure(start, err)
+	e.node.recordPeak(answeredBefore, err)
 	return result{a, err, req.FirstSent.IsZero()}
 }
 

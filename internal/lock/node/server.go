@@ -18,7 +18,10 @@ type Server struct {
 	took    atomic.Int64 // see Latency
 	slowest atomic.Int64 // the longest recent latency, which fades with each answer
 	prober  prober
-	staying atomic.Int32 // see Node.stay
+
+	staying  atomic.Int32         // see Node.stay
+	answered atomic.Int64         // the number of answers so far
+	peak     atomic.Pointer[peak] // nil before the first peak
 
 	served       atomic.Bool // the node has answered a request
 	scripted     atomic.Bool // the node has run a script

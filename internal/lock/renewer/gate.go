@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// A Gate limits the renewals that are under way to the number of the client's connections. Further renewals would use
+// A Gate limits the renewals that are under way, according to the client's connections. Further renewals would use
 // up their timeouts while they wait inside the client, and their answers would be wasted. At the Gate, the lock that
-// expires first is renewed first. The zero value has no limit. A Gate is safe for concurrent use.
+// expires first is renewed first. A Gate is safe for concurrent use.
 type Gate struct {
-	Limit int // 0 means no limit; must not change after the first use
+	Limit func() int // the present limit, at least 1; must be set before the first use
 
 	mu       sync.Mutex
 	running  int           // guarded by mu
@@ -36,7 +36,7 @@ func (g *Gate) Enter(left time.Duration) *Turn {
 	defer g.mu.Unlock()
 	now := time.Now()
 	t := &Turn{expires: now.Add(left), began: now}
-	if g.Limit == 0 || g.running < g.Limit {
+	if g.running < g.Limit() {
 		g.running++
 		return t
 	}
@@ -57,20 +57,25 @@ func (g *Gate) Leave(t *Turn, renewed bool) {
 	if renewed {
 		g.usual = now.Sub(t.began)
 	}
+	g.running--
+	g.admit(now)
+}
+
+// admit lets waiting renewals begin, up to the limit. The caller holds mu.
+func (g *Gate) admit(now time.Time) {
 	// With more locks than the connections can renew, the first lock is always about to expire. Serving such locks
 	// first would make every answer too late, and all locks would be lost.
 	for len(g.waiting) > 0 && g.waiting[0].expires.Sub(now) < g.usual*3/2 {
 		heap.Push(&g.unlikely, heap.Pop(&g.waiting))
 	}
 	for _, turns := range []*byExpiry{&g.waiting, &g.unlikely} {
-		if len(*turns) > 0 {
+		for len(*turns) > 0 && g.running < g.Limit() {
 			next := heap.Pop(turns).(*Turn)
 			next.began = now
+			g.running++
 			close(next.Ready)
-			return
 		}
 	}
-	g.running--
 }
 
 // Len returns the number of renewals that are waiting or under way.
