@@ -52,13 +52,22 @@ func afterFree(t time.Time) time.Time {
 // leaveFree blocks a call with Settings.YieldsToPollers during the short, recurring period in which the lock is left to polling
 // clients. It does so only if other calls are known to wait for this lock, and if the call can wait until the period
 // ends. It returns false if ctx has ended or the Locker was closed meanwhile.
-func (w *waiter) leaveFree(ctx context.Context) bool {
+func (k *queued) leaveFree(ctx context.Context) bool {
 	end := afterFree(time.Now())
-	inDemand := w.waited || w.line.leftFree(w.Name)
-	if !w.YieldsToPollers || !inDemand || earliest(w.tries.until, w.Span.deadline).Before(end) {
+	inDemand := k.waited || k.line.leftFree(k.Name)
+	if !k.YieldsToPollers || !inDemand || earliest(k.tries.until, k.Span.deadline).Before(end) {
 		return true
 	}
-	return pause(ctx, w.line.closed, time.Until(end))
+	if time.Now().Before(end) && len(k.line.nodes.All) > 1 {
+		k.release(ctx, false) // the keys of a split vote would block the polling clients
+	}
+	return pause(ctx, k.line.closed, time.Until(end))
+}
+
+// meetsGap reports whether a call in the wait queues would postpone a request that is due after the given delay.
+func (k *queued) meetsGap(delay time.Duration) bool {
+	due := time.Now().Add(delay)
+	return k.YieldsToPollers && !k.view.at.IsZero() && afterFree(due).After(due)
 }
 
 // recordPoller checks whether the answers in t show that the lock is held by a client that polls instead of using wait

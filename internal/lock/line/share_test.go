@@ -224,6 +224,28 @@ func untilGap() {
 	time.Sleep(period - time.Duration(time.Now().UnixNano())%period)
 }
 
+// The call has most votes, but no quorum. Its keys would keep other clients from using the gap.
+func TestSplitVoteLeavesNoKeysInAGap(t *testing.T) {
+	for name, start := range map[string]time.Duration{"first try": 0, "in the wait queues": 2497 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 4, func(w *locktest.World) {
+				second := redlatch.New(w.Nodes[2]).NewMutex(locktest.Name)
+				third := redlatch.New(w.Nodes[3]).NewMutex(locktest.Name)
+				w.Must(second.Lock(w.Context()))
+				w.Must(third.Lock(w.Context()))
+				untilGap()
+				time.Sleep(start)
+				waiter := w.StartLock(w.NewMutex(sharing))
+				time.Sleep(20 * time.Millisecond)
+				w.WantKeys("", "", second.Value(), third.Value())
+				w.Must(second.Unlock(w.Context()))
+				<-waiter.Done
+				w.Must(waiter.Err)
+			})
+		})
+	}
+}
+
 // The process has just waited for this lock, and has released it during a gap. No other client wants the lock.
 func TestNoPauseBeforeAFreeLock(t *testing.T) {
 	for name, test := range map[string]struct{ holder, caller []redlatch.Option }{

@@ -77,6 +77,9 @@ func (k *queued) resolve(ctx context.Context) {
 		return
 	}
 	standing := standingOf(&o.Tally, k.line.nodes, k.attempt.Value(), mine)
+	if standing == leads && k.meetsGap(base*3/2) { // the leader would keep its keys during the whole gap
+		standing = behind
+	}
 	readerSplit := k.Readers > 0 && mine != 0 && standing != taken
 	switch {
 	case readerSplit && k.splits > 0: // after the first split, a release may only have been under way

@@ -28,3 +28,9 @@ func TestRecoveredNodeIsAsked(t *testing.T) {
 	checkSeed(t, 10677033724820, "0-2,7-8,11,13,17-18,20-27")
 	checkSeed(t, 20447950589825, "1-3,6,10-12,14-15,17-21,23-24,26-30,32-38,40-44,46,48-51,53-75")
 }
+
+// After a split vote, the drop-in must not keep its keys while it sleeps through a gap.
+func TestSplitVoteInAGap(t *testing.T) {
+	checkSeed(t, 555000007642, "2-3,6-25")
+	checkSeed(t, 1071475795395, "2,5-46")
+}
