@@ -23,7 +23,22 @@ func AddCleanup(ctx context.Context, done <-chan struct{}, limit time.Duration) 
 	if len(c.cleanups) == cap(c.cleanups) { // a call can wait for days
 		c.cleanups = slices.DeleteFunc(c.cleanups, cleanup.over)
 	}
+	if !c.returnBy.IsZero() {
+		limit = min(limit, time.Until(c.returnBy))
+	}
 	c.cleanups = append(c.cleanups, cleanup{done, time.Now().Add(limit)})
+}
+
+// LimitCleanup makes the later cleanups of a call end within limit from now. It does nothing unless the caller's context
+// has ended, because the call might otherwise continue.
+func LimitCleanup(ctx context.Context, limit time.Duration) {
+	c := callOf(ctx)
+	if c == nil || !closed(c.done) {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.returnBy = time.Now().Add(limit)
 }
 
 // AwaitCleanup waits for the cleanups of the call that ctx belongs to, even if ctx has ended.

@@ -46,7 +46,12 @@ func (n *Node) linger(ctx context.Context, req *Errand) (context.Context, scope.
 	if why == 0 || ctx.Done() == nil {
 		return ctx, scope.Lingerer{}
 	}
-	return scope.Linger(ctx, func() time.Duration { return n.Linger(why, timeout) })
+	return scope.Linger(ctx, func() time.Duration {
+		if why == request.BeforeRelease { // a late answer raises the latency, and thereby the wait for the release
+			scope.LimitCleanup(ctx, maxLinger)
+		}
+		return n.Linger(why, timeout)
+	})
 }
 
 // start passes the first copy of req to the [starter].

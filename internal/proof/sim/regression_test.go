@@ -21,6 +21,9 @@ func generateWithout(t *testing.T, seed uint64, drop string) *scenario {
 	return generate(seed).without(parts)
 }
 
+// The waits for an acquire and for its release must together keep their limit, even if the latency rises between them.
+func TestTwoWaitsForTheCleanup(t *testing.T) { checkSeed(t, 94195706693, "3-9,15-18,21,24-30,32") }
+
 // A node that has recovered must not be skipped because its latest answer was late.
 func TestRecoveredNodeIsAsked(t *testing.T) {
 	checkSeed(t, 83000001845, "0-13,17-18,22,24,26-29")
