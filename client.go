@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/line"
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/shared"
 	"github.com/redlatch/redlatch/internal/survey/guard"
 	"github.com/redlatch/redlatch/internal/survey/registry"
@@ -45,8 +46,8 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.nodes.Direct = count == 1 && list.clients[0].Bounded
 	l.line = line.New(&l.nodes, lines, l.closed)
 	l.renewals.Background = l.background
-	l.poolSize = node.PoolSize(connections(list.clients, rule))
-	l.renewals.Gate.Limit = func() int { return l.poolSize.Renewals(l.nodes.All) }
+	l.poolSize = node.PoolSize(limitOfQuorum(&l.nodes, func(n *node.Node) int { return n.Connections }))
+	l.renewals.Gate.Limit = func() int { return limitOfQuorum(&l.nodes, (*node.Node).Renewals) }
 	l.registry = registry.New(rule, pools, registries, func(i int) bool {
 		return l.nodes.All[i].Condition(time.Now(), l.defaults.terms.Timeout()) == node.Unresponsive
 	}, l.background.Go)
@@ -57,11 +58,12 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	return l
 }
 
-// connections returns how many commands a quorum of the clients can have in progress at a time, or 0 if no limit is known.
-func connections(clients []node.Client, rule quorum.Rule) int {
-	limits := make([]int, len(clients))
-	for i := range clients {
-		limits[i] = clients[i].Connections
+// limitOfQuorum returns how many commands a quorum of the nodes can have in progress at a time. The result and each node's
+// limit are 0 if no limit is known.
+func limitOfQuorum(nodes *round.Nodes, limitOf func(*node.Node) int) int {
+	limits := make([]int, len(nodes.All))
+	for i, n := range nodes.All {
+		limits[i] = limitOf(n)
 	}
 	var full quorum.Set
 	for _, limit := range slices.Sorted(slices.Values(limits)) {
@@ -70,7 +72,7 @@ func connections(clients []node.Client, rule quorum.Rule) int {
 				full = full.With(i)
 			}
 		}
-		if rule.Judge(quorum.Votes{No: full}) == quorum.Lost {
+		if nodes.Rule.Judge(quorum.Votes{No: full}) == quorum.Lost {
 			return limit
 		}
 	}

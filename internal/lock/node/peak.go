@@ -17,10 +17,10 @@ import (
 // A peak is what the latest request has seen that left the client's queue without a connection.
 type peak struct {
 	seen  time.Time
-	depth int // how many requests were answered meanwhile; so many renewals delay other commands as much as the tries do
+	depth int // how many requests were answered during its wait
 }
 
-// peakLasts is how long a peak counts. No default node timeout is longer, so in a lasting peak, the next try has left by then.
+// peakLasts is how long a peak counts. That is the longest default node timeout, after which most tries leave the queue.
 const peakLasts = time.Second
 
 // recordPeak records a peak if a request has ended with err in the client's queue. answeredBefore is n.answered at its start.

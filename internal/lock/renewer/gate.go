@@ -1,7 +1,9 @@
 package renewer
 
 import (
+	"cmp"
 	"container/heap"
+	"math"
 	"sync"
 	"time"
 )
@@ -10,7 +12,7 @@ import (
 // up their timeouts while they wait inside the client, and their answers would be wasted. At the Gate, the lock that
 // expires first is renewed first. A Gate is safe for concurrent use.
 type Gate struct {
-	Limit func() int // the present limit, at least 1; must be set before the first use
+	Limit func() int // the present limit, or 0 for none; must be set before the first use
 
 	mu       sync.Mutex
 	running  int           // guarded by mu
@@ -36,7 +38,7 @@ func (g *Gate) Enter(left time.Duration) *Turn {
 	defer g.mu.Unlock()
 	now := time.Now()
 	t := &Turn{expires: now.Add(left), began: now}
-	if g.running < g.Limit() {
+	if hasRoom := g.admit(now); hasRoom { // if the limit has risen, the waiting turns go first
 		g.running++
 		return t
 	}
@@ -61,21 +63,23 @@ func (g *Gate) Leave(t *Turn, renewed bool) {
 	g.admit(now)
 }
 
-// admit lets waiting renewals begin, up to the limit. The caller holds mu.
-func (g *Gate) admit(now time.Time) {
+// admit lets waiting renewals begin, up to the limit, and reports whether one more would fit. The caller holds mu.
+func (g *Gate) admit(now time.Time) (hasRoom bool) {
+	limit := cmp.Or(g.Limit(), math.MaxInt)
 	// With more locks than the connections can renew, the first lock is always about to expire. Serving such locks
 	// first would make every answer too late, and all locks would be lost.
 	for len(g.waiting) > 0 && g.waiting[0].expires.Sub(now) < g.usual*3/2 {
 		heap.Push(&g.unlikely, heap.Pop(&g.waiting))
 	}
 	for _, turns := range []*byExpiry{&g.waiting, &g.unlikely} {
-		for len(*turns) > 0 && g.running < g.Limit() {
+		for len(*turns) > 0 && g.running < limit {
 			next := heap.Pop(turns).(*Turn)
 			next.began = now
 			g.running++
 			close(next.Ready)
 		}
 	}
+	return g.running < limit
 }
 
 // Len returns the number of renewals that are waiting or under way.

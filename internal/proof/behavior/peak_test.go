@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,21 +37,43 @@ func (p *queueingPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, 
 	return p.node.Ask(context.WithoutCancel(ctx), req)
 }
 
+// callBriefly starts calls for free locks with the given pause between them, and returns how many have failed.
+func callBriefly(w *locktest.World, n int, apart time.Duration) int32 {
+	var calls sync.WaitGroup
+	var failed atomic.Int32
+	for i := range n {
+		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(w.Context(), 300*time.Millisecond)
+			defer cancel()
+			if err := w.Locker.Do(ctx, fmt.Sprint("message:", i), func(context.Context) error { return nil }); err != nil {
+				failed.Add(1)
+			}
+		})
+		time.Sleep(apart)
+	}
+	calls.Wait()
+	return failed.Load()
+}
+
 // The renewals need a third of the client's capacity, and the new calls more than the rest.
 func TestManyLocksOutlastAPeakOfBriefCalls(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		client := &queueingPool{w.Nodes[0], make(chan struct{}, 2)}
-		w.Locker = redlatch.New(client)
+		w.Locker = redlatch.New(&queueingPool{w.Nodes[0], make(chan struct{}, 2)})
 		defer holdMany(w, 90)()
-		var calls sync.WaitGroup
-		for i := range 1200 {
-			calls.Go(func() {
-				ctx, cancel := context.WithTimeout(w.Context(), 300*time.Millisecond)
-				defer cancel()
-				_ = w.Locker.Do(ctx, fmt.Sprint("message:", i), func(context.Context) error { return nil }) // most calls fail
-			})
-			time.Sleep(9 * time.Millisecond)
+		if failed := callBriefly(w, 1200, 9*time.Millisecond); failed == 0 {
+			t.Error("no call has failed, want a peak")
 		}
-		calls.Wait()
+	})
+}
+
+// Some renewals are always due, because they need more than the client's capacity.
+func TestRenewalsDoNotProlongAPeak(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Locker = redlatch.New(&queueingPool{w.Nodes[0], make(chan struct{}, 2)})
+		defer holdMany(w, 300)()
+		callBriefly(w, 100, time.Millisecond)
+		if failed := callBriefly(w, 60, 250*time.Millisecond); failed > 10 {
+			t.Errorf("%d of 60 calls after the peak have failed, want at most 10", failed)
+		}
 	})
 }
