@@ -89,7 +89,8 @@ func (m *Mutex) Until() time.Time {
 //
 //   - the clocks of the servers are synchronized. After an outage, a server's clock must not lag behind the other
 //     clocks by more than the length of the outage;
-//   - no server's clock is set back by a day or more, or by the duration of [WithCounterTTL];
+//   - no server's clock is set back by a day or more, or by the duration of [WithCounterTTL]. Around a loss of data,
+//     a clock must not be set back at all;
 //   - an old and a new master do not serve at the same time;
 //   - during a move to other servers, the [NewJoint] phase lasts at least one second longer than the clock skew;
 //   - clients acquire the same lock fewer than a million times per second, on average.
