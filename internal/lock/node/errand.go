@@ -164,7 +164,7 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	}
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
-	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish, answeredBefore: answeredBefore}
+	e := &exchange{Errand: *req, node: n, start: start, answeredBefore: answeredBefore, hurried: hurried, started: finish}
 	return e.run(ctx)
 }
 
