@@ -15,19 +15,15 @@ const (
 	requeuing   = "A brief call sends four commands instead of two"
 	unevenTries = "`Lock` gives up earlier or later"
 	noChannels  = "Calls poll more often"
-	skipped     = "Calls can skip a slower server"
 )
 
 // These are parts of the comments to which those rows refer.
 const (
 	inStep      = "calls with a fixed delay poll in step"
 	reacquiring = "Extend needs up to three commands"
-	splitVote   = "waiting clients have split the vote of distant servers"
 	ownKey      = "Lock waits for such a key to expire"
-	lateExtend  = "Extend fails if it begins a whole expiry after the last success"
 	overtaking  = "release can overtake the acquire"
 	earlyResult = "A failed Lock still waits briefly for slower nodes"
-	oldScript   = "redsync with this option can leave more keys"
 	firstValid  = "The first call on a server loads a script"
 )
 
@@ -43,13 +39,9 @@ const (
 // excuses lists the losses of the drop-in against redsync that the migration guide states.
 var excuses = slices.Concat(
 	each(longStall, outlasting+" stall=12s|tries=1,3|trylock|delay=10ms|ctx", failedLocks, failedFreeLocks),
-	each(longStall, outlasting, failedExtends, failedValids, failedUnlocks),
-	each(longStall, outlasting+" load stall=12s|tries=1,3|trylock", finished),
-	each(longStall, outlasting+" delay=2s nochannels= values=", finished),
 
 	each(probes, "stall=2s,3.5s,12s|down=hangs", dials, commands),
 	each(probes, "keepalive "+silent, dials, commands),
-	each(probes, "keepalive expiry=1s,2s rtt=80ms|far", dials, commands),
 
 	each(lateAnswer, "expiry=1s busy=400ms", failedLocks, failedFreeLocks, finished, freeLockTime),
 	each(lateAnswer, "expiry=1s,2s busy=200ms,400ms drift=0.1,0.3|rtt=80ms|far", failedLocks, failedFreeLocks),
@@ -63,9 +55,7 @@ var excuses = slices.Concat(
 	each(handshake, "ctx patience=100ms rtt=80ms|far", failedLocks, failedFreeLocks, finished, commands, dials, locksLeft),
 	each(handshake, "ctx patience=100ms rtt=20ms busy=20ms", failedLocks, failedFreeLocks, dials),
 
-	each(ownKey, "values=worker unlock=expiry", failedLocks, finished, commands),
-
-	each(lateExtend, "values keepalive expiry=1s busy=400ms", failedExtends),
+	each(ownKey, "values=worker unlock=expiry", failedLocks, finished),
 
 	each(distant, shared+" hold=,50ms,300ms rtt=20ms,80ms|busy", finished, failedLocks),
 
@@ -83,18 +73,11 @@ var excuses = slices.Concat(
 
 	each(noChannels, "nochannels delay= backoff=", commands),
 
-	each(skipped, "far stallone|down", failedExtends, failedValids, failedUnlocks, finished),
-	each(skipped, "failfast servers busy=200ms,400ms", finished, freeLockTime),
-
-	each(splitVote, shared+" setnx keepalive rtt=80ms down=dies", failedExtends, failedUnlocks),
-
 	each(reacquiring, "setnx keepalive "+slow, extendTime),
 	each(reacquiring, "setnx keepalive=unjoined "+slow, failedExtends, failedUnlocks),
 
 	// One round trip decides which call of a periodic program meets the periodic slow commands.
-	each(firstValid, "valid ctx stops rtt=80ms busy=200ms,400ms", freeLockTime, unlockTime),
-
-	each(oldScript, "mixed failfast far ctx unlock=UnlockContext", locksLeft),
+	each(firstValid, "valid ctx stops rtt=80ms busy=200ms,400ms", freeLockTime),
 
 	each(overtaking, "unlock=WithValue servers "+slow, locksLeft, finished),
 )
