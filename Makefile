@@ -147,12 +147,11 @@ sim: ## play fixed seeds in virtual time; SIM_RANDOM=200000 or SIM_FOR=1h adds r
 # The search plays the seeds 1 to 100. Instead, SEARCH_SEEDS plays a number of random seeds, and SEARCH_FOR plays random
 # seeds for a time. JUDGES=0.4.0 selects the judges, and SCENARIO='rtt=80ms' prints one scenario.
 # integration/search/search_test.go lists the flags for ARGS.
-search_seeds = $(if $(SEARCH_SEEDS)$(SEARCH_FOR),-seeds $(or $(SEARCH_SEEDS),0) -for $(or $(SEARCH_FOR),0),-from 1 -seeds 100)
 .PHONY: search
 search: ## compare with redsync and the last release on 100 fixed seeds; SEARCH_SEEDS=3000 or SEARCH_FOR=10m plays random ones
 	@go test -c -o bin/search ./integration/search
 	@cd integration/search && GOTMPDIR="$(CURDIR)/bin" ../../bin/search -test.run '^TestSearch$$' \
-		$(search_seeds) -judges '$(JUDGES)' -scenario '$(SCENARIO)' $(ARGS)
+		-fixed -seeds $(or $(SEARCH_SEEDS),0) -for $(or $(SEARCH_FOR),0) -judges '$(JUDGES)' -scenario '$(SCENARIO)' $(ARGS)
 
 # The benchmark starts three servers and up to 64 processes at a time. Its results vary less if no other programs run on
 # the machine.

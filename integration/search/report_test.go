@@ -16,6 +16,7 @@ type report struct {
 	flagged    int // seeds with a finding
 	faulty     int // seeds with a finding that has no allowance
 	unfinished int // further seeds, which the time limit has ended
+	open       int // further seeds, which were left out: see openFindings
 	covered    map[*allowance]int
 }
 
@@ -60,6 +61,14 @@ func (r *report) addUnfinished(seed uint64, command string) {
 	fmt.Fprintf(r.out, "UNFINISHED, seed %d\n    %s\n", seed, command)
 }
 
+// addOpen records a seed that is left out because of a known loss.
+func (r *report) addOpen(seed uint64, loss, command string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.open++
+	fmt.Fprintf(r.out, "OPEN against %v, seed %d: %s\n    %s\n", r.standard, seed, loss, command)
+}
+
 // print writes only once, because the reports of all judges share their output.
 func (r *report) print(label string, f finding) {
 	verdict := fmt.Sprintf("%s is worse than %v: %s: %.2f instead of %.2f", contender(f.Scenario), r.standard, f.Measure, f.Ours, f.Theirs)
@@ -83,6 +92,9 @@ func (r *report) listAllowances() {
 func (r *report) summarize() {
 	fmt.Fprintf(r.out, "%d seeds against %v: %d with stated losses only, %d with a finding\n",
 		r.seeds, r.standard, r.flagged-r.faulty, r.faulty)
+	if r.open > 0 {
+		fmt.Fprintf(r.out, "    and %d OPEN: left out, because they have a known finding\n", r.open)
+	}
 	if r.unfinished > 0 {
 		fmt.Fprintf(r.out, "    and %d UNFINISHED: repeat each one, because a slow seed often has a finding\n", r.unfinished)
 	}

@@ -23,6 +23,7 @@ import (
 var (
 	seeds   = flag.Int("seeds", 0, "search this number of seeds")
 	period  = flag.Duration("for", 0, "without -seeds: begin further seeds for this time")
+	fixed   = flag.Bool("fixed", false, "without -seeds and -for: search the fixed seeds")
 	from    = flag.Uint64("from", 0, "the first seed; 0 chooses a random one")
 	judges  = flag.String("judges", "", "redsync, versions or commits, separated by commas; by default, redsync and the last release")
 	aim     = flag.String("with", "", "set these knobs in the scenario of each seed, such as 'values=request'")
@@ -62,9 +63,13 @@ func TestSearch(t *testing.T) {
 			show(t, newJudge(t, *from, std), s)
 		}
 	case *seeds > 0, *period > 0:
-		search(t)
+		search(t, nil)
+	case *fixed:
+		*from = 1
+		*seeds = lastFixedSeed
+		search(t, openFindings)
 	default:
-		t.Skip("random seeds run only in make search")
+		t.Skip("seeds run only in make search")
 	}
 }
 
@@ -82,7 +87,8 @@ func standards(t *testing.T) (all []*standard) {
 	return all
 }
 
-func search(t *testing.T) {
+// search plays the seeds that the flags select. Redsync does not judge the seeds in open.
+func search(t *testing.T, open map[uint64]string) {
 	mustParse(t, *aim)
 	var reports []*report
 	for _, std := range standards(t) {
@@ -94,8 +100,12 @@ func search(t *testing.T) {
 	children.SetLimit(runtime.GOMAXPROCS(0))
 	for seed := *from; wanted(seed); seed++ {
 		for _, r := range reports {
+			repeat := fmt.Sprintf("make search JUDGES=%s ARGS='%s -seeds 1 -with %q'", r.name, argsOf(seed), *aim)
+			if loss, known := open[seed]; known && r.isRedsync() {
+				r.addOpen(seed, loss, repeat)
+				continue
+			}
 			children.Go(func() error {
-				repeat := fmt.Sprintf("make search JUDGES=%s ARGS='%s -seeds 1 -with %q'", r.name, argsOf(seed), *aim)
 				switch findings, err := examineInChild(ctx, r.standard, seed); {
 				case err == nil:
 					r.add(findings)

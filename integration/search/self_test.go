@@ -165,6 +165,7 @@ func TestReportCountsExcuses(t *testing.T) {
 	r.add([]finding{{Seed: 2, Scenario: scenario{"nochannels": "yes"}, Measure: commands.name}})
 	r.add([]finding{{Seed: 3, Scenario: scenario{"nochannels": "yes"}, Measure: finished.name}})
 	r.addUnfinished(4, "")
+	r.addOpen(5, "a loss", "")
 	r.listAllowances()
 	r.summarize()
 	for _, want := range []string{
@@ -173,6 +174,8 @@ func TestReportCountsExcuses(t *testing.T) {
 		noChannels + "\n     1 33.33 %",
 		"3 seeds against redsync: 1 with stated losses only, 1 with a finding",
 		"1 UNFINISHED",
+		"seed 5: a loss",
+		"1 OPEN",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the report lacks %q:\n%s", want, &out)

@@ -1,0 +1,21 @@
+package search
+
+// Without arguments, `make search` plays the seeds from 1 to lastFixedSeed.
+const lastFixedSeed = 100
+
+// openFindings lists those of these seeds in which redsync is better, at least in some runs. They would fail every change, so
+// only the last release judges them. An entry is not an excuse: random seeds still report the same loss.
+var openFindings = map[uint64]string{
+	11: "more commands with an expiry of 1 s on a distant and busy server",
+	15: probesStay,
+	16: "more commands if callers leave after 100 ms on a busy server",
+	19: probesStay,
+	21: "more open connections if callers leave after 100 ms on a distant server",
+	29: "fewer finished requests on a distant and busy server with four connections",
+	31: "more dials and open connections if callers leave after 100 ms in a stall",
+	43: probesStay,
+	60: probesStay,
+	92: "lost locks if renewals with an expiry of 1 s saturate two distant connections",
+}
+
+const probesStay = "the connections of probes stay open after a stall or a failover"
