@@ -94,7 +94,7 @@ func ratiosTable(r report.Results) string {
 // These rows occur on the page and in the README.
 const (
 	nearOverload    = "requests finished in time at 1.5 to 2 × capacity, local server"
-	distantOverload = "requests finished in time at 2 to 10 × capacity, server 40 ms away"
+	distantOverload = "requests finished in time at 2 to 10 × capacity, 20 ms holds, server 40 ms away"
 )
 
 const ratiosNote = "Capacity is the rate at which one lock can serve requests."
