@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"reflect"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/redlatch/redlatch/integration/servers"
 	"github.com/redlatch/redlatch/integration/soak"
+	"github.com/redlatch/redlatch/internal/lock/line"
 )
 
 // images lists the server versions on which the tests run.
@@ -33,6 +35,7 @@ var engine *servers.Engine
 const roleVariable = "REDLATCH_INTEGRATION_ROLE"
 
 func TestMain(m *testing.M) {
+	line.StarvedFrom = math.MaxInt64 // on a busy machine, clients would poll, but tests expect notifications and their order
 	switch os.Getenv(roleVariable) {
 	case "guard":
 		exitIf(servers.KeepGuard(os.Args[1]))
