@@ -47,7 +47,8 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.line = line.New(&l.nodes, lines, l.closed)
 	l.renewals.Background = l.background
 	l.poolSize = node.PoolSize(limitOfQuorum(&l.nodes, func(n *node.Node) int { return n.Connections }))
-	l.renewals.Gate.Limit = func() int { return limitOfQuorum(&l.nodes, (*node.Node).Renewals) }
+	l.renewals.Gate.Limit = int(l.poolSize)
+	l.renewals.Gate.UrgentLimit = func() int { return limitOfQuorum(&l.nodes, (*node.Node).UrgentRenewals) }
 	l.registry = registry.New(rule, pools, registries, func(i int) bool {
 		return l.nodes.All[i].Condition(time.Now(), l.defaults.terms.Timeout()) == node.Unresponsive
 	}, l.background.Go)

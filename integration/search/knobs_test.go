@@ -16,6 +16,9 @@ type knob struct {
 	field  field
 }
 
+// onRequest is the chance of a knob that uses no random number, so that the seeds keep their scenarios.
+const onRequest = -1
+
 // A setup contains the values of all knobs.
 type setup struct {
 	servers, poolSize           int
@@ -36,7 +39,7 @@ type setup struct {
 	names, context, keepAlive, unlock    string
 	patience, pause, hold                time.Duration
 	api                                  string
-	holders, burst                       int
+	holders, burst, flood                int
 	gets, closes                         bool
 	every, load, cancels                 float64
 	tryLock, stops, valid, reusesMutexes bool
@@ -77,6 +80,7 @@ func (s *setup) knobs() []knob {
 		{"gets", .05, "no yes", "the first process also sends GETs", yes(&s.gets)},
 		{"holders", .05, "0 10", "{} jobs of the first process keep their locks beyond the expiry", count(&s.holders, 0)},
 		{"burst", .06, "0 120", "the first process locks {} different names at once", count(&s.burst, 0)},
+		{"flood", onRequest, "0", "{} goroutines of the first process send GETs without a pause", count(&s.flood, 0)},
 
 		{"trylock", .2, "no yes", "requests call TryLock", yes(&s.tryLock)},
 		{"ctx", .5, "background deadline cancellation", "a {} ends the context of a request, by default after 1s", word(&s.context)},

@@ -13,8 +13,8 @@ const (
 	getCount   = 50
 )
 
-// startPeak starts the long holders, the GETs and the burst, which share the clients of the worker's process. All three
-// continue after the run is over, because a delayed renewal loses its lock only at the expiry.
+// startPeak starts the long holders, the GETs, the flood and the burst, which share the clients of the worker's process.
+// They continue after the run is over, because a delayed renewal loses its lock only at the expiry.
 func (w *worker) startPeak(first client) {
 	length := burstStart + scale(w.expiry, 1.5)
 	for i := range w.holders {
@@ -26,6 +26,13 @@ func (w *worker) startPeak(first client) {
 	for i := range w.burst {
 		q := w.newRequest(fmt.Sprint(prefix, "message:", i), burstWork, nil)
 		w.after(burstStart+w.about(time.Millisecond), q.serve)
+	}
+	for range w.flood {
+		w.after(burstStart, func() {
+			for end := time.Now().Add(length); time.Now().Before(end); {
+				getPage(context.Background(), first)
+			}
+		})
 	}
 	for i := 0; w.gets && i < getCount; i++ {
 		w.after(scale(length, w.random.Float64()), func() { w.get(first) })

@@ -28,6 +28,8 @@ var regressions = []struct {
 	{"polls ignore the user's delay", commands, "delay=500ms nochannels=yes hold=300ms names=one processes=2"},
 	{"a peak loses held locks", lostLocks, "rtt=80ms pool=2 burst=120 holders=10 requests=10"},
 	{"a peak loses many held locks", lostLocks, "api=Do rtt=80ms pool=2 burst=120 holders=50 requests=10"},
+	{"the program's commands lose held locks", lostLocks, "api=Do rtt=80ms pool=2 flood=20 holders=30 requests=10"},
+	{"the program's commands on redigo lose held locks", lostLocks, "api=Do client=redigo rtt=80ms pool=2 flood=20 holders=30 requests=10"},
 	{"renewals in a peak fail GETs", failedGets, "api=Do rtt=80ms pool=2 holders=100 gets=yes requests=10"},
 	{"a peak of single tries fails GETs", failedGets, "api=Do rtt=80ms pool=2 burst=120 gets=yes trylock=yes requests=10"},
 	{"a peak on redigo fails GETs", failedGets, "client=redigo rtt=80ms pool=2 burst=120 gets=yes requests=10"},

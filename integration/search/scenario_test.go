@@ -67,7 +67,7 @@ func generate(seed uint64, choices string) scenario {
 func draw(random *rand.Rand, choices string) scenario {
 	s := scenario{}
 	for _, k := range knobs {
-		if random.Float64() < k.chance {
+		if k.chance != onRequest && random.Float64() < k.chance {
 			others := strings.Fields(k.values)[1:]
 			s[k.name] = others[random.IntN(len(others))]
 		}

@@ -72,6 +72,12 @@ func Idle(client any) int {
 	return number(result(v.MethodByName("PoolStats")), "IdleConns")
 }
 
+// Checkouts returns how often a client of go-redis with one server has handed out a connection.
+func Checkouts(client any) uint32 {
+	stats := result(reflect.ValueOf(client).MethodByName("PoolStats"))
+	return uint32(number(stats, "Hits") + number(stats, "Misses"))
+}
+
 // HasRing reports whether one of the clients is a Ring of go-redis, which spreads names over its live servers.
 func HasRing(clients []any) bool { return hasGoRedis(clients, "Ring") }
 

@@ -31,6 +31,7 @@ type Client struct {
 	starter  starter
 	late     lateSender
 	dialer   dialer
+	counter  counter
 }
 
 // A starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start]. Only a
@@ -91,6 +92,9 @@ func Describe(p pool.Pool) Client {
 	}
 	if p, ok := p.(starter); ok && c.Bounded && p.CanStart() {
 		c.starter = p
+	}
+	if c.Connections > 0 {
+		c.counter, _ = p.(counter)
 	}
 	_, c.Listens = p.(pool.Listener)
 	c.idler, _ = p.(pool.Idler)

@@ -9,7 +9,8 @@ import (
 // This file rations the connections of the program's client. Held locks and the program's own commands go before new locks.
 //
 //	use                          when                          of n connections             of 20   if n is unknown
-//	renewals                     always                        n, or 3/4 of a peak's queue  20      no limit
+//	renewals                     always                        n                            20      no limit
+//	urgent renewals              the client has a queue        n, and one for each rival    20+     no limit
 //	tries that keep their place  the client has a queue        n, less other requests       20      10
 //	askers of one lock           permits or readers wait       3/4, and leave 4 or half     15      1,024
 //	workers of a Locker          calls have several names      the same                     15      32 or more a call
@@ -36,16 +37,11 @@ const (
 	unlimited  = 1 << 20
 )
 
-// Renewals returns how many renewals may be under way, or 0 if there is no limit.
+// UrgentRenewals returns how many renewals may be under way if locks would otherwise expire, or 0 if there is no limit.
 //
-// In a peak, a renewal spends most of its time in the client's queue. With one renewal for each connection, tries would
-// receive most connections, and held locks would expire. If renewals could fill the whole queue, the peak would never end.
-func (n *Node) Renewals() int {
-	if n.Connections == 0 {
-		return 0
-	}
-	return max(n.Connections, n.peakDepth()*3/4)
-}
+// In a peak, a renewal spends most of its time in the client's queue. With one renewal for each connection, its rivals would
+// receive most connections. If renewals could fill the whole queue, the peak would never end.
+func (n *Node) UrgentRenewals() int { return n.Connections + int(n.rivals.Load()) }
 
 // stayingTries returns how many requests may stay in the client's queue before further tries must leave. So many tries
 // delay other commands by one round trip.

@@ -82,7 +82,11 @@ func (n *Node) Await(ctx context.Context, req Errand) (a pool.Answer, err error)
 	start, timeout := time.Now(), req.Timeout
 	sent, underWay, err := n.awaitTurn(ctx, &req, start)
 	if err == nil {
+		if n.countsRivals(&req, underWay) {
+			defer n.recordRivals(n.otherCommands())
+		}
 		a, err = n.deliver(n.watch(ctx, &req), &req, sent, underWay)
+		n.recordExtension(&req, err)
 		if n.end(err, timeout) {
 			n.probe(ctx, &req, spare) // if the request was shorter than a handshake, only a probe can connect
 		}
@@ -153,7 +157,6 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 		return a, err
 	}
 	hurried := n.poolSize.crowded(req.Op, underWay) && !req.Single() && req.Caller.Needs()
-	answeredBefore := n.answered.Load()
 	var finish func(context.Context) (pool.Answer, error)
 	if n.starter != nil && req.Via == nil && !hurried {
 		a, finish = n.start(ctx, req)
@@ -164,15 +167,14 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	}
 	ctx, lingerer := n.linger(ctx, req)
 	defer lingerer.Stop()
-	e := &exchange{Errand: *req, node: n, start: start, answeredBefore: answeredBefore, hurried: hurried, started: finish}
+	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
 	return e.run(ctx)
 }
 
-// measure records the answer and the latency if a request that was sent at the given time has succeeded.
+// measure records the latency if a request that was sent at the given time has succeeded.
 func (n *Node) measure(sent time.Time, err error) {
 	if err == nil {
 		took := int64(time.Since(sent))
-		n.answered.Add(1)
 		n.took.Store(took)
 		n.slowest.Store(max(took, n.slowest.Load()/16*15))
 	}

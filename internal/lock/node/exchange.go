@@ -39,8 +39,7 @@ type exchange struct {
 	created   bool      // the copy with the conclusive answer has created the key
 	failure   result    // what to return if no copy has a conclusive answer
 
-	inPeak         time.Duration // how long copies have waited in vain for a connection, while the node answered other requests
-	answeredBefore int64         // Server.answered at the time start
+	inPeak time.Duration // how long copies have waited in vain for a connection, while the node answered other requests
 }
 
 // A result is the outcome of one copy of a request.
@@ -106,9 +105,9 @@ func (e *exchange) nextCopy() pool.Request {
 
 // ask passes a copy to the pool. If started is not nil, ask only completes that copy. Any goroutine may call ask.
 func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.Answer, error)) result {
-	start, answeredBefore := e.start, e.answeredBefore
+	start := e.start
 	if started == nil {
-		start, answeredBefore = time.Now(), e.node.answered.Load()
+		start = time.Now()
 	}
 	ctx := e.ctx
 	if e.uncancelled {
@@ -121,7 +120,6 @@ func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.An
 	}
 	a, err := e.node.askWhenFree(ctx, e.node.poolFor(&e.Errand), *req, started)
 	e.node.measure(start, err)
-	e.node.recordPeak(answeredBefore, err)
 	return result{a, err, req.FirstSent.IsZero()}
 }
 

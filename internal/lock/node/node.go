@@ -32,6 +32,8 @@ type Node struct {
 	// Borrowed counts the connections that the Locker uses only to speed up handoffs and calls with several locks.
 	Borrowed atomic.Int64
 
+	rivals atomic.Int32 // of the latest extension whose rivals were counted
+
 	health health
 
 	listed     bool // the Node is in Server.users; guarded by the Server's mu

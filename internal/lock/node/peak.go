@@ -6,38 +6,12 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
-	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
 // In a peak, tries fill the client's queue for connections. Renewals, releases and the program's own commands would wait
 // behind them for seconds. A try therefore leaves that queue after each node timeout, and joins its end again. A try
 // stays only while few requests do, so that calls still succeed if the program fills the queue itself.
-
-// A peak is what the latest request has seen that left the client's queue without a connection.
-type peak struct {
-	seen  time.Time
-	depth int // how many requests were answered during its wait
-}
-
-// peakLasts is how long a peak counts. That is the longest default node timeout, after which most tries leave the queue.
-const peakLasts = time.Second
-
-// recordPeak records a peak if a request has ended with err in the client's queue. answeredBefore is n.answered at its start.
-func (n *Node) recordPeak(answeredBefore int64, err error) {
-	if errors.Is(err, scope.ErrLeftQueue) || errors.Is(err, pool.ErrNotSent) {
-		n.peak.Store(&peak{seen: time.Now(), depth: int(n.answered.Load() - answeredBefore)})
-	}
-}
-
-// peakDepth returns the depth of the present peak, or 0.
-func (n *Node) peakDepth() int {
-	p := n.peak.Load()
-	if p == nil || time.Since(p.seen) > peakLasts {
-		return 0
-	}
-	return p.depth
-}
 
 // stay reports whether a copy of req may wait in the client's queue for its whole timeout. If so, the caller must
 // decrement n.staying when that copy has returned.

@@ -19,9 +19,8 @@ type Server struct {
 	slowest atomic.Int64 // the longest recent latency, which fades with each answer
 	prober  prober
 
-	staying  atomic.Int32         // see Node.stay
-	answered atomic.Int64         // the number of answers so far
-	peak     atomic.Pointer[peak] // nil before the first peak
+	staying    atomic.Int32  // see Node.stay
+	extensions atomic.Uint32 // see Node.recordExtension
 
 	served       atomic.Bool // the node has answered a request
 	scripted     atomic.Bool // the node has run a script

@@ -1,9 +1,7 @@
 package renewer
 
 import (
-	"cmp"
 	"container/heap"
-	"math"
 	"sync"
 	"time"
 )
@@ -12,7 +10,9 @@ import (
 // up their timeouts while they wait inside the client, and their answers would be wasted. At the Gate, the lock that
 // expires first is renewed first. A Gate is safe for concurrent use.
 type Gate struct {
-	Limit func() int // the present limit, or 0 for none; must be set before the first use
+	// These fields must be set before the first use.
+	Limit       int        // 0 for none
+	UrgentLimit func() int // replaces Limit while the waiting locks might expire
 
 	mu       sync.Mutex
 	running  int           // guarded by mu
@@ -38,12 +38,13 @@ func (g *Gate) Enter(left time.Duration) *Turn {
 	defer g.mu.Unlock()
 	now := time.Now()
 	t := &Turn{expires: now.Add(left), began: now}
-	if hasRoom := g.admit(now); hasRoom { // if the limit has risen, the waiting turns go first
+	if g.Limit == 0 || g.running < g.Limit {
 		g.running++
 		return t
 	}
 	t.Ready = make(chan struct{})
 	heap.Push(&g.waiting, t)
+	g.admit(now)
 	return t
 }
 
@@ -63,31 +64,41 @@ func (g *Gate) Leave(t *Turn, renewed bool) {
 	g.admit(now)
 }
 
-// admit lets waiting renewals begin, up to the limit, and reports whether one more would fit. The caller holds mu.
-func (g *Gate) admit(now time.Time) (hasRoom bool) {
-	limit := cmp.Or(g.Limit(), math.MaxInt)
+// admit lets waiting renewals begin, up to the limit. The caller holds mu.
+func (g *Gate) admit(now time.Time) {
 	// With more locks than the connections can renew, the first lock is always about to expire. Serving such locks
 	// first would make every answer too late, and all locks would be lost.
 	for len(g.waiting) > 0 && g.waiting[0].expires.Sub(now) < g.usual*3/2 {
 		heap.Push(&g.unlikely, heap.Pop(&g.waiting))
 	}
 	for _, turns := range []*byExpiry{&g.waiting, &g.unlikely} {
-		for len(*turns) > 0 && g.running < limit {
+		for len(*turns) > 0 && g.hasRoom((*turns)[0].expires.Sub(now)) {
 			next := heap.Pop(turns).(*Turn)
 			next.began = now
 			g.running++
 			close(next.Ready)
 		}
 	}
-	return g.running < limit
+}
+
+// hasRoom reports whether the renewal of a lock may begin. That lock is valid for the given time. The caller holds mu.
+func (g *Gate) hasRoom(left time.Duration) bool {
+	if g.running < g.Limit {
+		return true
+	}
+	backlog := g.usual * time.Duration(g.len()) / time.Duration(g.running) // the time for all turns at the present pace
+	urgent := backlog > left/2
+	return urgent && g.running < g.UrgentLimit()
 }
 
 // Len returns the number of renewals that are waiting or under way.
 func (g *Gate) Len() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.running + len(g.waiting) + len(g.unlikely)
+	return g.len()
 }
+
+func (g *Gate) len() int { return g.running + len(g.waiting) + len(g.unlikely) }
 
 // byExpiry is a heap of turns. The turn whose lock expires first is at the top.
 type byExpiry []*Turn

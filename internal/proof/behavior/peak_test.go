@@ -3,6 +3,8 @@ package behavior_test
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,12 +19,21 @@ import (
 type queueingPool struct {
 	node        pool.Pool
 	connections chan struct{}
+	checkouts   atomic.Uint32
+}
+
+// newQueueingPool returns a client that serves 100 commands a second.
+func newQueueingPool(node pool.Pool) *queueingPool {
+	p := &queueingPool{node: node, connections: make(chan struct{}, 2)}
+	p.checkouts.Store(math.MaxUint32 - 500) // wraps around during the test
+	return p
 }
 
 const queueingRoundTrip = 20 * time.Millisecond
 
-func (p *queueingPool) Bounded() bool    { return true }
-func (p *queueingPool) Connections() int { return cap(p.connections) }
+func (p *queueingPool) Bounded() bool     { return true }
+func (p *queueingPool) Connections() int  { return cap(p.connections) }
+func (p *queueingPool) Checkouts() uint32 { return p.checkouts.Load() }
 
 func (p *queueingPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	select {
@@ -32,9 +43,39 @@ func (p *queueingPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, 
 	case <-time.After(req.Timeout):
 		return pool.Answer{}, pool.NotSent(pool.NoAnswer(req.Timeout))
 	}
+	p.useConnection()
+	return p.node.Ask(context.WithoutCancel(ctx), req)
+}
+
+// useConnection returns the caller's connection after one round trip.
+func (p *queueingPool) useConnection() {
+	p.checkouts.Add(1)
 	time.Sleep(queueingRoundTrip)
 	<-p.connections
-	return p.node.Ask(context.WithoutCancel(ctx), req)
+}
+
+// get sends a command of the program, and returns its duration.
+func (p *queueingPool) get() time.Duration {
+	start := time.Now()
+	p.connections <- struct{}{}
+	p.useConnection()
+	return time.Since(start)
+}
+
+// flood lets so many goroutines of the program send commands for 20 s. It returns the duration of the slowest command.
+func (p *queueingPool) flood(goroutines int) time.Duration {
+	end := time.Now().Add(20 * time.Second)
+	slowest := make([]time.Duration, goroutines)
+	var running sync.WaitGroup
+	for i := range slowest {
+		running.Go(func() {
+			for time.Now().Before(end) {
+				slowest[i] = max(slowest[i], p.get())
+			}
+		})
+	}
+	running.Wait()
+	return slices.Max(slowest)
 }
 
 // callBriefly starts calls for free locks with the given pause between them, and returns how many have failed.
@@ -58,7 +99,7 @@ func callBriefly(w *locktest.World, n int, apart time.Duration) int32 {
 // The renewals need a third of the client's capacity, and the new calls more than the rest.
 func TestManyLocksOutlastAPeakOfBriefCalls(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		w.Locker = redlatch.New(&queueingPool{w.Nodes[0], make(chan struct{}, 2)})
+		w.Locker = redlatch.New(newQueueingPool(w.Nodes[0]))
 		defer holdMany(w, 90)()
 		if failed := callBriefly(w, 1200, 9*time.Millisecond); failed == 0 {
 			t.Error("no call has failed, want a peak")
@@ -69,11 +110,53 @@ func TestManyLocksOutlastAPeakOfBriefCalls(t *testing.T) {
 // Some renewals are always due, because they need more than the client's capacity.
 func TestRenewalsDoNotProlongAPeak(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
-		w.Locker = redlatch.New(&queueingPool{w.Nodes[0], make(chan struct{}, 2)})
+		w.Locker = redlatch.New(newQueueingPool(w.Nodes[0]))
 		defer holdMany(w, 300)()
 		callBriefly(w, 100, time.Millisecond)
 		if failed := callBriefly(w, 60, 250*time.Millisecond); failed > 10 {
 			t.Errorf("%d of 60 calls after the peak have failed, want at most 10", failed)
 		}
 	})
+}
+
+// Each command waits half a second for a connection. The third node, if any, has no peak.
+func TestLocksOutlastAPeakOfTheProgramsCommands(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		locktest.Run(t, nodes, func(w *locktest.World) {
+			var pools []pool.Pool
+			for _, node := range w.Nodes {
+				pools = append(pools, newQueueingPool(node))
+			}
+			w.Locker = redlatch.New(pools...)
+			defer holdMany(w, 90)()
+			var floods sync.WaitGroup
+			for _, p := range pools[:nodes/2+1] {
+				floods.Go(func() { p.(*queueingPool).flood(50) })
+			}
+			floods.Wait()
+		})
+	}
+}
+
+// Ten goroutines delay each other by 100 ms, and each concurrent renewal adds 10 ms.
+func TestRenewalsLeaveTheProgramItsShareOfAPeak(t *testing.T) {
+	for _, test := range []struct {
+		name  string
+		locks int
+		want  time.Duration
+	}{
+		{"no lock is in danger", 30, 120 * time.Millisecond},
+		{"renewals are urgent", 250, 260 * time.Millisecond},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				p := newQueueingPool(w.Nodes[0])
+				w.Locker = redlatch.New(p)
+				defer holdMany(w, test.locks)()
+				if got := p.flood(10); got > test.want {
+					t.Errorf("a command has taken %v, want at most %v", got, test.want)
+				}
+			})
+		})
+	}
 }
