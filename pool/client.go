@@ -9,7 +9,7 @@ type Rehasher interface {
 }
 
 // Limited is implemented by a [Pool] or a [Commander] whose client might have a limited number of
-// connections. A Locker runs no more renewals at a time than the client can send.
+// connections. A Locker then limits its concurrent renewals.
 type Limited interface {
 	// Connections returns how many commands the client can have in progress at a time. It returns 0
 	// if there is no limit, or if the limit is unknown.

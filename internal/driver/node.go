@@ -19,8 +19,8 @@ type Node struct {
 	KeepsOne bool // see KeepsOneConnection
 	Pooled   bool // see HasQueue
 
-	DialError func() error  // see Obstacle; may be nil
-	Count     func() uint32 // see Checkouts; called only if the result of Connections is positive
+	DialError      func() error  // see Obstacle; may be nil
+	CountCheckouts func() uint32 // see Checkouts; called only if the result of Connections is positive
 }
 
 var (
@@ -90,7 +90,7 @@ func (n *Node) Obstacle() error {
 }
 
 // Checkouts implements a method that package node looks for. It returns how often the client has handed out a connection.
-func (n *Node) Checkouts() uint32 { return n.Count() }
+func (n *Node) Checkouts() uint32 { return n.CountCheckouts() }
 
 // SharedClient implements [pool.Sharer].
 func (n *Node) SharedClient() any { return n.shared }

@@ -65,7 +65,7 @@ func NewBatchingPool(p Pool) pool.Pool {
 func (c *commander) node(front pool.Commander) *driver.Node {
 	n := driver.NewNode(c.pool, c.shared, c.State, front)
 	n.Pooled = c.Pooled
-	n.Count = func() uint32 { return uint32(c.own.Stats().WaitCount) }
+	n.CountCheckouts = func() uint32 { return uint32(c.own.Stats().WaitCount) } // redigo counts only after a wait
 	n.Recovery.PoolSize = c.Connections()
 	n.KeepsOne = c.own != nil && (c.own.MaxIdle == 1 || c.own.MaxActive == 1)
 	return n

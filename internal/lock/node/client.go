@@ -93,13 +93,11 @@ func Describe(p pool.Pool) Client {
 	if p, ok := p.(starter); ok && c.Bounded && p.CanStart() {
 		c.starter = p
 	}
-	if c.Connections > 0 {
-		c.counter, _ = p.(counter)
-	}
 	_, c.Listens = p.(pool.Listener)
 	c.idler, _ = p.(pool.Idler)
 	c.late, _ = p.(lateSender)
 	c.dialer, _ = p.(dialer)
+	c.counter, _ = p.(counter)
 	return c
 }
 

@@ -83,7 +83,7 @@ func (n *Node) Await(ctx context.Context, req Errand) (a pool.Answer, err error)
 	sent, underWay, err := n.awaitTurn(ctx, &req, start)
 	if err == nil {
 		if n.countsRivals(&req, underWay) {
-			defer n.recordRivals(n.otherCommands())
+			defer n.recordRivals(n.traffic())
 		}
 		a, err = n.deliver(n.watch(ctx, &req), &req, sent, underWay)
 		n.recordExtension(&req, err)
@@ -171,10 +171,11 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	return e.run(ctx)
 }
 
-// measure records the latency if a request that was sent at the given time has succeeded.
+// measure records the answer and the latency if a request that was sent at the given time has succeeded.
 func (n *Node) measure(sent time.Time, err error) {
 	if err == nil {
 		took := int64(time.Since(sent))
+		n.answered.Add(1)
 		n.took.Store(took)
 		n.slowest.Store(max(took, n.slowest.Load()/16*15))
 	}

@@ -32,7 +32,8 @@ type Node struct {
 	// Borrowed counts the connections that the Locker uses only to speed up handoffs and calls with several locks.
 	Borrowed atomic.Int64
 
-	rivals atomic.Int32 // of the latest extension whose rivals were counted
+	ownExtensions atomic.Uint32 // see traffic
+	rivals        atomic.Int64  // see recordRivals
 
 	health health
 

@@ -17,24 +17,42 @@ type counter interface {
 	Checkouts() uint32
 }
 
-// countsRivals reports whether req needs its rivals counted, as one of so many requests under way. With fewer requests, no
-// renewal waits at the gate.
+// traffic counts the commands of a client. Only the difference between two values has a meaning.
+type traffic struct {
+	commands      uint32
+	extensions    uint32
+	ownExtensions uint32 // those of one Node
+}
+
+func (n *Node) traffic() traffic {
+	t := traffic{commands: n.answered.Load(), extensions: n.extensions.Load(), ownExtensions: n.ownExtensions.Load()}
+	if n.counter != nil { // otherwise the program's own commands are invisible
+		t.commands = n.counter.Checkouts()
+	}
+	return t
+}
+
+// countsRivals reports whether the rivals of req matter. The second argument is the number of requests under way. With
+// fewer requests than connections, no renewal waits at the gate.
 func (n *Node) countsRivals(req *Errand, underWay int) bool {
-	return req.Op == pool.Extend && n.counter != nil && underWay >= n.Connections
+	return req.Op == pool.Extend && n.Connections > 0 && underWay >= n.Connections
 }
 
-// recordRivals is called after an extension. The argument is the result of otherCommands before that extension.
-func (n *Node) recordRivals(before uint32) {
-	rivals := int32(n.otherCommands() - before) // can be negative, because an extension counts only at its end
-	n.rivals.Store(max(rivals, 0))
+// recordRivals is called after an extension, with the traffic before that extension. Each Locker of the client has its own
+// gate, so the Lockers divide the rivals in proportion to their extensions.
+func (n *Node) recordRivals(before traffic) {
+	after := n.traffic()
+	commands := int64(after.commands - before.commands)
+	extensions := max(int64(after.extensions-before.extensions), 1)
+	own := max(int64(after.ownExtensions-before.ownExtensions), 1)
+	rivals := max(commands-extensions, 0)
+	n.rivals.Store(rivals * own / extensions)
 }
-
-// otherCommands counts the commands that were not extensions. Only the difference between two results has a meaning.
-func (n *Node) otherCommands() uint32 { return n.counter.Checkouts() - n.extensions.Load() }
 
 // recordExtension counts a request that has ended with err, if that request was an extension and may have used a connection.
 func (n *Node) recordExtension(req *Errand, err error) {
 	if req.Op == pool.Extend && !errors.Is(err, pool.ErrNotSent) {
 		n.extensions.Add(1)
+		n.ownExtensions.Add(1)
 	}
 }

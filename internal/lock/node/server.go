@@ -20,6 +20,7 @@ type Server struct {
 	prober  prober
 
 	staying    atomic.Int32  // see Node.stay
+	answered   atomic.Uint32 // the number of answers so far
 	extensions atomic.Uint32 // see Node.recordExtension
 
 	served       atomic.Bool // the node has answered a request

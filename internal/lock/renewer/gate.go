@@ -87,7 +87,7 @@ func (g *Gate) hasRoom(left time.Duration) bool {
 		return true
 	}
 	backlog := g.usual * time.Duration(g.len()) / time.Duration(g.running) // the time for all turns at the present pace
-	urgent := backlog > left/2
+	urgent := backlog > left/4*3                                           // earlier, renewals would delay other commands without need
 	return urgent && g.running < g.UrgentLimit()
 }
 

@@ -25,6 +25,9 @@ type narrowPool struct {
 func (p *narrowPool) Bounded() bool    { return true }
 func (p *narrowPool) Connections() int { return p.reported }
 
+// Checkouts reports no rivals, because only renewals use the connections of this pool.
+func (p *narrowPool) Checkouts() uint32 { return 0 }
+
 func (p *narrowPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if req.Op != pool.Extend {
 		return p.node.Ask(ctx, req)

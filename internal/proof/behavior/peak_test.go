@@ -96,15 +96,28 @@ func callBriefly(w *locktest.World, n int, apart time.Duration) int32 {
 	return failed.Load()
 }
 
+// A publicPool has only the methods that a program's own pool would have.
+type publicPool interface {
+	pool.Pool
+	pool.Bounded
+	pool.Limited
+}
+
 // The renewals need a third of the client's capacity, and the new calls more than the rest.
 func TestManyLocksOutlastAPeakOfBriefCalls(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
-		w.Locker = redlatch.New(newQueueingPool(w.Nodes[0]))
-		defer holdMany(w, 90)()
-		if failed := callBriefly(w, 1200, 9*time.Millisecond); failed == 0 {
-			t.Error("no call has failed, want a peak")
-		}
-	})
+	for _, hasStatistics := range []bool{true, false} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			var p publicPool = newQueueingPool(w.Nodes[0])
+			if !hasStatistics {
+				p = &struct{ publicPool }{p}
+			}
+			w.Locker = redlatch.New(p)
+			defer holdMany(w, 90)()
+			if failed := callBriefly(w, 1200, 9*time.Millisecond); failed == 0 {
+				t.Error("no call has failed, want a peak")
+			}
+		})
+	}
 }
 
 // Some renewals are always due, because they need more than the client's capacity.
@@ -159,4 +172,20 @@ func TestRenewalsLeaveTheProgramItsShareOfAPeak(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Ten commands of the program, as many renewals, and two more renewals for each Locker take 280 ms.
+func TestLockersDivideTheirShareOfAPeak(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		p := newQueueingPool(w.Nodes[0])
+		lockers := []*redlatch.Locker{redlatch.New(p), redlatch.New(p), redlatch.New(p), redlatch.New(p)}
+		for i := range 380 {
+			held, err := lockers[i%len(lockers)].Hold(w.Context(), fmt.Sprint(i))
+			w.Must(err)
+			defer func() { w.Must(held.Release()) }()
+		}
+		if got, want := p.flood(10), 350*time.Millisecond; got > want {
+			t.Errorf("a command has taken %v, want at most %v", got, want)
+		}
+	})
 }
