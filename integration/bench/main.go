@@ -159,10 +159,7 @@ func (b *bench) once(ctx context.Context, s section) error {
 		}
 	}
 	err := s.run(ctx, b)
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
+	return errors.Join(context.Cause(ctx), err) // err names the library that was running
 }
 
 // addresses returns the addresses of the first n servers.

@@ -64,6 +64,9 @@ func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
 	var calls atomic.Int64
 	var all errgroup.Group
 	do, shared, start := w.peers[a.Peer], a.Names < a.Goroutines, time.Now()
+	if shared && a.Peer == peer.Rueidislock.On(peer.Rueidis) { // its last waiter sometimes sleeps forever
+		do = givingUp(do, start.Add(a.Lasts+time.Second))
+	}
 	for i := range a.Goroutines {
 		all.Go(func() error {
 			n, name := int64(0), ownName("rate", i%a.Names)
@@ -86,6 +89,18 @@ func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
 	}
 	*perSecond = float64(calls.Load()) / took.Seconds()
 	return err
+}
+
+// givingUp returns a Do that stops waiting at the given time, and then returns nil.
+func givingUp(do peer.Do, at time.Time) peer.Do {
+	return func(ctx context.Context, name string, work func(context.Context) error) error {
+		ctx, cancel := context.WithDeadline(ctx, at)
+		defer cancel()
+		if err := do(ctx, name, work); time.Now().Before(at) {
+			return err
+		}
+		return nil
+	}
 }
 
 // Allocated acquires and releases a free lock again and again. It returns how many bytes the process allocates for each
