@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20270101024213-d1e55058baba
+	github.com/redlatch/redlatch v0.0.0-20270101024216-fac320a8c147
 )
 
 require golang.org/x/sys v0.31.0 // indirect
