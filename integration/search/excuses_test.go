@@ -86,6 +86,9 @@ var excuses = slices.Concat(
 var distinctKnobs = []string{"api", "client", "restart", "gets", "holders", "burst", "cancels", "close"}
 
 // each returns one excuse for each of the measures.
-func each(row, knobs string, measures ...*measure) []allowance {
-	return upTo(noCeiling, row, knobs, measures...)
+func each(row, knobs string, measures ...*measure) (all []allowance) {
+	for _, m := range measures {
+		all = append(all, allowance{m, knobs, noCeiling, row})
+	}
+	return all
 }
