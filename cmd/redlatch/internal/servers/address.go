@@ -121,7 +121,7 @@ func parseAddress(entry string) (address, error) {
 	}
 	scheme = strings.ToLower(scheme)
 	if schemes[scheme] == "" {
-		return address{}, errors.New("unknown scheme: use redis://, rediss:// for TLS, or unix://")
+		return address{}, unknownScheme(scheme)
 	}
 	u, err := url.Parse(schemes[scheme] + "://" + rest)
 	if _, host, hasUser := strings.Cut(rest, "@"); err != nil || hasUser && (u.User == nil || strings.ContainsAny(host, "@#")) {
@@ -141,6 +141,18 @@ func parseAddress(entry string) (address, error) {
 		return address{}, errors.New("invalid database: use a number, as in redis://host/1")
 	}
 	return address{url: *u, bare: scheme == "tcp"}, nil
+}
+
+// unknownScheme returns the error for a scheme that redlatch does not accept. Other clients have schemes such as
+// redis+sentinel and redis-cluster.
+func unknownScheme(scheme string) error {
+	switch {
+	case strings.Contains(scheme, "sentinel"):
+		return errors.New("unknown scheme: for Sentinels, use redis://host:26379?master_name=NAME&addr=other:26379, or rediss:// for TLS")
+	case strings.Contains(scheme, "cluster"):
+		return errors.New("unknown scheme: for a Cluster, use redis://host:6379?cluster=true&addr=other:6379, or rediss:// for TLS")
+	}
+	return errors.New("unknown scheme: use redis://, rediss:// for TLS, or unix://")
 }
 
 // checkBare returns an error unless entry is host:port.

@@ -37,6 +37,9 @@ func TestNew(t *testing.T) {
 		{"a:redis", "", `invalid server: use host:port, such as localhost:6379`},
 		{"a:1,b:1, redis://u:p@a:1", "", "a:1 is listed twice: list each server once"},
 		{"http://a:1", "", "invalid server: unknown scheme: use redis://, rediss:// for TLS, or unix://"},
+		{"redis+sentinel://:secret@a:1/m", "", "invalid server: unknown scheme: for Sentinels, use redis://host:26379?master_name=NAME&addr=other:26379, or rediss:// for TLS"},
+		{"Redis-Sentinel://a:1,b:2/m/0", "", "invalid server 1 of 2: unknown scheme: for Sentinels, use redis://host:26379?master_name=NAME&addr=other:26379, or rediss:// for TLS"},
+		{"redis+cluster://a:1", "", "invalid server: unknown scheme: for a Cluster, use redis://host:6379?cluster=true&addr=other:6379, or rediss:// for TLS"},
 		{"redis://u:secret@a:1/x", "", "invalid server: invalid database: use a number, as in redis://host/1"},
 		{"redis://a:1?addr=b:2", "", "invalid server: the parameter addr needs master_name or cluster=true: separate independent servers by commas"},
 	}
