@@ -122,7 +122,7 @@ const replicaSubcommand = "demo-replica"
 // replicaCommand returns the command that runs one replica. The command reads the addresses of the servers from
 // environment variables. Command-line arguments would be visible to all users of the machine.
 func (f demoFlags) replicaCommand(number int, embedded []string, lock string) (*exec.Cmd, error) {
-	self, err := os.Executable()
+	self, err := ownProgram()
 	if err != nil {
 		return nil, err
 	}

@@ -104,3 +104,28 @@ func TestCommandOfAnotherUser(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Without /proc, redlatch finds its watchdog by the name under which it was called.
+func TestWithoutProc(t *testing.T) {
+	const hideProc = `unshare --map-root-user --mount bash -c 'mount -t tmpfs none /proc && eval "$0"' `
+	if out, err := exec.Command("sh", "-c", hideProc+"true").CombinedOutput(); err != nil {
+		t.Skipf("this user cannot create a namespace: %s", out)
+	}
+	for call, want := range map[string]int{
+		"$redlatch":                     3,
+		"./linked":                      3,
+		"PATH=$PWD:$PATH linked":        3,
+		"PATH=.:$PATH linked":           3,
+		"exec -a no-such-name ./linked": statusNotRun,
+	} {
+		t.Run(call, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": "sleep 600 & exit 3"})
+			h.start(`ln -s $redlatch linked; ` + hideProc + `'` + call + ` run --grace 0.1 job sh script' 2>stderr; echo $? >status`)
+			if status := h.number("status"); status != want || h.steps() > 0 {
+				t.Errorf("got the status %d, %q and the processes %v, want %d and no step", status, h.read("stderr"), h.processes(), want)
+			}
+			wantFree(t, h.server, "job")
+		})
+	}
+}

@@ -3,11 +3,13 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 
 	"github.com/spf13/cobra"
 
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/hold"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 )
 
@@ -16,9 +18,9 @@ const watchdogCommand = "watchdog"
 
 // newWatchdog returns the command that starts the watchdog.
 func newWatchdog() (*exec.Cmd, error) {
-	self, err := os.Executable()
+	self, err := ownProgram()
 	if err != nil {
-		return nil, err
+		return nil, &statusError{statusNotRun, fmt.Errorf("%w: %w", hold.ErrNotRun, err)}
 	}
 	cmd := exec.Command(self, watchdogCommand)
 	cmd.Args[0] = watchdogCommand // so that `pkill -f redlatch` does not kill the watchdog
