@@ -17,6 +17,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/hold"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/program"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/terminal"
@@ -225,20 +226,26 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	received, stop := notifySignals()
 	defer stop()
 	config.Signals = received
-	ended, err := hold.Run(cmd.Context(), config)
+	result, err := hold.Run(cmd.Context(), config)
 	config.Servers.Close()
-	if err == nil && ended.Signaled() && ended.Signal() == syscall.SIGINT {
+	if result.Interrupted || endedByCtrlC(err) {
 		exitBySIGINT()
 	}
 	if errors.Is(err, hold.ErrNotRun) && servers.MayContainPassword(config.Command[0]) { // a URL, or a quoted command line
 		return &statusError{statusOfNotRun(err), fmt.Errorf("%w %s: for a command line of the shell, use -c", hold.ErrNotRun, hidden)}
 	}
-	return f.status(ended, err)
+	return f.status(result.Status, err)
 }
 
-// exitBySIGINT kills this process with SIGINT. Call it when the command has died from SIGINT. A shell script that runs
-// redlatch then aborts too, whereas it would continue if redlatch exited normally. The function returns only if this
-// process survives the signal, which happens if it ignores SIGINT or is the first process of a container.
+// endedByCtrlC reports whether an error of hold.Run means that Ctrl-C has ended the wait for the lock.
+func endedByCtrlC(err error) bool {
+	var received *signalError
+	return errors.As(err, &received) && received.signal == os.Interrupt && job.SharesCtrlC()
+}
+
+// exitBySIGINT kills this process with SIGINT. An interrupted shell script that runs redlatch then aborts too, whereas it
+// would continue if redlatch exited normally. The function returns only if this process survives the signal, which happens
+// if it ignores SIGINT or is the first process of a container.
 func exitBySIGINT() {
 	if signal.Ignored(syscall.SIGINT) || os.Getpid() == 1 {
 		return
@@ -274,10 +281,10 @@ func (f *runFlags) config(name string, arguments []string) (hold.Config, error) 
 	return hold.Config{
 		Name: name, Permits: f.permits, Command: command, Environment: withoutPasswords(os.Environ()), Wait: wait, Expiry: time.Duration(f.expiry), Grace: time.Duration(f.grace),
 		Options: []redlatch.Option{
-			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithMaxHold(time.Duration(f.maxHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
+			redlatch.WithMinHold(time.Duration(f.minHold)), redlatch.WithRestartGuard(time.Duration(f.guard)),
 			allowReservedName,
 		},
-		StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared, Watchdog: watchdog,
+		MaxHold: time.Duration(f.maxHold), StartDelay: time.Duration(f.delay), NoFence: f.noFence || f.shared, Shared: f.shared, Watchdog: watchdog,
 	}, nil
 }
 

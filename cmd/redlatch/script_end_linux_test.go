@@ -165,7 +165,7 @@ func TestSIGTERMReachesEachStep(t *testing.T) {
 	}
 }
 
-// A cleanup that a SIGTERM has started receives no signal, even if it has a process group and outlives its parent.
+// A cleanup that a SIGTERM has started receives no signal within --grace, even if it has a process group and outlives its parent.
 func TestCleanupAfterSIGTERM(t *testing.T) {
 	const cleanup = "#!/bin/sh\nsleep 0.3; $redlatch run -n job true || echo held >log"
 	for name, trap := range map[string]string{
@@ -177,7 +177,7 @@ func TestCleanupAfterSIGTERM(t *testing.T) {
 			t.Parallel()
 			script := "trap '" + trap + " exit 0' TERM; kill $PPID; while :; do :; done"
 			h := newHost(t, map[string]string{"script": script, "cleanup": cleanup})
-			h.start(`$redlatch run --grace 0.01 job bash script 2>stderr; echo $? >status`)
+			h.start(patient + `bash script 2>stderr; echo $? >status`)
 			if status := h.number("status"); status != 0 {
 				t.Errorf("got the status %d, want 0", status)
 			}
@@ -221,4 +221,28 @@ func TestDrainingEndsWithTheLock(t *testing.T) {
 	if status := h.number("status"); status != statusLost || h.steps() > 0 {
 		t.Errorf("got the status %d and the processes %v, want %d and no step", status, h.processes(), statusLost)
 	}
+}
+
+// Redlatch forwards a SIGTERM that is not a mere copy of the last one.
+func TestLaterSIGTERM(t *testing.T) {
+	t.Parallel()
+	const script = `trap 'trap "exit 3" TERM; sleep 0.5; kill $PPID' TERM; kill $PPID; while :; do :; done`
+	h := newHost(t, map[string]string{"script": script})
+	h.start(patient + `sh script 2>stderr; echo $? >status`)
+	if status := h.number("status"); status != 3 {
+		t.Errorf("got the status %d, want 3", status)
+	}
+}
+
+// SIGUSR1 and SIGUSR2 reach the command's own process, and spare its children.
+func TestUserSignals(t *testing.T) {
+	t.Parallel()
+	const script = `sleep 600 & trap 'echo one >>log; kill -USR2 $PPID' USR1; trap 'echo two >>log; over=yes' USR2
+		kill -USR1 $PPID; until [ $over ]; do :; done; kill -KILL $!; wait $!`
+	h := newHost(t, map[string]string{"script": script})
+	h.start(patient + `sh script 2>stderr; echo $? >status`)
+	if status := h.number("status"); status != 128+int(syscall.SIGKILL) {
+		t.Errorf("got the status %d, want that of a child that has lived until its SIGKILL", status)
+	}
+	h.want("log", "one\ntwo\n")
 }

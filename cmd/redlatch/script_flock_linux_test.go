@@ -49,8 +49,15 @@ var scriptTests = []scriptTest{
 	{name: "further descriptor", script: `echo five >&5`, call: `%s 5>result`, want: outcome{next: "five\n"}},
 	{name: "umask and limits", script: `umask; ulimit -n`, call: `umask 027; ulimit -Sn 200; %s`, want: outcome{stdout: "0027\n200\n"}},
 	{name: "ignored hangup", script: `kill -HUP $$ $PPID; echo alive`, call: `nohup %s`, want: outcome{stdout: "alive\n"}},
+	{name: "helper of a trap", script: `trap '(sleep 0.2; echo late >result) &' EXIT; exit 3`, want: outcome{status: 3, next: "late\n"}},
+	{name: "trap below timeout", script: trapBelowTimeout, call: `timeout 600 %s & echo $! >pid; wait $!`, want: outcome{status: 124, next: "tidied\n"}},
 	{name: "earlier child", script: `true`, call: `(timeout 700 sleep 700 & exec %s)`, want: outcome{daemons: 1}},
 }
+
+// trapBelowTimeout makes the timeout(1) in the file "pid" expire. Its trap survives a second SIGTERM, which a busy machine
+// can delay for too long to count as a copy.
+const trapBelowTimeout = `trap 'trap "" TERM; sleep 0.2; echo tidied >result; exit' TERM
+	until [ -s pid ]; do sleep 0.01; done; kill -ALRM $(cat pid); while :; do sleep 0.01; done 2>/dev/null`
 
 // makefile has a target that needs two jobs at a time, and one that shares its jobs with the command in LOCKED.
 const makefile = `meeting: left right
@@ -94,32 +101,4 @@ func (test scriptTest) play(t *testing.T, lock string) outcome {
 		return h.running("sleep 700") >= test.want.daemons
 	})
 	return outcome{status, h.read("stdout"), h.read("stderr"), h.read("next"), h.running("sleep 700")}
-}
-
-// With flock(1), a process that a script leaves behind keeps the lock. Redlatch ends it, and says so.
-func TestProcessThatOutlivesTheGrace(t *testing.T) {
-	const message = "redlatch: sh has exited: its background processes were ended before the lock was released\n"
-	const withoutMark = "bash -c 'ulimit -Sx hard; set -m; sleep 600 &';" // runuser also resets the limits
-	for _, script := range []string{"sleep 600 &", "timeout 600 sleep 600 &", "trap '' TERM; sleep 600 &", withoutMark} {
-		t.Run(script, func(t *testing.T) {
-			t.Parallel()
-			h := newHost(t, map[string]string{"script": script + " exit 3"})
-			h.start(`(sleep 700 & exec $redlatch run --grace 0.1 job sh script 2>stderr); echo $? >status`)
-			if status, left := h.number("status"), h.running("sleep 600"); status != 3 || left > 0 {
-				t.Errorf("got the status %d and %d processes, want 3 and none", status, left)
-			}
-			h.want("stderr", message)
-			wantFree(t, h.server, "job")
-		})
-	}
-}
-
-// A message of redlatch that has no reader neither ends the command nor leaves the lock taken.
-func TestMessagesWithoutAReader(t *testing.T) {
-	h := newHost(t, nil)
-	h.start(`exec 5> >(true); wait $!; $redlatch run -v --grace 0 job -c 'sleep 600 & exit 3' 2>&5; echo $? >status`)
-	if status := h.number("status"); status != 3 {
-		t.Errorf("got the status %d, want 3", status)
-	}
-	wantFree(t, h.server, "job")
 }

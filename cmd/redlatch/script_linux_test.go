@@ -94,6 +94,23 @@ func (h *host) number(name string) (n int) {
 	return n
 }
 
+// awaitFile waits until a file exists.
+func (h *host) awaitFile(name string) {
+	h.Helper()
+	h.await("the file "+name, func() bool {
+		_, err := os.Stat(filepath.Join(h.dir, name))
+		return err == nil
+	})
+}
+
+// touch creates an empty file.
+func (h *host) touch(name string) {
+	h.Helper()
+	if err := os.WriteFile(filepath.Join(h.dir, name), nil, 0o644); err != nil {
+		h.Fatal(err)
+	}
+}
+
 // await polls until the condition holds, because other processes cannot notify the test.
 func (h *host) await(what string, holds func() bool) {
 	h.Helper()
@@ -116,6 +133,17 @@ func (h *host) processes() map[int]string {
 		}
 	}
 	return lines
+}
+
+// stopped returns the number of stopped processes whose command line ends with the given text.
+func (h *host) stopped(suffix string) (n int) {
+	for pid, line := range h.processes() {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		if strings.HasSuffix(line, suffix) && strings.Contains(string(stat), ") T ") {
+			n++
+		}
+	}
+	return n
 }
 
 // running returns the number of processes with the given command line.

@@ -19,16 +19,17 @@ func TestTerminalInterruptOfWorker(t *testing.T) {
 			env --default-signal=INT sh worker & wait`,
 		"in another group": "set -m; sh worker & set +m; wait",
 	} {
-		t.Run(name, func(t *testing.T) {
-			h := newHost(t, map[string]string{"script": script, "worker": worker})
-			s := h.terminal(patient + "bash script; echo unreached >>log")
-			s.waitFor("ready")
-			h.awaitForeground(s, "bash script")
-			s.typeText(ctrlC)
-			s.wantExit("signal: interrupt")
-			h.want("log", "signal\ndrained\n")
-			wantFree(t, h.server, "job")
-		})
+		for place, first := range map[string]string{"beside the terminal": "", "with the terminal": "stty sane; "} {
+			t.Run(name+" "+place, func(t *testing.T) {
+				h := newHost(t, map[string]string{"script": first + script, "worker": worker})
+				s := h.terminal(patient + "bash script; echo unreached >>log")
+				s.waitFor("ready")
+				s.typeText(ctrlC)
+				s.wantExit("signal: interrupt")
+				h.want("log", "signal\ndrained\n")
+				wantFree(t, h.server, "job")
+			})
+		}
 	}
 }
 

@@ -24,8 +24,8 @@ func TestLimitsDoNotCountStartDelay(t *testing.T) {
 		var start, released time.Time
 		lines, err := waitOn(t, "a:1", func(c *Config, _ []*fakeServer) {
 			withDelay(c)
-			start, c.Wait = time.Now(), wait
-			c.Options = []redlatch.Option{redlatch.WithMaxHold(time.Second), redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
+			start, c.Wait, c.MaxHold = time.Now(), wait, time.Second
+			c.Options = []redlatch.Option{redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
 				if e.Kind == redlatch.Released {
 					released = time.Now()
 				}

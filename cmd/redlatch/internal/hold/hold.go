@@ -35,6 +35,7 @@ type Config struct {
 
 	Wait    time.Duration // how long to wait for the lock; 0: do not wait; negative: no limit
 	Expiry  time.Duration
+	MaxHold time.Duration     // for how long the command may run; 0: no limit
 	Grace   time.Duration     // the time between SIGTERM and SIGKILL; see also [Run]
 	Options []redlatch.Option // further options of the lock
 
@@ -47,6 +48,15 @@ type Config struct {
 
 	Err      io.Writer // for warnings and other messages
 	Terminal *os.File  // the terminal behind Err, or nil; Run shows the lock's holder there while it waits
+}
+
+// A Result tells how a command has ended.
+type Result struct {
+	Status syscall.WaitStatus
+
+	// Interrupted means that the caller's script should stop, for one of these reasons: SIGINT has killed the command, the
+	// command has failed after a Ctrl-C, or SIGINT has arrived after the command's end.
+	Interrupted bool
 }
 
 var (
@@ -62,12 +72,11 @@ var (
 // when all processes of the command have ended: see package job.
 //
 // After the command has exited, its other processes have Config.Grace to end by themselves, and then Run terminates them.
-// If Run has forwarded a SIGTERM, it waits for them for as long as it holds the lock. On Linux, it does not wait for
-// processes that are stopped, or that ignore the SIGINT from which the command has died.
+// If Run has forwarded a SIGTERM, it first waits for the processes that ran at that time. [transitions] has the details.
 //
 // If the lock is about to expire, Run terminates the processes before another client can acquire the lock. The
-// error then matches redlatch.ErrLost. If the lock has been held for as long as redlatch.WithMaxHold allows, Run
-// terminates them and returns an error that matches redlatch.ErrMaxHold.
+// error then matches redlatch.ErrLost. After Config.MaxHold, Run terminates them and returns an error that matches
+// redlatch.ErrMaxHold.
 //
 // If the command was not started, Run returns one of these errors:
 //
@@ -75,12 +84,12 @@ var (
 //   - context.Cause(ctx), if ctx was cancelled
 //   - the error of redlatch.Locker.Hold
 //
-// After the command has started, Run ignores ctx. If the command has ended by itself, and the lock has lasted until the
-// end of its other processes, Run returns the exit status and no error.
-func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
+// After the command has started, Run ignores ctx. If the command has exited by itself under the lock, Run returns the
+// result and no error, even if the lock is lost or Config.MaxHold passes afterwards.
+func Run(ctx context.Context, c Config) (result Result, err error) {
 	p, err := program.Find(c.Command)
 	if err != nil { // the command cannot be run, so do not wait for the lock
-		return 0, fmt.Errorf("%w: %w", ErrNotRun, err)
+		return Result{}, fmt.Errorf("%w: %w", ErrNotRun, err)
 	}
 
 	w := c.newWaiter(ctx)
@@ -90,6 +99,7 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 	options := append([]redlatch.Option{
 		redlatch.WithExpiry(c.Expiry), redlatch.WithGrace(c.Grace + KillMargin), redlatch.WithStartDelay(c.StartDelay),
 		redlatch.WithOwner(holder), redlatch.WithPermits(cmp.Or(c.Permits, 1)), w.observeServers,
+		redlatch.WithMaxHold(c.renewalLimit()),
 		redlatch.WithHooks(w.onEvent, func(_ context.Context, e redlatch.Event) {
 			if e.Kind == redlatch.Extended {
 				select {
@@ -122,15 +132,23 @@ func Run(ctx context.Context, c Config) (ended syscall.WaitStatus, err error) {
 		err = context.Cause(ctx)
 	default:
 		r := &run{Config: c, lock: held, extended: extended}
-		err = r.release(r.run(p))
-		ended = r.ended
+		result, err = r.complete(p)
 	}
 	if held == nil && ctx.Err() != nil {
 		c.Servers.CloseInterrupted(locker, c.Name, closeTimeout)
 	} else {
 		servers.CloseLocker(context.WithoutCancel(ctx), locker, closeTimeout)
 	}
-	return ended, err
+	return result, err
+}
+
+// renewalLimit returns for how long the lock is renewed, or 0 for no limit. That limit frees the lock from a process that
+// redlatch cannot kill. It follows the SIGKILL, because the library ignores --min-hold for a lock that has reached it.
+func (c Config) renewalLimit() time.Duration {
+	if c.MaxHold == 0 {
+		return 0
+	}
+	return max(c.MaxHold+c.Grace+2*KillMargin, c.MaxHold) // the sum can overflow
 }
 
 // closeTimeout is how long Run waits for pending releases. This time follows the wait for the servers that the quorum

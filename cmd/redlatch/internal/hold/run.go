@@ -3,6 +3,7 @@
 package hold
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,19 +22,47 @@ import (
 type run struct {
 	Config
 	lock     *redlatch.Held
-	extended <-chan struct{} // receives a message when the lock was extended
-	ended    syscall.WaitStatus
+	extended <-chan struct{}       // receives a message when the lock was extended
+	signals  <-chan syscall.Signal // Config.Signals, without copies
+	limit    context.Context       // ends when MaxHold has passed
+
+	ended       syscall.WaitStatus
+	finished    bool // the command has exited by itself under the lock, so its status counts whatever happens later
+	ctrlC       bool // the command has received a Ctrl-C that has also interrupted the caller of redlatch
+	interrupted bool // redlatch has received SIGINT after the command's end
 }
 
-// run runs the command, and returns when all of its processes have ended. It returns an error only if the command was
-// not started.
+// complete runs the command, and releases the lock.
+func (r *run) complete(p program.Program) (Result, error) {
+	var stop func()
+	r.signals, stop = withoutCopies(r.Signals)
+	defer stop()
+	r.limit = context.Background()
+	if r.MaxHold > 0 {
+		r.limit, stop = context.WithTimeout(r.limit, r.MaxHold)
+		defer stop()
+	}
+	if err := r.release(r.run(p)); err != nil {
+		return Result{}, err
+	}
+	for len(r.signals) > 0 { // these signals have arrived during the release
+		if <-r.signals == syscall.SIGINT {
+			r.interrupted = true
+		}
+	}
+	killed := r.ended.Signal() == syscall.SIGINT
+	gaveUp := r.ctrlC && r.ended.ExitStatus() != 0
+	return Result{Status: r.ended, Interrupted: killed || gaveUp || r.interrupted}, nil
+}
+
+// run runs the command, and returns when its processes have ended. It returns an error only if the command was not started.
 func (r *run) run(p program.Program) error {
 	watchdog, err := job.NewWatchdog(r.Watchdog)
 	if err != nil {
 		return fmt.Errorf("%w: the watchdog process does not start: %w", ErrNotRun, err)
 	}
 	defer watchdog.Stop()
-	watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
+	watchdog.SetDeadline(r.watchdogDeadline())
 
 	held := r.lock.Context()
 	environment := r.environment()
@@ -46,79 +75,27 @@ func (r *run) run(p program.Program) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotRun, err)
 	}
-	watchdog.Watch(j.Group())
-	exited := r.supervise(j, watchdog)
-	signalled := j.End(r.killAt())
+	s := supervisor{run: r, job: j, watchdog: watchdog}
+	s.supervise()
+	j.Close()
 	r.ended = j.Status()
-	if !exited {
-		return nil
+
+	command := display.Text(r.Command[0])
+	if s.leftover != "" {
+		r.printf("%s has exited: its background processes were ended before the lock was released, among them %s", command, s.leftover)
 	}
-	if signalled {
-		fmt.Fprintf(r.Err, "redlatch: %s has exited: its background processes were ended before the lock was released\n", display.Text(r.Command[0]))
+	if s.daemon != "" {
+		r.printf("%s has exited: %s runs as another user, and continues without the lock", command, s.daemon)
 	}
-	if advice := p.Advice(r.ended.ExitStatus()); advice != "" {
-		fmt.Fprintln(r.Err, "redlatch:", advice)
+	if advice := p.Advice(r.ended.ExitStatus()); advice != "" && !s.cutShort {
+		r.printf("%s", advice)
 	}
 	return nil
 }
 
-// supervise forwards signals to the job, and the lock's deadlines to the watchdog. It sends no signal of its own. It
-// returns when all processes have ended, or when the remaining ones must be ended. It reports whether the command itself
-// has exited.
-func (r *run) supervise(j *job.Job, watchdog *job.Watchdog) (exited bool) {
-	var (
-		graceOver <-chan time.Time // nil while the command runs, and after a SIGTERM
-		poll      <-chan time.Time // nil until the command exits or receives a SIGTERM
-	)
-	exit, polls := j.Ended(), backoff{time.Millisecond, longestPoll}
-	probe, probes := time.After(0), backoff{firstPause, longestPause}
-	for {
-		select {
-		case <-probe:
-			probe = nil
-			if !r.warn(j) {
-				probe = probes.next()
-			}
-		case s := <-r.Signals:
-			j.Signal(s.(syscall.Signal))
-			if s == syscall.SIGTERM { // a second one could abort the shutdown of a worker
-				graceOver, poll = nil, time.After(0)
-			}
-		case <-r.extended:
-			watchdog.Watch(j.Group()) // the other processes can outlive that group
-			watchdog.SetDeadline(r.killDeadline().Add(KillMargin / 2))
-		case <-r.lock.Context().Done():
-			if probe != nil {
-				r.warn(j)
-			}
-			return exited
-		case <-exit:
-			exited, exit, poll = true, nil, time.After(0)
-			if !j.Terminated() {
-				graceOver = time.After(r.Grace)
-			}
-		case <-poll:
-			if j.Poll() != job.Running {
-				return true
-			}
-			poll = polls.next()
-		case <-graceOver:
-			return true
-		}
-	}
-}
-
-// longestPoll is the longest pause between two searches for the remaining processes.
-const longestPoll = 50 * time.Millisecond
-
-// A backoff is a series of pauses, each twice as long as the last one, up to a limit.
-type backoff struct{ pause, limit time.Duration }
-
-// next returns a channel that receives a value after the next pause.
-func (b *backoff) next() <-chan time.Time {
-	over := time.After(b.pause)
-	b.pause = min(2*b.pause, b.limit)
-	return over
+// printf writes a line to Err.
+func (r *run) printf(format string, args ...any) {
+	fmt.Fprintf(r.Err, "redlatch: "+format+"\n", args...)
 }
 
 // environment returns the environment of the command.
@@ -137,33 +114,16 @@ func (r *run) environment() []string {
 	return append(variables, fmt.Sprint(fence, r.lock.Fence()))
 }
 
-// A command can switch to another user at any time, as sudo does when it starts. Redlatch therefore checks repeatedly
-// that it still has permission to kill all processes of the command. The pauses between these checks grow from
-// firstPause to longestPause.
-const (
-	firstPause   = 10 * time.Millisecond
-	longestPause = 10 * time.Second
-)
-
-// warn writes a warning if redlatch has no permission to kill a process of the job. It reports whether it has written
-// the warning.
-func (r *run) warn(j *job.Job) bool {
-	name := j.Protected()
-	if name == "" {
-		return false
-	}
-	fmt.Fprintf(r.Err, "redlatch: no permission to kill %s, which runs as another user: it may continue after the lock is lost; use sudo redlatch run\n", display.Text(name))
-	return true
-}
-
 // release releases the lock, and returns the error that Run must return. Its argument is the result of r.run. If the
-// command has ended by itself, a failed release only causes a warning, because the command did its work while the lock
-// was held.
+// command has finished, a lost lock or a failed release only causes a warning, because the command did its work while the
+// lock was held.
 func (r *run) release(err error) error {
 	held := r.lock.Context()
 	lost := held.Err() != nil
+	tooLong := !r.finished && r.pastMaxHold()
+	failed := err != nil || tooLong || r.ended.ExitStatus() != 0
 	var released error
-	if !lost && (err != nil || r.ended.ExitStatus() != 0) { // the command failed: release now, ignoring --min-hold
+	if failed && !lost { // release now, ignoring --min-hold
 		released = redlatch.FromContext(held).Unlock(held)
 	} else {
 		released = r.lock.Release()
@@ -171,20 +131,35 @@ func (r *run) release(err error) error {
 	switch {
 	case err != nil:
 		return err
-	case lost:
+	case tooLong:
+		return redlatch.ErrMaxHold
+	case lost && !r.finished:
 		return r.Servers.Explain(released)
 	case released != nil:
-		fmt.Fprintf(r.Err, "redlatch: warning: %v\n", r.Servers.Explain(released))
+		r.printf("warning: %v", r.Servers.Explain(released))
 	}
 	return nil
+}
+
+// pastMaxHold reports whether MaxHold has passed. It checks the clock, because a timer can fire late.
+func (r *run) pastMaxHold() bool {
+	end, limited := r.limit.Deadline()
+	return limited && !time.Now().Before(end)
 }
 
 // killDeadline returns the time at which the command must be killed, unless the lock is extended first.
 func (r *run) killDeadline() time.Time { return r.lock.Until().Add(-KillMargin) }
 
-// killAt returns when to send SIGKILL if SIGTERM is sent now.
+// watchdogDeadline returns the time at which the watchdog kills the command, in case redlatch has not done so.
+func (r *run) watchdogDeadline() time.Time { return r.killDeadline().Add(KillMargin / 2) }
+
+// killAt returns when to send SIGKILL if SIGTERM is sent now. No process outlives MaxHold by more than Grace.
 func (r *run) killAt() time.Time {
-	if at := time.Now().Add(r.Grace); at.Before(r.killDeadline()) {
+	graceBegins := time.Now()
+	if r.pastMaxHold() {
+		graceBegins, _ = r.limit.Deadline()
+	}
+	if at := graceBegins.Add(r.Grace); at.Before(r.killDeadline()) {
 		return at
 	}
 	return r.killDeadline()

@@ -4,6 +4,7 @@ package job
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"syscall"
@@ -24,15 +25,10 @@ type family struct {
 	seen  map[identity]bool // the processes that the last search has found
 }
 
-// An identity names one process, although the system reuses process IDs.
-type identity struct {
-	pid   int
-	start string // the time of the start, in the system's notation
-}
-
 // A group is a process group of a family.
 type group struct {
-	id int
+	id        int
+	processes []process // those that have not exited
 
 	// supervised means that the group's parent is another process of the family. A parent that gives its child a group
 	// usually forwards signals itself, as tini or a nested job does.
@@ -48,9 +44,16 @@ var ownMark = sync.OnceValue(func() int { return 1<<30 + rand.N(1<<30) })
 
 // ownFamily returns the family of this process's job.
 func ownFamily(programGroup int) family {
-	session, _ := unix.Getsid(0) // cannot fail for the calling process
-	return family{group: programGroup, session: session, parentGroup: ownGroup(), mark: ownMark()}
+	return family{group: programGroup, session: ownSession(), parentGroup: ownGroup(), mark: ownMark()}
 }
+
+func ownSession() int {
+	session, _ := unix.Getsid(0) // cannot fail for the calling process
+	return session
+}
+
+// groups returns the process groups of f that still have a process.
+func (f *family) groups() []group { return f.groupsAmong(processIDs()) }
 
 // programGroup returns the program's process group. If that group is empty, f forgets it, because the system can reuse
 // the ID.
@@ -62,9 +65,21 @@ func (f *family) programGroup() []group {
 	return []group{{id: f.group}}
 }
 
-// kill sends SIGKILL to all processes, and does not wait for their end. It searches again until it finds no new group,
-// because a process can create one between the search and the signal.
-func (f *family) kill() {
+// signalKnown sends a signal to groups that an earlier search has found. It skips an ID that the system has since reused in
+// another session.
+func (f *family) signalKnown(known []int, s syscall.Signal) {
+	for _, id := range known {
+		if session, err := unix.Getsid(id); err != nil || session == f.session { // a group can outlive its leader
+			group{id: id}.signal(s)
+		}
+	}
+}
+
+// kill sends SIGKILL to all processes, and does not wait for their end. It begins with the known groups, because a search
+// can take seconds if processor time is scarce. It then searches until it finds no new group, because a process can create
+// one between the search and the signal.
+func (f *family) kill(known []int) {
+	f.signalKnown(known, syscall.SIGKILL)
 	killed := make(map[int]bool)
 	for again := true; again; {
 		again = false
@@ -77,3 +92,8 @@ func (f *family) kill() {
 }
 
 func (g group) signal(s syscall.Signal) { syscall.Kill(-g.id, s) }
+
+// invisible reports whether the system does not show the processes of g.
+func (g group) invisible() bool { return len(g.processes) == 0 }
+
+func (g group) String() string { return fmt.Sprint("process group ", g.id) }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -29,15 +30,15 @@ func startMarked(cmd *exec.Cmd) error {
 // sessionIDs returns the IDs of all processes and groups in the session of this process.
 func sessionIDs() map[int]bool {
 	ids := make(map[int]bool)
-	for _, p := range processesIn(ownFamily(0).session) {
+	for _, p := range processesIn(ownSession(), processIDs()) {
 		ids[p.pid], ids[p.group] = true, true
 	}
 	return ids
 }
 
-// groups returns the process groups of f that still have a process. Without a usable /proc, it finds only the
-// program's group.
-func (f *family) groups() (groups []group) {
+// groupsAmong returns the process groups of f that still have one of the listed processes, ordered by their IDs. Without
+// a usable /proc, it finds only the program's group.
+func (f *family) groupsAmong(listed []int) (groups []group) {
 	program := f.programGroup()
 	if f.mark == 0 {
 		return program
@@ -45,15 +46,15 @@ func (f *family) groups() (groups []group) {
 	groupOf := make(map[int]int)
 	living := make(map[int][]process)
 	programVisible := false
-	for _, p := range f.members(processesIn(f.session)) {
+	for _, p := range f.members(processesIn(f.session, listed)) {
 		groupOf[p.pid] = p.group
 		programVisible = programVisible || p.group == f.group
 		if !p.gone {
 			living[p.group] = append(living[p.group], p)
 		}
 	}
-	for id, processes := range living {
-		groups = append(groups, describe(id, processes, groupOf))
+	for _, id := range slices.Sorted(maps.Keys(living)) {
+		groups = append(groups, describe(id, living[id], groupOf))
 	}
 	if !programVisible { // the mount option hidepid can hide processes
 		groups = append(groups, program...)
@@ -63,7 +64,7 @@ func (f *family) groups() (groups []group) {
 
 // describe returns the group that consists of the given processes. The map groupOf contains all processes of the family.
 func describe(id int, processes []process, groupOf map[int]int) group {
-	g := group{id: id, stopped: true, deaf: true}
+	g := group{id: id, processes: processes, stopped: true, deaf: true}
 	for _, p := range processes {
 		if parentGroup, inFamily := groupOf[p.parent]; inFamily && parentGroup != id {
 			g.supervised = true
@@ -87,10 +88,17 @@ func (f *family) members(processes []process) (members []process) {
 	})
 	self := os.Getpid()
 	pids, groups := make(map[int]bool), map[int]bool{f.group: true}
+	marks := make(map[int]int)
+	marked := func(p process) bool { // reads a file, so it comes last
+		if _, found := marks[p.pid]; !found {
+			marks[p.pid] = readMark(p.pid)
+		}
+		return marks[p.pid] == f.mark
+	}
 	belongs := func(p process) bool {
 		adopted := p.parent == self && !f.older[p.group]
 		related := pids[p.parent] || groups[p.group]
-		return p.mark == f.mark || adopted || related || f.seen[p.identity]
+		return adopted || related || f.seen[p.identity] || marked(p)
 	}
 	for before := -1; before < len(members); {
 		before = len(members)

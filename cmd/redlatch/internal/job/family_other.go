@@ -10,5 +10,11 @@ func startMarked(cmd *exec.Cmd) error { return cmd.Start() }
 // sessionIDs returns nil, because this system has no way to search for processes.
 func sessionIDs() map[int]bool { return nil }
 
-// groups returns the process groups of f that still have a process.
-func (f *family) groups() []group { return f.programGroup() }
+// processIDs returns nil, for the same reason.
+func processIDs() []int { return nil }
+
+// processesOf returns nil, for the same reason.
+func processesOf(int) []process { return nil }
+
+// groupsAmong returns the program's group if it still has a process.
+func (f *family) groupsAmong([]int) []group { return f.programGroup() }

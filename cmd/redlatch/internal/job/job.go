@@ -1,8 +1,8 @@
 //go:build unix
 
-// Package job runs a program in its own process group, as a shell does. If the calling process is in the foreground of
-// a terminal, the program is moved to the foreground instead. When the calling process ends, even by SIGKILL, all
-// processes of the job end, too.
+// Package job runs a program in its own process group, as a shell does. The program shares the terminal with the other
+// processes of the caller's group: see [control]. When the calling process ends, even by SIGKILL, all processes of the
+// job end, too.
 package job
 
 import (
@@ -12,56 +12,121 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"sync/atomic"
 	"syscall"
-	"time"
 )
 
-// A Job is a running program, with the other processes of its [family]. Its methods must not be called concurrently.
+// A Job is a running program, with the other processes of its [family]. Its methods must not be called concurrently,
+// except for [Job.KillKnown].
 type Job struct {
-	group    int
-	terminal *terminal // nil if there is none
-	ended    chan struct{}
+	group   int
+	control *control      // belongs to the goroutine of follow until done is closed
+	ended   chan struct{} // closed when the program has ended
+	closing chan struct{} // closed by Close
+	done    chan struct{} // closed when follow has returned
 
 	// These fields are valid after ended is closed.
-	status      syscall.WaitStatus // the exit status of the program
-	interrupted bool               // Ctrl-C has ended the program
+	status syscall.WaitStatus // the exit status of the program
+	ctrlC  bool               // Ctrl-C has ended the program while it had the terminal
 
-	family  family
-	skipped map[int]bool // the groups that Signal has left out; nil before the first SIGTERM
-	front   int          // the group of the job that was last seen in the foreground, or 0
+	family family
+	known  atomic.Pointer[[]int] // the result of Groups
+	front  int                   // the group of the job that was last seen in the foreground, or 0
+	sent   signals
 }
 
 // Start starts a program. The input and the output of the program must be files. A process can have only one Job at a
-// time, and must call End on it. Until then, the Job consumes the exit statuses of all children of this process. If the
-// user stops the program with Ctrl-Z, this process stops, too. When this process resumes, so does the program, unless
-// ctx is done.
+// time, and must call Close on it. Until then, the Job consumes the exit statuses of all children of this process. While
+// the program runs, the SIGUSR1 and SIGUSR2 of this process go to the program.
+//
+// Ctrl-Z stops both the program and this process. When this process resumes, so does the program, unless ctx is done.
 func Start(ctx context.Context, cmd *exec.Cmd) (*Job, error) {
-	j := &Job{ended: make(chan struct{})}
+	j := &Job{ended: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{})}
 	started := make(chan error)
 	go func() {
+		defer close(j.done)
 		// The system kills the program when the thread that started it ends. This goroutine therefore stays locked to
 		// its thread until the program has ended.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		endWithParent(cmd.SysProcAttr)
-		older := sessionIDs()
-		if err := startMarked(cmd); err != nil {
-			started <- err
-			return
+
+		children, forProgram := make(chan os.Signal, 1), make(chan os.Signal, 8)
+		signal.Notify(children, syscall.SIGCHLD)
+		defer signal.Stop(children)
+		signal.Notify(forProgram, syscall.SIGUSR1, syscall.SIGUSR2)
+		defer signal.Stop(forProgram)
+		j.control = newControl()
+		defer j.control.close()
+
+		err := j.start(cmd)
+		started <- err
+		if err == nil {
+			j.follow(ctx, children, forProgram)
 		}
-		j.group, j.terminal = cmd.Process.Pid, openTerminal()
-		j.family = ownFamily(j.group)
-		j.family.older = older
-		cmd.Process.Release() // cmd.Wait is never called, because j.wait collects the exit status
-		j.foreground()
-		started <- nil
-		j.wait(ctx)
 	}()
 	if err := <-started; err != nil {
+		<-j.done
 		return nil, err
 	}
 	return j, nil
+}
+
+func (j *Job) start(cmd *exec.Cmd) error {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	endWithParent(cmd.SysProcAttr)
+	older := sessionIDs()
+	if err := startMarked(cmd); err != nil {
+		return err
+	}
+	j.group = cmd.Process.Pid
+	j.control.begin(j.group)
+	j.family = ownFamily(j.group)
+	j.family.older = older
+	j.known.Store(&[]int{j.group})
+	cmd.Process.Release() // cmd.Wait is never called, because j.collect collects the exit status
+	return nil
+}
+
+// follow reacts to the program's stops and its end, and to the terminal, until Close is called.
+func (j *Job) follow(ctx context.Context, children, forProgram <-chan os.Signal) {
+	for {
+		select {
+		case <-children:
+			if j.collect(ctx) {
+				children, forProgram = nil, nil // the system can reuse the program's ID
+			}
+		case s := <-forProgram:
+			syscall.Kill(j.group, s.(syscall.Signal)) // these signals kill a process that does not expect them
+		case s := <-j.control.signals:
+			j.control.receive(ctx, s.(syscall.Signal))
+		case <-j.control.checks:
+			j.control.check()
+		case <-j.closing:
+			return
+		}
+	}
+}
+
+// collect handles the stops and exits of this process's children. It reports whether the program has ended.
+func (j *Job) collect(ctx context.Context) bool {
+	for {
+		var status syscall.WaitStatus
+		pid, err := syscall.Wait4(-1, &status, syscall.WUNTRACED|syscall.WNOHANG, nil)
+		switch {
+		case errors.Is(err, syscall.EINTR):
+		case pid == 0:
+			return false
+		case err == nil && pid != j.group: // another child, such as an orphaned process
+		case status.Stopped():
+			j.control.programStopped(ctx, status.StopSignal())
+		default:
+			hadTerminal := j.control.programEnded()
+			j.status = status
+			j.ctrlC = hadTerminal && status.Signal() == syscall.SIGINT
+			close(j.ended)
+			return true
+		}
+	}
 }
 
 // Group returns the ID of the program's process group, or 0 if the group was found empty.
@@ -70,94 +135,40 @@ func (j *Job) Group() int { return j.family.group }
 // Ended returns a channel that is closed when the program has ended. Other processes of the job may still run.
 func (j *Job) Ended() <-chan struct{} { return j.ended }
 
-// Status returns the exit status of the program, or the signal that has ended it. Call Status only after the channel
-// that Ended returns is closed.
-func (j *Job) Status() syscall.WaitStatus { return j.status }
-
-// wait blocks until the program has exited. Whenever a signal suspends the program, it calls j.stopped.
-func (j *Job) wait(ctx context.Context) {
-	defer close(j.ended)
-	for {
-		var status syscall.WaitStatus
-		pid, err := syscall.Wait4(-1, &status, syscall.WUNTRACED, nil)
-		if errors.Is(err, syscall.EINTR) || err == nil && pid != j.group { // another child, such as an orphaned process
-			continue
-		}
-		j.status = status
-		if status.Stopped() {
-			j.stopped(ctx, status.StopSignal())
-			continue
-		}
-		hadTerminal := j.terminal.reclaimFrom(j.group)
-		j.interrupted = hadTerminal && status.Signaled() && status.Signal() == syscall.SIGINT
-		if j.interrupted {
-			j.interruptOtherGroups()
-		}
-		return
-	}
-}
-
-// interruptOtherGroups passes Ctrl-C on to the groups that were not in the foreground, such as that of timeout(1).
-func (j *Job) interruptOtherGroups() {
-	own := ownFamily(j.group)  // j.family belongs to the caller's goroutine
-	own.older = j.family.older // never changes after the start
-	for _, g := range own.groups() {
-		if g.id != j.group && g.needsSignals() {
-			g.signal(syscall.SIGINT)
-		}
-	}
-}
-
-// stopped handles a signal that has stopped the program. There are four cases:
-//
-//   - The program was in the foreground, and the user has pressed Ctrl-Z. This process stops as well. When the shell
-//     resumes this process, the program resumes, too.
-//   - The program needs the terminal, but another job is in the foreground. This process stops and continues as after
-//     Ctrl-Z.
-//   - The program needed the terminal before Start had brought the program to the foreground. The program continues at
-//     once.
-//   - In any other case, the program stays stopped until another process resumes it.
-func (j *Job) stopped(ctx context.Context, by syscall.Signal) {
-	hadTerminal := j.terminal.reclaimFrom(j.group)
-	needsTerminal := by == syscall.SIGTTIN || by == syscall.SIGTTOU
-	if !hadTerminal && !needsTerminal {
-		return
-	}
-	if !needsTerminal || j.terminal.group() != ownGroup() {
-		stopOwnGroup()
-	}
-	if ctx.Err() == nil {
-		j.foreground()
-		syscall.Kill(-j.group, syscall.SIGCONT) // the terminal has not stopped the other groups
-	}
-}
-
-// foreground brings the program's group to the foreground if the group of this process is in the foreground.
-func (j *Job) foreground() {
-	if j.terminal.group() == ownGroup() {
-		j.terminal.setForeground(j.group)
-	}
-}
-
-// stopOwnGroup suspends the process group of this process until another process resumes it. The system ignores the stop
-// signal if there is no shell that could resume the group. In that case, stopOwnGroup returns after stopTimeout.
-func stopOwnGroup() {
-	continued := make(chan os.Signal, 1)
-	signal.Notify(continued, syscall.SIGCONT)
-	defer signal.Stop(continued)
-	syscall.Kill(0, syscall.SIGTSTP)
+// HasEnded reports whether the channel of Ended is closed.
+func (j *Job) HasEnded() bool {
 	select {
-	case <-continued:
-	case <-time.After(stopTimeout):
+	case <-j.ended:
+		return true
+	default:
+		return false
 	}
 }
 
-// stopTimeout is how long stopOwnGroup waits if the signal does not stop this process.
-const stopTimeout = time.Second
-
-func ownGroup() int { return syscall.Getpgrp() }
+// Status returns the exit status of the program, or the signal that has ended it. Call Status only after the program has
+// ended.
+func (j *Job) Status() syscall.WaitStatus { return j.status }
 
 // Protected returns the name of a process of the job that the caller is not permitted to kill, because that process
 // runs as another user. It returns "" if there is none. On systems other than Linux, it returns "" as long as the
 // caller is permitted to kill at least one process of the group.
 func (j *Job) Protected() string { return protected(j.group) }
+
+// Close returns the terminal to this process's group if a group of the job was left in the foreground, as after `set -m`.
+// Call Close after the program has ended. Close ends no process of the job.
+//
+// If Ctrl-C has ended the program, Close also interrupts any shell script that is waiting for this process. That signal
+// must not come earlier, because this process receives it too, and would forward it to the job.
+func (j *Job) Close() {
+	j.known.Store(new([]int))
+	close(j.closing)
+	<-j.done
+	if j.front != 0 {
+		j.control.terminal.reclaimFrom(j.front)
+	}
+	if j.ctrlC {
+		syscall.Kill(0, syscall.SIGINT)
+	}
+}
+
+func ownGroup() int { return syscall.Getpgrp() }

@@ -29,6 +29,7 @@ func TestStartKeepsProgramStopped(t *testing.T) {
 		}
 		j.Signal(syscall.SIGCONT)
 		<-j.Ended()
+		j.Close()
 	}
 }
 

@@ -10,31 +10,40 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process is an entry of /proc.
-type process struct {
-	identity
-	name          string
-	parent, group int
-	mark          int // the soft limit on file locks, or 0 if there is none
-	stopped       bool
-	deaf          bool // the process ignores SIGINT
-	gone          bool // the process has exited, and its parent is not this process
-}
-
-// processesIn returns the visible processes of a session. It returns none if /proc is missing, or shows the process IDs
-// of another namespace.
-func processesIn(session int) (all []process) {
+// processIDs returns the IDs of all visible processes, in ascending order. It returns none if /proc is missing, or shows
+// the IDs of another namespace.
+func processIDs() (ids []int) {
 	self, _ := os.Readlink("/proc/self")
 	if self != strconv.Itoa(os.Getpid()) {
 		return nil
 	}
-	entries, _ := os.ReadDir("/proc")
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
+	directory, err := os.Open("/proc")
+	if err != nil {
+		return nil
+	}
+	defer directory.Close()
+	names, _ := directory.Readdirnames(0)
+	for _, name := range names {
+		if pid, err := strconv.Atoi(name); err == nil {
+			ids = append(ids, pid)
 		}
-		if its, err := unix.Getsid(pid); err != nil || its != session { // much cheaper than reading a file
+	}
+	return ids
+}
+
+// processesIn returns those of the listed processes that are in a session.
+func processesIn(session int, listed []int) []process {
+	return readProcesses(listed, unix.Getsid, session)
+}
+
+// processesOf returns the visible processes of a group.
+func processesOf(group int) []process { return readProcesses(processIDs(), unix.Getpgid, group) }
+
+// readProcesses returns those of the listed processes for which a system call returns the wanted value. The call is much
+// cheaper than reading a file.
+func readProcesses(listed []int, call func(pid int) (int, error), want int) (all []process) {
+	for _, pid := range listed {
+		if got, err := call(pid); err != nil || got != want {
 			continue
 		}
 		if p, found := readProcess(pid); found {
@@ -52,6 +61,7 @@ const (
 	threadsField = 17
 	startField   = 19
 	ignoredField = 30
+	caughtField  = 31
 )
 
 // readProcess returns the entry of a process, which lasts until the parent collects the exit status. A parent such as a
@@ -63,17 +73,18 @@ func readProcess(pid int) (p process, found bool) {
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	begin, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')') // the name can contain any character
 	fields := strings.Fields(string(stat[end+1:]))
-	if len(fields) <= ignoredField {
+	if len(fields) <= caughtField {
 		return process{}, false
 	}
 	p.identity = identity{pid, fields[startField]}
 	p.name = string(stat[begin+1 : end])
 	p.parent, _ = strconv.Atoi(fields[parentField])
 	p.group, _ = strconv.Atoi(fields[groupField])
-	p.mark = readMark(pid)
 	p.stopped = fields[stateField] == "T"
 	ignored, _ := strconv.ParseUint(fields[ignoredField], 10, 64)
+	caught, _ := strconv.ParseUint(fields[caughtField], 10, 64)
 	p.deaf = ignored&(1<<(unix.SIGINT-1)) != 0
+	p.unstoppable = (ignored|caught)&(1<<(unix.SIGTTIN-1)|1<<(unix.SIGTTOU-1)) != 0
 	exited := fields[stateField] == "Z" && fields[threadsField] == "1"
 	p.gone = exited && p.parent != os.Getpid()
 	return p, true

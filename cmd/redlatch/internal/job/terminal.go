@@ -4,8 +4,6 @@ package job
 
 import (
 	"os"
-	"os/signal"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -13,15 +11,24 @@ import (
 // A terminal is the controlling terminal of this process. The methods of a nil terminal do nothing.
 type terminal struct{ file *os.File }
 
-// openTerminal returns the terminal, or nil if there is none. It makes this process ignore SIGTTOU, so that the process
-// can change the foreground group even from the background.
+// openTerminal returns the terminal, or nil if there is none.
 func openTerminal() *terminal {
 	file, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
 	if err != nil {
 		return nil
 	}
-	signal.Ignore(syscall.SIGTTOU)
 	return &terminal{file}
+}
+
+// SharesCtrlC reports whether a Ctrl-C at the terminal would now interrupt this process, below a shell or another program
+// that waits for the result.
+func SharesCtrlC() bool {
+	t := openTerminal()
+	if t == nil {
+		return false
+	}
+	defer t.file.Close()
+	return t.group() == ownGroup() && os.Getpid() != ownSession()
 }
 
 // group returns the process group in the foreground of the terminal, or 0 if there is none.
@@ -45,7 +52,7 @@ func (t *terminal) setForeground(group int) {
 }
 
 // reclaimFrom moves this process's group to the foreground in place of the given group. It returns false if the given
-// group is not in the foreground.
+// group is not in the foreground. This process must ignore SIGTTOU.
 func (t *terminal) reclaimFrom(group int) bool {
 	if t.group() != group {
 		return false

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"math"
 	"os/exec"
 	"strings"
 	"sync"
@@ -21,7 +22,9 @@ type Watchdog struct {
 	mu       sync.Mutex
 	in       io.WriteCloser // guarded by mu
 	family   family         // the processes to kill; guarded by mu
+	known    []int          // the groups to kill first; guarded by mu
 	deadline time.Time      // when to kill them; zero: no deadline; guarded by mu
+	order    string         // the last line that was sent; guarded by mu
 }
 
 // NewWatchdog starts a watchdog. The command must call [Watch] with its standard input.
@@ -38,8 +41,10 @@ func NewWatchdog(cmd *exec.Cmd) (*Watchdog, error) {
 	return &Watchdog{cmd: cmd, in: in, family: ownFamily(0)}, nil
 }
 
-// Watch tells the watchdog the process group of the job's program, or 0 if there is none.
-func (w *Watchdog) Watch(group int) { w.update(func() { w.family.group = group }) }
+// Watch tells the watchdog the process groups of a job.
+func (w *Watchdog) Watch(j *Job) {
+	w.update(func() { w.family.group, w.known = j.Group(), j.Groups() })
+}
 
 // SetDeadline sets the time at which the watchdog kills the job. It replaces any previous deadline.
 func (w *Watchdog) SetDeadline(deadline time.Time) { w.update(func() { w.deadline = deadline }) }
@@ -54,12 +59,19 @@ func (w *Watchdog) update(change func()) {
 		until = w.deadline.UnixNano() // send wall-clock time, which is the same in both processes
 	}
 	// New fields go to the end, because an upgrade can replace the executable before the watchdog starts.
-	fmt.Fprintln(w.in, w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark)
+	order := fmt.Sprint(w.family.group, until, w.family.session, w.family.parentGroup, w.family.mark)
+	for _, id := range w.known {
+		order += fmt.Sprint(" ", id)
+	}
+	if order != w.order {
+		w.order = order
+		fmt.Fprintln(w.in, order)
+	}
 }
 
 // Stop ends the watchdog without killing the job.
 func (w *Watchdog) Stop() {
-	w.update(func() { w.family = family{} })
+	w.update(func() { w.family, w.known = family{}, nil })
 	w.in.Close()
 	w.cmd.Wait()
 }
@@ -70,27 +82,43 @@ func Watch(in io.Reader) {
 	orders := make(chan string)
 	go func() {
 		defer close(orders)
-		for lines := bufio.NewScanner(in); lines.Scan(); {
+		lines := bufio.NewScanner(in)
+		lines.Buffer(nil, math.MaxInt) // a job can have any number of groups
+		for lines.Scan() {
 			orders <- lines.Text()
 		}
 	}()
 	var f family
+	var known []int
 	var end <-chan time.Time
 	for {
 		select {
 		case order, more := <-orders:
 			if !more {
-				f.kill()
+				f.kill(known)
 				return
 			}
 			var until int64
-			fmt.Fscan(strings.NewReader(order), &f.group, &until, &f.session, &f.parentGroup, &f.mark)
+			fields := strings.NewReader(order)
+			fmt.Fscan(fields, &f.group, &until, &f.session, &f.parentGroup, &f.mark)
+			known = scanNumbers(fields)
 			end = nil
 			if until != 0 {
 				end = time.After(time.Until(time.Unix(0, until)))
 			}
 		case <-end:
-			f.kill()
+			f.kill(known)
 		}
+	}
+}
+
+// scanNumbers returns the remaining numbers of an order.
+func scanNumbers(fields io.Reader) (numbers []int) {
+	for {
+		var n int
+		if _, err := fmt.Fscan(fields, &n); err != nil {
+			return numbers
+		}
+		numbers = append(numbers, n)
 	}
 }

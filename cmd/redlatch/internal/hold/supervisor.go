@@ -1,0 +1,270 @@
+//go:build unix
+
+package hold
+
+import (
+	"context"
+	"syscall"
+	"time"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/job"
+	"github.com/redlatch/redlatch/internal/display"
+)
+
+// A state tells what a [supervisor] waits for. The method enter contains the actions at the beginning of each state.
+type state int
+
+const (
+	running   state = iota + 1 // the command works
+	draining                   // SIGTERM was forwarded, and a process that ran at that time still works
+	lingering                  // the command has ended, and the remaining processes have Grace to end by themselves
+	ending                     // redlatch has sent a SIGTERM of its own, and SIGKILL follows after Grace
+	killing                    // redlatch sends SIGKILL until the processes have ended
+	over                       // the lock can be released
+)
+
+// An event can move a [supervisor] to another state.
+type event int
+
+const (
+	sigterm event = iota + 1 // redlatch has received SIGTERM
+	exited                   // the command has ended
+	lost                     // the lock was lost, or is about to expire
+	overdue                  // MaxHold has passed
+	timeUp                   // Grace has passed since the state began, or the deadline for SIGKILL has come
+
+	// A search finds the following events after the command has ended: see [job.Survey].
+	gone        // all processes have ended
+	daemonsOnly // the command has finished, and only daemons of other users remain
+	stuck       // no process will end by itself
+	drained     // all processes that ran at the SIGTERM have ended
+)
+
+// transitions contains the next state for each state and event. A missing event has no effect in that state. In all
+// states, the supervisor forwards the other signals to the job, and the lock's deadlines to the watchdog.
+var transitions = map[state]map[event]state{
+	running: {
+		sigterm: draining,
+		exited:  lingering,
+		lost:    ending,
+		overdue: ending,
+	},
+	draining: { // has no time limit of its own, because a second SIGTERM could abort the shutdown of a worker
+		sigterm:     draining,
+		lost:        ending,
+		overdue:     ending,
+		gone:        over,
+		daemonsOnly: lingering,
+		stuck:       ending,
+		drained:     lingering,
+	},
+	lingering: { // outlasts MaxHold, because the remaining processes might still write the command's output
+		sigterm: draining,
+		lost:    ending,
+		timeUp:  ending,
+		gone:    over,
+		stuck:   ending,
+	},
+	ending: {
+		timeUp:      killing,
+		gone:        over,
+		daemonsOnly: over,
+	},
+	killing: {
+		gone:        over,
+		daemonsOnly: over,
+	},
+}
+
+// A supervisor accompanies the job of a [run] until the lock can be released.
+type supervisor struct {
+	*run
+	job      *job.Job
+	watchdog *job.Watchdog
+
+	state  state
+	exit   <-chan struct{}  // nil after the event exited
+	timer  <-chan time.Time // for the event timeUp
+	poll   <-chan time.Time // when to search; nil in the state running
+	polls  backoff
+	probe  <-chan time.Time // when to call warn; nil after the warning
+	probes backoff
+
+	cutShort bool   // redlatch has ended the command itself
+	leftover string // a process that has outlived the command, and that redlatch has ended
+	daemon   string // a process that outlives the lock
+}
+
+// supervise returns when all processes of the job have ended, except for daemons of other users.
+func (s *supervisor) supervise() {
+	// A search can delay the event lost. It must not delay the SIGKILL.
+	defer context.AfterFunc(s.lock.Context(), func() { s.scheduleKill() })()
+	s.state, s.exit = running, s.job.Ended()
+	s.probe, s.probes = time.After(0), backoff{firstPause, longestPause}
+	for s.state != over {
+		s.watchdog.Watch(s.job)
+		for _, e := range s.await() {
+			if next, found := transitions[s.state][e]; found {
+				s.enter(next)
+				break
+			}
+		}
+	}
+}
+
+// await blocks until something happens, and returns the resulting events, the most important one first.
+func (s *supervisor) await() []event {
+	select {
+	case received := <-s.signals:
+		if received == syscall.SIGTERM {
+			return []event{sigterm}
+		}
+		s.forward(received)
+	case <-s.exit:
+		s.exit, s.poll = nil, time.After(0)
+		s.finished = s.state == running && s.exitedInTime()
+		return []event{exited}
+	case <-s.ifAwaited(lost, s.lock.Context().Done()):
+		return []event{lost}
+	case <-s.ifAwaited(overdue, s.limit.Done()):
+		return []event{overdue}
+	case <-s.timer:
+		return []event{timeUp}
+	case <-s.poll:
+		return s.search()
+	case <-s.extended:
+		s.watchdog.SetDeadline(s.watchdogDeadline())
+	case <-s.probe:
+		s.warn()
+	}
+	return nil
+}
+
+// ifAwaited returns the channel of an event, or nil if the event has no effect. A closed channel is always ready.
+func (s *supervisor) ifAwaited(e event, occurred <-chan struct{}) <-chan struct{} {
+	if _, found := transitions[s.state][e]; !found {
+		return nil
+	}
+	return occurred
+}
+
+// enter begins a state.
+func (s *supervisor) enter(next state) {
+	s.state, s.timer = next, nil
+	s.poll, s.polls = time.After(0), backoff{time.Millisecond, longestPoll}
+	switch next {
+	case draining:
+		s.job.Terminate()
+	case lingering:
+		s.timer = time.After(s.Grace)
+	case ending:
+		s.end()
+	case killing:
+		s.job.KillKnown()
+	}
+}
+
+// end implements the beginning of the state ending.
+func (s *supervisor) end() {
+	s.cutShort = !s.job.HasEnded()
+	kill := s.scheduleKill()
+	s.timer = time.After(time.Until(kill))
+	if !s.cutShort {
+		s.leftover = s.job.Poll().Leftover
+	}
+	if time.Now().Before(kill) {
+		s.job.Terminate()
+		s.job.Resume()
+	}
+	if s.probe != nil { // the warning explains a long wait
+		s.probe = time.After(0)
+	}
+}
+
+// scheduleKill kills the known processes at the right time for a SIGTERM that is sent now, even if the supervisor is then
+// busy with a search. It returns that time, and is safe for concurrent use.
+func (s *supervisor) scheduleKill() time.Time {
+	kill := s.killAt()
+	time.AfterFunc(time.Until(kill), s.job.KillKnown)
+	return kill
+}
+
+// forward passes a signal other than SIGTERM on to the job.
+func (s *supervisor) forward(received syscall.Signal) {
+	switch {
+	case received != syscall.SIGINT:
+	case s.job.HasEnded():
+		s.interrupted = true
+	case job.SharesCtrlC():
+		s.ctrlC = true
+	}
+	s.job.Signal(received)
+}
+
+// exitedInTime reports whether the command, which has ended, has exited under the lock. If redlatch was stopped, the
+// watchdog may have ended the command, so the lock's context must check the clock.
+func (s *supervisor) exitedInTime() bool {
+	return s.job.Status().Exited() && s.lock.Context().Err() == nil && !s.pastMaxHold()
+}
+
+// search looks for the remaining processes, schedules the next search, and returns the events that it has found.
+func (s *supervisor) search() (events []event) {
+	start := time.Now()
+	if s.state == killing {
+		s.job.Kill()
+	}
+	survey := s.job.Poll()
+	// If processor time is scarce, the system makes a busy process wait longer than an idle one, even at the deadline.
+	rest := min(3*time.Since(start), longestRest)
+	s.poll = time.After(max(s.polls.next(), rest))
+
+	s.daemon = survey.Daemon
+	if survey.Gone {
+		events = append(events, gone)
+	}
+	if survey.Daemon != "" && s.finished {
+		events = append(events, daemonsOnly)
+	}
+	if survey.Stuck {
+		events = append(events, stuck)
+	}
+	if survey.Drained {
+		events = append(events, drained)
+	}
+	return events
+}
+
+// The pause between two searches grows to longestPoll. After a slow search, it can last up to longestRest.
+const (
+	longestPoll = 50 * time.Millisecond
+	longestRest = 2 * time.Second
+)
+
+// A command can switch to another user at any time, as sudo does when it starts. Redlatch therefore checks repeatedly
+// that it still has permission to kill all processes of the command. The pauses between these checks grow from
+// firstPause to longestPause.
+const (
+	firstPause   = 10 * time.Millisecond
+	longestPause = 10 * time.Second
+)
+
+// warn writes a warning if redlatch has no permission to kill a process of the job. Otherwise, it schedules the next check.
+func (s *supervisor) warn() {
+	name := s.job.Protected()
+	if name == "" {
+		s.probe = time.After(s.probes.next())
+		return
+	}
+	s.probe = nil
+	s.printf("no permission to kill %s, which runs as another user: it may continue after the lock is lost; use sudo redlatch run", display.Text(name))
+}
+
+// A backoff is a series of pauses, each twice as long as the last one, up to a limit.
+type backoff struct{ pause, limit time.Duration }
+
+// next returns the next pause.
+func (b *backoff) next() time.Duration {
+	pause := b.pause
+	b.pause = min(2*b.pause, b.limit)
+	return pause
+}

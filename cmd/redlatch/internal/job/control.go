@@ -1,0 +1,230 @@
+//go:build unix
+
+package job
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A control shares the terminal between the program's group and the group of this process. The other members of the
+// latter are the peers: the rest of a pipeline, a calling script, or xargs. Only one group can be in the foreground.
+//
+// Without peers, the program has the terminal from the start. Otherwise, the terminal stays with this process's group, and
+// this process forwards the terminal's signals. The system stops a group that uses the terminal from the background, and
+// the control then moves the terminal to that group.
+//
+// Without a terminal, a control does nothing. It is not safe for concurrent use.
+type control struct {
+	terminal *terminal
+	signals  chan os.Signal   // the arguments of receive
+	checks   <-chan time.Time // when to call check
+	stopper  stopper
+
+	program  int  // the program's process group, or 0 after the program's end
+	alone    bool // this process has no peers
+	rechecks int  // how many more checks look for a process that has stopped late
+	shielded bool // the program has already received the terminal for a process of another user
+}
+
+const (
+	// settleTime precedes a move of the terminal. Some processes handle the signal that should stop them, and then stop
+	// themselves. A shell that sees its job stop takes the terminal, and must not lose it to a simultaneous move.
+	settleTime = 10 * time.Millisecond
+
+	checkInterval = 200 * time.Millisecond
+	rechecks      = 15
+)
+
+// stopSignals are the signals with which a terminal stops a process group.
+var stopSignals = []syscall.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU}
+
+// newControl returns a control. Call it before the program starts, so that the program does not inherit ignored stop
+// signals, as from the command substitution of an interactive shell. Its reads from the terminal would fail.
+func newControl() *control {
+	c := &control{terminal: openTerminal()}
+	if c.terminal == nil {
+		return c
+	}
+	c.stopper = newStopper()
+	c.signals = make(chan os.Signal, 8)
+	c.checks = time.Tick(checkInterval)
+	signal.Notify(c.signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGWINCH)
+	c.alone = aloneInGroup()
+	return c
+}
+
+// aloneInGroup reports whether a shell has started this process as a job of its own, and not as the head of a pipeline.
+func aloneInGroup() bool {
+	return ownGroup() == os.Getpid() && !isPipe(os.Stdout) && !isPipe(os.Stderr)
+}
+
+func isPipe(file *os.File) bool {
+	info, err := file.Stat()
+	return err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 // ksh uses sockets for pipelines
+}
+
+// close ends the handling of signals. This process can still write its messages from the background.
+func (c *control) close() {
+	if c.terminal != nil {
+		signal.Ignore(syscall.SIGTTOU)
+		signal.Stop(c.signals)
+	}
+}
+
+// begin tells c that the program has started.
+func (c *control) begin(program int) {
+	c.program = program
+	if c.alone {
+		c.lend()
+	}
+}
+
+// programEnded takes the terminal back. It reports whether the program's group was in the foreground.
+func (c *control) programEnded() (hadTerminal bool) {
+	hadTerminal = c.reclaim()
+	c.program, c.checks = 0, nil
+	return hadTerminal
+}
+
+// programStopped handles a signal that has stopped the program. Unless the terminal has sent that signal, the program
+// stays stopped until another process resumes it.
+func (c *control) programStopped(ctx context.Context, by syscall.Signal) {
+	switch {
+	case c.terminal == nil:
+	case by == syscall.SIGTTIN, by == syscall.SIGTTOU:
+		c.programNeedsTerminal(ctx, by)
+	case c.reclaim(): // Ctrl-Z
+		c.suspend(wholeGroup, syscall.SIGTSTP)
+		c.resume(ctx, true)
+	}
+}
+
+// programNeedsTerminal continues the program in the foreground. If another job of the shell is there, this process's
+// group first stops until the shell resumes it.
+func (c *control) programNeedsTerminal(ctx context.Context, by syscall.Signal) {
+	time.Sleep(settleTime)
+	c.rechecks = rechecks
+	if front := c.terminal.group(); front == ownGroup() || front == c.program {
+		c.lend()
+		c.signalProgram(syscall.SIGCONT) // even if ctx is done, because a trap can reset the terminal
+		return
+	}
+	if !c.suspend(wholeGroup, by) {
+		// No shell will bring this group to the foreground, usually because the calling script has ended. Without a parent
+		// in its session, the program receives an error from the terminal, instead of stopping forever.
+		unix.Setsid()
+	}
+	c.resume(ctx, true)
+}
+
+// receive handles a signal that the terminal has sent to this process's group.
+func (c *control) receive(ctx context.Context, s syscall.Signal) {
+	if s == syscall.SIGWINCH {
+		c.signalProgram(s)
+		return
+	}
+	if s != syscall.SIGTSTP && c.servePeer() {
+		return
+	}
+	c.signalProgram(syscall.SIGTSTP)
+	hadTerminal := c.reclaim()
+	c.suspend(os.Getpid(), s)
+	c.resume(ctx, hadTerminal || c.alone)
+}
+
+// servePeer continues a peer that needs the terminal. It returns false if another job of the shell is in the foreground.
+func (c *control) servePeer() bool {
+	time.Sleep(settleTime)
+	c.reclaim()
+	if c.terminal.group() != ownGroup() {
+		return false
+	}
+	syscall.Kill(wholeGroup, syscall.SIGCONT)
+	return true
+}
+
+// check looks for processes that need the terminal, although the program has not stopped. It finds them only on Linux.
+func (c *control) check() {
+	switch front := c.terminal.group(); {
+	case front == ownGroup():
+		c.checkBackground(processesOf(c.program))
+	case front == c.program && c.rechecks > 0:
+		c.rechecks--
+		for _, p := range processesOf(c.program) {
+			if p.stopped && p.pid != c.program { // it has stopped itself after the move, as sudo can
+				syscall.Kill(p.pid, syscall.SIGCONT)
+			}
+		}
+	}
+}
+
+// checkBackground implements check while the program's group, with the given processes, lacks the terminal.
+func (c *control) checkBackground(processes []process) {
+	hidesStops := func(p process) bool { return p.pid == c.program && p.unstoppable } // as timeout(1) does
+	isStopped := func(p process) bool { return p.stopped }
+	if slices.ContainsFunc(processes, hidesStops) && slices.ContainsFunc(processes, isStopped) {
+		c.lend()
+		c.signalProgram(syscall.SIGCONT)
+		return
+	}
+	// Only the terminal can send Ctrl-C to a process of another user. A script's background jobs ignore Ctrl-C anyway.
+	if !c.shielded && !signal.Ignored(syscall.SIGINT) && slices.ContainsFunc(processes, process.protected) {
+		c.shielded = true
+		c.lend()
+	}
+}
+
+// wholeGroup is the process ID by which kill(2) names the group of this process.
+const wholeGroup = 0
+
+// suspend stops the target, which includes this process, until another process resumes it. It returns false if the signal
+// has no effect, because no shell could resume the target.
+func (c *control) suspend(target int, s syscall.Signal) (stopped bool) {
+	stopped = c.stopper.stop(target, s)
+	for len(c.signals) > 0 { // these signals are older than the stop
+		<-c.signals
+	}
+	return stopped
+}
+
+// resume continues the program after suspend, unless ctx is done.
+func (c *control) resume(ctx context.Context, inForeground bool) {
+	if ctx.Err() != nil {
+		return
+	}
+	if inForeground {
+		c.lend()
+	}
+	c.signalProgram(syscall.SIGCONT) // the terminal has not stopped the other groups
+}
+
+// lend brings the program's group to the foreground if the group of this process is there.
+func (c *control) lend() {
+	if c.program != 0 && c.terminal.group() == ownGroup() {
+		c.terminal.setForeground(c.program)
+	}
+}
+
+// reclaim undoes lend. It returns false if the program's group is not in the foreground.
+func (c *control) reclaim() bool {
+	if c.program == 0 || c.terminal.group() != c.program {
+		return false
+	}
+	signal.Ignore(syscall.SIGTTOU) // only then can a process change the foreground from the background
+	defer signal.Notify(c.signals, syscall.SIGTTOU)
+	return c.terminal.reclaimFrom(c.program)
+}
+
+func (c *control) signalProgram(s syscall.Signal) {
+	if c.program != 0 {
+		group{id: c.program}.signal(s)
+	}
+}

@@ -1,0 +1,243 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// This file tests the processes that outlive a script.
+
+// ended is the beginning of the message about the background processes of a script for sh.
+const ended = "redlatch: sh has exited: its background processes were ended before the lock was released, among them "
+
+// untilScriptEnds is a part of a script. It waits until redlatch has collected the exit status of the script.
+const untilScriptEnds = "while kill -0 $$ 2>/dev/null; do sleep 0.01; done; "
+
+// With flock(1), a process that a script leaves behind keeps the lock. Redlatch ends it, and says so.
+func TestProcessThatOutlivesTheGrace(t *testing.T) {
+	const withoutMark = "bash -c 'ulimit -Sx hard; set -m; sleep 600 &';" // runuser also resets the limits
+	for _, script := range []string{"sleep 600 &", "timeout 600 sleep 600 &", "trap '' TERM; sleep 600 &", withoutMark} {
+		t.Run(script, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": script + " exit 3"})
+			h.start(`(sleep 700 & exec $redlatch run --grace 0.1 job sh script 2>stderr); echo $? >status`)
+			if status, left := h.number("status"), h.running("sleep 600"); status != 3 || left > 0 {
+				t.Errorf("got the status %d and %d processes, want 3 and none", status, left)
+			}
+			if got := h.read("stderr"); !regexp.MustCompile(`^` + ended + `\w+ \(process \d+\)\n$`).MatchString(got) {
+				t.Errorf("got %q, want %q and a process", got, ended)
+			}
+			wantFree(t, h.server, "job")
+		})
+	}
+}
+
+// A message of redlatch that has no reader neither ends the command nor leaves the lock taken.
+func TestMessagesWithoutAReader(t *testing.T) {
+	h := newHost(t, nil)
+	h.start(`exec 5> >(true); wait $!; $redlatch run -v --grace 0 job -c 'sleep 600 & exit 3' 2>&5; echo $? >status`)
+	if status := h.number("status"); status != 3 {
+		t.Errorf("got the status %d, want 3", status)
+	}
+	wantFree(t, h.server, "job")
+}
+
+// A helper that a trap starts after a SIGTERM has --grace, which begins when the older processes have ended.
+func TestHelperAfterSIGTERM(t *testing.T) {
+	const helper = `sleep 600 & echo $! >helper; until grep -q sleep /proc/$!/comm; do :; done`
+	const worker = `trap 'until [ -s helper ]; do sleep 0.01; done; sleep 0.3; kill -0 $(cat helper) && echo drained >log; exit' TERM
+		kill $1; while :; do :; done`
+	for name, test := range map[string]struct{ script, log string }{
+		"alone":           {`trap '` + helper + `; exit 3' TERM; kill $PPID; while :; do :; done`, ""},
+		"beside a worker": {`trap '` + helper + `; exit 3' TERM; sh worker $PPID & wait`, "drained\n"},
+		"in another group": {
+			`trap 'bash -c "set -m; . ./start"; exit 3' TERM; kill $PPID; while :; do :; done`, "",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": test.script, "worker": worker, "start": helper})
+			h.start(`$redlatch run --grace 0.01 job sh script 2>stderr; echo $? >status`)
+			if status := h.number("status"); status != 3 || h.steps() > 0 {
+				t.Errorf("got the status %d and the processes %v, want 3 and no step", status, h.processes())
+			}
+			h.want("log", test.log)
+			h.want("stderr", fmt.Sprintf("%ssleep (process %d)\n", ended, h.number("helper")))
+			wantFree(t, h.server, "job")
+		})
+	}
+}
+
+// Ctrl-C ends the wait for a script's background job, and the calling script. The script's success still counts.
+func TestInterruptOfTheWaitForLeftovers(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": "(" + untilScriptEnds + "sleep 0.2; echo ready; exec sleep 600) &"})
+	s := h.terminal(`$redlatch run --grace 60 --expiry 200 --min-hold 1h job sh script; echo unreached >log`)
+	s.waitFor("ready")
+	s.typeText(ctrlC)
+	s.wantExit("signal: interrupt")
+	h.want("log", "")
+	if !h.retained() || h.steps() > 0 {
+		t.Errorf("got the keys %q and the processes %v, want a retained lock and no step", h.server.Keys(), h.processes())
+	}
+}
+
+// retained reports whether --min-hold keeps the lock "job".
+func (h *host) retained() bool {
+	value, _ := h.server.Get("job")
+	return strings.HasSuffix(value, "/retained")
+}
+
+// onShortLock plays a script with a --max-hold or an --expiry of the given seconds. On a busy machine, the script can miss
+// that time, so onShortLock repeats a play that returns false with more time.
+func onShortLock(t *testing.T, play func(seconds int) (right bool, got string)) {
+	t.Helper()
+	var got string
+	for _, seconds := range []int{1, 3, 8} {
+		var right bool
+		if right, got = play(seconds); right {
+			return
+		}
+	}
+	t.Error(got)
+}
+
+// summary waits for the end of a run, and describes its results.
+func (h *host) summary() string {
+	status := h.number("status")
+	return fmt.Sprintf("got the status %d, the log %q, the keys %q and %q", status, h.read("log"), h.server.Keys(), h.read("stderr"))
+}
+
+// After a script's exit, --max-hold changes neither the status nor --min-hold, and cuts no output off.
+func TestMaxHoldAfterTheScript(t *testing.T) {
+	t.Parallel()
+	onShortLock(t, func(seconds int) (bool, string) {
+		script := fmt.Sprintf("(sleep %d.2; echo complete >log) & trap '' TERM; sleep 600 &", seconds)
+		h := newHost(t, map[string]string{"script": script})
+		h.start(fmt.Sprintf(`$redlatch run --min-hold 1h --max-hold %d --grace %d job sh script 2>stderr; echo $? >status`, seconds, seconds+1))
+		got := h.summary()
+		complete := h.read("log") == "complete\n" && strings.HasPrefix(h.read("stderr"), ended)
+		return h.number("status") == 0 && complete && h.retained() && h.steps() == 0, got
+	})
+}
+
+// A script that --max-hold has ended has not finished, even if its trap exits with 0.
+func TestMaxHoldBeforeTheScript(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": "trap 'exit 0' TERM; sleep 600 & wait"})
+	h.start(`$redlatch run --min-hold 1h --max-hold 0.3 job sh script 2>stderr; echo $? >status`)
+	if status := h.number("status"); status != statusMaxHold {
+		t.Errorf("got the status %d, want %d", status, statusMaxHold)
+	}
+	wantFree(t, h.server, "job")
+}
+
+// A script keeps its status if the lock is lost after its exit. Redlatch ends the other processes, and reports both.
+func TestLossAfterTheScript(t *testing.T) {
+	t.Parallel()
+	onShortLock(t, func(seconds int) (bool, string) {
+		h := newHost(t, map[string]string{"script": "(" + untilScriptEnds + "touch ready; exec sleep 600) & exit 3"})
+		h.start(fmt.Sprintf(`$redlatch run --expiry %d --grace %d job sh script 2>stderr; echo $? >status`, 4*seconds+1, 2*seconds))
+		h.awaitFile("ready")
+		h.server.Del("job")
+		got := h.summary()
+		reported := strings.HasPrefix(h.read("stderr"), ended) && strings.Contains(h.read("stderr"), `warning: lock "job": the lock is lost`)
+		return h.number("status") == 3 && reported && h.steps() == 0, got
+	})
+}
+
+// A script has not finished if it ends while redlatch is stopped beyond the expiry, because the watchdog may have ended it.
+func TestExitWhileRedlatchIsStopped(t *testing.T) {
+	for name, script := range map[string]string{
+		"killed":         "exec sleep 600",
+		"unseen success": "sleep 600 & exit 0",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			onShortLock(t, func(seconds int) (bool, string) {
+				const stop = "echo $PPID >pid; sleep 0.2; kill -STOP $PPID; until grep -q stopped /proc/$PPID/status; do :; done; "
+				h := newHost(t, map[string]string{"script": stop + script})
+				h.start(fmt.Sprintf(`$redlatch run --expiry %d --grace 0 job sh script 2>stderr; echo $? >status`, seconds+1))
+				pid := h.number("pid")
+				h.await("the expiry", func() bool { return !h.server.Exists("job") && h.running("sh script")+h.steps() == 0 })
+				syscall.Kill(pid, syscall.SIGCONT)
+				got := h.summary()
+				return h.number("status") == statusLost, got
+			})
+		})
+	}
+}
+
+// withoutKill runs a command as root, but without the right to kill the processes of other users.
+const withoutKill = "setpriv --bounding-set -kill "
+
+func skipUnlessRoot(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("only root can start a process of another user")
+	}
+}
+
+// foreign is a part of a script. It starts a background process as another user.
+const foreign = `setpriv --reuid 65534 sleep 700 & echo $! >foreign; while kill -0 $! 2>/dev/null; do sleep 0.01; done; `
+
+// A finished script's daemon of another user continues without the lock, after all other processes have ended.
+func TestDaemonOfAnotherUser(t *testing.T) {
+	skipUnlessRoot(t)
+	for name, rest := range map[string]string{
+		"alone":         "",
+		"beside a step": "set +m; trap '' TERM; sleep 600 &",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": "set -m; " + foreign + rest + " exit 3"})
+			h.start(withoutKill + `$redlatch run --grace 0.1 job bash script 2>stderr; echo $? >status`)
+			if status := h.number("status"); status != 3 || h.steps() > 0 {
+				t.Errorf("got the status %d and the processes %v, want 3 and no step", status, h.processes())
+			}
+			want := fmt.Sprintf("(process %d) runs as another user, and continues without the lock\n", h.number("foreign"))
+			if got := h.read("stderr"); !strings.HasSuffix(got, want) || strings.Contains(got, "were ended") != (rest != "") {
+				t.Errorf("got %q, want %q, after a message only if a step was ended", got, want)
+			}
+			wantFree(t, h.server, "job")
+		})
+	}
+}
+
+// Any other process of another user might be a step of the work, and keeps the lock until it ends.
+func TestStepOfAnotherUser(t *testing.T) {
+	skipUnlessRoot(t)
+	for name, script := range map[string]string{
+		"in the script's group": foreign + "exit 3",
+		"of a killed script":    "set -m; " + foreign + "kill -KILL $$",
+		"after a SIGTERM":       "set -m; " + foreign + "trap 'exit 0' TERM; kill $PPID; while :; do :; done",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t, map[string]string{"script": script})
+			h.start(withoutKill + `$redlatch run --grace 0.01 job bash script 2>stderr; echo $? >status`)
+			step := h.number("foreign")
+			h.await("the script's end", func() bool { return h.running("bash script") == 0 })
+			h.start(`$redlatch run -w 1 job true; echo $? >next`)
+			if next := h.number("next"); next != 1 || h.read("status") != "" {
+				t.Errorf("got the status %d of the next run, and %q, want a lock that is still held", next, h.read("stderr"))
+			}
+			syscall.Kill(step, syscall.SIGKILL)
+			h.number("status")
+			wantFree(t, h.server, "job")
+		})
+	}
+}
+
+// After --max-hold, a command that redlatch cannot kill loses the lock.
+func TestMaxHoldOfAnotherUser(t *testing.T) {
+	skipUnlessRoot(t)
+	t.Parallel()
+	h := newHost(t, map[string]string{"script": foreign + "wait"})
+	h.start(withoutKill + `$redlatch run --max-hold 1 --expiry 2 --grace 0 job sh script 2>stderr; echo $? >status`)
+	h.await("the script", func() bool { return h.read("foreign")+h.read("status") != "" })
+	h.await("the expiry", func() bool { return !h.server.Exists("job") })
+}
