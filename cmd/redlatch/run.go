@@ -54,17 +54,16 @@ The command:
 
 The command runs in its own process group, and without a shell unless you use -c
 or a script without #!. If PATH is not set, redlatch searches /usr/local/bin,
-/usr/bin and /bin. Redlatch forwards the signals INT, TERM, HUP and QUIT.
+/usr/bin and /bin.
 
 Redlatch holds the lock until all processes of the command have ended. On Linux,
 they include those in other process groups, as below timeout(1) or set -m. On
-other systems, they are only the command's own group. A daemon that calls setsid
-is not among them.
+other systems, they are only the command's own group.
 
 When the command has exited, its other processes have the time of --grace to end
 by themselves. Then they receive SIGTERM, and SIGKILL after another --grace, and
-redlatch prints a message. If redlatch has forwarded a SIGTERM, it waits for
-them instead, until the lock is lost or --max-hold has passed.
+redlatch names one of them. The command keeps its exit status, even if the lock
+is lost or --max-hold passes meanwhile.
 
 The environment of the command contains these variables:
 
@@ -84,6 +83,30 @@ Redlatch removes the passwords of the servers from the environment of the
 command. If the command itself uses redlatch, set REDLATCH_PASSWORD_FILE, which
 redlatch does not remove.
 
+Signals and the terminal:
+
+Redlatch forwards INT, TERM, HUP and QUIT to the command's processes, and USR1
+and USR2 to the command's own process. It drops the immediate copy of a signal
+that timeout(1) sends. After a SIGTERM, it waits for the processes that ran at
+that time, until the lock is lost or --max-hold has passed. Younger processes
+then have the time of --grace. In a systemd unit, set KillMode=mixed, or the
+processes receive SIGTERM from both systemd and redlatch.
+
+In a pipeline or a script, the command receives the terminal only when it uses
+the terminal. Until then, Ctrl-C also reaches the calling script. If the command
+then fails, redlatch ends by SIGINT, so that the script stops.
+
+Processes that redlatch cannot end:
+
+A daemon that calls setsid continues without the lock. So does a job behind a
+client such as docker exec, kubectl exec or ssh, which outlives that client. Run
+redlatch on the far side instead.
+
+Only root can kill the processes of another user, so use "sudo redlatch run NAME
+COMMAND" instead of "redlatch run NAME sudo COMMAND". Such a process keeps the
+lock, unless the command has exited by itself and the process is in another
+process group. Redlatch then names the process, and releases the lock.
+
 Waiting:
 
 Redlatch waits for a holder silently, except on a terminal. It reports the
@@ -101,9 +124,7 @@ expire, or was lost, the command's processes receive SIGTERM, and SIGKILL after
 13 seconds. If it needs more time to stop, raise --grace and --expiry together.
 Redlatch rejects an expiry that is too short for --grace or --node-timeout.
 
-If redlatch itself is killed, its watchdog kills the command's processes. Only
-root can kill the processes of another user, so use "sudo redlatch run NAME
-COMMAND" instead of "redlatch run NAME sudo COMMAND".
+If redlatch itself is killed, its watchdog kills the command's processes.
 
 Readers and permits:
 

@@ -161,6 +161,9 @@ func (s *supervisor) enter(next state) {
 		s.end()
 	case killing:
 		s.job.KillKnown()
+		if s.probe != nil { // the warning explains why a process survives
+			s.probe = time.After(KillMargin)
+		}
 	}
 }
 
@@ -175,9 +178,6 @@ func (s *supervisor) end() {
 	if time.Now().Before(kill) {
 		s.job.Terminate()
 		s.job.Resume()
-	}
-	if s.probe != nil { // the warning explains a long wait
-		s.probe = time.After(0)
 	}
 }
 
