@@ -63,7 +63,8 @@ other systems, they are only the command's own group.
 When the command has exited, its other processes have the time of --grace to end
 by themselves. Then they receive SIGTERM, and SIGKILL after another --grace, and
 redlatch names one of them. The command keeps its exit status, even if the lock
-is lost or --max-hold passes meanwhile.
+is lost or --max-hold passes meanwhile. SIGKILL follows --max-hold within the
+time of --grace. After a SIGINT in the wait, the status is 130.
 
 The environment of the command contains these variables:
 

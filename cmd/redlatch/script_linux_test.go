@@ -135,15 +135,19 @@ func (h *host) processes() map[int]string {
 	return lines
 }
 
-// stopped returns the number of stopped processes whose command line ends with the given text.
-func (h *host) stopped(suffix string) (n int) {
+// states counts the stopped and the other processes whose command line ends with the given text.
+func (h *host) states(suffix string) (stopped, others int) {
 	for pid, line := range h.processes() {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if strings.HasSuffix(line, suffix) && strings.Contains(string(stat), ") T ") {
-			n++
+		switch {
+		case !strings.HasSuffix(line, suffix):
+		case strings.Contains(string(stat), ") T "):
+			stopped++
+		default:
+			others++
 		}
 	}
-	return n
+	return stopped, others
 }
 
 // running returns the number of processes with the given command line.

@@ -15,6 +15,7 @@ var sceneFiles = map[string]string{
 	"tidy":   `trap 'until [ -e finish ]; do sleep 0.01; done; stty sane </dev/tty; echo tidied >>log' EXIT; sh deploy $1`,
 	"ask":    `echo asks >/dev/tty; read -r word </dev/tty; echo "$word" >>log`,
 	"pager":  `until [ -e began ]; do sleep 0.01; done; stty sane </dev/tty; sh ask; touch finish; cat`,
+	"words":  `sh secret`,
 	"secret": `stty -echo; sh ask; stty echo`,
 	"editor": `old=$(stty -g); stty raw; echo asks; head -c 5 | tr '\r' '\n' >>log; stty "$old"`,
 }
@@ -45,9 +46,15 @@ func suspend(program, resume string) action {
 	return func(h *host, s *terminalSession) {
 		s.typeText(ctrlZ)
 		s.waitFor("Stopped")
-		h.await("a stopped "+program, func() bool { return h.stopped(program) >= 2 }) // with its wrapper
+		h.await("a stopped "+program, func() bool {
+			stopped, others := h.states(program)
+			return stopped >= 2 && others == 0 // the program and its wrapper
+		})
 		s.typeText(resume + "\n")
-		h.await("a resumed "+program, func() bool { return h.stopped(program) == 0 })
+		h.await("a resumed "+program, func() bool {
+			stopped, _ := h.states(program)
+			return stopped == 0
+		})
 	}
 }
 
@@ -80,14 +87,16 @@ var scenes = []scene{
 	{"a password in a pipeline", `$lock sh secret | cat`, []action{answer}, "word\n"},
 	{"a password in a command substitution", `sh -c 'trap "" TSTP TTIN TTOU; x=$($lock sh secret)'`, []action{answer}, "word\n"},
 	{"a password below timeout", `sh -c '$lock timeout --foreground 600 sh secret; true'`, []action{answer}, "word\n"},
+	{"a password below blocked signals", `sh -c '$lock env --block-signal=TTIN,TTOU xargs -a words env --default-signal; true'`, []action{answer}, "word\n"},
 	{"a password in a nested run", `sh -c '$lock $inner sh secret; true'`, []action{answer}, "word\n"},
 	{"an editor", `$lock sh editor`, []action{answer}, "word\n"},
 	{"an editor in a script", `sh -c '$lock sh editor; true'`, []action{answer}, "word\n"},
 
-	{"Ctrl-Z", `$lock sh work`, []action{begin, suspend("sh work", "fg"), finish}, "finished\n"},
-	{"Ctrl-Z in a script", `sh -c '$lock sh work; true'`, []action{begin, suspend("sh work", "fg"), suspend("sh work", "fg"), finish}, "finished\n"},
-	{"Ctrl-Z in a pipeline", `$lock sh work | cat`, []action{begin, suspend("sh work", "fg"), finish}, "finished\n"},
-	{"Ctrl-Z and bg", `sh -c '$lock sh work; true'`, []action{begin, suspend("sh work", "bg"), finish}, "finished\n"},
+	// Dash can miss Ctrl-Z while it starts a process, so these jobs use bash.
+	{"Ctrl-Z", `$lock bash work`, []action{begin, suspend("sh work", "fg"), finish}, "finished\n"},
+	{"Ctrl-Z in a script", `sh -c '$lock bash work; true'`, []action{begin, suspend("sh work", "fg"), suspend("sh work", "fg"), finish}, "finished\n"},
+	{"Ctrl-Z in a pipeline", `$lock bash work | cat`, []action{begin, suspend("sh work", "fg"), finish}, "finished\n"},
+	{"Ctrl-Z and bg", `sh -c '$lock bash work; true'`, []action{begin, suspend("sh work", "bg"), finish}, "finished\n"},
 	{"Ctrl-Z at a prompt in a script", `sh -c '$lock sh ask; true'`, []action{awaitPrompt, suspend("sh ask", "fg"), press("word\n")}, "word\n"},
 }
 
@@ -168,6 +177,28 @@ func TestTerminalSuspendWithoutShell(t *testing.T) {
 	s.waitFor("ready")
 	s.typeText(ctrlZ)
 	s.wantExit("exit status 3")
+}
+
+// If the command ignores Ctrl-Z, redlatch keeps renewing the lock, and releases it while the calling script is stopped.
+func TestTerminalSuspendThatIsIgnored(t *testing.T) {
+	h := newHost(t, sceneFiles)
+	s := h.shell("")
+	s.typeText(`sh -c '` + patient + `env --ignore-signal=TSTP sh work; true'` + "\n")
+	h.awaitFile("began")
+	s.typeText(ctrlZ)
+	s.waitFor("Stopped")
+	h.touch("finish")
+	h.await("the release", func() bool { return !h.server.Exists("job") })
+}
+
+// A run ends although its command reads from the terminal after the shell that could resume it has exited.
+func TestTerminalOfDisownedRun(t *testing.T) {
+	h := newHost(t, sceneFiles)
+	s := h.shell("")
+	s.typeText(`bash -c 'set -m; ` + patient + `sh -c "sh work; sh ask" &'; touch finish` + "\n")
+	h.awaitFile("began")
+	h.awaitIdle()
+	h.want("log", "finished\n\n")
 }
 
 // A command learns the new size of the window, although it does not have the terminal.

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
 	"time"
 
@@ -118,20 +117,39 @@ func (c *control) programNeedsTerminal(ctx context.Context, by syscall.Signal) {
 		return
 	}
 	if !c.suspend(wholeGroup, by) {
-		// No shell will bring this group to the foreground, usually because the calling script has ended. Without a parent
-		// in its session, the program receives an error from the terminal, instead of stopping forever.
-		unix.Setsid()
+		c.leaveSession() // no shell will resume this group, usually because the calling script has ended
 	}
 	c.resume(ctx, true)
 }
 
+// leaveSession makes the terminal return errors to the program, instead of stopping it forever. The system does so for a
+// group that has no parent in its session.
+func (c *control) leaveSession() {
+	own := ownGroup()
+	syscall.Setpgid(0, c.program) // the leader of a group cannot start a session
+	if _, err := unix.Setsid(); err != nil {
+		syscall.Setpgid(0, own)
+	}
+}
+
 // receive handles a signal that the terminal has sent to this process's group.
 func (c *control) receive(ctx context.Context, s syscall.Signal) {
-	if s == syscall.SIGWINCH {
+	switch s {
+	case syscall.SIGWINCH:
 		c.signalProgram(s)
-		return
+	case syscall.SIGTSTP:
+		c.suspendWithProgram(ctx, s)
+	default:
+		if !c.servePeer() {
+			c.suspendWithProgram(ctx, s)
+		}
 	}
-	if s != syscall.SIGTSTP && c.servePeer() {
+}
+
+// suspendWithProgram stops the program and this process, after a signal has stopped the peers. If the program ignores
+// Ctrl-Z, both continue, because the watchdog would kill the working program of a stopped parent.
+func (c *control) suspendWithProgram(ctx context.Context, s syscall.Signal) {
+	if c.programAmong(processesOf(c.program)).ignoresCtrlZ {
 		return
 	}
 	c.signalProgram(syscall.SIGTSTP)
@@ -149,37 +167,6 @@ func (c *control) servePeer() bool {
 	}
 	syscall.Kill(wholeGroup, syscall.SIGCONT)
 	return true
-}
-
-// check looks for processes that need the terminal, although the program has not stopped. It finds them only on Linux.
-func (c *control) check() {
-	switch front := c.terminal.group(); {
-	case front == ownGroup():
-		c.checkBackground(processesOf(c.program))
-	case front == c.program && c.rechecks > 0:
-		c.rechecks--
-		for _, p := range processesOf(c.program) {
-			if p.stopped && p.pid != c.program { // it has stopped itself after the move, as sudo can
-				syscall.Kill(p.pid, syscall.SIGCONT)
-			}
-		}
-	}
-}
-
-// checkBackground implements check while the program's group, with the given processes, lacks the terminal.
-func (c *control) checkBackground(processes []process) {
-	hidesStops := func(p process) bool { return p.pid == c.program && p.unstoppable } // as timeout(1) does
-	isStopped := func(p process) bool { return p.stopped }
-	if slices.ContainsFunc(processes, hidesStops) && slices.ContainsFunc(processes, isStopped) {
-		c.lend()
-		c.signalProgram(syscall.SIGCONT)
-		return
-	}
-	// Only the terminal can send Ctrl-C to a process of another user. A script's background jobs ignore Ctrl-C anyway.
-	if !c.shielded && !signal.Ignored(syscall.SIGINT) && slices.ContainsFunc(processes, process.protected) {
-		c.shielded = true
-		c.lend()
-	}
 }
 
 // wholeGroup is the process ID by which kill(2) names the group of this process.

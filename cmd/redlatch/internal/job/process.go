@@ -16,8 +16,10 @@ type process struct {
 	name          string
 	parent, group int
 	stopped       bool
+	traced        bool // a tracer has stopped the process, maybe only for a moment
+	ignoresCtrlZ  bool // the process ignores SIGTSTP
 	deaf          bool // the process ignores SIGINT
-	unstoppable   bool // the process ignores or handles the signals with which the terminal stops a group in the background
+	hidesStops    bool // the process blocks, ignores or handles SIGTTIN or SIGTTOU
 	gone          bool // the process has exited, and its parent is not this process
 }
 

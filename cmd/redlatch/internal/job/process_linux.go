@@ -60,6 +60,7 @@ const (
 	groupField   = 2
 	threadsField = 17
 	startField   = 19
+	blockedField = 29
 	ignoredField = 30
 	caughtField  = 31
 )
@@ -81,10 +82,13 @@ func readProcess(pid int) (p process, found bool) {
 	p.parent, _ = strconv.Atoi(fields[parentField])
 	p.group, _ = strconv.Atoi(fields[groupField])
 	p.stopped = fields[stateField] == "T"
+	p.traced = fields[stateField] == "t"
+	blocked, _ := strconv.ParseUint(fields[blockedField], 10, 64)
 	ignored, _ := strconv.ParseUint(fields[ignoredField], 10, 64)
 	caught, _ := strconv.ParseUint(fields[caughtField], 10, 64)
 	p.deaf = ignored&(1<<(unix.SIGINT-1)) != 0
-	p.unstoppable = (ignored|caught)&(1<<(unix.SIGTTIN-1)|1<<(unix.SIGTTOU-1)) != 0
+	p.ignoresCtrlZ = ignored&(1<<(unix.SIGTSTP-1)) != 0
+	p.hidesStops = (blocked|ignored|caught)&(1<<(unix.SIGTTIN-1)|1<<(unix.SIGTTOU-1)) != 0
 	exited := fields[stateField] == "Z" && fields[threadsField] == "1"
 	p.gone = exited && p.parent != os.Getpid()
 	return p, true

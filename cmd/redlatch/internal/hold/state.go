@@ -1,0 +1,68 @@
+//go:build unix
+
+package hold
+
+// A state tells what a [supervisor] waits for. [supervisor.enter] contains the actions at the beginning of each state.
+type state int
+
+const (
+	running   state = iota + 1 // the command works
+	draining                   // SIGTERM was forwarded, and a process that ran at that time still works
+	lingering                  // the command has ended, and the remaining processes have Grace to end by themselves
+	ending                     // redlatch has sent a SIGTERM of its own, and SIGKILL follows after Grace
+	killing                    // redlatch sends SIGKILL until the processes have ended
+	over                       // the lock can be released
+)
+
+// An event can move a [supervisor] to another state.
+type event int
+
+const (
+	sigterm event = iota + 1 // redlatch has received SIGTERM
+	exited                   // the command has ended
+	lost                     // the lock was lost, or is about to expire
+	overdue                  // MaxHold has passed
+	timeUp                   // Grace has passed since the state began, or the deadline for SIGKILL has come
+
+	// A search finds the following events after the command has ended: see [job.Survey].
+	gone        // all processes have ended
+	daemonsOnly // the command has finished, and only daemons of other users remain
+	stuck       // no process will end by itself
+	drained     // all processes that ran at the SIGTERM have ended
+)
+
+// transitions contains the next state for each state and event. A missing event has no effect in that state. In all
+// states, the supervisor forwards the other signals to the job, and the lock's deadlines to the watchdog.
+var transitions = map[state]map[event]state{
+	running: {
+		sigterm: draining,
+		exited:  lingering,
+		lost:    ending,
+		overdue: ending,
+	},
+	draining: { // has no time limit of its own, because a second SIGTERM could abort the shutdown of a worker
+		sigterm:     draining,
+		lost:        ending,
+		overdue:     ending,
+		gone:        over,
+		daemonsOnly: lingering,
+		stuck:       ending,
+		drained:     lingering,
+	},
+	lingering: { // outlasts MaxHold, because the remaining processes might still write the command's output
+		sigterm: draining,
+		lost:    ending,
+		timeUp:  ending,
+		gone:    over,
+		stuck:   ending,
+	},
+	ending: {
+		timeUp:      killing,
+		gone:        over,
+		daemonsOnly: over,
+	},
+	killing: {
+		gone:        over,
+		daemonsOnly: over,
+	},
+}

@@ -1,0 +1,76 @@
+package job
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Both the parent and the watchdog kill the groups of the last search without another one, which could take too long. In
+// this test, another search would find nothing.
+func TestKillNeedsNoSearch(t *testing.T) {
+	for name, kill := range map[string]func(*Job){
+		"at the deadline": (*Job).KillKnown,
+		"before a search": (*Job).Kill,
+		"by the watchdog": func(j *Job) {
+			orders, in := io.Pipe()
+			go func() {
+				defer in.Close()
+				(&Watchdog{in: in, family: j.family}).Watch(j)
+			}()
+			Watch(orders)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			output, w, err := os.Pipe()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer output.Close()
+			cmd := exec.Command("sh", "-c", "timeout 60 sh -c 'echo ready; exec sleep 60'; true")
+			cmd.Stdout = w
+			j, err := Start(t.Context(), cmd)
+			w.Close()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer j.Close()
+			bufio.NewReader(output).ReadString('\n')
+			j.Poll()
+			j.family.mark = 0 // turns the search off
+			kill(j)
+			output.SetReadDeadline(time.Now().Add(20 * time.Second))
+			if _, err := io.ReadAll(output); err != nil {
+				t.Errorf("got %v, want the end of all processes that can write", err)
+			}
+			<-j.Ended()
+		})
+	}
+}
+
+// The watchdog spares a known group whose ID the system has reused in another session.
+func TestWatchdogSparesReusedID(t *testing.T) {
+	sleeper := func(attributes syscall.SysProcAttr) *exec.Cmd {
+		cmd := exec.CommandContext(t.Context(), "sleep", "600")
+		cmd.SysProcAttr = &attributes
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		return cmd
+	}
+	known, reused := sleeper(syscall.SysProcAttr{Setpgid: true}), sleeper(syscall.SysProcAttr{Setsid: true})
+	const noGroup, noDeadline, noMark = 0, 0, 0
+	Watch(strings.NewReader(fmt.Sprintln(noGroup, noDeadline, ownSession(), ownGroup(), noMark, reused.Process.Pid, known.Process.Pid)))
+	for cmd, want := range map[*exec.Cmd]string{known: "signal: killed", reused: "signal: terminated"} {
+		cmd.Process.Signal(syscall.SIGTERM)
+		if got := fmt.Sprint(cmd.Wait()); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
