@@ -63,8 +63,8 @@ other systems, they are only the command's own group.
 When the command has exited, its other processes have the time of --grace to end
 by themselves. Then they receive SIGTERM, and SIGKILL after another --grace, and
 redlatch names one of them. The command keeps its exit status, even if the lock
-is lost or --max-hold passes meanwhile. SIGKILL follows --max-hold within the
-time of --grace. After a SIGINT in the wait, the status is 130.
+is lost or --max-hold passes meanwhile. Only a SIGINT in that wait makes the
+status 130.
 
 The environment of the command contains these variables:
 
@@ -105,8 +105,9 @@ redlatch on the far side instead.
 
 Only root can kill the processes of another user, so use "sudo redlatch run NAME
 COMMAND" instead of "redlatch run NAME sudo COMMAND". Such a process keeps the
-lock, unless the command has exited by itself and the process is in another
-process group. Redlatch then names the process, and releases the lock.
+lock until it ends, or for a while after --max-hold. But if the command has
+exited by itself and the process is in another process group, redlatch names the
+process and releases the lock.
 
 Waiting:
 

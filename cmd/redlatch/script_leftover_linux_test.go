@@ -125,6 +125,18 @@ func TestMaxHoldAfterTheScript(t *testing.T) {
 	})
 }
 
+// A command receives SIGTERM and its grace even if redlatch notices --max-hold late.
+func TestMaxHoldWhileRedlatchIsStopped(t *testing.T) {
+	t.Parallel()
+	onShortLock(t, func(seconds int) (bool, string) {
+		script := fmt.Sprintf("trap 'echo tidied >log; exit' TERM; kill -STOP $PPID; sleep %d.2; kill -CONT $PPID; while :; do :; done", 2*seconds)
+		h := newHost(t, map[string]string{"script": script})
+		h.start(fmt.Sprintf(`$redlatch run --expiry 100 --max-hold %d --grace %[1]d job sh script 2>stderr; echo $? >status`, seconds))
+		got := h.summary()
+		return h.number("status") == statusMaxHold && h.read("log") == "tidied\n", got
+	})
+}
+
 // A script that --max-hold has ended has not finished, even if its trap exits with 0.
 func TestMaxHoldBeforeTheScript(t *testing.T) {
 	t.Parallel()

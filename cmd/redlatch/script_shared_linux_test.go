@@ -179,26 +179,48 @@ func TestTerminalSuspendWithoutShell(t *testing.T) {
 	s.wantExit("exit status 3")
 }
 
-// If the command ignores Ctrl-Z, redlatch keeps renewing the lock, and releases it while the calling script is stopped.
+// If Ctrl-Z does not stop the command, redlatch keeps running, and releases the lock while the calling script is stopped.
 func TestTerminalSuspendThatIsIgnored(t *testing.T) {
-	h := newHost(t, sceneFiles)
+	for _, trap := range []string{`trap "" TSTP`, "trap : TSTP"} {
+		h := newHost(t, map[string]string{"script": trap + "; echo >began; until [ -e finish ]; do :; done"})
+		s := h.shell("")
+		s.typeText(`sh -c '` + patient + `sh script; true'` + "\n")
+		h.awaitFile("began")
+		s.typeText(ctrlZ)
+		s.waitFor("Stopped")
+		h.touch("finish")
+		h.await("the release", func() bool { return !h.server.Exists("job") })
+	}
+}
+
+// If Ctrl-Z stops only a child of the command, fg resumes that child.
+func TestTerminalSuspendOfChild(t *testing.T) {
+	h := newHost(t, map[string]string{"script": "trap : TSTP; bash work", "work": sceneFiles["work"]})
 	s := h.shell("")
-	s.typeText(`sh -c '` + patient + `env --ignore-signal=TSTP sh work; true'` + "\n")
+	s.typeText(`sh -c '` + patient + `sh script; true'` + "\n")
 	h.awaitFile("began")
 	s.typeText(ctrlZ)
 	s.waitFor("Stopped")
+	h.await("a stopped child", func() bool {
+		stopped, _ := h.states("bash work")
+		return stopped > 0
+	})
+	s.typeText("fg\n")
 	h.touch("finish")
-	h.await("the release", func() bool { return !h.server.Exists("job") })
+	h.awaitIdle()
+	h.want("log", "finished\n")
 }
 
 // A run ends although its command reads from the terminal after the shell that could resume it has exited.
 func TestTerminalOfDisownedRun(t *testing.T) {
-	h := newHost(t, sceneFiles)
-	s := h.shell("")
-	s.typeText(`bash -c 'set -m; ` + patient + `sh -c "sh work; sh ask" &'; touch finish` + "\n")
-	h.awaitFile("began")
-	h.awaitIdle()
-	h.want("log", "finished\n\n")
+	for pipeline, log := range map[string]string{"": "finished\n\n", "| cat": "finished\n"} {
+		h := newHost(t, sceneFiles)
+		s := h.shell("")
+		s.typeText(`bash -c 'set -m; ` + patient + `sh -c "sh work; sh ask" ` + pipeline + ` &'; touch finish` + "\n")
+		h.awaitFile("began")
+		h.awaitIdle()
+		h.want("log", log)
+	}
 }
 
 // A command learns the new size of the window, although it does not have the terminal.

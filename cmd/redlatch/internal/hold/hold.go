@@ -143,12 +143,12 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 }
 
 // renewalLimit returns for how long the lock is renewed, or 0 for no limit. That limit frees the lock from a process that
-// redlatch cannot kill. It follows the SIGKILL, because the library ignores --min-hold for a lock that has reached it.
+// redlatch cannot kill. It follows the latest SIGKILL, because the library ignores --min-hold for a lock that has reached it.
 func (c Config) renewalLimit() time.Duration {
 	if c.MaxHold == 0 {
 		return 0
 	}
-	return max(c.MaxHold+c.Grace+2*KillMargin, c.MaxHold) // the sum can overflow
+	return max(c.MaxHold+2*(c.Grace+KillMargin), c.MaxHold) // the sum can overflow
 }
 
 // closeTimeout is how long Run waits for pending releases. This time follows the wait for the servers that the quorum

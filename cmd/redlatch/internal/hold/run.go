@@ -153,13 +153,9 @@ func (r *run) killDeadline() time.Time { return r.lock.Until().Add(-KillMargin) 
 // watchdogDeadline returns the time at which the watchdog kills the command, in case redlatch has not done so.
 func (r *run) watchdogDeadline() time.Time { return r.killDeadline().Add(KillMargin / 2) }
 
-// killAt returns when to send SIGKILL if SIGTERM is sent now. No process outlives MaxHold by more than Grace.
+// killAt returns when to send SIGKILL if SIGTERM is sent now.
 func (r *run) killAt() time.Time {
-	graceBegins := time.Now()
-	if r.pastMaxHold() {
-		graceBegins, _ = r.limit.Deadline()
-	}
-	if at := graceBegins.Add(r.Grace); at.Before(r.killDeadline()) {
+	if at := time.Now().Add(r.Grace); at.Before(r.killDeadline()) {
 		return at
 	}
 	return r.killDeadline()

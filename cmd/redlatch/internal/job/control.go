@@ -27,10 +27,11 @@ type control struct {
 	checks   <-chan time.Time // when to call check
 	stopper  stopper
 
-	program  int  // the program's process group, or 0 after the program's end
-	alone    bool // this process has no peers
-	rechecks int  // how many more checks look for a process that has stopped late
-	shielded bool // the program has already received the terminal for a process of another user
+	program  int            // the program's process group, or 0 after the program's end
+	alone    bool           // this process has no peers
+	stopping syscall.Signal // the argument of requestStop until this process resumes, or 0
+	rechecks int            // how many more checks look for a process that has stopped late
+	shielded bool           // the program has already received the terminal for a process of another user
 }
 
 const (
@@ -55,15 +56,15 @@ func newControl() *control {
 	c.stopper = newStopper()
 	c.signals = make(chan os.Signal, 8)
 	c.checks = time.Tick(checkInterval)
-	signal.Notify(c.signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGWINCH)
+	signal.Notify(c.signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT, syscall.SIGWINCH)
 	c.alone = aloneInGroup()
 	return c
 }
 
 // aloneInGroup reports whether a shell has started this process as a job of its own, and not as the head of a pipeline.
-func aloneInGroup() bool {
-	return ownGroup() == os.Getpid() && !isPipe(os.Stdout) && !isPipe(os.Stderr)
-}
+func aloneInGroup() bool { return ownGroup() == os.Getpid() && !writesToPipe() }
+
+func writesToPipe() bool { return isPipe(os.Stdout) || isPipe(os.Stderr) }
 
 func isPipe(file *os.File) bool {
 	info, err := file.Stat()
@@ -98,6 +99,8 @@ func (c *control) programEnded() (hadTerminal bool) {
 func (c *control) programStopped(ctx context.Context, by syscall.Signal) {
 	switch {
 	case c.terminal == nil:
+	case c.stopping != 0:
+		c.completeStop(ctx)
 	case by == syscall.SIGTTIN, by == syscall.SIGTTOU:
 		c.programNeedsTerminal(ctx, by)
 	case c.reclaim(): // Ctrl-Z
@@ -127,34 +130,49 @@ func (c *control) programNeedsTerminal(ctx context.Context, by syscall.Signal) {
 func (c *control) leaveSession() {
 	own := ownGroup()
 	syscall.Setpgid(0, c.program) // the leader of a group cannot start a session
-	if _, err := unix.Setsid(); err != nil {
-		syscall.Setpgid(0, own)
+	if _, err := unix.Setsid(); err == nil {
+		return
+	}
+	syscall.Setpgid(0, own)
+	if own != ownSession() { // this process heads a pipeline, so hang up, as the system does for a stopped orphan
+		c.signalProgram(syscall.SIGHUP)
 	}
 }
 
-// receive handles a signal that the terminal has sent to this process's group.
+// receive handles a signal that the terminal or the shell has sent to this process's group.
 func (c *control) receive(ctx context.Context, s syscall.Signal) {
 	switch s {
 	case syscall.SIGWINCH:
 		c.signalProgram(s)
 	case syscall.SIGTSTP:
-		c.suspendWithProgram(ctx, s)
-	default:
+		c.requestStop(ctx, s)
+	case syscall.SIGTTIN, syscall.SIGTTOU:
 		if !c.servePeer() {
-			c.suspendWithProgram(ctx, s)
+			c.requestStop(ctx, s)
+		}
+	case syscall.SIGCONT:
+		if c.stopping != 0 { // the program has not stopped, but its children may have
+			c.stopping = 0
+			c.resume(ctx, c.alone)
 		}
 	}
 }
 
-// suspendWithProgram stops the program and this process, after a signal has stopped the peers. If the program ignores
-// Ctrl-Z, both continue, because the watchdog would kill the working program of a stopped parent.
-func (c *control) suspendWithProgram(ctx context.Context, s syscall.Signal) {
-	if c.programAmong(processesOf(c.program)).ignoresCtrlZ {
-		return
-	}
+// requestStop asks the program to stop, after a signal has stopped the peers. This process stops only after the program,
+// because the watchdog would kill a program that works on beside a stopped parent.
+func (c *control) requestStop(ctx context.Context, s syscall.Signal) {
+	c.stopping = s
 	c.signalProgram(syscall.SIGTSTP)
+	if c.program == 0 {
+		c.completeStop(ctx)
+	}
+}
+
+// completeStop stops this process after requestStop, and then resumes the program.
+func (c *control) completeStop(ctx context.Context) {
 	hadTerminal := c.reclaim()
-	c.suspend(os.Getpid(), s)
+	c.suspend(os.Getpid(), c.stopping)
+	c.stopping = 0
 	c.resume(ctx, hadTerminal || c.alone)
 }
 

@@ -17,7 +17,6 @@ type process struct {
 	parent, group int
 	stopped       bool
 	traced        bool // a tracer has stopped the process, maybe only for a moment
-	ignoresCtrlZ  bool // the process ignores SIGTSTP
 	deaf          bool // the process ignores SIGINT
 	hidesStops    bool // the process blocks, ignores or handles SIGTTIN or SIGTTOU
 	gone          bool // the process has exited, and its parent is not this process

@@ -87,7 +87,6 @@ func readProcess(pid int) (p process, found bool) {
 	ignored, _ := strconv.ParseUint(fields[ignoredField], 10, 64)
 	caught, _ := strconv.ParseUint(fields[caughtField], 10, 64)
 	p.deaf = ignored&(1<<(unix.SIGINT-1)) != 0
-	p.ignoresCtrlZ = ignored&(1<<(unix.SIGTSTP-1)) != 0
 	p.hidesStops = (blocked|ignored|caught)&(1<<(unix.SIGTTIN-1)|1<<(unix.SIGTTOU-1)) != 0
 	exited := fields[stateField] == "Z" && fields[threadsField] == "1"
 	p.gone = exited && p.parent != os.Getpid()
