@@ -193,6 +193,16 @@ func TestTerminalSuspendThatIsIgnored(t *testing.T) {
 	}
 }
 
+// If Ctrl-Z does not stop the command, the rest of its pipeline continues too, because the shell keeps waiting.
+func TestTerminalSuspendOfPipelineThatIsIgnored(t *testing.T) {
+	h := newHost(t, map[string]string{"script": `trap 'over=yes' TSTP; echo ready; until [ $over ]; do :; done; exec seq 100000`})
+	s := h.shell("")
+	s.typeText(patient + "sh script | { head -n 1; exec tail -n 1; }\n")
+	s.waitFor("ready")
+	s.typeText(ctrlZ)
+	s.waitFor("100000")
+}
+
 // If Ctrl-Z stops only a child of the command, fg resumes that child.
 func TestTerminalSuspendOfChild(t *testing.T) {
 	h := newHost(t, map[string]string{"script": "trap : TSTP; bash work", "work": sceneFiles["work"]})

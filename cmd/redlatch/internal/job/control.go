@@ -27,17 +27,20 @@ type control struct {
 	checks   <-chan time.Time // when to call check
 	stopper  stopper
 
-	program  int            // the program's process group, or 0 after the program's end
-	alone    bool           // this process has no peers
-	stopping syscall.Signal // the argument of requestStop until this process resumes, or 0
-	rechecks int            // how many more checks look for a process that has stopped late
-	shielded bool           // the program has already received the terminal for a process of another user
+	program   int            // the program's process group, or 0 after the program's end
+	alone     bool           // this process has no peers
+	stopping  syscall.Signal // the argument of requestStop until this process resumes, or 0
+	stopBegan time.Time      // when requestStop was called
+	rechecks  int            // how many more checks look for a process that has stopped late
+	shielded  bool           // the program has already received the terminal for a process of another user
 }
 
 const (
 	// settleTime precedes a move of the terminal. Some processes handle the signal that should stop them, and then stop
 	// themselves. A shell that sees its job stop takes the terminal, and must not lose it to a simultaneous move.
 	settleTime = 10 * time.Millisecond
+
+	stopTimeout = time.Second // for how long a stop signal can take effect
 
 	checkInterval = 200 * time.Millisecond
 	rechecks      = 15
@@ -62,9 +65,9 @@ func newControl() *control {
 }
 
 // aloneInGroup reports whether a shell has started this process as a job of its own, and not as the head of a pipeline.
-func aloneInGroup() bool { return ownGroup() == os.Getpid() && !writesToPipe() }
-
-func writesToPipe() bool { return isPipe(os.Stdout) || isPipe(os.Stderr) }
+func aloneInGroup() bool {
+	return ownGroup() == os.Getpid() && !isPipe(os.Stdout) && !isPipe(os.Stderr)
+}
 
 func isPipe(file *os.File) bool {
 	info, err := file.Stat()
@@ -161,7 +164,7 @@ func (c *control) receive(ctx context.Context, s syscall.Signal) {
 // requestStop asks the program to stop, after a signal has stopped the peers. This process stops only after the program,
 // because the watchdog would kill a program that works on beside a stopped parent.
 func (c *control) requestStop(ctx context.Context, s syscall.Signal) {
-	c.stopping = s
+	c.stopping, c.stopBegan = s, time.Now()
 	c.signalProgram(syscall.SIGTSTP)
 	if c.program == 0 {
 		c.completeStop(ctx)

@@ -6,12 +6,17 @@ import (
 	"os/signal"
 	"slices"
 	"syscall"
+	"time"
 )
 
-// check looks for processes that need the terminal, although the program has not stopped. It finds them only on Linux.
+// check looks for processes that are stuck although the program has not stopped. It finds those of the program's group
+// only on Linux.
 func (c *control) check() {
 	switch front := c.terminal.group(); {
-	case c.stopping != 0: // the processes are meant to stop
+	case c.stopping != 0:
+		if front == ownGroup() && time.Since(c.stopBegan) > stopTimeout { // no shell has taken over, so undo the stop
+			syscall.Kill(wholeGroup, syscall.SIGCONT)
+		}
 	case front == ownGroup():
 		c.checkBackground(processesOf(c.program))
 	case front == c.program && c.rechecks > 0:
@@ -26,10 +31,9 @@ func (c *control) check() {
 
 // checkBackground implements check while the program's group, with the given processes, lacks the terminal.
 func (c *control) checkBackground(processes []process) {
-	inBackground := signal.Ignored(syscall.SIGINT) // a script has started this process with &
-	peersWait := !inBackground && !writesToPipe()
+	inBackground := signal.Ignored(syscall.SIGINT)                                   // a script has started this process with &
 	hidesStops := func(p process) bool { return p.pid == c.program && p.hidesStops } // as timeout, runuser and strace do
-	isStopped := func(p process) bool { return p.stopped || (p.traced && peersWait) }
+	isStopped := func(p process) bool { return p.stopped || (p.traced && !inBackground) }
 	if slices.ContainsFunc(processes, hidesStops) && slices.ContainsFunc(processes, isStopped) {
 		c.lend()
 		c.signalProgram(syscall.SIGCONT)

@@ -10,7 +10,7 @@ import (
 )
 
 // stopBy calls a function that sends a stop signal to this process, and waits until another process resumes this one. It
-// returns false after about a second if the signal has had no effect.
+// returns false after stopTimeout if the signal has had no effect.
 func stopBy(send func()) (stopped bool) {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
@@ -20,7 +20,7 @@ func stopBy(send func()) (stopped bool) {
 		select {
 		case <-continued:
 			return true
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(stopTimeout / 10):
 		}
 	}
 	return false
