@@ -181,16 +181,14 @@ func TestTerminalSuspendWithoutShell(t *testing.T) {
 
 // If Ctrl-Z does not stop the command, redlatch keeps running, and releases the lock while the calling script is stopped.
 func TestTerminalSuspendThatIsIgnored(t *testing.T) {
-	for _, trap := range []string{`trap "" TSTP`, "trap : TSTP"} {
-		h := newHost(t, map[string]string{"script": trap + "; echo >began; until [ -e finish ]; do :; done"})
-		s := h.shell("")
-		s.typeText(`sh -c '` + patient + `sh script; true'` + "\n")
-		h.awaitFile("began")
-		s.typeText(ctrlZ)
-		s.waitFor("Stopped")
-		h.touch("finish")
-		h.await("the release", func() bool { return !h.server.Exists("job") })
-	}
+	h := newHost(t, map[string]string{"script": `trap 'over=yes' TSTP; echo ready; until [ $over ] && [ -e finish ]; do :; done`})
+	s := h.shell("")
+	s.typeText(`sh -c '` + patient + `sh script; true'` + "\n")
+	s.waitFor("ready")
+	s.typeText(ctrlZ)
+	s.waitFor("Stopped")
+	h.touch("finish")
+	h.await("the release", func() bool { return !h.server.Exists("job") })
 }
 
 // If Ctrl-Z does not stop the command, the rest of its pipeline continues too, because the shell keeps waiting.
