@@ -225,6 +225,7 @@ func TestStepOfAnotherUser(t *testing.T) {
 	for name, script := range map[string]string{
 		"in the script's group": foreign + "exit 3",
 		"of a killed script":    "set -m; " + foreign + "kill -KILL $$",
+		"after a SIGQUIT":       "set -m; " + foreign + "trap 'exit 0' QUIT; kill -QUIT $PPID; while :; do :; done",
 		"after a SIGTERM":       "set -m; " + foreign + "trap 'exit 0' TERM; kill $PPID; while :; do :; done",
 	} {
 		t.Run(name, func(t *testing.T) {

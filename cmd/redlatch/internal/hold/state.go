@@ -26,7 +26,7 @@ const (
 
 	// A search finds the following events after the command has ended: see [job.Survey].
 	gone        // all processes have ended
-	daemonsOnly // the command has finished, and only daemons of other users remain
+	daemonsOnly // the command has finished without a signal, and only daemons of other users remain
 	stuck       // no process will end by itself
 	drained     // all processes that ran at the SIGTERM have ended
 )

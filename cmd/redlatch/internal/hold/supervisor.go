@@ -25,9 +25,10 @@ type supervisor struct {
 	probe  <-chan time.Time // when to call warn; nil after the warning
 	probes backoff
 
-	cutShort bool   // redlatch has ended the command itself
-	leftover string // a process that has outlived the command, and that redlatch has ended
-	daemon   string // a process that outlives the lock
+	signalled bool   // the command has received a forwarded signal, so its exit may have left work undone
+	cutShort  bool   // redlatch has ended the command itself
+	leftover  string // a process that has outlived the command, and that redlatch has ended
+	daemon    string // a process that outlives the lock
 }
 
 // supervise returns when all processes of the job have ended, except for daemons of other users.
@@ -126,6 +127,9 @@ func (s *supervisor) scheduleKill() time.Time {
 
 // forward passes a signal other than SIGTERM on to the job.
 func (s *supervisor) forward(received syscall.Signal) {
+	if !s.job.HasEnded() {
+		s.signalled = true
+	}
 	switch {
 	case received != syscall.SIGINT:
 	case s.job.HasEnded():
@@ -157,7 +161,7 @@ func (s *supervisor) search() (events []event) {
 	if survey.Gone {
 		events = append(events, gone)
 	}
-	if survey.Daemon != "" && s.finished {
+	if survey.Daemon != "" && s.finished && !s.signalled {
 		events = append(events, daemonsOnly)
 	}
 	if survey.Stuck {

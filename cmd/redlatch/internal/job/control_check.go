@@ -31,7 +31,8 @@ func (c *control) check() {
 
 // checkBackground implements check while the program's group, with the given processes, lacks the terminal.
 func (c *control) checkBackground(processes []process) {
-	inBackground := signal.Ignored(syscall.SIGINT)                                   // a script has started this process with &
+	// A script's & makes this process ignore SIGINT.
+	inBackground := signal.Ignored(syscall.SIGINT)
 	hidesStops := func(p process) bool { return p.pid == c.program && p.hidesStops } // as timeout, runuser and strace do
 	isStopped := func(p process) bool { return p.stopped || (p.traced && !inBackground) }
 	if slices.ContainsFunc(processes, hidesStops) && slices.ContainsFunc(processes, isStopped) {
