@@ -7,7 +7,8 @@ import "syscall"
 // signals records the signals that a [Job] has sent.
 //
 // A signal leaves out a process group whose parent is a running process of the job, because that parent might forward the
-// signal. If the parent exits instead, [Job.Poll] sends the signal to that group.
+// signal. If the parent exits instead, [Job.Poll] sends that group a missed SIGTERM, or the SIGINT that has ended the
+// program.
 type signals struct {
 	terminated   bool              // Terminate was called
 	elders       map[identity]bool // the processes that ran at the last SIGTERM
