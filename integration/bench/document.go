@@ -19,8 +19,6 @@ func page(rec record) report.Page {
 		Title:        "Benchmarks",
 		Introduction: "This page compares redlatch with its peers: redsync, redislock and rueidislock. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
 		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r)),
-		GoalsNote:    goalsNote,
-		Goals:        goals(r),
 		LossesTitle:  "Where redlatch loses",
 		LossesNote:   fmt.Sprintf("The table counts the losses among %d comparisons. Bold labels name differences in design, not measured causes.\nA loss is within the noise if it does not occur in every run.", len(duels(r))),
 		Losses:       losses(r),
@@ -54,10 +52,6 @@ func summaryTable(r report.Results) string {
 
 const summaryNote = `A handoff lasts from the end of one holder's work to the start of a waiter's. rueidislock runs on rueidis, which
 pipelines its commands. The other libraries in this table run on go-redis.`
-
-const goalsNote = "† marks a ratio to redsync on the same client. Overload means 1.5 and 2 times the requests that a lock can serve. A request is\n" +
-	"in time if its work ends before its caller gives up. `AutoPipeline()` is the pipelining client of go-redis, and\n" +
-	"bare commands use no lock library."
 
 // freeSpeeds returns the throughput of some uses of redlatch, relative to redsync on the same client. It covers all
 // clients, and all loads in which each goroutine has its own lock.

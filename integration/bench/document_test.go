@@ -47,11 +47,9 @@ func TestPageFollowsTheFigures(t *testing.T) {
 		"| 1,050/s | 1,000/s |",
 		"protections | 0.50 to 1.05 |",
 		"batching) | 0.50 to 3.00 |",
-		"Cluster † | ≥ 1 | 1.05 | yes |",
-		"one name † | ≥ 1.1 | 1.05 | **no** |",
 	} {
-		if !strings.Contains(p.Terminal(), want) {
-			t.Errorf("the page lacks %q:\n%s", want, p.Terminal())
+		if !strings.Contains(p.Findings(), want) {
+			t.Errorf("the page lacks %q:\n%s", want, p.Findings())
 		}
 	}
 	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free

@@ -88,6 +88,29 @@ func medians(r report.Results, figures ...string) (all []float64) {
 	return all
 }
 
+// ratios divides the figure of redlatch in each duel by that of the rival.
+func ratios(r report.Results, rival peer.Peer, duels ...duel) (all []float64) {
+	for _, d := range duels {
+		all = append(all, medians(r, ratioKey(d.figure, d.ours, rival))...)
+	}
+	return all
+}
+
+// speeds divides the throughput of a peer under each load by that of the rival.
+func speeds(r report.Results, own, rival peer.Peer, loads ...load) (all []float64) {
+	for _, l := range loads {
+		all = append(all, medians(r, ratioKey(l.title, own, rival))...)
+	}
+	return all
+}
+
+func inTimeRatios(r report.Results, streams ...stream) (all []float64) {
+	for _, s := range streams {
+		all = append(all, ratios(r, redsync, s.inTimeDuel())...)
+	}
+	return all
+}
+
 // shortName omits the usual client of a library.
 func shortName(name peer.Peer) string {
 	if name.Client() == peer.GoRedis || name == rueidislock {

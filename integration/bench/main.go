@@ -1,8 +1,8 @@
 // Command bench compares the speed of redlatch with the speed of other lock libraries for Redis. See --help.
 //
-// The file sections.go lists the measurements, and method.md describes them. The files goals.go, duels.go and losses.go
-// judge the results, document.go and data.go fill the page and its CSV file, and record.go saves the raw data. The other
-// files contain the measurements.
+// The file sections.go lists the measurements, and method.md describes them. The files duels.go and losses.go judge the
+// results, document.go and data.go fill the page and its CSV file, and record.go saves the raw data. The other files
+// contain the measurements.
 package main
 
 import (

@@ -16,7 +16,7 @@ type record = report.Record[report.Results]
 func publish(w io.Writer, s settings, rec record) error {
 	if s.out == "" || s.only != nil {
 		p := page(rec)
-		_, err := fmt.Fprint(w, report.Paragraphs(report.Table(p.Data), p.Terminal()))
+		_, err := fmt.Fprint(w, report.Paragraphs(report.Table(p.Data), p.Findings()))
 		return err
 	}
 	err := rec.Save(s.data)
@@ -35,6 +35,6 @@ func render(w io.Writer, s settings) error {
 // present prints the findings to w, and writes the docs.
 func present(w io.Writer, s settings, rec record) error {
 	p := page(rec)
-	fmt.Fprint(w, p.Terminal())
+	fmt.Fprint(w, p.Findings())
 	return p.Write(s.out, s.readme)
 }

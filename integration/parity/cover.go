@@ -11,8 +11,8 @@ func (s situation) pairs() [6]situation {
 	return [...]situation{{d, c, "", ""}, {d, "", l, ""}, {d, "", "", e}, {"", c, l, ""}, {"", c, "", e}, {"", "", l, e}}
 }
 
-// allRows returns the situations of a full run. They contain each possible pair of values, and the situations that the
-// targets need. The result is always the same.
+// allRows returns the situations of a full run. They contain each possible pair of values, the fixed rows, and each
+// steady load without an event on each deployment. The result is always the same.
 func allRows() []situation {
 	var rows []situation
 	covered := make(map[situation]int) // how many rows contain each pair
@@ -38,7 +38,7 @@ func allRows() []situation {
 		}
 		return found, fresh
 	}
-	for _, s := range targetRows {
+	for _, s := range fixedRows {
 		add(s)
 	}
 	for _, d := range deployments {

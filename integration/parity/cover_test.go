@@ -53,9 +53,9 @@ func TestRowsAreFewPossibleAndFixed(t *testing.T) {
 	}
 }
 
-func TestRowsContainTheTargets(t *testing.T) {
+func TestRowsContainTheFixedSituations(t *testing.T) {
 	rows := allRows()
-	for _, s := range slices.Concat(targetRows, stallRows, []situation{closingRow}) {
+	for _, s := range slices.Concat(fixedRows, stallRows, []situation{closingRow}) {
 		if !slices.Contains(rows, s) {
 			t.Errorf("%s is missing", s)
 		}

@@ -14,10 +14,7 @@ func page(rows []row, about string) report.Page {
 		Title: "Comparison with redsync",
 		Introduction: "redsync, redlatch's [drop-in](../from-redsync.md) and redlatch's `Do` run side by side on real servers. A situation combines a\n" +
 			"deployment, a client, a load and an event, such as a crash. The [benchmarks](results.md) compare the speed.",
-		Summary: report.Paragraphs(verdicts(rows), totals(rows), totalsNote),
-		GoalsNote: "The goals apply to both the drop-in and `Do`. A request is in time if its work ends before its deadline. The capacity\n" +
-			"is the rate at which a lock can serve requests. A handoff is the time from a release until a waiter's turn.",
-		Goals:       goals(rows),
+		Summary:     report.Paragraphs(verdicts(rows), totals(rows), totalsNote),
 		LossesTitle: "Where redlatch is worse",
 		LossesNote:  "Each row counts the situations in which one figure is worse than redsync's. The runs do not show the causes.",
 		Losses:      losses(rows),

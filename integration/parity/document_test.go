@@ -6,12 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 func wantFindings(t *testing.T, rows []row, texts ...string) {
 	t.Helper()
-	got := page(rows, "").Terminal()
+	got := page(rows, "").Findings()
 	for _, want := range texts {
 		if !strings.Contains(got, want) {
 			t.Errorf("the page lacks %q:\n%s", want, got)
@@ -21,44 +20,6 @@ func wantFindings(t *testing.T, rows []row, texts ...string) {
 
 func rowWith(s situation, change func(*figures)) row {
 	return row{situation: s, runs: []run{runWith(change)}}
-}
-
-func TestGoalsUseTheWorstRow(t *testing.T) {
-	finishing := func(d deployment, l load, inTime ...int) row {
-		r := run{capacity: 200}
-		for c, n := range inTime {
-			r.figures[c].inTime = n
-		}
-		return row{situation: situation{d, goRedis9, l, noEvent}, runs: []run{r}}
-	}
-	handoff := func(s situation, ofDo time.Duration) row {
-		r := rowWith(s, func(f *figures) { f.handoffs = []time.Duration{ofDo} })
-		r.runs[0].figures[dropIn].handoffs = []time.Duration{10}
-		return r
-	}
-	rows := []row{
-		finishing(oneServer, deadlines150, 100, 120, 130),
-		finishing(threeServers, deadlines150, 100, 150, 105),
-		finishing(oneServer, deadlines200, 100, 110, 120),
-		finishing(oneServer, deadlines1000, 100, 100, 100),
-		{situation: situation{noChannels, goRedis9, deadlines1000, noEvent}, err: errors.New("no server")},
-		finishing(oneServer, permits200, 0, 0, 170),
-		handoff(handoffOnOne, 10),
-		handoff(handoffOnCluster, 20),
-		rowWith(movingRow, func(f *figures) { f.turns = 11 }),
-		rowWith(longStallRow, func(f *figures) { f.closed = 40 }),
-		{situation: sixRow, runs: []run{runWithFailures(7), runWithFailures(2)}},
-	}
-	wantFindings(t, rows,
-		"in time / redsync's | ≥ 1.1 | 1.05 to 1.50 | **no** |",
-		"twice the capacity | ≥ 1.1 | 1.10 to 1.20 | yes |",
-		"10 times | ≥ 1 | undefined | **no** |",
-		"/ capacity | ≥ 0.8 | 0.850 | yes |",
-		"on one server | ≤ 1.5 | 1 to 2 | **no** |",
-		"moves: turns / redsync's | ≥ 0.5 | 0.110 to 1 | **no** |",
-		"closed / redsync's | ≤ 2 | 1 to 3 | **no** |",
-		"on redsync: failed calls minus redsync's | ≤ 0 | -1 to 0 | yes |",
-	)
 }
 
 func TestCountsAddUp(t *testing.T) {

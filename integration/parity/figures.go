@@ -38,8 +38,6 @@ type figures struct {
 
 func (f figures) p99() time.Duration { return report.Quantile(f.waits, 0.99) }
 
-func (f figures) gap() time.Duration { return report.Quantile(f.gaps, 0.5) }
-
 func (f figures) getP99() time.Duration { return report.Quantile(f.getLatencies, 0.99) }
 
 // evaluate returns the figures of a team. It counts the turns that began in the given span. A call without an answer has

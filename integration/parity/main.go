@@ -2,8 +2,8 @@
 // redlatch is worse than redsync. See --help, and method.md for the method.
 //
 // The file cover.go selects the situations, measure.go schedules their runs, and play.go performs one run. The files
-// figures.go, verdict.go and goals.go evaluate the runs, and record.go saves their raw data. The files document.go and
-// data.go fill the page and its CSV file, and losses.go lists the figures that are worse.
+// figures.go and verdict.go evaluate the runs, and record.go saves their raw data. The files document.go and data.go
+// fill the page and its CSV file, and losses.go lists the figures that are worse.
 package main
 
 import (

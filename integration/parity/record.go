@@ -93,7 +93,7 @@ func render(w io.Writer, s settings) error {
 func present(w io.Writer, s settings, rec record) error {
 	rows := rowsOf(rec)
 	p := page(rows, rec.About)
-	fmt.Fprint(w, report.Paragraphs(p.Terminal(), reasons(rows)))
+	fmt.Fprint(w, report.Paragraphs(p.Findings(), reasons(rows)))
 	if !s.full || s.docs == "" {
 		return nil
 	}

@@ -11,9 +11,7 @@ func deadlineRows() []situation {
 	)
 }
 
-func (s situation) polls() bool { return s.Deployment == noChannels || s.Client == keptPool }
-
-// The situations that the targets need. The targets for steady arrivals use all steady rows without an event.
+// Every full run contains these situations, whichever others cover the pairs.
 var (
 	pollingRows = []situation{
 		{noChannels, goRedis9, saturated, noEvent}, {oneServer, keptPool, saturated, noEvent}, {cluster, keptPool, saturated, noEvent},
@@ -25,7 +23,7 @@ var (
 	longStallRow     = situation{oneServer, goRedis9, freeNames, longStall}
 	idlePoolRow      = situation{oneServer, goRedis9, idlePool, stall}
 
-	targetRows = append([]situation{handoffOnOne, handoffOnCluster, movingRow, sixRow}, pollingRows...)
+	fixedRows = append([]situation{handoffOnOne, handoffOnCluster, movingRow, sixRow}, pollingRows...)
 
 	// Rueidis fails its commands with the error of a closed client in this row. With a single name, most calls would only
 	// wait for the key that the replica has copied.

@@ -49,7 +49,7 @@ const (
 	saturated   load = "saturated"
 	halfRedsync load = "half-redsync"
 
-	// Only the targets use these loads.
+	// Only fixed rows use these loads.
 	sixRedsync load = "six-redsync"
 	handoffs   load = "handoffs"
 	freeNames  load = "free-names"
@@ -78,7 +78,7 @@ const (
 	movingSlot    event = "moving-slot"
 	killedWaiters event = "killed-waiters"
 
-	// Only the targets use this event.
+	// Only a fixed row uses this event.
 	longStall event = "long-stall"
 )
 
@@ -95,7 +95,7 @@ var (
 
 var deadlineLoads = []load{deadlines50, deadlines80, deadlines150, deadlines200, deadlines1000, permits200}
 
-// These lists also contain the values that only the targets use.
+// These lists also contain the values that only fixed rows use.
 var (
 	allLoads  = slices.Concat(loads, []load{sixRedsync, handoffs, freeNames, idlePool}, deadlineLoads)
 	allEvents = append(slices.Clone(events), longStall)

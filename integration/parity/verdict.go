@@ -9,15 +9,14 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
-// The goals for waiting, as ratios.
+// The limits for waiting, as ratios to redsync's figures.
 const (
 	maxP99         = 1.0
 	minTurns       = 0.8
 	minTurnsMoving = 0.5
-	maxHandoff     = 1.5
 )
 
-// maxChanges is the goal for the connections that a client opens or closes, as a ratio.
+// maxChanges limits the connections that a client opens or closes, as a ratio to redsync's.
 const maxChanges = 2
 
 // The shares of redsync's figures that chance can explain.
@@ -145,7 +144,7 @@ func (r run) faultsOf(c contender, s situation) (faults []fault) {
 	if fewer := theirs.inTime - ours.inTime; fewer > 0 {
 		add(finishedInTime, int64(ours.inTime), int64(theirs.inTime), float64(fewer) <= inTimeNoise*float64(theirs.inTime))
 	}
-	if ratio := p99Ratio(r, c); steadyShares[s.Load] > 0 && ratio > maxP99 {
+	if ratio := float64(ours.p99()) / float64(theirs.p99()); steadyShares[s.Load] > 0 && ratio > maxP99 {
 		add(longWaits, int64(ours.p99()), int64(theirs.p99()), ratio <= maxP99+noise)
 	}
 	if float64(ours.turns) < s.minTurns()*float64(theirs.turns) {

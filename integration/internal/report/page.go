@@ -15,8 +15,6 @@ type Page struct {
 	Title        string
 	Introduction string
 	Summary      string
-	GoalsNote    string
-	Goals        []Goal // only for the terminal
 	LossesTitle  string
 	LossesNote   string // says how the losses are counted
 	Losses       []Loss
@@ -28,11 +26,6 @@ type Page struct {
 // Findings returns the summary and the losses.
 func (p Page) Findings() string {
 	return Paragraphs("## Summary", p.Summary, "## "+p.LossesTitle, p.LossesNote, lossesTable(p.Losses))
-}
-
-// Terminal returns the text for contributors: the findings, and the project's goals, which the written page omits.
-func (p Page) Terminal() string {
-	return Paragraphs(p.Findings(), "## Goals", p.GoalsNote, goalsText(p.Goals))
 }
 
 // Write writes the page and its CSV file into the directory. It also replaces the page's headlines in the file readme,

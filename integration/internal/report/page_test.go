@@ -10,30 +10,6 @@ import (
 	"testing"
 )
 
-func TestGoals(t *testing.T) {
-	got := goalsText([]Goal{
-		AtMost(2, "low", []float64{2, 1}),
-		AtLeast(1, "high", []float64{1}),
-		AtMost(2, "one case", []float64{1, 3, 1}),
-		AtLeast(1.1, "close", []float64{1.0988}),
-		AtMost(1, "no result", []float64{0, math.NaN()}),
-		AtMost(1, "omitted", nil),
-	})
-	const want = `2 of 6 goals are met. A range covers several cases, and the worst decides. **Not measured: 1.**
-
-| what | goal | measured | met |
-|---|---|---|---|
-| low | ≤ 2 | 1 to 2 | yes |
-| high | ≥ 1 | 1 | yes |
-| one case | ≤ 2 | 1 to 3 | **no** |
-| close | ≥ 1.1 | 1.0988 | **no** |
-| no result | ≤ 1 | undefined | **no** |
-`
-	if got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-}
-
 func TestEachLossCountsOnce(t *testing.T) {
 	got := lossesTable([]Loss{
 		{Group: "waits", Text: "small", Factor: 2},
@@ -48,20 +24,6 @@ func TestEachLossCountsOnce(t *testing.T) {
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-}
-
-func TestGoalsAreOnlyForTheTerminal(t *testing.T) {
-	p := Page{Name: "page", Goals: []Goal{AtMost(2, "ambition", []float64{1})}}
-	dir := t.TempDir()
-	if err := p.Write(dir, ""); err != nil {
-		t.Fatal(err)
-	}
-	if got := read(t, dir, "page.md"); strings.Contains(got, "ambition") {
-		t.Errorf("got the page %q, want no goal", got)
-	}
-	if got := p.Terminal(); !strings.Contains(got, "ambition") {
-		t.Errorf("got the output %q, want the goal", got)
 	}
 }
 

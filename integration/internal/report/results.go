@@ -1,4 +1,4 @@
-// Package report saves the measurements of make bench and make parity, judges them against goals, and writes the pages.
+// Package report saves the measurements of make bench and make parity, and writes the pages.
 package report
 
 import (
