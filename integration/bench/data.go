@@ -25,22 +25,18 @@ func meanings(r report.Results) map[string]meaning {
 		"round trip":                  {"PING, 1 ms away", inNanoseconds},
 		"away handoff in round trips": {"handoff, 1 ms away / PING", asRatio},
 		"hung / healthy":              {"time of a call with a hung server / without", asRatio},
-		"crash in ms":                 {crashDuel.what, inMilliseconds},
 		"held lost":                   {fmt.Sprintf("locks lost of %d, 100 ms away", heldLocks), asCount},
 		"several nested":              {"time for 100 names with nested Do", inNanoseconds},
 		"several / nested":            {"time for 100 names with DoAll / nested Do", asRatio},
 		"free":                        {"free locks whose hooks report a wait", asCount},
 		hotNameRatio:                  {hotNameDuel.what + " / best peer", asRatio},
-		freePermitTrips:               {"round trips before the work on a free permit", asCount},
-		readCommands:                  {readCommands, asCount},
-		writerWait:                    {writerWait, asRatio},
 	}
 	for _, d := range duels(r) {
 		all[d.figure] = meaning{d.what, d.unit}
 	}
 	each := func(figure string, numbers []int, format string, u unit) {
-		for i, name := range numbered(figure, numbers) {
-			all[name] = meaning{fmt.Sprintf(format, numbers[i]), u}
+		for _, n := range numbers {
+			all[fmt.Sprint(figure, " ", n)] = meaning{fmt.Sprintf(format, n), u}
 		}
 	}
 	each("least", processCounts, "fewest turns of a process, %d processes", asCount)
@@ -48,19 +44,6 @@ func meanings(r report.Results) map[string]meaning {
 	each("capacity", capacityLocks, "locks kept of %d, 100 ms away", asCount)
 	each("permits busy", permitCounts, "%d permits: busy time", inPercent)
 	each("permits commands", permitCounts, "%d permits: commands for each turn", asCount)
-	each("crowd busy", crowdSizes, "5 permits, %d goroutines: busy time", inPercent)
-	each("crowd commands", crowdSizes, "5 permits, %d goroutines: commands for each turn", asCount)
-	for _, s := range []scaling{lockScaling, waiterScaling} {
-		for _, c := range s.costs {
-			all[s.growth(c)] = meaning{fmt.Sprintf("%s: %s, greatest / least", s.what, c.heading), asRatio}
-		}
-		for _, n := range s.numbers {
-			all[s.figure(worker.Overlap, n)] = meaning{fmt.Sprintf("%d %s: the machine fell behind the pace", n, s.what), asCount}
-			for _, c := range s.costs {
-				all[s.figure(c.name, n)] = meaning{fmt.Sprintf("each of %d %s: %s", n, s.what, c.heading), c.unit}
-			}
-		}
-	}
 	for _, t := range task.All() {
 		all[t.Name+" "+worker.OneStep] = meaning{t.Name + ": calls with " + t.By, perSecond}
 		all[t.Name+" "+worker.UnderLock] = meaning{t.Name + ": calls " + worker.UnderLock, perSecond}
@@ -68,14 +51,6 @@ func meanings(r report.Results) map[string]meaning {
 		all[t.Name+" harm"] = meaning{t.Name + ": harmful calls " + worker.Steps, inPercent}
 	}
 	return all
-}
-
-// numbered returns the name of a figure for each of the numbers.
-func numbered(figure string, numbers []int) (names []string) {
-	for _, n := range numbers {
-		names = append(names, fmt.Sprint(figure, " ", n))
-	}
-	return names
 }
 
 // data returns the lines of results.csv: one for each run of each figure. Of the ratios between peers, it keeps those
@@ -90,10 +65,7 @@ func data(r report.Results) [][]string {
 	known := meanings(r)
 	lines := [][]string{{"measurement", "library", "relative_to", "unit", "run", "value", "median", "cause_of_loss"}}
 	for _, name := range slices.Sorted(maps.Keys(r)) {
-		figure, peers := name, ""
-		if _, whole := known[name]; !whole {
-			figure, peers, _ = strings.Cut(name, ": ")
-		}
+		figure, peers, _ := strings.Cut(name, ": ")
 		m := cmp.Or(known[figure], meaning{what: figure})
 		one, other, relative := strings.Cut(strings.ReplaceAll(peers, "`", ""), " / ")
 		if relative {

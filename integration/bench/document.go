@@ -22,7 +22,7 @@ func page(rec record) report.Page {
 		LossesTitle:  "Where redlatch loses",
 		LossesNote:   fmt.Sprintf("The table counts the losses among %d comparisons. Bold labels name differences in design, not measured causes.\nA loss is within the noise if it does not occur in every run.", len(duels(r))),
 		Losses:       losses(r),
-		Method:       report.Paragraphs("`make bench` writes this page. "+rec.About, method, paceNote(r)),
+		Method:       report.Paragraphs("`make bench` writes this page. "+rec.About, method),
 		Data:         data(r),
 		Headlines:    headlines(r),
 	}
@@ -123,15 +123,6 @@ func tasksNote(r report.Results) string {
 		gains = append(gains, rates[0]/rates[1])
 	}
 	return fmt.Sprintf("- [Tasks that need no lock](../using.md#do-you-need-a-lock) run %s times as fast without one.\n", report.Range(gains, report.Number))
-}
-
-func paceNote(r report.Results) string {
-	for _, n := range lockScaling.numbers {
-		if len(r[lockScaling.figure(worker.Overlap, n)]) > 0 {
-			return "The machine fell behind in some runs, which makes the cost per held lock too high."
-		}
-	}
-	return ""
 }
 
 // headlines returns this benchmark's rows of the README.

@@ -67,7 +67,7 @@ func TestLossesFollowTheFigures(t *testing.T) {
 		t.Errorf("got %v, want only the loss with the restart guard", got)
 	}
 	for _, c := range []struct {
-		runs        []float64 // the best peer takes 10, and a shorter time is better
+		runs        []float64 // the best peer needs 10, and less is better
 		lost, noise bool
 	}{
 		{[]float64{1, 1, 30}, false, true},
@@ -76,9 +76,9 @@ func TestLossesFollowTheFigures(t *testing.T) {
 	} {
 		b := &bench{results: make(report.Results)}
 		for _, own := range c.runs {
-			b.record(crashDuel.figure, samples{oursOnRedigo: {own}, redsyncOnRedigo: {50}, redislock: {10}, rueidislock: {20}})
+			b.record(waitingMemory.figure, samples{oursOnRedigo: {own}, redsyncOnRedigo: {50}, rueidislock: {10}})
 		}
-		if loss, lost := crashDuel.loss(b.results); lost != c.lost || loss.Noise != c.noise {
+		if loss, lost := waitingMemory.loss(b.results); lost != c.lost || loss.Noise != c.noise {
 			t.Errorf("got %+v, %t, want %+v", loss, lost, c)
 		}
 	}
@@ -105,15 +105,15 @@ func TestPageShowsDistanceAndBurst(t *testing.T) {
 }
 
 func TestDataHasEveryRun(t *testing.T) {
-	b := &bench{results: report.Results{"new": {1, 2}, lockScaling.figure("memory", 1000): {1670.2}}}
+	b := &bench{results: report.Results{"new": {1, 2}, "round trip": {1670.2}}}
 	b.record(p99Duel.figure, samples{ours: {3e6}, redsync: {2e6}})
 	want := [][]string{
 		{p99Duel.what, string(ours), "", "ns", "1", "3000000", "3000000", ""},
 		{p99Duel.what, string(ours), string(redsync), "ratio", "1", "1.5", "1.5", "Not explained"},
 		{p99Duel.what, string(redsync), "", "ns", "1", "2000000", "2000000", ""},
-		{"each of 1000 held locks: memory", "", "", "bytes", "1", "1670", "1670", ""},
 		{"new", "", "", "", "1", "1", "1.5", ""},
 		{"new", "", "", "", "2", "2", "1.5", ""},
+		{"PING, 1 ms away", "", "", "ns", "1", "1670", "1670", ""},
 	}
 	if got := data(b.results)[1:]; !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %q, want %q", got, want)

@@ -23,7 +23,7 @@ func duels(r report.Results) (all []duel) {
 		all = append(all, d)
 	}
 	all = slices.Concat(all, latencyDuels(), []duel{
-		awayHandoffDuel, awayWaitDuel, hotNameDuel, earlyFaultDuel, waitingCommands, waitingMemory, crashDuel, severalDuel,
+		awayHandoffDuel, awayWaitDuel, hotNameDuel, earlyFaultDuel, waitingCommands, waitingMemory, severalDuel,
 		allocationDuel, binaryDuel, distantPermitsDuel, peakLostDuel, peakGetsDuel, peakCallsDuel,
 	})
 	return slices.DeleteFunc(all, func(d duel) bool { return !d.measured(r) })

@@ -123,14 +123,13 @@ func shortName(name peer.Peer) string {
 type unit string
 
 const (
-	inNanoseconds  unit = "ns"
-	inMilliseconds unit = "ms"
-	inBytes        unit = "bytes"
-	inMegabytes    unit = "MB"
-	inPercent      unit = "%"
-	perSecond      unit = "1/s"
-	asCount        unit = "count"
-	asRatio        unit = "ratio"
+	inNanoseconds unit = "ns"
+	inBytes       unit = "bytes"
+	inMegabytes   unit = "MB"
+	inPercent     unit = "%"
+	perSecond     unit = "1/s"
+	asCount       unit = "count"
+	asRatio       unit = "ratio"
 )
 
 func (u unit) format(v float64) string {

@@ -29,7 +29,7 @@ func TestParse(t *testing.T) {
 		}
 	}
 	var help strings.Builder
-	if _, err := parse([]string{"--help"}, &help); !errors.Is(err, flag.ErrHelp) || !strings.Contains(help.String(), "waiters") {
+	if _, err := parse([]string{"--help"}, &help); !errors.Is(err, flag.ErrHelp) || !strings.Contains(help.String(), "waiting") {
 		t.Errorf("got %v, want the help with all sections:\n%s", err, &help)
 	}
 }

@@ -2,6 +2,8 @@ package worker
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -19,6 +21,9 @@ func call(do peer.Do, name string, work func(context.Context) error) error {
 	defer cancel()
 	return do(ctx, name, work)
 }
+
+// ownName returns the name of a lock that no other process uses.
+func ownName(purpose string, i int) string { return fmt.Sprintf("%s-%d-%06d", purpose, os.Getpid(), i) }
 
 // Pairs contains the arguments of [Worker.Pairs].
 type Pairs struct {

@@ -71,14 +71,6 @@ func (p Peer) Client() Client {
 // Ours reports whether the lock library of p is redlatch.
 func (p Peer) Ours() bool { return strings.HasPrefix(string(p), string(Default)) }
 
-// Key returns the key in which p stores the lock with the given name.
-func (p Peer) Key(name string) string {
-	if p.Library() == Rueidislock {
-		return "rueidislock:0:" + name
-	}
-	return name
-}
-
 // A Config specifies which libraries to use and which servers to connect to.
 type Config struct {
 	Peer    Peer
