@@ -17,6 +17,9 @@ const (
 	maxDropInPatience = 30 * time.Second
 )
 
+// oneValuePatience is what the drop-in's WithGenValueFunc adds to the wait of a Lock: see docs/reference.md.
+const oneValuePatience = 10 * time.Second
+
 // waitsLikeDropIn reports whether the calls of the client have the patience of the drop-in.
 func (c *client) waitsLikeDropIn() bool { return c.extendsLate() && !c.world.s.composite }
 
@@ -95,6 +98,9 @@ func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
 	}
 	times := 1 + taken + won
 	reaching := c.reachingTime()
+	if c.spec.oneValue && c.spec.tries > 1 {
+		reaching += time.Duration(times) * oneValuePatience
+	}
 	if m.rule().won(j.healthy(c, call.Start, call.End)) {
 		reaching = 0
 		if times = 0; c.spec.fenced { // the nodes that have granted the lock must also confirm the fencing token

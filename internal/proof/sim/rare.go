@@ -72,3 +72,20 @@ func (g *generator) stalledDropIn(s *scenario) {
 		s.faults = append(s.faults, fault{part: g.part(), kind: hang, node: node, at: at, d: d})
 	}
 }
+
+// overload gives a client more workers than the lock can serve before their deadlines. The first worker is patient.
+func (g *generator) overload(s *scenario, c *clientSpec) {
+	c.tries, c.noWait, c.workers = forever, false, make([]worker, pick(g, 3, 4, 6))
+	limit := g.between(s.unit/4, 2*s.unit)
+	for i := range c.workers {
+		for range 3 {
+			work := action{part: g.part(), after: g.upTo(limit)}
+			cy := cycle{part: g.part(), thinkTime: g.upTo(limit), timeout: limit, actions: []action{work}}
+			if i == 0 {
+				cy.timeout *= 10
+			}
+			c.workers[i].cycles = append(c.workers[i].cycles, cy)
+		}
+	}
+	s.parts = g.parts
+}

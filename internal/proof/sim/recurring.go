@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/history"
 	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
@@ -13,7 +14,8 @@ import (
 
 // A value from WithGenValueFunc can recur in any process, where a late release would delete the new key. The judge tells
 // attempts apart by their values, so simulated values never recur. Some clients do not know that, and the judge checks
-// the order of their acquires and releases.
+// the order of their acquires and releases. With the drop-in's option, all tries of a call have one value, and are the
+// rounds of one attempt: see markRound.
 
 // hasRecurringValues reports whether addRecurringValues changes the scenario of a seed. The salt is chosen so that the
 // seeds of the tests in this package keep their scenarios.
@@ -76,12 +78,25 @@ func (j *judge) checkOrder(l *link, t *try, req pool.Request) {
 		}
 	}
 	allowed := max(1, t.unlockCalls)
-	if t.lastRound().key != noQueueKey { // a waiting client also gives back the keys of split votes
+	if t.missedLastRound(l.node) {
+		allowed = 1 + t.unlockCalls
+	} else if t.lastRound().key != noQueueKey && !l.client.spec.oneValue { // a waiting client also gives back split votes
 		allowed += len(t.rounds)
 	}
 	if req.Op == pool.Release && releases >= allowed {
 		j.report(ruleLateRelease, "%s repeats the release of %s on node %d", l.client.name, t.value, l.node)
 	}
+}
+
+// missedLastRound reports whether the node's latest acquire of a call with one value belongs to an earlier, failed round.
+// That round has a release of its own, which can leave its lane after Unlock has begun.
+func (t *try) missedLastRound(node int) (missed bool) {
+	for _, a := range t.answers {
+		if a.node == node && a.op == pool.Acquire {
+			missed = t.mutex.client.spec.oneValue && a.round < t.lastRound().key
+		}
+	}
+	return missed
 }
 
 // checkUnlockAwaited checks that Unlock has not returned while the pools of a quorum still have its release.
@@ -149,3 +164,21 @@ func (w *world) awaitReply(m *message) result {
 	w.mu.Unlock()
 	return <-m.reply
 }
+
+// useOneValue turns the client into a drop-in with WithGenValueFunc. The drop-in has only Lock, and counts its tries.
+func (c *clientSpec) useOneValue() {
+	c.oneValue, c.valuesRecur, c.noWait = true, true, false
+	for _, w := range c.workers {
+		for i := range w.cycles {
+			w.cycles[i].method = byLock
+		}
+	}
+}
+
+// firstMark is the CounterTTL in the first round of a call with one value.
+const firstMark = time.Minute
+
+// markRound marks the next acquires of m with the time for which their call will have waited. The rounds of a call with one
+// value send equal requests otherwise, and a lane can delay a request until a later round has begun. The mark is an addition
+// to CounterTTL, because only the goroutine of the call reads that setting, and a longer time is harmless.
+func (m *mutex) markRound(waited time.Duration) { redlatch.WithCounterTTL(firstMark + waited)(m.Mutex) }

@@ -67,6 +67,8 @@ type clientSpec struct {
 	shared        bool // the workers of the client share a Mutex
 	withoutQueues bool // the client does not use wait queues
 	valuesRecur   bool // the client does not know that its values are unique: see recurring.go
+	oneValue      bool // the client uses the drop-in's WithGenValueFunc; implies valuesRecur
+	defaultValues bool // the client has no generator of values: see values.go
 	resends       bool // the driver sends a command again if the connection is closed before the reply arrives
 	expiry        time.Duration
 	drift         float64
@@ -95,6 +97,9 @@ func (c *clientSpec) setsNodeTimeout() bool { return c.timeout > 0 && c.part%2 =
 // needsHelperKeys reports whether calls of the client fail on a node that refuses helper keys.
 func (c *clientSpec) needsHelperKeys() bool { return c.fenced || c.guard > 0 || c.reads }
 
+// yieldsToPollers reports whether the client leaves gaps for redsync, as the drop-in does.
+func (c *clientSpec) yieldsToPollers() bool { return c.setNX || c.oneValue }
+
 // longestDelay returns the longest time between two tries of a Lock.
 func (c *clientSpec) longestDelay() time.Duration {
 	delay := c.delay
@@ -103,7 +108,7 @@ func (c *clientSpec) longestDelay() time.Duration {
 	}
 	// The drop-in replacement for redsync sometimes waits a little longer, to give clients that use the original
 	// redsync a chance to acquire the lock.
-	if c.setNX {
+	if c.yieldsToPollers() {
 		delay += 150 * time.Millisecond
 	}
 	return delay
@@ -214,6 +219,8 @@ func generate(seed uint64) *scenario {
 		g.Rand = rand.New(rand.NewPCG(seed, 0x4ec0))
 		g.addRecurringValues(s)
 	}
+	g.Rand = rand.New(rand.NewPCG(seed, 0xdefa))
+	g.chooseValues(s)
 	return s
 }
 

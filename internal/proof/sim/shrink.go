@@ -176,7 +176,10 @@ func (s *scenario) describe(out io.Writer) {
 			enabled bool
 			name    string
 		}{
-			{c.timeout > 0, "the timeout is a hard limit"}, {c.setNX, "SetNXOnExtend"}, {c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"}, {c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"}} {
+			{c.timeout > 0, "the timeout is a hard limit"}, {c.setNX, "SetNXOnExtend"},
+			{c.shared, "goroutines share a Mutex"}, {c.shuffle, "shuffled nodes"},
+			{c.withoutQueues, "without wait queues"}, {c.noWait, "WithNoWait"},
+			{c.defaultValues, "default values"}, {c.oneValue, "the drop-in's WithGenValueFunc"}} {
 			if option.enabled {
 				fmt.Fprint(out, ", ", option.name)
 			}

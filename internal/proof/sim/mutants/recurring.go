@@ -10,4 +10,8 @@ var recurringMutants = []mutant{
 		"quorum not awaited", "with several nodes, Unlock returns when its context ends",
 		[]edit{{"internal/lock/round/round.go", "r.decide(context.WithoutCancel(ctx)", "r.decide(ctx"}}, 10000,
 	},
+	{
+		"undone try undone again", "a failed try with one value repeats the release of an earlier try",
+		[]edit{{"internal/lock/round/lane.go", " && l.Undone()", " && false"}}, 3000,
+	},
 }

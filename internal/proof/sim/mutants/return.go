@@ -10,4 +10,9 @@ var returnMutants = []mutant{
 		"tenant not copied", "background work lacks the values of the caller's context",
 		[]edit{{"internal/scope/call.go", "c.clients.Of(c.caller).Context(), nil", "context.Background(), nil"}}, 1000,
 	},
+	{
+		"entry outlives its seat", "a call that loses its seat under overload forgets its entries in the wait queues",
+		[]edit{{"internal/lock/line/waiter.go", "w.turn.rank) {\n\t\tw.leaveNodes", "w.turn.rank) {\n" +
+			"if k, ok := w.kind.(*queued); ok && !w.turn.seated() {\nk.endAttempt()\n}\nw.leaveNodes"}}, 3000,
+	},
 }

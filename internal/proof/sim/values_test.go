@@ -1,0 +1,23 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/redlatch/redlatch/internal/dropin"
+)
+
+// Some seed has a call that an overload moves to the end of the wait queues, which needs default values. Another one has a
+// call that needs several tries with the drop-in's WithGenValueFunc.
+func TestKindsOfValues(t *testing.T) {
+	var overloaded, oneValue bool
+	for seed := uint64(1); seed <= 1000 && !(overloaded && oneValue); seed++ {
+		for _, attempt := range play(t, generate(seed), nil).world.judge.tries {
+			settings, waited := dropin.Of(attempt.mutex.Mutex).Settings, attempt.lastRound().key
+			overloaded = overloaded || (noQueueKey < waited && waited < 0)
+			oneValue = oneValue || (settings.OneValue && len(attempt.rounds) > 1)
+		}
+	}
+	if !overloaded || !oneValue {
+		t.Errorf("got an overloaded call: %v, and several tries with one value: %v; want both", overloaded, oneValue)
+	}
+}
