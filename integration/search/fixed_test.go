@@ -19,3 +19,16 @@ var openFindings = map[uint64]string{
 }
 
 const probesStay = "the connections of probes stay open after a stall or a failover"
+
+// aimedScenarios returns the scenarios that a release or a commit judges beside the fixed seeds, in all measures.
+func aimedScenarios() []string {
+	all := []string{
+		"ctx=deadline patience=100ms hold=50ms names=one processes=4", // callers leave a saturated lock
+		"api=Do restart=with-data outage=5s hold=2.5x workers=8",      // renewals outlast a long restart
+		"hold=2.5x names=one processes=4",                             // locks expire while other calls wait
+	}
+	for _, r := range regressions {
+		all = append(all, r.scenario)
+	}
+	return all
+}

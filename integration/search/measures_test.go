@@ -26,6 +26,7 @@ type measure struct {
 	// incomparable, unless nil, reports that a worse figure follows from a better result elsewhere.
 	incomparable func(*pair) bool
 
+	needs  string // if not empty, the knobs without which the figure says nothing about the library
 	unless string // if not empty, the knobs with which two figures above 0 cannot be compared
 }
 
@@ -39,10 +40,23 @@ func (m measure) within(other margin) *measure {
 }
 
 func (m *measure) worse(s scenario, p pair) bool {
+	if !s.hasAll(m.needs) {
+		return false
+	}
 	if m.unless != "" && s.hasAll(m.unless) && m.of(&p.theirs) > 0 {
 		return false
 	}
-	return m.exceedsMargin(p) && (m.incomparable == nil || !m.incomparable(&p))
+	return m.exceedsMargin(p) && m.isComparable(p)
+}
+
+func (m *measure) isComparable(p pair) bool { return m.incomparable == nil || !m.incomparable(&p) }
+
+// loss returns by how much our figure is worse.
+func (m *measure) loss(theirs, ours float64) float64 {
+	if m.moreIsBetter {
+		return theirs - ours
+	}
+	return ours - theirs
 }
 
 func (m *measure) exceedsMargin(p pair) bool { return m.exceeds(m.of(&p.theirs), m.of(&p.ours)) }
@@ -66,7 +80,8 @@ var (
 	})
 
 	outcomes = []*measure{
-		secondHolders, lostLocks, finished, failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks, failedGets,
+		secondHolders, twoLeaders, lostLocks, finished,
+		failedLocks, failedFreeLocks, failedExtends, failedValids, failedUnlocks, failedGets,
 		freeLockTime, extendTime, unlockTime, failedLockTime, longestWait, locksLeft, keysForGood,
 	}
 )
@@ -76,6 +91,12 @@ var (
 		name:   "second holders",
 		of:     func(c *counts) float64 { return ratio(c.SecondHolders, c.Runs) },
 		margin: margin{factor: 1.5},
+	}
+	twoLeaders = &measure{
+		name:   "s with two leaders",
+		of:     func(c *counts) float64 { return c.TwoWorked.Seconds() / float64(c.Runs) },
+		margin: margin{1.2, .1},
+		needs:  "hold=1h keepalive=inline|api", // other programs ignore a loss
 	}
 	lostLocks = &measure{
 		name:   "% lost locks",
@@ -173,7 +194,7 @@ func commandsWithin(m margin, setUp int) *measure {
 // compared there only if requests arrive independently.
 func lockFailures(kind callKind, slack float64) *measure {
 	m := failures(kind, slack)
-	m.unless = "restart load="
+	m.unless = "restart|drop load="
 	return m
 }
 

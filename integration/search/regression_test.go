@@ -43,7 +43,7 @@ func TestRegressions(t *testing.T) {
 	for _, r := range regressions {
 		t.Run(r.fault, func(t *testing.T) {
 			s := mustParse(t, r.scenario)
-			j := newJudge(t, 1, newStandard("redsync", ""))
+			j := newJudge(t, 1, newStandard("redsync"))
 			for _, a := range j.allowancesFor(s, r.measure.name) {
 				t.Errorf("the excuse for %q covers this fault", a.statement)
 			}

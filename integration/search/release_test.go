@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,7 +10,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/redlatch/redlatch/integration/internal/history"
@@ -19,31 +22,44 @@ import (
 
 const repository = "../.."
 
-func releases(t *testing.T) []history.Release {
+var releases = sync.OnceValue(func() []history.Release {
 	all, err := history.Releases(repository)
-	must(t, err)
+	if err != nil {
+		panic(err)
+	}
+	return all
+})
+
+// lastVersions returns the versions of the last n releases, the newest one first.
+func lastVersions(n int) (versions []string) {
+	for _, r := range slices.Backward(releases()) {
+		versions = append(versions, r.Version)
+	}
+	return versions[:n]
+}
+
+// standards returns the standards of -judges, or else redsync and the last n releases. It builds their programs.
+func standards(t *testing.T, n int) (all []*standard) {
+	for name := range strings.SplitSeq(cmp.Or(*judges, "redsync,"+strings.Join(lastVersions(n), ",")), ",") {
+		std := newStandard(name)
+		if !std.isRedsync() {
+			std.prepare(t)
+		}
+		all = append(all, std)
+	}
 	return all
 }
 
-func lastRelease(t *testing.T) string {
-	all := releases(t)
-	return all[len(all)-1].Version
-}
-
-// sourcesOf returns the directory of a version in .ci/releases, or of any revision of git.
-func sourcesOf(t *testing.T, name string) string {
-	revision := name
-	for _, r := range releases(t) {
-		if r.Version == strings.TrimPrefix(name, "v") {
-			revision = r.Commit
-		}
-	}
-	dir, err := history.Unpack(repository, revision)
+// prepare builds the program of a release or a commit, and resolves its revision to a hash.
+func (std *standard) prepare(t *testing.T) {
+	dir, err := history.Unpack(repository, std.revision)
 	if errors.Is(err, history.ErrMissing) {
-		t.Fatalf("cannot find the judge %q: use JUDGES=redsync, or a full clone and a version of .ci/releases or a commit", name)
+		t.Fatalf("cannot find the judge %q: use JUDGES=redsync, or a full clone and a version of .ci/releases or a commit", std.name)
 	}
 	must(t, err)
-	return dir
+	std.revision = filepath.Base(dir)
+	std.program, err = build(t, dir)
+	must(t, err)
 }
 
 // build compiles the search with the redlatch in the given directory. The search and all other libraries remain those
@@ -90,10 +106,13 @@ func playerIn(t *testing.T, program string) player {
 	}
 }
 
-// serve is the other end of [playerIn].
+// serve is the other end of [playerIn] and [inChildren].
 func serve(t *testing.T) {
 	orders, results := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	play := playerWith(t, withRedlatch)
+	if *judges == "redsync" {
+		play = playerWith(t, withRedsync)
+	}
 	for orders.More() {
 		var o order
 		must(t, orders.Decode(&o))

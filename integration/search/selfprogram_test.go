@@ -55,7 +55,7 @@ func TestMeasuresSeeFaults(t *testing.T) {
 		{locksLeft, neverClosing, "api=Do close=yes busy=400ms ctx=deadline patience=100ms processes=4 requests=30"},
 		{longestWait, withRedsync, "cancels=1 pause=5ms hold=50ms names=one workers=8"},
 	} {
-		j := newJudge(t, 1, newStandard("redsync", ""))
+		j := newJudge(t, 1, newStandard("redsync"))
 		j.theirs = playerWith(t, withRedlatch)
 		j.ours = playerWith(t, test.faulty)
 		s := mustParse(t, test.scenario)
@@ -65,12 +65,13 @@ func TestMeasuresSeeFaults(t *testing.T) {
 	}
 }
 
-// Do and the keep-alive loop must both have these outcomes, with both client libraries.
+// Do and the keep-alive loop must both have these outcomes, with each client library.
 func TestKeepers(t *testing.T) {
 	for text, holds := range map[string]func(c counts) bool{
 		"holders=10 restart=with-data":  func(c counts) bool { return c.Kept == 10 && c.Dials > c.Connections },
 		"holders=10 restart=empty":      func(c counts) bool { return c.Lost == 10 },
 		"holders=10 stall=12s":          func(c counts) bool { return c.Lost == 10 },
+		"drop=connections":              func(c counts) bool { return c.timeOfCalls() > 300*time.Millisecond },
 		"restart=failover outage=100ms": func(c counts) bool { return c.timeOfCalls() > 300*time.Millisecond },
 		"burst=120 gets=yes":            func(c counts) bool { return c.Finished > 120 && c.Calls[getCall].Succeeded.N == getCount },
 
@@ -82,12 +83,43 @@ func TestKeepers(t *testing.T) {
 			return waited == 30*time.Second && c.SecondHolders == 0
 		},
 	} {
-		for _, client := range []string{"go-redis", "redigo"} {
+		for _, client := range []string{"go-redis", "go-redis-8", "redigo", "rueidis"} {
 			s := mustParse(t, "api=Do requests=10 client="+client+" "+text)
-			p := newJudge(t, 1, newStandard("redsync", "")).pair(s, 0)
+			p := newJudge(t, 1, newStandard("redsync")).pair(s, 0)
 			if !holds(p.theirs) || !holds(p.ours) {
 				t.Errorf("%v: got %+v", s, p)
 			}
+		}
+	}
+}
+
+func TestFloodMeetsAllLocks(t *testing.T) {
+	s := mustParse(t, "api=Do rtt=80ms pool=2 flood=20 holders=30 requests=1 lasts=1ms")
+	acquired := 0 // under the mutex of the observer
+	counting := func(s *setup, clients []client) process {
+		p := withRedsync(s, clients)
+		p.keep = func(ctx context.Context, q *request, work, lose func()) error {
+			return keepInLoop(ctx, q, func() {
+				if time.Since(q.start)+s.expiry/3 < s.floodStart() {
+					q.count(func(*counts) { acquired++ })
+				}
+				work()
+			}, lose)
+		}
+		return p
+	}
+	playerWith(t, counting)(order{Scenario: s, Seed: 1})
+	if acquired != 30 {
+		t.Errorf("redsync renews %d locks before the flood, want 30", acquired)
+	}
+}
+
+// A leader that is cut off works until its Extend returns, and the other process takes over at the expiry.
+func TestTwoLeadersAreTimed(t *testing.T) {
+	for text, overlaps := range map[string]bool{"v9/cut/Extend6s/leader": true, "v9/cut/Do/leader": false, "v9/dead/Do/leader": false} {
+		c := playerWith(t, withRedsync)(order{Scenario: scenarioOf(text), Seed: 1})
+		if got := twoLeaders.of(&c); (got > 1) != overlaps || leaderless.of(&c) > c.Length.Seconds()/2 {
+			t.Errorf("%s: got %.1f s with two leaders, and %.1f s with none", text, got, leaderless.of(&c))
 		}
 	}
 }

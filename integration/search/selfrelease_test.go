@@ -13,18 +13,65 @@ import (
 func TestPricesAreNewerThanTheLastRelease(t *testing.T) {
 	changelog, err := os.ReadFile(filepath.Join(repository, "CHANGELOG.md"))
 	must(t, err)
-	newer, _, found := strings.Cut(string(changelog), "\n## "+lastRelease(t)+" ")
+	last := lastVersions(1)[0]
+	newer, _, found := strings.Cut(string(changelog), "\n## "+last+" ")
 	if !found {
-		t.Fatalf("the changelog lacks the release %s", lastRelease(t))
+		t.Fatalf("the changelog lacks the release %s", last)
 	}
 	for _, p := range prices {
 		if p.statement == "" || !strings.Contains(newer, p.statement) {
-			t.Errorf("the changelog lacks %q above %s: add the line, or delete a price that was released", p.statement, lastRelease(t))
+			t.Errorf("the changelog lacks %q above %s: add the line, or delete a price that was released", p.statement, last)
 		}
-		if p.ceiling.factor < 1 || math.IsInf(p.ceiling.factor+p.ceiling.slack, 0) {
-			t.Errorf("the price %q needs a finite ceiling with a factor of at least 1", p.statement)
+		if !isNarrow(p) {
+			t.Errorf("the price %q needs a ceiling with a factor from 1 to 3, and at most 20 points for a share", p.statement)
 		}
 		checkKnobs(t, p)
+	}
+}
+
+func isNarrow(p allowance) bool {
+	if strings.HasPrefix(p.measure.name, "%") && p.ceiling.slack > 20 {
+		return false
+	}
+	return p.ceiling.factor >= 1 && p.ceiling.factor <= 3 && !math.IsInf(p.ceiling.slack, 0)
+}
+
+func TestOnlyReleasesHavePrices(t *testing.T) {
+	defer func(listed []allowance) { prices = listed }(prices)
+	prices = []allowance{{commands, "setnx", margin{factor: 2}, "a price"}}
+	last := releases()[len(releases())-1]
+	for name, want := range map[string]int{last.Version: 1, "v" + last.Version: 1, last.Commit: 0, "HEAD": 0, "fix-1.2": 0} {
+		if got := len(newStandard(name).allowances); got != want {
+			t.Errorf("%s: got %d prices, want %d", name, got, want)
+		}
+	}
+}
+
+func TestAimedScenariosCompareSums(t *testing.T) {
+	for _, text := range aimedScenarios() {
+		mustParse(t, text)
+	}
+	for name, test := range map[string]struct {
+		worse func(number uint64) bool
+		want  string
+	}{
+		"every second run": {func(n uint64) bool { return n%2 == 1 }, "1 aimed scenarios: 1 with a finding"},
+		"unconfirmed":      {func(n uint64) bool { return n <= votingPairs }, "1 aimed scenarios: 0 with a finding"},
+	} {
+		std := newStandard("HEAD")
+		j := judgeOfCommands(std, func(o order) int {
+			if test.worse(o.Seed) {
+				return 200
+			}
+			return 100
+		})
+		var out strings.Builder
+		r := newReport(&out, std)
+		r.addAimed(j.examineAimed(mustParse(t, "workers=8")))
+		r.summarize()
+		if !strings.Contains(out.String(), test.want) {
+			t.Errorf("%s: got %q, want %q", name, &out, test.want)
+		}
 	}
 }
 
@@ -40,7 +87,7 @@ func TestReleaseAcceptsOnlyPrices(t *testing.T) {
 		"above the ceiling":    {map[string]int{"setnx": 210}, "setnx=yes"},
 		"above it unshrunk":    {map[string]int{"setnx": 190, "workers": 20}, "setnx=yes workers=8"},
 	} {
-		std := newStandard("1.2.3", "")
+		std := newStandard("1.2.3")
 		std.allowances = append(std.allowances, allowance{commands, "setnx", margin{factor: 3}, "a price"})
 		j := judgeOfCommands(std, func(o order) int {
 			sum := 100
@@ -67,7 +114,9 @@ func TestReleasePlaysInItsOwnProcess(t *testing.T) {
 	must(t, err)
 	program, err := build(t, sources)
 	must(t, err)
-	j := newJudge(t, 1, newStandard("1.2.3", program))
+	std := newStandard("1.2.3")
+	std.program = program
+	j := newJudge(t, 1, std)
 	sum := j.sum(mustParse(t, "api=Do holders=10 close=yes requests=10"), 0, 2)
 	for _, c := range []counts{sum.theirs, sum.ours} {
 		if c.Kept != 20 || c.Calls[closeCall].Succeeded.N != 2 || c.Length != sum.theirs.Length { // redsync would have no Close

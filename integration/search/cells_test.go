@@ -1,0 +1,135 @@
+package search
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A cell is one situation of the grid. Its name has the form CLIENT/EVENT/PROGRAM/TRAFFIC.
+type cell struct {
+	name     string
+	scenario scenario
+	measures *classes
+	runs     int // for the first look
+}
+
+const (
+	everyClient = "v9 v9ctx v8 redigo rueidis"
+	everyEvent  = "none stall2 stall5 stall12 dead restart failover"
+	everyCall   = "Lock Lock1s Lock3s TryLock Do Do1s Do3s DoNoWait"
+)
+
+// blocks lists the parts of the grid. A block has a cell for each client and each combination of its choices.
+var blocks = []struct {
+	events, programs, traffic string
+	measures                  *classes
+	runs                      int
+}{
+	{everyEvent, everyCall, "quiet busy", ofRequests, 3},
+	{"burst tlsburst", everyCall, "quiet", ofBursts, 3},
+	{everyEvent + " cut", "Extend2s Extend4s Extend6s Do", "leader", ofLeaders, 6},
+
+	// These slices leave the default options, or the single server.
+	{"stall12 dead failover", "Lock1s TryLock Do", "minute", ofRequests, 3},
+	{"burst", "Lock Do3s", "minute", ofBursts, 3},
+	{"cut", "Extend30s", "minuteleader", ofLeaders, 3},
+	{"stall5 stall12 dead failover", "Lock Lock1s", "generated recurring", ofRequests, 3},
+	{"thirddies thirdhangs stall5 dead", "Lock1s TryLock Do", "three", ofRequests, 3},
+	{"none", "Lock1s Do1s", "overload faroverload turns", ofHotLocks, 2},
+}
+
+// Requests arrive independently, so all libraries receive the same ones. A load of 0.05 is one request a second.
+const (
+	requesting = "rtt=2ms hold=50ms requests=48 lasts=20s"
+	quiet      = requesting + " load=0.05"
+	electing   = leaders + " rtt=2ms lasts=5.6x"
+)
+
+// choices contains the knobs for each part of a cell's name. An earlier part overrides a later one.
+var choices = map[string]string{
+	"v9":      "",
+	"v9ctx":   "ctxtimeouts=yes",
+	"v8":      "client=go-redis-8",
+	"redigo":  "client=redigo",
+	"rueidis": "client=rueidis",
+
+	"none":       "",
+	"stall2":     "stall=2s",
+	"stall5":     "stall=5s",
+	"stall12":    "stall=12s",
+	"dead":       "drop=connections",
+	"restart":    "restart=with-data",
+	"failover":   "restart=failover outage=5s",
+	"burst":      "lasts=13s burst=120 " + exhausting,
+	"tlsburst":   "lasts=13s burst=200 holders=10 gets=yes pool=5 rtt=20ms dialtrips=3",
+	"cut":        "drop=leader",
+	"thirddies":  "down=dies",
+	"thirdhangs": "down=hangs",
+
+	"Lock":      "",
+	"Lock1s":    "ctx=deadline",
+	"Lock3s":    "ctx=deadline patience=3s",
+	"TryLock":   "trylock=yes",
+	"Do":        "api=Do",
+	"Do1s":      "api=Do ctx=deadline",
+	"Do3s":      "api=Do ctx=deadline patience=3s",
+	"DoNoWait":  "api=Do trylock=yes",
+	"Extend2s":  "keepalive=inline every=0.25",
+	"Extend4s":  "keepalive=inline every=0.5",
+	"Extend6s":  "keepalive=inline every=0.75",
+	"Extend30s": "keepalive=inline every=0.5",
+
+	"quiet":        quiet,
+	"busy":         requesting + " load=0.25 warm=8 holders=3 gets=yes",
+	"leader":       electing,
+	"minute":       quiet + " expiry=1m",
+	"minuteleader": electing + " expiry=1m",
+	"generated":    quiet + " values=request",
+	"recurring":    requesting + " values=worker names=per-worker workers=2 pause=1s", // a worker waits for its last request
+	"three":        quiet + " servers=3 holders=3",
+	"overload":     "names=one processes=4 rtt=2ms hold=50ms load=2 lasts=5s",
+	"faroverload":  "names=one processes=4 rtt=40ms hold=10ms load=0.4 lasts=5s", // with the round trips, twice the capacity
+	"turns":        "names=one processes=4 rtt=2ms hold=5ms pause=1ms lasts=1s",
+}
+
+func allCells() (all []*cell) {
+	for _, b := range blocks {
+		for _, name := range combine(everyClient, b.events, b.programs, b.traffic) {
+			c := &cell{name, scenarioOf(name), b.measures, b.runs}
+			if c.scenario.hasAll("client=rueidis drop=connections|restart=failover") {
+				c.runs = 8 // each command takes a random connection
+			}
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// combine returns each combination of one word from each list.
+func combine(first string, others ...string) (names []string) {
+	if len(others) == 0 {
+		return strings.Fields(first)
+	}
+	for word := range strings.FieldsSeq(first) {
+		for _, rest := range combine(others[0], others[1:]...) {
+			names = append(names, word+"/"+rest)
+		}
+	}
+	return names
+}
+
+func scenarioOf(name string) scenario {
+	text := ""
+	for part := range strings.SplitSeq(name, "/") {
+		knobs, known := choices[part]
+		if !known {
+			panic(fmt.Sprintf("the cell %s has the unknown part %s", name, part))
+		}
+		text = knobs + " " + text
+	}
+	s, err := parse(text)
+	if err != nil {
+		panic(fmt.Sprintf("the cell %s: %v", name, err))
+	}
+	return s
+}
