@@ -19,12 +19,13 @@ var openFindings = map[uint64]string{
 	43: probesStay,
 	60: probesStay,
 	64: "more commands and dials of a waiting Do beside a hung server",
+	70: probesStay,
 	78: "more failed GETs with rueidis in a failover",
 	92: "lost locks if renewals with an expiry of 1 s saturate two distant connections",
 }
 
 const (
-	probesStay = "the connections of probes stay open after a stall or a failover"
+	probesStay = "the connections of probes stay open after an outage"
 	probesDial = "more dials if a leader with a short expiry is cut off"
 )
 

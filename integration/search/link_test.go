@@ -50,3 +50,13 @@ func (l *link) drop(outage time.Duration) {
 		c.Close()
 	}
 }
+
+// hangUp closes the ends of the process.
+func (l *link) hangUp() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, remote := range l.conns {
+		local := conn{in: remote.out, out: remote.in}
+		local.Close()
+	}
+}

@@ -93,6 +93,19 @@ func TestKeepers(t *testing.T) {
 	}
 }
 
+// Rueidis repeats a read without an end, and waits under a mutex in Close.
+func TestRunsWithRueidisEnd(t *testing.T) {
+	for _, text := range []string{
+		"valid=yes down=dies servers=3 requests=10",
+		"expiry=2s tries=1 rtt=80ms servers=3 warm=8 close=yes valid=yes hold=1h names=four processes=4 drop=connections",
+	} {
+		sum := newJudge(t, 1, newStandard("redsync")).sum(mustParse(t, "client=rueidis "+text), 0, 4)
+		if sum.theirs.Calls[lockCall].Succeeded.N == 0 || sum.ours.Calls[lockCall].Succeeded.N == 0 {
+			t.Errorf("%s: got %+v", text, sum)
+		}
+	}
+}
+
 func TestFloodMeetsAllLocks(t *testing.T) {
 	s := mustParse(t, "api=Do rtt=80ms pool=2 flood=20 holders=30 requests=1 lasts=1ms")
 	acquired := 0 // under the mutex of the observer
