@@ -146,14 +146,17 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, e errand) 
 		}
 		clear = max(clear, f.end())
 	}
+	if dead > 0 && c.spec.oneValue && e != renewal {
+		return never // each further try has the same value, so it waits for the request on the dead connection
+	}
+	if c.spec.poolSize > 0 && (dead > 0 || trip > s.maxRoundTrip(c.id)) { // slow requests wait for each other
+		return c.answersFromSmallPoolBy(node, from, to)
+	}
 	if s.fullLinks {
 		dead++ // a client cannot tell whether its only connection is dead, so it does not wait for long
 	}
 	if dead > 0 && c.spec.valuesRecur && e != renewal {
 		return never // a call sends no second copy of a request whose value can recur
-	}
-	if c.spec.poolSize > 0 && (dead > 0 || trip > s.maxRoundTrip(c.id)) { // slow requests wait for each other
-		return c.answersFromSmallPoolBy(node, from, to)
 	}
 	// A driver that ignores timeouts does not give up a dead connection. A very slow node answers no probe in time.
 	if dead > 0 && (c.spec.driver == ignoresTimeouts || 2*trip > maxPatience/2) {
