@@ -29,7 +29,8 @@ var blocks = []struct {
 	{"burst tlsburst", everyCall, "quiet", ofBursts, 3},
 	{everyEvent + " cut", "Extend2s Extend4s Extend6s Do", "leader", ofLeaders, 6},
 
-	// These slices leave the default options, or the single server.
+	// Each of these slices varies one further choice.
+	{"dead failover", "Lock1s Lock3s Do", "idle", ofRequests, 3},
 	{"stall12 dead failover", "Lock1s TryLock Do", "minute", ofRequests, 3},
 	{"burst", "Lock Do3s", "minute", ofBursts, 3},
 	{"cut", "Extend30s", "minuteleader", ofLeaders, 3},
@@ -81,6 +82,7 @@ var choices = map[string]string{
 
 	"quiet":        quiet,
 	"busy":         requesting + " load=0.25 warm=8 holders=3 gets=yes",
+	"idle":         quiet + " warm=16 holders=3", // a past peak has filled the pool
 	"leader":       electing,
 	"minute":       quiet + " expiry=1m",
 	"minuteleader": electing + " expiry=1m",

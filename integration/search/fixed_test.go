@@ -35,6 +35,7 @@ func aimedScenarios() []string {
 		"ctx=deadline patience=100ms hold=50ms names=one processes=4", // callers leave a saturated lock
 		"api=Do restart=with-data outage=5s hold=2.5x workers=8",      // renewals outlast a long restart
 		"hold=2.5x names=one processes=4",                             // locks expire while other calls wait
+		"api=Do close=yes servers=3 far=80ms workers=8",               // a shutdown waits for the releases on a slower server
 	}
 	for _, r := range regressions {
 		all = append(all, r.scenario)

@@ -7,7 +7,7 @@ const (
 )
 
 // acceptedLosses lists the worse cells that do not fail the grid, by judge. An entry needs a trade-off that no known rule
-// wins on both sides. A cure that is still missing is no reason for an entry.
+// wins on both sides. Do not list a fault that can be repaired.
 //
 // `make grid` prints the measured loss beside each ceiling, and rejects a ceiling that is much higher.
 var acceptedLosses = map[string][]acceptedLoss{

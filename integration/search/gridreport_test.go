@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// report prints the worse comparisons by class and measure. Of those that do not fail the grid, it prints only the number.
+// report prints the worse comparisons by class and measure. Of those that do not fail the grid, it prints one example,
+// unless the judge is a commit.
 func (j *gridJudge) report(out io.Writer, worse []*comparison) {
 	slices.SortFunc(worse, func(a, b *comparison) int {
 		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.measure.name, b.measure.name), cmp.Compare(b.loss(), a.loss()))
@@ -27,7 +28,7 @@ func (j *gridJudge) reportMeasure(out io.Writer, worse []*comparison) {
 	example := worse[max(slices.IndexFunc(worse, j.fails), 0)]
 	fmt.Fprintf(out, "%s, %s: worse than %v in %d cells\n", classNames[example.class], example.measure.name, j.standard, len(worse))
 	for _, c := range worse {
-		if j.fails(c) || c == example || *excused {
+		if j.fails(c) || c == example || j.kind == commit || *excused {
 			fmt.Fprintf(out, "    %-7s %-40s %8.1f instead of %.1f\n", j.verdict(c), c.cell.name, c.ours, c.theirs)
 		}
 	}
@@ -58,7 +59,7 @@ func (j *gridJudge) listAccepted(out io.Writer, worse []*comparison) (narrow boo
 		}
 		advice := ""
 		if cells == 0 { // a loss near the margin shows only in some runs
-			advice = ": UNUSED, delete the entry if that is so in every run"
+			advice = ": UNUSED, delete the entry if no run uses it"
 		} else if a.ceiling > 1.5*highest+a.measure.margin.slack {
 			advice = ": TOO WIDE, lower the ceiling"
 			narrow = false

@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -43,20 +44,23 @@ func (s *side) complete(wanted map[*cell]int) {
 	}
 }
 
-// keepIn loads the runs in a file if the same search has played them, and saves all runs when the test ends.
-func (s *side) keepIn(t *testing.T, file, search string) {
+// load reads the runs in a file if the same search has played them.
+func (s *side) load(file, search string) {
 	var kept side
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &kept) == nil && kept.Search == search {
 		s.Runs = kept.Runs
 	}
 	s.Search = search
-	t.Cleanup(func() {
-		text, err := json.Marshal(s)
-		must(t, err)
-		must(t, os.MkdirAll(filepath.Dir(file), 0o755))
-		must(t, os.WriteFile(file, text, 0o644))
-	})
 }
+
+func (s *side) save(t *testing.T, file string) {
+	text, err := json.Marshal(s)
+	must(t, err)
+	must(t, os.WriteFile(file, text, 0o644))
+}
+
+// lists contains the files of the search that change no run.
+var lists = []string{"excuses_test.go", "fixed_test.go", "gridlosses_test.go", "prices_test.go"}
 
 // fingerprint returns a hash of the search in a directory, of Go's version, and of all libraries but redlatch.
 func fingerprint(t *testing.T, dir string) string {
@@ -67,7 +71,7 @@ func fingerprint(t *testing.T, dir string) string {
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		must(t, err)
-		if filepath.Base(file) != "gridlosses_test.go" { // that list changes no run
+		if !slices.Contains(lists, filepath.Base(file)) {
 			hash.Write(text)
 		}
 	}
@@ -89,28 +93,30 @@ func inChildren(t *testing.T, std *standard) func([]order) []counts {
 		children, ctx := errgroup.WithContext(t.Context())
 		children.SetLimit(runtime.GOMAXPROCS(0))
 		for first := 0; first < len(orders); first += perChild {
-			some := orders[first:min(first+perChild, len(orders))]
-			children.Go(func() error {
-				var in bytes.Buffer
-				for _, o := range some {
-					if err := json.NewEncoder(&in).Encode(o); err != nil {
-						return err
-					}
-				}
-				cmd := newChild(ctx, std.program, "-test.timeout=5m", "-serve", "-judges="+std.name)
-				cmd.Stdin = &in
-				out, err := cmd.CombinedOutput()
-				lines := slices.Collect(bytes.Lines(out))
-				for i, o := range some {
-					if i >= len(lines) || json.Unmarshal(lines[i], &results[first+i]) != nil {
-						rest := bytes.Join(lines[i:], nil)
-						return fmt.Errorf("%v has failed in SCENARIO='%v' (%v):\n%s", std, o.Scenario, err, rest)
-					}
-				}
-				return nil
-			})
+			end := min(first+perChild, len(orders))
+			children.Go(func() error { return playInChild(ctx, std, orders[first:end], results[first:end]) })
 		}
 		must(t, children.Wait())
 		return results
 	}
+}
+
+func playInChild(ctx context.Context, std *standard, orders []order, results []counts) error {
+	var in, log bytes.Buffer
+	for _, o := range orders {
+		if err := json.NewEncoder(&in).Encode(o); err != nil {
+			return err
+		}
+	}
+	cmd := newChild(ctx, std.program, "-test.timeout=5m", "-serve", "-judges="+std.name)
+	cmd.Stdin, cmd.Stderr = &in, &log
+	out, err := cmd.Output()
+	for i, o := range orders {
+		line, rest, _ := bytes.Cut(out, []byte("\n"))
+		if json.Unmarshal(line, &results[i]) != nil {
+			return fmt.Errorf("%v has failed in SCENARIO='%v' (%v):\n%s%s", std, o.Scenario, err, out, &log)
+		}
+		out = rest
+	}
+	return nil
 }

@@ -183,18 +183,17 @@ func TestRunsAreKeptUntilTheSearchChanges(t *testing.T) {
 		{"run_test.go", "b", 2},
 		{"gridlosses_test.go", "a", 0},
 	} {
-		t.Run(step.file, func(t *testing.T) {
-			must(t, os.WriteFile(filepath.Join(dir, step.file), []byte(step.text), 0o600))
-			played, c := 0, cellsLike(t, sampleCell)[0]
-			s := sideOf(func(number int, c *counts) {
-				played++
-				c.Commands = number
-			})
-			s.keepIn(t, filepath.Join(module, "bin/runs.json"), fingerprint(t, dir))
-			s.complete(map[*cell]int{c: 2})
-			if played != step.plays || s.runsOf(c)[1].Commands != 1 {
-				t.Errorf("got %d new runs and %+v, want %d new runs", played, s.runsOf(c), step.plays)
-			}
+		must(t, os.WriteFile(filepath.Join(dir, step.file), []byte(step.text), 0o600))
+		played, c := 0, cellsLike(t, sampleCell)[0]
+		s := sideOf(func(number int, c *counts) {
+			played++
+			c.Commands = number
 		})
+		s.load(filepath.Join(module, "runs.json"), fingerprint(t, dir))
+		s.complete(map[*cell]int{c: 2})
+		s.save(t, filepath.Join(module, "runs.json"))
+		if played != step.plays || s.runsOf(c)[1].Commands != 1 {
+			t.Errorf("%+v: got %d new runs, and %+v", step, played, s.runsOf(c))
+		}
 	}
 }
