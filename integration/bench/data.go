@@ -28,7 +28,6 @@ func meanings(r report.Results) map[string]meaning {
 		"held lost":                   {fmt.Sprintf("locks lost of %d, 100 ms away", heldLocks), asCount},
 		"several nested":              {"time for 100 names with nested Do", inNanoseconds},
 		"several / nested":            {"time for 100 names with DoAll / nested Do", asRatio},
-		"free":                        {"free locks whose hooks report a wait", asCount},
 		hotNameRatio:                  {hotNameDuel.what + " / best peer", asRatio},
 	}
 	for _, d := range duels(r) {
@@ -42,8 +41,6 @@ func meanings(r report.Results) map[string]meaning {
 	each("least", processCounts, "fewest turns of a process, %d processes", asCount)
 	each("most", processCounts, "most turns of a process, %d processes", asCount)
 	each("capacity", capacityLocks, "locks kept of %d, 100 ms away", asCount)
-	each("permits busy", permitCounts, "%d permits: busy time", inPercent)
-	each("permits commands", permitCounts, "%d permits: commands for each turn", asCount)
 	for _, t := range task.All() {
 		all[t.Name+" "+worker.OneStep] = meaning{t.Name + ": calls with " + t.By, perSecond}
 		all[t.Name+" "+worker.UnderLock] = meaning{t.Name + ": calls " + worker.UnderLock, perSecond}

@@ -128,7 +128,7 @@ func TestRenderUsesTheSavedFigures(t *testing.T) {
 	if err := publish(io.Discard, s, rec); !errors.Is(err, os.ErrNotExist) {
 		t.Fatalf("got %v, want a missing README", err)
 	}
-	if err := publish(io.Discard, settings{out: dir, data: s.data, only: []string{"free"}}, record{}); err != nil {
+	if err := publish(io.Discard, settings{out: dir, data: s.data, only: []string{"weight"}}, record{}); err != nil {
 		t.Fatal(err)
 	}
 	s.out = t.TempDir()

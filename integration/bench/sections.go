@@ -27,7 +27,6 @@ var sections = []section{
 	{"waiting", "2,000 goroutines that wait for one lock", 5, waiting},
 	{"capacity", "how many locks 10 connections keep on a server 100 ms away", 1, capacity},
 	{"held", "processes that hold 10,000 locks on a server 100 ms away", 1, held},
-	{"permits", "contended permits, and DoAll of 100 names", 5, permits},
+	{"several", "DoAll of 100 names", 5, several},
 	{"tasks", "tasks that need no lock, with and without one", 5, tasks},
-	{"free", "free locks, some of which were contended before", 1, free},
 }

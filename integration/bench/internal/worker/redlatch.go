@@ -12,60 +12,6 @@ import (
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
 )
 
-// FreeArgs contains the arguments of [Worker.Free]. The field All is the total number of locks. The field Contended is
-// the number of locks that two clients compete for before the measurement.
-type FreeArgs struct{ All, Contended int }
-
-// Free counts how often the hooks wrongly report that a client waited for a free lock. First, it makes two clients
-// compete once for some of the locks. It then acquires and releases every lock with a single client, and counts the
-// reported waits.
-func (w *Worker) Free(n FreeArgs, waited *int) error {
-	locker, err := peer.Redlatch(w.config)
-	if err != nil {
-		return err
-	}
-	other, err := peer.Redlatch(w.config)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	for i := range n.Contended {
-		if err := contend(ctx, locker, other, freeName(i*n.All/n.Contended)); err != nil {
-			return err
-		}
-	}
-	count := redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
-		if e.Kind == redlatch.Acquired && e.Waited {
-			*waited++
-		}
-	})
-	for i := range n.All {
-		m := locker.NewMutex(freeName(i), count)
-		if err := errors.Join(m.Lock(ctx), m.Unlock(ctx)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func freeName(i int) string { return fmt.Sprint("free-", i) }
-
-// contend makes the first Locker wait for a lock that the second Locker holds and then releases.
-func contend(ctx context.Context, locker, other *redlatch.Locker, name string) error {
-	holder := other.NewMutex(name)
-	if err := holder.Lock(ctx); err != nil {
-		return err
-	}
-	released := make(chan error, 1) // buffered, so that the hook does not wait
-	m := locker.NewMutex(name, redlatch.WithHooks(func(_ context.Context, e redlatch.Event) {
-		if e.Kind == redlatch.Waiting {
-			released <- holder.Unlock(ctx)
-		}
-	}))
-	return errors.Join(m.Lock(ctx), <-released, m.Unlock(ctx))
-}
-
 // HoldArgs contains the number of locks that Hold acquires, and the prefix of their names.
 type HoldArgs struct {
 	Prefix string

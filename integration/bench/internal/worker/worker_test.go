@@ -55,22 +55,6 @@ func TestWorker(t *testing.T) {
 	}
 }
 
-func TestFree(t *testing.T) {
-	p, err := process.Start(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := process.Call[None](p, "Open", peer.Config{Peer: peer.Default.On(peer.Redigo), Servers: []string{miniredis.RunT(t).Addr()}, Expiry: time.Minute}); err != nil {
-		t.Fatal(err)
-	}
-	if waited, err := process.Call[int](p, "Free", FreeArgs{All: 10, Contended: 0}); err != nil || waited != 0 {
-		t.Errorf("without contention: got %d locks that waited, %v, want none", waited, err)
-	}
-	if _, err := process.Call[int](p, "Free", FreeArgs{All: 10, Contended: 2}); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestCancelKillsProcess(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	p, err := process.Start(ctx)
@@ -82,25 +66,6 @@ func TestCancelKillsProcess(t *testing.T) {
 		if _, err := process.Call[None](p, "Open", peer.Config{Peer: "nothing"}); err != nil && err.Error() != `Open: unknown peer "nothing"` {
 			return
 		}
-	}
-}
-
-func TestShare(t *testing.T) {
-	const k = 2
-	server := miniredis.RunT(t).Addr()
-	var s Shares
-	for period := 50 * time.Millisecond; s.Permits < 10; period *= 2 { // a busy machine needs a longer period
-		start := time.Now()
-		args := ShareArgs{Server: server, Permits: k, Goroutines: 2 * k, Hold: time.Millisecond, Start: start, End: start.Add(period)}
-		if err := new(Worker).Share(args, &s); err != nil {
-			t.Fatal(err)
-		}
-		if s.Held > k*period {
-			t.Fatalf("got %+v, want at most %d holders during %v", s, k, period)
-		}
-	}
-	if s.Held < time.Duration(s.Permits-k)*time.Millisecond || s.Commands < 2*s.Permits-k {
-		t.Errorf("got %+v, want at least 1 ms and two commands for each permit", s)
 	}
 }
 
