@@ -29,7 +29,7 @@ var blocks = []struct {
 	{"burst tlsburst", everyCall, "quiet", ofBursts, 3},
 	{everyEvent + " cut", "Extend2s Extend4s Extend6s Do", "leader", ofLeaders, 6},
 
-	// Each of these slices varies one further choice.
+	// These slices add further kinds of traffic, options and servers.
 	{"dead failover", "Lock1s Lock3s Do", "idle", ofRequests, 3},
 	{"stall12 dead failover", "Lock1s TryLock Do", "minute", ofRequests, 3},
 	{"burst", "Lock Do3s", "minute", ofBursts, 3},

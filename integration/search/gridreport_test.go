@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// report prints the worse comparisons by class and measure. Of those that do not fail the grid, it prints one example,
-// unless the judge is a commit.
+// report prints the worse comparisons by class and measure. Of those that do not fail the grid, it prints one example.
+// Against a commit, it prints all.
 func (j *gridJudge) report(out io.Writer, worse []*comparison) {
 	slices.SortFunc(worse, func(a, b *comparison) int {
 		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.measure.name, b.measure.name), cmp.Compare(b.loss(), a.loss()))

@@ -59,8 +59,8 @@ func (s *side) save(t *testing.T, file string) {
 	must(t, os.WriteFile(file, text, 0o644))
 }
 
-// lists contains the files of the search that change no run.
-var lists = []string{"excuses_test.go", "fixed_test.go", "gridlosses_test.go", "prices_test.go"}
+// listFiles contains the files of the search that change no run.
+var listFiles = []string{"excuses_test.go", "fixed_test.go", "gridlosses_test.go", "prices_test.go"}
 
 // fingerprint returns a hash of the search in a directory, of Go's version, and of all libraries but redlatch.
 func fingerprint(t *testing.T, dir string) string {
@@ -71,7 +71,7 @@ func fingerprint(t *testing.T, dir string) string {
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		must(t, err)
-		if !slices.Contains(lists, filepath.Base(file)) {
+		if !slices.Contains(listFiles, filepath.Base(file)) {
 			hash.Write(text)
 		}
 	}

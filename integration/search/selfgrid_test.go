@@ -113,6 +113,14 @@ func TestGridReplaysWorseCells(t *testing.T) {
 	}
 }
 
+func TestFewerFinishedRequestsAreALoss(t *testing.T) {
+	finishing := func(n int) *side { return sideOf(func(_ int, c *counts) { c.Finished = n }) }
+	j := &gridJudge{standard: newStandard("HEAD"), theirs: finishing(64), ours: finishing(12)}
+	if worse := j.worseIn(cellsLike(t, "v9/none/Do1s/overload")); len(worse) != 1 || worse[0].loss() < 51 {
+		t.Errorf("got %v, want a loss of 52 requests", worse)
+	}
+}
+
 func TestGridIgnoresNoise(t *testing.T) {
 	noisy := func(stream uint64) *side {
 		return sideOf(func(number int, c *counts) {

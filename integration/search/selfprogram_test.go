@@ -99,7 +99,7 @@ func TestRunsWithRueidisEnd(t *testing.T) {
 		"valid=yes down=dies servers=3 requests=10",
 		"expiry=2s tries=1 rtt=80ms servers=3 warm=8 close=yes valid=yes hold=1h names=four processes=4 drop=connections",
 	} {
-		sum := newJudge(t, 1, newStandard("redsync")).sum(mustParse(t, "client=rueidis "+text), 0, 4)
+		sum := newJudge(t, 203054891867, newStandard("redsync")).sum(mustParse(t, "client=rueidis "+text), 0, 8)
 		if sum.theirs.Calls[lockCall].Succeeded.N == 0 || sum.ours.Calls[lockCall].Succeeded.N == 0 {
 			t.Errorf("%s: got %+v", text, sum)
 		}
@@ -133,6 +133,14 @@ func TestTwoLeadersAreTimed(t *testing.T) {
 		c := playerWith(t, withRedsync)(order{Scenario: scenarioOf(text), Seed: 1})
 		if got := twoLeaders.of(&c); (got > 1) != overlaps || leaderless.of(&c) > c.Length.Seconds()/2 {
 			t.Errorf("%s: got %.1f s with two leaders, and %.1f s with none", text, got, leaderless.of(&c))
+		}
+	}
+}
+
+func TestOnlyACutEndsALeader(t *testing.T) {
+	for name, want := range map[string]int{"v9/cut/Do/leader": 1, "v9/dead/Do/leader": 0} {
+		if c := playerWith(t, withRedlatch)(order{Scenario: scenarioOf(name), Seed: 1}); c.Lost != want {
+			t.Errorf("%s: got %d lost locks, want %d", name, c.Lost, want)
 		}
 	}
 }
