@@ -12,6 +12,7 @@ import (
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
 // If Lock uses one value for all its tries, it does not join a wait queue, because other clients might use the same
@@ -249,14 +250,13 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 			defer cancel()
 			m := p.NewMutex(locktest.Name, redlatch.WithNodeTimeout(locktest.NodeTimeout))
 			w.WantErr(m.Lock(ctx), context.DeadlineExceeded)
-			p.Links[0].LoseReplies(0)
-			if answersLater {
-				w.Free()
-			}
 			value := p.Links[0].Requests()[0].Value
 			lateAcquires := 2
 			if answersLater { // the call has waited for the first two confirmations
+				w.Free()
 				lateAcquires = 1
+			} else {
+				answerNextRelease(w, p.Links[0])
 			}
 			for range lateAcquires {
 				synctest.Wait()
@@ -273,5 +273,20 @@ func TestUnansweredAcquiresAreReleased(t *testing.T) {
 			w.WantNoKeys()
 			w.Shutdown(p)
 		})
+	}
+}
+
+// answerNextRelease repairs a link that loses its replies, and returns within a millisecond after the link has answered a
+// release. The requests that a failed call has left to the background still lose their replies.
+func answerNextRelease(w *locktest.World, link *pooltest.Faulty) {
+	w.Helper()
+	synctest.Wait()
+	link.LoseReplies(0)
+	link.ClearRequests()
+	isRelease := func(req pool.Request) bool { return req.Op == pool.Release }
+	for begun := time.Now(); !slices.ContainsFunc(link.Requests(), isRelease); time.Sleep(time.Millisecond) {
+		if time.Since(begun) > locktest.Patience {
+			w.Fatal("the client has not repeated its release")
+		}
 	}
 }
