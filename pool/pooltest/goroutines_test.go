@@ -15,9 +15,7 @@ func TestGoroutines(t *testing.T) {
 	}
 	t.Run("another", func(t *testing.T) {
 		label(t)
-		if got := goroutines(t); got != 1 {
-			t.Errorf("got %d goroutines, want this one", got)
-		}
+		waitUntil(t, func() bool { return goroutines(t) == 1 }) // the three above still run
 	})
 	close(end)
 }
