@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.0.0-20270101101723-4a92c058c94e
+	github.com/redlatch/redlatch v0.0.0-20270101121827-56e5dcf84c95
 )
 
 require golang.org/x/sys v0.31.0 // indirect

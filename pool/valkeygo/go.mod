@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/pool/valkeygo
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.0.0-20270101101723-4a92c058c94e
+	github.com/redlatch/redlatch v0.0.0-20270101121827-56e5dcf84c95
 	github.com/valkey-io/valkey-go v1.0.60
 )
 

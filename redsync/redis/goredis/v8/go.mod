@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5
-	github.com/redlatch/redlatch v0.0.0-20270101101723-4a92c058c94e
-	github.com/redlatch/redlatch/redsync v0.0.0-20270101101723-4a92c058c94e
+	github.com/redlatch/redlatch v0.0.0-20270101121827-56e5dcf84c95
+	github.com/redlatch/redlatch/redsync v0.0.0-20270101121827-56e5dcf84c95
 )
 
 require (
