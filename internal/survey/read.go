@@ -12,12 +12,9 @@ import (
 
 // A Reader reads locks from single nodes.
 type Reader struct {
-	Timeout, Patience time.Duration // see [request.Request]
-	Background        *tasks.Group  // counts the requests under way
+	Limits     request.Limits
+	Background *tasks.Group // counts the requests under way
 }
-
-// Limit returns how long r waits for a reply that the quorum needs.
-func (r Reader) Limit() time.Duration { return max(r.Timeout, r.Patience) }
 
 // Read returns the entry of a lock. Like a request of the lock, it tries other connections while the node is silent.
 // After ctx has ended, the request continues for the node timeout, because a cancellation can cost a connection.
@@ -35,8 +32,8 @@ func (r Reader) ask(ctx context.Context, n *node.Node, name string) (pool.Answer
 	r.Background.Begin()
 	defer r.Background.End()
 	q := request.Request{
-		Request:  pool.Request{Op: pool.Check, Name: name, Value: "read", Timeout: r.Timeout},
-		Patience: r.Patience,
+		Request: pool.Request{Op: pool.Check, Name: name, Value: "read"},
+		Limits:  r.Limits,
 	}
 	return n.Await(context.WithoutCancel(ctx), node.Errand{Request: q, Caller: caller{ctx}, Via: reading{p}})
 }
@@ -49,7 +46,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 	go func() {
 		a, err := r.ask(ctx, n, prefix+"redlatch-sample") // finds a working connection
 		if err == nil || request.Refused(err) {
-			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limit(), Detour: a.Resent}
+			req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: r.Limits.Patience, Detour: a.Resent}
 			err = n.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
 				select {
 				case pages <- page:
@@ -59,7 +56,7 @@ func (r Reader) Scan(ctx context.Context, n *node.Node, prefix string) (map[stri
 		}
 		done <- err
 	}()
-	limit := 4 * r.Limit() // for a pool that ignores timeouts; the first page takes four steps
+	limit := 4 * r.Limits.Patience // for a pool that ignores timeouts; the first page takes four steps
 	for entries := make(map[string]pool.Entry); ; {
 		select {
 		case page := <-pages:

@@ -39,7 +39,7 @@ type Outcome struct {
 	Failure   *Failure // why it is not
 	Permanent bool     // every retry would fail for the same reason
 	Elapsed   time.Duration
-	Patience  time.Duration // of the request
+	Limits    request.Limits // of the request
 
 	vote *round.Round // nil if the try has needed no lane
 }
@@ -83,7 +83,7 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 	o.Tally, o.vote = k.Nodes.Ask(ctx, &l.claim, *q)
 	now := l.now() // read after the last answer
 	o.Elapsed = now.Sub(start)
-	o.Patience = q.Patience
+	o.Limits = q.Limits
 	switch {
 	case o.Verdict != quorum.Won:
 		o.Failure = k.refusal(ctx, &o.Tally)
@@ -112,7 +112,8 @@ func (l *Lease) raiseFence(ctx context.Context, o *Outcome, until machine.Deadli
 	if l.fence == 0 {
 		return nil
 	}
-	t, behind := l.lock.Nodes.RaiseFence(ctx, &l.claim, l.extendRequest(o.Patience, 0, true), &o.Tally, o.vote)
+	limits := o.Limits.WithTimeout(l.lock.Timeout())
+	t, behind := l.lock.Nodes.RaiseFence(ctx, &l.claim, l.extendRequest(limits, 0, true), &o.Tally, o.vote)
 	switch {
 	case t.Verdict != quorum.Won:
 		o.Ended = t.Ended

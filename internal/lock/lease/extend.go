@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -27,7 +28,7 @@ type Extension struct {
 }
 
 // Extend extends the lock. The new validity counts from start, which the caller must read before this call.
-func (l *Lease) Extend(ctx context.Context, start time.Time, patience time.Duration, by Arbiter) Extension {
+func (l *Lease) Extend(ctx context.Context, start time.Time, limits request.Limits, by Arbiter) Extension {
 	k := l.lock
 	old, failure := l.extensible(start, by)
 	if failure != nil {
@@ -38,7 +39,7 @@ func (l *Lease) Extend(ctx context.Context, start time.Time, patience time.Durat
 		guard = k.Guard
 	}
 	until := k.validUntil(start)
-	t, _ := k.Nodes.Ask(ctx, &l.claim, l.extendRequest(patience, guard, !old.Passed(start)))
+	t, _ := k.Nodes.Ask(ctx, &l.claim, l.extendRequest(limits, guard, !old.Passed(start)))
 	if t.Verdict != quorum.Won {
 		if t.Gone() && k.Permits > 1 { // the client may then acquire another permit
 			l.Drop()

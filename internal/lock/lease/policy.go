@@ -125,9 +125,9 @@ func (s *Settings) TryTimeout() time.Duration {
 // maxDropInPatience is a little longer than go-redis waits for a reply by default, with all its retries.
 const maxDropInPatience = 30 * time.Second
 
-// MaxPatience returns how long a call waits for a node that its quorum needs. Redsync waits for as long as its client does,
+// LongestWait returns how long a call waits for a node that its quorum needs. Redsync waits for as long as its client does,
 // so the drop-in waits for as long as the key can exist.
-func (s *Settings) MaxPatience() time.Duration {
+func (s *Settings) LongestWait() time.Duration {
 	if s.outwaitsValidity() {
 		return min(max(s.keyExpiry(), node.MaxPatience), maxDropInPatience)
 	}
@@ -137,9 +137,9 @@ func (s *Settings) MaxPatience() time.Duration {
 // blockedFor is how long go-redis needs by default to give up an acquire and its release on dead connections.
 const blockedFor = 10 * time.Second
 
-// ExtraPatience returns how long the tries of a call may fail before they use up its patience. Tries with one value wait
+// ExtraWait returns how long the tries of a call may fail before they use up its patience. Tries with one value wait
 // behind each other, so they must outlast the client's timeouts, as they do in redsync.
-func (s *Settings) ExtraPatience() time.Duration {
+func (s *Settings) ExtraWait() time.Duration {
 	if s.ReusesValues() {
 		return blockedFor
 	}

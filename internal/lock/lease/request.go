@@ -16,14 +16,13 @@ import (
 // tryRequest asks for the lock without joining a wait queue. By default, that is a plain SET NX.
 func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
 	k := l.lock
-	patience, retries := k.patienceOf(t)
+	limits, retries := k.limitsOf(ctx, t)
 	return request.Request{
 		Request: pool.Request{
 			Op:         pool.Acquire,
 			Name:       l.key(),
 			Value:      l.Value(),
 			Expiry:     k.keyExpiry(),
-			Timeout:    k.TryTimeout(),
 			AsReader:   k.Shared,
 			Guard:      k.Guard,
 			Fenced:     k.Fenced,
@@ -32,8 +31,7 @@ func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
 			Explain:    t.Explain,
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
-		Patience:   patience,
-		KeepsPlace: l.keepsPlace(ctx, max(patience, t.Left)),
+		Limits:     limits,
 		Retries:    retries,
 		Resumes:    t.Resumes,
 		Decides:    t.Decides,
@@ -45,14 +43,13 @@ func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
 // queuedRequest asks for the lock, and joins the wait queue of each node on which another client has the key.
 func (l *Lease) queuedRequest(ctx context.Context, t Try, e Entry) request.Request {
 	k := l.lock
-	patience, retries := k.patienceOf(t)
+	limits, retries := k.limitsOf(ctx, t)
 	return request.Request{
 		Request: pool.Request{
 			Op:          pool.Acquire,
 			Name:        l.key(),
 			Value:       l.Value(),
 			Expiry:      k.keyExpiry(),
-			Timeout:     k.TryTimeout(),
 			AsReader:    k.Shared,
 			Guard:       k.Guard,
 			Fenced:      k.Fenced,
@@ -66,8 +63,7 @@ func (l *Lease) queuedRequest(ctx context.Context, t Try, e Entry) request.Reque
 			ReportNext:  len(k.Nodes.All) > 1 || k.YieldsToPollers(), // for the release
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
-		Patience:   patience,
-		KeepsPlace: l.keepsPlace(ctx, max(patience, t.Left)),
+		Limits:     limits,
 		Retries:    retries,
 		Resumes:    t.Resumes,
 		Decides:    t.Decides,
@@ -85,14 +81,13 @@ func (l *Lease) takeoverRequest() request.Request {
 			Name:       l.key(),
 			Value:      l.Value(),
 			Expiry:     k.keyExpiry(),
-			Timeout:    k.TryTimeout(),
 			Guard:      k.Guard,
 			Fenced:     k.Fenced,
 			CounterTTL: k.CounterTTL,
 			Reused:     k.ReusesValues(),
 		},
 		First:        k.firstNode(len(k.Nodes.All)),
-		Patience:     k.grantPatience(),
+		Limits:       k.grantLimits(),
 		Recurrence:   l.recurrence(request.Holding),
 		Restore:      k.CountsRestoredKeys(),
 		RestoreGuard: k.Guard,
@@ -100,8 +95,8 @@ func (l *Lease) takeoverRequest() request.Request {
 }
 
 // extendRequest resets the time to live, and tells the nodes the fencing token. A guard other than 0 applies even to a key
-// that exists. The flag tells whether the lock is still valid.
-func (l *Lease) extendRequest(patience, guard time.Duration, valid bool) request.Request {
+// that exists. The parameter valid tells whether the lock is still valid.
+func (l *Lease) extendRequest(limits request.Limits, guard time.Duration, valid bool) request.Request {
 	k := l.lock
 	return request.Request{
 		Request: pool.Request{
@@ -109,14 +104,13 @@ func (l *Lease) extendRequest(patience, guard time.Duration, valid bool) request
 			Name:       l.key(),
 			Value:      l.Value(),
 			Expiry:     k.keyExpiry(),
-			Timeout:    k.Timeout(),
 			AsReader:   k.Shared,
 			Guard:      guard,
 			Fence:      l.fence,
 			CounterTTL: k.CounterTTL,
 		},
 		First:        k.firstNode(len(k.Nodes.All)),
-		Patience:     patience,
+		Limits:       limits,
 		Recurrence:   l.recurrence(request.Holding),
 		Restore:      k.CountsRestoredKeys() && valid,
 		RestoreGuard: k.Guard,
@@ -132,11 +126,10 @@ func (l *Lease) checkRequest() request.Request {
 			Name:     l.key(),
 			Value:    l.Value(),
 			Expiry:   k.keyExpiry(),
-			Timeout:  k.Timeout(),
 			AsReader: k.Shared,
 		},
 		First:             k.firstNode(len(k.Nodes.All)),
-		Patience:          l.answerPatience(),
+		Limits:            l.answerLimits(),
 		AheadOfExtensions: !l.CanOverlap(),
 	}
 }
@@ -155,9 +148,9 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 		retainAs = cmp.Or(e.Successor, k.Values.Retained())
 		retainUntil = time.Now().Add(e.Retain)
 	}
-	patience, linger := l.answerPatience(), request.ForCleanup
+	limits, linger := l.answerLimits(), request.ForCleanup
 	if l.recurs() {
-		patience, linger = k.Patience(scope.AwaitLimit), request.LastChance
+		limits, linger = k.Limits(scope.AwaitLimit), request.LastChance
 	}
 	if e.AfterWork {
 		linger = request.AfterWork
@@ -168,7 +161,6 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 			Name:        l.key(),
 			Value:       l.Value(),
 			Expiry:      k.keyExpiry(),
-			Timeout:     k.Timeout(),
 			AsReader:    k.Shared,
 			Reused:      l.reused,
 			Again:       true, // leaves each wait queue in which the ledger shows an entry
@@ -179,7 +171,7 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 			RetainUntil: retainUntil,
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
-		Patience:   patience,
+		Limits:     limits,
 		Recurrence: l.recurrence(request.Unlocking),
 		FailFast:   k.FailsFast(),
 		Final:      k.Guard == 0, // only the guard makes a repetition safe after a failover
@@ -198,14 +190,13 @@ func (l *Lease) leaveRequest(handOver bool) request.Request {
 			Name:     l.key(),
 			Value:    l.Value(),
 			Expiry:   k.keyExpiry(),
-			Timeout:  k.TryTimeout(),
 			AsReader: k.Shared,
 			Reused:   l.reused,
 			Again:    true,
 			HandOver: handOver || k.Nodes.Direct || k.Shared,
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
-		Patience:   k.TryPatience(node.MaxPatience),
+		Limits:     k.TryLimits(node.MaxPatience),
 		Recurrence: l.recurrence(request.Undoing),
 		FailFast:   k.FailsFast(),
 	}
@@ -220,12 +211,11 @@ func (l *Lease) giveBackRequest() request.Request {
 			Name:     l.key(),
 			Value:    l.Value(),
 			Expiry:   k.keyExpiry(),
-			Timeout:  k.TryTimeout(),
 			AsReader: k.Shared,
 			HandOver: k.Shared,
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
-		Patience:   k.TryPatience(node.MaxPatience),
+		Limits:     k.TryLimits(node.MaxPatience),
 		Recurrence: l.recurrence(request.Undoing),
 		FailFast:   k.FailsFast(),
 	}
@@ -240,12 +230,11 @@ func (l *Lease) expiredRequest() request.Request {
 			Name:     l.key(),
 			Value:    l.Value(),
 			Expiry:   k.keyExpiry(),
-			Timeout:  k.Timeout(),
 			Again:    true,
 			HandOver: true,
 		},
 		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.Patience(0), // the key is about to expire, so the call keeps its patience for the acquire
+		Limits:   k.Limits(0), // the key is about to expire, so the call keeps its patience for the acquire
 		FailFast: k.FailsFast(),
 	}
 }
@@ -259,14 +248,13 @@ func (l *Lease) joinPermitsRequest(permits *pool.PermitRequest, e Entry, useful 
 			Name:    l.key(),
 			Value:   l.Value(),
 			Expiry:  k.keyExpiry(),
-			Timeout: k.TryTimeout(),
 			Permits: permits,
 			Waited:  e.Waited,
 			Listens: e.Listens,
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.TryPatience(min(node.MaxPatience, useful)),
-		Linger:   request.BeforeRelease,
+		First:  k.firstNode(len(k.Nodes.All)),
+		Limits: k.TryLimits(min(node.MaxPatience, useful)),
+		Linger: request.BeforeRelease,
 	}
 }
 
@@ -280,12 +268,11 @@ func (l *Lease) leavePermitsRequest(joined bool) request.Request {
 			Name:    l.key(),
 			Value:   l.Value(),
 			Expiry:  k.keyExpiry(),
-			Timeout: k.TryTimeout(),
 			Permits: &pool.PermitRequest{Permits: k.Permits, Leave: true},
 			Again:   joined,
 		},
-		First:    k.firstNode(len(k.Nodes.All)),
-		Patience: k.TryPatience(node.MaxPatience),
+		First:  k.firstNode(len(k.Nodes.All)),
+		Limits: k.TryLimits(node.MaxPatience),
 	}
 }
 

@@ -71,23 +71,6 @@ func (s *Settings) ofExpiry(fraction float64) time.Duration {
 	return max(time.Duration(timeout), 1) // a timeout of 0 would mean no timeout
 }
 
-// Patience returns how long to wait for a node that the quorum needs, if an answer is useful for the given time. It
-// returns 0 if the user has set the node timeout, which is then a hard limit.
-func (s *Settings) Patience(useful time.Duration) time.Duration {
-	if s.NodeTimeout > 0 || s.timeoutShare() > 0 {
-		return 0
-	}
-	return max(useful.Truncate(time.Millisecond), s.Timeout())
-}
-
-// TryPatience is like Patience, for the requests that have [Settings.TryTimeout].
-func (s *Settings) TryPatience(useful time.Duration) time.Duration {
-	if s.limitsTries() {
-		return 0
-	}
-	return s.Patience(max(useful, s.TryTimeout()))
-}
-
 // validUntil returns the time until which a lock is valid if its request was sent at the given time.
 func (s *Settings) validUntil(start time.Time) machine.Deadline {
 	return machine.NewDeadline(start.Add(s.Validity()))

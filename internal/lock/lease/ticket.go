@@ -42,7 +42,7 @@ func (t *Ticket) Value() string { return t.asker.Value() }
 
 // Head returns the value of the first client in the queues, or "". It does not join them.
 func (t *Ticket) Head(ctx context.Context) (head string) {
-	tally, _ := t.ask(ctx, t.asker.leavePermitsRequest(false).WithoutPatience())
+	tally, _ := t.ask(ctx, t.asker.leavePermitsRequest(false).Hardened())
 	for _, a := range tally.Answers {
 		if a.Permits != nil {
 			head = max(head, a.Permits.Head)
@@ -126,7 +126,7 @@ func (t *Ticket) Leave(ctx context.Context, held, released int, took time.Durati
 	done := make(chan struct{})
 	nodes := t.asker.lock.Nodes
 	q := t.asker.leavePermitsRequest(true)
-	linger := nodes.Linger(request.ForCleanup, q.Timeout)
+	linger := nodes.Linger(request.ForCleanup, q.Limits.Timeout)
 	until := time.Now().Add(linger)
 	scope.AddCleanup(ctx, done, linger)
 	// A cancelled call also waits for a distant minority, because its program may exit. Another call would keep its seat
@@ -141,7 +141,7 @@ func (t *Ticket) Leave(ctx context.Context, held, released int, took time.Durati
 			r.WaitForRemaining(ctx, &tally, until)
 		}
 	})
-	return Departure{done, round.RemainingDeadline(q.Timeout, took)}
+	return Departure{done, round.RemainingDeadline(q.Limits.Timeout, took)}
 }
 
 // sendLeave removes the client from the wait queues. The nodes then offer the given permit, unless it is NoPermit.

@@ -82,7 +82,7 @@ func (d Debt) After(q *request.Request, r Receipt) Debt {
 	case d.times == thrice:
 		return d.again(twice, soon(q))
 	}
-	return d.again(once, q.Timeout)
+	return d.again(once, q.Limits.Timeout)
 }
 
 // Plus returns one debt for two equal releases, such as those of two calls of Unlock.
@@ -103,4 +103,4 @@ func (d Debt) again(times confirmations, delay time.Duration) Debt {
 }
 
 // soon returns how long an acquire that the release q has overtaken needs to arrive.
-func soon(q *request.Request) time.Duration { return min(reordered, q.Timeout) }
+func soon(q *request.Request) time.Duration { return min(reordered, q.Limits.Timeout) }

@@ -18,7 +18,7 @@ var (
 
 func TestDebtAfterRepeatedRelease(t *testing.T) {
 	const timeout = 400 * time.Millisecond
-	q := &request.Request{Request: pool.Request{Timeout: timeout}}
+	q := &request.Request{Limits: request.HardLimit(timeout)}
 	other := &Receipt{Answer: pool.Answer{State: pool.Other}}
 	early := &Receipt{Answer: notFound.Answer, Early: true}
 	for name, test := range map[string]struct {
@@ -42,7 +42,7 @@ func TestDebtAfterRepeatedRelease(t *testing.T) {
 }
 
 func TestOwed(t *testing.T) {
-	leave := request.Request{Request: pool.Request{Timeout: time.Second, Again: true}}
+	leave := request.Request{Request: pool.Request{Again: true}, Limits: request.HardLimit(time.Second)}
 	stay, final, reused := leave, leave, leave
 	stay.Again, final.Final, reused.Reused = false, true, true
 	none, one, three := Debt{}, Debt{times: once}, Debt{times: thrice}

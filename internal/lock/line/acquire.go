@@ -66,7 +66,7 @@ func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Limits) Re
 		try.Left = limits.MaxWait
 	}
 	o := first.Acquire(ctx, try)
-	outOfTime := o.Patience > 0 && o.Elapsed >= max(limits.MaxWait, o.Patience)
+	outOfTime := !o.Limits.Hard && o.Elapsed >= max(limits.MaxWait, o.Limits.Patience)
 	switch {
 	case o.Won:
 		return Result{Grant: Grant{Lease: first}}

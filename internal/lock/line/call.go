@@ -36,7 +36,7 @@ func (l *Line) newCall(lock *lease.Lock) *call { return &call{line: l, lock: loc
 
 // waitForLock waits for a plain lock. The last argument is the outcome of an earlier try with c.lease, or nil.
 func (c *call) waitForLock(ctx context.Context, limits Limits, first *lease.Outcome) Result {
-	c.spent = min(limits.Spent, c.lock.MaxPatience())
+	c.spent = min(limits.Spent, c.lock.LongestWait())
 	var elapsed time.Duration
 	if first != nil {
 		elapsed = first.Elapsed
@@ -118,7 +118,7 @@ func (c *call) acquire(ctx context.Context, t lease.Try) lease.Outcome {
 
 // timed adds the time that the call has spent and has left to a try that begins now.
 func (c *call) timed(t lease.Try) lease.Try {
-	allowance := max(c.lock.ExtraPatience(), time.Until(c.lastTry))
+	allowance := max(c.lock.ExtraWait(), time.Until(c.lastTry))
 	t.Spent = max(0, c.spent-allowance)
 	t.Resumes = c.spent > 0
 	t.Left = time.Until(c.end)
@@ -129,7 +129,7 @@ func (c *call) timed(t lease.Try) lease.Try {
 func (c *call) record(o *lease.Outcome) {
 	c.silent = o.SilentNodes()
 	if o.Unreachable() {
-		c.spent = min(c.spent+o.Elapsed, c.lock.MaxPatience()+c.lock.ExtraPatience())
+		c.spent = min(c.spent+o.Elapsed, c.lock.LongestWait()+c.lock.ExtraWait())
 	} else {
 		c.spent = 0
 	}

@@ -13,7 +13,7 @@ import (
 
 // prepareAwaited adapts an awaited request that begins now, and returns its context.
 func (n *Node) prepareAwaited(ctx context.Context, req *Errand) context.Context {
-	patience, timeout := req.Limit(), scope.AwaitLimit
+	patience, timeout := req.Patience, scope.AwaitLimit
 	switch {
 	case req.Recurrence == request.Undoing:
 		patience = scope.AwaitLimit
@@ -23,7 +23,7 @@ func (n *Node) prepareAwaited(ctx context.Context, req *Errand) context.Context 
 	case !n.hasQueue: // the client would return an acquire that is still under way
 		req.uncancelled = true
 	case req.Retries: // a client that obeys deadlines then leaves a dead connection, but not earlier than with redsync
-		timeout = min(max(n.probePatience(req), req.Expiry/20), scope.AwaitLimit)
+		timeout = min(max(n.suspectLimit(req), req.Expiry/20), scope.AwaitLimit)
 	}
 	req.Request = req.Awaiting(patience, timeout)
 	return scope.Awaited(ctx)

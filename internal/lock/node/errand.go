@@ -23,7 +23,7 @@ const (
 // An Errand is a request on its way to one node.
 type Errand struct {
 	request.Request
-	Caller Caller // may be nil if the request has no Patience
+	Caller Caller // may be nil if the request has a hard limit
 
 	// Via serves the request and its probes in place of the node's pool, unless it is nil. It uses the same client.
 	Via pool.Pool
@@ -32,7 +32,7 @@ type Errand struct {
 	uncancelled bool      // the client receives a context that never ends
 }
 
-// A Caller waits for the answer to an [Errand] with Patience. Its methods are safe for concurrent use.
+// A Caller waits for the answer to an [Errand] without a hard limit. Its methods are safe for concurrent use.
 type Caller interface {
 	// Needs reports whether the quorum still depends on the answer. Once it has returned false, it always does.
 	Needs() bool
@@ -44,7 +44,7 @@ type Caller interface {
 }
 
 // interval returns how long a prompt answer may take.
-func (r *Errand) interval() time.Duration { return min(r.Timeout, maxInterval) }
+func (r *Errand) interval() time.Duration { return min(r.Limits.Timeout, maxInterval) }
 
 // trust returns how long the request waits before the first probe. A probe can make the client open a connection, which
 // then stays in its pool.
@@ -60,7 +60,7 @@ func (r *Errand) pace() time.Duration { return max(r.interval()/4, time.Millisec
 
 // spacing returns the time between two probes for req that no idle connection calls for.
 func (n *Node) spacing(req *Errand) time.Duration {
-	skipped := req.Patience == 0 && !n.Only                                             // until a probe has an answer
+	skipped := req.Hard && !n.Only                                                      // until a probe has an answer
 	savesLock := req.KeepsLock() && n.Condition(time.Now(), req.Expiry) != Unresponsive // otherwise the key has expired
 	if skipped || savesLock {
 		return max(2*req.interval(), minSpacing)
@@ -79,7 +79,7 @@ func (n *Node) poolFor(req *Errand) pool.Pool {
 // Await sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
 // pool is not bounded, so that later commands do not overtake a request that has failed.
 func (n *Node) Await(ctx context.Context, req Errand) (a pool.Answer, err error) {
-	start, timeout := time.Now(), req.Timeout
+	start, timeout := time.Now(), req.Limits.Timeout
 	sent, underWay, err := n.awaitTurn(ctx, &req, start)
 	if err == nil {
 		if n.countsRivals(&req, underWay) {
@@ -118,9 +118,9 @@ func (n *Node) watch(ctx context.Context, req *Errand) context.Context {
 // the result of [Node.begin].
 func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now time.Time, underWay int, err error) {
 	for now = start; ; now = time.Now() {
-		limit := req.Limit()
-		if now != start && req.Patience > 0 && !req.Caller.Needs() {
-			limit = req.Timeout
+		limit := req.Patience
+		if now != start && !req.Hard && !req.Caller.Needs() {
+			limit = req.Limits.Timeout
 		}
 		left := limit - now.Sub(start)
 		if now != start && left <= 0 {
@@ -149,10 +149,10 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	if req.Awaited() {
 		ctx = n.prepareAwaited(ctx, req)
 	}
-	if req.Patience == 0 {
+	if req.Hard {
 		ctx, lingerer := n.linger(ctx, req)
 		defer lingerer.Stop()
-		a, err = n.askWhenFree(ctx, n.poolFor(req), req.FirstCopy(req.Timeout), nil)
+		a, err = n.askWhenFree(ctx, n.poolFor(req), req.FirstCopy(req.Limits.Timeout), nil)
 		n.measure(start, err)
 		return a, err
 	}

@@ -14,7 +14,7 @@ import (
 // maxCopies limits the copies of one request that are under way.
 const maxCopies = 8
 
-// An exchange waits for the answer to a request with Patience.
+// An exchange waits for the answer to a request without a hard limit.
 //
 // Silence can mean a slow server or a dead connection. The exchange keeps waiting in both cases, and sends probes to
 // tell them apart. If the answer to a probe overtakes the answer to the request, the exchange sends another copy of the
@@ -53,7 +53,7 @@ type result struct {
 // first copy can outlive the call.
 func (e *exchange) run(ctx context.Context) (pool.Answer, error) {
 	e.results = make(chan result)
-	e.spareEnd = e.start.Add(e.node.usualTimeout(e.Timeout))
+	e.spareEnd = e.start.Add(e.node.usualTimeout(e.Limits.Timeout))
 	if e.IsLastRelease() {
 		e.spareEnd = e.start.Add(e.Patience)
 		ctx = withDeadline{ctx, e.deadline}
@@ -98,7 +98,7 @@ func (e *exchange) nextCopy() pool.Request {
 	case !first:
 		return e.LaterCopy(left, e.start, detour)
 	case e.hurried: // if all connections are dead, one of them must make room for a new one
-		return e.FirstCopy(min(left, e.node.probePatience(&e.Errand)))
+		return e.FirstCopy(min(left, e.node.suspectLimit(&e.Errand)))
 	}
 	return e.FirstCopy(left)
 }
@@ -116,7 +116,7 @@ func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.An
 	if e.node.stay(&e.Errand) {
 		defer e.node.staying.Add(-1)
 	} else {
-		ctx = scope.WithQueueLimit(ctx, max(e.Timeout, e.KeepsPlace))
+		ctx = scope.WithQueueLimit(ctx, max(e.Limits.Timeout, e.InQueue))
 	}
 	a, err := e.node.askWhenFree(ctx, e.node.poolFor(&e.Errand), *req, started)
 	e.node.measure(start, err)
@@ -174,9 +174,9 @@ func (e *exchange) step() (time.Duration, error) {
 		if now.Before(e.spareEnd) {
 			return e.spareEnd.Sub(now), nil
 		}
-		return 0, pool.NoAnswer(e.Timeout)
+		return 0, pool.NoAnswer(e.Limits.Timeout)
 	}
-	if end := now.Add(e.Timeout); end.After(e.spareEnd) { // the node may be only a little slower than the quorum
+	if end := now.Add(e.Limits.Timeout); end.After(e.spareEnd) { // the node may be only a little slower than the quorum
 		e.spareEnd = end
 	}
 	switch e.suspicion(now) {
@@ -304,7 +304,7 @@ func (e *exchange) giveUp(reason error) result {
 		return result{err: pool.NotSent(reason)}
 	case errors.Is(err, scope.ErrLeftQueue):
 		return result{err: because(err, reason)}
-	case errors.Is(err, pool.ErrNoAnswer) && (e.copies > 1 || e.left() < e.Timeout): // name the time of all copies
+	case errors.Is(err, pool.ErrNoAnswer) && (e.copies > 1 || e.left() < e.Limits.Timeout): // name the time of all copies
 		return result{err: because(err, reason)}
 	}
 	return e.failure

@@ -29,7 +29,7 @@ func (n *Node) stay(req *Errand) bool {
 // again, or returns the reason to give up. A new try of the call would cost more: a retry delay, a script, and the release
 // of the keys on other nodes.
 func (e *exchange) requeue(err error) error {
-	if e.node.Condition(time.Now(), e.Timeout) != Unresponsive { // in a stall, the try has its whole patience
+	if e.node.Condition(time.Now(), e.Limits.Timeout) != Unresponsive { // in a stall, the try has its whole patience
 		e.inPeak += time.Since(e.sent)
 	}
 	if !e.worthRequeuing() {

@@ -87,7 +87,7 @@ func (n *Node) AddPending(ctx context.Context, q *request.Request, d ledger.Debt
 // AddPendingNow is like AddPending, but the first attempt does not wait for other pending releases, and is a cleanup of the
 // call: see [scope.AwaitCleanup]. If the node is already silent, AddPendingNow is the same as AddPending.
 func (n *Node) AddPendingNow(ctx context.Context, q *request.Request, d ledger.Debt) {
-	limit := n.Linger(request.ForCleanup, q.Timeout)
+	limit := n.Linger(request.ForCleanup, q.Limits.Timeout)
 	if limit == 0 {
 		n.AddPending(ctx, q, d)
 		return
@@ -196,10 +196,10 @@ func (n *Node) retry(r *release) error {
 // attempt sends a pending release once.
 func (n *Node) attempt(r *release) ledger.Receipt {
 	early := n.MayAcquire(r.req.Value) // read first, because the acquire can overtake this release
-	timeout := n.usualTimeout(r.req.Timeout)
+	timeout := n.usualTimeout(r.req.Limits.Timeout)
 	ctx := r.ctx
 	if r.cleanedUp != nil { // no limit applies to the number of such attempts
-		ctx = scope.WithQueueLimit(ctx, r.req.Timeout)
+		ctx = scope.WithQueueLimit(ctx, r.req.Limits.Timeout)
 	}
 	a, err := n.send(ctx, &Errand{Request: r.req.Within(timeout)})
 	return ledger.Receipt{Answer: a, Err: err, Early: early}

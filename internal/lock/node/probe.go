@@ -102,7 +102,7 @@ func (n *Node) probeTimeout(req *Errand, idle, room int) time.Duration {
 	if idle+1 < room && n.idler != nil { // no connection has to wait for its turn
 		return n.usualTimeout(min(probeLasts, maxSingles*n.spacing(req)))
 	}
-	patience := n.probePatience(req)
+	patience := n.suspectLimit(req)
 	if idle > room { // a native call must have time for the second turn
 		patience = min(patience, (MaxPatience-req.trust())/2)
 	}
@@ -161,13 +161,13 @@ func (n *Node) idle(underWay int) int {
 	return idle
 }
 
-// probePatience returns how long req can wait for a suspect connection, and still have time to try another connection.
-func (n *Node) probePatience(req *Errand) time.Duration {
+// suspectLimit returns how long req can wait for a suspect connection, and still have time to try another connection.
+func (n *Node) suspectLimit(req *Errand) time.Duration {
 	patience := n.usualTimeout(MaxPatience / 2)
-	if req.Patience > 0 {
+	if !req.Hard {
 		patience = min(patience, req.Patience/2)
 	}
-	return max(patience, req.Timeout)
+	return max(patience, req.Limits.Timeout)
 }
 
 // answeredSince reports whether the server has answered a probe that was sent at the given time or later.

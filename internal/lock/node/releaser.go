@@ -87,7 +87,7 @@ func (s *Server) heldBack(now time.Time) *release {
 		return nil
 	}
 	first := s.releases[0]
-	if !first.node.holdsBack(now, first.req.Timeout) {
+	if !first.node.holdsBack(now, first.req.Limits.Timeout) {
 		return nil
 	}
 	if slices.ContainsFunc(s.releases, func(r *release) bool { return r.node.Only && r.backoff == 0 }) {

@@ -97,7 +97,7 @@ func (n *Node) begin(now time.Time, req *Errand) (underWay int, turn <-chan stru
 	if n.mustWait(now, req) {
 		return 0, n.silenceEnds()
 	}
-	if n.silence.length(now, req.Timeout) == 0 && !n.silence.since.Equal(now) {
+	if n.silence.length(now, req.Limits.Timeout) == 0 && !n.silence.since.Equal(now) {
 		n.silence = silence{since: now}
 	}
 	n.silence.requests++
@@ -109,16 +109,16 @@ func (n *Node) begin(now time.Time, req *Errand) (underWay int, turn <-chan stru
 // mustWait reports whether req would add to the work that a hung server leaves behind. One new call in each node timeout
 // still sends its acquire, so that calls succeed soon after a partition. The caller holds mu.
 func (n *Node) mustWait(now time.Time, req *Errand) bool {
-	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Timeout
+	tooMany := n.silence.requests >= maxUnanswered && now.Sub(n.silence.sent) < req.Limits.Timeout
 	blocked := n.silence.requests >= maxBlocked && n.clogged(&req.Request)
-	return req.Op == pool.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Timeout)
+	return req.Op == pool.Acquire && (tooMany || blocked || n.redundant(req)) && n.holdsBack(now, req.Limits.Timeout)
 }
 
 // redundant reports whether req is one more try of a call while the client still waits for an abandoned try. Each such try
 // would leave another connection in the pool, although the probes already look for a working one.
 func (n *Node) redundant(req *Errand) bool {
 	inBetween := req.Resumes && req.Retries
-	return inBetween && req.Patience > 0 && n.late != nil && n.late.MayAcquireAny()
+	return inBetween && !req.Hard && n.late != nil && n.late.MayAcquireAny()
 }
 
 // clogged reports whether many requests like req might block in the pool for a long time. The caller holds mu.
@@ -188,9 +188,9 @@ func (s *Server) recordProbe(now time.Time) {
 func (n *Node) Unavailable(ctx context.Context, req *request.Request) error {
 	n.mu.Lock()
 	now := time.Now()
-	condition, state, clogged := n.condition(now, req.Timeout), n.silence, n.clogged(req)
+	condition, state, clogged := n.condition(now, req.Limits.Timeout), n.silence, n.clogged(req)
 	n.mu.Unlock()
-	skipped := &Errand{Request: req.WithoutPatience()}
+	skipped := &Errand{Request: req.Hardened()}
 	switch {
 	case condition != Unresponsive:
 	case !clogged && now.Sub(state.sent) > n.spacing(skipped)+skipped.pace(): // a partition may have ended since then

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -31,11 +32,11 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 
 // warnIfUnanswered warns the hooks if the renewal that begins at the given time takes half of the time that the lock has
 // left, or longer than a call would wait. The caller must call the returned function when the renewal has ended.
-func (r *Renewal) warnIfUnanswered(ctx context.Context, start time.Time, patience time.Duration) (ended func()) {
-	if patience == 0 {
+func (r *Renewal) warnIfUnanswered(ctx context.Context, start time.Time, limits request.Limits) (ended func()) {
+	if limits.Hard {
 		return func() {}
 	}
-	after := min((patience-r.settings().Grace)/2, node.MaxPatience).Truncate(time.Millisecond)
+	after := min((limits.Patience-r.settings().Grace)/2, node.MaxPatience).Truncate(time.Millisecond)
 	warned := make(chan struct{})
 	timer := time.AfterFunc(after, func() {
 		defer close(warned)

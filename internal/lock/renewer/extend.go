@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/lock/request"
 )
 
 // This file contains the requests of a Renewal.
@@ -47,9 +48,9 @@ func (r *Renewal) renew() {
 		return
 	}
 	start := r.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
-	patience, alone := r.beginRequest(start)
-	answered := r.warnIfUnanswered(ctx, start, patience)
-	e := r.lease.Extend(ctx, start, patience, lease.ByClock)
+	limits, alone := r.beginRequest(start)
+	answered := r.warnIfUnanswered(ctx, start, limits)
+	e := r.lease.Extend(ctx, start, limits, lease.ByClock)
 	r.Record(e)
 	if e.Failure != nil {
 		e.Failure = r.explainBacklog(e.Failure)
@@ -61,27 +62,27 @@ func (r *Renewal) renew() {
 	}
 }
 
-// beginRequest returns the Patience of a request that begins at the given time, and whether the next request must wait
+// beginRequest returns the limits of a request that begins at the given time, and whether the next request must wait
 // for its end. On a single node, requests keep their schedule and overlap. Otherwise, the lock would be lost if two
 // answers in a row took half of its validity each. In a lane, the second request would only wait for the first, and
 // among many requests, it would lengthen their backlog.
-func (r *Renewal) beginRequest(start time.Time) (patience time.Duration, alone bool) {
+func (r *Renewal) beginRequest(start time.Time) (limits request.Limits, alone bool) {
 	s := r.settings()
-	patience = r.lease.Patience(s.Expiry)
+	limits = r.lease.WhileValid(s.Expiry)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.running++
-	if patience == 0 || !r.lease.CanOverlap() || r.group.Gate.Len() >= many {
-		return patience, true
+	if limits.Hard || !r.lease.CanOverlap() || r.group.Gate.Len() >= many {
+		return limits, true
 	}
 	if r.running > 1 { // the earlier request may still prolong the validity
-		patience = s.Patience(s.Validity())
+		limits = s.Limits(s.Validity())
 	}
 	r.renewing = false
 	r.began = start
 	r.retry = time.Time{}
 	r.setTimer()
-	return patience, false
+	return limits, false
 }
 
 // Record takes note of an extension, which can also be the application's own. If the lock is gone, Record stops the work.

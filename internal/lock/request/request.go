@@ -6,21 +6,18 @@
 package request
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A Request is a [pool.Request] whose Timeout is the node timeout, together with the rules for sending it.
+// A Request is a [pool.Request] together with the rules for sending it.
+//
+// The Timeout of the pool.Request is that of one copy, and stays 0 until [Request.FirstCopy]. Both parts are embedded, so
+// that the compiler rejects a Timeout that names neither of them.
 type Request struct {
 	pool.Request
-
-	// Patience is how long to wait for a node that the quorum needs. If it is 0, Timeout is a hard limit.
-	Patience time.Duration
-
-	// KeepsPlace is how long a try stays in the client's queue for connections, if that is longer than Timeout.
-	KeepsPlace time.Duration
+	Limits
 
 	// RestoreGuard is used as [pool.Request.Guard] when a lost key is set again.
 	RestoreGuard time.Duration
@@ -57,8 +54,7 @@ type Request struct {
 
 	AheadOfExtensions bool // the extensions of a held lock wait behind the request in its lane
 
-	extends       bool          // the request is an acquire that serves an extension
-	clientTimeout time.Duration // see Awaiting
+	extends bool // the request is an acquire that serves an extension
 }
 
 // A Linger tells why a call keeps waiting for a node after its context has ended. The zero value means that it does not.
@@ -96,9 +92,6 @@ func (q *Request) CleansUp() bool {
 // Single reports whether a delayed copy of q could do harm, so that no second copy may be sent.
 func (q *Request) Single() bool { return q.extends || q.Awaited() }
 
-// Limit returns the longest wait for an answer.
-func (q *Request) Limit() time.Duration { return cmp.Or(q.Patience, q.Timeout) }
-
 // Repeats reports whether two releases have the same effect on a node.
 func (q *Request) Repeats(other *Request) bool {
 	if q.Value != other.Value { // saves the copy
@@ -106,5 +99,5 @@ func (q *Request) Repeats(other *Request) bool {
 	}
 	same := q.Request
 	same.Reused = other.Reused
-	return same == other.Request
+	return same == other.Request && q.Limits.Timeout == other.Limits.Timeout
 }

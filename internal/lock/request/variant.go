@@ -9,39 +9,31 @@ import (
 
 // This file derives one request from another. No function changes its receiver.
 
-// Within returns q with another [Request.Limit].
-func (q Request) Within(limit time.Duration) Request {
-	if q.Patience > 0 {
-		q.Patience = limit
-	} else {
-		q.Timeout = limit
-	}
+// Within returns q with another Patience: see [Limits.Within].
+func (q Request) Within(patience time.Duration) Request {
+	q.Limits = q.Limits.Within(patience)
 	return q
 }
 
 // After returns q as the next step of a request that has already taken the given time. Both share one Patience, but each
 // has at least the node timeout.
 func (q Request) After(earlier *Request, spent time.Duration) Request {
-	q.Patience = PatienceLeft(earlier.Patience, spent, q.Timeout)
+	q.Limits = earlier.WithTimeout(q.Limits.Timeout).Less(spent)
 	return q
 }
 
-// PatienceLeft deducts time from a patience, but leaves the node timeout. A patience of 0 stays 0.
-func PatienceLeft(patience, spent, timeout time.Duration) time.Duration {
-	return max(patience-spent, min(patience, timeout))
-}
-
-// WithoutPatience returns q with the node timeout as a hard limit.
-func (q Request) WithoutPatience() Request {
-	q.Patience = 0
+// Hardened returns q with the node timeout as a hard limit.
+func (q Request) Hardened() Request {
+	q.Limits = HardLimit(q.Limits.Timeout)
 	return q
 }
 
-// Awaiting returns the awaited request q with the given Patience, even if q has a hard limit. The pool receives the given
-// timeout in any case.
-func (q Request) Awaiting(patience, clientTimeout time.Duration) Request {
+// Awaiting returns the awaited request q with the given Patience, even if q has a hard limit. The pool receives the timeout
+// forClient in any case.
+func (q Request) Awaiting(patience, forClient time.Duration) Request {
+	q.Hard = false
 	q.Patience = patience
-	q.clientTimeout = clientTimeout
+	q.ForClient = forClient
 	return q
 }
 
@@ -62,7 +54,7 @@ func (q Request) WithInbox(name string, open, tested bool) Request {
 
 // FirstCopy returns what a pool receives first.
 func (q Request) FirstCopy(timeout time.Duration) pool.Request {
-	q.Timeout = cmp.Or(q.clientTimeout, timeout)
+	q.Request.Timeout = cmp.Or(q.ForClient, timeout)
 	return q.Request
 }
 
@@ -137,7 +129,9 @@ func (q Request) ForEntry(possible bool) Request {
 }
 
 // Pending returns the release q in the form in which a node repeats it, when no call waits for the answer.
-func (q Request) Pending() Request { return Request{Request: q.Request, Final: q.Final} }
+func (q Request) Pending() Request {
+	return Request{Request: q.Request, Limits: HardLimit(q.Limits.Timeout), Final: q.Final}
+}
 
 // Discarding returns the release of the keys that the release q has retained.
 func (q Request) Discarding() Request {

@@ -32,7 +32,7 @@ func (ns *Nodes) Abort(ctx context.Context, c *Claim, q request.Request, acquire
 // abortOnly implements Abort without lanes.
 func (c *Claim) abortOnly(ctx context.Context, n *node.Node, q request.Request) {
 	l := c.ledger(0)
-	own := q.ForEntry(l.MayHaveEntry()).WithoutPatience()
+	own := q.ForEntry(l.MayHaveEntry()).Hardened()
 	if debt := l.Owed(&own); !debt.Paid() {
 		n.AddPendingNow(ctx, &own, debt)
 	}
@@ -68,7 +68,7 @@ func (ns *Nodes) Lingering(ctx context.Context, q *request.Request) (context.Con
 	if ns.Direct || q.Awaited() {
 		return ctx, scope.Lingerer{}
 	}
-	why, timeout := q.Linger, q.Timeout
+	why, timeout := q.Linger, q.Limits.Timeout
 	return scope.Linger(ctx, func() time.Duration { return ns.lingerForQuorum(why, timeout) })
 }
 
@@ -88,7 +88,7 @@ func (ns *Nodes) lingerForQuorum(why request.Linger, timeout time.Duration) time
 // cleanup.
 func (r *Round) beginCleanup(i int) (end func()) {
 	n, done := r.nodes.All[i], make(chan struct{})
-	scope.AddCleanup(r.ctx, done, n.Linger(request.ForCleanup, r.q.Timeout))
+	scope.AddCleanup(r.ctx, done, n.Linger(request.ForCleanup, r.q.Limits.Timeout))
 	if r.q.Awaited() {
 		return n.Barriers.Raise(&r.q, done).Done
 	}

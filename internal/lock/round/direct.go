@@ -62,8 +62,8 @@ func (c *Claim) restores(q *request.Request, a pool.Answer) bool {
 func (c *Claim) restore(ctx context.Context, n *node.Node, q *request.Request, start time.Time) (pool.Answer, error) {
 	spent := time.Since(start)
 	again := q.Restoration().After(q, spent)
-	if q.Patience == 0 {
-		again = again.Within(max(1, q.Timeout-spent))
+	if q.Hard {
+		again = again.Within(max(1, q.Limits.Timeout-spent))
 	}
 	a, err := c.ask(ctx, n, 0, &again, c)
 	if holds := c.Owner.ForfeitIfExpired(); !holds { // even if Unlock was called, its release may have arrived before the key was set

@@ -96,7 +96,7 @@ func (r *Round) enqueue(i int, t task) {
 // extension also replaces an earlier one whose answer is no longer needed.
 func (t task) repeatedBy(later task) bool {
 	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && !t.repair && !later.repair
-	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && t.q.Patience > 0 && t.need.load() == needsNothing)
+	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && !t.q.Hard && t.need.load() == needsNothing)
 }
 
 // work runs t, and then the other tasks in the lane of node i.

@@ -11,8 +11,8 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// This file decides which nodes the quorum needs. A Round asks these nodes even if they are slow or unresponsive. With
-// Patience, it also waits for them beyond the node timeout.
+// This file decides which nodes the quorum needs. A Round asks these nodes even if they are slow or unresponsive. Without
+// a hard limit, it also waits for them beyond the node timeout.
 
 // A need tells what a Round waits for.
 type need uint32
@@ -60,10 +60,10 @@ func (r *Round) limit() time.Duration {
 	switch n := r.need.load(); {
 	case r.q.Recurrence == request.Unlocking:
 		return scope.AwaitLimit
-	case r.q.Patience == 0, n == needsNothing:
-		return r.q.Timeout
+	case r.q.Hard, n == needsNothing:
+		return r.q.Limits.Timeout
 	case n == needsCastingVote: // the client blocks other clients meanwhile, so it waits only as long as redsync does
-		return min(max(r.q.Timeout, r.q.Expiry/20), r.q.Patience)
+		return min(max(r.q.Limits.Timeout, r.q.Expiry/20), r.q.Patience)
 	}
 	return r.q.Patience
 }
@@ -91,10 +91,10 @@ func (r *Round) undecided(t *Tally) bool {
 // firstWait returns how long a round waits before it turns to the skipped nodes. That is a node timeout, but an
 // extension keeps half of its Patience for their answers.
 func firstWait(q *request.Request) time.Duration {
-	if q.Op == pool.Extend && q.Patience > 0 {
-		return min(q.Timeout, q.Patience/2)
+	if q.Op == pool.Extend && !q.Hard {
+		return min(q.Limits.Timeout, q.Patience/2)
 	}
-	return q.Timeout
+	return q.Limits.Timeout
 }
 
 // waitLonger is called after the first wait, and at each multiple of the node timeout. It returns false if the round must
@@ -110,7 +110,7 @@ func (r *Round) waitLonger(t *Tally) bool {
 		again = t.failed()
 	}
 	r.insist(t, again)
-	r.timer.Reset(min(left, r.q.Timeout-waited%r.q.Timeout))
+	r.timer.Reset(min(left, r.q.Limits.Timeout-waited%r.q.Limits.Timeout))
 	return true
 }
 

@@ -63,7 +63,7 @@ func (ns *Nodes) Ask(ctx context.Context, c *Claim, q request.Request) (Tally, *
 		c.open()
 	}
 	mayStray := !ns.Direct || c.resent.Load()
-	if q.Op == pool.Release && q.Patience > 0 && mayStray {
+	if q.Op == pool.Release && !q.Hard && mayStray {
 		defer c.releaseStrays(ctx, q)
 	}
 	if ns.Direct && !q.NeedsLane() {
@@ -90,7 +90,7 @@ func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Request) (Tall
 		}
 	}
 	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting
-		r.WaitForRemaining(ctx, &t, RemainingDeadline(q.Timeout, time.Since(r.start)))
+		r.WaitForRemaining(ctx, &t, RemainingDeadline(q.Limits.Timeout, time.Since(r.start)))
 	}
 	return t, r
 }
@@ -140,15 +140,15 @@ func (r *Round) WaitForPeers(ctx context.Context, t *Tally) {
 		return
 	}
 	now := time.Now()
-	slow, unresponsive := r.nodes.slow(now, r.q.Timeout)
+	slow, unresponsive := r.nodes.slow(now, r.q.Limits.Timeout)
 	for _, i := range (slow | unresponsive).Nodes() {
 		if !t.Counted(i) {
 			t.count(i, pool.Answer{}, errSlow)
 		}
 	}
 	wait := 2 * now.Sub(r.start)
-	if r.q.Patience > 0 {
-		wait = min(wait, r.q.Timeout, r.q.Patience-now.Sub(r.start))
+	if !r.q.Hard {
+		wait = min(wait, r.q.Limits.Timeout, r.q.Patience-now.Sub(r.start))
 	}
 	r.WaitForRemaining(ctx, t, now.Add(wait))
 }
@@ -203,7 +203,7 @@ func (r *Round) countSilent(ctx context.Context, t *Tally) {
 		if t.Counted(i) {
 			continue
 		}
-		if err := n.Silent(r.start, r.q.Timeout, ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
+		if err := n.Silent(r.start, r.q.Limits.Timeout, ctx.Err()); errors.Is(err, pool.ErrNoAnswer) {
 			t.Silent = t.Silent.With(i)
 			t.count(i, pool.Answer{}, err)
 			r.observe(ctx, i, err)
@@ -246,7 +246,7 @@ func (ns *Nodes) contextOf(ctx context.Context, q *request.Request) context.Cont
 // send sends the request to the given nodes.
 func (r *Round) send(ctx context.Context, some quorum.Set) Tally {
 	ns := r.nodes
-	slow, unresponsive := ns.slow(r.start, r.q.Timeout)
+	slow, unresponsive := ns.slow(r.start, r.q.Limits.Timeout)
 	r.slow = slow
 	t := ns.newTally(&r.q.Request)
 	if r.need.load() != needsNothing && t.noQuorumWithout(unresponsive) {

@@ -4,7 +4,7 @@ package main
 var patienceMutants = []mutant{
 	{
 		"impatient renewal", "a renewal ends after the node timeout",
-		[]edit{{"internal/lock/renewer/extend.go", "patience, lease.", "0, lease."}}, 5000,
+		[]edit{{"internal/lock/renewer/extend.go", "limits, lease.", "request.HardLimit(limits.Timeout), lease."}}, 5000,
 	},
 	{
 		"renewal ends like a call", "a renewal ends after 3 s, although the lock is still valid",
@@ -15,7 +15,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Lock", "an acquire ends after the node timeout",
-		[]edit{{"internal/lock/lease/patience.go", "return k.TryPatience(useful)", "return 0 * useful"}}, 5000,
+		[]edit{{"internal/lock/lease/limits.go", "return k.TryLimits(useful)", "return request.HardLimit(k.TryLimits(useful).Timeout)"}}, 5000,
 	},
 	{
 		"impatient drop-in", "a call of the drop-in ends after 3 s, like a native call",
@@ -23,11 +23,11 @@ var patienceMutants = []mutant{
 	},
 	{
 		"impatient Extend", "Extend ends after the node timeout",
-		[]edit{{"internal/lock/lease/patience.go", "if by ==", "if by == ByClock {\n\t\treturn 0\n\t}\n\tif by =="}}, 5000,
+		[]edit{{"internal/lock/lease/limits.go", "if by ==", "if by == ByClock {\n\t\treturn request.HardLimit(l.lock.Timeout())\n\t}\n\tif by =="}}, 5000,
 	},
 	{
 		"impatient Unlock", "Unlock ends after the node timeout",
-		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request.Patience = 0\n\tr.Wait, r.Lingerer"}}, 5000,
+		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request = r.request.Hardened()\n\tr.Wait, r.Lingerer"}}, 5000,
 	},
 	{
 		"skipped node not needed", "a call does not ask an unresponsive node, although the quorum needs it",
@@ -37,7 +37,7 @@ var patienceMutants = []mutant{
 		"late renewal counts", "the answer to a renewal or an Extend counts although the lock has expired meanwhile",
 		[]edit{
 			{"internal/lock/lease/extend.go", "l.tooLate(now, by),", ""},
-			{"internal/lock/lease/patience.go", "!until.IsZero()", "false"},
+			{"internal/lock/lease/limits.go", "!until.IsZero()", "false"},
 		}, 5000,
 	},
 	{
@@ -68,15 +68,15 @@ var patienceMutants = []mutant{
 	},
 	{
 		"node timeout not hard", "a call waits longer than WithNodeTimeout allows",
-		[]edit{{"internal/lock/lease/settings.go", "s.NodeTimeout > 0 || ", ""}}, 2000,
+		[]edit{{"internal/lock/lease/limits.go", "s.NodeTimeout > 0 || ", ""}}, 2000,
 	},
 	{
 		"timeout factor not hard", "a call waits longer than WithTimeoutFactor allows",
-		[]edit{{"internal/lock/lease/settings.go", " || s.timeoutShare() > 0", ""}}, 2000,
+		[]edit{{"internal/lock/lease/limits.go", " || s.timeoutShare() > 0", ""}}, 2000,
 	},
 	{
 		"patience for each try", "each try of a Lock waits for 3 s",
-		[]edit{{"internal/lock/lease/patience.go", "t.Spent", "0"}}, 10000,
+		[]edit{{"internal/lock/lease/limits.go", "t.Spent", "0"}}, 10000,
 	},
 	{
 		"patience without end", "a call waits for a minute",
@@ -84,6 +84,6 @@ var patienceMutants = []mutant{
 	},
 	{
 		"patience after validity", "a call keeps waiting although the lock has expired",
-		[]edit{{"internal/lock/lease/patience.go", "!until.IsZero()", "false"}}, 5000,
+		[]edit{{"internal/lock/lease/limits.go", "!until.IsZero()", "false"}}, 5000,
 	},
 }

@@ -1,0 +1,119 @@
+package lease
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/lock/request"
+)
+
+// This file chooses the [request.Limits] for each kind of request.
+
+// maxReach limits the result of reach, because the latest answer of a node that hangs may have been very slow.
+const maxReach = 500 * time.Millisecond
+
+// Limits returns the limits of a request whose answer is useful for the given time. A node timeout that the user has set
+// is a hard limit.
+func (s *Settings) Limits(useful time.Duration) request.Limits {
+	timeout := s.Timeout()
+	if s.NodeTimeout > 0 || s.timeoutShare() > 0 {
+		return request.HardLimit(timeout)
+	}
+	return request.Limits{Timeout: timeout, Patience: max(useful.Truncate(time.Millisecond), timeout)}
+}
+
+// TryLimits is like Limits, for the requests that have [Settings.TryTimeout].
+func (s *Settings) TryLimits(useful time.Duration) request.Limits {
+	timeout := s.TryTimeout()
+	if s.limitsTries() {
+		return request.HardLimit(timeout)
+	}
+	return s.Limits(max(useful, timeout)).WithTimeout(timeout)
+}
+
+// WhileValid is like [Settings.Limits], but the request also ends with the validity of l.
+func (l *Lease) WhileValid(useful time.Duration) request.Limits {
+	if until := l.Until(); !until.IsZero() {
+		useful = min(useful, l.lock.Machine.Left(until.Time()))
+	}
+	return l.lock.Limits(useful)
+}
+
+// ExtendLimits returns the limits of an extension that the program waits for.
+func (l *Lease) ExtendLimits(by Arbiter) request.Limits {
+	if by == ByServers {
+		return l.lock.Limits(l.lock.LongestWait())
+	}
+	return l.WhileValid(node.MaxPatience)
+}
+
+// answerLimits returns the limits of a release or a check.
+func (l *Lease) answerLimits() request.Limits {
+	if l.lock.outwaitsValidity() {
+		return l.lock.Limits(l.lock.LongestWait())
+	}
+	return l.WhileValid(node.MaxPatience)
+}
+
+// grantLimits returns how long a call waits for a grant. The drop-in also waits for a grant that comes too late, so that
+// a stall costs one try, as in redsync.
+func (k *Lock) grantLimits() request.Limits {
+	useful := k.LongestWait()
+	if !k.outwaitsValidity() {
+		useful = min(useful, k.Validity()-k.Grace)
+	}
+	return k.TryLimits(useful)
+}
+
+// freshFor returns the time in which a grant leaves a third of the validity. A call would rather try again than return a
+// lock that is about to expire.
+func (k *Lock) freshFor() time.Duration {
+	return k.TryLimits((k.Validity() - k.Grace) / 3 * 2).Patience
+}
+
+// prefersRetry reports whether a call declines the grant that q has received after the given time.
+func (k *Lock) prefersRetry(q *request.Request, elapsed time.Duration) bool {
+	return q.Retries && min(elapsed, q.Patience) > k.freshFor()
+}
+
+// limitsOf returns the limits of a try, and whether a further try can follow.
+func (k *Lock) limitsOf(ctx context.Context, t Try) (limits request.Limits, retries bool) {
+	whole := k.grantLimits()
+	spendable := max(0, whole.Patience-k.reach())
+	limits = whole.Less(min(t.Spent, spendable))
+	if limits.Hard {
+		limits.InQueue = k.keepsPlace(ctx, t.Left)
+		return limits, t.Left > 0 && !t.Decides
+	}
+	limits.InQueue = k.keepsPlace(ctx, max(limits.Patience, t.Left))
+	beforeRetry := k.TryLimits(limits.Patience).Patience
+	if !k.outwaitsValidity() {
+		beforeRetry = min(beforeRetry, k.freshFor())
+	}
+	if t.Left > beforeRetry && !t.Decides {
+		return limits.Within(beforeRetry), true
+	}
+	return limits, false
+}
+
+// keepsPlace returns [request.Limits.InQueue] for a call that has the given time left. Redsync waits for a connection for
+// a twentieth of the expiry. A try that leaves earlier falls behind the releases of the peak, and takes twice as long. So a
+// try waits as long as in redsync if its call lacks that time.
+func (k *Lock) keepsPlace(ctx context.Context, left time.Duration) time.Duration {
+	inRedsync := k.Expiry / 20
+	if end, ok := ctx.Deadline(); ok {
+		left = min(left, time.Until(end))
+	}
+	if left > 2*inRedsync {
+		return 0
+	}
+	return inRedsync
+}
+
+// reach returns how long a try needs if the nodes answer as they last did, and must load its script. On distant nodes, that
+// is longer than the node timeout of a short expiry.
+func (k *Lock) reach() time.Duration {
+	_, longest := k.Nodes.RoundTrips()
+	return min(3*longest, maxReach)
+}

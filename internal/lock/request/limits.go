@@ -1,0 +1,50 @@
+package request
+
+import "time"
+
+// Limits tells how long a request waits. Package lease chooses the limits for each kind of request.
+type Limits struct {
+	// Timeout is the node timeout: how long to wait for a node that the quorum can do without.
+	Timeout time.Duration
+
+	// Patience is how long to wait for a node that the quorum needs.
+	Patience time.Duration
+
+	// Hard means that the request ends after Timeout in any case, and has no second copy. Patience then equals Timeout.
+	Hard bool
+
+	// InQueue is how long a try stays in the client's queue for connections, if that is longer than Timeout.
+	InQueue time.Duration
+
+	// ForClient is the timeout that the client receives for an awaited request. It is 0 for other requests.
+	ForClient time.Duration
+}
+
+// HardLimit returns the limits of a request that ends after the given timeout in any case.
+func HardLimit(timeout time.Duration) Limits {
+	return Limits{Timeout: timeout, Patience: timeout, Hard: true}
+}
+
+// WithTimeout returns l with another node timeout.
+func (l Limits) WithTimeout(timeout time.Duration) Limits {
+	if l.Hard {
+		return HardLimit(timeout)
+	}
+	l.Timeout = timeout
+	return l
+}
+
+// Within returns l with another Patience. For a hard limit, the node timeout changes too.
+func (l Limits) Within(patience time.Duration) Limits {
+	l.Patience = patience
+	if l.Hard {
+		l.Timeout = patience
+	}
+	return l
+}
+
+// Less deducts the time spent from the Patience, but leaves the node timeout.
+func (l Limits) Less(spent time.Duration) Limits {
+	l.Patience = max(l.Patience-spent, min(l.Patience, l.Timeout))
+	return l
+}
