@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -43,8 +44,8 @@ func (p *probe) run() {
 	defer r.summarize()
 	if client, ok := p.pool.(pool.Rehasher); ok && client.Rehashes() {
 		r.rehashes, r.guard = true, Ability{AbilityNo, onRing}
-		driver, ok := client.(interface{ Spreads() bool })
-		r.switches = ok && !driver.Spreads()
+		t, known := traits.Of(p.pool)
+		r.switches = known && !t.Spreads
 	}
 
 	first := pool.Request{Op: pool.Check, Name: p.targets[0].name, Value: "check", Timeout: p.setup.timeout()}

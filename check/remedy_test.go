@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -23,7 +24,7 @@ func (ring) Rehashes() bool { return true }
 // A multiDB is like a ring, but uses one server at a time.
 type multiDB struct{ ring }
 
-func (multiDB) Spreads() bool { return false }
+func (multiDB) Traits() traits.Traits { return traits.Traits{Spreads: false} }
 
 // A ringCommander is a client that moves names. Its server has no keys.
 type ringCommander struct{}

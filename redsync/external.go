@@ -14,6 +14,7 @@ import (
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
 	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/redsync/redis"
 )
@@ -45,6 +46,7 @@ var (
 	_ pool.Idler      = (*externalNode)(nil)
 	_ pool.Sharer     = (*externalNode)(nil)
 	_ pool.Sized      = (*externalNode)(nil)
+	_ traits.Pool     = (*externalNode)(nil)
 )
 
 // newExternalNode returns a node that uses p, or nil if the client in p is nil. If p comes from the original redsync,
@@ -79,11 +81,13 @@ func (n *externalNode) Idle() int { return driver.Idle(n.id) }
 // PoolSize implements [pool.Sized].
 func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
 
-// Spreads is like [driver.Node.Spreads].
-func (n *externalNode) Spreads() bool { return n.recovery.Reload != nil || driver.HasRing(n.own) }
-
-// HasQueue is like [driver.Node.HasQueue].
-func (n *externalNode) HasQueue() bool { return n.pooled }
+// Traits implements [traits.Pool].
+func (n *externalNode) Traits() traits.Traits {
+	return traits.Traits{
+		HasQueue: n.pooled,
+		Spreads:  n.recovery.Reload != nil || driver.HasRing(n.own),
+	}
+}
 
 // Rehashes implements [pool.Rehasher].
 func (n *externalNode) Rehashes() bool { return driver.HasRing(n.own) || driver.HasMultiDB(n.own) }

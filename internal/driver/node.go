@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -11,16 +12,10 @@ import (
 type Node struct {
 	*pool.Redis
 	client, shared any
-	state          *State
 
 	Masters  Masters // nil unless the client can subscribe to the masters of a Redis Cluster
 	Recovery Recovery
-	Several  bool // see Spreads
-	KeepsOne bool // see KeepsOneConnection
-	Pooled   bool // see HasQueue
-
-	DialError      func() error  // see Obstacle; may be nil
-	CountCheckouts func() uint32 // see Checkouts; called only if the result of Connections is positive
+	Client   traits.Traits // NewNode sets Starter and Late, and the driver sets the other fields
 }
 
 var (
@@ -29,13 +24,18 @@ var (
 	_ pool.Idler      = (*Node)(nil)
 	_ pool.Sharer     = (*Node)(nil)
 	_ pool.Sized      = (*Node)(nil)
+	_ traits.Pool     = (*Node)(nil)
 )
 
 // NewNode returns a node that sends its commands through c. The second argument comes from [SharedClient], and the third
 // from [StateOf]. The methods of c must return when their context is done or their timeout has passed.
 func NewNode(client, shared any, state *State, c pool.Commander) *Node {
-	n := &Node{Redis: pool.NewRedisWithRefusals(c, &state.Refusals), client: client, shared: shared, state: state}
+	n := &Node{Redis: pool.NewRedisWithRefusals(c, &state.Refusals), client: client, shared: shared}
 	n.Recovery.Share(state)
+	n.Client.Late = state
+	if n.CanStart() {
+		n.Client.Starter = n
+	}
 	return n
 }
 
@@ -65,32 +65,8 @@ func (n *Node) Listen(ctx context.Context, inbox string, up func(), handed func(
 	return pool.NewRedis(&fanOut{masters: n.Masters}).Listen(ctx, inbox, up, handed)
 }
 
-// MayAcquire implements a method that package node looks for: see [State.MayAcquire].
-func (n *Node) MayAcquire(value string) bool { return n.state.MayAcquire(value) }
-
-// MayAcquireAny implements a method that package node looks for: see [State.MayAcquireAny].
-func (n *Node) MayAcquireAny() bool { return n.state.MayAcquireAny() }
-
-// Spreads implements a method that package node looks for. It reports whether the client has several servers.
-func (n *Node) Spreads() bool { return n.Several }
-
-// KeepsOneConnection implements a method that package node looks for. It reports whether the client closes a second idle
-// connection.
-func (n *Node) KeepsOneConnection() bool { return n.KeepsOne }
-
-// HasQueue implements a method that package node looks for: see [Sender.Pooled].
-func (n *Node) HasQueue() bool { return n.Pooled }
-
-// Obstacle implements a method that package node looks for. It returns why the client cannot connect, or nil.
-func (n *Node) Obstacle() error {
-	if n.DialError == nil {
-		return nil
-	}
-	return n.DialError()
-}
-
-// Checkouts implements a method that package node looks for. It returns how often the client has handed out a connection.
-func (n *Node) Checkouts() uint32 { return n.CountCheckouts() }
+// Traits implements [traits.Pool].
+func (n *Node) Traits() traits.Traits { return n.Client }
 
 // SharedClient implements [pool.Sharer].
 func (n *Node) SharedClient() any { return n.shared }

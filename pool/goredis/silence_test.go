@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/goredis"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -153,7 +154,7 @@ func TestKeepsOneConnection(t *testing.T) {
 		client := redis.NewClient(options)
 		defer client.Close()
 		for _, p := range []pool.Pool{goredis.NewPool(client), goredis.NewBatchingPool(client), goredis.NewPool(wrapped{client})} {
-			if got := p.(interface{ KeepsOneConnection() bool }).KeepsOneConnection(); got != want {
+			if got := p.(traits.Pool).Traits().KeepsOne; got != want {
 				t.Errorf("with %d of %d connections: got %v, want %v", options.MaxIdleConns, options.PoolSize, got, want)
 			}
 		}

@@ -64,10 +64,10 @@ func NewBatchingPool(p Pool) pool.Pool {
 // node returns a node that sends its commands through front, which is c or passes them to c.
 func (c *commander) node(front pool.Commander) *driver.Node {
 	n := driver.NewNode(c.pool, c.shared, c.State, front)
-	n.Pooled = c.Pooled
-	n.CountCheckouts = func() uint32 { return uint32(c.own.Stats().WaitCount) } // redigo counts only after a wait
+	n.Client.HasQueue = c.Pooled
+	n.Client.Checkouts = func() uint32 { return uint32(c.own.Stats().WaitCount) } // redigo counts only after a wait
 	n.Recovery.PoolSize = c.Connections()
-	n.KeepsOne = c.own != nil && (c.own.MaxIdle == 1 || c.own.MaxActive == 1)
+	n.Client.KeepsOne = c.own != nil && (c.own.MaxIdle == 1 || c.own.MaxActive == 1)
 	return n
 }
 

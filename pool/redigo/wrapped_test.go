@@ -8,6 +8,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
@@ -103,7 +104,7 @@ func TestLimits(t *testing.T) {
 
 func TestKeepsOneConnection(t *testing.T) {
 	for p, want := range map[*redis.Pool]bool{{MaxIdle: 2}: false, {MaxIdle: 1}: true, {MaxIdle: 2, MaxActive: 1}: true} {
-		if got := redigo.NewPool(p).(interface{ KeepsOneConnection() bool }).KeepsOneConnection(); got != want {
+		if got := redigo.NewPool(p).(traits.Pool).Traits().KeepsOne; got != want {
 			t.Errorf("with %d of %d connections: got %v, want %v", p.MaxIdle, p.MaxActive, got, want)
 		}
 	}

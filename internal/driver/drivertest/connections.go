@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -30,7 +31,7 @@ func RunCancelled(t *testing.T, dial Dial) {
 		t.Errorf("got %v, want context.Canceled", err)
 	}
 	n.proxy.Resume()
-	late := n.node.(interface{ MayAcquire(string) bool })
+	late := n.node.(traits.Pool).Traits().Late
 	Await(t, "the reply", func() bool { return !late.MayAcquire("v") })
 	want(t.Context(), t, n.node, request(pool.Check, "lock", "v"), pool.Yes)
 	if got := n.closed.Load(); got != 0 {
@@ -85,7 +86,7 @@ func stall(t *testing.T, n *network) {
 	if got := n.closed.Load() - closed; got != 0 && time.Since(start) < 1500*time.Millisecond { // later, commands time out
 		t.Errorf("got %d closed connections, want 0", got)
 	}
-	if n.node.(interface{ Spreads() bool }).Spreads() { // the next call might use another server
+	if n.node.(traits.Pool).Traits().Spreads { // the next call might use another server
 		return
 	}
 	for i := range 200 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -66,7 +67,7 @@ func RunGivenUp(t *testing.T, open func(t testing.TB, dial func() (net.Conn, err
 		t.Errorf("got %v, want an error that matches context.Canceled, and not ErrNotSent", err)
 	}
 	close(dialer.release)
-	late := node.(interface{ MayAcquire(string) bool })
+	late := node.(traits.Pool).Traits().Late
 	drivertest.Await(t, "the end of the command", func() bool { return !late.MayAcquire("v") })
 	if got := s.Count("SET"); got != 1 {
 		t.Errorf("the command was sent %d times, want once", got)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -231,7 +232,7 @@ func TestPermitLeavesTheOnlyConnectionToTheWork(t *testing.T) {
 // A thriftyLink closes a second idle connection.
 type thriftyLink struct{ *narrowLink }
 
-func (thriftyLink) KeepsOneConnection() bool { return true }
+func (thriftyLink) Traits() traits.Traits { return traits.Traits{KeepsOne: true} }
 
 func TestHandoffsOpenNoConnection(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {

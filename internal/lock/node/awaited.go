@@ -20,7 +20,7 @@ func (n *Node) prepareAwaited(ctx context.Context, req *Errand) context.Context 
 	case req.Recurrence == request.Unlocking:
 		timeout = patience
 		req.deadline = n.lingeringDeadline(ctx)
-	case !n.hasQueue: // the client would return an acquire that is still under way
+	case !n.traits.HasQueue: // the client would return an acquire that is still under way
 		req.uncancelled = true
 	case req.Retries: // a client that obeys deadlines then leaves a dead connection, but not earlier than with redsync
 		timeout = min(max(n.suspectLimit(req), req.Expiry/20), scope.AwaitLimit)

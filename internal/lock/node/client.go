@@ -1,10 +1,9 @@
 package node
 
 import (
-	"context"
 	"reflect"
-	"time"
 
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -24,39 +23,11 @@ type Client struct {
 	Connections int  // see pool.Limited
 
 	poolSize PoolSize   // the most connections to one server
-	keepsOne bool       // the client closes a second idle connection
-	hasQueue bool       // a cancellation takes a command out of the queue for connections, and affects no other command
-	spreads  bool       // the client has several servers, so the silence of one says nothing about the others
-	idler    pool.Idler // the pool, or nil; likewise the next fields
-	starter  starter
-	late     lateSender
-	dialer   dialer
-	counter  counter
+	idler    pool.Idler // the pool, or nil
+	traits   traits.Traits
 }
 
-// A starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start]. Only a
-// request that has no prompt answer then needs an [exchange].
-type starter interface {
-	CanStart() bool
-	Start(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
-}
-
-// A lateSender is a pool whose client can send a command after Ask has returned.
-type lateSender interface {
-	// MayAcquire reports whether the client can still send an acquire with the given value.
-	MayAcquire(value string) bool
-
-	// MayAcquireAny reports whether that is true of any value.
-	MayAcquireAny() bool
-}
-
-// A dialer is a pool whose client keeps dialling for a while before it reports an error.
-type dialer interface {
-	// Obstacle returns why the client cannot connect at present, or nil.
-	Obstacle() error
-}
-
-// Describe reads the optional interfaces by which p describes its client.
+// Describe reads all that p tells about its client.
 func Describe(p pool.Pool) Client {
 	c := Client{Pool: p, Underlying: p}
 	if p, ok := p.(pool.Identified); ok {
@@ -81,23 +52,9 @@ func Describe(p pool.Pool) Client {
 	if p, ok := p.(pool.Sized); ok && c.poolSize == 0 {
 		c.poolSize = PoolSize(p.PoolSize())
 	}
-	if p, ok := p.(interface{ KeepsOneConnection() bool }); ok {
-		c.keepsOne = p.KeepsOneConnection()
-	}
-	if p, ok := p.(interface{ HasQueue() bool }); ok {
-		c.hasQueue = p.HasQueue()
-	}
-	if p, ok := p.(interface{ Spreads() bool }); ok {
-		c.spreads = p.Spreads()
-	}
-	if p, ok := p.(starter); ok && c.Bounded && p.CanStart() {
-		c.starter = p
-	}
 	_, c.Listens = p.(pool.Listener)
 	c.idler, _ = p.(pool.Idler)
-	c.late, _ = p.(lateSender)
-	c.dialer, _ = p.(dialer)
-	c.counter, _ = p.(counter)
+	c.traits, _ = traits.Of(p)
 	return c
 }
 

@@ -97,7 +97,7 @@ func (n PoolSize) crowded(op pool.Op, underWay int) bool {
 
 // AllowsShortcuts reports whether a request may run beside another one only to save time. If the client keeps a single
 // connection, that request would be in the way, or would dial each time.
-func (c *Client) AllowsShortcuts() bool { return c.Connections != 1 && !c.keepsOne }
+func (c *Client) AllowsShortcuts() bool { return c.Connections != 1 && !c.traits.KeepsOne }
 
 // lends reports whether workers, shortcuts or probes might occupy connections. Other requests then wait for a connection
 // even if the client would fail them.

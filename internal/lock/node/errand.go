@@ -158,7 +158,7 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	}
 	hurried := n.poolSize.crowded(req.Op, underWay) && !req.Single() && req.Caller.Needs()
 	var finish func(context.Context) (pool.Answer, error)
-	if n.starter != nil && req.Via == nil && !hurried {
+	if n.traits.Starter != nil && req.Via == nil && !hurried {
 		a, finish = n.start(ctx, req)
 		if finish == nil {
 			n.measure(start, nil)

@@ -54,7 +54,8 @@ func (n *Node) linger(ctx context.Context, req *Errand) (context.Context, scope.
 	})
 }
 
-// start passes the first copy of req to the [starter].
+// start passes the first copy of req to the [traits.Starter]. Only a request that has no prompt answer then needs an
+// [exchange].
 func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(context.Context) (pool.Answer, error)) {
 	wait := req.interval()
 	switch {
@@ -63,7 +64,7 @@ func (n *Node) start(ctx context.Context, req *Errand) (pool.Answer, func(contex
 	case req.Op == pool.Release, req.Awaited(): // some clients would drop the command at the deadline
 		ctx = withDeadline{ctx, req.deadline}
 	}
-	return n.starter.Start(ctx, req.FirstCopy(req.Patience), wait)
+	return n.traits.Starter.Start(ctx, req.FirstCopy(req.Patience), wait)
 }
 
 // unwatched is how long a release after the work waits before it looks at its context.

@@ -86,7 +86,9 @@ func (n *Node) Ask(ctx context.Context, q *request.Request, caller Caller) (pool
 }
 
 // MayAcquire reports whether the client can still send an acquire with the given value, although its caller has given up.
-func (n *Node) MayAcquire(value string) bool { return n.late != nil && n.late.MayAcquire(value) }
+func (n *Node) MayAcquire(value string) bool {
+	return n.traits.Late != nil && n.traits.Late.MayAcquire(value)
+}
 
 // send sends req, and records whether the node supports wait queues.
 func (n *Node) send(ctx context.Context, req *Errand) (pool.Answer, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
 	"github.com/redlatch/redlatch/internal/scope"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -23,9 +24,9 @@ type queueingClient struct {
 	wrapped     bool // errors do not show that nothing was sent
 }
 
-func (c *queueingClient) Bounded() bool    { return true }
-func (c *queueingClient) HasQueue() bool   { return true }
-func (c *queueingClient) Connections() int { return cap(c.connections) }
+func (c *queueingClient) Bounded() bool         { return true }
+func (c *queueingClient) Traits() traits.Traits { return traits.Traits{HasQueue: true} }
+func (c *queueingClient) Connections() int      { return cap(c.connections) }
 
 func (c *queueingClient) Ask(ctx context.Context, req pool.Request) (a pool.Answer, err error) {
 	var leave <-chan time.Time

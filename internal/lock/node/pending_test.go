@@ -14,6 +14,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 	"github.com/redlatch/redlatch/pool/pooltest"
@@ -270,6 +271,7 @@ type lateClient struct {
 }
 
 func (c *lateClient) Bounded() bool          { return true }
+func (c *lateClient) Traits() traits.Traits  { return traits.Traits{Late: c} }
 func (c *lateClient) MayAcquire(string) bool { return c.holding.Load() }
 func (c *lateClient) MayAcquireAny() bool    { return c.holding.Load() }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -267,8 +268,8 @@ type sharded struct {
 	proxied bool // the client sees only a proxy
 }
 
-func (sharded) Bounded() bool   { return true }
-func (s sharded) Spreads() bool { return !s.proxied }
+func (sharded) Bounded() bool           { return true }
+func (s sharded) Traits() traits.Traits { return traits.Traits{Spreads: !s.proxied} }
 
 func (s sharded) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if strings.HasPrefix(req.Name, "hung") {

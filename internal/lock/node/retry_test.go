@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 )
 
 // The first try would be granted just before its validity ends.
@@ -31,7 +32,7 @@ func TestOnlyTryUsesTheWholeValidity(t *testing.T) {
 // A pooledClient gives each command a connection of its own.
 type pooledClient struct{ *client }
 
-func (pooledClient) HasQueue() bool { return true }
+func (pooledClient) Traits() traits.Traits { return traits.Traits{HasQueue: true} }
 
 // An acquire with a shared value has no second copy, so the call depends on a client that obeys its deadline.
 func TestSharedValueLeavesADeadConnection(t *testing.T) {

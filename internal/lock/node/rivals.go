@@ -10,13 +10,6 @@ import (
 // program's own commands, but no extensions. A slow extension with many rivals has waited in the client's queue. Without
 // rivals, the server is slow, and more concurrent extensions would gain nothing.
 
-// A counter is a pool whose client counts the uses of its connections.
-type counter interface {
-	// Checkouts returns how often the client has handed out a connection. The count wraps around. It may omit the commands
-	// that have not waited.
-	Checkouts() uint32
-}
-
 // traffic counts the commands of a client. Only the difference between two values has a meaning.
 type traffic struct {
 	commands      uint32
@@ -26,8 +19,8 @@ type traffic struct {
 
 func (n *Node) traffic() traffic {
 	t := traffic{commands: n.answered.Load(), extensions: n.extensions.Load(), ownExtensions: n.ownExtensions.Load()}
-	if n.counter != nil { // otherwise the program's own commands are invisible
-		t.commands = n.counter.Checkouts()
+	if n.traits.Checkouts != nil { // otherwise the program's own commands are invisible
+		t.commands = n.traits.Checkouts()
 	}
 	return t
 }

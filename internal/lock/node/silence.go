@@ -118,7 +118,7 @@ func (n *Node) mustWait(now time.Time, req *Errand) bool {
 // would leave another connection in the pool, although the probes already look for a working one.
 func (n *Node) redundant(req *Errand) bool {
 	inBetween := req.Resumes && req.Retries
-	return inBetween && !req.Hard && n.late != nil && n.late.MayAcquireAny()
+	return inBetween && !req.Hard && n.traits.Late != nil && n.traits.Late.MayAcquireAny()
 }
 
 // clogged reports whether many requests like req might block in the pool for a long time. The caller holds mu.
@@ -128,7 +128,7 @@ func (n *Node) clogged(req *request.Request) bool {
 
 // holdsBack reports whether requests that can wait should do so until the server answers a probe. The caller holds mu.
 func (n *Node) holdsBack(now time.Time, timeout time.Duration) bool {
-	return !n.spreads && n.condition(now, timeout) == Unresponsive
+	return !n.traits.Spreads && n.condition(now, timeout) == Unresponsive
 }
 
 // silenceEnds returns a channel that is closed when the present silence ends. The caller holds mu.
@@ -217,10 +217,10 @@ func (n *Node) Silent(start time.Time, timeout time.Duration, err error) error {
 
 // obstacle returns why the client cannot connect, or nil.
 func (n *Node) obstacle() error {
-	if n.dialer == nil {
+	if n.traits.Obstacle == nil {
 		return nil
 	}
-	return n.dialer.Obstacle()
+	return n.traits.Obstacle()
 }
 
 // withObstacle adds to a timeout why the client cannot connect, if that is known.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/memory"
 )
@@ -25,8 +26,10 @@ type narrowPool struct {
 func (p *narrowPool) Bounded() bool    { return true }
 func (p *narrowPool) Connections() int { return p.reported }
 
-// Checkouts reports no rivals, because only renewals use the connections of this pool.
-func (p *narrowPool) Checkouts() uint32 { return 0 }
+// Traits reports no rivals, because only renewals use the connections of this pool.
+func (p *narrowPool) Traits() traits.Traits {
+	return traits.Traits{Checkouts: func() uint32 { return 0 }}
+}
 
 func (p *narrowPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	if req.Op != pool.Extend {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -31,9 +32,9 @@ func newQueueingPool(node pool.Pool) *queueingPool {
 
 const queueingRoundTrip = 20 * time.Millisecond
 
-func (p *queueingPool) Bounded() bool     { return true }
-func (p *queueingPool) Connections() int  { return cap(p.connections) }
-func (p *queueingPool) Checkouts() uint32 { return p.checkouts.Load() }
+func (p *queueingPool) Bounded() bool         { return true }
+func (p *queueingPool) Connections() int      { return cap(p.connections) }
+func (p *queueingPool) Traits() traits.Traits { return traits.Traits{Checkouts: p.checkouts.Load} }
 
 func (p *queueingPool) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
 	select {

@@ -50,7 +50,7 @@ func (j *judge) awaitedSent(ctx context.Context, l *link, req pool.Request) (don
 		return func(error) {}
 	}
 	restores := req.Op == pool.Acquire && t.until != 0 && t.mutex.direct()
-	endsEarly := req.Op == pool.Acquire && !l.HasQueue() && req.Timeout < awaitLimit
+	endsEarly := req.Op == pool.Acquire && !l.Traits().HasQueue && req.Timeout < awaitLimit
 	if !restores && (!scope.IsAwaited(ctx) || endsEarly) {
 		j.report(ruleLateRelease, "%s would leave the %v of %s to its client for node %d", c.name, req.Op, t.value, l.node)
 	}
@@ -152,9 +152,6 @@ func (j *judge) checkKeyUndone(t *try, node int, gone time.Duration) {
 		j.report(ruleKeyReleased, "%s was on node %d until %v, and no release has followed the grant", t.value, node, gone)
 	}
 }
-
-// HasQueue implements a method that package node looks for.
-func (l *link) HasQueue() bool { return l.connections != nil }
 
 // awaitReply implements [scope.Awaited] for a message whose context has ended. It only ends the wait for a connection.
 func (w *world) awaitReply(m *message) result {

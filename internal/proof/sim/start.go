@@ -4,11 +4,18 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// CanStart reports whether the link imitates a driver with a [pool.Starter]. Half of the scenarios do.
-func (l *link) CanStart() bool { return l.world.s.seed%2 == 1 }
+// Traits implements [traits.Pool]. In half of the scenarios, a bounded link imitates a driver with a [pool.Starter].
+func (l *link) Traits() traits.Traits {
+	t := traits.Traits{HasQueue: l.connections != nil}
+	if l.Bounded() && l.world.s.seed%2 == 1 {
+		t.Starter = l
+	}
+	return t
+}
 
 // Start imitates [pool.Redis.Start].
 func (l *link) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {

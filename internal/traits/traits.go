@@ -1,0 +1,69 @@
+// Package traits lets the project's own drivers describe their Redis client to the lock, without a public name. Package
+// pool has the optional interfaces that any pool can implement.
+package traits
+
+import (
+	"context"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// Traits describes a Redis client. The zero value stands for a client about which nothing is known.
+type Traits struct {
+	KeepsOne bool // the client closes a second idle connection
+	HasQueue bool // a cancellation takes a command out of the queue for connections, and affects no other command
+	Spreads  bool // the client has several servers, so the silence of one says nothing about the others
+
+	// Each of the following fields is nil if the driver lacks the ability.
+
+	Starter Starter
+	Late    LateSender
+
+	// Obstacle returns why the client cannot connect at present, or nil. Some clients keep dialling for a while before they
+	// report an error.
+	Obstacle func() error
+
+	// Checkouts returns how often the client has handed out a connection. The count wraps around, and may omit the commands
+	// that have not waited. Checkouts is called only if [pool.Limited] reports a limit.
+	Checkouts func() uint32
+}
+
+// A Starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start].
+type Starter interface {
+	Start(ctx context.Context, req pool.Request, wait time.Duration) (a pool.Answer, finish func(context.Context) (pool.Answer, error))
+}
+
+// A LateSender watches a client that can send a command after Ask has returned.
+type LateSender interface {
+	// MayAcquire reports whether the client can still send an acquire with the given value.
+	MayAcquire(value string) bool
+
+	// MayAcquireAny reports whether that is true of any value.
+	MayAcquireAny() bool
+}
+
+// A Pool is a [pool.Pool] that knows the traits of its client.
+type Pool interface {
+	pool.Pool
+	Traits() Traits
+}
+
+// Of returns the traits of the client behind p, and whether p has described any.
+func Of(p pool.Pool) (t Traits, known bool) {
+	if p, ok := p.(Pool); ok {
+		return p.Traits(), true
+	}
+	return ofReleasedPool(p)
+}
+
+// ofReleasedPool implements Of for the module redsync up to 0.6.0, which describes foreign pools by single methods.
+func ofReleasedPool(p pool.Pool) (t Traits, known bool) {
+	if p, ok := p.(interface{ HasQueue() bool }); ok {
+		t.HasQueue = p.HasQueue()
+	}
+	if p, ok := p.(interface{ Spreads() bool }); ok {
+		t.Spreads, known = p.Spreads(), true
+	}
+	return t, known
+}
