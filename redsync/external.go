@@ -37,6 +37,8 @@ type externalNode struct {
 	known   bool  // the pool comes from the original redsync, so it talks to a real Redis server
 	pooled  bool  // see [driver.Sender.Pooled]
 
+	multiplexes bool // see [traits.Traits]
+
 	state    *driver.State
 	recovery driver.Recovery
 }
@@ -60,6 +62,7 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		}
 		n.known = true
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
+		n.multiplexes = slices.Contains(multiplexing, wrapper.Type().PkgPath())
 		n.recovery.Use(n.id)
 		n.pooled = slices.ContainsFunc(n.own, func(client any) bool { return driver.PoolSize(client) > 0 })
 	}
@@ -84,8 +87,9 @@ func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
 // Traits implements [traits.Pool].
 func (n *externalNode) Traits() traits.Traits {
 	return traits.Traits{
-		HasQueue: n.pooled,
-		Spreads:  n.recovery.Reload != nil || driver.HasRing(n.own),
+		HasQueue:    n.pooled,
+		Multiplexes: n.multiplexes,
+		Spreads:     n.recovery.Reload != nil || driver.HasRing(n.own),
 	}
 }
 

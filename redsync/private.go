@@ -15,6 +15,9 @@ import (
 
 const redsyncRedis = "github.com/go-redsync/redsync/v4/redis/"
 
+// multiplexing lists the packages of the pools whose commands share connections.
+var multiplexing = []string{redsyncRedis + "rueidis", redsyncRedis + "valkeygo"}
+
 // wrapperOf returns the struct that p points to, if p comes from the original redsync.
 func wrapperOf(p redis.Pool) (reflect.Value, bool) {
 	v := reflect.ValueOf(p)

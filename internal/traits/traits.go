@@ -15,6 +15,10 @@ type Traits struct {
 	HasQueue bool // a cancellation takes a command out of the queue for connections, and affects no other command
 	Spreads  bool // the client has several servers, so the silence of one says nothing about the others
 
+	// Multiplexes means that many commands share a connection. The client returns a cancelled command at once, although that
+	// command stays on its way.
+	Multiplexes bool
+
 	// Each of the following fields is nil if the driver lacks the ability.
 
 	Starter Starter

@@ -16,8 +16,9 @@ const (
 	// maxInterval limits the time for a prompt answer, so that a long node timeout does not use up the Patience.
 	maxInterval = 400 * time.Millisecond
 
-	// usualTrust is how long a request waits before the first probe, unless it has a lock to lose.
-	usualTrust = time.Second
+	// usualSpacing is the time between two probes that no idle connection calls for. Each such probe can make the client open a
+	// connection, which then stays in its pool.
+	usualSpacing = 2 * time.Second
 )
 
 // An Errand is a request on its way to one node.
@@ -43,17 +44,8 @@ type Caller interface {
 	Stray(n *Node, anew bool)
 }
 
-// interval returns how long a prompt answer may take.
+// interval returns how long a prompt answer may take. The first probe is due after that time.
 func (r *Errand) interval() time.Duration { return min(r.Limits.Timeout, maxInterval) }
-
-// trust returns how long the request waits before the first probe. A probe can make the client open a connection, which
-// then stays in its pool.
-func (r *Errand) trust() time.Duration {
-	if r.KeepsLock() {
-		return r.interval()
-	}
-	return usualTrust
-}
 
 // pace returns the time between two steps while the node is silent.
 func (r *Errand) pace() time.Duration { return max(r.interval()/4, time.Millisecond) }
@@ -65,7 +57,7 @@ func (n *Node) spacing(req *Errand) time.Duration {
 	if skipped || savesLock {
 		return max(2*req.interval(), minSpacing)
 	}
-	return 2 * usualTrust
+	return usualSpacing
 }
 
 // poolFor returns the pool that serves req.

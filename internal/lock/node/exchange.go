@@ -14,6 +14,9 @@ import (
 // maxCopies limits the copies of one request that are under way.
 const maxCopies = 8
 
+// strayWait is how long an overtaken copy of an acquire goes on at least, after the request has its answer.
+const strayWait = time.Second
+
 // An exchange waits for the answer to a request without a hard limit.
 //
 // Silence can mean a slow server or a dead connection. The exchange keeps waiting in both cases, and sends probes to
@@ -114,7 +117,7 @@ func (e *exchange) ask(req *pool.Request, started func(context.Context) (pool.An
 		ctx = context.WithoutCancel(ctx)
 	}
 	if e.node.stay(&e.Errand) {
-		defer e.node.staying.Add(-1)
+		defer e.node.endStay()
 	} else {
 		ctx = scope.WithQueueLimit(ctx, max(e.Limits.Timeout, e.InQueue))
 	}
@@ -134,16 +137,7 @@ func (e *exchange) wait(ctx context.Context, delay time.Duration) result {
 			if e.receive(r) {
 				return r
 			}
-			if r.first && e.hurried && request.Unanswered(r.err) && e.ctx.Err() == nil && e.left() > 0 && e.Caller.Needs() {
-				e.send()
-			}
-			if e.running > 0 {
-				continue
-			}
-			if !errors.Is(r.err, scope.ErrLeftQueue) {
-				return e.giveUp(pool.NoAnswer(e.Patience))
-			}
-			if reason := e.requeue(r.err); reason != nil {
+			if reason := e.replace(r); reason != nil {
 				return e.giveUp(reason)
 			}
 		case <-ctx.Done():
@@ -160,6 +154,33 @@ func (e *exchange) wait(ctx context.Context, delay time.Duration) result {
 		}
 	}
 }
+
+// replace sends a copy in place of one that has ended without a conclusive answer, if that can help. It returns the reason to
+// give up, or nil if a copy is under way.
+func (e *exchange) replace(r result) error {
+	switch {
+	case e.endedEarly(r) && e.wanted():
+		e.send()
+		return nil
+	case e.running > 0:
+		return nil
+	case errors.Is(r.err, scope.ErrLeftQueue):
+		return e.requeue(r.err)
+	}
+	return pool.NoAnswer(e.Patience)
+}
+
+// endedEarly reports whether the first copy may have timed out before the server had its usual time to answer. That is true
+// of a hurried copy. And if a client gives up a shared connection, it fails even the youngest commands there.
+func (e *exchange) endedEarly(r result) bool {
+	if !r.first || !request.Unanswered(r.err) {
+		return false
+	}
+	return e.hurried || (e.node.traits.Multiplexes && !e.Single())
+}
+
+// wanted reports whether the answer to a further copy would still count.
+func (e *exchange) wanted() bool { return e.ctx.Err() == nil && e.left() > 0 && e.Caller.Needs() }
 
 // left returns how much of the Patience is left.
 func (e *exchange) left() time.Duration { return e.Patience - time.Since(e.start) }
@@ -203,7 +224,7 @@ const (
 
 func (e *exchange) suspicion(now time.Time) suspicion {
 	usual := 2 * time.Duration(e.node.slowest.Load()) // a busy server would otherwise receive probes again and again
-	overdue := e.sent.Add(max(e.trust(), min(usual, e.Patience/3, MaxPatience)))
+	overdue := e.sent.Add(max(e.interval(), min(usual, e.Patience/3, MaxPatience)))
 	switch {
 	case e.overtaken:
 		return dead
@@ -260,7 +281,7 @@ func (e *exchange) finish() {
 	if e.running == 0 {
 		return
 	}
-	limit := time.AfterFunc(max(MaxPatience-time.Since(e.start), usualTrust), e.cancel)
+	limit := time.AfterFunc(max(MaxPatience-time.Since(e.start), strayWait), e.cancel)
 	collect := func() {
 		defer limit.Stop()
 		defer e.cancel()

@@ -13,16 +13,25 @@ import (
 // behind them for seconds. A try therefore leaves that queue after each node timeout, and joins its end again. A try
 // stays only while few requests do, so that calls still succeed if the program fills the queue itself.
 
-// stay reports whether a copy of req may wait in the client's queue for its whole timeout. If so, the caller must
-// decrement n.staying when that copy has returned.
+// stay reports whether a copy of req may wait in the client's queue for its whole timeout. If so, the caller must call
+// endStay when that copy has returned.
 func (n *Node) stay(req *Errand) bool {
-	followsTry := req.CleansUp() && req.Recurrence != request.Unlocking && !req.Caller.Needs() // such a cleanup is repeated
-	yields := req.IsTry() || followsTry
-	if int(n.staying.Add(1)) <= n.poolSize.stayingTries() || !yields {
-		return true
+	yields := req.yields()
+	full := int(n.staying.Add(1)) > n.poolSize.stayingTries()
+	if full && yields {
+		n.endStay()
+		return false
 	}
-	n.staying.Add(-1)
-	return false
+	return true
+}
+
+// endStay undoes a successful call of stay.
+func (n *Node) endStay() { n.staying.Add(-1) }
+
+// yields reports whether r lets other commands go first. A cleanup for which no call waits does so too, because it is repeated.
+func (r *Errand) yields() bool {
+	cleansUpAfterTry := r.CleansUp() && r.Recurrence != request.Unlocking
+	return r.IsTry() || (cleansUpAfterTry && !r.Caller.Needs())
 }
 
 // requeue is called when the only copy of a request has left the client's queue with the given error. It sends the request

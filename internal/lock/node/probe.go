@@ -104,7 +104,7 @@ func (n *Node) probeTimeout(req *Errand, idle, room int) time.Duration {
 	}
 	patience := n.suspectLimit(req)
 	if idle > room { // a native call must have time for the second turn
-		patience = min(patience, (MaxPatience-req.trust())/2)
+		patience = min(patience, (MaxPatience-req.interval())/2)
 	}
 	turns := time.Duration(max(1, idle/room))
 	return n.usualTimeout(max(patience/turns, req.pace()))
