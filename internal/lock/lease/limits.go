@@ -34,18 +34,25 @@ func (s *Settings) TryLimits(useful time.Duration) request.Limits {
 
 // WhileValid is like [Settings.Limits], but the request also ends with the validity of l.
 func (l *Lease) WhileValid(useful time.Duration) request.Limits {
-	if until := l.Until(); !until.IsZero() {
-		useful = min(useful, l.lock.Machine.Left(until.Time()))
-	}
-	return l.lock.Limits(useful)
+	return l.lock.Limits(l.withinValidity(useful))
 }
 
-// ExtendLimits returns the limits of an extension that the program waits for.
-func (l *Lease) ExtendLimits(by Arbiter) request.Limits {
-	if by == ByServers {
-		return l.lock.Limits(l.lock.LongestWait())
+// withinValidity returns d, or the rest of the validity if that is known and shorter.
+func (l *Lease) withinValidity(d time.Duration) time.Duration {
+	if until := l.Until(); !until.IsZero() {
+		return min(d, l.lock.Machine.Left(until.Time()))
 	}
-	return l.WhileValid(node.MaxPatience)
+	return d
+}
+
+// ExtendLimits returns the limits of an extension that the program waits for. A leader works until that call fails, so the
+// drop-in waits only until the validity ends. But the servers decide even a late extension, and have the usual time for that.
+func (l *Lease) ExtendLimits(by Arbiter) request.Limits {
+	if by == ByClock {
+		return l.WhileValid(node.MaxPatience)
+	}
+	useful := l.withinValidity(l.lock.LongestWait())
+	return l.lock.Limits(max(useful, node.MaxPatience))
 }
 
 // answerLimits returns the limits of a release or a check.

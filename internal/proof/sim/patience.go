@@ -49,8 +49,11 @@ func (m *mutex) patienceOf(call history.Call) time.Duration {
 	if call.Op == history.Unlock && c.spec.valuesRecur {
 		return awaitLimit
 	}
-	if m.letsNodesDecide(call) || (c.waitsLikeDropIn() && call.Op != history.Extend) {
+	if c.waitsLikeDropIn() && call.Op != history.Extend {
 		return c.patience(c.longestWait())
+	}
+	if m.letsNodesDecide(call) {
+		return c.patience(m.dropInExtendWait(call))
 	}
 	if call.Op == history.Lock {
 		return c.patience(c.validity())
@@ -59,6 +62,16 @@ func (m *mutex) patienceOf(call history.Call) time.Duration {
 		return c.patience(maxPatience)
 	}
 	return c.patience(min(maxPatience, c.clock.timeOf(call.Start, m.Until())-call.Start))
+}
+
+// dropInExtendWait returns how long the drop-in's Extend waits: until the validity ends, but at least for maxPatience.
+func (m *mutex) dropInExtendWait(call history.Call) time.Duration {
+	c := m.client
+	if c.clockChanges() || m.Until().IsZero() {
+		return c.longestWait()
+	}
+	valid := c.clock.timeOf(call.Start, m.Until()) - call.Start
+	return min(max(valid, maxPatience), c.longestWait())
 }
 
 // countsGrantsUntil returns the time after which a try that began at start may ignore grants despite its patience, or the

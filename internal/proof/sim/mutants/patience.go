@@ -26,6 +26,10 @@ var patienceMutants = []mutant{
 		[]edit{{"internal/lock/lease/limits.go", "if by ==", "if by == ByClock {\n\t\treturn request.HardLimit(l.lock.Timeout())\n\t}\n\tif by =="}}, 5000,
 	},
 	{
+		"Extend outwaits the lock", "the drop-in's Extend waits for a whole expiry, so a leader learns of a loss too late",
+		[]edit{{"internal/lock/lease/limits.go", "l.withinValidity(l.lock.LongestWait())", "l.lock.LongestWait()"}}, 10000,
+	},
+	{
 		"impatient Unlock", "Unlock ends after the node timeout",
 		[]edit{{"internal/lock/lease/release.go", "r.Wait, r.Lingerer", "r.request = r.request.Hardened()\n\tr.Wait, r.Lingerer"}}, 5000,
 	},
