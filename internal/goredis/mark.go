@@ -15,7 +15,9 @@ type mark struct {
 	written atomic.Int32 // the attempts that the server may have executed
 	printed atomic.Bool  // a hook has read the text
 
-	cmd    Command // nil if the command must not be accessed
+	// These fields are nil in a pipeline.
+	call   *driver.Call
+	cmd    Command // also nil if the command must not be accessed
 	client *Client // the client of cmd
 }
 
@@ -50,6 +52,9 @@ func newMark(args []any, i int) *mark {
 
 // MarshalBinary implements encoding.BinaryMarshaler. An error makes go-redis close the connection, so the method never fails.
 func (m *mark) MarshalBinary() ([]byte, error) {
+	if m.call != nil {
+		m.call.Connected()
+	}
 	if !m.refused() || m.written.Load() == 0 { // a refused attempt has had no effect, so the new one replaces it
 		m.written.Add(1)
 	}

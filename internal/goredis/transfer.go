@@ -28,7 +28,7 @@ func (c *commander) sendAlone(call *driver.Call) (reply any, resent bool, err er
 	var m *mark
 	if index > 0 {
 		m = newMark(args, index)
-		m.cmd, m.client = cmd, &c.client
+		m.call, m.cmd, m.client = call, cmd, &c.client
 	}
 	return c.transfer(call, send, m)
 }

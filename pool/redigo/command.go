@@ -19,7 +19,7 @@ const replyWait = 3 * time.Second
 // send implements [driver.Sender.Send]. It calls Do, which is the only method that redsync calls. A wrapper might add a
 // key prefix in Do, and pass the other methods through.
 func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) {
-	conn, err := c.pool.GetContext(&call.Context)
+	conn, err := c.pool.GetContext(c.borrowing(call))
 	if err != nil {
 		return nil, false, notSent(err)
 	}
@@ -36,6 +36,29 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 	}
 	return plain(reply), false, nil
 }
+
+// borrowing returns the context in which a command asks the pool for a connection. A wrapper might read the deadline before
+// the command joins the pool's queue.
+func (c *commander) borrowing(call *driver.Call) context.Context {
+	if _, unwrapped := c.pool.(*redis.Pool); unwrapped {
+		return borrower{call}
+	}
+	return &call.Context
+}
+
+// A borrower is the context of a command in a *redis.Pool. The pool passes it on to TestOnBorrowContext and DialContext. If
+// the queue limit cancelled such a test, the pool would close all its idle connections.
+type borrower struct{ call *driver.Call }
+
+// Deadline implements [context.Context]. The pool's queue never reads the deadline, but each command and each dial does.
+func (b borrower) Deadline() (time.Time, bool) {
+	b.call.Connected()
+	return b.call.Context.Deadline()
+}
+
+func (b borrower) Done() <-chan struct{} { return b.call.Context.Done() }
+func (b borrower) Err() error            { return b.call.Context.Err() }
+func (b borrower) Value(key any) any     { return b.call.Context.Value(key) }
 
 // A busyConn is a connection on which a command waits for its reply.
 type busyConn struct {

@@ -46,13 +46,13 @@ type Outcome struct {
 
 // Acquire asks the nodes for the lock, without joining a wait queue.
 func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
-	q := l.tryRequest(ctx, t)
+	q := l.tryRequest(t)
 	return l.ask(ctx, &q)
 }
 
 // Join asks the nodes for the lock, and joins the wait queues of those on which another client holds it.
 func (l *Lease) Join(ctx context.Context, t Try, e Entry) Outcome {
-	q := l.queuedRequest(ctx, t, e)
+	q := l.queuedRequest(t, e)
 	l.claim.Queued = true
 	l.reused = true
 	l.jumped = e.JumpsQueue

@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"context"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
@@ -85,15 +84,14 @@ func (k *Lock) prefersRetry(q *request.Request, elapsed time.Duration) bool {
 }
 
 // limitsOf returns the limits of a try, and whether a further try can follow.
-func (k *Lock) limitsOf(ctx context.Context, t Try) (limits request.Limits, retries bool) {
+func (k *Lock) limitsOf(t Try) (limits request.Limits, retries bool) {
 	whole := k.grantLimits()
 	spendable := max(0, whole.Patience-k.reach())
 	limits = whole.Less(min(t.Spent, spendable))
+	limits.InQueue = k.Expiry / 20 // as in redsync, so that the client and its circuit breaker see no earlier cancellation
 	if limits.Hard {
-		limits.InQueue = k.keepsPlace(ctx, t.Left)
 		return limits, t.Left > 0 && !t.Decides
 	}
-	limits.InQueue = k.keepsPlace(ctx, max(limits.Patience, t.Left))
 	beforeRetry := k.TryLimits(limits.Patience).Patience
 	if !k.outwaitsValidity() {
 		beforeRetry = min(beforeRetry, k.freshFor())
@@ -102,20 +100,6 @@ func (k *Lock) limitsOf(ctx context.Context, t Try) (limits request.Limits, retr
 		return limits.Within(beforeRetry), true
 	}
 	return limits, false
-}
-
-// keepsPlace returns [request.Limits.InQueue] for a call that has the given time left. Redsync waits for a connection for
-// a twentieth of the expiry. A try that leaves earlier falls behind the releases of the peak, and takes twice as long. So a
-// try waits as long as in redsync if its call lacks that time.
-func (k *Lock) keepsPlace(ctx context.Context, left time.Duration) time.Duration {
-	inRedsync := k.Expiry / 20
-	if end, ok := ctx.Deadline(); ok {
-		left = min(left, time.Until(end))
-	}
-	if left > 2*inRedsync {
-		return 0
-	}
-	return inRedsync
 }
 
 // reach returns how long a try needs if the nodes answer as they last did, and must load its script. On distant nodes, that

@@ -2,7 +2,6 @@ package lease
 
 import (
 	"cmp"
-	"context"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/node"
@@ -14,9 +13,9 @@ import (
 // This file contains one constructor for each kind of request. Package request derives copies, probes and the like.
 
 // tryRequest asks for the lock without joining a wait queue. By default, that is a plain SET NX.
-func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
+func (l *Lease) tryRequest(t Try) request.Request {
 	k := l.lock
-	limits, retries := k.limitsOf(ctx, t)
+	limits, retries := k.limitsOf(t)
 	return request.Request{
 		Request: pool.Request{
 			Op:         pool.Acquire,
@@ -41,9 +40,9 @@ func (l *Lease) tryRequest(ctx context.Context, t Try) request.Request {
 }
 
 // queuedRequest asks for the lock, and joins the wait queue of each node on which another client has the key.
-func (l *Lease) queuedRequest(ctx context.Context, t Try, e Entry) request.Request {
+func (l *Lease) queuedRequest(t Try, e Entry) request.Request {
 	k := l.lock
-	limits, retries := k.limitsOf(ctx, t)
+	limits, retries := k.limitsOf(t)
 	return request.Request{
 		Request: pool.Request{
 			Op:          pool.Acquire,
