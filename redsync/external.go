@@ -119,7 +119,7 @@ func (n *externalNode) send(ctx context.Context, req pool.Request) (pool.Answer,
 	if req.NeedsFenceOrGuard() {
 		return pool.Answer{}, errNoFenceOrGuard
 	}
-	bounded, cancel := driver.WithTimeout(ctx, req.Timeout)
+	bounded, cancel := n.bound(ctx, req)
 	defer cancel()
 	start := cmp.Or(req.FirstSent, time.Now())
 	var broken error // the error of the previous attempt, which the server may or may not have executed
@@ -147,6 +147,15 @@ func (n *externalNode) send(ctx context.Context, req pool.Request) (pool.Answer,
 	}
 	n.state.Pause()
 	return pool.Answer{}, broken
+}
+
+// bound returns the context that the pool receives for req. A client that multiplexes would return an awaited command as soon
+// as the caller gives up, although that command stays on its way.
+func (n *externalNode) bound(ctx context.Context, req pool.Request) (context.Context, context.CancelFunc) {
+	if n.multiplexes && scope.IsAwaited(ctx) {
+		return context.WithTimeout(context.WithoutCancel(ctx), scope.AwaitLimit)
+	}
+	return driver.WithTimeout(ctx, req.Timeout)
 }
 
 var errNoFenceOrGuard = pool.NotSent(fmt.Errorf("redsync: %w: this pool supports neither fencing tokens nor the restart guard: use a pool of the packages below redlatch/redsync/redis", pool.ErrUnsupported))

@@ -27,8 +27,11 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 // cancelLater cancels a command whose caller has given up, but not while the client might be connecting for it. If the
 // context of a handshake ends, the client fails all calls that wait for that connection. If the server is full, the client
 // even panics in a goroutine of its own.
+//
+// Nor is a command cancelled while it is awaited. The client would return it at once, although it stays on its way.
 func cancelLater(call *driver.Call, cancel context.CancelFunc) {
-	time.AfterFunc(driver.ConnectTime-time.Since(call.Began), cancel)
+	connecting := driver.ConnectTime - time.Since(call.Began)
+	time.AfterFunc(max(connecting, call.Awaits), cancel)
 }
 
 // attempt passes a command to the method Do or DoBlocking of a [Client].
