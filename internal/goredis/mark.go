@@ -33,14 +33,18 @@ func carrier(args []any) (_ []any, index int) {
 	if r := driver.RoleOf(args); r == role.Repeatable || r == role.Unknown { // an unknown script might read a spare argument
 		return args, 0
 	}
-	expiry := slices.IndexFunc(args, func(arg any) bool {
-		_, ok := arg.(int64)
-		return ok
-	})
-	if expiry >= 0 {
+	if expiry := indexOfExpiry(args); expiry >= 0 {
 		return args, expiry
 	}
 	return append(args, ""), len(args)
+}
+
+// indexOfExpiry returns the index of the expiry in a [conventional] command, or -1.
+func indexOfExpiry(args []any) int {
+	return slices.IndexFunc(args, func(arg any) bool {
+		_, ok := arg.(int64)
+		return ok
+	})
 }
 
 // newMark replaces the argument with the index i by a mark.

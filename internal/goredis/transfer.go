@@ -23,6 +23,9 @@ func (c *commander) sendAlone(call *driver.Call) (reply any, resent bool, err er
 	args, index := c.client.arguments(call.Args), 0
 	if c.client.Direct {
 		args, index = carrier(args)
+		if call.Renews && index == 0 {
+			addStamp(args, call)
+		}
 	}
 	cmd, send := c.client.Command(&call.Context, args)
 	var m *mark

@@ -31,6 +31,10 @@ type Traits struct {
 	// Checkouts returns how often the client has handed out a connection. The count wraps around, and may omit the commands
 	// that have not waited. Checkouts is called only if [pool.Limited] reports a limit.
 	Checkouts func() uint32
+
+	// FewRenewals reports whether renewals are known to have held fewer than half of the client's connections throughout the
+	// given time.
+	FewRenewals func(during time.Duration) bool
 }
 
 // A Starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start].

@@ -27,6 +27,7 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 	if !call.Begin() {
 		return nil, false, pool.NotSent(context.Canceled)
 	}
+	call.Connected()
 	busy := &busyConn{conn: conn}
 	call.Context.OnGivenUp(func() { time.AfterFunc(max(call.Awaits, min(call.Left(), replyWait)), busy.interrupt) })
 	reply, err = conn.Do(call.Args[0].(string), arguments(call.Args)...)

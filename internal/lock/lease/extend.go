@@ -117,6 +117,16 @@ func unconfirmed(ctx context.Context, t *round.Tally) *Failure {
 // CanOverlap reports whether an extension is sent while an earlier one is unanswered.
 func (l *Lease) CanOverlap() bool { return l.lock.Nodes.Direct }
 
+// FewRenewals reports whether [node.Node.FewRenewals] is true of each node.
+func (l *Lease) FewRenewals(during time.Duration) bool {
+	for _, n := range l.lock.Nodes.All {
+		if !n.FewRenewals(during) {
+			return false
+		}
+	}
+	return true
+}
+
 // ReportSilence tells the Observer which nodes have not answered an extension within the given time, and returns them.
 func (l *Lease) ReportSilence(ctx context.Context, after time.Duration) *Failure {
 	f := &Failure{Op: pool.Extend, Reason: NoQuorum}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/redlatch/redlatch/pool"
 )
@@ -11,6 +12,7 @@ import (
 //	use                          when                          of n connections             of 20   if n is unknown
 //	renewals                     always                        n                            20      no limit
 //	urgent renewals              the client has a queue        n, and one for each rival    20+     no limit
+//	overdue renewals             renewals hold less than 1/2   no limit
 //	tries that keep their place  the client has a queue        n, less other requests       20      10
 //	askers of one lock           permits or readers wait       3/4, and leave 4 or half     15      1,024
 //	workers of a Locker          calls have several names      the same                     15      32 or more a call
@@ -42,6 +44,11 @@ const (
 // In a peak, a renewal spends most of its time in the client's queue. With one renewal for each connection, its rivals would
 // receive most connections. If renewals could fill the whole queue, the peak would never end.
 func (n *Node) UrgentRenewals() int { return n.Connections + int(n.rivals.Load()) }
+
+// FewRenewals reports whether renewals are known to have left most connections to other commands throughout the given time.
+func (n *Node) FewRenewals(during time.Duration) bool {
+	return n.traits.FewRenewals != nil && n.traits.FewRenewals(during)
+}
 
 // stayingTries returns how many requests may stay in the client's queue before further tries must leave. So many tries
 // delay other commands by one round trip.

@@ -19,6 +19,9 @@ const (
 	// usualSpacing is the time between two probes that no idle connection calls for. Each such probe can make the client open a
 	// connection, which then stays in its pool.
 	usualSpacing = 2 * time.Second
+
+	// queuedLatency is the latency from which an answer has probably waited for a connection.
+	queuedLatency = time.Second
 )
 
 // An Errand is a request on its way to one node.
@@ -148,7 +151,7 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 		n.measure(start, err)
 		return a, err
 	}
-	hurried := n.poolSize.crowded(req.Op, underWay) && !req.Single() && req.Caller.Needs()
+	hurried := n.hurries(req, underWay)
 	var finish func(context.Context) (pool.Answer, error)
 	if n.traits.Starter != nil && req.Via == nil && !hurried {
 		a, finish = n.start(ctx, req)
@@ -162,6 +165,18 @@ func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underW
 	e := &exchange{Errand: *req, node: n, start: start, hurried: hurried, started: finish}
 	return e.run(ctx)
 }
+
+// hurries reports whether the first copy of req must soon give up its connection, so that probes have room.
+func (n *Node) hurries(req *Errand, underWay int) bool {
+	if !n.poolSize.crowded(req.Op, underWay) || req.Single() || !req.Caller.Needs() {
+		return false
+	}
+	return req.Op != pool.Extend || !n.queues(underWay) // a waiting extension would only lose its place
+}
+
+// queues reports whether a new command will probably wait in the client's queue. In a peak, a connection is idle for a moment
+// after each answer, so slow answers count too.
+func (n *Node) queues(underWay int) bool { return n.idle(underWay) == 0 || n.Latency() > queuedLatency }
 
 // measure records the answer and the latency if a request that was sent at the given time has succeeded.
 func (n *Node) measure(sent time.Time, err error) {

@@ -10,14 +10,20 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// awaitTurn waits until the client has a connection for the renewal, or ctx ends. The last argument is the time that
-// the lock has left. After half of this time, the hooks receive an ExtendFailed event that names the remedy.
+// awaitTurn waits until the client has a connection for the renewal, or ctx ends. The lock is valid for the duration left.
+// After half of this time, the hooks receive an ExtendFailed event that names the remedy.
+//
+// The Gate keeps renewals from waiting for each other. If the program's own commands hold the connections, the Gate only adds
+// a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry.
 func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration) {
 	if turn.Ready == nil {
 		return
 	}
 	start, late := r.now(), time.NewTimer(left/2)
 	defer late.Stop()
+	longest := r.settings().Expiry / 8
+	overdue := time.NewTimer(longest)
+	defer overdue.Stop()
 	for {
 		select {
 		case <-turn.Ready:
@@ -25,8 +31,13 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 		case <-ctx.Done():
 			return
 		case <-late.C:
+			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
+		case <-overdue.C:
+			if r.lease.FewRenewals(longest) {
+				r.group.Gate.Pass(turn)
+			}
+			overdue.Reset(longest / 8)
 		}
-		r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 	}
 }
 

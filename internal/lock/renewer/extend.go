@@ -6,6 +6,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/request"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // This file contains the requests of a Renewal.
@@ -36,7 +37,7 @@ func (r *Renewal) renew() {
 	}
 	// Ignore a cancellation of the caller's context: Do must keep renewing the lock until its function returns.
 	if r.requests == nil {
-		r.requests, r.stop = context.WithCancel(context.WithoutCancel(r.caller))
+		r.requests, r.stop = context.WithCancel(scope.ForRenewals(context.WithoutCancel(r.caller)))
 	}
 	ctx := r.requests
 	remaining := r.left(r.deadline().Time())
@@ -72,11 +73,11 @@ func (r *Renewal) beginRequest(start time.Time) (limits request.Limits, alone bo
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.running++
-	if limits.Hard || !r.lease.CanOverlap() || r.group.Gate.Len() >= many {
-		return limits, true
-	}
 	if r.running > 1 { // the earlier request may still prolong the validity
 		limits = s.Limits(s.Validity())
+	}
+	if limits.Hard || !r.lease.CanOverlap() || r.group.Gate.Len() >= many {
+		return limits, true
 	}
 	r.renewing = false
 	r.began = start

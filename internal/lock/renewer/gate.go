@@ -64,6 +64,15 @@ func (g *Gate) Leave(t *Turn, renewed bool) {
 	g.admit(now)
 }
 
+// Pass lets the renewal of a Turn begin, even if there is no room.
+func (g *Gate) Pass(t *Turn) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if t.in != nil {
+		g.begin(t, time.Now())
+	}
+}
+
 // admit lets waiting renewals begin, up to the limit. The caller holds mu.
 func (g *Gate) admit(now time.Time) {
 	// With more locks than the connections can renew, the first lock is always about to expire. Serving such locks
@@ -73,12 +82,17 @@ func (g *Gate) admit(now time.Time) {
 	}
 	for _, turns := range []*byExpiry{&g.waiting, &g.unlikely} {
 		for len(*turns) > 0 && g.hasRoom((*turns)[0].expires.Sub(now)) {
-			next := heap.Pop(turns).(*Turn)
-			next.began = now
-			g.running++
-			close(next.Ready)
+			g.begin((*turns)[0], now)
 		}
 	}
+}
+
+// begin ends the wait of t. The caller holds mu.
+func (g *Gate) begin(t *Turn, now time.Time) {
+	heap.Remove(t.in, t.index)
+	t.began = now
+	g.running++
+	close(t.Ready)
 }
 
 // hasRoom reports whether the renewal of a lock may begin. That lock is valid for the given time. The caller holds mu.

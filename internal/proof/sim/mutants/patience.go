@@ -64,7 +64,7 @@ var patienceMutants = []mutant{
 	},
 	{
 		"no room for probes", "renewals keep all connections of a small pool, although these connections are dead",
-		[]edit{{"internal/lock/node/errand.go", "hurried := n.poolSize.crowded(", "hurried := false && n.poolSize.crowded("}}, 2000,
+		[]edit{{"internal/lock/node/errand.go", "hurried := n.hurries(", "hurried := false && n.hurries("}}, 2000,
 	},
 	{
 		"idle connections not tried", "a call gives up, although only the client's idle connections are dead",

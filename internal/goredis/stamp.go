@@ -1,0 +1,35 @@
+package goredis
+
+import (
+	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
+)
+
+// A stamp takes the place of the expiry of a renewal, and shows when go-redis has a connection for that command. It works
+// like a [mark], but counts no attempts.
+type stamp struct {
+	text string
+	call *driver.Call
+}
+
+// addStamp replaces the expiry in the arguments of a call by a stamp, if the command has an expiry.
+func addStamp(args []any, call *driver.Call) {
+	if i := indexOfExpiry(args); i >= 0 {
+		args[i] = &stamp{driver.Text(args[i]), call}
+	}
+}
+
+// MarshalBinary implements encoding.BinaryMarshaler.
+func (s *stamp) MarshalBinary() ([]byte, error) {
+	s.call.Connected()
+	return []byte(s.text), nil
+}
+
+// String returns the original argument, so that hooks can print the command.
+func (s *stamp) String() string { return s.text }
+
+// fewRenewals implements a trait. If marks do not reach the connections, stamps do not either.
+func (c *commander) fewRenewals(during time.Duration) bool {
+	return !c.HidesResends() && c.Renewals.Low(during)
+}
