@@ -128,3 +128,22 @@ func TestNodeTimeoutLimitsEachCall(t *testing.T) {
 		}
 	})
 }
+
+// A leader works until Extend fails, so the call must not wait far beyond the time at which a standby can acquire the lock.
+func TestExtendOnAHungServerEndsWithTheValidity(t *testing.T) {
+	for left, want := range map[time.Duration]time.Duration{
+		9 * time.Second: 9 * time.Second,
+		5 * time.Second: 5 * time.Second,
+		time.Second:     3 * time.Second,
+	} {
+		onOneAndThree(t, func(w *world) {
+			m := w.lock(redsync.WithExpiry(10 * time.Second))
+			time.Sleep(time.Until(m.Until()) - left)
+			w.stall(time.Minute)
+			start := time.Now()
+			if ok, err := m.Extend(); ok || time.Since(start) != want {
+				w.Errorf("with %v left: got %v, %v after %v, want a failure after %v", left, ok, err, time.Since(start), want)
+			}
+		})
+	}
+}

@@ -46,6 +46,24 @@ func TestQueueLimit(t *testing.T) {
 	}
 }
 
+// Go-redis 8 closes the connection of a cancelled command.
+func TestQueueLimitSparesAConnectedCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLibrary(nil)
+		l.Pooled = true
+		l.Send = func(call *driver.Call) (any, bool, error) {
+			call.Begin()
+			time.Sleep(900 * time.Millisecond)
+			call.Connected()
+			time.Sleep(time.Second)
+			return "OK", false, call.Context.Err()
+		}
+		if err := l.ask(scope.WithQueueLimit(t.Context(), time.Second), pool.Acquire, time.Minute); err != nil {
+			t.Errorf("got %v, want the reply", err)
+		}
+	})
+}
+
 // A withoutIdle is a library that opens a connection for each further command.
 type withoutIdle struct{ *library }
 
@@ -64,11 +82,11 @@ func TestWaitingCallOpensFewConnectionsInAStall(t *testing.T) {
 			m := redlatch.New(driver.NewNode(l, l.library, l.State, l)).NewMutex("n", redlatch.WithExpiry(expiry))
 			ctx, cancel := context.WithCancel(t.Context())
 			go m.Lock(ctx)
-			time.Sleep(900 * time.Millisecond)
-			if got := open.Load(); expiry > time.Second && got != 1 {
-				t.Errorf("a short stall has cost %d connections, want 1", got)
+			time.Sleep(1900 * time.Millisecond)
+			if got := open.Load(); expiry > time.Second && got != 2 {
+				t.Errorf("a short stall has cost %d connections, want one for the try and one for a probe", got)
 			}
-			time.Sleep(3500 * time.Millisecond)
+			time.Sleep(2500 * time.Millisecond)
 			if got := open.Load(); got > 5 {
 				t.Errorf("with an expiry of %v: got %d connections, want at most 5", expiry, got)
 			}

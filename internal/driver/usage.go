@@ -5,34 +5,34 @@ import (
 	"time"
 )
 
-// A Usage counts the connections of a client that renewals hold. It is safe for concurrent use.
+// A Usage measures for how long renewals hold at least half of a client's connections. It is safe for concurrent use.
 type Usage struct {
 	mu      sync.Mutex
-	held    int       // guarded by mu
-	half    int       // half of the client's connections; guarded by mu
-	wasHigh time.Time // when the renewals last held so many; guarded by mu
+	half    int           // guarded by mu
+	held    int           // guarded by mu
+	busy    time.Duration // the result of Busy at the time updated; guarded by mu
+	updated time.Time     // guarded by mu
 }
 
-// SetSize tells u how many connections the client has. Call it before the first command.
+// SetSize tells u how many connections the client has, or 0 if a driver does not know. Call it before the first command.
 func (u *Usage) SetSize(connections int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.half = max(connections/2, 1)
+	u.half = max(u.half, connections/2, 1)
 }
 
-// add records that a renewal has received or returned a connection.
-func (u *Usage) add(change int) {
+// Busy returns the total time so far.
+func (u *Usage) Busy() time.Duration { return u.add(0) }
+
+// add records that a renewal has received or returned a connection, and returns the total time so far.
+func (u *Usage) add(change int) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	now := time.Now()
 	if u.held >= u.half {
-		u.wasHigh = time.Now()
+		u.busy += now.Sub(u.updated)
 	}
+	u.updated = now
 	u.held += change
-}
-
-// Low reports whether renewals have held fewer than half of the connections throughout the given time.
-func (u *Usage) Low(during time.Duration) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.held < u.half && time.Since(u.wasHigh) >= during
+	return u.busy
 }

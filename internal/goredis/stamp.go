@@ -29,7 +29,5 @@ func (s *stamp) MarshalBinary() ([]byte, error) {
 // String returns the original argument, so that hooks can print the command.
 func (s *stamp) String() string { return s.text }
 
-// fewRenewals implements a trait. If marks do not reach the connections, stamps do not either.
-func (c *commander) fewRenewals(during time.Duration) bool {
-	return !c.HidesResends() && c.Renewals.Low(during)
-}
+// renewalsBusy implements a trait. If marks do not reach the connections, stamps do not either.
+func (c *commander) renewalsBusy() (time.Duration, bool) { return c.Renewals.Busy(), !c.HidesResends() }

@@ -32,9 +32,9 @@ type Traits struct {
 	// that have not waited. Checkouts is called only if [pool.Limited] reports a limit.
 	Checkouts func() uint32
 
-	// FewRenewals reports whether renewals are known to have held fewer than half of the client's connections throughout the
-	// given time.
-	FewRenewals func(during time.Duration) bool
+	// RenewalsBusy returns for how long renewals have held at least half of the client's connections, in total. The second
+	// result is false if the driver cannot see that.
+	RenewalsBusy func() (time.Duration, bool)
 }
 
 // A Starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start].

@@ -117,14 +117,16 @@ func unconfirmed(ctx context.Context, t *round.Tally) *Failure {
 // CanOverlap reports whether an extension is sent while an earlier one is unanswered.
 func (l *Lease) CanOverlap() bool { return l.lock.Nodes.Direct }
 
-// FewRenewals reports whether [node.Node.FewRenewals] is true of each node.
-func (l *Lease) FewRenewals(during time.Duration) bool {
+// RenewalsBusy returns the sum of [node.Node.RenewalsBusy] for all nodes, if it is known for each of them.
+func (l *Lease) RenewalsBusy() (total time.Duration, known bool) {
 	for _, n := range l.lock.Nodes.All {
-		if !n.FewRenewals(during) {
-			return false
+		busy, known := n.RenewalsBusy()
+		if !known {
+			return 0, false
 		}
+		total += busy
 	}
-	return true
+	return total, true
 }
 
 // ReportSilence tells the Observer which nodes have not answered an extension within the given time, and returns them.

@@ -45,9 +45,12 @@ const (
 // receive most connections. If renewals could fill the whole queue, the peak would never end.
 func (n *Node) UrgentRenewals() int { return n.Connections + int(n.rivals.Load()) }
 
-// FewRenewals reports whether renewals are known to have left most connections to other commands throughout the given time.
-func (n *Node) FewRenewals(during time.Duration) bool {
-	return n.traits.FewRenewals != nil && n.traits.FewRenewals(during)
+// RenewalsBusy implements the trait of that name for any client.
+func (n *Node) RenewalsBusy() (total time.Duration, known bool) {
+	if n.traits.RenewalsBusy == nil {
+		return 0, false
+	}
+	return n.traits.RenewalsBusy()
 }
 
 // stayingTries returns how many requests may stay in the client's queue before further tries must leave. So many tries

@@ -21,7 +21,8 @@ import (
 type queueingClient struct {
 	pool.Pool
 	connections chan struct{}
-	wrapped     bool // errors do not show that nothing was sent
+	wrapped     bool         // errors do not show that nothing was sent
+	left        atomic.Int32 // the commands that have left the queue
 }
 
 func (c *queueingClient) Bounded() bool         { return true }
@@ -41,6 +42,7 @@ func (c *queueingClient) Ask(ctx context.Context, req pool.Request) (a pool.Answ
 		}
 		return c.Pool.Ask(ctx, req)
 	case <-leave:
+		c.left.Add(1)
 		err = scope.ErrLeftQueue
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -71,7 +73,7 @@ func withQueueingClient(t *testing.T, f func(*locktest.World, *queueingClient)) 
 	for _, wrapped := range []bool{false, true} {
 		t.Run(fmt.Sprint("wrapped=", wrapped), func(t *testing.T) {
 			locktest.Run(t, 1, func(w *locktest.World) {
-				c := &queueingClient{w.Nodes[0], make(chan struct{}, 2), wrapped}
+				c := &queueingClient{Pool: w.Nodes[0], connections: make(chan struct{}, 2), wrapped: wrapped}
 				w.Locker = redlatch.New(c)
 				f(w, c)
 			})
@@ -170,14 +172,12 @@ func TestTriesWithoutAConnectionOutlastAStall(t *testing.T) {
 	})
 }
 
-func TestPatientPeakWithALongExpiryLeavesTheQueue(t *testing.T) {
+// A circuit breaker counts each cancellation as a failure. With this expiry, redsync cancels a try after 3 s.
+func TestPatientTriesKeepTheirPlaceAsInRedsync(t *testing.T) {
 	withQueueingClient(t, func(w *locktest.World, c *queueingClient) {
-		var peak sync.WaitGroup
-		defer peak.Wait()
-		peak.Go(func() { burst(w, 120, redlatch.WithExpiry(time.Minute)) })
-		time.Sleep(time.Millisecond)
-		if took := c.get(); took > 1500*time.Millisecond {
-			w.Errorf("a command of the program took %v", took)
+		failed := burst(w, 70, redlatch.WithExpiry(time.Minute))
+		if left := c.left.Load(); failed > 0 || left > 0 {
+			w.Errorf("%d calls have failed, and %d tries have left the queue, want none", failed, left)
 		}
 	})
 }

@@ -21,9 +21,10 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 	}
 	start, late := r.now(), time.NewTimer(left/2)
 	defer late.Stop()
-	longest := r.settings().Expiry / 8
-	overdue := time.NewTimer(longest)
-	defer overdue.Stop()
+	period := r.settings().Expiry / 8
+	periods := time.NewTicker(period)
+	defer periods.Stop()
+	busyBefore, _ := r.lease.RenewalsBusy()
 	for {
 		select {
 		case <-turn.Ready:
@@ -32,11 +33,12 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 			return
 		case <-late.C:
 			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
-		case <-overdue.C:
-			if r.lease.FewRenewals(longest) {
+		case <-periods.C:
+			busy, known := r.lease.RenewalsBusy()
+			if known && busy-busyBefore < period/4 { // not 0, because renewals receive their connections in batches
 				r.group.Gate.Pass(turn)
 			}
-			overdue.Reset(longest / 8)
+			busyBefore = busy
 		}
 	}
 }

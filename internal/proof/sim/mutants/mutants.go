@@ -223,7 +223,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"claim without guard", "a waiting client claims the lock without the restart guard",
-		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(ctx, t, e)", "queuedRequest(ctx, t, e)\n\tq.Guard = 0"}}, 20000,
+		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(t, e)", "queuedRequest(t, e)\n\tq.Guard = 0"}}, 20000,
 	},
 	{
 		"retained by a minority", "Do returns nil if any node retains the lock",

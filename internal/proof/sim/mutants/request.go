@@ -4,11 +4,11 @@ package main
 var requestMutants = []mutant{
 	{
 		"try without guard", "a try outside the wait queue lacks the restart guard",
-		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(ctx, t)", "tryRequest(ctx, t)\n\tq.Guard = 0"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "tryRequest(t)", "tryRequest(t)\n\tq.Guard = 0"}}, 10000,
 	},
 	{
 		"claim without fence", "a waiting client claims the lock without a fencing token",
-		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(ctx, t, e)", "queuedRequest(ctx, t, e)\n\tq.Fenced = false"}}, 10000,
+		[]edit{{"internal/lock/lease/acquire.go", "queuedRequest(t, e)", "queuedRequest(t, e)\n\tq.Fenced = false"}}, 10000,
 	},
 	{
 		"Extend without guard", "an extension lacks the restart guard for a lost or revived key",

@@ -1,0 +1,149 @@
+package redigo_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool/redigo"
+)
+
+// A grantingConn leads to a server that grants every request after one round trip.
+type grantingConn struct {
+	redis.Conn
+	roundTrip time.Duration
+}
+
+func (grantingConn) Close() error { return nil }
+func (grantingConn) Err() error   { return nil }
+
+func (c grantingConn) Do(command string, args ...any) (any, error) {
+	return c.DoContext(context.Background(), command, args...)
+}
+
+func (c grantingConn) DoContext(ctx context.Context, command string, _ ...any) (any, error) {
+	if command == "" { // the pool flushes a connection that it receives back
+		return nil, nil
+	}
+	ctx.Deadline() // as redigo does
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(c.roundTrip):
+	}
+	if command == "SET" {
+		return "OK", nil
+	}
+	return int64(1), nil
+}
+
+func (grantingConn) ReceiveContext(ctx context.Context) (any, error) { return nil, ctx.Err() }
+
+// grantingPool returns a pool with so many connections, and the number of its dials.
+func grantingPool(size int, roundTrip time.Duration) (*redis.Pool, *atomic.Int32) {
+	dials := new(atomic.Int32)
+	return &redis.Pool{MaxIdle: size, MaxActive: size, Wait: true, Dial: func() (redis.Conn, error) {
+		dials.Add(1)
+		return grantingConn{roundTrip: roundTrip}, nil
+	}}, dials
+}
+
+func TestBurstCancelsNoTestOnBorrow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, dials := grantingPool(5, 23*time.Millisecond) // no test ends just as a try leaves the queue
+		p.TestOnBorrowContext = func(ctx context.Context, c redis.Conn, _ time.Time) error {
+			_, err := redis.DoContext(c, ctx, "PING")
+			return err
+		}
+		locker := redlatch.New(redigo.NewPool(p))
+		var calls sync.WaitGroup
+		for i := range 150 {
+			calls.Go(func() {
+				if err := locker.NewMutex(fmt.Sprint(i)).Lock(t.Context()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		calls.Wait()
+		locker.Close(t.Context())
+		if got := dials.Load(); got != 5 {
+			t.Errorf("got %d dials, want 5", got)
+		}
+	})
+}
+
+// lostLocks holds so many locks for 40 s, and returns how many were lost. It calls meanwhile when all locks are held.
+func lostLocks(t *testing.T, p *redis.Pool, locks int, meanwhile func()) (lost int) {
+	locker := redlatch.New(redigo.NewPool(p))
+	defer locker.Close(t.Context())
+	held := make([]*redlatch.Held, locks)
+	var calls sync.WaitGroup
+	for first := range p.MaxActive {
+		calls.Go(func() {
+			for i := first; i < locks; i += p.MaxActive {
+				var err error
+				if held[i], err = locker.Hold(t.Context(), fmt.Sprint(i)); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	calls.Wait()
+	meanwhile()
+	time.Sleep(40 * time.Second)
+	for _, h := range held {
+		if h.Context().Err() != nil {
+			lost++
+		}
+	}
+	for _, h := range held {
+		calls.Go(func() { h.Release() })
+	}
+	calls.Wait()
+	return lost
+}
+
+// Idle consumers occupy all connections with BLPOP.
+func TestLocksSurviveWaitsBehindTheProgram(t *testing.T) {
+	for blocks := 500 * time.Millisecond; blocks <= 3*time.Second; blocks += 250 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			p, _ := grantingPool(20, time.Millisecond)
+			var consumers sync.WaitGroup
+			var stopped atomic.Bool
+			consume := func() {
+				for !stopped.Load() {
+					conn := p.Get()
+					time.Sleep(blocks)
+					conn.Close()
+				}
+			}
+			lost := lostLocks(t, p, 200, func() {
+				for range 24 {
+					consumers.Go(consume)
+				}
+			})
+			stopped.Store(true)
+			consumers.Wait()
+			if lost > 0 {
+				t.Errorf("behind waits of %v: %d of 200 locks are lost, want none", blocks, lost)
+			}
+		})
+	}
+}
+
+// One renewal of all locks takes 5 of their 8 s. Renewals that waited inside the client would have too little validity.
+func TestRenewalsThatFillThePoolStayAtTheGate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := grantingPool(4, 200*time.Millisecond)
+		if lost := lostLocks(t, p, 100, func() {}); lost > 0 {
+			t.Errorf("%d of 100 locks are lost, want none", lost)
+		}
+	})
+}
