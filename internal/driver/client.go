@@ -63,16 +63,18 @@ const AssumedIdle = 16
 // Idle returns the number of idle connections of a client with one server, or AssumedIdle.
 func Idle(client any) int {
 	if redigo, ok := client.(interface{ IdleCount() int }); ok {
-		return redigo.IdleCount()
+		return Or(redigo.IdleCount, AssumedIdle)
 	}
 	v := reflect.ValueOf(client)
 	if v.Kind() != reflect.Pointer || !ofGoRedis(v.Type().Elem()) || v.Type().Elem().Name() != "Client" {
 		return AssumedIdle
 	}
-	return number(result(v.MethodByName("PoolStats")), "IdleConns")
+	reported := func() int { return number(v.MethodByName("PoolStats").Call(nil)[0], "IdleConns") }
+	return Or(reported, SharedIdle(original(client)))
 }
 
-// Checkouts returns how often a client of go-redis with one server has handed out a connection.
+// Checkouts returns how often a client of go-redis with one server has handed out a connection. It returns 0 if
+// the client cannot tell.
 func Checkouts(client any) uint32 {
 	stats := result(reflect.ValueOf(client).MethodByName("PoolStats"))
 	return uint32(number(stats, "Hits") + number(stats, "Misses"))
@@ -110,12 +112,12 @@ func reloader(client any) func(context.Context) {
 	return nil
 }
 
-// result calls a method without arguments. It returns the zero Value if the method is missing or has another form.
+// result calls a method without arguments. It returns the zero Value if the method is missing, has another form or panics.
 func result(method reflect.Value) reflect.Value {
 	if !method.IsValid() || method.Type().NumIn() != 0 || method.Type().NumOut() != 1 {
 		return reflect.Value{}
 	}
-	return method.Call(nil)[0]
+	return Or(func() reflect.Value { return method.Call(nil)[0] }, reflect.Value{})
 }
 
 // number returns a field of the struct that v points to. It returns 0 unless the field is a positive integer.

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// This file contains all that the drivers know about private fields of go-redis. The fields are only read, and only to
+// This file contains all that the drivers know about private fields of go-redis. The fields are only read, mainly to
 // find the client behind a copy or behind an AutoPipeliner. If a later version renames a field, locks still exclude each
 // other, and each function says what is lost.
 
@@ -25,6 +25,26 @@ func original(client any) any {
 		return connections
 	}
 	return client
+}
+
+// SharedIdle returns the number of idle connections behind a result of [SharedClient], or AssumedIdle. It serves a
+// client of go-redis whose method PoolStats panics.
+//
+// Without the field, calls through such a client try too few or too many connections if the server is silent.
+func SharedIdle(shared any) int {
+	if connections, ok := shared.(interface{ IdleLen() int }); ok {
+		return Or(connections.IdleLen, AssumedIdle)
+	}
+	return AssumedIdle
+}
+
+// isBlank reports whether a struct is the zero value of a Client of go-redis. A mock can embed such a value, whose
+// methods all panic.
+//
+// Without the field, creating a pool for such a mock panics.
+func isBlank(client reflect.Value) bool {
+	base := client.FieldByName("baseClient")
+	return base.Kind() == reflect.Pointer && base.IsNil()
 }
 
 // Pipelined returns the client of a *redis.AutoPipeliner of go-redis. It returns other clients unchanged.

@@ -66,6 +66,7 @@ func (r *Recovery) reload(ctx context.Context) {
 	defer r.state.mu.Unlock()
 	if now := time.Now(); !now.Before(r.state.nextReload) {
 		r.state.nextReload = now.Add(reloadPause)
-		go r.Reload(context.WithoutCancel(ctx))
+		values := context.WithoutCancel(ctx)
+		go Try(func() { r.Reload(values) })
 	}
 }

@@ -50,7 +50,7 @@ func Subscribe(ctx context.Context, open func() (PubSubConn, error), explain fun
 		return open()
 	}, func(conn PubSubConn) {
 		if conn != nil {
-			conn.Close()
+			Try(conn.Close)
 		}
 	})
 	switch {
@@ -65,11 +65,11 @@ func Subscribe(ctx context.Context, open func() (PubSubConn, error), explain fun
 	defer cancel()
 	goroutines.Go(func() {
 		<-alive.Done()
-		conn.Close()
+		Try(conn.Close)
 	})
 	goroutines.Go(func() { ping(alive, conn) })
 	for up := false; ; {
-		kind, payload, err := conn.Receive(unresponsiveAfter)
+		kind, payload, err := receive(conn)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -86,12 +86,10 @@ func Subscribe(ctx context.Context, open func() (PubSubConn, error), explain fun
 	}
 }
 
-// RecoverUnimplemented turns a panic into an error that matches [pool.ErrNoNotifications]. Defer it in a function that
-// calls a method that redsync never calls, such as Subscribe. A wrapper or a mock might lack that method.
-func RecoverUnimplemented(err *error) {
-	if r := recover(); r != nil {
-		*err = fmt.Errorf("%w: the client has panicked: %v", pool.ErrNoNotifications, r)
-	}
+// receive returns the next event of a connection, which a wrapper may have implemented only in part.
+func receive(conn PubSubConn) (kind, payload string, err error) {
+	defer RecoverUnimplemented(&err)
+	return conn.Receive(unresponsiveAfter)
 }
 
 // ping sends a PING at regular intervals. It ignores errors, because Receive reports them as well.
@@ -103,7 +101,7 @@ func ping(ctx context.Context, conn PubSubConn) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			conn.Ping()
+			Try(func() { conn.Ping() })
 		}
 	}
 }

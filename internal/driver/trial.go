@@ -30,7 +30,8 @@ func (t *Trial) Run(ctx context.Context, try func(context.Context) error) error 
 	return t.err
 }
 
-// Begin starts a trial if one is due. It returns a channel that is closed when the latest trial has ended.
+// Begin starts a trial if one is due. It returns a channel that is closed when the latest trial has ended. A trial that
+// panics has found no obstacle, so its result is nil.
 func (t *Trial) Begin(ctx context.Context, try func(context.Context) error) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -47,7 +48,7 @@ func (t *Trial) Begin(ctx context.Context, try func(context.Context) error) <-ch
 		defer close(done)
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ConnectTime)
 		defer cancel()
-		err := try(ctx)
+		err := Or(func() error { return try(ctx) }, nil)
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.running, t.err, t.ended = nil, err, time.Now()

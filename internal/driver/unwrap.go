@@ -82,7 +82,7 @@ func (s *search) in(v reflect.Value, depth int, found []any) []any {
 				found = s.in(v.Field(i), depth+1, found)
 			}
 		}
-	case v.CanAddr():
+	case v.CanAddr() && !isBlank(v):
 		c := reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Interface() // the field might be unexported
 		if s.accepts(c) && !slices.Contains(found, c) {
 			return append(found, c)

@@ -13,7 +13,7 @@ import (
 
 // tryToConnect implements [driver.Sender.Overdue].
 func (c *commander) tryToConnect(ctx context.Context) {
-	if c.client.Connected() {
+	if c.connected() {
 		return
 	}
 	c.Trial.Begin(ctx, func(ctx context.Context) error {
@@ -26,9 +26,13 @@ func (c *commander) tryToConnect(ctx context.Context) {
 	})
 }
 
+// connected reports whether the client might have a connection. If the client cannot tell, a failed dial must not count as
+// proof that a command was never sent.
+func (c *commander) connected() bool { return driver.Or(c.client.Connected, true) }
+
 // dialError returns why the client has no connection, or nil.
 func (c *commander) dialError() error {
-	if c.Overdue == nil || c.client.Connected() {
+	if c.Overdue == nil || c.connected() {
 		return nil
 	}
 	return c.Trial.Err()

@@ -29,12 +29,7 @@ func command(client redis.UniversalClient, own []any) func(context.Context, []an
 		if send := methods.Prepare(ctx, args, redis.Nil); send != nil {
 			return nil, send
 		}
-		return nil, func() (_ any, err error) {
-			if args[0] == "publish" { // the test message of a subscription
-				defer driver.RecoverUnimplemented(&err)
-			}
-			return client.Do(ctx, args...).Result()
-		}
+		return nil, func() (any, error) { return client.Do(ctx, args...).Result() }
 	}
 }
 
