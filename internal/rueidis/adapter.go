@@ -2,6 +2,7 @@ package rueidis
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 
 	"github.com/redlatch/redlatch/internal/driver"
@@ -17,19 +18,25 @@ func Wrapped(adapter any) bool {
 	return driver.MethodsOf(adapter) != nil
 }
 
+var errNoClient = fmt.Errorf("%w: the method Client of the adapter returns no client", pool.ErrUnsupported)
+
 // Through returns a node that calls the methods of a [Wrapped] adapter, as redsync does. For subscriptions and for
-// commands without a method, it uses the client of node, which must come from [NewNode]. Through returns node itself if
-// node is nil or the adapter is not wrapped.
+// commands without a method, it uses the client of node, which must come from [NewNode]. If node is nil, waiting calls
+// poll, and such commands fail. Through returns node itself if the adapter is not wrapped.
 func Through(adapter any, node pool.Pool) pool.Pool {
-	if node == nil || !Wrapped(adapter) {
+	if !Wrapped(adapter) {
 		return node
 	}
-	c := node.(*driver.Node).Commander().(*commander).client
+	c := Client{ID: adapter, Do: func(context.Context, []any, bool) (any, error) { return nil, errNoClient }}
+	if node != nil {
+		c = node.(*driver.Node).Commander().(*commander).client
+	}
 	methods, direct := driver.MethodsOf(adapter), c.Do
-	c.Do = func(ctx context.Context, args []any, last bool) (any, error) {
+	c.Do = func(ctx context.Context, args []any, last bool) (_ any, err error) {
 		if send := methods.Prepare(ctx, args, nil); send != nil && !last {
 			return send()
 		}
+		defer driver.RecoverUnimplemented(&err) // redsync never uses the client behind a wrapper
 		return direct(ctx, args, last)
 	}
 	c.wrapped = true

@@ -58,5 +58,5 @@ func (d *detour) send(call *driver.Call) (reply any, resent bool, err error) {
 func (d *detour) closeSpare(ctx context.Context, args []any) {
 	ctx, cancel := context.WithTimeout(ctx, driver.ConnectTime)
 	defer cancel()
-	d.commander.client.DoBlocking(ctx, args, true)
+	driver.Try(func() { d.commander.client.DoBlocking(ctx, args, true) })
 }

@@ -27,7 +27,7 @@ func (c *commander) leaveReplica(ctx context.Context, call *driver.Call, r drive
 		if call.Context.Err() != nil {
 			return r
 		}
-		c.client.Do(ctx, probe(call.Args), true)
+		driver.Try(func() { c.client.Do(ctx, probe(call.Args), true) })
 		r = c.attempt(ctx, c.client.Do, call.Args)
 		if !driver.ReadOnly(r.Err) {
 			return r
@@ -48,7 +48,7 @@ func (c *commander) reachesMaster(ctx context.Context, args []any) bool {
 	err := c.Trial.Run(ctx, func(ctx context.Context) error {
 		_, err := c.client.DoBlocking(ctx, write, false)
 		if err == nil || errors.As(err, new(refusal)) { // the connection is open and idle
-			c.client.DoBlocking(ctx, probe(write), true)
+			driver.Try(func() { c.client.DoBlocking(ctx, probe(write), true) })
 		}
 		if driver.ReadOnly(err) || driver.DialFailed(err) {
 			return errNoMaster

@@ -50,6 +50,7 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 	for i, command := range commands {
 		if command.Begin() {
 			wanted, places = append(wanted, command.Args), append(places, i)
+			results[i].Err = driver.ErrNoBatch // unless the client returns a result
 		}
 	}
 	if len(wanted) == 0 {
@@ -58,7 +59,7 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 	bounded, cancel := context.WithTimeout(ctx, max(timeout, driver.ConnectTime)) // see cancelLater
 	defer cancel()
 	s := &sending{Context: bounded}
-	for i, r := range c.client.DoAll(s, wanted) {
+	for i, r := range driver.Or(func() []driver.Result { return c.client.DoAll(s, wanted) }, nil) {
 		r = c.conclude(s, wanted[i], r)
 		if driver.ReadOnly(r.Err) { // the caller then uses Do, which finds a connection to the new master
 			r.Err = driver.Replaced(r.Err)

@@ -68,10 +68,12 @@ func describe(client rueidis.Client) common.Client {
 		before, keys, after := common.Words(args)
 		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Blocking()
 	}
+	own := driver.Unwrap[rueidis.ClientOption](client)
+	isCluster := func() bool { return client.Mode() == rueidis.ClientModeCluster }
 	c := common.Client{
 		ID:      client,
-		Own:     driver.Unwrap[rueidis.ClientOption](client),
-		Cluster: client.Mode() == rueidis.ClientModeCluster,
+		Own:     own,
+		Cluster: driver.Or(isCluster, driver.HasCluster(own)),
 		Do: func(ctx context.Context, args []any, last bool) (any, error) {
 			return do(ctx, client, command(args), last)
 		},

@@ -68,10 +68,12 @@ func describe(client valkey.Client) common.Client {
 		before, keys, after := common.Words(args)
 		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Blocking()
 	}
+	own := driver.Unwrap[valkey.ClientOption](client)
+	isCluster := func() bool { return client.Mode() == valkey.ClientModeCluster }
 	c := common.Client{
 		ID:      client,
-		Own:     driver.Unwrap[valkey.ClientOption](client),
-		Cluster: client.Mode() == valkey.ClientModeCluster,
+		Own:     own,
+		Cluster: driver.Or(isCluster, driver.HasCluster(own)),
 		Do: func(ctx context.Context, args []any, last bool) (any, error) {
 			return do(ctx, client, command(args), last)
 		},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/rueidis/rueidiscompat"
 
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
 	common "github.com/redlatch/redlatch/internal/rueidis"
 	"github.com/redlatch/redlatch/pool/rueidis"
@@ -23,7 +24,8 @@ func NewPool(delegate rueidiscompat.Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil
 	}
-	return dual.New(common.Through(delegate, rueidis.NewPool(delegate.Client())), time.Nanosecond)
+	node := rueidis.NewPool(driver.Or(delegate.Client, nil))
+	return dual.New(common.Through(delegate, node), time.Nanosecond)
 }
 
 // NewBatchingPool is like [NewPool], but sends the commands of concurrent calls together, which raises the throughput.
@@ -34,5 +36,5 @@ func NewBatchingPool(delegate rueidiscompat.Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) || common.Wrapped(delegate) {
 		return NewPool(delegate)
 	}
-	return dual.New(rueidis.NewBatchingPool(delegate.Client()), time.Nanosecond)
+	return dual.New(rueidis.NewBatchingPool(driver.Or(delegate.Client, nil)), time.Nanosecond)
 }

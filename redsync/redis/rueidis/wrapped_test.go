@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	client "github.com/redis/rueidis"
 	"github.com/redis/rueidis/rueidiscompat"
 
 	"github.com/redlatch/redlatch/internal/driver/drivertest"
@@ -55,4 +56,20 @@ func TestConformanceOfWrapper(t *testing.T) {
 	pooltest.RunNetwork(t, pooltest.NewServer(t).Addr(), func(t testing.TB, addr string) pool.Pool {
 		return rueidis.NewPool(struct{ rueidiscompat.Cmdable }{newCmdable(t, addr)}).(pool.Pool)
 	})
+}
+
+// A clientless wrapper lacks the method Client, which redsync never calls.
+type clientless struct{ rueidiscompat.Cmdable }
+
+func (clientless) Client() client.Client { panic("unexpected call") }
+
+func TestWrapperWithoutClient(t *testing.T) {
+	p := rueidis.NewBatchingPool(clientless{newCmdable(t, pooltest.NewServer(t).Addr())}).(pool.Pool)
+	for _, op := range []pool.Op{pool.Acquire, pool.Extend, pool.Check, pool.Release} {
+		req := pool.Request{Op: op, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
+		if a, err := p.Ask(t.Context(), req); a.State != pool.Yes {
+			t.Errorf("%v: got %v, %v, want Yes", op, a.State, err)
+		}
+	}
+	drivertest.WantPolling(t, "clientless", p)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
+	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/nilable"
 	common "github.com/redlatch/redlatch/internal/rueidis"
 	"github.com/redlatch/redlatch/pool/valkeygo"
@@ -27,7 +28,8 @@ func NewPool(delegate Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) {
 		return nil
 	}
-	return dual.New(common.Through(delegate, valkeygo.NewPool(delegate.Client())), time.Nanosecond)
+	node := valkeygo.NewPool(driver.Or(delegate.Client, nil))
+	return dual.New(common.Through(delegate, node), time.Nanosecond)
 }
 
 // NewBatchingPool is like [NewPool], but sends the commands of concurrent calls together, which raises the throughput.
@@ -38,5 +40,5 @@ func NewBatchingPool(delegate Cmdable) redis.Pool {
 	if nilable.IsNil(delegate) || common.Wrapped(delegate) {
 		return NewPool(delegate)
 	}
-	return dual.New(valkeygo.NewBatchingPool(delegate.Client()), time.Nanosecond)
+	return dual.New(valkeygo.NewBatchingPool(driver.Or(delegate.Client, nil)), time.Nanosecond)
 }

@@ -51,7 +51,7 @@ func TestID(t *testing.T) {
 
 func TestNewPoolOfNil(t *testing.T) {
 	var none *cmdable
-	for _, c := range []valkeygo.Cmdable{nil, none, &cmdable{}} {
+	for _, c := range []valkeygo.Cmdable{nil, none, &cmdable{}, struct{ valkeygo.Cmdable }{}} {
 		if got := valkeygo.NewPool(c); got != nil {
 			t.Errorf("got %v, want nil", got)
 		}

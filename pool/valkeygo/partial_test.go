@@ -1,0 +1,35 @@
+package valkeygo_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/valkey-io/valkey-go"
+
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+	driver "github.com/redlatch/redlatch/pool/valkeygo"
+)
+
+// A minimal client implements only the methods that redsync's adapter calls.
+type minimal struct {
+	valkey.Client
+	inner valkey.Client
+}
+
+func (m minimal) B() valkey.Builder { return m.inner.B() }
+
+func (m minimal) Do(ctx context.Context, cmd valkey.Completed) valkey.ValkeyResult {
+	return m.inner.Do(ctx, cmd)
+}
+
+func TestPartialClient(t *testing.T) {
+	p := driver.NewPool(minimal{inner: newClient(t, pooltest.NewServer(t).Addr(), valkey.ClientOption{})})
+	req := pool.Request{Op: pool.Acquire, Name: "name", Value: "value", Expiry: time.Hour, Timeout: time.Minute}
+	if a, err := p.Ask(t.Context(), req); a.State != pool.Yes {
+		t.Errorf("got %v, %v, want Yes", a.State, err)
+	}
+	drivertest.WantPolling(t, "minimal", p)
+}
