@@ -23,7 +23,8 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 	defer conn.Close()
 	// After any error other than an error reply, the next reply might belong to another command. A
 	// wrapper can return such an error while the connection stays open.
-	skipped, broken := send(conn, commands)
+	skipped := make([]bool, len(commands))
+	broken := driver.Or(func() error { return send(conn, commands, skipped) }, driver.ErrNoBatch)
 	results := make([]driver.Result, len(commands))
 	replica := false
 	for i := range results {
@@ -52,23 +53,25 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 	return results
 }
 
-// send writes the commands to conn. It skips the commands whose callers have given up.
-func send(conn redis.Conn, commands []*driver.Outgoing) (skipped []bool, err error) {
-	skipped = make([]bool, len(commands))
+// send writes the commands to conn. It skips the commands whose callers have given up, and marks them in skipped.
+func send(conn redis.Conn, commands []*driver.Outgoing, skipped []bool) error {
 	for i, command := range commands {
 		if !command.Begin() {
 			skipped[i] = true
 		} else if err := conn.Send(command.Args[0].(string), arguments(command.Args)...); err != nil {
-			return skipped, err
+			return err
 		}
 	}
-	return skipped, conn.Flush()
+	return conn.Flush()
 }
 
 // receive returns the next reply on a connection. If the connection supports timeouts, receive
 // stops waiting at the given deadline.
-func receive(conn redis.Conn, end time.Time) (any, error) {
-	reply, err := redis.ReceiveWithTimeout(conn, max(time.Until(end), 1)) // 0 would mean no timeout
+func receive(conn redis.Conn, end time.Time) (reply any, err error) {
+	defer driver.RecoverUnimplemented(&err)
+	timeout := max(time.Until(end), 1) // 0 would mean no timeout
+	err = errLacksTimeouts             // stays if the method panics
+	driver.Try(func() { reply, err = redis.ReceiveWithTimeout(conn, timeout) })
 	if lacksTimeouts(err) {
 		return conn.Receive()
 	}

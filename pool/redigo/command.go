@@ -2,6 +2,7 @@ package redigo
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -72,7 +73,7 @@ func (b *busyConn) interrupt() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.conn != nil {
-		redis.ReceiveContext(b.conn, ended)
+		driver.Try(func() { redis.ReceiveContext(b.conn, ended) })
 	}
 }
 
@@ -113,5 +114,7 @@ func arguments(args []any) []any {
 // contexts. In this case, nothing was sent. The dial function of a pool can return such
 // connections. Redigo exports no value for this error, so lacksTimeouts compares the text.
 func lacksTimeouts(err error) bool {
-	return err != nil && strings.HasPrefix(err.Error(), "redis: connection does not support ConnWith")
+	return err != nil && strings.HasPrefix(err.Error(), errLacksTimeouts.Error())
 }
+
+var errLacksTimeouts = errors.New("redis: connection does not support ConnWith")

@@ -116,7 +116,8 @@ func (c *commander) HidesResends() bool { return false }
 // spoil breaks a connection, because a redis.Pool would reuse a healthy one. It reads with an expired
 // deadline. If a wrapper prevents that, spoil asks the server to close the connection.
 func spoil(conn redis.Conn) {
-	if redis.ReceiveWithTimeout(conn, -1); conn.Err() == nil {
+	driver.Try(func() { redis.ReceiveWithTimeout(conn, -1) })
+	if driver.Or(conn.Err, nil) == nil {
 		conn.Do("QUIT")
 		conn.Do("PING") // fails, so redigo notices that the connection is closed
 	}

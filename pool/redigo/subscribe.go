@@ -63,7 +63,8 @@ func dial(ctx context.Context, p *redis.Pool) (redis.Conn, error) {
 // A pubSubConn is a connection on which one goroutine receives and another goroutine sends.
 type pubSubConn struct{ conn redis.Conn }
 
-func (c pubSubConn) send(command string, args ...any) error {
+func (c pubSubConn) send(command string, args ...any) (err error) {
+	defer driver.RecoverUnimplemented(&err) // so that the caller closes the connection
 	if err := c.conn.Send(command, args...); err != nil {
 		return err
 	}
