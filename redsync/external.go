@@ -211,6 +211,7 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 // notSet returns the answer to an Acquire request whose SET NX found an existing key. The command might have been sent
 // twice, so notSet checks whether the first copy created the key.
 func notSet(conn redis.Conn, req pool.Request, start time.Time) (pool.Answer, error) {
+	conn = reader{Conn: conn, withoutPTTL: errUnreadable} // without Get, the key counts as taken, as in redsync
 	value, err := conn.Get(req.Name)
 	switch {
 	case err != nil && !errorReply.MatchString(err.Error()):
@@ -256,6 +257,7 @@ func run(conn redis.Conn, req pool.Request, script *redis.Script, args ...any) (
 
 // readKey returns the state of the key without running a script.
 func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
+	conn = reader{Conn: conn, withoutGet: errUnreadable} // without PTTL, the time to live is unknown
 	value, err := conn.Get(req.Name)
 	switch {
 	case err != nil:
