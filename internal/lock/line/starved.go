@@ -4,7 +4,10 @@ import "time"
 
 // A node reserves a lock for a client that listens. If that client's process is starved of processor time, the lock is
 // idle until the process runs again, and the calls of all other processes wait. A starved process therefore polls.
-const starvedFor = 10 * time.Second
+//
+// starvedFor is how long a process polls after a late wake-up. Clients that listen overtake it meanwhile, so a single
+// pause must not count for long. A process that stays starved wakes up late again, and keeps polling.
+const starvedFor = time.Second
 
 // StarvedFrom is the delay of a timer that shows a starved process. Only tests with the real clock change it, before their
 // first lock.

@@ -24,7 +24,22 @@ func TestOnlyAStarvedProcessStopsListening(t *testing.T) {
 		want("on time", true)
 		l.recordWakeUp(200 * time.Millisecond)
 		want("starved", false)
-		time.Sleep(starvedFor)
+		time.Sleep(time.Second - time.Nanosecond)
+		want("within a second", false)
+		time.Sleep(time.Nanosecond)
 		want("recovered", true)
+	})
+}
+
+func TestProcessThatStaysStarvedKeepsPolling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(new(round.Nodes), []*Client{new(Client)}, nil)
+		for i := range 10 {
+			l.recordWakeUp(230 * time.Millisecond)
+			time.Sleep(250 * time.Millisecond)
+			if !l.starved() {
+				t.Fatalf("after pause %d: got a process that listens, want one that polls", i)
+			}
+		}
 	})
 }
