@@ -54,7 +54,8 @@ type Answer struct {
 
 	// Owner is the value of the key. It identifies the client that holds the lock. An Acquire with
 	// Explain or Wait sets Owner if the key exists. So does an Acquire that was sent twice, and has
-	// found the key of its first attempt.
+	// found the key of its first attempt. After a successful Acquire with Wait, Owner is thus the
+	// request's Value if the lock was handed to the client, and empty if the lock was free.
 	Owner string
 
 	// Retained means that a Release with RetainAs has kept the key instead of deleting it. A Pool

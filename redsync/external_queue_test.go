@@ -86,7 +86,7 @@ func TestExternalPoolUsesTheQueue(t *testing.T) {
 	announces.PollsWithin = time.Second
 	l.want(announces, pool.Answer{State: pool.Other, TTL: time.Minute, Place: 1, Owner: "b"})
 	l.want(handsOver("b"), yes)
-	l.want(waitsAgain("c"), taken)
+	l.want(waitsAgain("c"), pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: "c"})
 	l.want(handsOver("c"), yes)
 	l.want(waitsAgain("d"), taken)
 	l.want(waits("c"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "d"})
@@ -232,7 +232,7 @@ func TestExternalPoolReplyLost(t *testing.T) {
 	t.Cleanup(func() { p.Close() })
 	l.node = newExternalNode(redigo.NewPool(p))
 	lose = 1
-	l.want(waits("a"), pool.Answer{State: pool.Yes, Place: pool.Joined, Resent: true})
+	l.want(waits("a"), pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: "a", Resent: true})
 	lose = 1
 	l.want(waits("b"), pool.Answer{State: pool.Other, TTL: time.Minute, Place: pool.Joined, Owner: "a", Resent: true})
 	lose = 1

@@ -99,7 +99,7 @@ func TestLockIsReservedUntilTheAnnouncedPoll(t *testing.T) {
 		w.wants(released, handOver("holder", ""))
 		w.wantsReservation("a", 50*ms) // the deadline is rounded up to 10 ms
 		in.wants()
-		w.wants(acquired, announces("a"))
+		w.wants(handedTo("a"), announces("a"))
 		w.wants(released, handOver("a", ""))
 		w.wantsReservation("c", 300*ms)
 	})

@@ -81,7 +81,7 @@ func TestReservedLockIsClaimedWithoutTheQueue(t *testing.T) {
 		w.Set("k", "a")
 		w.SetTTL("k", pool.Reservation)
 		w.wants(pool.Answer{State: pool.Other, TTL: pool.Reservation, Owner: "a"}, waits("b", ""))
-		w.wants(pool.Answer{State: pool.Yes}, again(waits("a", "")))
+		w.wants(pool.Answer{State: pool.Yes, Owner: "a"}, again(waits("a", "")))
 		w.wantsKeys("k = a, 1.5s")
 	})
 }

@@ -131,7 +131,7 @@ func TestWaitAcquiresAFreeLock(t *testing.T) {
 			next.ReportNext = true
 			w.wants(pool.Answer{State: pool.Yes, Place: pool.Joined, Next: inbox + " b"}, next)
 			w.wantsKeys("k = a, 1.5s", queueKey+` = "`+inbox+` b" 946684800000001, 1m28.2s`)
-			w.wants(acquired, again(waits("a", inbox))) // this client has the lock already
+			w.wants(handedTo("a"), again(waits("a", inbox))) // this client has the lock already
 		})
 	}
 }
@@ -155,7 +155,7 @@ func TestReleaseHandsTheLockOver(t *testing.T) {
 		w.wantsKeys("k = a, 300ms", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.699999s`)
 
 		time.Sleep(299 * ms)
-		w.wants(acquired, again(waits("a", "in"))) // "a" accepts the lock, and the key gets the full expiry
+		w.wants(handedTo("a"), again(waits("a", "in"))) // "a" accepts the lock, and the key gets the full expiry
 		w.wantsKeys("k = a, 1.5s", queueKey+` = " b" 946684800000001, "in c" 946684800000002, "in d" 946684800000003, 1m29.400999s`)
 
 		w.wants(pool.Answer{State: pool.Yes}, handOver("a", "in d"))
@@ -249,4 +249,9 @@ end
 		wantsReply("[1 0 0 1 -1 c]", "permit", 2, permitsKey, offersKey, "c", 2, 0, "in", 0, "listens")
 		w.wantsSeekers("in 2 c")
 	})
+}
+
+// handedTo returns the answer to a waiting client that finds its own value in the key.
+func handedTo(value string) pool.Answer {
+	return pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: value}
 }

@@ -119,7 +119,7 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 	case req.Wait && req.OwnKey && !mine:
 		return pool.Answer{State: pool.Other, Place: pool.Joined, Owner: k.value}, nil
 	case !found || mine && req.Wait: // the lock is free, or was handed to this client
-		a := pool.Answer{State: pool.Yes, Guarded: req.Guard > 0}
+		a := pool.Answer{State: pool.Yes, Owner: k.value, Guarded: req.Guard > 0}
 		if req.Fenced || req.Fence > 0 {
 			a.Fence = n.count(req, now)
 		}

@@ -39,7 +39,9 @@ func (s *Server) wait(keys int, args []string) string {
 	if !handed && strings.Contains(own[5], "own") {
 		return waitReply(0, 0, pool.Joined, s.node.Keys()[req.Name], "", 1)
 	}
-	if !handed {
+	if handed {
+		a.Owner = req.Value
+	} else {
 		a = s.ask(req)
 	}
 	waited, negative := strings.CutPrefix(own[3], "-")
@@ -54,7 +56,7 @@ func (s *Server) wait(keys int, args []string) string {
 	}
 	switch {
 	case keys == 1 && a.State == pool.Yes:
-		return waitReply(1, 0, 0, "", "", 1)
+		return waitReply(1, 0, 0, a.Owner, "", 1)
 	case keys == 1:
 		return waitReply(0, a.TTL.Milliseconds(), 0, a.Owner, "", subscribed)
 	}
@@ -70,7 +72,7 @@ func (s *Server) wait(keys int, args []string) string {
 	if req.ReportNext {
 		next = q.First()
 	}
-	return waitReply(1, 0, pool.Joined, "", next, 1)
+	return waitReply(1, 0, pool.Joined, a.Owner, next, 1)
 }
 
 func waitReply(state int, ttl int64, place int, owner, next string, subscribed int) string {

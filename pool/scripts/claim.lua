@@ -17,7 +17,7 @@ if set and set.err and (not owner or readonly(set)) then
 	return readonly(set) or set
 end
 if set and not set.err then
-	return { 1, 0, 0, '', '', 1 }
+	return { 1, 0, 0, owner or '', '', 1 }
 end
 local ttl = redis.pcall('PTTL', KEYS[1])
 return { 0, type(ttl) == 'number' and ttl or -2, 0, owner or '', '', 1 }

@@ -24,7 +24,8 @@
 --           the user may not run PTTL
 --   place   the client's place in the queue: 1 if it is notified of the next release. -1 if the client
 --           has just joined, or has acquired the lock. 0 if the server keeps no queue.
---   owner   the value that the key holds, unless the lock was acquired
+--   owner   the value that the script has found in the key: the client's own if the lock was handed
+--           to the client, and empty if the lock was free
 --   next    the first member of the queue, or empty
 --   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription, or the test
 --           has failed. The client then has the place of a client that polls.
@@ -55,7 +56,7 @@ if set and not set.err then
 	if queue and again and not owner then
 		redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. value, ' ' .. value)
 	end
-	return { 1, 0, queue and -1 or 0, '', queue and string.find(ARGV[6], 'next') and at(0) or '', 1 }
+	return { 1, 0, queue and -1 or 0, owner or '', queue and string.find(ARGV[6], 'next') and at(0) or '', 1 }
 end
 
 local heard = 1

@@ -31,13 +31,14 @@ func (s *server) wait(t time.Duration, args []any) []any {
 	lock, own := lockIndex(args[3]), args[3+args[2].(int64):]
 	value, channel, flags := own[0].(string), own[2].(string), own[5].(string)
 	k, q := s.find(lock, t), s.queue(lock, t)
+	found := k.value // s.set changes k
 	if strings.Contains(flags, "own") && k.value != value {
 		return []any{int64(0), int64(0), int64(-1), k.value, "", int64(1)}
 	}
 	if !strings.Contains(flags, "queue") {
 		if k.value == "" || k.value == value {
 			s.set(lock, value, own[1].(int64), t)
-			return []any{int64(1), int64(0), int64(0), "", "", int64(1)}
+			return []any{int64(1), int64(0), int64(0), found, "", int64(1)}
 		}
 		return []any{int64(0), k.expires - s.milliseconds(t), int64(0), k.value, "", int64(1)}
 	}
@@ -52,7 +53,7 @@ func (s *server) wait(t time.Duration, args []any) []any {
 		if req.ReportNext {
 			next = q.First()
 		}
-		return []any{int64(1), int64(0), int64(-1), "", next, int64(1)}
+		return []any{int64(1), int64(0), int64(-1), found, next, int64(1)}
 	}
 	place, notSubscribed := q.Join(s.around(t), req)
 	subscribed := int64(1)
