@@ -15,6 +15,10 @@ type observation struct {
 	polled    period // other clients probably poll for the lock
 	gap       period // this process has left the lock free, although another client was in its wait queue
 
+	// See queued.recordRelease for these fields.
+	suspect period // the latest release that this process has waited for was silent
+	silent  period // two releases in a row were silent
+
 	// See Line.finished for these fields.
 	outlived bool      // a holder has released the lock before its caller left
 	hungUpAt time.Time // when the caller of the latest call that has waited hung up; zero if that caller has stayed
@@ -30,7 +34,7 @@ func (p period) lasts() bool { return !p.end.IsZero() && time.Now().Before(p.end
 
 const (
 	generationBytes  = 256 << 10 // enough for more than 1,000 usual names
-	observationBytes = 160       // an observation and its slot in a map, without the name
+	observationBytes = 208       // an observation and its slot in a map, without the name
 
 	// maxNameBytes is how much of a name identifies its observation. Longer names have no wait queues, and poll anyway.
 	maxNameBytes = 2 << 10

@@ -19,6 +19,7 @@ import (
 //	once a second, if further back                      a failover may have ended the subscription
 //	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it, and see Settings.keepsDelays
 //	its Locker has released the lock, or a call begins  only if the nodes cannot notify it
+//	as if the nodes could not notify it                 the lock is released without handoffs: see silentTTL
 //	a subscription has begun or ended                   notifications may have been lost
 //	one or two round trips after a split vote           no client has a quorum
 type queued struct {
@@ -115,7 +116,9 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	k.last = attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
 	k.record(&k.last)
 	k.line.queue.recordValues(k.member, holderOf(&k.last.Tally), attempt.Value())
-	if !k.last.Won {
+	if k.last.Won {
+		k.recordRelease()
+	} else {
 		k.observe(ctx, entry.Listens)
 	}
 	return nil
@@ -141,7 +144,8 @@ func (k *queued) observe(ctx context.Context, listens bool) {
 	k.attempt.AwaitRest(ctx, o) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
-	k.view.notified = k.view.notified && listens
+	k.view.listens = k.view.notified && listens
+	k.view.notified = k.view.listens && !k.line.releasedSilently(k.Name)
 	k.view.polls = !k.view.notified && o.Taken()
 	if holder := holderOf(&o.Tally); holder != k.holder || k.holderSince.IsZero() {
 		k.holder, k.holderSince = holder, k.view.at

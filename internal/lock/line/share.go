@@ -49,6 +49,12 @@ func afterFree(t time.Time) time.Time {
 	return t
 }
 
+// nextGap returns the start of the first gap that ends after t. If t is in a gap, the result is not after t.
+func nextGap(t time.Time) time.Time {
+	sinceEnd := time.Duration(t.Add(-freeFor).UnixNano()) % freeEvery // of the previous gap
+	return t.Add(freeEvery - freeFor - sinceEnd)
+}
+
 // leaveFree blocks a call with Settings.YieldsToPollers during the short, recurring period in which the lock is left to polling
 // clients. It does so only if other calls are known to wait for this lock, and if the call can wait until the period
 // ends. It returns false if ctx has ended or the Locker was closed meanwhile.

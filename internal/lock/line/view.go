@@ -45,7 +45,8 @@ const (
 type view struct {
 	at       time.Time // when the nodes answered; zero before the first request
 	place    int       // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
-	notified bool      // a quorum of the nodes notifies the client
+	listens  bool      // a quorum of the nodes would notify the client of a handoff of the plain lock
+	notified bool      // a quorum of the nodes notifies the client, and the client relies on that
 	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 

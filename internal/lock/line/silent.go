@@ -1,0 +1,62 @@
+package line
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redlatch/redlatch/pool"
+)
+
+// A release is silent if it notifies no client. Some programs release their locks that way: they delete the key, or pass
+// the value to a service that uses redsync. A client that relies on notifications then leaves the lock idle for up to
+// tryEvery in each turn, and a busy lock builds up a backlog.
+//
+// After two silent releases in a row, the calls for that lock therefore poll for silentTTL. A single one proves
+// little: an operator may have deleted the key, or the holder's clock may have shown a gap.
+//
+// The calls keep listening in the wait queues, so a mistake costs requests, but not the order. Only a call that keeps its
+// delays leaves the queues: see [Line.pollsFor]. Unlike in [Line.polled], all calls also keep handing the lock over.
+// Otherwise their own releases would be silent, and two processes would keep each other polling forever.
+const silentTTL = time.Minute
+
+// recordRelease records whether the previous holder has released the lock silently. It is called when a request has
+// acquired the lock, while k.view still describes the request before that one. Only calls of the drop-in look for silent
+// releases, because redsync copes with them.
+func (k *queued) recordRelease() {
+	switch {
+	case k.foundReservation():
+		k.line.observations().amend(k.Name, func(o *observation) { o.suspect = period{} })
+	case !k.YieldsToPollers, !k.view.listens:
+	case k.expectsHandoff(time.Now()):
+		k.line.observations().record(k.Name, (*observation).countSilentRelease)
+	}
+}
+
+// foundReservation reports whether the latest request has found its own value on any node. The inbox cannot show a
+// handoff, because a request can overtake the notification.
+func (k *queued) foundReservation() bool {
+	value := k.attempt.Value()
+	return slices.ContainsFunc(k.last.Answers, func(a pool.Answer) bool { return a.Owner == value })
+}
+
+// expectsHandoff reports whether only a silent release explains that a client that listens has found the lock free.
+func (k *queued) expectsHandoff(now time.Time) bool {
+	v := &k.view
+	// The estimate v.free is late by the time that the answers took. If v.free is unknown, mayExpire is long past.
+	mayExpire := v.free.Add(-min(tryEvery, k.lock.Expiry/4))
+	// From v.soon, a split vote or a lost subscription can explain a free lock. In a gap, holders leave the lock free.
+	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.at))
+	isNext := v.place <= 1 // further back, the reservation of a frozen client can expire unseen
+	return isNext && now.Before(mayBeFree)
+}
+
+// countSilentRelease begins or prolongs the polls if the previous release was silent too.
+func (o *observation) countSilentRelease() {
+	if o.suspect.lasts() {
+		o.silent = periodOf(silentTTL)
+	}
+	o.suspect = periodOf(silentTTL)
+}
+
+// releasedSilently reports whether the lock was released silently twice in a row during the last silentTTL.
+func (l *Line) releasedSilently(name string) bool { return l.observations().of(name).silent.lasts() }
