@@ -17,7 +17,7 @@ type State struct {
 	Replied  atomic.Bool // the server has replied since the client was created, or last failed to connect
 	Trial    Trial       // finds out where a new connection leads
 	Spares   Spares
-	Renewals Usage
+	Usage    Usage
 
 	closed atomic.Bool // a second command has confirmed that the client is closed
 

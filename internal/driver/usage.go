@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A Usage measures for how long renewals hold at least half of a client's connections. It is safe for concurrent use.
+// A Usage measures for how long the commands of locks hold at least half of a client's connections: see [Call.Connected]. It is
+// safe for concurrent use.
 type Usage struct {
 	mu      sync.Mutex
 	half    int           // guarded by mu
@@ -24,7 +25,7 @@ func (u *Usage) SetSize(connections int) {
 // Busy returns the total time so far.
 func (u *Usage) Busy() time.Duration { return u.add(0) }
 
-// add records that a renewal has received or returned a connection, and returns the total time so far.
+// add records that a command has received or returned a connection, and returns the total time so far.
 func (u *Usage) add(change int) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -29,5 +29,5 @@ func (s *stamp) MarshalBinary() ([]byte, error) {
 // String returns the original argument, so that hooks can print the command.
 func (s *stamp) String() string { return s.text }
 
-// renewalsBusy implements a trait. If marks do not reach the connections, stamps do not either.
-func (c *commander) renewalsBusy() (time.Duration, bool) { return c.Renewals.Busy(), !c.HidesResends() }
+// poolUse implements a trait. If marks do not reach the connections, stamps do not either.
+func (c *commander) poolUse() (time.Duration, bool) { return c.Usage.Busy(), !c.HidesResends() }

@@ -33,12 +33,11 @@ func TestRenewalCountsWhileItHoldsAConnection(t *testing.T) {
 			time.Sleep(time.Second)
 			c.value = int64(1)
 		})
-		renewalsBusy := d.node(d).Traits().RenewalsBusy
+		poolUse := d.node(d).Traits().PoolUse
 		go d.Do(scope.ForRenewals(t.Context()), 0, extend...)
-		go d.Do(t.Context(), 0, set...)
 		time.Sleep(500 * time.Millisecond)
 		for i, want := range []time.Duration{0, 500 * time.Millisecond, time.Second, time.Second} {
-			if got, known := renewalsBusy(); got != want || !known {
+			if got, known := poolUse(); got != want || !known {
 				t.Errorf("after %d.5 s: got %v and %v, want %v", i, got, known, want)
 			}
 			time.Sleep(time.Second)
@@ -51,10 +50,10 @@ func TestRenewalsAreUnknownIfAHookReplacesTheArguments(t *testing.T) {
 		_ = fmt.Sprint(c.args...)
 		c.value = "OK"
 	})
-	renewalsBusy := d.node(d).Traits().RenewalsBusy
+	poolUse := d.node(d).Traits().PoolUse
 	d.Do(t.Context(), 0, set...)
-	if _, known := renewalsBusy(); known {
-		t.Error("the time of renewals is known, although the driver cannot see them")
+	if _, known := poolUse(); known {
+		t.Error("the use of the pool is known, although the driver cannot see it")
 	}
 }
 

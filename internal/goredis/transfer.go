@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // send implements [driver.Sender.Send].
@@ -23,7 +24,7 @@ func (c *commander) sendAlone(call *driver.Call) (reply any, resent bool, err er
 	args, index := c.client.arguments(call.Args), 0
 	if c.client.Direct {
 		args, index = carrier(args)
-		if call.Renews && index == 0 {
+		if index == 0 && scope.IsRenewal(&call.Context) {
 			addStamp(args, call)
 		}
 	}

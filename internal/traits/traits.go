@@ -32,9 +32,9 @@ type Traits struct {
 	// that have not waited. Checkouts is called only if [pool.Limited] reports a limit.
 	Checkouts func() uint32
 
-	// RenewalsBusy returns for how long renewals have held at least half of the client's connections, in total. The second
-	// result is false if the driver cannot see that.
-	RenewalsBusy func() (time.Duration, bool)
+	// PoolUse returns for how long the commands of locks have held at least half of the client's connections, in total.
+	// The second result is false if the driver cannot see that.
+	PoolUse func() (time.Duration, bool)
 }
 
 // A Starter is a bounded pool that can send a request without waiting for its end: see [pool.Redis.Start].

@@ -12,6 +12,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/redigo"
 )
 
@@ -28,7 +29,7 @@ func (c grantingConn) Do(command string, args ...any) (any, error) {
 	return c.DoContext(context.Background(), command, args...)
 }
 
-func (c grantingConn) DoContext(ctx context.Context, command string, _ ...any) (any, error) {
+func (c grantingConn) DoContext(ctx context.Context, command string, args ...any) (any, error) {
 	if command == "" { // the pool flushes a connection that it receives back
 		return nil, nil
 	}
@@ -38,8 +39,11 @@ func (c grantingConn) DoContext(ctx context.Context, command string, _ ...any) (
 		return nil, ctx.Err()
 	case <-time.After(c.roundTrip):
 	}
-	if command == "SET" {
+	switch {
+	case command == "SET":
 		return "OK", nil
+	case command == "EVALSHA" && args[0] == pool.Scripts()["wait"].Hash:
+		return []any{int64(1), int64(0), int64(pool.Joined), "", "", int64(1)}, nil
 	}
 	return int64(1), nil
 }
@@ -66,7 +70,7 @@ func TestBurstCancelsNoTestOnBorrow(t *testing.T) {
 		var calls sync.WaitGroup
 		for i := range 150 {
 			calls.Go(func() {
-				if err := locker.NewMutex(fmt.Sprint(i)).Lock(t.Context()); err != nil {
+				if err := locker.NewMutex(fmt.Sprint(i), redlatch.WithMaxWait(time.Minute)).Lock(t.Context()); err != nil {
 					t.Error(err)
 				}
 			})
@@ -79,31 +83,31 @@ func TestBurstCancelsNoTestOnBorrow(t *testing.T) {
 	})
 }
 
-// lostLocks holds so many locks for 40 s, and returns how many were lost. It calls meanwhile when all locks are held.
+// lostLocks holds so many locks for 40 s, and returns how many were lost or not acquired. It calls meanwhile after the last
+// acquire.
 func lostLocks(t *testing.T, p *redis.Pool, locks int, meanwhile func()) (lost int) {
 	locker := redlatch.New(redigo.NewPool(p))
 	defer locker.Close(t.Context())
-	held := make([]*redlatch.Held, locks)
+	held := make(chan *redlatch.Held, locks)
 	var calls sync.WaitGroup
 	for first := range p.MaxActive {
 		calls.Go(func() {
 			for i := first; i < locks; i += p.MaxActive {
-				var err error
-				if held[i], err = locker.Hold(t.Context(), fmt.Sprint(i)); err != nil {
-					t.Error(err)
+				if h, err := locker.Hold(t.Context(), fmt.Sprint(i), redlatch.WithMaxWait(time.Minute)); err == nil {
+					held <- h
 				}
 			}
 		})
 	}
 	calls.Wait()
+	close(held)
 	meanwhile()
 	time.Sleep(40 * time.Second)
-	for _, h := range held {
-		if h.Context().Err() != nil {
-			lost++
+	lost = locks
+	for h := range held {
+		if h.Context().Err() == nil {
+			lost--
 		}
-	}
-	for _, h := range held {
 		calls.Go(func() { h.Release() })
 	}
 	calls.Wait()
@@ -144,6 +148,34 @@ func TestRenewalsThatFillThePoolStayAtTheGate(t *testing.T) {
 		p, _ := grantingPool(4, 200*time.Millisecond)
 		if lost := lostLocks(t, p, 100, func() {}); lost > 0 {
 			t.Errorf("%d of 100 locks are lost, want none", lost)
+		}
+	})
+}
+
+// The first renewals are due while other locks are still being acquired. They must not all join the pool's queue.
+func TestRenewalsStayAtTheGateInAPeakOfLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := grantingPool(2, 81*time.Millisecond)
+		locker := redlatch.New(redigo.NewPool(p))
+		defer locker.Close(t.Context())
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		working, stop := context.WithCancel(t.Context())
+		defer stop()
+		for i := range 100 {
+			calls.Go(func() {
+				locker.Do(working, fmt.Sprint(i), func(context.Context) error {
+					<-working.Done()
+					return nil
+				})
+			})
+		}
+		for start := time.Now(); time.Since(start) < 10*time.Second; time.Sleep(100 * time.Millisecond) {
+			asked := time.Now()
+			p.Get().Close()
+			if waited := time.Since(asked); waited > 1500*time.Millisecond {
+				t.Fatalf("after %v, the program has waited %v for a connection", asked.Sub(start), waited)
+			}
 		}
 	})
 }

@@ -67,8 +67,8 @@ func (c *commander) node(front pool.Commander) *driver.Node {
 	n := driver.NewNode(c.pool, c.shared, c.State, front)
 	n.Client.HasQueue = c.Pooled
 	n.Client.Checkouts = func() uint32 { return uint32(c.own.Stats().WaitCount) } // redigo counts only after a wait
-	n.Client.RenewalsBusy = func() (time.Duration, bool) { return c.Renewals.Busy(), true }
-	c.Renewals.SetSize(c.Connections())
+	n.Client.PoolUse = func() (time.Duration, bool) { return c.Usage.Busy(), true }
+	c.Usage.SetSize(c.Connections())
 	n.Recovery.PoolSize = c.Connections()
 	n.Client.KeepsOne = c.own != nil && (c.own.MaxIdle == 1 || c.own.MaxActive == 1)
 	return n

@@ -117,14 +117,14 @@ func unconfirmed(ctx context.Context, t *round.Tally) *Failure {
 // CanOverlap reports whether an extension is sent while an earlier one is unanswered.
 func (l *Lease) CanOverlap() bool { return l.lock.Nodes.Direct }
 
-// RenewalsBusy returns the sum of [node.Node.RenewalsBusy] for all nodes, if it is known for each of them.
-func (l *Lease) RenewalsBusy() (total time.Duration, known bool) {
+// PoolUse returns the sum of [node.Node.PoolUse] for all nodes, if it is known for each of them.
+func (l *Lease) PoolUse() (total time.Duration, known bool) {
 	for _, n := range l.lock.Nodes.All {
-		busy, known := n.RenewalsBusy()
+		used, known := n.PoolUse()
 		if !known {
 			return 0, false
 		}
-		total += busy
+		total += used
 	}
 	return total, true
 }

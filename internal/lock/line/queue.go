@@ -131,7 +131,7 @@ func holderOf(t *round.Tally) string {
 		if a.Owner == pool.ReadersMarker {
 			return cmp.Or(a.Next, a.Owner)
 		}
-		if a.Owner != "" {
+		if a.State == pool.Other && a.Owner != "" { // a grant names the client's own reservation
 			return a.Owner
 		}
 	}

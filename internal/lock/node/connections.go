@@ -12,7 +12,7 @@ import (
 //	use                          when                          of n connections             of 20   if n is unknown
 //	renewals                     always                        n                            20      no limit
 //	urgent renewals              the client has a queue        n, and one for each rival    20+     no limit
-//	overdue renewals             renewals hold less than 1/2   no limit
+//	overdue renewals             locks hold less than 1/2      no limit
 //	tries that keep their place  the client has a queue        n, less other requests       20      10
 //	askers of one lock           permits or readers wait       3/4, and leave 4 or half     15      1,024
 //	workers of a Locker          calls have several names      the same                     15      32 or more a call
@@ -45,12 +45,12 @@ const (
 // receive most connections. If renewals could fill the whole queue, the peak would never end.
 func (n *Node) UrgentRenewals() int { return n.Connections + int(n.rivals.Load()) }
 
-// RenewalsBusy implements the trait of that name for any client.
-func (n *Node) RenewalsBusy() (total time.Duration, known bool) {
-	if n.traits.RenewalsBusy == nil {
+// PoolUse implements the trait of that name for any client.
+func (n *Node) PoolUse() (total time.Duration, known bool) {
+	if n.traits.PoolUse == nil {
 		return 0, false
 	}
-	return n.traits.RenewalsBusy()
+	return n.traits.PoolUse()
 }
 
 // stayingTries returns how many requests may stay in the client's queue before further tries must leave. So many tries

@@ -14,7 +14,8 @@ import (
 // After half of this time, the hooks receive an ExtendFailed event that names the remedy.
 //
 // The Gate keeps renewals from waiting for each other. If the program's own commands hold the connections, the Gate only adds
-// a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry.
+// a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry. In a peak of new
+// locks, it stays: the tries leave the client's queue, and renewals that filled it would delay the program's commands.
 func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration) {
 	if turn.Ready == nil {
 		return
@@ -24,7 +25,7 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 	period := r.settings().Expiry / 8
 	periods := time.NewTicker(period)
 	defer periods.Stop()
-	busyBefore, _ := r.lease.RenewalsBusy()
+	usedBefore, _ := r.lease.PoolUse()
 	for {
 		select {
 		case <-turn.Ready:
@@ -34,11 +35,11 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 		case <-late.C:
 			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 		case <-periods.C:
-			busy, known := r.lease.RenewalsBusy()
-			if known && busy-busyBefore < period/4 { // not 0, because renewals receive their connections in batches
+			used, known := r.lease.PoolUse()
+			if known && used-usedBefore < period/4 { // not 0, because renewals receive their connections in batches
 				r.group.Gate.Pass(turn)
 			}
-			busyBefore = busy
+			usedBefore = used
 		}
 	}
 }
