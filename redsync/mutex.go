@@ -107,7 +107,7 @@ func (m *Mutex) Extend() (bool, error) { return m.ExtendContext(context.Backgrou
 // ExtendContext renews the lock for a full expiry period, starting from this call. It returns true if a quorum of the
 // nodes still had the lock's key and extended it. That can happen after the time that [Mutex.Until] returns, and while
 // another goroutine calls Unlock, which still releases the lock. Before that time, ExtendContext also restores the key on
-// the other nodes.
+// the other nodes. It waits for a silent node until that time, but for 3 to 30 s.
 //
 // If this Mutex does not hold the lock, the error is an [*ErrTaken]. This error also matches [ErrLockAlreadyExpired] if
 // the lock has expired or was released. If the answers take a whole expiry, the error is [ErrExtendFailed]. In all

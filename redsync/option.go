@@ -75,8 +75,9 @@ func WithRetryDelayFunc(delayFunc DelayFunc) Option {
 // after [Mutex.Until], the result is a new lock with a new [Mutex.Value]. Extend still fails
 // if the Mutex has never acquired the lock, or has released it.
 //
-// Redsync does better in two cases:
+// Redsync does better in three cases:
 //
+//   - Extend gives up on a stalled server at [Mutex.Until], or after 3 s, although a later answer could set the key again.
 //   - If the key is missing, Extend needs up to three commands instead of one. Beside Unlock, either call can then fail.
 //   - If waiting clients have split the vote of distant servers, and one server dies, the lock is lost more often. A waiting
 //     client can briefly have the key that the holder lacks.
@@ -111,7 +112,7 @@ func WithTimeoutFactor(factor float64) Option {
 //   - In a stall, UnlockContext waits for the client, even after its context has ended. Redsync does not wait with
 //     rueidis, or if the context has already ended. If the release fails, the key stays until it expires.
 //   - LockContext returns when its context ends. If the program exits before the release has followed, the key can stay.
-//   - A dead connection blocks that name and value until the client gives up, so a call can fail after a failover.
+//   - A dead connection blocks that name and value until the client gives up, so a call with a short deadline can fail.
 //   - A release that is under way can meet an equal value of another client after the key has expired, and delete that
 //     lock. Unique values have no such risk.
 //   - Waiting calls poll and keep no order, because such a holder looks like redsync.

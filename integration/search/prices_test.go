@@ -4,4 +4,20 @@ package search
 // judges, and may affect an ordinary program only if redsync has the same loss.
 //
 // Empty the list when you add a release to .ci/releases.
-var prices []allowance
+var prices = []allowance{
+	{dials, "expiry=1s rtt=80ms", oneMore, earlyProbes},
+	{connections, "expiry=1s rtt=80ms", oneMore, earlyProbes},
+	{dials, "busy=400ms", oneMore, earlyProbes},
+	{connections, "busy=400ms", oneMore, earlyProbes},
+	{failedLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
+	{failedFreeLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
+	{failedGets, "expiry=30s pool=2 burst gets", margin{1, 9}, longExpiry},
+}
+
+const (
+	saturatedByExtend = "rtt=200ms pool=4 keepalive every=0.1 workers"
+	fewMoreFail       = "If extensions keep a small pool saturated, a few more new calls fail"
+)
+
+// oneMore allows the connection of one probe, and sometimes that of a second one.
+var oneMore = margin{1, 1.5}

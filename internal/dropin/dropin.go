@@ -66,6 +66,7 @@ type Settings struct {
 	SetNXOnExtend bool
 
 	// OutwaitsValidity makes a call wait for slow nodes for the expiry, from 3 to 30 s, even if the validity ends first.
+	// An extension waits only until the validity ends, within the same bounds.
 	OutwaitsValidity bool
 
 	// FailFast makes a release return without the nodes outside its quorum.
