@@ -67,6 +67,10 @@ var patienceMutants = []mutant{
 		[]edit{{"internal/lock/node/errand.go", "hurried := n.hurries(", "hurried := false && n.hurries("}}, 2000,
 	},
 	{
+		"late first probe", "a call trusts a dead connection for a second, even if it has less time",
+		[]edit{{"internal/lock/node/exchange.go", "max(e.interval(), min(usual,", "max(time.Second, min(usual,"}}, 10000,
+	},
+	{
 		"idle connections not tried", "a call gives up, although only the client's idle connections are dead",
 		[]edit{{"internal/lock/node/probe.go", "idle = n.idle(underWay)", "idle = 0"}}, 5000,
 	},
