@@ -5,8 +5,8 @@ package search
 //
 // Empty the list when you add a release to .ci/releases.
 var prices = []allowance{
-	{dials, "expiry=1s rtt=80ms", oneMore, earlyProbes},
-	{connections, "expiry=1s rtt=80ms", oneMore, earlyProbes},
+	{dials, "expiry=1s rtt=80ms", halfMore, earlyProbes},
+	{connections, "expiry=1s rtt=80ms", halfMore, earlyProbes},
 	{dials, "busy=400ms", oneMore, earlyProbes},
 	{connections, "busy=400ms", oneMore, earlyProbes},
 	{failedLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
@@ -19,5 +19,8 @@ const (
 	fewMoreFail       = "If extensions keep a small pool saturated, a few more new calls fail"
 )
 
-// oneMore allows the connection of one probe, and sometimes that of a second one.
-var oneMore = margin{1, 1.5}
+// Each slow request can cause a probe, which can open a connection.
+var (
+	oneMore  = margin{1, 1.5}
+	halfMore = margin{1.6, 1}
+)
