@@ -33,9 +33,7 @@ func NewNode(client, shared any, state *State, c pool.Commander) *Node {
 	n := &Node{Redis: pool.NewRedisWithRefusals(c, &state.Refusals), client: client, shared: shared}
 	n.Recovery.Share(state)
 	n.Client.Late = state
-	if n.CanStart() {
-		n.Client.Starter = n
-	}
+	n.Client.Starter = n
 	return n
 }
 

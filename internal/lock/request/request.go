@@ -99,5 +99,5 @@ func (q *Request) Repeats(other *Request) bool {
 	}
 	same := q.Request
 	same.Reused = other.Reused
-	return same == other.Request && q.Limits.Timeout == other.Limits.Timeout
+	return same == other.Request
 }

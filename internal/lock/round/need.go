@@ -60,7 +60,7 @@ func (r *Round) limit() time.Duration {
 	switch n := r.need.load(); {
 	case r.q.Recurrence == request.Unlocking:
 		return scope.AwaitLimit
-	case r.q.Hard, n == needsNothing:
+	case n == needsNothing:
 		return r.q.Limits.Timeout
 	case n == needsCastingVote: // the client blocks other clients meanwhile, so it waits only as long as redsync does
 		return min(max(r.q.Limits.Timeout, r.q.Expiry/20), r.q.Patience)
