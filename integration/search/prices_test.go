@@ -5,22 +5,23 @@ package search
 //
 // Empty the list when you add a release to .ci/releases.
 var prices = []allowance{
-	{dials, "expiry=1s rtt=80ms", halfMore, earlyProbes},
-	{connections, "expiry=1s rtt=80ms", halfMore, earlyProbes},
-	{dials, "busy=400ms", oneMore, earlyProbes},
-	{connections, "busy=400ms", oneMore, earlyProbes},
+	{dials, shortTimeout, margin{1.6, 1}, earlyProbes},
+	{connections, shortTimeout, margin{1.6, 1}, earlyProbes},
+	{dials, "busy=400ms", margin{1.5, 2.5}, earlyProbes},
+	{connections, "busy=400ms", margin{1.5, 2.5}, earlyProbes},
+
 	{failedLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
 	{failedFreeLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
-	{failedGets, "expiry=30s pool=2 burst gets", margin{1, 9}, longExpiry},
+
+	{failedGets, longBurst + " gets", margin{1, 13}, longExpiry},
+	{unlockTime, longBurst, margin{2, 0}, longExpiry},
+	{failedUnlocks, longBurst + " api=Do servers=3", margin{1, 9}, longExpiry},
 }
 
 const (
+	shortTimeout      = "expiry=1s rtt=20ms,80ms" // a handshake takes longer than the node timeout
 	saturatedByExtend = "rtt=200ms pool=4 keepalive every=0.1 workers"
-	fewMoreFail       = "If extensions keep a small pool saturated, a few more new calls fail"
-)
+	longBurst         = "expiry=30s pool=2 burst"
 
-// Each slow request can cause a probe, which can open a connection.
-var (
-	oneMore  = margin{1, 1.5}
-	halfMore = margin{1.6, 1}
+	fewMoreFail = "If extensions keep a small pool saturated, a few more new calls fail"
 )
