@@ -2,10 +2,13 @@ package rueidis
 
 import (
 	"context"
+	"os"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
@@ -30,4 +33,21 @@ func TestAwaitedCommandIsNotCancelled(t *testing.T) {
 			}
 		})
 	}
+}
+
+// If a ping has no answer, rueidis fails all commands on that connection with the error of the ping.
+func TestTryOutlastsADroppedConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dropped atomic.Bool
+		locker := redlatch.New(NewNode(Client{ID: new(int), Do: func(context.Context, []any, bool) (any, error) {
+			if !dropped.Swap(true) {
+				return nil, os.ErrDeadlineExceeded
+			}
+			return []any{int64(1), int64(0), ""}, nil // the second copy is a script
+		}}))
+		if err := locker.NewMutex("name").TryLock(t.Context()); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(time.Minute) // the background work ends
+	})
 }

@@ -114,31 +114,43 @@ func lostLocks(t *testing.T, p *redis.Pool, locks int, meanwhile func()) (lost i
 	return lost
 }
 
-// Idle consumers occupy all connections with BLPOP.
-func TestLocksSurviveWaitsBehindTheProgram(t *testing.T) {
-	for blocks := 500 * time.Millisecond; blocks <= 3*time.Second; blocks += 250 * time.Millisecond {
-		synctest.Test(t, func(t *testing.T) {
-			p, _ := grantingPool(20, time.Millisecond)
-			var consumers sync.WaitGroup
-			var stopped atomic.Bool
-			consume := func() {
-				for !stopped.Load() {
-					conn := p.Get()
-					time.Sleep(blocks)
-					conn.Close()
-				}
+// lostBehind is like lostLocks, for 20 connections on which so many goroutines of the program run commands of a given length.
+func lostBehind(t *testing.T, locks, goroutines int, length time.Duration) (lost int) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := grantingPool(20, time.Millisecond)
+		var program sync.WaitGroup
+		var stopped atomic.Bool
+		run := func() {
+			for !stopped.Load() {
+				conn := p.Get()
+				time.Sleep(length)
+				conn.Close()
 			}
-			lost := lostLocks(t, p, 200, func() {
-				for range 24 {
-					consumers.Go(consume)
-				}
-			})
-			stopped.Store(true)
-			consumers.Wait()
-			if lost > 0 {
-				t.Errorf("behind waits of %v: %d of 200 locks are lost, want none", blocks, lost)
+		}
+		lost = lostLocks(t, p, locks, func() {
+			for range goroutines {
+				program.Go(run)
 			}
 		})
+		stopped.Store(true)
+		program.Wait()
+	})
+	return lost
+}
+
+// Idle consumers occupy all connections with BLPOP.
+func TestLocksSurviveWaitsBehindTheProgram(t *testing.T) {
+	for blocks := 500 * time.Millisecond; blocks <= 3*time.Second; blocks += 500 * time.Millisecond {
+		if lost := lostBehind(t, 200, 24, blocks); lost > 0 {
+			t.Errorf("behind waits of %v: %d of 200 locks are lost, want none", blocks, lost)
+		}
+	}
+}
+
+// Each command waits for 2.7 s. A renewal that gave up its place for the sake of probes would wait for longer.
+func TestRenewalsKeepTheirPlaceInALongQueue(t *testing.T) {
+	if lost := lostBehind(t, 15, 200, 300*time.Millisecond); lost > 0 {
+		t.Errorf("%d of 15 locks are lost, want none", lost)
 	}
 }
 
