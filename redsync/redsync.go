@@ -20,8 +20,8 @@ type Redsync struct {
 //
 // Packages such as github.com/redlatch/redlatch/redsync/redis/goredis/v9 create pools. New also accepts pools from the
 // original redsync, and your own pools, which need not store locks in Redis. Mutexes call the same methods of such a
-// pool's connections as the original does, with arguments of the same types, and also Get and PTTL, which may panic.
-// Waiting clients then poll, and fencing tokens and the restart guard are not available.
+// pool's connections as the original does, with arguments of the same types. They also call Get and PTTL, and recover
+// from a panic in these two. Waiting clients poll, and fencing tokens and the restart guard are not available.
 //
 // The list must contain 1 to 64 pools, all distinct and non-nil. Otherwise, every call that uses a lock returns an
 // error that matches [redlatch.ErrConfig].

@@ -7,8 +7,10 @@ package search
 var prices = []allowance{
 	{dials, shortTimeout, margin{1.6, 1}, earlyProbes},
 	{connections, shortTimeout, margin{1.6, 1}, earlyProbes},
-	{dials, "busy=400ms", margin{1.5, 2.5}, earlyProbes},
-	{connections, "busy=400ms", margin{1.5, 2.5}, earlyProbes},
+	{dials, "busy=400ms api=Do", margin{1.5, 2.5}, earlyProbes},
+	{connections, "busy=400ms api=Do", margin{1.5, 2.5}, earlyProbes},
+	{dials, "busy=400ms api=", margin{1, 1.5}, earlyProbes},
+	{connections, "busy=400ms api=", margin{1, 1.5}, earlyProbes},
 
 	{failedLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
 	{failedFreeLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},

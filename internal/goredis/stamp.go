@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // A stamp takes the place of the expiry of a renewal, and shows when go-redis has a connection for that command. It works
@@ -11,6 +12,11 @@ import (
 type stamp struct {
 	text string
 	call *driver.Call
+}
+
+// gated reports whether a call is a renewal that may have passed a gate. Only a client with a known limit has one.
+func (c *commander) gated(call *driver.Call) bool {
+	return c.client.Connections > 0 && scope.IsRenewal(&call.Context)
 }
 
 // addStamp replaces the expiry in the arguments of a call by a stamp, if the command has an expiry.

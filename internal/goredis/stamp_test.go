@@ -15,11 +15,15 @@ var extend = scriptCommand("extend", "value", int64(1000))
 func TestOnlyARenewalHasAStamp(t *testing.T) {
 	var expiry any
 	d := client(func(_ context.Context, c *command) { expiry = c.args[len(c.args)-1] })
+	if d.Do(scope.ForRenewals(t.Context()), 0, extend...); expiry != int64(1000) {
+		t.Errorf("a hook of a cluster client sees the expiry of a renewal as %#v, want 1000", expiry)
+	}
+	d.client.Connections = 2
 	if d.Do(t.Context(), 0, extend...); expiry != int64(1000) {
 		t.Errorf("a hook sees the expiry of Extend as %#v, want 1000", expiry)
 	}
-	if d.Do(scope.ForRenewals(t.Context()), 0, extend...); fmt.Sprint(expiry) != "1000" {
-		t.Errorf("a hook prints the expiry of a renewal as %v, want 1000", expiry)
+	if d.Do(scope.ForRenewals(t.Context()), 0, extend...); expiry == int64(1000) || fmt.Sprint(expiry) != "1000" {
+		t.Errorf("a hook sees the expiry of a renewal as %#v, want a stamp that prints as 1000", expiry)
 	}
 }
 
@@ -33,6 +37,7 @@ func TestRenewalCountsWhileItHoldsAConnection(t *testing.T) {
 			time.Sleep(time.Second)
 			c.value = int64(1)
 		})
+		d.client.Connections = 2
 		poolUse := d.node(d).Traits().PoolUse
 		go d.Do(scope.ForRenewals(t.Context()), 0, extend...)
 		time.Sleep(500 * time.Millisecond)

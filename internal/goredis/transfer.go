@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/redlatch/redlatch/internal/driver"
-	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // send implements [driver.Sender.Send].
@@ -24,7 +23,7 @@ func (c *commander) sendAlone(call *driver.Call) (reply any, resent bool, err er
 	args, index := c.client.arguments(call.Args), 0
 	if c.client.Direct {
 		args, index = carrier(args)
-		if index == 0 && scope.IsRenewal(&call.Context) {
+		if index == 0 && c.gated(call) {
 			addStamp(args, call)
 		}
 	}
