@@ -3,6 +3,7 @@ package redigo_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -59,8 +60,15 @@ func grantingPool(size int, roundTrip time.Duration) (*redis.Pool, *atomic.Int32
 	}}, dials
 }
 
+// onOneThread is like synctest.Test. The race detector can crash if two threads run timers of one bubble:
+// https://go.dev/issue/78156.
+func onOneThread(t *testing.T, f func(*testing.T)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, f)
+}
+
 func TestBurstCancelsNoTestOnBorrow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	onOneThread(t, func(t *testing.T) {
 		p, dials := grantingPool(5, 23*time.Millisecond) // no test ends just as a try leaves the queue
 		p.TestOnBorrowContext = func(ctx context.Context, c redis.Conn, _ time.Time) error {
 			_, err := redis.DoContext(c, ctx, "PING")
@@ -116,7 +124,7 @@ func lostLocks(t *testing.T, p *redis.Pool, locks int, meanwhile func()) (lost i
 
 // lostBehind is like lostLocks, for 20 connections on which so many goroutines of the program run commands of a given length.
 func lostBehind(t *testing.T, locks, goroutines int, length time.Duration) (lost int) {
-	synctest.Test(t, func(t *testing.T) {
+	onOneThread(t, func(t *testing.T) {
 		p, _ := grantingPool(20, time.Millisecond)
 		var program sync.WaitGroup
 		var stopped atomic.Bool
@@ -156,7 +164,7 @@ func TestRenewalsKeepTheirPlaceInALongQueue(t *testing.T) {
 
 // One renewal of all locks takes 5 of their 8 s. Renewals that waited inside the client would have too little validity.
 func TestRenewalsThatFillThePoolStayAtTheGate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	onOneThread(t, func(t *testing.T) {
 		p, _ := grantingPool(4, 200*time.Millisecond)
 		if lost := lostLocks(t, p, 100, func() {}); lost > 0 {
 			t.Errorf("%d of 100 locks are lost, want none", lost)
@@ -166,7 +174,7 @@ func TestRenewalsThatFillThePoolStayAtTheGate(t *testing.T) {
 
 // The first renewals are due while other locks are still being acquired. They must not all join the pool's queue.
 func TestRenewalsStayAtTheGateInAPeakOfLocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	onOneThread(t, func(t *testing.T) {
 		p, _ := grantingPool(2, 81*time.Millisecond)
 		locker := redlatch.New(redigo.NewPool(p))
 		defer locker.Close(t.Context())
