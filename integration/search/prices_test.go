@@ -22,7 +22,7 @@ var prices = []allowance{
 
 const (
 	shortTimeout      = "expiry=1s rtt=20ms,80ms" // a handshake takes longer than the node timeout
-	saturatedByExtend = "rtt=200ms pool=4 keepalive every=0.1 workers"
+	saturatedByExtend = "rtt pool=4 keepalive every hold=1h workers"
 	longBurst         = "expiry=30s pool=2 burst"
 
 	fewMoreFail = "If extensions keep a small pool saturated, a few more new calls fail"
