@@ -48,7 +48,7 @@ func (j *judge) checkWaitedForNodes(ctx context.Context, t *try, call history.Ca
 		end = min(end, t.untilAtCall) // a renewal during the call does not add to its patience
 		able = t.keptBy(j, call.Start, call.End)
 	}
-	if nodes := j.wouldAnswer(m, call.Start, end, byCall, able); m.rule().won(nodes) {
+	if nodes := j.wouldAnswer(m, call.Start, end, errandOf(call), able); m.rule().won(nodes) {
 		j.report(rulePatience, "%s's %s of %s failed at %v, although the nodes %v would have answered by %v: %s", call.Client, call.Op, t.value, call.End, nodes, end, call.Err)
 	}
 }
@@ -84,9 +84,17 @@ func (j *judge) freeFor(t *try, call history.Call) (nodes quorum.Set, split bool
 type errand uint8
 
 const (
-	byCall  errand = iota // looks for another connection after the node timeout
-	renewal               // also retries after an error
+	otherCall errand = iota // looks for another connection, but waits for up to 2 s after a lost probe
+	extension               // repeats its probes sooner
+	renewal                 // like extension, and retries after an error
 )
+
+func errandOf(call history.Call) errand {
+	if call.Op == history.Extend {
+		return extension
+	}
+	return otherCall
+}
 
 // wouldAnswer returns those of the given nodes that answer a patient client of m in the given period.
 func (j *judge) wouldAnswer(m *mutex, from, to time.Duration, e errand, among quorum.Set) quorum.Set {
@@ -167,7 +175,11 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, e errand) 
 	// The client trusts its connection, doubles its probes four times per node timeout, waits for a probe on a new
 	// connection, and repeats the request. It is more reluctant if the node has been slow.
 	interval := min(s.nodeTimeout(c.id), 400*time.Millisecond)
-	search := 3*interval + time.Duration(bits.Len(uint(dead)))*interval/4 + 2*c.links[node].slowest
+	trust := interval
+	if e == otherCall {
+		trust = time.Second
+	}
+	search := 3*trust + time.Duration(bits.Len(uint(dead)))*interval/4 + 2*c.links[node].slowest
 	if !m.direct() {
 		search *= 2 // an earlier request must end first
 	}

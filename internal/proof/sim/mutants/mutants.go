@@ -107,7 +107,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"no node timeout", "a call waits for a node for much longer than the node timeout",
-		[]edit{{"internal/lock/round/round.go", "firstWait(&q)", "100 * q.Timeout"}}, 10000,
+		[]edit{{"internal/lock/round/round.go", "firstWait(&q)", "100 * q.Limits.Timeout"}}, 10000,
 	},
 	{
 		"asks only a majority", "Lock asks only a bare majority of the nodes",
