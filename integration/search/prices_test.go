@@ -7,6 +7,8 @@ package search
 var prices = []allowance{
 	{dials, shortTimeout, margin{1.6, 1}, earlyProbes},
 	{connections, shortTimeout, margin{1.6, 1}, earlyProbes},
+	{dials, "expiry=1s busy", margin{2.3, 1}, earlyProbes},
+	{connections, "expiry=1s busy", margin{2.3, 1}, earlyProbes},
 	{dials, "busy=400ms api=Do", margin{1.5, 2.5}, earlyProbes},
 	{connections, "busy=400ms api=Do", margin{1.5, 2.5}, earlyProbes},
 	{dials, "busy=400ms api=", margin{1, 1.5}, earlyProbes},
