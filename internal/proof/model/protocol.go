@@ -76,6 +76,7 @@ type data struct {
 	token    int8 // the counter of fencing tokens; 0 if there is none
 
 	readers [3]int8 // ticks until the entry of each reader expires
+	booking booking
 }
 
 // A node is a server as the clients see it. A failover replaces the server, but not the node.
@@ -113,6 +114,7 @@ type client struct {
 	delay         int8 // ticks until the client may begin its work
 	token         int8 // the fencing token of the client's lock
 	previousToken int8 // the greatest fencing token of all holders when the client first asked for the lock
+	grants        grants
 }
 
 type phase int8
@@ -152,6 +154,7 @@ func (s *step) ask() bool {
 		s.client.previousToken = s.lastToken
 	}
 	s.client.phase, s.client.until = asking, s.expiry()
+	s.outdateBookings()
 	if !s.CountsFromLastCopy {
 		s.forgetAnswers()
 	}
@@ -230,6 +233,7 @@ func (s *step) holdLock() bool {
 		s.broken = TokenFalls
 	}
 	s.client.phase, s.lastToken = holding, max(s.lastToken, s.client.token)
+	s.client.grants = grants{}
 	s.recordFirstHolder()
 	s.forgetAnswers()
 	return true

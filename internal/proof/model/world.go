@@ -73,6 +73,13 @@ type World struct {
 	JoinsWithoutSet bool // a reader joins a marker although the set of readers is missing
 	ReaderFreesLock bool // the release of a reader frees the lock although other readers hold it
 	CountsMarker    bool // the renewal of a reader extends only the marker, and not the reader's entry
+
+	CountsFromGrant   bool // the validity counts from the arrival of a grant
+	IgnoresNumber     bool // the grant of an earlier request counts for the latest one
+	TakesGrantBack    bool // a release deletes the key again, because the server has counted no receiver of the grant
+	GrantsReservation bool // a grant sets the key with the time to live of a reservation
+	BooksWithGuard    bool // a client with the restart guard books, although a release does not check the guard
+	LeavesBooking     bool // a booking stays valid after its client has left the wait queue
 }
 
 // A Configuration lists groups of nodes. A client needs a majority of every group. For example, {"abc"} stands for
@@ -138,5 +145,5 @@ func (s *step) replace() bool {
 
 func (n *node) loseData() {
 	n.deleteKey()
-	n.token, n.readers = 0, [3]int8{}
+	n.token, n.readers, n.booking = 0, [3]int8{}, booking{}
 }
