@@ -58,6 +58,9 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	if h&withQueue != 0 {
 		c = append(c, k.queue)
 	}
+	if req.books(h) {
+		c = append(c, helperKey(k.name, bookingKind))
+	}
 	if h&withCounter != 0 {
 		c = append(c, counterKey(k.name))
 	}
@@ -98,7 +101,7 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 		}
 	case h&withQueue != 0:
 		s = &handoverScript
-		c = append(c, req.handoverFlags(), req.Inbox, req.Next)
+		c = append(c, req.handoverFlags()+req.bookingWords(h), req.Inbox, req.Next)
 	default:
 		s = &releaseScript
 	}
@@ -128,7 +131,7 @@ func (req *Request) milliseconds() int64 { return int64(req.Expiry / time.Millis
 
 // appendWait appends the arguments of wait.lua that follow the value.
 func (req *Request) appendWait(c []any, h helpers) []any {
-	return append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h))
+	return append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h)+req.bookingWords(h))
 }
 
 func (req *Request) waitFlags(h helpers) string {
@@ -176,9 +179,10 @@ func (req *Request) handoverFlags() string {
 //
 // QueueScript returns false if the request does not use the wait queue, or if the lock cannot have
 // a wait queue: see [HasHelperKeys]. It also returns false if the request requires a fencing token
-// or the restart guard. It ignores AsReader.
+// or the restart guard. It ignores AsReader and Booking.
 func (req Request) QueueScript() (s Script, keysAndArgs []any, ok bool) {
 	req.AsReader = false
+	req.Booking = 0
 	k := keysOf(req.Name)
 	if k.queue == nil || req.helpers() != withQueue || req.Permits != nil {
 		return Script{}, nil, false

@@ -14,6 +14,7 @@ const (
 	permitsKind = "permits" // the wait queue of the permits
 	offersKind  = "offers"  // the permits that are on offer
 	readersKind = "readers" // the readers that hold the lock
+	bookingKind = "booking" // see Request.Booking
 )
 
 // serverKeys is the prefix of all keys that belong to a server and not to a lock. Because of the
@@ -79,7 +80,7 @@ func IsHelperKey(name string) bool {
 	if !strings.Contains(name, ":redlatch:") {
 		return false
 	}
-	for _, kind := range []string{queueKind, fenceKind, permitsKind, offersKind, readersKind} {
+	for _, kind := range []string{queueKind, fenceKind, permitsKind, offersKind, readersKind, bookingKind} {
 		before, found := strings.CutSuffix(name, ":"+kind)
 		if !found {
 			continue
@@ -149,6 +150,7 @@ type Refusals struct {
 
 	// When to try a queue again, in Unix nanoseconds. The index is the hash of the lock's name.
 	forbidden, moving [64]atomic.Int64
+	unbooked          [64]atomic.Int64 // the same for bookings
 
 	missing scriptSet // the scripts that the server lacks
 }
@@ -176,6 +178,10 @@ func (r *Refusals) Note(name string, err error) {
 	case !Forbidden(err):
 		return
 	}
+	r.note(until, name, ttl)
+}
+
+func (r *Refusals) note(until *[64]atomic.Int64, name string, ttl time.Duration) {
 	until[hash(name)%uint32(len(until))].Store(time.Now().Add(ttl).UnixNano())
 	r.any.Store(true)
 }

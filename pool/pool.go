@@ -61,7 +61,7 @@ type Listener interface {
 	// Listen subscribes to the channel named by inbox, which no other client uses. It calls the up
 	// callback once the subscription is active. After that, it passes a waiting client's Value to
 	// the handed callback whenever that client should repeat its Acquire, usually because the node
-	// has handed over the lock.
+	// has handed over the lock. The callback also receives the messages of an [Offer] and a [Handoff].
 	//
 	// The callbacks run one at a time, and never after Listen has returned.
 	//

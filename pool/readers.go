@@ -49,9 +49,9 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script(role.Acquires, "4506a8a4a958c3cd1eb21e96df7d950c39a21594", around(waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
+	joinScript           = script(role.Acquires, "eaa21304464acfc37bdddbd32b2608ada42d743e", around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
 	stayScript           = script(role.Repeatable, "04a7c9e85a21dceb78a6360175b46423e354bac3", replicaText+readersText+stayText)
-	departHandoverScript = script(role.Releases, "2ba021f7cf4f32ebff2a569730e849d95d4e9af9", around(unawaitedText+deadlineText+handoverText, replicaText+readersText, departText))
+	departHandoverScript = script(role.Releases, "a373dbb363891f04471b8ee44959571663579b8e", around(unawaitedText+deadlineText+bookingText+handoverText, replicaText+readersText, departText))
 	departReleaseScript  = script(role.Releases, "b86f6678671b07dd7e153315ddaec6fca0da54b4", around(releaseText, replicaText+readersText, departText))
 )
 

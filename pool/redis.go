@@ -194,6 +194,9 @@ func (c *call) build() (prepared, error) {
 		c.noQueue = true
 		c.queueRefused = k.queue != nil && c.redis.refusals.Moving(c.Name)
 	}
+	if c.redis.refusals.refusesBooking(c.Name) {
+		c.Booking = 0
+	}
 	wanted := c.helpers()
 	if c.noQueue {
 		wanted &^= withQueue
@@ -206,6 +209,9 @@ func (c *call) build() (prepared, error) {
 // complete returns the answer after the first attempt of cmd. It sends any further commands that the request needs.
 func (c *call) complete(cmd prepared, first attempt) (Answer, error) {
 	reply, err := c.replyTo(cmd, first)
+	if refusesKeys(err) && c.books(cmd.helpers) {
+		return c.withoutBooking()
+	}
 	if refusesKeys(err) && cmd.helpers != c.required() {
 		reply, err = c.withoutOptionalKeys(cmd, err)
 		cmd.helpers = c.required()

@@ -103,6 +103,21 @@ type Request struct {
 	// the client until that time. It applies only with Wait and Again, and counts as a second at most.
 	PollsWithin time.Duration
 
+	// Booking, unless it is 0, is a number that identifies the request, and that no other client can
+	// guess. It makes an Acquire with Wait and Listens book the lock for the duration BookedFor, if
+	// the client is first in the queue. BookedFor is rounded down to whole milliseconds.
+	//
+	// If the present holder sends a Release with HandOver and any Booking within that time, and the
+	// waiting client is still first and subscribed, the node sets the key as the Acquire would have
+	// done. It then sends a [Handoff] with the number of the Acquire, and never takes that grant
+	// back. Such a Release also sends a Handoff with its own number to the client that is first
+	// afterwards. A Release with Again and a Booking deletes the booking of its own client.
+	//
+	// The values of both clients must be unique. A node may ignore these fields. It must ignore them
+	// in a request with AsReader, Fenced, Fence or Guard.
+	Booking   uint64
+	BookedFor time.Duration
+
 	// Again is set if an earlier request might have added the client to the wait queue. If this
 	// field is set, an Acquire reports the client's place, and a Release removes the client from
 	// the queue.

@@ -22,6 +22,7 @@ type Entry struct {
 	since    time.Time // when the client began to wait
 	deadline time.Time // zero, unless the client has been first and polls
 	expected bool      // the deadline is that for an announcement, and not that of an announced poll
+	booking  booking
 }
 
 // Member returns the entry as the server stores it.
@@ -47,7 +48,10 @@ const (
 	reach = 16                     // a release looks for a client that listens among this many clients
 )
 
-var within = regexp.MustCompile(`within (\d+)`)
+var (
+	within = regexp.MustCompile(`within (\d+)`)
+	books  = regexp.MustCompile(`book (\d+) (\d+)`)
+)
 
 // Flags sets the fields of req that the words in the flags of wait.lua or handover.lua stand for. The flag "again" of
 // wait.lua and the flag "leave" of handover.lua both set Again.
@@ -58,6 +62,11 @@ func Flags(req *pool.Request, flags string) {
 	if m := within.FindStringSubmatch(flags); m != nil {
 		ms, _ := strconv.ParseInt(m[1], 10, 32)
 		req.PollsWithin = time.Duration(ms) * time.Millisecond
+	}
+	if m := books.FindStringSubmatch(flags); m != nil {
+		req.Booking, _ = strconv.ParseUint(m[1], 10, 64)
+		ms, _ := strconv.ParseInt(m[2], 10, 32)
+		req.BookedFor = time.Duration(ms) * time.Millisecond
 	}
 }
 
@@ -151,21 +160,35 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 	}
 }
 
-// HandOver serves a Release with HandOver. It returns the value and the time to live of the reservation, or an empty
-// value if the lock becomes free.
-func (q *Queue) HandOver(s Server, req pool.Request) (value string, ttl time.Duration) {
-	if value, ttl = q.choose(s, req.Next); value != "" && req.RollCall {
+// A Successor is the client to which a Release hands the lock. Its Value is empty if the lock becomes free.
+type Successor struct {
+	Value   string
+	TTL     time.Duration // of the key
+	Granted bool          // the key is not a reservation, but the grant of a booking
+}
+
+// HandOver serves a Release with HandOver.
+func (q *Queue) HandOver(s Server, req pool.Request) Successor {
+	next := q.grant(s, req)
+	if !next.Granted {
+		next.Value, next.TTL = q.choose(s, req.Next)
+	}
+	switch {
+	case next.Value == "":
+	case req.RollCall:
 		q.removeFunc(func(e Entry) bool {
 			if !e.polls() {
 				s.Publish(e.Inbox, e.Value)
 			}
 			return !e.polls()
 		})
+	default:
+		q.inviteFirst(s, req)
 	}
-	return value, ttl
+	return next
 }
 
-// choose removes the client that receives the lock. The results are those of HandOver.
+// choose removes the client that receives a reservation, and returns its value and the time to live, or an empty value.
 func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) {
 	if i := q.index(next); i >= 0 {
 		if e := (*q)[i]; !e.polls() && q.take(s, e) {

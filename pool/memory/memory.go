@@ -141,7 +141,10 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		return a, err
 	case req.Wait:
 		a := pool.Answer{State: pool.Other, TTL: max(k.left(now), time.Millisecond), Owner: k.value}
-		n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) { a.Place, a.NotSubscribed = q.Join(s, req) })
+		n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
+			a.Place, a.NotSubscribed = q.Join(s, req)
+			q.Book(s, req, k.value)
+		})
 		return a, nil
 	case req.Explain:
 		return pool.Answer{State: pool.Other, TTL: k.left(now), Owner: k.value}, nil

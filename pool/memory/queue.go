@@ -59,19 +59,19 @@ func (n *Node) publish(inbox, value string) int {
 	return 1
 }
 
-// handOver reserves the lock for a waiting client. It returns false if no client receives the lock.
+// handOver hands the lock to a waiting client. It returns false if no client receives the lock.
 // The caller holds mu.
-func (n *Node) handOver(req pool.Request, now time.Time) (reserved bool) {
+func (n *Node) handOver(req pool.Request, now time.Time) (handed bool) {
 	if len(n.queues[req.Name]) == 0 {
 		return false
 	}
 	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
-		value, ttl := q.HandOver(s, req)
-		if reserved = value != ""; reserved {
-			n.set(req.Name, value, now.Add(ttl))
+		next := q.HandOver(s, req)
+		if handed = next.Value != ""; handed {
+			n.set(req.Name, next.Value, now.Add(next.TTL))
 		}
 	})
-	return reserved
+	return handed
 }
 
 // retain handles a Release that has RetainAs set, which keeps the key instead of deleting it. The

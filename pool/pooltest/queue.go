@@ -23,8 +23,8 @@ func (s *Server) queue(key string) (*waitqueue.Queue, waitqueue.Server) {
 // wait emulates wait.lua and claim.lua. The script's keys are args[:keys]. The caller holds s.mu.
 func (s *Server) wait(keys int, args []string) string {
 	own := args[keys:]
-	if len(own) != 6 || (keys == 2) != strings.Contains(own[5], "queue") {
-		return "-ERR wait.lua has one key, or two if it uses the wait queue, and six arguments\r\n"
+	if len(own) != 6 || keys != 1+strings.Count(own[5], "queue")+strings.Count(own[5], "book") {
+		return "-ERR wait.lua has six arguments, and a key each for the lock, the wait queue and the booking\r\n"
 	}
 	req := pool.Request{Op: pool.Acquire, Name: args[0], Value: own[0], Expiry: duration(own[1], time.Millisecond)}
 	if err := req.Validate(); err != nil {
@@ -63,6 +63,7 @@ func (s *Server) wait(keys int, args []string) string {
 	q, server := s.queue(args[1])
 	if a.State != pool.Yes {
 		place, _ := q.Join(server, req)
+		q.Book(server, req, a.Owner)
 		return waitReply(0, a.TTL.Milliseconds(), place, a.Owner, "", subscribed)
 	}
 	if !handed && req.Again {
@@ -79,18 +80,19 @@ func waitReply(state int, ttl int64, place int, owner, next string, subscribed i
 	return fmt.Sprintf("*6\r\n:%d\r\n:%d\r\n:%d\r\n%s%s:%d\r\n", state, ttl, place, bulk(owner), bulk(next), subscribed)
 }
 
-// handOver does the same as handover.lua. The caller holds s.mu.
-func (s *Server) handOver(args []string) string {
-	if len(args) < 6 { // a driver may add a spare argument
-		return "-ERR handover.lua has two keys and four arguments\r\n"
+// handOver does the same as handover.lua. The script's keys are args[:keys]. The caller holds s.mu.
+func (s *Server) handOver(keys int, args []string) string {
+	own := args[keys:]
+	if len(own) < 4 || keys != 2+strings.Count(own[1], "book") { // a driver may add a spare argument
+		return "-ERR handover.lua has four arguments, and a key each for the lock, the wait queue and the booking\r\n"
 	}
-	req := pool.Request{Op: pool.Release, Name: args[0], Value: args[2]}
+	req := pool.Request{Op: pool.Release, Name: args[0], Value: own[0]}
 	if err := req.Validate(); err != nil {
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
 	a := s.ask(req)
-	req.Inbox, req.Next = args[4], args[5]
-	waitqueue.Flags(&req, args[3])
+	req.Inbox, req.Next = own[2], own[3]
+	waitqueue.Flags(&req, own[1])
 	q, server := s.queue(args[1])
 	switch {
 	case req.Again && a.State == pool.Yes:
@@ -99,8 +101,8 @@ func (s *Server) handOver(args []string) string {
 		q.Quit(server, req)
 	}
 	if a.State == pool.Yes && req.HandOver {
-		if value, ttl := q.HandOver(server, req); value != "" {
-			s.ask(pool.Request{Op: pool.Acquire, Name: req.Name, Value: value, Expiry: ttl})
+		if next := q.HandOver(server, req); next.Value != "" {
+			s.ask(pool.Request{Op: pool.Acquire, Name: req.Name, Value: next.Value, Expiry: next.TTL})
 		}
 	}
 	return ":" + strconv.Itoa(number(a.State)) + "\r\n"

@@ -255,9 +255,9 @@ func (s *Server) script(name string, keys int, args []string) string {
 		return s.wait(keys, args)
 	case "handover":
 		if keys == 1 && len(args) == 6 { // see unawaited.lua
-			args = append([]string{args[0], args[0] + args[5]}, args[1:5]...)
+			keys, args = 2, append([]string{args[0], args[0] + args[5]}, args[1:5]...)
 		}
-		return s.handOver(args)
+		return s.handOver(keys, args)
 	case "retain":
 		return s.retain(keys, args)
 	}

@@ -3,9 +3,11 @@
 --
 -- KEYS[1]  the lock's name
 -- KEYS[2]  its wait queue, as wait.lua describes it
+-- KEYS[3]  its booking, if ARGV[2] says so: see booking.lua
 -- ARGV[1]  the value of the client that has the lock, or waits for it
 -- ARGV[2]  'hand' to release the lock, 'leave' to leave the queue, 'hand leave' to do both. With the
---          further word 'call', all clients that listen must join the queue again.
+--          further word 'call', all clients that listen must join the queue again. With the further
+--          word 'book' and a number for this request, the script uses the booking.
 -- ARGV[3]  the inbox of a client that leaves, even if it does not listen there now
 -- ARGV[4]  the member of the queue that receives the lock if it still listens; empty for the first one
 --
@@ -15,6 +17,10 @@
 -- The key is reserved only for a client that is about to ask for it: for a client that has received the
 -- notification, or for one that has announced its next poll. If the first client in the queue leaves,
 -- the script notifies the next one.
+--
+-- A client that has booked the lock from this holder receives the key with its whole time to live, and need
+-- not ask again. With the word 'book', the script also notifies the client that is first afterwards, so that
+-- this client books the lock during the new turn.
 --
 -- unawaited.lua comes before this file, and sets queue and owner. It also sets front if it has read the queue.
 
@@ -28,7 +34,12 @@ local function notify(member)
 	return type(heard) == 'number' and heard or nil
 end
 
+local number = string.match(ARGV[2], 'book (%d+)')
+
 if string.find(ARGV[2], 'leave') then
+	if number then
+		cancelBooking(KEYS[3], ARGV[3] .. ' ' .. ARGV[1])
+	end
 	local was = redis.pcall('ZRANGE', queue, 0, 0)[1]
 	redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. ARGV[1], ' ' .. ARGV[1])
 	local is = redis.pcall('ZRANGE', queue, 0, 0)[1]
@@ -111,7 +122,37 @@ local function toNext()
 	return false
 end
 
-if not string.find(ARGV[2], 'hand') or not toNext() then
+-- notifyWith sends a message with the number of a request to a member that listens.
+local function notifyWith(request, member)
+	local inbox, value = string.match(member, '^(%S*) (.*)$')
+	redis.pcall('PUBLISH', inbox, 'booking ' .. request .. ' ' .. value)
+end
+
+-- subscribed reports whether a member is known to listen. It returns false if the user may not ask.
+local function subscribed(member)
+	local ok, reply = pcall(redis.pcall, 'PUBSUB', 'NUMSUB', string.match(member, '^%S*'))
+	return ok and reply and (reply[2] or 0) > 0
+end
+
+-- toBooker grants the lock to the first client if it has booked the lock from this holder, or returns false. The message
+-- is the last step, and is never taken back: on a Redis Cluster, it can reach a subscriber that PUBLISH does not count.
+local function toBooker()
+	local request, ttl, parties = readBooking(KEYS[3])
+	if not request then
+		return false
+	end
+	redis.pcall('DEL', KEYS[3])
+	local first = redis.pcall('ZRANGE', queue, 0, 0)[1]
+	if not first or parties ~= owner .. ' ' .. first or not subscribed(first) or not remove(first) then
+		return false
+	end
+	redis.call('SET', KEYS[1], valueOf(first), 'PX', ttl)
+	notifyWith(request, first)
+	return true
+end
+
+local handed = string.find(ARGV[2], 'hand') and ((number and toBooker()) or toNext())
+if not handed then
 	return redis.call('DEL', KEYS[1])
 end
 if string.find(ARGV[2], 'call') then -- a frozen client stays subscribed, but does not join again
@@ -119,6 +160,11 @@ if string.find(ARGV[2], 'call') then -- a frozen client stays subscribed, but do
 		if not polls(member) and notify(member) then
 			remove(member)
 		end
+	end
+elseif number then
+	local first = redis.pcall('ZRANGE', queue, 0, 0)[1]
+	if first and not polls(first) then
+		notifyWith(number, first)
 	end
 end
 return 1

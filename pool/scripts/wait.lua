@@ -6,6 +6,7 @@
 --          its value. The inbox is empty if the client polls. If the first client polls, its score can
 --          also contain a deadline: see deadline.lua. By that time, the client has announced to ask
 --          again, or handover.lua expects such an announcement.
+-- KEYS[3]  the booking, if ARGV[6] says so: see booking.lua
 -- ARGV[1]  the value of the client that asks
 -- ARGV[2]  the time to live to set, in milliseconds
 -- ARGV[3]  the client's inbox, even if it does not listen there now
@@ -16,7 +17,8 @@
 --          its inbox; 'test' to publish an empty message there; 'again' if it may be in the queue
 --          already; 'next' to report the next client in the queue; 'within' and a number of
 --          milliseconds to announce the next poll, if the client is first; 'own' to acquire the lock only
---          if the key holds the client's value, and otherwise to change nothing
+--          if the key holds the client's value, and otherwise to change nothing; 'book', a number for this
+--          request and a number of milliseconds, to book the lock for that time if the client is first
 --
 -- Reply: {state, ttl, place, owner, next, heard}
 --   state   1 the lock was acquired, 0 another client has it
@@ -36,6 +38,7 @@ local value = ARGV[1]
 -- Without atomic scripts, a lock could stay reserved for a client that has left, so such a server gets no queue.
 local queue = atomic and string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')
+local number, bookedFor = string.match(ARGV[6], 'book (%d+) (%d+)')
 local owner = redis.call('GET', KEYS[1])
 if owner ~= value and string.find(ARGV[6], 'own') then
 	return replica(owner) or { 0, 0, -1, owner or '', '', 1 }
@@ -55,6 +58,9 @@ end
 if set and not set.err then
 	if queue and again and not owner then
 		redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. value, ' ' .. value)
+	end
+	if number and again then
+		cancelBooking(KEYS[3], ARGV[3] .. ' ' .. value)
 	end
 	return { 1, 0, queue and -1 or 0, owner or '', queue and string.find(ARGV[6], 'next') and at(0) or '', 1 }
 end
@@ -79,11 +85,14 @@ local lasts = redis.pcall('PTTL', queue)
 if type(lasts) ~= 'number' or lasts < tonumber(ARGV[5]) then
 	redis.pcall('PEXPIRE', queue, ARGV[5])
 end
+if again and joined == 1 and ARGV[3] ~= '' then -- it may have subscribed or unsubscribed since
+	redis.pcall('ZREM', queue, (listens and '' or ARGV[3]) .. ' ' .. value)
+end
+if number and listens and owner and at(0) == me then
+	book(KEYS[3], number, ARGV[2], owner, me, bookedFor)
+end
 if not again then
 	return { 0, ttl, -1, owner, '', heard }
-end
-if joined == 1 and ARGV[3] ~= '' then -- it may have subscribed or unsubscribed since
-	redis.pcall('ZREM', queue, (listens and '' or ARGV[3]) .. ' ' .. value)
 end
 
 -- The script removes clients before it whose subscription has ended. A client that polls finds a free lock by itself,

@@ -29,6 +29,9 @@ type Entry struct {
 	// JumpsQueue means that the client asks without a notification, while other clients are ahead of it. If it acquires the
 	// lock that way, those clients have missed their turn: see [pool.Request.RollCall].
 	JumpsQueue bool
+
+	// Turn is how long the present turn has lasted, as far as the client knows.
+	Turn time.Duration
 }
 
 // An Outcome is the result of a try. Unless the try has won, some nodes may have set the key, so the caller must try again
@@ -52,6 +55,7 @@ func (l *Lease) Acquire(ctx context.Context, t Try) Outcome {
 
 // Join asks the nodes for the lock, and joins the wait queues of those on which another client holds it.
 func (l *Lease) Join(ctx context.Context, t Try, e Entry) Outcome {
+	l.book(e)
 	q := l.queuedRequest(t, e)
 	l.claim.Queued = true
 	l.reused = true
@@ -92,6 +96,7 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 		o.Failure = grantedTooLate()
 	default:
 		l.next = o.Next()
+		l.inDemand = l.next != ""
 		l.fence = o.Fence()
 		o.Failure = l.raiseFence(ctx, &o, until)
 	}

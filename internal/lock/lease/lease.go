@@ -25,6 +25,10 @@ type Lease struct {
 	inherited bool   // the value comes from WithValue
 	reused    bool   // several acquires of the value may be under way
 	jumped    bool   // see Entry.JumpsQueue
+	inDemand  bool   // see HasSuccessor
+
+	booking    booking // of the latest request for the lock
+	lastBooked uint64  // the number of the latest request that has booked, or 0
 
 	// mu guards the fields below.
 	mu       sync.Mutex
@@ -70,8 +74,9 @@ func (l *Lease) Acquired() time.Time { return l.acquired }
 // Inherited reports whether another client has chosen the value.
 func (l *Lease) Inherited() bool { return l.inherited }
 
-// HasSuccessor reports whether the nodes have named a waiting client when they granted the lock.
-func (l *Lease) HasSuccessor() bool { return l.next != "" }
+// HasSuccessor reports whether the nodes have named a waiting client when they granted the lock. The grant of a booking
+// names none, but counts too: on such a busy lock, the previous holder has often not joined the queue again yet.
+func (l *Lease) HasSuccessor() bool { return l.inDemand }
 
 // Until returns the end of the validity, which is zero if it is unknown.
 func (l *Lease) Until() machine.Deadline {

@@ -59,6 +59,8 @@ func (l *Lease) queuedRequest(t Try, e Entry) request.Request {
 			Waited:      e.Waited,
 			Listens:     e.Listens,
 			PollsWithin: e.PollsWithin,
+			Booking:     l.booking.number,
+			BookedFor:   l.booking.lasts,
 			ReportNext:  len(k.Nodes.All) > 1 || k.YieldsToPollers(), // for the release
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
@@ -141,11 +143,13 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 	if len(k.Nodes.All) == 1 { // a single node knows best which client is first by now
 		next = ""
 	}
+	booking := l.releaseBooking()
 	var retainAs string
 	var retainUntil time.Time
 	if e.Retain > 0 {
 		retainAs = cmp.Or(e.Successor, k.Values.Retained())
 		retainUntil = time.Now().Add(e.Retain)
+		booking = 0
 	}
 	limits, linger := l.answerLimits(), request.ForCleanup
 	if l.recurs() {
@@ -166,6 +170,7 @@ func (l *Lease) releaseRequest(e Ending, handOver bool) request.Request {
 			HandOver:    handOver,
 			Next:        next,
 			RollCall:    l.jumped,
+			Booking:     booking,
 			RetainAs:    retainAs,
 			RetainUntil: retainUntil,
 		},
@@ -193,6 +198,7 @@ func (l *Lease) leaveRequest(handOver bool) request.Request {
 			Reused:   l.reused,
 			Again:    true,
 			HandOver: handOver || k.Nodes.Direct || k.Shared,
+			Booking:  l.lastBooked,
 		},
 		First:      k.firstNode(len(k.Nodes.All)),
 		Limits:     k.TryLimits(node.MaxPatience),

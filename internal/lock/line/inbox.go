@@ -8,8 +8,9 @@ import (
 
 // A notice is the hint of some nodes that they have handed the lock to a goroutine, or have offered a permit to it.
 type notice struct {
-	nodes  quorum.Set
-	permit int // lease.NoPermit if the notification contains only the value of the goroutine
+	nodes   quorum.Set
+	permit  int    // lease.NoPermit unless the notification is an offer
+	booking uint64 // the number of a [pool.Handoff], or 0
 }
 
 // An inbox receives the notifications for one goroutine.
@@ -64,9 +65,9 @@ func (in *inbox) takeNotices() []notice {
 }
 
 // notify implements [notifiable]. Any goroutine may call it.
-func (in *inbox) notify(nodes quorum.Set, permit int) {
+func (in *inbox) notify(n notice) {
 	select {
-	case in.incoming <- notice{nodes, permit}:
+	case in.incoming <- n:
 	default:
 	}
 }

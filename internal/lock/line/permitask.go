@@ -117,9 +117,9 @@ func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
 func (k *permits) distribute(node quorum.Set, offers []pool.Offer) {
 	for _, o := range offers {
 		if o.Value == k.ticket.Value() {
-			k.offers = append(k.offers, notice{node, o.Permit})
+			k.offers = append(k.offers, notice{nodes: node, permit: o.Permit})
 		} else if other, ok := k.line.permitWaiters.Load(o.Value); ok {
-			other.(*inbox).notify(node, o.Permit)
+			other.(*inbox).notify(notice{nodes: node, permit: o.Permit})
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // It asks at these times:
 //
 //	when                                                why
-//	a node has notified it                              the node has handed the lock to it
+//	a node has notified it                              the node has reserved the lock for it, or it can book the lock
 //	its Locker begins to release the lock               the only node probably hands the lock to it
 //	the holder's key must have expired                  nodes send no notification when a key expires
 //	4 times a second, or at each try, if first in line  the holder may not use wait queues
@@ -22,6 +22,8 @@ import (
 //	as if the nodes could not notify it                 the lock is released without handoffs: see silentTTL
 //	a subscription has begun or ended                   notifications may have been lost
 //	one or two round trips after a split vote           no client has a quorum
+//
+// If a notification grants its booking, it holds the lock without asking.
 type queued struct {
 	*waiter
 	attempt *lease.Lease // call.lease while it may have keys or entries; nil if the next request needs a new value
@@ -109,11 +111,11 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	attempt := k.attempt
 	k.listen(ctx, attempt.Value()) // before the request, so that no notification is missed
 	entry := k.entry()
-	k.takeNotices() // all nodes are about to be asked anyway
+	notices := k.takeNotices()
 	if len(k.member.prompt) > 0 {
 		<-k.member.prompt
 	}
-	k.last = attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
+	k.last = k.acceptOrJoin(ctx, notices, entry)
 	k.record(&k.last)
 	k.line.queue.recordValues(k.member, holderOf(&k.last.Tally), attempt.Value())
 	if k.last.Won {
@@ -124,12 +126,25 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	return nil
 }
 
+// acceptOrJoin accepts a grant among the notices, or else asks all nodes.
+func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease.Entry) lease.Outcome {
+	for _, n := range notices {
+		if o := k.attempt.Accept(ctx, n.booking); o.Won {
+			return o
+		}
+	}
+	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
+}
+
 // entry returns what the next request tells the wait queues about the client.
 func (k *queued) entry() lease.Entry {
 	e := lease.Entry{
 		Waited:     min(k.claimedWait(), time.Since(k.yielded)),
 		Listens:    !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
 		JumpsQueue: k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
+	}
+	if len(k.notices) == 0 { // a notification usually means a new turn
+		e.Turn = k.heldFor(time.Now())
 	}
 	if e.Waited >= pool.Overdue && !k.keepsDelays() {
 		e.PollsWithin = k.pollDelay(time.Now()) + 2*k.last.Elapsed + pollSlack
@@ -157,11 +172,15 @@ func (k *queued) observe(ctx context.Context, listens bool) {
 
 // pollDelay returns how long the first client in a wait queue pauses between two polls, at the given time.
 func (k *queued) pollDelay(now time.Time) time.Duration {
-	var held time.Duration
-	if !k.holderSince.IsZero() {
-		held = now.Sub(k.holderSince)
+	return min(max(k.heldFor(now)/pollShare, minPoll), maxPoll)
+}
+
+// heldFor returns how long ago the nodes first reported the holder of their latest answers.
+func (k *queued) heldFor(now time.Time) time.Duration {
+	if k.holderSince.IsZero() {
+		return 0
 	}
-	return min(max(held/pollShare, minPoll), maxPoll)
+	return now.Sub(k.holderSince)
 }
 
 // try implements [kind]. The request of ask has already tried to acquire the lock.

@@ -306,7 +306,7 @@ func contendOnDistantNodes(t *testing.T, nodes, clients, rounds int, least time.
 		for _, l := range lockers {
 			wait.Go(func() {
 				for range rounds {
-					m := l.NewMutex(locktest.Name)
+					m := l.NewMutex(locktest.Name, redlatch.WithExpiry(time.Minute)) // one node does not book either
 					if err := m.Lock(t.Context()); err != nil {
 						t.Errorf("after %v: %v", time.Since(start), err)
 						return
@@ -330,7 +330,7 @@ func contendOnDistantNodes(t *testing.T, nodes, clients, rounds int, least time.
 }
 
 // Several clients contend for a lock on distant nodes. With five nodes, they need at most 1.5 times as long as with one
-// node.
+// node, if both need two round trips for a handoff.
 func TestContentionOnManyNodes(t *testing.T) {
 	// A round trip takes 2 to 4 ms, or 10 to 20 ms.
 	for _, least := range []time.Duration{time.Millisecond, 5 * time.Millisecond} {

@@ -59,8 +59,8 @@ type subscription struct {
 
 // A notifiable is a goroutine that waits for a lock or a permit. Any goroutine may call its methods.
 type notifiable interface {
-	// notify is called when the given nodes have handed the lock to the goroutine, or have offered a permit to it.
-	notify(nodes quorum.Set, permit int)
+	// notify is called when nodes have handed the lock to the goroutine, or have offered a permit to it.
+	notify(n notice)
 
 	// askAgain is called when notifications may have been lost.
 	askAgain()
@@ -68,8 +68,9 @@ type notifiable interface {
 
 // A recipient is a waiter, and those of its nodes that use the subscription.
 type recipient struct {
-	waiter notifiable
-	nodes  quorum.Set
+	waiter  notifiable
+	nodes   quorum.Set
+	booking uint64 // the number of the latest [pool.Handoff]
 }
 
 const (
@@ -139,7 +140,7 @@ func (s *subscription) keepOpen(open func() bool) {
 
 // add registers the waiter with the given value for the notifications of its node i. The caller holds mu.
 func (s *subscription) add(w notifiable, value string, i int) {
-	s.waiters[value] = recipient{w, s.waiters[value].nodes.With(i)}
+	s.waiters[value] = recipient{waiter: w, nodes: s.waiters[value].nodes.With(i)}
 	if s.idleTimer != nil {
 		s.idleTimer.Stop()
 	}
@@ -284,9 +285,23 @@ func (s *subscription) dispatch(message string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r, ok := s.waiters[message]; ok {
-		r.waiter.notify(r.nodes, lease.NoPermit)
+		r.waiter.notify(notice{nodes: r.nodes, permit: lease.NoPermit})
 	} else if offer, ok := pool.ParseOffer(message); ok && s.waiters[offer.Value].waiter != nil {
 		r = s.waiters[offer.Value]
-		r.waiter.notify(r.nodes, offer.Permit)
+		r.waiter.notify(notice{nodes: r.nodes, permit: offer.Permit})
+	} else {
+		s.dispatchHandoff(pool.ParseHandoff(message))
 	}
+}
+
+// dispatchHandoff passes h to its waiter, but only once. A Redis Cluster delivers a copy through each master. Each copy would
+// cause a new request, which outdates the booking of the previous one. The caller holds mu.
+func (s *subscription) dispatchHandoff(h pool.Handoff) {
+	r, waits := s.waiters[h.Value]
+	if !waits || r.booking == h.Booking {
+		return
+	}
+	r.booking = h.Booking
+	s.waiters[h.Value] = r
+	r.waiter.notify(notice{nodes: r.nodes, permit: lease.NoPermit, booking: h.Booking})
 }

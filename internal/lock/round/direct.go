@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/lock/ledger"
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
@@ -30,6 +31,15 @@ func (ns *Nodes) askDirectly(ctx context.Context, c *Claim, q *request.Request) 
 		c.observe(ctx, 0, q.Op, err)
 	}
 	t.count(0, a, err)
+	return t
+}
+
+// Booked records that the only node has granted the booking of the acquire q, and returns that grant as an answer to q.
+func (ns *Nodes) Booked(c *Claim, q *request.Request) Tally {
+	a := pool.Answer{State: pool.Yes, Place: pool.Joined, Owner: c.Value}
+	c.update(0, func(l ledger.Ledger) ledger.Ledger { return l.After(q, a, nil) })
+	t := ns.newTally(&q.Request)
+	t.count(0, a, nil)
 	return t
 }
 

@@ -43,6 +43,7 @@ func (s *server) wait(t time.Duration, args []any) []any {
 		return []any{int64(0), k.expires - s.milliseconds(t), int64(0), k.value, "", int64(1)}
 	}
 	req := pool.Request{Value: value, Inbox: channel, Waited: time.Duration(own[3].(int64)) * time.Microsecond}
+	req.Expiry = time.Duration(own[1].(int64)) * time.Millisecond
 	waitqueue.Flags(&req, flags)
 	if k.value == "" || k.value == value {
 		if req.Again && k.value == "" {
@@ -56,6 +57,7 @@ func (s *server) wait(t time.Duration, args []any) []any {
 		return []any{int64(1), int64(0), int64(-1), found, next, int64(1)}
 	}
 	place, notSubscribed := q.Join(s.around(t), req)
+	q.Book(s.around(t), req, k.value)
 	subscribed := int64(1)
 	if notSubscribed {
 		subscribed = 0
@@ -66,8 +68,9 @@ func (s *server) wait(t time.Duration, args []any) []any {
 
 // handOver simulates the script handover.lua.
 func (s *server) handOver(t time.Duration, args []any) int64 {
-	lock, req := lockIndex(args[3]), pool.Request{Value: args[5].(string), Inbox: args[7].(string), Next: args[8].(string)}
-	waitqueue.Flags(&req, args[6].(string))
+	lock, own := lockIndex(args[3]), args[3+args[2].(int64):]
+	req := pool.Request{Value: own[0].(string), Inbox: own[2].(string), Next: own[3].(string)}
+	waitqueue.Flags(&req, own[1].(string))
 	k, q := s.find(lock, t), s.queue(lock, t)
 	switch {
 	case req.Again && k.value == req.Value:
@@ -78,12 +81,16 @@ func (s *server) handOver(t time.Duration, args []any) int64 {
 	if k.value != req.Value || !req.HandOver {
 		return s.release(k, req.Value, t)
 	}
-	to, ttl := q.HandOver(s.around(t), req)
-	if to == "" {
+	next := q.HandOver(s.around(t), req)
+	if next.Value == "" {
 		return s.release(k, req.Value, t)
 	}
 	s.recordRelease(k, t)
-	s.reserve(lock, to, ttl, t)
+	if next.Granted {
+		s.set(lock, next.Value, next.TTL.Milliseconds(), t)
+	} else {
+		s.reserve(lock, next.Value, next.TTL, t)
+	}
 	return 1
 }
 

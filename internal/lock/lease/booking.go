@@ -1,0 +1,95 @@
+package lease
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"time"
+
+	"github.com/redlatch/redlatch/internal/lock/machine"
+)
+
+// A booking is a request for the lock that the only node serves later, during the release of the present holder. The answer
+// is a notification, which saves one of the two round trips of a handoff: see [pool.Request.Booking].
+//
+// The notification names its request, and the node has set the key with the whole expiry after that request was sent. The
+// validity therefore counts from before the request, as it does after any other answer (S3).
+type booking struct {
+	number uint64    // 0 if the request books nothing
+	sent   time.Time // read before the request is sent
+	lasts  time.Duration
+}
+
+// If a client freezes while its booking lasts, the lock stays taken until it expires, as if the client were the holder. These
+// constants limit that price to the locks that gain most.
+const (
+	bookedTrips     = 10 // after a longer turn, one more round trip hardly counts
+	minBooking      = 5 * time.Millisecond
+	maxBooking      = 250 * time.Millisecond
+	maxBookedExpiry = 30 * time.Second
+)
+
+// book replaces the booking of the previous request by that of the next one, which has the entry e.
+func (l *Lease) book(e Entry) {
+	l.booking = booking{}
+	if !l.mayBook() {
+		return
+	}
+	node := l.lock.Nodes.All[0]
+	lasts := min(max(bookedTrips*node.Latency(), minBooking), maxBooking, l.grantCounts())
+	listens := e.Listens && node.Notifies()
+	if !listens || e.Turn > lasts {
+		return
+	}
+	l.booking = booking{number: bookingNumber(), sent: l.now(), lasts: lasts}
+	l.lastBooked = l.booking.number
+}
+
+// mayBook reports whether a release can acquire the lock for l. It issues no fencing token, checks no restart guard, and admits
+// no reader. It also identifies both clients by their values.
+func (l *Lease) mayBook() bool {
+	k := l.lock
+	plain := !k.Fenced && k.Guard == 0 && !k.Shared && !l.recurs()
+	return plain && k.Nodes.Direct && k.Expiry <= maxBookedExpiry
+}
+
+// grantCounts returns for how long after its request a grant is accepted. A later one would leave too little of the validity.
+func (l *Lease) grantCounts() time.Duration { return l.lock.Validity() / 4 }
+
+// bookingNumber returns a number other than 0. Another user of the server who could guess it could forge a grant.
+func bookingNumber() uint64 {
+	var random [8]byte
+	rand.Read(random[:]) // never returns an error
+	return max(binary.BigEndian.Uint64(random[:]), 1)
+}
+
+// Accept holds the lock if a notification with the given number grants the booking of the latest [Lease.Join] in time.
+// Otherwise, the outcome has not won, and nothing has changed. The next request then finds the key, if the client has one.
+func (l *Lease) Accept(ctx context.Context, number uint64) Outcome {
+	k, b := l.lock, l.booking
+	now := l.now() // read after the notification has arrived
+	if number != b.number || b.isLate(now, l.grantCounts()) {
+		return Outcome{}
+	}
+	q := l.queuedRequest(Try{}, Entry{})
+	tally := k.Nodes.Booked(&l.claim, &q)
+	l.inDemand = true
+	l.jumped = false
+	l.hold(b.sent, now, k.validUntil(b.sent))
+	k.Observer.Confirmed(ctx, b.sent)
+	return Outcome{Tally: tally, Won: true}
+}
+
+// isLate reports whether the given time has passed since the request. That is always true without a booking.
+func (b booking) isLate(now time.Time, limit time.Duration) bool {
+	return machine.NewDeadline(b.sent.Add(limit)).Passed(now)
+}
+
+// releaseBooking returns [pool.Request.Booking] for the holder's release. After a long turn, the release neither grants a
+// booking nor makes the next client book, because the next turn is probably long too.
+func (l *Lease) releaseBooking() uint64 {
+	if l.booking.number == 0 || l.now().Sub(l.acquired) > l.booking.lasts { // a free lock saves the reading of the clock
+		return 0
+	}
+	return l.booking.number
+}

@@ -1,0 +1,53 @@
+package pool
+
+import (
+	"strconv"
+	"strings"
+)
+
+// A Handoff is a notification from a Release with [Request.Booking], for the waiting client with the given Value. If Booking
+// is the number of that client's latest Acquire, the node has granted this Acquire. With any other number, the client should
+// repeat its Acquire. A client can receive the same Handoff several times.
+type Handoff struct {
+	Booking uint64
+	Value   string
+}
+
+// Message returns the notification as a [Listener] passes it to its callback.
+func (h Handoff) Message() string {
+	return "booking " + strconv.FormatUint(h.Booking, 10) + " " + h.Value
+}
+
+// ParseHandoff is the inverse of [Handoff.Message]. It returns the zero value for other messages.
+func ParseHandoff(message string) Handoff {
+	rest, found := strings.CutPrefix(message, "booking ")
+	number, value, _ := strings.Cut(rest, " ")
+	booking, err := strconv.ParseUint(number, 10, 64)
+	if !found || err != nil {
+		return Handoff{}
+	}
+	return Handoff{booking, value}
+}
+
+// books reports whether a command with the helper keys h also uses the key of the booking. Each helper key besides the wait
+// queue stands for a condition that a release does not check.
+func (req *Request) books(h helpers) bool { return req.Booking != 0 && h == withQueue }
+
+// bookingWords returns the words that make wait.lua or handover.lua use the booking, or "".
+func (req *Request) bookingWords(h helpers) string {
+	if !req.books(h) {
+		return ""
+	}
+	return " book " + strconv.FormatUint(req.Booking, 10) + " " + strconv.FormatInt(req.BookedFor.Milliseconds(), 10)
+}
+
+// withoutBooking repeats the request after the server has refused a command with the key of the booking. The wait queue might
+// still work. Later requests for the lock do not book for the duration refusalTTL.
+func (c *call) withoutBooking() (Answer, error) {
+	c.redis.refusals.note(&c.redis.refusals.unbooked, c.Name, refusalTTL)
+	c.Booking = 0
+	return c.ask()
+}
+
+// refusesBooking reports whether the server has recently refused a command with the booking of the named lock.
+func (r *Refusals) refusesBooking(name string) bool { return r.lasts(&r.unbooked, name) }
