@@ -66,6 +66,9 @@ type Answer struct {
 	// though Request.Listens was true. The client must poll until it has subscribed again.
 	NotSubscribed bool
 
+	// Booked means that the node has stored the booking of an Acquire: see Request.Booking.
+	Booked bool
+
 	// Next identifies the first client in the wait queue after a successful Acquire with
 	// ReportNext. It can be used as Request.Next in a later Release. It is empty if no client
 	// waits. For a reader, see Request.AsReader.

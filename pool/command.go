@@ -213,7 +213,9 @@ func (req *Request) waitAnswer(reply any) (Answer, error) {
 			ttl = 1
 		}
 		if ok1 && ok2 && ok3 && ok4 && ok5 && ok6 && ok7 && s != Absent && place >= int64(Joined) {
-			return Answer{State: s, TTL: ttlOf(ttl), Place: int(place), Owner: owner, Next: next, NotSubscribed: subscribed == 0}, nil
+			a := Answer{State: s, TTL: ttlOf(ttl), Place: int(place), Owner: owner, Next: next}
+			a.NotSubscribed, a.Booked = subscribed == 0, subscribed == 2
+			return a, nil
 		}
 	}
 	return Answer{}, unexpected(req.Op, reply)

@@ -209,10 +209,10 @@ func (c *call) build() (prepared, error) {
 // complete returns the answer after the first attempt of cmd. It sends any further commands that the request needs.
 func (c *call) complete(cmd prepared, first attempt) (Answer, error) {
 	reply, err := c.replyTo(cmd, first)
-	if refusesKeys(err) && c.books(cmd.helpers) {
-		return c.withoutBooking()
-	}
 	if refusesKeys(err) && cmd.helpers != c.required() {
+		if c.books(cmd.helpers) {
+			return c.withoutBooking()
+		}
 		reply, err = c.withoutOptionalKeys(cmd, err)
 		cmd.helpers = c.required()
 	}

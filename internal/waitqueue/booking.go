@@ -16,12 +16,12 @@ type booking struct {
 }
 
 // Book follows [Queue.Join]. It books the lock from the holder with the given value, if req asks for that and its client is
-// first.
-func (q *Queue) Book(s Server, req pool.Request, holder string) {
+// first. It returns the field Booked of the answer.
+func (q *Queue) Book(s Server, req pool.Request, holder string) bool {
 	plain := !req.AsReader && !req.NeedsFenceOrGuard()
 	first := req.Listens && req.Inbox != "" && q.First() == req.Inbox+" "+req.Value
 	if req.Booking == 0 || req.BookedFor < time.Millisecond || !plain || !first {
-		return
+		return false
 	}
 	q.forgetBooking()
 	(*q)[0].booking = booking{
@@ -30,6 +30,7 @@ func (q *Queue) Book(s Server, req pool.Request, holder string) {
 		expiry: req.Expiry.Truncate(time.Millisecond),
 		until:  s.Now.Add(req.BookedFor.Truncate(time.Millisecond)),
 	}
+	return true
 }
 
 // forgetBooking deletes the booking, in a copy of the queue.

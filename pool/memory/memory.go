@@ -143,7 +143,7 @@ func (n *Node) acquire(req pool.Request, now time.Time) (pool.Answer, error) {
 		a := pool.Answer{State: pool.Other, TTL: max(k.left(now), time.Millisecond), Owner: k.value}
 		n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
 			a.Place, a.NotSubscribed = q.Join(s, req)
-			q.Book(s, req, k.value)
+			a.Booked = q.Book(s, req, k.value)
 		})
 		return a, nil
 	case req.Explain:

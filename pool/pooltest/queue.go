@@ -63,7 +63,9 @@ func (s *Server) wait(keys int, args []string) string {
 	q, server := s.queue(args[1])
 	if a.State != pool.Yes {
 		place, _ := q.Join(server, req)
-		q.Book(server, req, a.Owner)
+		if q.Book(server, req, a.Owner) {
+			subscribed = 2
+		}
 		return waitReply(0, a.TTL.Milliseconds(), place, a.Owner, "", subscribed)
 	}
 	if !handed && req.Again {

@@ -3,8 +3,16 @@
 -- them: the number of the client's request, the lock's time to live in milliseconds, the holder's value, and the member
 -- of the queue. The holder's value is unique, so a booking cannot be granted on another lock that shares the helper keys.
 
+-- subscribed reports whether a member is known to listen. It returns false if the user may not ask.
+local function subscribed(member)
+	local ok, reply = pcall(redis.pcall, 'PUBSUB', 'NUMSUB', string.match(member, '^%S*'))
+	return ok and reply and (reply[2] or 0) > 0
+end
+
+-- book stores a booking for the given milliseconds, and reports whether it has.
 local function book(key, number, ttl, holder, member, milliseconds)
-	redis.pcall('SET', key, number .. ' ' .. ttl .. ' ' .. holder .. ' ' .. member, 'PX', milliseconds)
+	local text = number .. ' ' .. ttl .. ' ' .. holder .. ' ' .. member
+	return subscribed(member) and not redis.pcall('SET', key, text, 'PX', milliseconds).err
 end
 
 -- readBooking returns the number, the time to live, and the other two parts together. It returns nil without a booking.

@@ -128,12 +128,6 @@ local function notifyWith(request, member)
 	redis.pcall('PUBLISH', inbox, 'booking ' .. request .. ' ' .. value)
 end
 
--- subscribed reports whether a member is known to listen. It returns false if the user may not ask.
-local function subscribed(member)
-	local ok, reply = pcall(redis.pcall, 'PUBSUB', 'NUMSUB', string.match(member, '^%S*'))
-	return ok and reply and (reply[2] or 0) > 0
-end
-
 -- toBooker grants the lock to the first client if it has booked the lock from this holder, or returns false. The message
 -- is the last step, and is never taken back: on a Redis Cluster, it can reach a subscriber that PUBLISH does not count.
 local function toBooker()

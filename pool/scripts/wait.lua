@@ -30,7 +30,7 @@
 --           to the client, and empty if the lock was free
 --   next    the first member of the queue, or empty
 --   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription, or the test
---           has failed. The client then has the place of a client that polls.
+--           has failed. The client then has the place of a client that polls. 2 if it has booked the lock.
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
@@ -88,8 +88,8 @@ end
 if again and joined == 1 and ARGV[3] ~= '' then -- it may have subscribed or unsubscribed since
 	redis.pcall('ZREM', queue, (listens and '' or ARGV[3]) .. ' ' .. value)
 end
-if number and listens and owner and at(0) == me then
-	book(KEYS[3], number, ARGV[2], owner, me, bookedFor)
+if number and listens and owner and at(0) == me and book(KEYS[3], number, ARGV[2], owner, me, bookedFor) then
+	heard = 2
 end
 if not again then
 	return { 0, ttl, -1, owner, '', heard }

@@ -18,6 +18,10 @@ type booking struct {
 	number uint64    // 0 if the request books nothing
 	sent   time.Time // read before the request is sent
 	lasts  time.Duration
+
+	// shortTurn is the longest turn that such a booking outlasts. A turn that begins with a reservation is a round trip longer
+	// on the node than in the holder's process.
+	shortTurn time.Duration
 }
 
 // If a client freezes while its booking lasts, the lock stays taken until it expires, as if the client were the holder. These
@@ -36,12 +40,14 @@ func (l *Lease) book(e Entry) {
 		return
 	}
 	node := l.lock.Nodes.All[0]
-	lasts := min(max(bookedTrips*node.Latency(), minBooking), maxBooking, l.grantCounts())
+	trip := node.Latency()
+	lasts := min(max(bookedTrips*trip, minBooking), maxBooking, l.grantCounts())
+	shortTurn := lasts - trip
 	listens := e.Listens && node.Notifies()
-	if !listens || e.Turn > lasts {
+	if !listens || e.Turn > shortTurn {
 		return
 	}
-	l.booking = booking{number: bookingNumber(), sent: l.now(), lasts: lasts}
+	l.booking = booking{number: bookingNumber(), sent: l.now(), lasts: lasts, shortTurn: shortTurn}
 	l.lastBooked = l.booking.number
 }
 
@@ -62,6 +68,9 @@ func bookingNumber() uint64 {
 	rand.Read(random[:]) // never returns an error
 	return max(binary.BigEndian.Uint64(random[:]), 1)
 }
+
+// Booking returns the number of the latest request's booking, or 0.
+func (l *Lease) Booking() uint64 { return l.booking.number }
 
 // Accept holds the lock if a notification with the given number grants the booking of the latest [Lease.Join] in time.
 // Otherwise, the outcome has not won, and nothing has changed. The next request then finds the key, if the client has one.
@@ -85,10 +94,13 @@ func (b booking) isLate(now time.Time, limit time.Duration) bool {
 	return machine.NewDeadline(b.sent.Add(limit)).Passed(now)
 }
 
+// GrantsBooking reports whether a release that begins now would grant the booking of the next client.
+func (l *Lease) GrantsBooking() bool { return l.releaseBooking() != 0 }
+
 // releaseBooking returns [pool.Request.Booking] for the holder's release. After a long turn, the release neither grants a
 // booking nor makes the next client book, because the next turn is probably long too.
 func (l *Lease) releaseBooking() uint64 {
-	if l.booking.number == 0 || l.now().Sub(l.acquired) > l.booking.lasts { // a free lock saves the reading of the clock
+	if l.booking.number == 0 || l.now().Sub(l.acquired) > l.booking.shortTurn { // a free lock saves the reading of the clock
 		return 0
 	}
 	return l.booking.number

@@ -151,6 +151,31 @@ func TestHandoffBetweenProcessesTakesOneRoundTrip(t *testing.T) {
 	}
 }
 
+// The next goroutine of a process asks as soon as the previous one holds the lock, so a short turn ends during that request.
+func TestHandoffBetweenBusyProcessesTakesOneRoundTrip(t *testing.T) {
+	for _, n := range []int{1, 2, 4} {
+		for _, hold := range []time.Duration{handoffTrip / 4, 3 * handoffTrip} {
+			locktest.Run(t, 1, func(w *locktest.World) {
+				gaps, _ := takeTurns(w, slices.Repeat(farProcesses(w, n), 3), hold)
+				if longest := slices.Max(gaps); longest > handoffTrip {
+					w.Errorf("%d processes, hold %v: got a gap of %v, want %v", n, hold, longest, handoffTrip)
+				}
+			})
+		}
+	}
+}
+
+func TestGoroutinesDoNotDependOnTheirGrants(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		p := newFarProcess(w)
+		p.link.holdBack()
+		gaps, _ := takeTurns(w, slices.Repeat([]farProcess{p}, 3), 3*handoffTrip)
+		if longest, want := slices.Max(gaps), 3*handoffTrip; longest > want {
+			w.Errorf("got a gap of %v without notifications, want at most %v", longest, want)
+		}
+	})
+}
+
 func TestOnlyPlainLocksOnOneServerBook(t *testing.T) {
 	generated := locktest.WithGenValueFunc(func() (string, error) { return rand.Text(), nil })
 	for name, test := range map[string]struct {
@@ -197,8 +222,9 @@ func TestLongTurnsAreHandedOverByReservations(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		processes := farProcesses(w, 3)
 		gaps, _ := takeTurns(w, processes, time.Second)
-		if shortest := slices.Min(gaps); shortest != 2*handoffTrip {
-			w.Errorf("got a gap of %v, want %v", shortest, 2*handoffTrip)
+		slices.Sort(gaps) // a poll can shorten some of them
+		if median := gaps[len(gaps)/2]; median != 2*handoffTrip {
+			w.Errorf("got a gap of %v, want %v", median, 2*handoffTrip)
 		}
 		for _, req := range processes[0].link.Requests() {
 			if req.Op == pool.Release && req.Booking != 0 && !req.Again {

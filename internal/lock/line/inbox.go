@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"slices"
 
 	"github.com/redlatch/redlatch/quorum"
 )
@@ -62,6 +63,13 @@ func (in *inbox) takeNotices() []notice {
 	}
 	in.notices = nil
 	return notices
+}
+
+// dropInvitations discards the notices that invite the goroutine to book the lock, because it has just done so with the given
+// number. A further request would outdate that booking.
+func (in *inbox) dropInvitations(booked uint64) {
+	invites := func(n notice) bool { return n.booking != 0 && n.booking != booked }
+	in.notices = slices.DeleteFunc(in.takeNotices(), invites)
 }
 
 // notify implements [notifiable]. Any goroutine may call it.

@@ -159,6 +159,10 @@ func (k *queued) observe(ctx context.Context, listens bool) {
 	k.attempt.AwaitRest(ctx, o) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
+	k.view.booked = o.Answers[0].Booked
+	if k.view.booked {
+		k.dropInvitations(k.attempt.Booking())
+	}
 	k.view.listens = k.view.notified && listens
 	k.view.notified = k.view.listens && !k.line.releasedSilently(k.Name)
 	k.view.polls = !k.view.notified && o.Taken()

@@ -23,7 +23,7 @@ func (l *Line) Release(ctx context.Context, lock *lease.Lock, g Grant, e lease.E
 			borrowed := &l.nodes.All[0].Borrowed // next may take the last free connection
 			borrowed.Add(1)
 			defer borrowed.Add(-1)
-			next.followRelease()
+			next.followRelease(g.Lease.GrantsBooking())
 		}
 	}
 	release := g.Lease.Release(ctx, e, handOver)

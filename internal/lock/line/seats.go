@@ -42,6 +42,7 @@ type member struct {
 	changed chan struct{} // signals that the goroutine must look at its turn again; has room for one signal
 	prompt  chan struct{} // signals that the lock may be free; has room for one signal
 	follows atomic.Bool   // see followRelease; the goroutine resets it
+	grants  atomic.Bool   // the argument of the latest followRelease
 
 	// The mu of the processQueue guards these fields.
 	scopedName
@@ -101,8 +102,10 @@ func (m *member) setRank(rank time.Time) {
 	}
 }
 
-// followRelease tells the goroutine that a holder of its Locker begins to release the lock.
-func (m *member) followRelease() {
+// followRelease tells the goroutine that a holder of its Locker begins to release the lock. The parameter grants tells whether
+// that release would grant a booking.
+func (m *member) followRelease(grants bool) {
+	m.grants.Store(grants)
 	m.follows.Store(true)
 	signal(m.changed)
 }

@@ -47,6 +47,7 @@ type view struct {
 	place    int       // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
 	listens  bool      // a quorum of the nodes would notify the client of a handoff of the plain lock
 	notified bool      // a quorum of the nodes notifies the client, and the client relies on that
+	booked   bool      // the only node has stored the client's booking
 	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 
@@ -129,9 +130,16 @@ func (v *view) next(expiry time.Duration, customDelays bool) time.Time {
 // followRelease makes the client ask right behind a release, which saves the round trip of the notification. If the request
 // overtakes the release, or if another client is first, the client keeps its place. A client that polls must not hurry,
 // because the node reserves nothing, and the clients of other processes would never find the lock free.
-func (v *view) followRelease() {
+//
+// If the release grants the client's booking, a request would be no faster, and would outdate the grant. The client then asks
+// only if the grant is missing after twice the given round trip.
+func (v *view) followRelease(grants bool, trip time.Duration) {
+	after := headStart
+	if grants && v.booked {
+		after = max(2*trip, minPoll)
+	}
 	if v.notified && v.place <= 1 {
-		v.askWithin(headStart)
+		v.askWithin(after)
 	}
 }
 

@@ -180,7 +180,7 @@ func (w *waiter) takeTurn(ctx context.Context) {
 		w.leaveNodes(ctx)
 	}
 	if w.member.follows.Swap(false) {
-		w.view.followRelease()
+		w.view.followRelease(w.member.grants.Load(), w.last.Elapsed)
 	}
 	if w.turn.crowded {
 		w.reportWait(ctx)

@@ -57,10 +57,12 @@ func (s *server) wait(t time.Duration, args []any) []any {
 		return []any{int64(1), int64(0), int64(-1), found, next, int64(1)}
 	}
 	place, notSubscribed := q.Join(s.around(t), req)
-	q.Book(s.around(t), req, k.value)
 	subscribed := int64(1)
 	if notSubscribed {
 		subscribed = 0
+	}
+	if q.Book(s.around(t), req, k.value) {
+		subscribed = 2
 	}
 	s.queueExpiry[lock] = s.milliseconds(t) + own[4].(int64)
 	return []any{int64(0), k.expires - s.milliseconds(t), int64(place), k.value, "", subscribed}
