@@ -17,8 +17,6 @@ var acceptedLosses = map[string][]acceptedLoss{
 	"redsync": {
 		{"(v9|redigo)/stall5/DoNoWait/quiet", lockErrors, 2.7, "`WithNoWait` fails in a stall of more than 3 s"},
 		{"rueidis/dead/.*/busy", getErrors, 12, "If the connections of rueidis die, about a third more of your own commands fail"},
-		{"(v9|redigo)/.*/faroverload", finishedRequests, 34, distant},
-		{"(v9|redigo)/.*/faroverload", lockErrors, 37, distant},
 		{"(v9ctx|v8)/dead/Lock1s/(generated|recurring)", lockErrors, 1.3, singleCopy},
 		{"v8/stall5/Lock1s/recurring", lockErrors, 4, singleCopy},
 		{"rueidis/dead/Lock1s/recurring", lockErrors, 11, singleCopy},
