@@ -25,6 +25,7 @@ func FuzzRedis(f *testing.F) {
 	all := Request{Op: Acquire, Fenced: true, Fence: 7, Guard: time.Hour, Wait: true, ReportNext: true}
 	raise, with := Request{Op: Extend, Fence: 7}, Request{Op: Acquire, Fence: 7}
 	retain := Request{Op: Release, HandOver: true, RetainAs: "kept"}
+	book, grant := Request{Op: Acquire, Wait: true, Listens: true, Booking: 7}, Request{Op: Release, HandOver: true, Booking: 7}
 	mine, old := []byte{replyPair, 1, 0}, []byte{replyPair, 1, 0x80}
 	forEver := binary.BigEndian.AppendUint64([]byte{replyAny, 1}, math.MaxInt64)
 	for _, seed := range [][]byte{
@@ -69,6 +70,8 @@ func FuzzRedis(f *testing.F) {
 		encodeScript(0, with, []byte{replyFenced, 1, 0, 0}, with, []byte{replyFenced, 1, 0, 42}),
 		encodeScript(0, retain, []byte{replyNumber, 1}, retain, []byte{replyNumber, 0}, retain, []byte{replyPair, 1, 0}, retain, []byte{replyRefused, 3}, []byte{replyRefused, 0}, []byte{replyNumber, 1}),
 		encodeScript(2, retain, []byte{replyClosed | slowly, 100}, []byte{replyNumber | slowly, 100, 1}, retain, []byte{replyClosed | slowly, 200}, []byte{replyRefused, 3}, []byte{replyNumber, 0}),
+		encodeScript(0, book, []byte{replyWaiting, 0, 0, 1, 1, 'w', 0}, grant, []byte{replyRefused, 3}, []byte{replyNumber, 1}),
+		encodeScript(2, book, []byte{replyClosed}, []byte{replyRefused, 3}, []byte{replyRefused, 4}, []byte{replyNotSent}),
 	} {
 		f.Add(seed)
 	}
@@ -140,7 +143,7 @@ func encodeScript(idle byte, steps ...any) []byte {
 				}
 			}
 			extras := byte(0)
-			for bit, set := range []bool{step.Fenced, step.Fence > 0, step.Guard > 0, step.RetainAs != ""} {
+			for bit, set := range []bool{step.Fenced, step.Fence > 0, step.Guard > 0, step.RetainAs != "", step.Booking != 0} {
 				if set {
 					extras |= 1 << bit
 				}
@@ -157,7 +160,7 @@ func encodeScript(idle byte, steps ...any) []byte {
 
 // moreFlags marks an encoded request that has a third byte. The marker is stored in the three
 // lowest bits of the second byte, and also selects an expiry of 1500ms. The third byte contains
-// flags for the fencing token, the restart guard and RetainAs.
+// flags for the fencing token, the restart guard, RetainAs and Booking.
 const moreFlags = 7
 
 // A fuzzServer is a server that returns the replies in its script. After the end of the script, it
@@ -190,6 +193,9 @@ func (s *fuzzServer) ask(node *Redis) {
 	if tail&7 == moreFlags {
 		extras := s.byte()
 		req.Fenced, req.Fence, req.Guard = extras&1 == 1, uint64(extras>>1&1)*7, time.Duration(extras>>2&1)*time.Hour
+		if extras&16 != 0 {
+			req.Booking, req.BookedFor = 7, time.Second
+		}
 		if extras&8 != 0 {
 			req.RetainAs, req.RetainUntil = "kept", time.Now().Add(req.Expiry)
 		}
@@ -249,11 +255,11 @@ func (s *fuzzServer) Idle() int { return s.idle }
 
 // Do implements [Commander].
 func (s *fuzzServer) Do(ctx context.Context, timeout time.Duration, args ...any) (any, bool, error) {
-	// Ask runs at most four scripts: two while RetainAs applies (with and without helper keys), and
-	// two more after RetainUntil has passed. It sends each script first by its hash, and then in
-	// full. It repeats each of these commands once for each idle connection, and once on a new
-	// connection.
-	if most := 8 * (1 + s.idle + 1); len(s.sent) == most {
+	// Ask runs at most five scripts: one with the booking, two while RetainAs applies (with and without
+	// helper keys), and two more after RetainUntil has passed. It sends each script first by its hash,
+	// and then in full. It repeats each of these commands once for each idle connection, and once on a
+	// new connection.
+	if most := 10 * (1 + s.idle + 1); len(s.sent) == most {
 		s.t.Fatalf("more than %d commands, with %d idle connections: %.60q", most, s.idle, args)
 	}
 	e := exchange{args: append([]any{}, args...)}

@@ -81,6 +81,10 @@ func TestIsHelperKey(t *testing.T) {
 		guardKey: true, nodeKey: true, configurationsKey: true, "{redlatch}:": true,
 		"a:redlatch:{a}:queue": true, "a:redlatch:{a}:fence": true, "{a}:redlatch:queue": true, "x{a}:redlatch:fence": true,
 		"a:redlatch:{a}:queue:redlatch:queue": true, // the redsync drop-in allows this name for a lock
+		"a:redlatch:{a}:booking":              true,
+		"{a}:redlatch:booking":                true,
+		"a:redlatch:{b}:booking":              false,
+		"a:booking":                           false,
 		"a:redlatch:{b}:queue":                false,
 		"a:redlatch:{a}:other":                false,
 		"a:redlatch:queue":                    false,
@@ -109,7 +113,7 @@ func FuzzHelperKey(f *testing.F) {
 		if key := counterKey(a); CanFence(a) && slotOf(key) != slotOf(a) {
 			t.Errorf("%q and its counter %q are in different slots", a, key)
 		}
-		for _, kind := range []string{queueKind, fenceKind} {
+		for _, kind := range []string{queueKind, fenceKind, bookingKind} {
 			key := helperKey(a, kind)
 			switch {
 			case key == "":
@@ -117,7 +121,7 @@ func FuzzHelperKey(f *testing.F) {
 				t.Errorf("%q and %q are in the slots %d and %d", a, key, slotOf(a), slotOf(key))
 			case key == b && !IsHelperKey(b):
 				t.Errorf("%q is a helper key of %q, but IsHelperKey returns false", b, a)
-			case a != b && (key == helperKey(b, queueKind) || key == helperKey(b, fenceKind)):
+			case a != b && (key == helperKey(b, queueKind) || key == helperKey(b, fenceKind) || key == helperKey(b, bookingKind)):
 				t.Errorf("%q and %q share the key %q", a, b, key)
 			}
 		}

@@ -19,6 +19,7 @@ func FuzzServer(f *testing.F) {
 	scripts := pool.Scripts()
 	wait := func(args string) string { return "EVALSHA " + scripts["wait"].Hash + " 2 " + args }
 	hand := func(args string) string { return "EVALSHA " + scripts["handover"].Hash + " 2 " + args }
+	book := func(script, args string) string { return "EVALSHA " + scripts[script].Hash + " 3 k l b " + args }
 	withFence := func(script, args string) string { return "EVALSHA " + scripts[script].Hash + " " + args }
 	for _, commands := range [][]string{
 		{"PING"}, {"ping", "HELLO 3", "HELLO", "CLIENT SETINFO", "COMMAND"},
@@ -32,6 +33,9 @@ func FuzzServer(f *testing.F) {
 		{"HELLO 3", "SUBSCRIBE a", "PING", "PUBLISH a x", "PUBSUB NUMSUB a", "PUBSUB CHANNELS a", "SUBSCRIBE", "PUBLISH a", "PUBSUB"},
 		{"SET k v PX 1000", wait("k l w 1000 in 0 9 "), wait("k l w 1000 in 5 9 again"), wait("k l x 1000 in 9 9 listens"), wait("k l w 1000 in 5 9 listens again"),
 			"HELLO 3", "SUBSCRIBE in", hand("k l v hand - "), hand("k l w leave in "), hand("k l x hand in  y"), wait("k l v 1000 in 0 9 next")},
+		{"SET k v PX 1000", "HELLO 3", "SUBSCRIBE in", book("wait", "w 1000 in 0 9 queue_listens_book_7_900"),
+			book("handover", "v hand_book_9_0 in "), book("handover", "w leave_book_7_0 in "),
+			book("wait", "w 1000 in 0 9 book")},
 		{wait("k l v 0 in 0 9 "), wait("k l v"), hand("k l v"), hand("k l  hand in ")},
 		{withFence("vote+acquire", "2 k {k}f v 1000 1 0 0"), withFence("vote+acquire", "2 k {k}f v 1000 1 0 0"), withFence("raise+extend", "2 k {k}f v 1000 99"), withFence("raise+extend", "2 k {k}f w 1000 99")},
 		{withFence("vote+wait", "4 k l {k}f g v 1000 in 0 9  2 9 50"), withFence("vote+wait", "3 k l g w 1000 in 0 9 again 0 0 50"), withFence("vote+wait", "3 k l {k}f v 1000 in 0 9 next 0 9 0")},
@@ -84,14 +88,15 @@ func FuzzServer(f *testing.F) {
 	})
 }
 
-// encode returns the given commands in the Redis protocol. Spaces separate the words of a command.
+// encode returns the given commands in the Redis protocol. Spaces separate the words of a command. An
+// underscore stands for a space within a word.
 func encode(commands []string) string {
 	var b strings.Builder
 	for _, command := range commands {
 		words := strings.Split(command, " ")
 		fmt.Fprintf(&b, "*%d\r\n", len(words))
 		for _, word := range words {
-			fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(word), word)
+			fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(word), strings.ReplaceAll(word, "_", " "))
 		}
 	}
 	return b.String()
