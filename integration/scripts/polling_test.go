@@ -242,6 +242,7 @@ func TestSimulatedQueueAnswersLikeTheScripts(t *testing.T) {
 					req = handOver(holder, "")
 					req.RollCall = random.IntN(8) == 0
 				}
+				req = maybeBooks(random, req)
 				want, err := simulated.Ask(context.Background(), req)
 				if got, other := w.node.Ask(context.Background(), req); got != want || err != nil || other != nil {
 					w.Fatalf("seed %d, step %d, %s: the script answers %+v, %v, and the simulation %+v, %v", seed, step, fmt.Sprint(req.Op, " ", req.Value), got, other, want, err)

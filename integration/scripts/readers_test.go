@@ -182,7 +182,7 @@ func randomRequest(random *rand.Rand) pool.Request {
 	req.Inbox, req.Listens = "inbox", client%5 != 0
 	req.Again, req.HandOver, req.Explain = true, random.IntN(4) > 0, true
 	req.Wait = op == pool.Acquire && (client < 2 || random.IntN(4) > 0)
-	return req
+	return maybeBooks(random, req)
 }
 
 // outcome sends a request, and describes its answer and the state of the lock.
