@@ -46,9 +46,14 @@ func needServers(t *testing.T) {
 
 // worker starts the program testdata/worker with the library of v.
 func (s *site) worker(v version, flags ...string) *process {
+	return start(s.T, nil, v.worker(s.T), append(flags, "-redis="+strings.Join(s.addresses, ","))...)
+}
+
+// worker returns the path of the program testdata/worker with the library of v.
+func (v version) worker(t *testing.T) string {
 	source, err := filepath.Abs("testdata/worker/main.go")
-	must(s.T, err)
-	return start(s.T, nil, v.build(s.T, "worker", source), append(flags, "-redis="+strings.Join(s.addresses, ","))...)
+	must(t, err)
+	return v.build(t, "worker", source)
 }
 
 // redlatch starts the command of v with the site's servers. Spaces separate the arguments, except after -c.
@@ -129,6 +134,14 @@ func (s *site) failLast() {
 		}
 	}()
 	s.addresses[len(s.addresses)-1] = listener.Addr().String()
+}
+
+// dial returns a connection to the first server, which lasts until the test ends.
+func (s *site) dial() redis.Conn {
+	conn, err := redis.Dial("tcp", s.nodes[0].Addr())
+	must(s.T, err)
+	s.Cleanup(func() { conn.Close() })
+	return conn
 }
 
 // text sends a command that returns a string.

@@ -34,6 +34,7 @@ import (
 var (
 	servers = flag.String("redis", "", "the addresses of the servers, separated by commas")
 	guard   = flag.Duration("guard", 0, "the duration of the restart guard")
+	plain   = flag.Bool("plain", false, "use no fencing token, and an expiry that allows bookings")
 	input   = bufio.NewScanner(os.Stdin)
 )
 
@@ -66,11 +67,15 @@ func main() {
 }
 
 func hold(ctx context.Context, locker *redlatch.Locker) error {
+	options := []redlatch.Option{redlatch.WithFence(), redlatch.WithExpiry(5 * time.Minute), redlatch.WithRestartGuard(*guard)}
+	if *plain {
+		options = []redlatch.Option{redlatch.WithExpiry(30 * time.Second)}
+	}
 	return locker.Do(ctx, "job", func(ctx context.Context) error {
 		fmt.Println(redlatch.FromContext(ctx).Fence())
 		input.Scan()
 		return context.Cause(ctx)
-	}, redlatch.WithFence(), redlatch.WithExpiry(5*time.Minute), redlatch.WithRestartGuard(*guard))
+	}, options...)
 }
 
 func checkSQL(ctx context.Context, file string, token uint64) error {
