@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,19 @@ func TestCommandBesideABooking(t *testing.T) {
 		holder.succeed()
 		if ttl, err := redis.Int64(s.nodes[0].Do("PTTL", "job")); ttl > pool.Reservation.Milliseconds() || err != nil {
 			t.Errorf("got a time to live of %d ms, %v, want a reservation at most", ttl, err)
+		}
+	})
+}
+
+// The key of a booking is not a lock.
+func TestListOmitsABooking(t *testing.T) {
+	listing := slices.DeleteFunc(append(laterReleases(), today), func(v version) bool { return v.before("0.3.0") })
+	forEach(t, listing, func(t *testing.T, v version) {
+		s := newSite(t, 1)
+		s.hold(today)
+		s.book()
+		if got := s.redlatch(v, "list").succeed(); !strings.Contains(got, "job") || strings.Contains(got, "booking") {
+			t.Errorf("got %q, want the lock without its helper key", got)
 		}
 	})
 }
