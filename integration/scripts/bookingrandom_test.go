@@ -13,7 +13,7 @@ import (
 
 // maybeBooks adds a booking to three of four requests. No pause of a random test ends exactly when a booking does.
 func maybeBooks(random *rand.Rand, req pool.Request) pool.Request {
-	if random.IntN(4) > 0 && !req.AsReader {
+	if random.IntN(4) > 0 {
 		req.Booking = random.Uint64() | 1
 		req.BookedFor = []time.Duration{0, 100 * ms, time.Minute, time.Minute}[random.IntN(4)]
 	}
