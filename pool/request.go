@@ -114,7 +114,7 @@ type Request struct {
 	// afterwards. A Release with Again and a Booking deletes the booking of its own client.
 	//
 	// The values of both clients must be unique. A node may ignore these fields. It must ignore them
-	// in a request with AsReader, Fenced, Fence or Guard.
+	// for a reader, and in an Acquire with Fenced, Fence or Guard.
 	Booking   uint64
 	BookedFor time.Duration
 

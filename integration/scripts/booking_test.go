@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -30,6 +31,11 @@ func cancels(value string) pool.Request {
 	return req
 }
 
+func booked(a pool.Answer) pool.Answer {
+	a.Booked = true
+	return a
+}
+
 // inEachLua runs a test in Lua 5.1 and in Lua 5.4. The client "holder" holds the lock, and the inbox "in" has a subscriber.
 func inEachLua(t *testing.T, test func(w *world, in *inbox)) {
 	for _, version := range []string{"5.1", "5.4"} {
@@ -54,8 +60,8 @@ func (w *world) wantsNoBooking() {
 
 func TestBookingIsGranted(t *testing.T) {
 	inEachLua(t, func(w *world, in *inbox) {
-		w.wants(taken(1500*ms, pool.Joined), books("a"))
-		w.wantsKeys("k = holder, 1.5s", bookingKey+" = 7 20000 holder in a, 1s", queueKey+` = "in a" 946684800000000, 1m29.7s`)
+		w.wants(booked(taken(1500*ms, pool.Joined)), books("a"))
+		w.wantsKeys("k = holder, 1.5s", bookingKey+` = "7 20000 holder in a" 0, 1s`, queueKey+` = "in a" 946684800000000, 1m29.7s`)
 		time.Sleep(999 * ms)
 		w.wants(pool.Answer{State: pool.Other}, grants("another"))
 		w.wants(released, grants("holder"))
@@ -75,7 +81,7 @@ func TestLatestRequestIsGranted(t *testing.T) {
 		latest, release := again(books("a")), grants("holder")
 		latest.Booking, latest.Expiry, release.Booking = 1<<64-1, time.Hour, 1<<63+1
 		w.join(books("a"), books("b"))
-		w.wants(taken(1499*ms, 1), latest)
+		w.wants(booked(taken(1499*ms, 1)), latest)
 		w.wants(released, release)
 		in.wants("booking 18446744073709551615 a", "booking 9223372036854775809 b")
 		w.wantsReservation("a", time.Hour)
@@ -119,7 +125,7 @@ func TestBookingIsNotGranted(t *testing.T) {
 		"PUBSUB is denied": {func(w *world, _ *inbox) { w.Deny("PUBSUB") }, grants("holder"), []string{"a"}},
 		"ZRANGE is denied": {func(w *world, _ *inbox) { w.Deny("ZRANGE") }, grants("holder"), nil},
 		"a plain release":  {func(*world, *inbox) {}, handOver("holder", ""), []string{"a"}},
-		"other text":       {func(w *world, _ *inbox) { w.Set(bookingKey, "holder in a") }, grants("holder"), []string{"a"}},
+		"other text":       {func(w *world, _ *inbox) { w.ZAdd(bookingKey, -1, "holder in a") }, grants("holder"), []string{"a"}},
 		"a wrong type": {func(w *world, _ *inbox) {
 			w.Del(bookingKey)
 			w.HSet(bookingKey, "field", "value")
@@ -202,7 +208,9 @@ func TestWaiterDeletesItsBooking(t *testing.T) {
 				w.join(books("ab"))
 				for _, other := range []string{"a", "b", "..", "ab "} {
 					stop(w, other)
-					w.wantsValue(bookingKey, "7 20000 holder in ab")
+					if got, _ := w.ZMembers(bookingKey); !slices.Equal(got, []string{"7 20000 holder in ab"}) {
+						w.Errorf("got the booking %q after %q has stopped waiting, want that of ab", got, other)
+					}
 				}
 				stop(w, "ab")
 				w.wantsNoBooking()

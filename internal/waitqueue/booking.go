@@ -43,7 +43,7 @@ func (q *Queue) forgetBooking() {
 
 // grant removes the first client if it has booked the lock from the client of the Release req.
 func (q *Queue) grant(s Server, req pool.Request) Successor {
-	if req.Booking == 0 || len(*q) == 0 {
+	if req.Booking == 0 || req.AsReader || len(*q) == 0 {
 		return Successor{}
 	}
 	first := (*q)[0]
@@ -59,7 +59,7 @@ func (q *Queue) grant(s Server, req pool.Request) Successor {
 
 // inviteFirst makes the first client book the lock, after the Release req has handed the lock over.
 func (q Queue) inviteFirst(s Server, req pool.Request) {
-	if req.Booking != 0 && len(q) > 0 && !q[0].polls() {
+	if req.Booking != 0 && !req.AsReader && len(q) > 0 && !q[0].polls() {
 		s.Publish(q[0].Inbox, pool.Handoff{Booking: req.Booking, Value: q[0].Value}.Message())
 	}
 }

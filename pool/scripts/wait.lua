@@ -38,7 +38,7 @@ local value = ARGV[1]
 -- Without atomic scripts, a lock could stay reserved for a client that has left, so such a server gets no queue.
 local queue = atomic and string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')
-local number, bookedFor = string.match(ARGV[6], 'book (%d+) (%d+)')
+local number, bookedFor = string.match(ARGV[6], 'book (%d+) ([1-9]%d*)')
 local owner = redis.call('GET', KEYS[1])
 if owner ~= value and string.find(ARGV[6], 'own') then
 	return replica(owner) or { 0, 0, -1, owner or '', '', 1 }
