@@ -50,6 +50,8 @@ type totals struct {
 	// fencing token did not increase.
 	excused, clocksBehind int
 	mostPending           int // the peak of unanswered requests from a client to a node: see maxPendingRequests
+	bookings              bookingCounts
+	oneNode, withGrants   int // scenarios with a single node, and those of them in which a client has accepted a grant
 	real, virtual         time.Duration
 	faults                [faultKinds]int
 }
@@ -153,6 +155,11 @@ func (c *campaign) add(seed uint64, o outcome) {
 		for _, k := range w.judge.compositeCalls {
 			c.totals.addComposite(k)
 		}
+		c.totals.bookings.add(w.judge.bookings)
+		if len(w.servers) == 1 {
+			c.totals.oneNode++
+			c.totals.withGrants += min(w.judge.bookings.accepted, 1)
+		}
 		c.totals.readerOverlaps += w.judge.readerOverlaps
 		c.totals.quarantined += w.judge.quarantined
 		c.totals.excused += w.judge.excusedOverlaps
@@ -203,6 +210,9 @@ func (s *totals) String() string {
 	row("functions run", "%d, %d of which lost the lock", s.functions, s.lostLocks)
 	row("composite calls", "%d with a permit, %d with several names, %d with a given value", s.permits, s.groups, s.takeOvers)
 	row("readers", "%d; %d pairs held a lock together", s.readers, s.readerOverlaps)
+	row("bookings", "%d; %d grants arrived, %d accepted, in %d of %d scenarios with one node",
+		s.bookings.requests, s.bookings.arrived, s.bookings.accepted, s.withGrants, s.oneNode)
+	row("ghosts", "%d keys were granted after their attempt had ended, and expired", s.bookings.ghosts)
 	row("locks retained", "%d", s.retained)
 	row("fencing tokens", "%d; %d pairs do not rise, because a clock was behind", s.fenced, s.clocksBehind)
 	row("refused by restart guard", "%d", s.quarantined)

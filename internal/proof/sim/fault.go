@@ -48,6 +48,11 @@ const (
 	// Only the method addSlowness chooses the following kinds.
 	slowServer // every command takes longer than the node timeout
 	dropIdle   // a gateway drops the idle connections without notice; new connections work
+
+	// Only the method addHotLock chooses the following kinds. They imitate the other masters of a Redis Cluster.
+	slowNotifications    // some notifications are delayed, so that later ones overtake them
+	repeatNotifications  // some notifications arrive again after a delay
+	uncountedSubscribers // a node counts no subscribers, although its notifications still arrive
 	faultKinds
 
 	basicFaultKinds = kill + 1 // the number of kinds that generator.fault chooses from
@@ -60,6 +65,7 @@ var faultNames = [faultKinds]string{
 	"machine suspended", "wall clock set", "client killed", "replica promoted", "failover and failback",
 	"replication id changed", "fence counters lost", "subscriptions lost", "helper keys refused",
 	"old master serves", "old master demoted", "slow server", "idle connections dropped",
+	"slow notifications", "repeated notifications", "subscribers not counted",
 }
 
 func (k faultKind) String() string { return faultNames[k] }
@@ -93,7 +99,8 @@ func (f *fault) affects(node int) bool { return f.node < 0 || f.node == node }
 // concerns reports whether the fault can delay a request of the client to the node, or make it fail.
 func (f *fault) concerns(c *client, node int) bool {
 	switch f.kind {
-	case loseNotifications, refuseSubscriptions, closeSubscriptions, newReplID, loseFences, loseSubscriptions:
+	case loseNotifications, refuseSubscriptions, closeSubscriptions, newReplID, loseFences, loseSubscriptions,
+		slowNotifications, repeatNotifications, uncountedSubscribers:
 		return false
 	case refuseHelpers:
 		return f.affects(node) && c.spec.needsHelperKeys()

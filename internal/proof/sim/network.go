@@ -68,7 +68,7 @@ func (w *world) latency(m *message, now time.Duration, leg uint64) time.Duration
 	d := base + time.Duration(uniform(m.key, leg)*float64(base)*0.3)
 	for i := range w.s.faults {
 		f := &w.s.faults[i]
-		if f.kind == slow && f.affects(m.node) && w.isActive(f, now) {
+		if f.kind == slow && f.affects(m.node) && w.isActive(f, now) && f.hits(m) {
 			d += time.Duration(uniform(m.key, 1000*leg+uint64(f.part)) * float64(f.extent))
 			w.countFault(slow)
 		}
@@ -85,12 +85,17 @@ func (w *world) affected(k faultKind, m *message, now time.Duration) bool {
 	for i := range w.s.faults {
 		f := &w.s.faults[i]
 		if f.kind == k && w.isActive(f, now) && f.affects(m.node) && (k != partition || f.client < 0 || f.client == m.client.id) &&
-			(f.chance == 0 || uniform(m.key, 100+uint64(f.part)) < f.chance) {
+			f.hits(m) {
 			w.countFault(k)
 			return true
 		}
 	}
 	return false
+}
+
+// hits reports whether m is in the share fault.chance of all messages.
+func (f *fault) hits(m *message) bool {
+	return f.chance == 0 || uniform(m.key, 100+uint64(f.part)) < f.chance
 }
 
 // isActive reports whether a fault is active at the given time. After world.heal, no fault is active.

@@ -27,7 +27,7 @@ func (w *world) failOver(f *fault, now time.Duration) {
 	old := w.servers[f.node].split(now)
 	subscriptions := w.subscriptions[f.node]
 	w.subscriptions[f.node] = nil
-	old.subscribers = func(channel string) int { return subscribers(subscriptions, channel) }
+	old.subscribers = func(channel string) int { return w.subscribers(subscriptions, channel) }
 	old.publish = func(channel, payload string, t time.Duration) int {
 		return w.publish(subscriptions, channel, payload, t)
 	}
@@ -40,7 +40,7 @@ func (s *server) split(t time.Duration) *server {
 	old.past, old.changes = slices.Clone(s.past), slices.Clone(s.changes)
 	old.permits = s.permits.clone()
 	old.keyGone = func(key, time.Duration) {} // clients need not clean up a server that is being replaced
-	s.promoteReplica(t, snapshot{keys: s.keys, helpers: s.helpers})
+	s.promoteReplica(t, s.data(t))
 	return &old
 }
 

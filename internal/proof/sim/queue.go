@@ -89,11 +89,19 @@ func (s *server) handOver(t time.Duration, args []any) int64 {
 	}
 	s.recordRelease(k, t)
 	if next.Granted {
-		s.set(lock, next.Value, next.TTL.Milliseconds(), t)
+		s.grant(lock, next.Value, next.TTL, t)
 	} else {
 		s.reserve(lock, next.Value, next.TTL, t)
 	}
 	return 1
+}
+
+// grant sets a lock's key for a client that has booked the lock.
+func (s *server) grant(lock int, value string, ttl, t time.Duration) {
+	s.set(lock, value, ttl.Milliseconds(), t)
+	s.keys[lock].granted = true
+	change := &s.changes[len(s.changes)-1]
+	change.granted, change.ttl = true, ttl
 }
 
 // reserve sets a lock's key for a waiting client.

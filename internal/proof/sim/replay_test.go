@@ -11,10 +11,12 @@ import (
 
 // A seed determines its history. The simulator does not control the scheduler, so a replay can differ if two goroutines act
 // at the same moment. Such races change few histories, whereas randomness that ignores the seed usually changes many.
-func TestSeedsReplay(t *testing.T) { // slow with -race
-	const seeds, tolerated = 60, 5
+func TestSeedsReplay(t *testing.T) { checkReplays(t, 0, 60, 5) } // slow with -race
+
+// checkReplays plays each of the seeds that follow the given one twice, and compares the histories.
+func checkReplays(t *testing.T, after, seeds uint64, tolerated int) {
 	var differences []string
-	for seed := uint64(1); seed <= seeds; seed++ {
+	for seed := after + 1; seed <= after+seeds; seed++ {
 		first, replay := sortedHistory(t, seed), sortedHistory(t, seed)
 		if !slices.Equal(first, replay) {
 			differences = append(differences, fmt.Sprintf("seed %d: %s", seed, firstDifference(first, replay)))

@@ -43,6 +43,10 @@ type nodeSpec struct {
 
 	refusesPermits bool // the node denies access to the wait queue of the permits
 
+	// If replicatesQueues is true, old data includes the old wait queues and their bookings, so a node can grant a booking
+	// again. Otherwise, the queues stay as they were just before the fault.
+	replicatesQueues bool
+
 	// The state of the node when the world begins. The clock field is the time on the node's clock. The field guardAge
 	// is the age of the restart guard's record, and 0 if there is no record. The field fenceAge is the age of the
 	// latest fencing tokens, and 0 if there are none.
@@ -219,6 +223,10 @@ func generate(seed uint64) *scenario {
 		g.Rand = rand.New(rand.NewPCG(seed, 0x4ec0))
 		g.addRecurringValues(s)
 	}
+	if hasHotLock(seed) {
+		g.Rand = rand.New(rand.NewPCG(seed, 0xb00c))
+		g.addHotLock(s)
+	}
 	g.Rand = rand.New(rand.NewPCG(seed, 0xdefa))
 	g.chooseValues(s)
 	return s
@@ -260,6 +268,9 @@ func (g *generator) scenario(seed uint64) *scenario {
 	g.sameStart, g.noFaults, g.highLatency = g.chance(0.15), g.chance(0.15), g.chance(0.1)
 	g.noFaults = g.noFaults || g.sameStart && g.chance(0.5)
 	nodes := pick(g, 1, 1, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 6, 7)
+	if hasHotLock(seed) {
+		nodes = 1
+	}
 	s.old, s.new = quorum.First(nodes), quorum.First(nodes)
 	if nodes > 1 && g.chance(0.2) {
 		s.reconfigures = true

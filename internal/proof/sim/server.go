@@ -44,6 +44,7 @@ type key struct {
 	expires int64  // when the key expires, in milliseconds on the server's clock
 
 	reserved bool // the server set the key for a waiting client, which has not yet acquired the lock
+	granted  bool // a release has set the key for a booking, and no request has changed it since
 
 	readers *readerSet // nil unless the value is pool.ReadersMarker
 }
@@ -52,6 +53,7 @@ type snapshot struct {
 	at      time.Duration
 	keys    keyspace
 	helpers helperKeys
+	queues  [numLocks]waitqueue.Queue // with their bookings
 }
 
 // A keyChange records a change of a key on a server. There are three kinds of changes: the server sets the key or its
@@ -66,6 +68,8 @@ type keyChange struct {
 	until     time.Duration // the true time at which the key expires
 	isNew     bool          // there was no key before, or it belonged to another holder
 	reserved  bool          // the server has reserved the lock for a waiting client
+	granted   bool          // a release has set the key for a booking
+	ttl       time.Duration // the time to live of a granted key
 }
 
 // A scriptSet records which scripts a server has loaded. The scripts have the same order as in scriptNames.
@@ -143,13 +147,19 @@ func (s *server) set(lock int, value string, ms int64, t time.Duration) {
 
 // saveSnapshot adds the current data to the server's history.
 func (s *server) saveSnapshot(t time.Duration) {
-	s.past = append(s.past, snapshot{t, s.keys, s.helpers})
+	s.past = append(s.past, s.data(t))
 }
+
+// data returns the current data of the server.
+func (s *server) data(t time.Duration) snapshot { return snapshot{t, s.keys, s.helpers, s.queues} }
 
 // loseData simulates a fault that replaces the server's data. The argument byRestart is true if the server itself was
 // restarted or replaced.
 func (s *server) loseData(t time.Duration, data snapshot, byRestart bool) {
 	s.helpers = data.helpers
+	if s.spec.replicatesQueues {
+		s.queues = data.queues
+	}
 	for lock := range s.keys {
 		before := s.find(lock, t).holders()
 		s.keys[lock] = data.keys[lock]
@@ -221,6 +231,9 @@ func (s *server) eval(t time.Duration, args []any) (any, error) {
 	}
 	if s.replica && s.refusesAsReplica(t, scriptNames[script], args) {
 		return nil, errReadOnly
+	}
+	if s.spec.replicatesQueues {
+		defer s.saveSnapshot(t) // the script may change only a queue
 	}
 	return s.runScript(t, scriptNames[script], args)
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// A subscription delivers the notifications of a channel on a node to a client. Notifications can be lost, but always
-// arrive in order.
+// A subscription delivers the notifications of a channel on a node to a client. Notifications can be lost, and arrive
+// in order unless a fault delays or repeats them.
 type subscription struct {
 	client  *client
 	node    int
@@ -62,6 +62,7 @@ func (l *link) Subscribe(ctx context.Context, channel string, subscribed func(),
 			default:
 				l.world.mu.Lock()
 				l.client.notifiedAt = l.world.now()
+				l.world.judge.handoffArrived(l, pool.ParseHandoff(e.payload), l.world.now())
 				l.world.mu.Unlock()
 				message(e.payload)
 			}
@@ -123,26 +124,48 @@ func (w *world) sendEvent(sub *subscription, e subscriptionEvent, now time.Durat
 		return
 	}
 	sub.lastArrival = max(sub.lastArrival+1, now+w.latency(m, now, 2))
-	w.push(event{at: sub.lastArrival, key: e.key, kind: subscriptionEventArrives, subscription: sub, subscriptionEvent: e})
+	arrival := event{at: sub.lastArrival, key: e.key, kind: subscriptionEventArrives, subscription: sub, subscriptionEvent: e}
+	if e.payload != "" {
+		arrival.at += w.notificationDelay(slowNotifications, m, now)
+		if delay := w.notificationDelay(repeatNotifications, m, now); delay > 0 {
+			again := arrival
+			again.at += delay
+			again.subscriptionEvent.key = mix(e.key, 1)
+			w.push(again)
+		}
+	}
+	w.push(arrival)
 }
 
-// publish sends a notification to those of the subscriptions that listen to a channel, and returns their number.
+// notificationDelay returns the delay that the faults of the given kind choose for m, or 0 if none of them affects m.
+func (w *world) notificationDelay(k faultKind, m *message, now time.Duration) (d time.Duration) {
+	for i := range w.s.faults {
+		f := &w.s.faults[i]
+		if f.kind == k && w.isActive(f, now) && f.affects(m.node) && f.hits(m) {
+			w.countFault(k)
+			d += time.Duration(uniform(m.key, 3000+uint64(f.part)) * float64(f.extent))
+		}
+	}
+	return d
+}
+
+// publish sends a notification to those of the subscriptions that listen to a channel. It returns the number of
+// receivers that the node counts.
 func (w *world) publish(subscriptions []*subscription, channel, payload string, now time.Duration) int {
-	n := 0
 	for _, sub := range subscriptions {
 		if sub.open && sub.channel == channel && !sub.client.killed {
-			n++
 			w.sendEvent(sub, subscriptionEvent{payload: payload}, now)
 		}
 	}
-	return n
+	return w.subscribers(subscriptions, channel)
 }
 
-// subscribers returns how many of the subscriptions listen to a channel.
-func subscribers(subscriptions []*subscription, channel string) int {
+// subscribers returns how many of the subscriptions listen to a channel, as far as the node can tell.
+func (w *world) subscribers(subscriptions []*subscription, channel string) int {
 	n := 0
 	for _, sub := range subscriptions {
-		if sub.open && sub.channel == channel && !sub.client.killed {
+		listens := sub.open && sub.channel == channel && !sub.client.killed
+		if listens && !w.affected(uncountedSubscribers, &message{key: sub.key, client: sub.client, node: sub.node}, w.now()) {
 			n++
 		}
 	}
