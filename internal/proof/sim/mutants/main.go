@@ -95,13 +95,15 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", "", "", fmt.Errorf("the mutant does not compile:\n%s", out)
 	}
-	ordinary, composite, readers := m.limit, 0, 0
+	ordinary, composite, readers, hot := m.limit, 0, 0, 0
 	if m.needsCompositeCalls() {
 		ordinary, composite = 0, m.limit
 	} else if m.needsReaders() {
 		ordinary, readers = 0, m.limit
+	} else if m.needsHotLock() {
+		ordinary, hot = 0, m.limit
 	}
-	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0",
+	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0", fmt.Sprintf("-sim.hot=%d", hot),
 		fmt.Sprintf("-sim.seeds=%d", ordinary), fmt.Sprintf("-sim.composite=%d", composite), fmt.Sprintf("-sim.readers=%d", readers))
 	sim.Dir = root
 	out, err := sim.CombinedOutput()

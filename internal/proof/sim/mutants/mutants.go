@@ -15,7 +15,8 @@ type mutant struct {
 // An edit replaces the text old, which must occur exactly once in the file.
 type edit struct{ file, old, new string }
 
-var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, compositeMutants, startMutants, returnMutants, readerMutants, requestMutants, recurringMutants)
+var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, compositeMutants, startMutants, returnMutants, readerMutants,
+	requestMutants, recurringMutants, bookingMutants)
 
 var lockMutants = []mutant{
 	{
