@@ -79,7 +79,8 @@ func (j *judge) checkAcceptedGrant(t *try, call history.Call) {
 	// A pause is no excuse, because the client must read its clock before it sends the request.
 	late := m.Until().Add(-c.validity()).Sub(c.clock.read(latest.start))
 	if renewed := len(t.extendsSent) > 0; late > 0 && !renewed {
-		j.report(ruleValidity, "%s's Until of %s counts from %v after its booking, which was sent at %v", c.name, t.value, late, latest.start)
+		j.report(ruleValidity, "%s's Until of %s counts from %v after its booking, which was sent at %v",
+			c.name, t.value, late, latest.start)
 	}
 	due := max(latest.grantedAt, t.lastAnswerAt(latest)) // the client first waits until its request ends
 	if c.pausedFor(due, call.End) == 0 && due+maxJitter < call.End {

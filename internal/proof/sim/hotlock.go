@@ -99,7 +99,8 @@ func (g *generator) shortTurn(s *scenario, turn time.Duration) cycle {
 func (g *generator) handoffFault(s *scenario, turn time.Duration) fault {
 	f := fault{
 		part: g.part(), client: g.IntN(len(s.clients)), at: 1, d: g.between(4*turn, 2*s.unit),
-		kind: pick(g, loseNotifications, slowNotifications, repeatNotifications, uncountedSubscribers, slow, slow, closeConnections),
+		kind: pick(g, loseNotifications, slowNotifications, repeatNotifications, uncountedSubscribers,
+			slow, slow, closeConnections),
 	}
 	switch f.kind {
 	case slow: // a few requests arrive after their calls have ended, while the lock stays hot
