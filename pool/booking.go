@@ -1,8 +1,10 @@
 package pool
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // A Handoff is a notification from a Release with [Request.Booking], for the waiting client with the given Value. If Booking
@@ -38,7 +40,30 @@ func (req *Request) bookingWords(h helpers) string {
 	if !req.books(h) {
 		return ""
 	}
-	return " book " + strconv.FormatUint(req.Booking, 10) + " " + strconv.FormatInt(req.BookedFor.Milliseconds(), 10)
+	return fmt.Sprintf(" book %d %d %d", req.Booking, req.BookedFor.Milliseconds(), req.bookBy)
+}
+
+// A copy of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, the lock would
+// be granted to no client for the whole expiry. A request therefore books only if it arrives about as promptly as the previous
+// one. The server's clock tells that. A wrong clock can cost a booking, but has no effect on the validity.
+//
+// transitJitter is how much longer than Request.BookedFor a request may be delayed.
+const transitJitter = 20 * time.Millisecond
+
+// bookingDeadline returns the time on the server's clock, in Unix milliseconds, after which the request must not book.
+func (c *call) bookingDeadline() int64 {
+	return c.start.Add(c.BookedFor+transitJitter).UnixMilli() + c.redis.transit.Load()
+}
+
+// cutArrival returns a reply of wait.lua without the time of the request's arrival, and records that time.
+func (c *call) cutArrival(reply any) any {
+	list, _ := reply.([]any)
+	if len(list) != 7 {
+		return reply
+	}
+	arrival, _ := list[6].(int64)
+	c.redis.transit.Store(arrival - c.start.UnixMilli())
+	return list[:6]
 }
 
 // withoutBooking repeats the request after the server has refused a command with the key of the booking. The wait queue might

@@ -3,6 +3,7 @@ package pool
 import (
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,7 +65,7 @@ func unchanged(*Request) {}
 // firstCommand returns the first command of a request.
 func firstCommand(t *testing.T, req Request) string {
 	server := &scripted{t: t, replies: []any{NotSent(errAny)}}
-	NewRedis(server).Ask(t.Context(), req)
+	synctest.Test(t, func(t *testing.T) { NewRedis(server).Ask(t.Context(), req) })
 	if len(server.got) == 0 {
 		t.Fatalf("%+v: got no command", req)
 	}
@@ -73,14 +74,14 @@ func firstCommand(t *testing.T, req Request) string {
 
 func TestBookingCommands(t *testing.T) {
 	for want, req := range map[string]Request{
-		shaBook + " book 7 5":                    booked(Acquire, unchanged),
-		shaBook + "again next book 7 5":          booked(Acquire, func(r *Request) { r.Again, r.ReportNext = true, true }),
-		shaBook + " book 18446744073709551615 5": booked(Acquire, func(r *Request) { r.Booking = math.MaxUint64 }),
-		shaWait + "listens ":                     booked(Acquire, func(r *Request) { r.Booking = 0 }),
-		shaGrant + "hand book 7 5 in ":           booked(Release, unchanged),
-		shaGrant + "leave book 7 5 in ":          booked(Release, func(r *Request) { r.HandOver, r.Again = false, true }),
-		shaGrant + "hand call book 7 5 in in w":  booked(Release, func(r *Request) { r.RollCall, r.Next = true, "in w" }),
-		shaHand + "hand in ":                     booked(Release, func(r *Request) { r.Booking = 0 }),
+		shaBook + " book 7 5 946684800025":                    booked(Acquire, unchanged),
+		shaBook + "again next book 7 5 946684800025":          booked(Acquire, func(r *Request) { r.Again, r.ReportNext = true, true }),
+		shaBook + " book 18446744073709551615 5 946684800025": booked(Acquire, func(r *Request) { r.Booking = math.MaxUint64 }),
+		shaWait + "listens ":                                  booked(Acquire, func(r *Request) { r.Booking = 0 }),
+		shaGrant + "hand book 7 5 946684800025 in ":           booked(Release, unchanged),
+		shaGrant + "leave book 7 5 946684800025 in ":          booked(Release, func(r *Request) { r.HandOver, r.Again = false, true }),
+		shaGrant + "hand call book 7 5 946684800025 in in w":  booked(Release, func(r *Request) { r.RollCall, r.Next = true, "in w" }),
+		shaHand + "hand in ":                                  booked(Release, func(r *Request) { r.Booking = 0 }),
 	} {
 		if got := firstCommand(t, req); got != want {
 			t.Errorf("got  %q\nwant %q", got, want)
@@ -129,8 +130,8 @@ func TestRefusedBooking(t *testing.T) {
 		with, without string
 		reply         any
 	}{
-		{booked(Acquire, unchanged), shaBook + " book 7 5", shaWait + "listens ", waiting(1, 0, 0, "", "")},
-		{booked(Release, unchanged), shaGrant + "hand book 7 5 in ", shaHand + "hand in ", int64(1)},
+		{booked(Acquire, unchanged), shaBook + " book 7 5 946684800025", shaWait + "listens ", waiting(1, 0, 0, "", "")},
+		{booked(Release, unchanged), shaGrant + "hand book 7 5 946684800025 in ", shaHand + "hand in ", int64(1)},
 	} {
 		for _, refusal := range []error{noPerm, crossSlot, moving} {
 			synctest.Test(t, func(t *testing.T) {
@@ -145,7 +146,8 @@ func TestRefusedBooking(t *testing.T) {
 						t.Errorf("%v: the refusal counts for more than the booking of the lock", refusal)
 					}
 				}
-				if want := []string{o.with, o.without, o.without, o.with}; !slices.Equal(server.got, want) {
+				later := strings.Replace(o.with, "946684800025", "946684805025", 1)
+				if want := []string{o.with, o.without, o.without, later}; !slices.Equal(server.got, want) {
 					t.Errorf("%v: sent %q, want %q", refusal, server.got, want)
 				}
 			})
@@ -155,10 +157,12 @@ func TestRefusedBooking(t *testing.T) {
 
 func TestBookingAndQueueAreRefused(t *testing.T) {
 	server := &scripted{t: t, replies: []any{noPerm, noPerm, int64(1)}}
-	if got, err := NewRedis(server).Ask(t.Context(), booked(Release, unchanged)); got.State != Yes || err != nil {
-		t.Errorf("got %+v, %v, want yes", got, err)
-	}
-	if want := []string{shaGrant + "hand book 7 5 in ", shaHand + "hand in ", shaRelease}; !slices.Equal(server.got, want) {
+	synctest.Test(t, func(t *testing.T) {
+		if got, err := NewRedis(server).Ask(t.Context(), booked(Release, unchanged)); got.State != Yes || err != nil {
+			t.Errorf("got %+v, %v, want yes", got, err)
+		}
+	})
+	if want := []string{shaGrant + "hand book 7 5 946684800025 in ", shaHand + "hand in ", shaRelease}; !slices.Equal(server.got, want) {
 		t.Errorf("sent %q, want %q", server.got, want)
 	}
 }

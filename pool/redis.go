@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/message"
@@ -76,6 +77,9 @@ type Redis struct {
 	own       ownDriver // the commander, or nil if it does not come from a driver of this project
 	keys      keyCache
 	refusals  *Refusals
+
+	// transit is the server's time at the arrival of the latest booking, minus this machine's time at its start, in milliseconds.
+	transit atomic.Int64
 }
 
 var _ Listener = (*Redis)(nil)
@@ -197,6 +201,7 @@ func (c *call) build() (prepared, error) {
 	if c.redis.refusals.refusesBooking(c.Name) {
 		c.Booking = 0
 	}
+	c.bookBy = c.bookingDeadline()
 	wanted := c.helpers()
 	if c.noQueue {
 		wanted &^= withQueue
@@ -306,7 +311,7 @@ func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
 		}
 	}
 	if c.Wait || c.AsReader {
-		a, err = c.waitAnswer(reply)
+		a, err = c.waitAnswer(c.cutArrival(reply))
 	} else {
 		a, err = c.explained(reply)
 	}

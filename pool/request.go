@@ -105,7 +105,8 @@ type Request struct {
 
 	// Booking, unless it is 0, is a number that identifies the request, and that no other client can
 	// guess. It makes an Acquire with Wait and Listens book the lock for the duration BookedFor, if
-	// the client is first in the queue. BookedFor is rounded down to whole milliseconds.
+	// the client is first in the queue. BookedFor is rounded down to whole milliseconds. A request
+	// that is delayed by more than BookedFor need not book.
 	//
 	// If the present holder sends a Release with HandOver and any Booking within that time, and the
 	// waiting client is still first and subscribed, the node sets the key as the Acquire would have
@@ -117,6 +118,7 @@ type Request struct {
 	// for a reader, and in an Acquire with Fenced, Fence or Guard.
 	Booking   uint64
 	BookedFor time.Duration
+	bookBy    int64 // see call.bookingDeadline
 
 	// Again is set if an earlier request might have added the client to the wait queue. If this
 	// field is set, an Acquire reports the client's place, and a Release removes the client from

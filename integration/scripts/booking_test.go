@@ -108,6 +108,16 @@ func TestOnlyTheFirstListenerBooks(t *testing.T) {
 	}
 }
 
+// A request that was delayed might belong to a call that has ended. A server whose clock jumps forward sees such a delay.
+func TestDelayedRequestDoesNotBook(t *testing.T) {
+	inEachLua(t, func(w *world, _ *inbox) {
+		w.SetTime(time.Now().Add(1021 * ms))
+		w.wants(taken(479*ms, pool.Joined), books("a"))
+		w.wantsNoBooking()
+		w.wants(booked(taken(479*ms, 1)), again(books("a"))) // the client has learned that the clocks differ
+	})
+}
+
 // The client "a" has booked the lock. After each of these events, the release only reserves the lock, or deletes the key.
 func TestBookingIsNotGranted(t *testing.T) {
 	earlier := waits("b", "in")

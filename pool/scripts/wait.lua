@@ -17,10 +17,11 @@
 --          its inbox; 'test' to publish an empty message there; 'again' if it may be in the queue
 --          already; 'next' to report the next client in the queue; 'within' and a number of
 --          milliseconds to announce the next poll, if the client is first; 'own' to acquire the lock only
---          if the key holds the client's value, and otherwise to change nothing; 'book', a number for this
---          request and a number of milliseconds, to book the lock for that time if the client is first
+--          if the key holds the client's value, and otherwise to change nothing; 'book' and three numbers
+--          to book the lock if the client is first: the number of this request, the booking's time to live,
+--          and the latest time at which the request may arrive, both in milliseconds
 --
--- Reply: {state, ttl, place, owner, next, heard}
+-- Reply: {state, ttl, place, owner, next, heard, arrival}
 --   state   1 the lock was acquired, 0 another client has it
 --   ttl     the time to live of a key that was found, in milliseconds: -1 if it never expires, -2 if
 --           the user may not run PTTL
@@ -31,6 +32,7 @@
 --   next    the first member of the queue, or empty
 --   heard   0 if ARGV[6] contains 'listens', but this server has no such subscription, or the test
 --           has failed. The client then has the place of a client that polls. 2 if it has booked the lock.
+--   arrival this server's time in milliseconds; only with the word 'book', and if the client is in the queue
 -- If the key is not a string, the reply is the server's own error. Commands on the queue that are
 -- denied to the user are left out.
 
@@ -38,7 +40,7 @@ local value = ARGV[1]
 -- Without atomic scripts, a lock could stay reserved for a client that has left, so such a server gets no queue.
 local queue = atomic and string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')
-local number, bookedFor = string.match(ARGV[6], 'book (%d+) ([1-9]%d*)')
+local number, bookedFor, bookBy = string.match(ARGV[6], 'book (%d+) ([1-9]%d*) (%-?%d+)')
 local owner = redis.call('GET', KEYS[1])
 if owner ~= value and string.find(ARGV[6], 'own') then
 	return replica(owner) or { 0, 0, -1, owner or '', '', 1 }
@@ -88,11 +90,13 @@ end
 if again and joined == 1 and ARGV[3] ~= '' then -- it may have subscribed or unsubscribed since
 	redis.pcall('ZREM', queue, (listens and '' or ARGV[3]) .. ' ' .. value)
 end
-if number and listens and owner and at(0) == me and book(KEYS[3], number, ARGV[2], owner, me, bookedFor) then
+local arrival = number and now[1] * 1000 + math.floor(now[2] / 1000)
+local prompt = arrival and arrival <= tonumber(bookBy)
+if prompt and listens and owner and at(0) == me and book(KEYS[3], number, ARGV[2], owner, me, bookedFor) then
 	heard = 2
 end
 if not again then
-	return { 0, ttl, -1, owner, '', heard }
+	return { 0, ttl, -1, owner, '', heard, arrival }
 end
 
 -- The script removes clients before it whose subscription has ended. A client that polls finds a free lock by itself,
@@ -106,13 +110,13 @@ while true do
 			local score = tonumber(redis.call('ZRANGE', queue, 0, 0, 'WITHSCORES')[2])
 			redis.pcall('ZADD', queue, 'XX', withDeadline(score, now, tonumber(within), true), me)
 		end
-		return { 0, ttl, 1, owner, '', heard }
+		return { 0, ttl, 1, owner, '', heard, arrival }
 	end
 	local inbox = string.match(other, '^(%S*) ')
 	if inbox == '' and listens then
 		before = before + 1
 	elseif inbox == '' or not unsubscribed(inbox) or redis.pcall('ZREM', queue, other) ~= 1 then
 		local rank = redis.pcall('ZRANK', queue, me)
-		return { 0, ttl, type(rank) == 'number' and rank + 1 or 1, owner, '', heard }
+		return { 0, ttl, type(rank) == 'number' and rank + 1 or 1, owner, '', heard, arrival }
 	end
 end

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -61,11 +62,23 @@ func (s *server) wait(t time.Duration, args []any) []any {
 	if notSubscribed {
 		subscribed = 0
 	}
-	if q.Book(s.around(t), req, k.value) {
+	by, books := bookingDeadline(flags)
+	if s.milliseconds(t) <= by && q.Book(s.around(t), req, k.value) {
 		subscribed = 2
 	}
 	s.queueExpiry[lock] = s.milliseconds(t) + own[4].(int64)
-	return []any{int64(0), k.expires - s.milliseconds(t), int64(place), k.value, "", subscribed}
+	reply := []any{int64(0), k.expires - s.milliseconds(t), int64(place), k.value, "", subscribed}
+	if books {
+		reply = append(reply, s.milliseconds(t))
+	}
+	return reply
+}
+
+// bookingDeadline returns the latest time at which a request with the given flags of wait.lua may book.
+func bookingDeadline(flags string) (milliseconds int64, books bool) {
+	_, numbers, books := strings.Cut(flags, "book ")
+	fmt.Sscan(numbers, new(uint64), new(int64), &milliseconds)
+	return milliseconds, books
 }
 
 // handOver simulates the script handover.lua.
