@@ -13,10 +13,12 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// newRueidis returns a client that works until the test ends.
+// newRueidis returns a client that works until the test ends. A dial function in option must build on dialDuring.
 func newRueidis(t testing.TB, option rueidisclient.ClientOption) rueidisclient.Client {
 	t.Helper()
-	option.DialCtxFn = dialDuring(t)
+	if option.DialCtxFn == nil {
+		option.DialCtxFn = dialDuring(t)
+	}
 	c, err := rueidisclient.NewClient(option)
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +30,9 @@ func newRueidis(t testing.TB, option rueidisclient.ClientOption) rueidisclient.C
 // newValkey is like newRueidis, but for valkey-go.
 func newValkey(t testing.TB, option valkey.ClientOption) valkey.Client {
 	t.Helper()
-	option.DialCtxFn = dialDuring(t)
+	if option.DialCtxFn == nil {
+		option.DialCtxFn = dialDuring(t)
+	}
 	c, err := valkey.NewClient(option)
 	if err != nil {
 		t.Fatal(err)

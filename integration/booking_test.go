@@ -1,0 +1,231 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	goredis9 "github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch/integration/servers"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/goredis"
+)
+
+// wantNoLockKeys checks that no lock and no wait queue is left. It does not wait for them, because they would expire.
+func wantNoLockKeys(t *testing.T, nodes []*servers.Server) {
+	t.Helper()
+	for _, s := range nodes {
+		names, err := keysOf(s)
+		must(t, err)
+		if slices.ContainsFunc(names, func(name string) bool { return !strings.HasSuffix(name, ":booking") }) {
+			t.Fatalf("got the keys %q, want at most a booking", names)
+		}
+	}
+	nothingLeft(t, nodes)
+}
+
+// wantGrants checks that each client receives grants, with Do and with the drop-in. The names use the tags in turn.
+func wantGrants(t *testing.T, r route, nodes []*servers.Server, tags ...string) {
+	locks := 0
+	for name, client := range notifiedClients {
+		if !r.suits(name) {
+			continue
+		}
+		for api, dropIn := range map[string]bool{"Do": false, "drop-in": true} {
+			locks++
+			h := &hotLock{route: r, client: client, name: fmt.Sprint("nightly-", tags[locks%len(tags)], locks), dropIn: dropIn}
+			if !t.Run(name+"/"+api, func(t *testing.T) { h.run(t, &h.granted) }) {
+				return // each further failure could take the whole timeout
+			}
+		}
+	}
+	wantNoLockKeys(t, nodes)
+}
+
+// oneServer returns a server with the user in docs/operating.md.
+func oneServer(t *testing.T, g *servers.Group) ([]*servers.Server, route) {
+	nodes := g.Nodes(t, 1)
+	setUserInGuide(t, nodes...)
+	return nodes, route{addrs: []string{nodes[0].Addr()}}
+}
+
+// A release grants a hot lock to the next process, with the permissions in docs/operating.md.
+func TestBookingsOnOneServer(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		nodes, r := oneServer(t, g)
+		wantGrants(t, r, nodes, "")
+	})
+}
+
+func TestBookingsBehindSentinel(t *testing.T) {
+	skipIfShort(t)
+	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+		nodes := g.Spare(t, 1)
+		setUserInGuide(t, nodes...)
+		sentinel, err := nodes[0].Sentinel(nodes[0])
+		must(t, err)
+		wantGrants(t, route{addrs: []string{sentinel}, master: "mymaster"}, nodes, "")
+	})
+}
+
+func TestBookingsOnACluster(t *testing.T) {
+	skipIfShort(t)
+	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+		masters := g.Cluster(t, 3)
+		setUserInGuide(t, masters...)
+		wantGrants(t, route{addrs: []string{masters[0].Addr(), masters[1].Addr()}}, masters, append(tagsOfMasters, "")...)
+		for _, u := range clusterUsers(t, masters) {
+			wantCopiesIgnored(t, u, masters[0])
+		}
+	})
+}
+
+// wantCopiesIgnored checks that copies of a Handoff cause no requests, each of which would outdate the client's booking.
+func wantCopiesIgnored(t *testing.T, u clusterUser, master *servers.Server) {
+	const copies = 30
+	u.locker = u.locker.With(locktest.WithRetryDelay(time.Hour))
+	w := u.wait(t, master, tagsOfMasters[0])
+	members, err := redis.Strings(master.Do("ZRANGE", w.mutex.Name()+":redlatch:queue", -1, -1))
+	must(t, err)
+	inbox, value, _ := strings.Cut(members[0], " ")
+	message := pool.Handoff{Booking: 1, Value: value}.Message()
+
+	start := time.Now()
+	do(t, master, "CONFIG", "RESETSTAT")
+	for range copies {
+		do(t, master, "PUBLISH", inbox, message)
+		time.Sleep(5 * time.Millisecond) // one request would answer all copies that arrive together
+	}
+	stats, err := master.Info("commandstats")
+	must(t, err)
+	var got int
+	fmt.Sscanf(stats["cmdstat_evalsha"], "calls=%d", &got)     // the line is missing if there was no request
+	polls := int(time.Since(start) / (200 * time.Millisecond)) // the first client asks four times a second anyway
+	if limit := copies/3 + polls; got > limit {
+		t.Errorf("%s: got %d requests after %d copies of a message, want at most %d", u.library, got, copies, limit)
+	}
+	w.notified(t, master)
+}
+
+// A firstKeyHook adds a prefix only to the first key of a command, so all tenants share the helper keys.
+type firstKeyHook struct{ prefixHook }
+
+func (h firstKeyHook) ProcessHook(next goredis9.ProcessHook) goredis9.ProcessHook {
+	return func(ctx context.Context, cmd goredis9.Cmder) error {
+		renamed := slices.Clone(cmd.Args())
+		if first := rewrite(ctx, h.prefixHook, renamed); first > 0 {
+			cmd.Args()[first] = renamed[first]
+		}
+		return next(ctx, cmd)
+	}
+}
+
+func prefixOfTenant(tenant int) prefixHook {
+	return func(context.Context) string { return fmt.Sprint("nightly-", tenant) }
+}
+
+// Two tenants use the same name at the same time. If they share the helper keys, grants are a matter of luck.
+func TestBookingsOfTenants(t *testing.T) {
+	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+		for _, sharesHelpers := range []bool{false, true} {
+			nodes, r := oneServer(t, g)
+			var tenants sync.WaitGroup
+			for tenant := range 2 {
+				h := &hotLock{route: r, client: notifiedClients["go-redis 9"], name: "nightly-lock"}
+				h.hook = prefixOfTenant(tenant)
+				counter := &h.granted
+				if sharesHelpers {
+					h.hook, counter = firstKeyHook{prefixOfTenant(tenant)}, &h.notified
+				}
+				name := fmt.Sprintf("tenant %d, shared helper keys %v", tenant, sharesHelpers)
+				tenants.Go(func() { t.Run(name, func(t *testing.T) { h.run(t, counter) }) })
+			}
+			tenants.Wait()
+			if !sharesHelpers {
+				wantNoLockKeys(t, nodes)
+			}
+		}
+	})
+}
+
+// If tenants share the helper keys, only the holder of a tenant's own lock grants a booking. A grant by another tenant would
+// create a second holder.
+func TestBookingOfAnotherTenant(t *testing.T) {
+	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+		const name, inbox, number = "nightly-lock", "redlatch-inbox", 7
+		for releaser := range 2 {
+			nodes, r := oneServer(t, g)
+			ctx := testContext(t)
+			var tenants [2]pool.Pool
+			for i := range tenants {
+				c := goredisOfUser(t, r.addrs)
+				c.AddHook(firstKeyHook{prefixOfTenant(i)})
+				tenants[i] = goredis.NewPool(c)
+				do(t, nodes[0], "SET", prefixOfTenant(i)(ctx)+name, fmt.Sprint("holder", i))
+			}
+			subscription := goredisOfUser(t, r.addrs).Subscribe(ctx, inbox)
+			closeAfter(t, subscription)
+			_, err := subscription.Receive(ctx)
+			must(t, err)
+
+			_, err = tenants[0].Ask(ctx, pool.Request{
+				Op: pool.Acquire, Name: name, Value: "waiter", Expiry: time.Hour,
+				Wait: true, Listens: true, Inbox: inbox, Booking: number, BookedFor: time.Hour,
+			})
+			must(t, err)
+			_, err = tenants[releaser].Ask(ctx, pool.Request{
+				Op: pool.Release, Name: name, Value: fmt.Sprint("holder", releaser), HandOver: true, Booking: number + 1,
+			})
+			must(t, err)
+			message, err := subscription.ReceiveMessage(ctx)
+			must(t, err)
+			if granted := pool.ParseHandoff(message.Payload).Booking == number; granted != (releaser == 0) {
+				t.Errorf("tenant %d releases: got the message %q, want a grant only from tenant 0", releaser, message.Payload)
+			}
+		}
+	})
+}
+
+// If the user may not access the key of the booking, the lock keeps its wait queue and its notifications.
+func TestBookingIsRefused(t *testing.T) {
+	onImages(t, oldestAndNewest, func(t *testing.T, g *servers.Group) {
+		nodes, r := oneServer(t, g)
+		setUser(t, nodes[0], "locks", "resetkeys", "~nightly-lock", "~nightly-lock:*:queue")
+		for _, name := range subscribingDrivers {
+			do(t, nodes[0], "ACL", "LOG", "RESET")
+			h := &hotLock{route: r, client: notifiedClients[name], name: "nightly-lock"}
+			t.Run(name, func(t *testing.T) {
+				h.run(t, &h.notified)
+				if log := fmt.Sprintf("%s", do(t, nodes[0], "ACL", "LOG")); !strings.Contains(log, ":booking") {
+					t.Errorf("got the ACL log %s, want a refusal of the booking", log)
+				}
+				if loaded := do(t, nodes[0], "SCRIPT", "EXISTS", pool.Scripts()["claim"].Hash); loaded.([]any)[0] != int64(0) {
+					t.Error("a client has waited without the wait queue")
+				}
+			})
+		}
+		wantNoLockKeys(t, nodes)
+	})
+}
+
+// The reply to a release with a booking is lost. The repeated command finds the next holder, but the lock was not lost.
+func TestReplyToBookedReleaseLost(t *testing.T) {
+	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
+		nodes, r := oneServer(t, g)
+		for name, client := range notifiedClients {
+			if name == "AutoPipeliner" || name == "go-redis 9 in a wrapper" { // these hide resends: see goredis.NewPool
+				continue
+			}
+			h := &hotLock{route: r, client: client, name: "nightly-" + name, losesReplies: true}
+			t.Run(name, func(t *testing.T) { h.run(t, &h.lost) })
+		}
+		wantNoLockKeys(t, nodes)
+	})
+}
