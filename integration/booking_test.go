@@ -156,7 +156,8 @@ func TestBookingsOfTenants(t *testing.T) {
 }
 
 // If tenants share the helper keys, only the holder of a tenant's own lock grants a booking. A grant by another tenant would
-// create a second holder.
+// create a second holder. Both locks can have the same value, because a release reserves its lock for the first client in the
+// shared queue, even if that client belongs to the other tenant.
 func TestBookingOfAnotherTenant(t *testing.T) {
 	onImages(t, oldestAndNewest[1:], func(t *testing.T, g *servers.Group) {
 		const name, inbox, number = "nightly-lock", "redlatch-inbox", 7
@@ -168,7 +169,7 @@ func TestBookingOfAnotherTenant(t *testing.T) {
 				c := goredisOfUser(t, r.addrs)
 				c.AddHook(firstKeyHook{prefixOfTenant(i)})
 				tenants[i] = goredis.NewPool(c)
-				do(t, nodes[0], "SET", prefixOfTenant(i)(ctx)+name, fmt.Sprint("holder", i))
+				do(t, nodes[0], "SET", prefixOfTenant(i)(ctx)+name, "holder")
 			}
 			subscription := goredisOfUser(t, r.addrs).Subscribe(ctx, inbox)
 			closeAfter(t, subscription)
@@ -181,7 +182,7 @@ func TestBookingOfAnotherTenant(t *testing.T) {
 			})
 			must(t, err)
 			_, err = tenants[releaser].Ask(ctx, pool.Request{
-				Op: pool.Release, Name: name, Value: fmt.Sprint("holder", releaser), HandOver: true, Booking: number + 1,
+				Op: pool.Release, Name: name, Value: "holder", HandOver: true, Booking: number + 1,
 			})
 			must(t, err)
 			message, err := subscription.ReceiveMessage(ctx)
