@@ -61,7 +61,7 @@ func (w *world) wantsNoBooking() {
 func TestBookingIsGranted(t *testing.T) {
 	inEachLua(t, func(w *world, in *inbox) {
 		w.wants(booked(taken(1500*ms, pool.Joined)), books("a"))
-		w.wantsKeys("k = holder, 1.5s", bookingKey+` = "7 20000 holder in a" 0, 1s`, queueKey+` = "in a" 946684800000000, 1m29.7s`)
+		w.wantsKeys("k = holder, 1.5s", bookingKey+` = "7 20000 k holder in a" 0, 1s`, queueKey+` = "in a" 946684800000000, 1m29.7s`)
 		time.Sleep(999 * ms)
 		w.wants(pool.Answer{State: pool.Other}, grants("another"))
 		w.wants(released, grants("holder"))
@@ -218,7 +218,7 @@ func TestWaiterDeletesItsBooking(t *testing.T) {
 				w.join(books("ab"))
 				for _, other := range []string{"a", "b", "..", "ab "} {
 					stop(w, other)
-					if got, _ := w.ZMembers(bookingKey); !slices.Equal(got, []string{"7 20000 holder in ab"}) {
+					if got, _ := w.ZMembers(bookingKey); !slices.Equal(got, []string{"7 20000 k holder in ab"}) {
 						w.Errorf("got the booking %q after %q has stopped waiting, want that of ab", got, other)
 					}
 				}

@@ -1,9 +1,14 @@
 -- Functions for wait.lua and handover.lua. A booking asks the present holder's release to acquire the lock for the first
--- client in the wait queue. Its text has four parts, with spaces between them: the number of the client's request, the
--- lock's time to live in milliseconds, the holder's value, and the member of the queue. The holder's value is unique, so
--- a booking cannot be granted on another lock that shares the helper keys.
+-- client in the wait queue. Its text has five parts, with spaces between them: the number of the client's request, the
+-- lock's time to live in milliseconds, the lock's key, the holder's value, and the member of the queue.
 --
 -- The text is the only member of a sorted set with a short time to live. Releases up to 0.6.0 would list a string as a lock.
+
+-- partiesOf returns the last three parts of a booking. They include the key, because several locks share their helper keys
+-- if a hook of the client changes only the first key of a script.
+local function partiesOf(holder, member)
+	return KEYS[1] .. ' ' .. holder .. ' ' .. member
+end
 
 -- subscribed reports whether a member is known to listen. It returns false if the user may not ask.
 local function subscribed(member)
@@ -16,7 +21,7 @@ local function book(key, number, ttl, holder, member, milliseconds)
 	if not subscribed(member) or type(redis.pcall('DEL', key)) ~= 'number' then
 		return false
 	end
-	redis.pcall('ZADD', key, 0, number .. ' ' .. ttl .. ' ' .. holder .. ' ' .. member)
+	redis.pcall('ZADD', key, 0, number .. ' ' .. ttl .. ' ' .. partiesOf(holder, member))
 	if redis.pcall('PEXPIRE', key, milliseconds) ~= 1 then
 		redis.pcall('DEL', key)
 		return false
@@ -24,7 +29,7 @@ local function book(key, number, ttl, holder, member, milliseconds)
 	return true
 end
 
--- readBooking returns the number, the time to live, and the other two parts together. It returns nil without a booking.
+-- readBooking returns the number, the time to live, and the parties. It returns nil without a booking.
 local function readBooking(key)
 	return string.match(redis.pcall('ZRANGE', key, 0, 0)[1] or '', '^(%d+) (%d+) (.*)$')
 end

@@ -137,7 +137,7 @@ local function toBooker()
 	end
 	redis.pcall('DEL', KEYS[3])
 	local first = redis.pcall('ZRANGE', queue, 0, 0)[1]
-	if not first or parties ~= owner .. ' ' .. first or not subscribed(first) or not remove(first) then
+	if not first or parties ~= partiesOf(owner, first) or not subscribed(first) or not remove(first) then
 		return false
 	end
 	redis.call('SET', KEYS[1], valueOf(first), 'PX', ttl)
