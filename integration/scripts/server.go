@@ -1,5 +1,5 @@
 // Package scripts tests the Lua scripts of package pool on miniredis, a Redis server that is written in Go. The tests
-// need no Docker. They run in virtual time, so they can check times exactly. A few tests use the command redis-server.
+// need no Docker. They run in virtual time, so they can check times exactly.
 package scripts
 
 import (
