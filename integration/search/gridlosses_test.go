@@ -20,12 +20,13 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"(v9ctx|v8)/dead/Lock1s/(generated|recurring)", lockErrors, 1.3, singleCopy},
 		{"v8/stall5/Lock1s/recurring", lockErrors, 4, singleCopy},
 		{"rueidis/dead/Lock1s/recurring", lockErrors, 11, singleCopy},
-		{"rueidis/(dead/Lock1s/generated|failover/Lock1s/recurring)", lockErrors, 6, singleCopy},
+		{"rueidis/((dead|failover)/Lock1s/generated|failover/Lock1s/recurring)", lockErrors, 6, singleCopy},
 	},
 	"0.6.0": {
 		{pooledClients + "/burst/Lock/minute", getErrors, 6.5, longExpiry},
 		{pooledClients + "/burst/Lock/minute", unlockWait, 2700, longExpiry},
 		{".*/stall12/Extend[246]s/leader", leaderless, 5.2, "After a longer stall, no leader works for up to 6 s"},
+		{"rueidis/(dead|failover)/Lock1s/minute", unlockWait, 230, "With rueidis, the `Unlock` of such a call can meet a dead connection too"},
 		{"v8/dead/(Lock1s|Do1s)/busy", clientDials, 10.5, earlyProbes},
 	},
 	"0.5.0": {
