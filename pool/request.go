@@ -58,13 +58,13 @@ type Request struct {
 	// node was too slow or the call was cancelled.
 	Timeout time.Duration
 
-	// Detour means that an earlier request is unanswered, so its connection may be dead: see
-	// [Detourer].
-	Detour bool
-
 	// FirstSent, if not zero, is when an unanswered copy of this request was sent. That copy may have
 	// set the key, so an Acquire that finds Value in the key uses [Request.AnswerSentTwice].
 	FirstSent time.Time
+
+	// Detour means that an earlier request is unanswered, so its connection may be dead: see
+	// [Detourer].
+	Detour bool
 
 	// Reused means that other requests might use the same Value. An Acquire that finds Value in the
 	// key then cannot tell which request wrote it. When a Release with Reused is sent, several
@@ -98,6 +98,11 @@ type Request struct {
 	// answer is Other with the place [Joined], although the client does not join the queue.
 	OwnKey bool
 
+	// Again is set if an earlier request might have added the client to the wait queue. If this
+	// field is set, an Acquire reports the client's place, and a Release removes the client from
+	// the queue.
+	Again bool
+
 	// PollsWithin, if it is at least a millisecond, announces that a polling client will repeat its
 	// Acquire within this time if its place is 1. A Release with HandOver then reserves the lock for
 	// the client until that time. It applies only with Wait and Again, and counts as a second at most.
@@ -120,11 +125,6 @@ type Request struct {
 	BookedFor time.Duration
 	bookBy    int64 // see call.bookingDeadline
 
-	// Again is set if an earlier request might have added the client to the wait queue. If this
-	// field is set, an Acquire reports the client's place, and a Release removes the client from
-	// the queue.
-	Again bool
-
 	// Inbox names the Pub/Sub channel on which the node notifies this client. It must not contain
 	// spaces. The Listens field is true if the client is subscribed to the channel: see [Listener].
 	// If Listens is false, the client polls.
@@ -146,10 +146,6 @@ type Request struct {
 	HandOver bool
 	Next     string
 
-	// RollCall makes a Release that hands over the lock also notify all other clients that listen,
-	// and remove them from the queue. A frozen client does not join the queue again.
-	RollCall bool
-
 	// RetainAs, if not empty, makes a Release keep the key until RetainUntil instead of deleting
 	// it. Until then, no client can acquire the lock. The node changes the key's value to RetainAs,
 	// so that a delayed Extend or Release with the old value has no effect. Repeating the Release
@@ -162,6 +158,10 @@ type Request struct {
 	// See also Answer.Retained.
 	RetainAs    string
 	RetainUntil time.Time
+
+	// RollCall makes a Release that hands over the lock also notify all other clients that listen,
+	// and remove them from the queue. A frozen client does not join the queue again.
+	RollCall bool
 
 	// ReportNext asks the node to identify the next waiting client in Answer.Next. It applies only
 	// to a successful Acquire that has Wait set.

@@ -24,6 +24,9 @@ type booking struct {
 	shortTurn time.Duration
 }
 
+// noBooking is shared, so that the lease of a free lock stays small. No booking changes after its creation.
+var noBooking = new(booking)
+
 // If a client freezes while its booking lasts, the lock stays taken until it expires, as if the client were the holder. These
 // constants limit that price to the locks that gain most.
 const (
@@ -35,7 +38,7 @@ const (
 
 // book replaces the booking of the previous request by that of the next one, which has the entry e.
 func (l *Lease) book(e Entry) {
-	l.booking = booking{}
+	l.booking = noBooking
 	if !l.mayBook() {
 		return
 	}
@@ -47,7 +50,7 @@ func (l *Lease) book(e Entry) {
 	if !listens || e.Turn > shortTurn {
 		return
 	}
-	l.booking = booking{number: bookingNumber(), sent: l.now(), lasts: lasts, shortTurn: shortTurn}
+	l.booking = &booking{number: bookingNumber(), sent: l.now(), lasts: lasts, shortTurn: shortTurn}
 	l.lastBooked = l.booking.number
 }
 
@@ -90,7 +93,7 @@ func (l *Lease) Accept(ctx context.Context, number uint64) Outcome {
 }
 
 // isLate reports whether the given time has passed since the request. That is always true without a booking.
-func (b booking) isLate(now time.Time, limit time.Duration) bool {
+func (b *booking) isLate(now time.Time, limit time.Duration) bool {
 	return machine.NewDeadline(b.sent.Add(limit)).Passed(now)
 }
 

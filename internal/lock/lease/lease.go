@@ -27,8 +27,8 @@ type Lease struct {
 	jumped    bool   // see Entry.JumpsQueue
 	inDemand  bool   // see HasSuccessor
 
-	booking    booking // of the latest request for the lock
-	lastBooked uint64  // the number of the latest request that has booked, or 0
+	booking    *booking // of the latest request for the lock
+	lastBooked uint64   // the number of the latest request that has booked, or 0
 
 	// mu guards the fields below.
 	mu       sync.Mutex

@@ -93,7 +93,7 @@ func (k *Lock) nextLanes() round.Lanes {
 }
 
 func (k *Lock) lease(value string, lanes round.Lanes) *Lease {
-	l := &Lease{lock: k}
+	l := &Lease{lock: k, booking: noBooking}
 	l.claim = round.Claim{Owner: l, Value: value, Lanes: lanes}
 	return l
 }
