@@ -88,7 +88,7 @@ func TestBookingScriptsOnARealServer(t *testing.T) {
 		"full memory":       {"CONFIG", []any{"SET", "maxmemory", 1}, true, granted},
 		"a wrong type":      {"SET", []any{booking, "text"}, true, granted},
 		"PUBLISH is denied": {"ACL", []any{"SETUSER", "app", "-publish"}, true, nil},
-		"PUBSUB is denied":  {"ACL", []any{"SETUSER", "app", "-pubsub"}, false, reserved},
+		"PUBSUB is denied":  {"ACL", []any{"SETUSER", "app", "-pubsub"}, false, []string{"a"}},
 		"PEXPIRE is denied": {"ACL", []any{"SETUSER", "app", "-pexpire"}, false, reserved},
 		"the key is denied": {"ACL", []any{"SETUSER", "app", "resetkeys", "~k", "~" + queue}, false, []string{"a"}},
 	}

@@ -22,13 +22,12 @@ func (h Handoff) Message() string {
 
 // ParseHandoff is the inverse of [Handoff.Message]. It returns the zero value for other messages.
 func ParseHandoff(message string) Handoff {
-	rest, found := strings.CutPrefix(message, "booking ")
-	number, value, _ := strings.Cut(rest, " ")
-	booking, err := strconv.ParseUint(number, 10, 64)
-	if !found || err != nil {
-		return Handoff{}
+	number, value, _ := strings.Cut(strings.TrimPrefix(message, "booking "), " ")
+	booking, _ := strconv.ParseUint(number, 10, 64)
+	if h := (Handoff{booking, value}); h.Message() == message {
+		return h
 	}
-	return Handoff{booking, value}
+	return Handoff{}
 }
 
 // books reports whether a command with the helper keys h also uses the key of the booking. Each helper key besides the wait
@@ -43,9 +42,10 @@ func (req *Request) bookingWords(h helpers) string {
 	return fmt.Sprintf(" book %d %d %d", req.Booking, req.BookedFor.Milliseconds(), req.bookBy)
 }
 
-// A copy of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, the lock would
-// be granted to no client for the whole expiry. A request therefore books only if it arrives about as promptly as the previous
-// one. The server's clock tells that. A wrong clock can cost a booking, but has no effect on the validity.
+// A copy of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, a client that
+// has left would receive the lock for the whole expiry. A request therefore books only if, on the server's clock, it arrives about
+// as promptly as the previous one. The first request assumes that the clocks agree. A wrong clock can prevent a booking or
+// admit a late one, but has no effect on the validity.
 //
 // transitJitter is how much longer than Request.BookedFor a request may be delayed.
 const transitJitter = 20 * time.Millisecond

@@ -92,20 +92,20 @@ var (
 	extendScript   = script(role.Repeatable, "e611d04f5592629b5c0a55c1965c13f41207a61a", replicaText+extendText)
 	releaseScript  = script(role.Releases, "5673186c2744b21297d7d139b80a7790feb17507", replicaText+releaseText)
 	checkScript    = script(role.Repeatable, "41ecdb73660bf2f12fbdabd82b2c519fdb9f8b06", replicaText+checkText)
-	waitScript     = script(role.Acquires, "cf2d5b2c9cfc49fc9ef185ee7bfe6032fe889ae7", replicaText+deadlineText+inboxText+bookingText+waitText)
+	waitScript     = script(role.Acquires, "3aa53af7ce5cd28cbeefba86d725e8bc7e05bb29", replicaText+deadlineText+inboxText+bookingText+waitText)
 	claimScript    = script(role.Acquires, "bfa878b1e6b737d1e4283d2186638d2fba700049", replicaText+claimText)
-	handoverScript = script(role.Releases, "17273e197c06a747d9774b9f47aa7a9b7391e978", unawaitedText+replicaText+deadlineText+bookingText+handoverText)
+	handoverScript = script(role.Releases, "7514d0293b03c6a615dcb4db3e83271dd112dc84", unawaitedText+replicaText+deadlineText+bookingText+handoverText)
 	retainScript   = script(role.Releases, "d1ff38141a64640e6a7d07b8a9264a64a61fc647", replicaText+retainText)
 	permitScript   = script(role.Repeatable, "fe0f46ed914f3adcecd19e3a0eae9756cdeebf14", replicaText+inboxText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
 	voteAcquireScript = script(role.Acquires, "57eff31b49d2e068e1c256bcc9a919738aa532e6", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script(role.Acquires, "e13d258a4688c54d335bdfb70d19c2e193f39811", around(deadlineText+inboxText+bookingText+waitText, tokensText+guardText, voteText))
+	voteWaitScript    = script(role.Acquires, "300a2b19d4f6fb6956ff983afbfc0e12cb8acb31", around(deadlineText+inboxText+bookingText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script(role.Repeatable, "44880b42affc35e57ee82cf2973b7b3cfd4ed886", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
 	shortAcquireScript = script(role.Acquires, "528e0d2b2560e471dc81b4bedfa85ae823d671bc", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script(role.Acquires, "5a8910b2d865742650ade26b69c51360f0191964", around(voteWaitScript.Text, "", counterTTLText))
+	shortWaitScript    = script(role.Acquires, "16e010f3da29f5f6f9aa84b3073ceec608ff94d1", around(voteWaitScript.Text, "", counterTTLText))
 	shortExtendScript  = script(role.Repeatable, "10802eb938b52010ce8cdbd52567fdcbb8cfba49", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

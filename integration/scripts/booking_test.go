@@ -208,6 +208,12 @@ func TestWaiterDeletesItsBooking(t *testing.T) {
 			w.Del("k")
 			w.wantsState(pool.Yes, again(books(value)))
 		},
+		"it finds a free lock, and books no more": func(w *world, value string) {
+			req := again(books(value))
+			req.BookedFor = 0
+			w.Del("k")
+			w.wantsState(pool.Yes, req)
+		},
 		"it finds a reservation": func(w *world, value string) {
 			w.Set("k", value)
 			w.wantsState(pool.Yes, again(books(value)))

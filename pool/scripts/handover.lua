@@ -7,7 +7,7 @@
 -- ARGV[1]  the value of the client that has the lock, or waits for it
 -- ARGV[2]  'hand' to release the lock, 'leave' to leave the queue, 'hand leave' to do both. With the
 --          further word 'call', all clients that listen must join the queue again. With the further
---          word 'book' and a number for this request, the script uses the booking.
+--          word 'book', the script uses the booking. Of the numbers after it, only that of this request counts.
 -- ARGV[3]  the inbox of a client that leaves, even if it does not listen there now
 -- ARGV[4]  the member of the queue that receives the lock if it still listens; empty for the first one
 --
@@ -136,7 +136,7 @@ local function toBooker()
 		return false
 	end
 	redis.pcall('DEL', KEYS[3])
-	local first = redis.pcall('ZRANGE', queue, 0, 0)[1]
+	local first = (front or redis.pcall('ZRANGE', queue, 0, 0))[1]
 	if not first or parties ~= partiesOf(owner, first) or not subscribed(first) or not remove(first) then
 		return false
 	end
@@ -157,7 +157,7 @@ if string.find(ARGV[2], 'call') then -- a frozen client stays subscribed, but do
 	end
 elseif number then
 	local first = redis.pcall('ZRANGE', queue, 0, 0)[1]
-	if first and not polls(first) then
+	if first and not polls(first) and subscribed(first) then
 		notifyWith(number, first)
 	end
 end

@@ -40,7 +40,7 @@ local value = ARGV[1]
 -- Without atomic scripts, a lock could stay reserved for a client that has left, so such a server gets no queue.
 local queue = atomic and string.find(ARGV[6], 'queue') and KEYS[2]
 local listens, again = string.find(ARGV[6], 'listens'), string.find(ARGV[6], 'again')
-local number, bookedFor, bookBy = string.match(ARGV[6], 'book (%d+) ([1-9]%d*) (%-?%d+)')
+local number, bookedFor, bookBy = string.match(ARGV[6], 'book (%d+) (%d+) (%-?%d+)')
 local owner = redis.call('GET', KEYS[1])
 if owner ~= value and string.find(ARGV[6], 'own') then
 	return replica(owner) or { 0, 0, -1, owner or '', '', 1 }
@@ -92,7 +92,8 @@ if again and joined == 1 and ARGV[3] ~= '' then -- it may have subscribed or uns
 end
 local arrival = number and now[1] * 1000 + math.floor(now[2] / 1000)
 local prompt = arrival and arrival <= tonumber(bookBy)
-if prompt and listens and owner and at(0) == me and book(KEYS[3], number, ARGV[2], owner, me, bookedFor) then
+local books = prompt and bookedFor ~= '0' and listens and owner
+if books and at(0) == me and book(KEYS[3], number, ARGV[2], owner, me, bookedFor) then
 	heard = 2
 end
 if not again then

@@ -36,6 +36,10 @@ const (
 	maxBookedExpiry = 30 * time.Second
 )
 
+// minOwnTrip is the shortest round trip with which a goroutine books at once behind another one of its process. That booking
+// saves less than a round trip, and on a nearer node, it costs more processor time than it saves.
+const minOwnTrip = 500 * time.Microsecond
+
 // book replaces the booking of the previous request by that of the next one, which has the entry e.
 func (l *Lease) book(e Entry) {
 	l.booking = noBooking
@@ -47,15 +51,16 @@ func (l *Lease) book(e Entry) {
 	lasts := min(max(bookedTrips*trip, minBooking), maxBooking, l.grantCounts())
 	shortTurn := lasts - trip
 	listens := e.Listens && node.Notifies()
-	if !listens || e.Turn > shortTurn {
+	costsMore := e.FollowsOwn && trip < minOwnTrip
+	if !listens || costsMore || e.Turn > shortTurn {
 		return
 	}
 	l.booking = &booking{number: bookingNumber(), sent: l.now(), lasts: lasts, shortTurn: shortTurn}
 	l.lastBooked = l.booking.number
 }
 
-// mayBook reports whether a release can acquire the lock for l. It issues no fencing token, checks no restart guard, and admits
-// no reader. It also identifies both clients by their values.
+// mayBook reports whether a release can acquire the lock for l. A release issues no fencing token, checks no restart guard,
+// admits no reader, and identifies both clients by their values.
 func (l *Lease) mayBook() bool {
 	k := l.lock
 	plain := !k.Fenced && k.Guard == 0 && !k.Shared && !l.recurs()
@@ -75,26 +80,23 @@ func bookingNumber() uint64 {
 // Booking returns the number of the latest request's booking, or 0.
 func (l *Lease) Booking() uint64 { return l.booking.number }
 
-// Accept holds the lock if a notification with the given number grants the booking of the latest [Lease.Join] in time.
-// Otherwise, the outcome has not won, and nothing has changed. The next request then finds the key, if the client has one.
-func (l *Lease) Accept(ctx context.Context, number uint64) Outcome {
+// IsGrant reports whether a notification with the given number has granted the booking of the latest [Lease.Join] in time. After
+// any other notification, the next request finds the key, if the client has one. Without a booking, the deadline is long past.
+func (l *Lease) IsGrant(number uint64) bool {
+	deadline := machine.NewDeadline(l.booking.sent.Add(l.grantCounts()))
+	return number == l.booking.number && !deadline.Passed(l.now()) // the clock is read after the notification has arrived
+}
+
+// Accept holds the lock after [Lease.IsGrant] has returned true.
+func (l *Lease) Accept(ctx context.Context) Outcome {
 	k, b := l.lock, l.booking
-	now := l.now() // read after the notification has arrived
-	if number != b.number || b.isLate(now, l.grantCounts()) {
-		return Outcome{}
-	}
 	q := l.queuedRequest(Try{}, Entry{})
 	tally := k.Nodes.Booked(&l.claim, &q)
 	l.inDemand = true
 	l.jumped = false
-	l.hold(b.sent, now, k.validUntil(b.sent))
+	l.hold(b.sent, l.now(), k.validUntil(b.sent))
 	k.Observer.Confirmed(ctx, b.sent)
 	return Outcome{Tally: tally, Won: true}
-}
-
-// isLate reports whether the given time has passed since the request. That is always true without a booking.
-func (b *booking) isLate(now time.Time, limit time.Duration) bool {
-	return machine.NewDeadline(b.sent.Add(limit)).Passed(now)
 }
 
 // GrantsBooking reports whether a release that begins now would grant the booking of the next client.

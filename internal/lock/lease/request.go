@@ -59,7 +59,7 @@ func (l *Lease) queuedRequest(t Try, e Entry) request.Request {
 			Waited:      e.Waited,
 			Listens:     e.Listens,
 			PollsWithin: e.PollsWithin,
-			Booking:     l.booking.number,
+			Booking:     l.lastBooked, // without BookedFor, the request can still cancel an earlier booking
 			BookedFor:   l.booking.lasts,
 			ReportNext:  len(k.Nodes.All) > 1 || k.YieldsToPollers(), // for the release
 		},

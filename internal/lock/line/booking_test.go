@@ -63,7 +63,7 @@ func (l *bookingLink) pass(messages ...string) {
 // bookings returns the numbers of the acquires that have booked.
 func (l *bookingLink) bookings() (numbers []uint64) {
 	for _, req := range l.Requests() {
-		if req.Op == pool.Acquire && req.Booking != 0 {
+		if req.Op == pool.Acquire && req.BookedFor > 0 {
 			numbers = append(numbers, req.Booking)
 		}
 	}
@@ -248,6 +248,44 @@ func TestWaiterStopsBookingDuringALongTurn(t *testing.T) {
 		w.Free()
 		<-waiter.Done
 		w.Must(waiter.Err)
+	})
+}
+
+// On a nearby server, the booking would cost more than it saves.
+func TestGoroutinesOnANearbyServerDoNotBookBehindEachOther(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		w.Take(0)
+		waiters := w.QueueGoroutines(w.Locker, 3)
+		w.Free()
+		<-waiters[0].Done
+		for i, holder := range waiters[:2] {
+			w.WantHolder(waiters[i:], 0)
+			requests := w.Faulty[0].Requests()
+			if latest := requests[len(requests)-1]; !latest.Wait || latest.BookedFor > 0 {
+				w.Errorf("got the request %+v, want one that waits without a booking", latest)
+			}
+			w.Must(holder.Unlock(w.Context()))
+		}
+		w.WantHolder(waiters[2:], 0)
+	})
+}
+
+// After a long turn, the winning request books nothing. It must still name a booking, so that the server deletes the old one.
+func TestRequestAfterALongTurnCancelsTheBooking(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		p := newFarProcess(w)
+		holder := p.NewMutex(locktest.Name)
+		w.Must(holder.Lock(w.Context()))
+		waiter := w.StartLock(p.NewMutex(locktest.Name))
+		time.Sleep(20 * handoffTrip)
+		w.Must(holder.Unlock(w.Context()))
+		<-waiter.Done
+		requests, numbers := p.link.Requests(), p.link.bookings()
+		slices.Reverse(requests)
+		won := requests[slices.IndexFunc(requests, func(req pool.Request) bool { return req.Op == pool.Acquire })]
+		if len(numbers) == 0 || won.Booking == 0 || won.BookedFor != 0 {
+			w.Errorf("got the request %+v after the bookings %v, want one that only cancels", won, numbers)
+		}
 	})
 }
 

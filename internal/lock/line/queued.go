@@ -2,6 +2,7 @@ package line
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
@@ -128,10 +129,8 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 
 // acceptOrJoin accepts a grant among the notices, or else asks all nodes.
 func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease.Entry) lease.Outcome {
-	for _, n := range notices {
-		if o := k.attempt.Accept(ctx, n.booking); o.Won {
-			return o
-		}
+	if slices.ContainsFunc(notices, func(n notice) bool { return k.attempt.IsGrant(n.booking) }) {
+		return k.attempt.Accept(ctx)
 	}
 	return k.attempt.Join(ctx, k.timed(lease.Try{Decides: k.tries.isLast()}), entry)
 }
@@ -142,6 +141,7 @@ func (k *queued) entry() lease.Entry {
 		Waited:     min(k.claimedWait(), time.Since(k.yielded)),
 		Listens:    !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
 		JumpsQueue: k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
+		FollowsOwn: !k.first.IsZero() && k.view.at.IsZero(),
 	}
 	if len(k.notices) == 0 { // a notification usually means a new turn
 		e.Turn = k.heldFor(time.Now())

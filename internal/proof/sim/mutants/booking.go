@@ -16,11 +16,11 @@ const (
 var bookingMutants = []mutant{
 	{
 		"grant counts from message", "after a grant, Until counts from the time of the message",
-		[]edit{{clientBooking, "l.hold(b.sent, now, k.validUntil(b.sent))", "l.hold(now, now, k.validUntil(now))"}}, 500,
+		[]edit{{clientBooking, "l.hold(b.sent, l.now(), k.validUntil(b.sent))", "l.hold(l.now(), l.now(), k.validUntil(l.now()))"}}, 500,
 	},
 	{
 		"grant with any number", "a message with the number of another request counts as a grant",
-		[]edit{{clientBooking, "number != b.number", "number == 0"}}, 500,
+		[]edit{{clientBooking, "number == l.booking.number", "number != 0"}}, 500,
 	},
 	{
 		"grant taken back", "a release passes the lock on if PUBLISH counts no receiver of the grant",
