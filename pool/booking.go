@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// A Handoff is a notification from a Release with [Request.Booking], for the waiting client with the given Value. If Booking
-// is the number of that client's latest Acquire, the node has granted this Acquire. With any other number, the client should
-// repeat its Acquire. A client can receive the same Handoff several times.
+// A Handoff is a notification from a Release with [Request.Booking], for the waiting client with the given Value. If that
+// client's latest Acquire has this Booking and a BookedFor above 0, the node has granted that Acquire. Otherwise, the Handoff
+// is an invitation to repeat the Acquire. A client can receive the same Handoff several times.
 type Handoff struct {
 	Booking uint64
 	Value   string

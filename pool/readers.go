@@ -49,7 +49,7 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script(role.Acquires, "5d1b01578c2522b75637a61887d2f16dd1b90770", around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
+	joinScript           = script(role.Acquires, "3959b460df4627abff8bde79adefa9e0d051ae3a", around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
 	stayScript           = script(role.Repeatable, "04a7c9e85a21dceb78a6360175b46423e354bac3", replicaText+readersText+stayText)
 	departHandoverScript = script(role.Releases, "19eb0a1b6039269abe9cf357cb633435db02d3e9", around(unawaitedText+deadlineText+bookingText+handoverText, replicaText+readersText, departText))
 	departReleaseScript  = script(role.Releases, "b86f6678671b07dd7e153315ddaec6fca0da54b4", around(releaseText, replicaText+readersText, departText))

@@ -117,8 +117,10 @@ type Request struct {
 	// waiting client is still first and subscribed, the node sets the key as the Acquire would have
 	// done. It then sends a [Handoff] with the number of the Acquire, and never takes that grant
 	// back. Such a Release also sends a Handoff with its own number to the client that is first
-	// afterwards. With Again and any Booking, a Release or a successful Acquire deletes the booking
-	// of its own client, even if BookedFor is 0.
+	// afterwards.
+	//
+	// With Again and any Booking, a Release or a successful Acquire deletes the booking of its own
+	// client. A request without BookedFor may repeat an earlier number for that purpose.
 	//
 	// The values of both clients must be unique. A node may ignore these fields. It must ignore them
 	// for a reader, and in an Acquire with Fenced, Fence or Guard.

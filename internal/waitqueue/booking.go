@@ -59,7 +59,7 @@ func (q *Queue) grant(s Server, req pool.Request) Successor {
 
 // inviteFirst makes the first client book the lock, after the Release req has handed the lock over.
 func (q Queue) inviteFirst(s Server, req pool.Request) {
-	if req.Booking != 0 && !req.AsReader && len(q) > 0 && !q[0].polls() && s.Subscribed(q[0].Inbox) {
+	if req.Booking != 0 && !req.AsReader && len(q) > 0 && s.Subscribed(q[0].Inbox) {
 		s.Publish(q[0].Inbox, pool.Handoff{Booking: req.Booking, Value: q[0].Value}.Message())
 	}
 }

@@ -19,7 +19,8 @@
 --          milliseconds to announce the next poll, if the client is first; 'own' to acquire the lock only
 --          if the key holds the client's value, and otherwise to change nothing; 'book' and three numbers
 --          to book the lock if the client is first: the number of this request, the booking's time to live,
---          and the latest time at which the request may arrive, both in milliseconds
+--          and the latest time at which the request may arrive, both in milliseconds. With a time to live of
+--          0, the request books nothing. If it acquires the lock, it still deletes its client's booking.
 --
 -- Reply: {state, ttl, place, owner, next, heard, arrival}
 --   state   1 the lock was acquired, 0 another client has it
@@ -92,7 +93,7 @@ if again and joined == 1 and ARGV[3] ~= '' then -- it may have subscribed or uns
 end
 local arrival = number and now[1] * 1000 + math.floor(now[2] / 1000)
 local prompt = arrival and arrival <= tonumber(bookBy)
-local books = prompt and bookedFor ~= '0' and listens and owner
+local books = prompt and bookedFor ~= '0' and listens
 if books and at(0) == me and book(KEYS[3], number, ARGV[2], owner, me, bookedFor) then
 	heard = 2
 end

@@ -33,8 +33,8 @@ type Entry struct {
 	// Turn is how long the present turn has lasted, as far as the client knows.
 	Turn time.Duration
 
-	// FollowsOwn means that the request is the first one after another goroutine of the process has left its seat.
-	FollowsOwn bool
+	// ExpectsFree means that the lock is probably free, so that a booking would only cost processor time.
+	ExpectsFree bool
 }
 
 // An Outcome is the result of a try. Unless the try has won, some nodes may have set the key, so the caller must try again

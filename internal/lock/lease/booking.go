@@ -36,10 +36,6 @@ const (
 	maxBookedExpiry = 30 * time.Second
 )
 
-// minOwnTrip is the shortest round trip with which a goroutine books at once behind another one of its process. That booking
-// saves less than a round trip, and on a nearer node, it costs more processor time than it saves.
-const minOwnTrip = 500 * time.Microsecond
-
 // book replaces the booking of the previous request by that of the next one, which has the entry e.
 func (l *Lease) book(e Entry) {
 	l.booking = noBooking
@@ -51,8 +47,7 @@ func (l *Lease) book(e Entry) {
 	lasts := min(max(bookedTrips*trip, minBooking), maxBooking, l.grantCounts())
 	shortTurn := lasts - trip
 	listens := e.Listens && node.Notifies()
-	costsMore := e.FollowsOwn && trip < minOwnTrip
-	if !listens || costsMore || e.Turn > shortTurn {
+	if !listens || e.ExpectsFree || e.Turn > shortTurn {
 		return
 	}
 	l.booking = &booking{number: bookingNumber(), sent: l.now(), lasts: lasts, shortTurn: shortTurn}
@@ -80,11 +75,11 @@ func bookingNumber() uint64 {
 // Booking returns the number of the latest request's booking, or 0.
 func (l *Lease) Booking() uint64 { return l.booking.number }
 
-// IsGrant reports whether a notification with the given number has granted the booking of the latest [Lease.Join] in time. After
-// any other notification, the next request finds the key, if the client has one. Without a booking, the deadline is long past.
+// IsGrant reports whether a notification with the given number grants the booking of the latest [Lease.Join] in time. After
+// any other notification, the next request finds the key, if the client has one.
 func (l *Lease) IsGrant(number uint64) bool {
-	deadline := machine.NewDeadline(l.booking.sent.Add(l.grantCounts()))
-	return number == l.booking.number && !deadline.Passed(l.now()) // the clock is read after the notification has arrived
+	deadline := machine.NewDeadline(l.booking.sent.Add(l.grantCounts())) // long past without a booking
+	return number == l.booking.number && !deadline.Passed(l.now())       // read after the notification has arrived
 }
 
 // Accept holds the lock after [Lease.IsGrant] has returned true.

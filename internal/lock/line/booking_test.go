@@ -251,22 +251,23 @@ func TestWaiterStopsBookingDuringALongTurn(t *testing.T) {
 	})
 }
 
-// On a nearby server, the booking would cost more than it saves.
-func TestGoroutinesOnANearbyServerDoNotBookBehindEachOther(t *testing.T) {
+// If each release of a process is ahead of its next request, a booking would only cost processor time.
+func TestGoroutinesThatFindTheLockFreeDoNotBook(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
+		p := newFarProcess(w)
+		p.link.releaseLag = -handoffTrip / 4
 		w.Take(0)
-		waiters := w.QueueGoroutines(w.Locker, 3)
-		w.Free()
-		<-waiters[0].Done
-		for i, holder := range waiters[:2] {
-			w.WantHolder(waiters[i:], 0)
-			requests := w.Faulty[0].Requests()
-			if latest := requests[len(requests)-1]; !latest.Wait || latest.BookedFor > 0 {
-				w.Errorf("got the request %+v, want one that waits without a booking", latest)
-			}
-			w.Must(holder.Unlock(w.Context()))
+		var all sync.WaitGroup
+		for range 10 {
+			all.Go(func() { w.Must(p.Do(w.Context(), locktest.Name, func(context.Context) error { return nil })) })
 		}
-		w.WantHolder(waiters[2:], 0)
+		time.Sleep(time.Second)
+		p.link.ClearRequests()
+		w.Free()
+		all.Wait()
+		if n := len(p.link.bookings()); n > 1 {
+			w.Errorf("got %d bookings in 10 turns, want at most that of the second goroutine", n)
+		}
 	})
 }
 

@@ -24,10 +24,11 @@ type remoteLink struct {
 }
 
 func (l *remoteLink) Ask(ctx context.Context, req pool.Request) (pool.Answer, error) {
+	way := handoffTrip / 2
 	if req.Op == pool.Release {
-		time.Sleep(l.releaseLag)
+		way += l.releaseLag
 	}
-	time.Sleep(handoffTrip / 2)
+	time.Sleep(way)
 	defer time.Sleep(handoffTrip / 2)
 	return l.Faulty.Ask(ctx, req)
 }

@@ -158,7 +158,7 @@ func (k *permits) keepSeatDuring(d lease.Departure) {
 	k.member = nil
 	k.line.nodes.Background.Go(func() {
 		d.Await(context.Background())
-		k.line.queue.leave(seat, true)
+		k.line.queue.leave(seat, true, false)
 	})
 }
 

@@ -121,7 +121,7 @@ func (q *processQueue) turnOf(m *member) turn {
 		return turn{crowded: l.failure != nil || l.len() > m.Permits, refused: l.refused}
 	}
 	q.assignSeats(l) // m may have become stale
-	return turn{rank: m.rank, first: m == l.seated.first()}
+	return turn{rank: m.rank, first: m == l.seated.first(), wasFree: l.wasFree}
 }
 
 // holderOf returns a value that a node has found in the lock's key, or "". The marker of readers is equal for all locks, so
@@ -189,11 +189,13 @@ func (q *processQueue) lastFailure(m *member) *lease.Failure {
 	return m.queue.failure
 }
 
-// leave removes the member from its queue. The last argument tells whether the goroutine has acquired the lock.
-func (q *processQueue) leave(m *member, won bool) {
+// leave removes the member from its queue. The parameter won tells whether the goroutine has acquired the lock, and
+// wasFree whether its first request has sufficed.
+func (q *processQueue) leave(m *member, won, wasFree bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if l := m.queue; won {
+		l.wasFree = wasFree
 		l.patientsTurn = q.overloads.of(l.name).presses(m.Span)
 		if l.patientsTurn {
 			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())

@@ -138,10 +138,10 @@ func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease
 // entry returns what the next request tells the wait queues about the client.
 func (k *queued) entry() lease.Entry {
 	e := lease.Entry{
-		Waited:     min(k.claimedWait(), time.Since(k.yielded)),
-		Listens:    !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
-		JumpsQueue: k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
-		FollowsOwn: !k.first.IsZero() && k.view.at.IsZero(),
+		Waited:      min(k.claimedWait(), time.Since(k.yielded)),
+		Listens:     !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
+		JumpsQueue:  k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
+		ExpectsFree: k.turn.wasFree && k.view.at.IsZero(),
 	}
 	if len(k.notices) == 0 { // a notification usually means a new turn
 		e.Turn = k.heldFor(time.Now())

@@ -29,6 +29,7 @@ type lockQueue struct {
 	late    members // pressed, and no longer fresh
 
 	patientsTurn bool // the latest goroutine to acquire the lock was pressed
+	wasFree      bool // that goroutine has acquired the lock with its first request in the queue
 
 	failure *lease.Failure // the failure of the latest attempt
 	refused bool           // a quorum of the nodes has answered that attempt
@@ -63,6 +64,7 @@ type turn struct {
 	first   bool // no goroutine has had its seat for longer
 	crowded bool // the goroutine has no seat, and the lock is probably taken
 	refused bool // the goroutine has no seat, and the nodes have refused one that has
+	wasFree bool // see lockQueue.wasFree
 }
 
 func (t turn) seated() bool { return !t.rank.IsZero() }

@@ -216,7 +216,7 @@ func (w *waiter) leaveNodes(ctx context.Context) {
 func (w *waiter) leaveProcess() {
 	if w.member != nil {
 		w.failure = w.lastFailure()
-		w.line.queue.leave(w.member, w.won)
+		w.line.queue.leave(w.member, w.won, w.view.at.IsZero())
 		w.member = nil
 	}
 }
