@@ -8,8 +8,8 @@ import (
 )
 
 // A Handoff is a notification from a Release with [Request.Booking], for the waiting client with the given Value. If that
-// client's latest Acquire has this Booking and a BookedFor above 0, the node has granted that Acquire. Otherwise, the Handoff
-// is an invitation to repeat the Acquire. A client can receive the same Handoff several times.
+// client's latest Acquire has this Booking and a BookedFor above 0, the node has granted that Acquire. Otherwise, the
+// Handoff is an invitation to repeat the Acquire. A client can receive the same Handoff several times.
 type Handoff struct {
 	Booking uint64
 	Value   string
@@ -42,10 +42,10 @@ func (req *Request) bookingWords(h helpers) string {
 	return fmt.Sprintf(" book %d %d %d", req.Booking, req.BookedFor.Milliseconds(), req.bookBy)
 }
 
-// A copy of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, a client that
-// has left would receive the lock for the whole expiry. A request therefore books only if, on the server's clock, it arrives about
-// as promptly as the previous one. The first request assumes that the clocks agree. A wrong clock can prevent a booking or
-// admit a late one, but has no effect on the validity.
+// A copy of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, a client
+// that has left would receive the lock for the whole expiry. A request therefore books only if, on the server's clock, it
+// arrives about as promptly as the previous one. The first request assumes that the clocks agree. A wrong clock can prevent
+// a booking or admit a late one, but has no effect on the validity.
 //
 // transitJitter is how much longer than Request.BookedFor a request may be delayed.
 const transitJitter = 20 * time.Millisecond
