@@ -218,20 +218,22 @@ func TestOnlyPlainLocksOnOneServerBook(t *testing.T) {
 	}
 }
 
+// After the shorter of these turns, the next booking would lapse just before the release, and only cost a request.
 func TestLongTurnsAreHandedOverByReservations(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
-		processes := farProcesses(w, 3)
-		gaps, _ := takeTurns(w, processes, time.Second)
-		slices.Sort(gaps) // a poll can shorten some of them
-		if median := gaps[len(gaps)/2]; median != 2*handoffTrip {
-			w.Errorf("got a gap of %v, want %v", median, 2*handoffTrip)
-		}
-		for _, req := range processes[0].link.Requests() {
-			if req.Op == pool.Release && req.Booking != 0 && !req.Again {
-				w.Errorf("got a release with a booking after a turn of a second")
+	for _, hold := range []time.Duration{19 * handoffTrip / 2, time.Second} {
+		locktest.Run(t, 1, func(w *locktest.World) {
+			processes := farProcesses(w, 3)
+			gaps, _ := takeTurns(w, processes, hold)
+			slices.Sort(gaps) // a poll can shorten some of them
+			if median := gaps[len(gaps)/2]; median != 2*handoffTrip {
+				w.Errorf("hold %v: got a gap of %v, want %v", hold, median, 2*handoffTrip)
 			}
-		}
-	})
+			grants := func(req pool.Request) bool { return req.Op == pool.Release && req.Booking != 0 && !req.Again }
+			if slices.ContainsFunc(processes[0].link.Requests(), grants) {
+				w.Errorf("hold %v: got a release with a booking, want none", hold)
+			}
+		})
+	}
 }
 
 func TestWaiterStopsBookingDuringALongTurn(t *testing.T) {
