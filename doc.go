@@ -44,7 +44,7 @@
 // Clients acquire the lock in the order in which they began to wait. With several servers, and after failures, the
 // order can differ. A client that receives no notifications polls. Other clients can go ahead of it, but it does not
 // starve. Some names and servers allow no wait queue, and processes then acquire the lock in any order. Clients of
-// redsync do not join the wait queue, and can starve while other clients keep the lock busy.
+// redsync and calls with [WithPolling] do not join the wait queue, and can starve while other clients keep the lock busy.
 //
 // If a call misses the deadline of its context because it had to wait, the lock counts as overloaded for a few seconds.
 // Repeated cancellations after long waits have the same effect. The process then prefers calls that still have time.

@@ -52,7 +52,7 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 			return m.addEnd(ctx, err)
 		}
 		select {
-		case <-time.After(m.terms.RetryDelay(1)):
+		case <-time.After(m.terms.WaitingDelay(1)):
 		case <-l.closed:
 		case <-ctx.Done():
 		}

@@ -74,6 +74,20 @@ func WithMaxWait(d time.Duration) Option {
 	return func(m *Mutex) { m.maxWait = d }
 }
 
+// WithPolling makes a waiting call ask the servers at about the given interval. The call joins no wait queue, creates no
+// helper key for its wait, and subscribes to no channel. Each pause is random, from a third to five thirds of the interval,
+// so 150 ms gives the timing of redsync. A poll is usually one command on each server. A retry delay takes precedence over
+// the interval, and a limit on the number of tries still applies.
+//
+// Such a call keeps no order, and can starve beside queued clients on a saturated lock. Each waiting goroutine polls on
+// its own, and a released lock stays free until the next poll. A release still notifies the clients in the wait queue.
+//
+// Use the option for a program that depends on redsync's slow handoffs, or for a standby leader on a service that charges
+// for each command. If the interval is not positive, or with several permits or [WithShared], calls return [ErrConfig].
+func WithPolling(interval time.Duration) Option {
+	return func(m *Mutex) { m.terms.Polling = lease.Polling{Enabled: true, Interval: interval} }
+}
+
 // WithMinHold makes the servers keep the lock for at least the duration d after it was acquired, even if the work takes
 // less time. Use it together with [WithNoWait] if several replicas of a service start the same job periodically. Only
 // one replica then does the work in each period, even if the clocks of the replicas differ. Half the period is a good
@@ -243,6 +257,8 @@ func (s *settings) check() error {
 		return badConfig("the node timeout is %v: it must be at least 0, and at most the expiry, %v", s.terms.NodeTimeout, s.terms.Expiry)
 	case s.maxWait < 0:
 		return badConfig("the maximum wait is %v: it must be at least 0", s.maxWait)
+	case s.terms.Polling.Enabled && s.terms.Polling.Interval <= 0:
+		return badConfig("the polling interval is %v: it must be positive, such as 150ms", s.terms.Polling.Interval)
 	case s.minHold < 0:
 		return badConfig("the minimum hold is %v: it must be at least 0", s.minHold)
 	case s.maxHold < 0:

@@ -15,8 +15,8 @@ import (
 // same order as for a plain lock. With [WithNoWait], a call fails if no permit is free, or if other clients wait for the
 // free permits.
 //
-// Several permits cannot be used with [Locker.DoAll], [Locker.HoldAll], [WithValue] or [Held.Detach], or with a limited
-// number of tries or a retry delay. Such calls return [ErrConfig].
+// Several permits cannot be used with [Locker.DoAll], [Locker.HoldAll], [WithValue], [WithPolling] or [Held.Detach], or with
+// a limited number of tries or a retry delay. Such calls return [ErrConfig].
 //
 // For each name, at most k goroutines of a Locker wait at the servers, and they use at most three quarters of a small
 // connection pool. The order is looser if clients poll, or if a round trip takes 100 ms or more.
@@ -55,6 +55,8 @@ func (m *Mutex) checkPermits() error {
 		return badConfig("the number of permits is %d: it must be from 1 to %d", m.terms.Permits, pool.MaxPermits)
 	case m.terms.CountsTries():
 		return errPermitTries
+	case m.terms.Polling.Enabled:
+		return badConfig("WithPermits cannot be combined with WithPolling: leave out one of them")
 	}
 	if l := m.current(); l != nil && l.Lease.Inherited() {
 		return badConfig("WithValue applies to a plain lock, not to a permit")

@@ -15,15 +15,15 @@ import (
 // readers have finished. While one of several servers is down, a reader can lose a turn.
 //
 // A writer that does not use the wait queue can starve beside readers that overlap all the time. That applies to
-// redsync, and to the drop-in with WithGenValueFunc, with a pool of your own, or while it polls beside redsync. For
-// earlier releases, see docs/upgrading.md.
+// redsync, to [WithPolling], and to the drop-in with WithGenValueFunc, with a pool of your own, or while it polls beside
+// redsync. For earlier releases, see docs/upgrading.md.
 //
 // A free read costs two commands. Each reader asks the servers itself, so a peak of reads can fill the client's
 // connection pool.
 //
 // The option works with [Locker.Do], [Locker.Hold], [Locker.DoAll] and [Locker.HoldAll]. [Locker.Lead], [Mutex.Lock],
-// [Mutex.TryLock] and [Held.Detach] return [ErrConfig]. So do calls with several permits, [WithFence], [WithMinHold] or
-// [WithValue], and nested calls for the same lock: a reader cannot become a writer.
+// [Mutex.TryLock] and [Held.Detach] return [ErrConfig]. So do calls with several permits, [WithFence], [WithMinHold],
+// [WithPolling] or [WithValue], and nested calls for the same lock: a reader cannot become a writer.
 //
 // Readers need a name that [pool.HasHelperKeys] accepts, and servers whose scripts may run TIME and use the helper key.
 // Otherwise, calls return ErrConfig. A pool that does not support readers, such as one of the original redsync, grants
@@ -48,6 +48,8 @@ func (m *Mutex) checkShared() error {
 		option = "WithPermits"
 	case m.terms.Fenced:
 		option = "WithFence"
+	case m.terms.Polling.Enabled:
+		option = "WithPolling"
 	case m.minHold > 0:
 		option = "WithMinHold"
 	case l != nil && l.Lease.Inherited():

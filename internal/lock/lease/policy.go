@@ -27,13 +27,30 @@ func (s *Settings) Tries(maxWait time.Duration) int {
 	return math.MaxInt
 }
 
-// RetryDelay returns how long to wait before the next try.
+// RetryDelay returns how long to wait before a failed request is repeated.
 func (s *Settings) RetryDelay(tries int) time.Duration {
 	if s.HasCustomDelays() {
 		return s.Redsync.Delay(tries)
 	}
 	return minRetryDelay + s.Machine.N(maxRetryDelay-minRetryDelay)
 }
+
+// longestInterval keeps five thirds of the interval within a Duration.
+const longestInterval = math.MaxInt64 / 2
+
+// WaitingDelay returns how long a call that waits for the lock pauses before its next try.
+func (s *Settings) WaitingDelay(tries int) time.Duration {
+	if s.HasCustomDelays() || !s.Polling.Enabled {
+		return s.RetryDelay(tries)
+	}
+	interval := min(s.Polling.Interval, longestInterval)
+	shortest := max(interval/3, 1) // virtual time would stand still without a pause
+	return shortest + s.Machine.N(interval+shortest)
+}
+
+// OnlyPolls reports whether a call stays out of all wait queues. A value that other clients may use cannot identify a client
+// in a queue.
+func (s *Settings) OnlyPolls() bool { return s.Polling.Enabled || s.ReusesValues() }
 
 // HasCustomDelays reports whether the user has set the delays between tries.
 func (s *Settings) HasCustomDelays() bool { return s.Redsync.Delay != nil }

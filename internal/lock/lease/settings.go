@@ -38,12 +38,19 @@ type Settings struct {
 	Grace       time.Duration // how long before the expiry the function's context is cancelled
 	Guard       time.Duration // 0: no restart guard
 	CounterTTL  time.Duration // 0: a day
+	Polling     Polling
 	Fenced      bool
 	Shared      bool
 	Deprecated  OldOptions
 	Values      *owner.Source
 	Redsync     dropin.Settings
 	Machine     machine.Machine
+}
+
+// Polling makes a waiting call ask the nodes at intervals, instead of joining their wait queues.
+type Polling struct {
+	Enabled  bool
+	Interval time.Duration // the mean pause between two tries
 }
 
 // OldOptions records which settings come from deprecated options. These options share their settings with the drop-in

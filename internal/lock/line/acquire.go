@@ -51,7 +51,7 @@ func (l *Line) Acquire(ctx context.Context, lock *lease.Lock, limits Limits) Res
 
 // skipsFirstTry reports whether a call begins to wait at once. Waiting goroutines do not show that a reader must wait.
 func (l *Line) skipsFirstTry(lock *lease.Lock) bool {
-	return !lock.Shared && (lock.ReusesValues() || l.busy(lock.Key))
+	return !lock.Shared && (lock.OnlyPolls() || l.busy(lock.Key))
 }
 
 // tryFirst implements Acquire for a lock that is probably free. It begins with a plain SET NX.

@@ -48,8 +48,7 @@ func (c *call) waitForLock(ctx context.Context, limits Limits, first *lease.Outc
 		c.lastTry = c.end
 	}
 	s := c.settings(limits)
-	// A value that other clients may use cannot identify a client in a queue.
-	if c.lock.ReusesValues() || first == nil && c.line.pollsFor(&s) {
+	if c.lock.OnlyPolls() || first == nil && c.line.pollsFor(&s) {
 		return c.result(c.poll(ctx, s))
 	}
 	return c.result(c.queueUp(ctx, s, first))

@@ -56,10 +56,18 @@ func (k *polling) ask(ctx context.Context) *lease.Failure {
 	if failure := k.newLease(); failure != nil {
 		return failure
 	}
-	// The first try sends a plain SET, which usually succeeds.
-	k.last = k.acquire(ctx, lease.Try{Explain: k.begun, Decides: k.tries.isLast()})
+	k.last = k.acquire(ctx, lease.Try{Explain: k.asksForHolder(), Decides: k.tries.isLast()})
 	k.begun = true
 	return nil
+}
+
+// asksForHolder reports whether the next try runs a script that returns the holder, instead of a plain SET. The first try
+// usually succeeds. A call that polls by the user's choice needs the holder only for its error.
+func (k *polling) asksForHolder() bool {
+	if k.lock.Polling.Enabled {
+		return k.tries.isLast()
+	}
+	return k.begun
 }
 
 // try implements [kind]. The request of ask has already tried to acquire the lock.

@@ -74,9 +74,9 @@ func (w *waiter) nextTry(sends bool) time.Time {
 	case !t.due.IsZero():
 	case sends:
 		t.padding = min(w.saved(1), t.padding+paddingStep)
-		t.due = time.Now().Add(w.lock.RetryDelay(t.current)).Add(t.padding)
+		t.due = time.Now().Add(w.lock.WaitingDelay(t.current)).Add(t.padding)
 	default: // a delay of 0 without a request would be a busy loop
-		t.due = time.Now().Add(max(w.lock.RetryDelay(t.current), minPoll)).Add(w.saved(2))
+		t.due = time.Now().Add(max(w.lock.WaitingDelay(t.current), minPoll)).Add(w.saved(2))
 	}
 	return earliest(t.due, t.until)
 }
