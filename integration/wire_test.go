@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"maps"
 	"testing"
 	"time"
@@ -196,5 +197,19 @@ func TestMutexWithFewPermissions(t *testing.T) {
 		wantTaken(t, "Lock", l.NewMutex("lock", longTimeout, locktest.WithTries(3), locktest.WithRetryDelay(0)).Lock(t.Context()), 1)
 		unlock(t, m)
 		nothingLeft(t, []*servers.Server{s})
+	})
+}
+
+// Only the last poll runs a script, which returns the holder for the error.
+func TestPollIsOneCommand(t *testing.T) {
+	onEachImage(t, func(t *testing.T, g *servers.Group) {
+		l, s := warmLocker(t, g)
+		lock(t, l.NewMutex("lock", longTimeout, redlatch.WithExpiry(time.Hour)))
+		wantCounts(t, s, "Lock", counts{"set": 1})
+		m := l.NewMutex("lock", longTimeout, redlatch.WithPolling(time.Millisecond), locktest.WithTries(10))
+		if err := m.Lock(testContext(t)); !errors.Is(err, redlatch.ErrTaken) {
+			t.Fatalf("got %v, want ErrTaken", err)
+		}
+		wantCounts(t, s, "10 polls", counts{"set": 10, "evalsha": 1, "get": 1, "pttl": 1})
 	})
 }
