@@ -29,7 +29,7 @@ type overload struct {
 	limit        time.Duration // the longest time limit that a call has missed
 	hangUp       time.Duration // how long the latest caller that has hung up had stayed, or 0
 
-	// since is how long the pressed calls have waited as a group. They claim this time in the queues of the nodes.
+	// since is how long the pressed calls have waited as a group. They count as waiting that long in the queues of the nodes.
 	// Otherwise, none of them would stay there long enough to get past the patient calls of other processes.
 	since time.Time
 }

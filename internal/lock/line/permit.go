@@ -112,7 +112,7 @@ func (k *permits) candidates() (permits []int) {
 		slices.SortStableFunc(permits, func(a, b int) int { return votes[b].Len() - votes[a].Len() })
 	}
 	k.offers = nil
-	if k.blind() && len(k.tried) == 0 && (k.turn.first || k.tries.isLast()) {
+	if k.blind() && len(k.tried) == 0 && (k.seating.first || k.tries.isLast()) {
 		first := int(k.lock.Machine.N(time.Duration(k.Permits)))
 		for i := range k.Permits {
 			permits = append(permits, (first+i)%k.Permits)

@@ -33,7 +33,7 @@ func (k *permits) ask(ctx context.Context) *lease.Failure {
 	if k.served() && !k.tries.isLast() {
 		return nil
 	}
-	if k.turn.refused { // this is the last try, and goroutines ahead would receive any free permit
+	if k.seating.refused { // this is the last try, and goroutines ahead would receive any free permit
 		return k.lock.AllTaken()
 	}
 	k.takeNotices()
@@ -83,7 +83,7 @@ func (k *permits) scan(ctx context.Context, p pool.PermitRequest) {
 
 // send sends one request to the wait queues, and adds the answers to the view.
 func (k *permits) send(ctx context.Context, p pool.PermitRequest) {
-	entry := lease.Entry{Waited: k.claimedWait(), Listens: k.listensAs != ""}
+	entry := lease.Entry{Waited: k.countedWait(), Listens: k.listensAs != ""}
 	useful := node.MaxPatience
 	if k.last.Errs != nil && k.last.Unreachable() { // the call has used up its patience
 		useful = time.Until(k.tries.until)

@@ -64,7 +64,7 @@ func (k *permits) state() permitState {
 	switch {
 	case k.ticket == nil:
 		return joining
-	case k.blind() && k.turn.first:
+	case k.blind() && k.seating.first:
 		return passing
 	case k.blind():
 		return following
@@ -72,7 +72,7 @@ func (k *permits) state() permitState {
 		return joining
 	case len(k.tried) > 0:
 		return declining
-	case !k.turn.first:
+	case !k.seating.first:
 		return following
 	case k.last.Unreachable():
 		return unreachable
@@ -141,13 +141,13 @@ func (v permitView) nextScan() time.Time {
 
 // scanIsDue reports whether the next request of a goroutine that has joined the queues must look at all permits.
 func (k *permits) scanIsDue() bool {
-	return k.tries.isLast() || (k.turn.first && !time.Now().Before(k.permitView().nextScan()))
+	return k.tries.isLast() || (k.seating.first && !time.Now().Before(k.permitView().nextScan()))
 }
 
 // request returns the next request to the wait queues, and counts a failed try.
 func (k *permits) request() pool.PermitRequest {
 	p := pool.PermitRequest{Permits: k.Permits, Count: min(window, k.Permits), Decline: len(k.tried) > 0}
-	p.Collect = k.turn.first && !k.view.notified && !k.view.at.IsZero()
+	p.Collect = k.seating.first && !k.view.notified && !k.view.at.IsZero()
 	if p.Decline {
 		k.failures++
 	} else {

@@ -38,7 +38,7 @@ func (w *waiter) mustPoll() bool {
 	switch {
 	case w.Permits > 0:
 		return false
-	case w.turn.seated():
+	case w.seating.seated():
 		return w.line.pollsFor(&w.Settings)
 	}
 	return w.tries.isLast()
@@ -48,7 +48,7 @@ func (w *waiter) mustPoll() bool {
 func (w *waiter) beginPolling(ctx context.Context) {
 	w.leaveNodes(ctx)
 	w.leaveProcess()
-	w.kind, w.turn = &polling{waiter: w, begun: true}, turn{rank: w.Span.since}
+	w.kind, w.seating = &polling{waiter: w, begun: true}, seating{rank: w.Span.since}
 }
 
 // ask implements [kind].

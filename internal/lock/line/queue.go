@@ -112,16 +112,16 @@ func (q *processQueue) add(m *member, holder string) {
 // assignSeats brings the seats of l up to date. The caller holds mu.
 func (q *processQueue) assignSeats(l *lockQueue) { l.assignSeats(q.overloads.of(l.name), time.Now()) }
 
-// turnOf returns what the goroutine may do now.
-func (q *processQueue) turnOf(m *member) turn {
+// seatingOf returns what the goroutine may do now.
+func (q *processQueue) seatingOf(m *member) seating {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := m.queue
 	if m.list != &l.seated {
-		return turn{crowded: l.failure != nil || l.len() > m.Permits, refused: l.refused}
+		return seating{crowded: l.failure != nil || l.len() > m.Permits, refused: l.refused}
 	}
 	q.assignSeats(l) // m may have become stale
-	return turn{rank: m.rank, first: m == l.seated.first(), wasFree: l.wasFree}
+	return seating{rank: m.rank, first: m == l.seated.first(), wasFree: l.wasFree}
 }
 
 // holderOf returns a value that a node has found in the lock's key, or "". The marker of readers is equal for all locks, so
@@ -174,7 +174,7 @@ func (q *processQueue) recordFailure(m *member, failure *lease.Failure, refused 
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := m.queue
-	if l.failure == nil && l.seats < m.Permits { // see turn.crowded
+	if l.failure == nil && l.seats < m.Permits { // see seating.crowded
 		for _, other := range l.all() {
 			signal(other.changed)
 		}

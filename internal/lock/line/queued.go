@@ -53,11 +53,11 @@ func (c *call) queueUp(ctx context.Context, s Settings, first *lease.Outcome) *l
 		}
 	}
 	w.enter(ctx, holderOf(&w.last.Tally))
-	w.turn = l.queue.turnOf(w.member)
+	w.seating = l.queue.seatingOf(w.member)
 	if w.failure == nil {
 		return w.run(ctx)
 	}
-	if w.turn.seated() {
+	if w.seating.seated() {
 		k.resolve(ctx)
 	} else { // any keys that the failed try has set would block the goroutine that has the seat
 		k.release(ctx, false)
@@ -138,10 +138,10 @@ func (k *queued) acceptOrJoin(ctx context.Context, notices []notice, entry lease
 // entry returns what the next request tells the wait queues about the client.
 func (k *queued) entry() lease.Entry {
 	e := lease.Entry{
-		Waited:      min(k.claimedWait(), time.Since(k.yielded)),
+		Waited:      min(k.countedWait(), time.Since(k.yielded)),
 		Listens:     !k.line.polled(k.Name) && !k.line.starved(), // applies only to the nodes that have a subscription
 		JumpsQueue:  k.view.place > 1 && k.view.soon.IsZero() && !k.agree(k.notices),
-		ExpectsFree: k.turn.wasFree && k.view.at.IsZero(),
+		ExpectsFree: k.seating.wasFree && k.view.at.IsZero(),
 	}
 	if len(k.notices) == 0 { // a notification usually means a new turn
 		e.Turn = k.heldFor(time.Now())
@@ -210,7 +210,7 @@ func (k *queued) next() plan {
 	if k.view.at.IsZero() {
 		return plan{at: atOnce}
 	}
-	if !k.turn.first { // the first reader of the process watches the lock for the others
+	if !k.seating.first { // the first reader of the process watches the lock for the others
 		return plan{at: k.view.soon}
 	}
 	at := k.view.next(k.lock.Expiry, k.CustomDelays)

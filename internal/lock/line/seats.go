@@ -40,7 +40,7 @@ type lockQueue struct {
 type member struct {
 	*Settings
 
-	changed chan struct{} // signals that the goroutine must look at its turn again; has room for one signal
+	changed chan struct{} // signals that the goroutine must look at its seating again; has room for one signal
 	prompt  chan struct{} // signals that the lock may be free; has room for one signal
 	follows atomic.Bool   // see followRelease; the goroutine resets it
 	grants  atomic.Bool   // the argument of the latest followRelease
@@ -50,13 +50,13 @@ type member struct {
 	queue   *lockQueue
 	list    *members      // the list of queue that contains the member; nil after the member was removed
 	element *list.Element // in list
-	rank    time.Time     // see turn.rank
+	rank    time.Time     // see seating.rank
 
 	behindReaders bool // the goroutine is a writer, and readers held the lock at its latest request
 }
 
-// A turn tells a goroutine what it may do.
-type turn struct {
+// A seating tells a goroutine whether it has a seat, and what it may do.
+type seating struct {
 	// rank is the time since which the goroutine counts as waiting in the nodes' queues. It is zero if the goroutine has no
 	// seat. When the rank changes, the goroutine must leave those queues.
 	rank time.Time
@@ -67,7 +67,7 @@ type turn struct {
 	wasFree bool // see lockQueue.wasFree
 }
 
-func (t turn) seated() bool { return !t.rank.IsZero() }
+func (s seating) seated() bool { return !s.rank.IsZero() }
 
 // members is a list of *member.
 type members struct{ list.List }
@@ -96,7 +96,7 @@ func (m *member) moveTo(ms *members) {
 	}
 }
 
-// setRank changes the turn of the goroutine.
+// setRank changes the seating of the goroutine.
 func (m *member) setRank(rank time.Time) {
 	if !rank.Equal(m.rank) {
 		m.rank = rank

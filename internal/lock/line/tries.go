@@ -58,7 +58,7 @@ func (t *tries) over() bool { return t.isLast() || !time.Now().Before(t.until) }
 // while another goroutine sends the requests.
 func (w *waiter) countTry(now time.Time) bool {
 	longest := w.lock.TryLimits(w.lock.LongestWait()).Patience
-	if w.YieldsToPollers && !w.turn.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
+	if w.YieldsToPollers && !w.seating.seated() && w.tries.isDue(now) && w.line.nodes.Stalled(now, stallStep, longest) {
 		w.tries.due = now.Add(stallStep)
 	}
 	return w.tries.count(now)

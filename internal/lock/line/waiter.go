@@ -43,9 +43,9 @@ type waiter struct {
 	kind  kind
 	tries tries
 
-	member *member // nil if the goroutine is not in the queue of its process
-	turn   turn
-	first  time.Time // since when turn.first is true
+	member  *member // nil if the goroutine is not in the queue of its process
+	seating seating
+	first   time.Time // since when seating.first is true
 
 	last    lease.Outcome  // the answers to the latest request
 	view    view           // summarizes these answers
@@ -58,7 +58,7 @@ type waiter struct {
 
 func (c *call) newWaiter(s Settings) *waiter {
 	w := &waiter{Settings: s, call: c, tries: newTries(&s)}
-	w.turn = turn{rank: s.Span.since} // until the goroutine enters the queue of its process
+	w.seating = seating{rank: s.Span.since} // until the goroutine enters the queue of its process
 	return w
 }
 
@@ -94,9 +94,9 @@ func (w *waiter) attempt(ctx context.Context) (done bool, failure *lease.Failure
 func (w *waiter) wait(ctx context.Context) bool {
 	for !w.stopped(ctx) {
 		retry := w.countTry(time.Now())
-		w.takeTurn(ctx)
+		w.updateSeating(ctx)
 		var next plan // without a seat, the goroutine only makes its last try
-		if w.turn.seated() {
+		if w.seating.seated() {
 			next = w.kind.next()
 		}
 		due := !next.at.IsZero() && !time.Now().Before(next.at)
@@ -166,23 +166,23 @@ func (w *waiter) enter(ctx context.Context, holder string) {
 	}
 }
 
-// takeTurn adapts the goroutine to its turn in the queue of its process.
-func (w *waiter) takeTurn(ctx context.Context) {
+// updateSeating adapts the goroutine to its seating in the queue of its process.
+func (w *waiter) updateSeating(ctx context.Context) {
 	if w.member == nil {
 		return
 	}
-	before := w.turn
-	w.turn = w.line.queue.turnOf(w.member)
-	if w.turn.first && !before.first {
+	before := w.seating
+	w.seating = w.line.queue.seatingOf(w.member)
+	if w.seating.first && !before.first {
 		w.first = time.Now()
 	}
-	if before.seated() && !before.rank.Equal(w.turn.rank) {
+	if before.seated() && !before.rank.Equal(w.seating.rank) {
 		w.leaveNodes(ctx)
 	}
 	if w.member.follows.Swap(false) {
 		w.view.followRelease(w.member.grants.Load(), w.last.Elapsed)
 	}
-	if w.turn.crowded {
+	if w.seating.crowded {
 		w.reportWait(ctx)
 	}
 	if w.mustPoll() {
@@ -190,17 +190,17 @@ func (w *waiter) takeTurn(ctx context.Context) {
 	}
 }
 
-// claimedWait returns how long the goroutine counts as waiting in the queues of the nodes: see [turn].
-func (w *waiter) claimedWait() time.Duration {
-	if !w.turn.seated() {
+// countedWait returns how long the goroutine counts as waiting in the queues of the nodes: see [seating].
+func (w *waiter) countedWait() time.Duration {
+	if !w.seating.seated() {
 		return time.Since(w.Span.since)
 	}
-	return time.Since(w.turn.rank)
+	return time.Since(w.seating.rank)
 }
 
 // staleAt returns when the goroutine may lose its seat because of an overload, or the zero time.
 func (w *waiter) staleAt() time.Time {
-	if w.Span.deadline.IsZero() || !w.turn.seated() || !time.Now().Before(w.Span.halfway()) {
+	if w.Span.deadline.IsZero() || !w.seating.seated() || !time.Now().Before(w.Span.halfway()) {
 		return time.Time{}
 	}
 	return w.Span.halfway()

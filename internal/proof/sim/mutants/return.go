@@ -12,7 +12,7 @@ var returnMutants = []mutant{
 	},
 	{
 		"entry outlives its seat", "a call that loses its seat under overload forgets its entries in the wait queues",
-		[]edit{{"internal/lock/line/waiter.go", "w.turn.rank) {\n\t\tw.leaveNodes", "w.turn.rank) {\n" +
-			"if k, ok := w.kind.(*queued); ok && !w.turn.seated() {\nk.endAttempt()\n}\nw.leaveNodes"}}, 3000,
+		[]edit{{"internal/lock/line/waiter.go", "w.seating.rank) {\n\t\tw.leaveNodes", "w.seating.rank) {\n" +
+			"if k, ok := w.kind.(*queued); ok && !w.seating.seated() {\nk.endAttempt()\n}\nw.leaveNodes"}}, 3000,
 	},
 }
