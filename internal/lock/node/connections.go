@@ -81,8 +81,8 @@ func (n PoolSize) pendingReleases() int {
 	return min(max(1, int(n)/2), maxSenders)
 }
 
-// probes returns how many probes may be under way beside so many requests. If the idle connections must take turns anyway,
-// the probes leave about half of the free connections.
+// probes returns how many probes may be under way beside so many requests. If the idle connections need several waves
+// anyway, the probes leave about half of the free connections.
 func (n PoolSize) probes(underWay, idle int) int {
 	switch most := int(n-n/4) - underWay; {
 	case n == 0:

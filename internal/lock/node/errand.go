@@ -75,7 +75,7 @@ func (n *Node) poolFor(req *Errand) pool.Pool {
 // pool is not bounded, so that later commands do not overtake a request that has failed.
 func (n *Node) Await(ctx context.Context, req Errand) (a pool.Answer, err error) {
 	start, timeout := time.Now(), req.Limits.Timeout
-	sent, underWay, err := n.awaitTurn(ctx, &req, start)
+	sent, underWay, err := n.waitToSend(ctx, &req, start)
 	if err == nil {
 		if n.countsRivals(&req, underWay) {
 			defer n.recordRivals(n.traffic())
@@ -109,9 +109,9 @@ func (n *Node) watch(ctx context.Context, req *Errand) context.Context {
 	return n.Keys.Watch(ctx)
 }
 
-// awaitTurn waits until req may be sent, and deducts the time since start from its limit. It returns the present time and
+// waitToSend waits until req may be sent, and deducts the time since start from its limit. It returns the present time and
 // the result of [Node.begin].
-func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now time.Time, underWay int, err error) {
+func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (now time.Time, underWay int, err error) {
 	for now = start; ; now = time.Now() {
 		limit := req.Patience
 		if now != start && !req.Hard && !req.Caller.Needs() {
@@ -121,8 +121,8 @@ func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now
 		if now != start && left <= 0 {
 			return now, 0, pool.NotSent(pool.NoAnswer(limit))
 		}
-		underWay, turn := n.begin(now, req)
-		if turn == nil {
+		underWay, ready := n.begin(now, req)
+		if ready == nil {
 			req.Request = req.Within(left)
 			return now, underWay, nil
 		}
@@ -130,7 +130,7 @@ func (n *Node) awaitTurn(ctx context.Context, req *Errand, start time.Time) (now
 			n.probe(ctx, req, needed)
 		}
 		select {
-		case <-turn:
+		case <-ready:
 			req.Request = req.Behind(nil)
 		case <-time.After(min(req.pace(), left)):
 		case <-ctx.Done():

@@ -99,15 +99,15 @@ func (s *search) widen(idle int) {
 
 // probeTimeout returns the timeout of a probe for req, if so many idle connections share the given room.
 func (n *Node) probeTimeout(req *Errand, idle, room int) time.Duration {
-	if idle+1 < room && n.idler != nil { // no connection has to wait for its turn
+	if idle+1 < room && n.idler != nil { // no connection has to wait for room
 		return n.usualTimeout(min(probeLasts, maxSingles*n.spacing(req)))
 	}
 	patience := n.suspectLimit(req)
-	if idle > room { // a native call must have time for the second turn
+	if idle > room { // a native call must have time for the second wave of probes
 		patience = min(patience, (MaxPatience-req.interval())/2)
 	}
-	turns := time.Duration(max(1, idle/room))
-	return n.usualTimeout(max(patience/turns, req.pace()))
+	waves := time.Duration(max(1, idle/room))
+	return n.usualTimeout(max(patience/waves, req.pace()))
 }
 
 // due returns how many probes to send now, if so many idle connections are left to try. At most room probes may be under

@@ -87,7 +87,7 @@ func (s *Server) usualTimeout(timeout time.Duration) time.Duration {
 
 // begin records that req is about to be sent, and returns the number of requests that are then under way. If req must
 // wait instead, for a barrier or for the end of a silence, begin returns a channel that is closed after that wait.
-func (n *Node) begin(now time.Time, req *Errand) (underWay int, turn <-chan struct{}) {
+func (n *Node) begin(now time.Time, req *Errand) (underWay int, ready <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if req.Barrier != nil {

@@ -10,14 +10,14 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// awaitTurn waits until the client has a connection for the renewal, or ctx ends. The lock is valid for the duration left.
+// waitAtGate waits until the client has a connection for the renewal, or ctx ends. The lock is valid for the duration left.
 // After half of this time, the hooks receive an ExtendFailed event that names the remedy.
 //
 // The Gate keeps renewals from waiting for each other. If the program's own commands hold the connections, the Gate only adds
 // a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry. In a peak of new
 // locks, it stays: the tries leave the client's queue, and renewals that filled it would delay the program's commands.
-func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration) {
-	if turn.Ready == nil {
+func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left time.Duration) {
+	if admission.Ready == nil {
 		return
 	}
 	start, late := r.now(), time.NewTimer(left/2)
@@ -28,7 +28,7 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 	usedBefore, _ := r.lease.PoolUse()
 	for {
 		select {
-		case <-turn.Ready:
+		case <-admission.Ready:
 			return
 		case <-ctx.Done():
 			return
@@ -37,7 +37,7 @@ func (r *Renewal) awaitTurn(ctx context.Context, turn *Turn, left time.Duration)
 		case <-periods.C:
 			used, known := r.lease.PoolUse()
 			if known && used-usedBefore < period/4 { // not 0, because renewals receive their connections in batches
-				r.group.Gate.Pass(turn)
+				r.group.Gate.Pass(admission)
 			}
 			usedBefore = used
 		}

@@ -42,10 +42,10 @@ func (r *Renewal) renew() {
 	ctx := r.requests
 	remaining := r.left(r.deadline().Time())
 	r.mu.Unlock()
-	turn := r.group.Gate.Enter(remaining)
-	r.awaitTurn(ctx, turn, remaining)
+	admission := r.group.Gate.Enter(remaining)
+	r.waitAtGate(ctx, admission, remaining)
 	if ctx.Err() != nil { // the renewal has stopped for good
-		r.group.Gate.Leave(turn, false)
+		r.group.Gate.Leave(admission, false)
 		return
 	}
 	start := r.now() // read before sending, so that the lock expires here earlier than on the nodes (S3)
@@ -56,7 +56,7 @@ func (r *Renewal) renew() {
 	if e.Failure != nil {
 		e.Failure = r.explainBacklog(e.Failure)
 	}
-	r.group.Gate.Leave(turn, e.Failure == nil)
+	r.group.Gate.Leave(admission, e.Failure == nil)
 	answered()
 	if counts := r.endRequest(ctx, e, alone); counts {
 		r.observer.Extended(ctx, e)

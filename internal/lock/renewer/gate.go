@@ -17,12 +17,12 @@ type Gate struct {
 	mu       sync.Mutex
 	running  int           // guarded by mu
 	waiting  byExpiry      // guarded by mu
-	unlikely byExpiry      // turns whose answers would probably be too late; guarded by mu
+	unlikely byExpiry      // renewals whose answers would probably be too late; guarded by mu
 	usual    time.Duration // how long the latest successful renewal took; guarded by mu
 }
 
-// A Turn is the place of one renewal at a [Gate].
-type Turn struct {
+// An Admission represents one renewal at a [Gate], from Enter to Leave.
+type Admission struct {
 	Ready chan struct{} // closed when the renewal may begin; nil if the renewal does not have to wait
 
 	// The mu of the Gate guards these fields.
@@ -32,44 +32,44 @@ type Turn struct {
 	index   int
 }
 
-// Enter returns the Turn for a lock that is valid for the given time. The caller must pass the Turn to Leave.
-func (g *Gate) Enter(left time.Duration) *Turn {
+// Enter returns the Admission for a lock that is valid for the given time. The caller must pass the result to Leave.
+func (g *Gate) Enter(left time.Duration) *Admission {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
-	t := &Turn{expires: now.Add(left), began: now}
+	a := &Admission{expires: now.Add(left), began: now}
 	if g.Limit == 0 || g.running < g.Limit {
 		g.running++
-		return t
+		return a
 	}
-	t.Ready = make(chan struct{})
-	heap.Push(&g.waiting, t)
+	a.Ready = make(chan struct{})
+	heap.Push(&g.waiting, a)
 	g.admit(now)
-	return t
+	return a
 }
 
-// Leave ends a Turn, even if its renewal has not begun. The flag tells whether the lock was renewed.
-func (g *Gate) Leave(t *Turn, renewed bool) {
+// Leave ends an Admission, even if its renewal has not begun. The flag tells whether the lock was renewed.
+func (g *Gate) Leave(a *Admission, renewed bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if t.in != nil {
-		heap.Remove(t.in, t.index)
+	if a.in != nil {
+		heap.Remove(a.in, a.index)
 		return
 	}
 	now := time.Now()
 	if renewed {
-		g.usual = now.Sub(t.began)
+		g.usual = now.Sub(a.began)
 	}
 	g.running--
 	g.admit(now)
 }
 
-// Pass lets the renewal of a Turn begin, even if there is no room.
-func (g *Gate) Pass(t *Turn) {
+// Pass lets the renewal of an Admission begin, even if there is no room.
+func (g *Gate) Pass(a *Admission) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if t.in != nil {
-		g.begin(t, time.Now())
+	if a.in != nil {
+		g.begin(a, time.Now())
 	}
 }
 
@@ -80,19 +80,19 @@ func (g *Gate) admit(now time.Time) {
 	for len(g.waiting) > 0 && g.waiting[0].expires.Sub(now) < g.usual*3/2 {
 		heap.Push(&g.unlikely, heap.Pop(&g.waiting))
 	}
-	for _, turns := range []*byExpiry{&g.waiting, &g.unlikely} {
-		for len(*turns) > 0 && g.hasRoom((*turns)[0].expires.Sub(now)) {
-			g.begin((*turns)[0], now)
+	for _, admissions := range []*byExpiry{&g.waiting, &g.unlikely} {
+		for len(*admissions) > 0 && g.hasRoom((*admissions)[0].expires.Sub(now)) {
+			g.begin((*admissions)[0], now)
 		}
 	}
 }
 
-// begin ends the wait of t. The caller holds mu.
-func (g *Gate) begin(t *Turn, now time.Time) {
-	heap.Remove(t.in, t.index)
-	t.began = now
+// begin ends the wait of a. The caller holds mu.
+func (g *Gate) begin(a *Admission, now time.Time) {
+	heap.Remove(a.in, a.index)
+	a.began = now
 	g.running++
-	close(t.Ready)
+	close(a.Ready)
 }
 
 // hasRoom reports whether the renewal of a lock may begin. That lock is valid for the given time. The caller holds mu.
@@ -100,7 +100,7 @@ func (g *Gate) hasRoom(left time.Duration) bool {
 	if g.running < g.Limit {
 		return true
 	}
-	backlog := g.usual * time.Duration(g.len()) / time.Duration(g.running) // the time for all turns at the present pace
+	backlog := g.usual * time.Duration(g.len()) / time.Duration(g.running) // the time for all renewals at the present pace
 	urgent := backlog > left/4*3                                           // earlier, renewals would delay other commands without need
 	return urgent && g.running < g.UrgentLimit()
 }
@@ -114,29 +114,29 @@ func (g *Gate) Len() int {
 
 func (g *Gate) len() int { return g.running + len(g.waiting) + len(g.unlikely) }
 
-// byExpiry is a heap of turns. The turn whose lock expires first is at the top.
-type byExpiry []*Turn
+// byExpiry is a heap of admissions. The admission whose lock expires first is at the top.
+type byExpiry []*Admission
 
 var _ heap.Interface = (*byExpiry)(nil)
 
-func (ts byExpiry) Len() int           { return len(ts) }
-func (ts byExpiry) Less(i, j int) bool { return ts[i].expires.Before(ts[j].expires) }
+func (h byExpiry) Len() int           { return len(h) }
+func (h byExpiry) Less(i, j int) bool { return h[i].expires.Before(h[j].expires) }
 
-func (ts byExpiry) Swap(i, j int) {
-	ts[i], ts[j] = ts[j], ts[i]
-	ts[i].index, ts[j].index = i, j
+func (h byExpiry) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = i, j
 }
 
-func (ts *byExpiry) Push(turn any) {
-	t := turn.(*Turn)
-	t.in, t.index = ts, len(*ts)
-	*ts = append(*ts, t)
+func (h *byExpiry) Push(admission any) {
+	a := admission.(*Admission)
+	a.in, a.index = h, len(*h)
+	*h = append(*h, a)
 }
 
-func (ts *byExpiry) Pop() any {
-	last := len(*ts) - 1
-	t := (*ts)[last]
-	t.in, (*ts)[last] = nil, nil
-	*ts = (*ts)[:last]
-	return t
+func (h *byExpiry) Pop() any {
+	last := len(*h) - 1
+	a := (*h)[last]
+	a.in, (*h)[last] = nil, nil
+	*h = (*h)[:last]
+	return a
 }

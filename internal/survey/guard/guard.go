@@ -102,7 +102,7 @@ func (w *watcher) claim(now time.Time) bool {
 	return idle
 }
 
-// visit makes the visit that the caller has claimed. The scopes take turns at being first, because a client might send
+// visit makes the visit that the caller has claimed. Each visit begins with the next scope, because a client might send
 // each tenant to another server.
 func (w *watcher) visit(running context.Context) error {
 	w.mu.Lock()

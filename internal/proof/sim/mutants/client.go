@@ -23,7 +23,7 @@ var clientMutants = []mutant{
 		[]edit{{"internal/survey/guard/guard.go", "u.Scope.Context()", "context.Background()"}}, 5000,
 	},
 	{
-		"renewal keeps its turn", "a renewal does not pass its connection to the next renewal",
-		[]edit{{"internal/lock/renewer/extend.go", "r.group.Gate.Leave(turn, e.Failure == nil)", ""}}, 5000,
+		"renewal keeps its admission", "a renewal does not pass its connection to the next renewal",
+		[]edit{{"internal/lock/renewer/extend.go", "r.group.Gate.Leave(admission, e.Failure == nil)", ""}}, 5000,
 	},
 }
