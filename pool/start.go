@@ -38,7 +38,7 @@ func (r *Redis) Start(ctx context.Context, req *Request, wait time.Duration) (a 
 	}
 	reply, unfinished := r.starter.Start(ctx, c.Timeout, wait, cmd.args)
 	if unfinished != nil {
-		return Answer{}, c.later(func(c *call) (Answer, error) { return c.complete(cmd, c.await(unfinished)) })
+		return Answer{}, c.later(func(c *call) (Answer, error) { return c.complete(cmd, c.waitFor(unfinished)) })
 	}
 	c.sent = true
 	c.noteLoaded(cmd)
@@ -73,8 +73,8 @@ func failWith(err error) func(context.Context) (Answer, error) {
 	return func(context.Context) (Answer, error) { return Answer{}, err }
 }
 
-// await waits for a started command. It does so even after the timeout, because the command may have taken effect.
-func (c *call) await(finish Finish) attempt {
+// waitFor waits for a started command. It does so even after the timeout, because the command may have taken effect.
+func (c *call) waitFor(finish Finish) attempt {
 	reply, resent, err := finish(c.ctx)
 	return attempt{via: c.redis.commander, reply: reply, resent: resent, err: err}
 }

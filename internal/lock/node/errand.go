@@ -71,9 +71,9 @@ func (n *Node) poolFor(req *Errand) pool.Pool {
 	return n.Pool
 }
 
-// Await sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
+// Run sends req, and waits for the answer as long as req allows. Like [pool.Pool.Ask], it can block for longer if the
 // pool is not bounded, so that later commands do not overtake a request that has failed.
-func (n *Node) Await(ctx context.Context, req Errand) (a pool.Answer, err error) {
+func (n *Node) Run(ctx context.Context, req Errand) (a pool.Answer, err error) {
 	start, timeout := time.Now(), req.Limits.Timeout
 	sent, underWay, err := n.waitToSend(ctx, &req, start)
 	if err == nil {
@@ -139,7 +139,7 @@ func (n *Node) waitToSend(ctx context.Context, req *Errand, start time.Time) (no
 	}
 }
 
-// deliver implements Await for a request that begins at the given time, as one of so many requests under way.
+// deliver implements Run for a request that begins at the given time, as one of so many requests under way.
 func (n *Node) deliver(ctx context.Context, req *Errand, start time.Time, underWay int) (a pool.Answer, err error) {
 	if req.Awaited() {
 		ctx = n.prepareAwaited(ctx, req)

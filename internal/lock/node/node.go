@@ -92,7 +92,7 @@ func (n *Node) MayAcquire(value string) bool {
 
 // send sends req, and records whether the node supports wait queues.
 func (n *Node) send(ctx context.Context, req *Errand) (pool.Answer, error) {
-	a, err := n.Await(ctx, *req)
+	a, err := n.Run(ctx, *req)
 	if err == nil && !n.scripted.Load() {
 		n.served.Store(true)
 		n.scripted.Store(req.Op != pool.Acquire || req.Explain || req.Wait || req.NeedsFenceOrGuard())
