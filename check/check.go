@@ -60,20 +60,20 @@ func Run(ctx context.Context, s Setup) Report {
 	targets, style := targets(s.Locks), message.StyleOf(ctx)
 	quorate := make(chan struct{})
 	reached := sync.OnceFunc(func() { close(quorate) })
-	test := func(_ context.Context, i int) (*probe, error) {
-		p := &probe{setup: &s, targets: targets, pool: s.Pools[i], ctx: ctx, style: style, quorate: quorate, report: NodeReport{Node: i}}
-		p.run()
-		p.report.setDeprecated()
-		return p, nil
+	test := func(_ context.Context, i int) (*checker, error) {
+		c := &checker{setup: &s, targets: targets, pool: s.Pools[i], ctx: ctx, style: style, quorate: quorate, report: NodeReport{Node: i}}
+		c.run()
+		c.report.setDeprecated()
+		return c, nil
 	}
 	r := Report{Configuration: s.Rule.String(), Nodes: make([]NodeReport, len(s.Pools))}
 	registered := make([]pool.Registrations, len(s.Pools))
 	var votes quorum.Votes
-	// The report needs every probe. A probe returns when ctx ends, even if its driver does not: see inTime.
+	// The report needs every checker. A checker returns when ctx ends, even if its driver does not: see inTime.
 	for i, reply := range survey.Each(context.Background(), quorum.First(len(s.Pools)), s.Go, test) {
-		p := reply.Value
-		r.Nodes[i], registered[i] = p.report, p.registered
-		votes.Cast(i, p.report.Error == "" && !p.unresponsive)
+		c := reply.Value
+		r.Nodes[i], registered[i] = c.report, c.registered
+		votes.Cast(i, c.report.Error == "" && !c.unresponsive)
 		if s.Rule.Judge(votes) == quorum.Won {
 			reached()
 		}

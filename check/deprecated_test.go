@@ -10,9 +10,9 @@ func TestDeprecatedFields(t *testing.T) {
 	const dryRun, server = "NOPERM this user may not run ", "NOPERM User app has no permissions to run the "
 	result := func(refusal string) Ability {
 		if refusal == "" {
-			return new(probe).ability(nil)
+			return new(checker).ability(nil)
 		}
-		return new(probe).ability(errors.New(refusal))
+		return new(checker).ability(errors.New(refusal))
 	}
 	for _, test := range []struct {
 		lock, queue, notifications string // the refusals

@@ -25,7 +25,7 @@ var (
 // handler receives the error.
 func newMeter(provider metric.MeterProvider) meter {
 	var errs []error
-	from := provider.Meter(scope)
+	from := provider.Meter(instrumentationName)
 	histogram := func(name, about string, bounds []float64) metric.Float64Histogram {
 		i, err := from.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(about), metric.WithExplicitBucketBoundaries(bounds...))
 		errs = append(errs, err)

@@ -79,8 +79,8 @@ import (
 	"github.com/redlatch/redlatch"
 )
 
-// scope is the instrumentation scope of all metrics and spans.
-const scope = "github.com/redlatch/redlatch/otel"
+// instrumentationName names the instrumentation scope of all metrics and spans.
+const instrumentationName = "github.com/redlatch/redlatch/otel"
 
 // An Option configures the hook that [NewHook] returns.
 type Option func(*config)
@@ -124,7 +124,7 @@ func NewHook(options ...Option) redlatch.Hook {
 	}
 	h := &hook{
 		meter:  newMeter(c.meters),
-		tracer: c.tracers.Tracer(scope),
+		tracer: c.tracers.Tracer(instrumentationName),
 		config: c,
 		holds:  make(map[uint64]*hold),
 		sets:   make(map[series]metric.MeasurementOption),

@@ -39,7 +39,7 @@ func (d *detour) send(call *driver.Call) (reply any, resent bool, err error) {
 	if !call.Begin() {
 		return nil, false, pool.NotSent(context.Canceled)
 	}
-	values, closing := context.WithoutCancel(&call.Context), probe(call.Args)
+	values, closing := context.WithoutCancel(&call.Context), noOp(call.Args)
 	ctx, cancel := context.WithCancel(values)
 	defer cancel()
 	call.Context.OnGivenUp(func() {

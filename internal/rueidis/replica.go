@@ -27,7 +27,7 @@ func (c *commander) leaveReplica(ctx context.Context, call *driver.Call, r drive
 		if call.Context.Err() != nil {
 			return r
 		}
-		driver.Try(func() { c.client.Do(ctx, probe(call.Args), true) })
+		driver.Try(func() { c.client.Do(ctx, noOp(call.Args), true) })
 		r = c.attempt(ctx, c.client.Do, call.Args)
 		if !driver.ReadOnly(r.Err) {
 			return r
@@ -48,7 +48,7 @@ func (c *commander) reachesMaster(ctx context.Context, args []any) bool {
 	err := c.Trial.Run(ctx, func(ctx context.Context) error {
 		_, err := c.client.DoBlocking(ctx, write, false)
 		if err == nil || errors.As(err, new(refusal)) { // the connection is open and idle
-			driver.Try(func() { c.client.DoBlocking(ctx, probe(write), true) })
+			driver.Try(func() { c.client.DoBlocking(ctx, noOp(write), true) })
 		}
 		if driver.ReadOnly(err) || driver.DialFailed(err) {
 			return errNoMaster
@@ -58,9 +58,9 @@ func (c *commander) reachesMaster(ctx context.Context, args []any) bool {
 	return err == nil
 }
 
-// probe returns a command without effect that the client routes like args. The probe selects the connection to close.
+// noOp returns a command without effect that the client routes like args. That command selects the connection to close.
 // The caller's own command must not be used for that, because it would bypass the hooks for single commands.
-func probe(args []any) []any {
+func noOp(args []any) []any {
 	if _, keys, _ := Words(args); keys != nil {
 		return []any{"PTTL", keys[0]}
 	}

@@ -46,10 +46,10 @@ func (c *commander) attempt(ctx context.Context, do func(context.Context, []any,
 // hide the moment of the write.
 func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands []*driver.Outgoing) []driver.Result {
 	results := make([]driver.Result, len(commands))
-	wanted, places := make([][]any, 0, len(commands)), make([]int, 0, len(commands))
+	wanted, indexes := make([][]any, 0, len(commands)), make([]int, 0, len(commands))
 	for i, command := range commands {
 		if command.Begin() {
-			wanted, places = append(wanted, command.Args), append(places, i)
+			wanted, indexes = append(wanted, command.Args), append(indexes, i)
 			results[i].Err = driver.ErrNoBatch // unless the client returns a result
 		}
 	}
@@ -64,7 +64,7 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 		if driver.ReadOnly(r.Err) { // the caller then uses Do, which finds a connection to the new master
 			r.Err = driver.Replaced(r.Err)
 		}
-		results[places[i]] = r
+		results[indexes[i]] = r
 	}
 	return results
 }

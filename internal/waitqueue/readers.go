@@ -30,16 +30,16 @@ func (e Entry) reads() bool { return strings.HasSuffix(e.Value, pool.ReaderSuffi
 
 // WriterBefore returns the value of a writer that waits before the reader of req, or "". It removes dead clients on its way.
 func (q *Queue) WriterBefore(s Server, req pool.Request) string {
-	for place := 0; place < min(len(*q), reach); {
-		switch e := (*q)[place]; {
+	for i := 0; i < min(len(*q), reach); {
+		switch e := (*q)[i]; {
 		case e.Value == req.Value, e.since.After(s.Now.Add(-req.Waited)):
 			return ""
 		case !e.polls() && !s.Subscribed(e.Inbox):
 			q.remove(e.Member())
-		case e.polls() && place == 0 && q.stoppedPolling(s.Now):
+		case e.polls() && i == 0 && q.stoppedPolling(s.Now):
 			q.removeFunc(Entry.polls)
 		case e.reads():
-			place++
+			i++
 		default:
 			return e.Value
 		}
@@ -75,12 +75,12 @@ func (q *Queue) take(s Server, e Entry) bool {
 
 // Invite reserves entries in r for the readers that listen before the first writer, and notifies them.
 func (q *Queue) Invite(s Server, r Readers) {
-	for place := 0; place < min(len(*q), reach); {
-		switch e := (*q)[place]; {
+	for i := 0; i < min(len(*q), reach); {
+		switch e := (*q)[i]; {
 		case !e.reads():
 			return
 		case e.polls():
-			place++
+			i++
 		case q.take(s, e) && r[e.Value].IsZero():
 			r[e.Value] = s.Now.Add(pool.Reservation)
 		}

@@ -113,7 +113,7 @@ func (g *Group) visit(running context.Context) {
 	now, members, start := time.Now(), g.members, g.Background.Go // the visits must not keep g alive
 	var due quorum.Set
 	for i, m := range members {
-		if m.watcher.claim(now) {
+		if m.watcher.beginIfDue(now) {
 			due = due.With(i)
 		}
 	}

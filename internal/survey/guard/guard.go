@@ -89,9 +89,9 @@ func (w *watcher) left(now time.Time) time.Duration {
 	return max(w.last.Add(w.interval).Sub(now), 0)
 }
 
-// claim begins a new interval if a visit is due. It reports whether the caller must call visit, which is not the case
-// while the previous visit is under way.
-func (w *watcher) claim(now time.Time) bool {
+// beginIfDue begins a new interval if a visit is due. It reports whether the caller must call visit, which is not the
+// case while the previous visit is under way.
+func (w *watcher) beginIfDue(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.left(now) > 0 {
@@ -102,8 +102,8 @@ func (w *watcher) claim(now time.Time) bool {
 	return idle
 }
 
-// visit makes the visit that the caller has claimed. Each visit begins with the next scope, because a client might send
-// each tenant to another server.
+// visit makes the visit that beginIfDue has asked for. Each visit begins with the next scope, because a client might
+// send each tenant to another server.
 func (w *watcher) visit(running context.Context) error {
 	w.mu.Lock()
 	first := w.visits % len(w.uses)
