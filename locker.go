@@ -185,7 +185,7 @@ func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 	l.background.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), timeout)
 		defer cancel()
-		for _, c := range l.registry.Exchange(ctx, len(m.hooks) > 0) {
+		for _, c := range l.registry.Register(ctx, len(m.hooks) > 0) {
 			m.notify(context.Background(), Event{Kind: ConfigurationConflict, Err: message.Errorf(
 				"redlatch: clients on %v use the configuration %v, which does not exclude %v: both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md",
 				message.Node(c.Node), c.Configuration, message.Func(l.wordConfiguration))})

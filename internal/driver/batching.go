@@ -155,8 +155,8 @@ func (t *batching) startInBatch(ctx context.Context, timeout time.Duration, args
 	return nil, func(ctx context.Context) (any, bool, error) { return t.wait(ctx, m) }
 }
 
-// A member is a command that has joined a batch.
-type member struct {
+// batched is a command that has joined a batch.
+type batched struct {
 	Outgoing
 	batch    *batch
 	index    int
@@ -164,7 +164,7 @@ type member struct {
 }
 
 // wait returns the results of Do for a command in a batch.
-func (t *batching) wait(ctx context.Context, command *member) (reply any, resent bool, err error) {
+func (t *batching) wait(ctx context.Context, command *batched) (reply any, resent bool, err error) {
 	b := command.batch
 	select {
 	case <-b.done:
@@ -197,7 +197,7 @@ func (b *batch) explain(err error) error {
 }
 
 // giveUp is like [Outgoing.GiveUp], but also records that the client library might still send the command.
-func (t *batching) giveUp(command *member, err error) error {
+func (t *batching) giveUp(command *batched, err error) error {
 	if inside := command.batch.inside; inside.Err() == nil {
 		context.AfterFunc(inside, t.state.abandon(command.Args))
 	}
@@ -211,8 +211,8 @@ func batchable(ctx context.Context, args []any) bool {
 }
 
 // join adds a command to the next batch.
-func (t *batching) join(ctx context.Context, timeout time.Duration, args []any) *member {
-	m, size := &member{Outgoing: Outgoing{Args: args}, deadline: time.Now().Add(timeout)}, Size(args)
+func (t *batching) join(ctx context.Context, timeout time.Duration, args []any) *batched {
+	m, size := &batched{Outgoing: Outgoing{Args: args}, deadline: time.Now().Add(timeout)}, Size(args)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b := t.next

@@ -52,7 +52,7 @@ func (q *Queue) grant(s Server, req pool.Request) Successor {
 	if b.holder != req.Value || s.Now.After(b.until) || !s.Subscribed(first.Inbox) {
 		return Successor{}
 	}
-	q.remove(first.Member())
+	q.remove(first.Stored())
 	s.Publish(first.Inbox, pool.Handoff{Booking: b.number, Value: first.Value}.Message())
 	return Successor{Value: first.Value, TTL: b.expiry, Granted: true}
 }

@@ -35,7 +35,7 @@ func (q *Queue) WriterBefore(s Server, req pool.Request) string {
 		case e.Value == req.Value, e.since.After(s.Now.Add(-req.Waited)):
 			return ""
 		case !e.polls() && !s.Subscribed(e.Inbox):
-			q.remove(e.Member())
+			q.remove(e.Stored())
 		case e.polls() && i == 0 && q.stoppedPolling(s.Now):
 			q.removeFunc(Entry.polls)
 		case e.reads():
@@ -69,12 +69,12 @@ func (q *Queue) TakeFirst(s Server) string {
 
 // take removes a client that listens, and reports whether the client has received a notification.
 func (q *Queue) take(s Server, e Entry) bool {
-	q.remove(e.Member())
+	q.remove(e.Stored())
 	return s.Publish(e.Inbox, e.Value) > 0
 }
 
-// Invite reserves entries in r for the readers that listen before the first writer, and notifies them.
-func (q *Queue) Invite(s Server, r Readers) {
+// ReserveForReaders reserves entries in r for the readers that listen before the first writer, and notifies them.
+func (q *Queue) ReserveForReaders(s Server, r Readers) {
 	for i := 0; i < min(len(*q), reach); {
 		switch e := (*q)[i]; {
 		case !e.reads():

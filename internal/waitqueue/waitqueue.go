@@ -25,8 +25,8 @@ type Entry struct {
 	booking  booking
 }
 
-// Member returns the entry as the server stores it.
-func (e Entry) Member() string { return e.Inbox + " " + e.Value }
+// Stored returns the entry as the server stores it in the sorted set.
+func (e Entry) Stored() string { return e.Inbox + " " + e.Value }
 
 func (e Entry) polls() bool { return e.Inbox == "" }
 
@@ -70,22 +70,22 @@ func Flags(req *pool.Request, flags string) {
 	}
 }
 
-// First returns the first member, or "".
+// First returns the first entry as the server stores it, or "".
 func (q Queue) First() string {
 	if len(q) == 0 {
 		return ""
 	}
-	return q[0].Member()
+	return q[0].Stored()
 }
 
-func (q Queue) index(member string) int {
-	return slices.IndexFunc(q, func(e Entry) bool { return e.Member() == member })
+func (q Queue) index(stored string) int {
+	return slices.IndexFunc(q, func(e Entry) bool { return e.Stored() == stored })
 }
 
 func (q *Queue) removeFunc(remove func(Entry) bool) { *q = slices.DeleteFunc(slices.Clone(*q), remove) }
 
-func (q *Queue) remove(member string) {
-	q.removeFunc(func(e Entry) bool { return e.Member() == member })
+func (q *Queue) remove(stored string) {
+	q.removeFunc(func(e Entry) bool { return e.Stored() == stored })
 }
 
 // setDeadline sets the deadline of the first entry, with the precision of deadline.lua.
@@ -122,14 +122,14 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 	if req.Listens && !notSubscribed {
 		me.Inbox, before.Inbox = req.Inbox, ""
 	}
-	if i := q.index(before.Member()); i >= 0 && before.Inbox != me.Inbox && req.Again && !s.ByValue { // the client keeps its place among equals
+	if i := q.index(before.Stored()); i >= 0 && before.Inbox != me.Inbox && req.Again && !s.ByValue { // the client keeps its place among equals
 		*q = slices.Clone(*q)
 		(*q)[i] = me
 		slices.SortStableFunc(*q, func(a, b Entry) int { return a.since.Compare(b.since) })
 	}
-	if q.index(me.Member()) < 0 {
+	if q.index(me.Stored()) < 0 {
 		if req.Again {
-			q.remove(before.Member())
+			q.remove(before.Stored())
 		}
 		i := slices.IndexFunc(*q, func(e Entry) bool {
 			order := e.since.Compare(me.since)
@@ -145,7 +145,7 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 	}
 	for i := 0; ; {
 		switch other := (*q)[i]; {
-		case other.Member() == me.Member():
+		case other.Stored() == me.Stored():
 			if me.polls() && !req.Listens && req.PollsWithin >= time.Millisecond {
 				q.setDeadline(s.Now, req.PollsWithin.Truncate(time.Millisecond), false)
 			}
@@ -153,9 +153,9 @@ func (q *Queue) Join(s Server, req pool.Request) (place int, notSubscribed bool)
 		case other.polls() && !me.polls():
 			i++
 		case !other.polls() && !s.Subscribed(other.Inbox):
-			q.remove(other.Member())
+			q.remove(other.Stored())
 		default:
-			return q.index(me.Member()) + 1, notSubscribed
+			return q.index(me.Stored()) + 1, notSubscribed
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (q *Queue) choose(s Server, next string) (value string, ttl time.Duration) 
 		case first.deadline.Sub(s.Now) < time.Millisecond:
 			q.removeFunc(Entry.polls)
 		case !first.expected:
-			q.remove(first.Member())
+			q.remove(first.Stored())
 			return first.Value, first.deadline.Sub(s.Now).Truncate(time.Millisecond)
 		}
 		shorter = false

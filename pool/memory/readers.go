@@ -50,7 +50,7 @@ func (n *Node) join(req pool.Request, k key, now time.Time) (pool.Answer, error)
 	k.readers[req.Value] = ends(req, now)
 	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
 		q.Leave(req)
-		q.Invite(s, k.readers)
+		q.ReserveForReaders(s, k.readers)
 	})
 	n.mark(req.Name, k.readers)
 	if req.Wait {

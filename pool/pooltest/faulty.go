@@ -22,8 +22,8 @@ type Faulty struct {
 	mu           sync.Mutex
 	requests     []pool.Request // guarded by mu
 	hung         bool           // guarded by mu
-	pending      []*exchange    // requests that have arrived while the node hung; guarded by mu
-	lost         []*exchange    // requests whose replies were lost; guarded by mu
+	pending      []*delivery    // requests that have arrived while the node hung; guarded by mu
+	lost         []*delivery    // requests whose replies were lost; guarded by mu
 	refusal      error          // guarded by mu
 	lose         int            // the number of replies to lose; guarded by mu
 	breaks       int            // the number of connections to break; guarded by mu
@@ -64,11 +64,11 @@ func (f *Faulty) Resume() {
 	defer f.mu.Unlock()
 	f.hung = false
 	slices.Reverse(f.pending)
-	for _, e := range f.pending {
-		f.serve(e)
+	for _, d := range f.pending {
+		f.serve(d)
 	}
-	for _, e := range f.lost {
-		e.result <- result{err: pool.ErrClosed}
+	for _, d := range f.lost {
+		d.result <- result{err: pool.ErrClosed}
 	}
 	f.pending, f.lost = nil, nil
 }
@@ -180,8 +180,8 @@ func (f *Faulty) ClearRequests() {
 // Bounded implements [pool.Bounded].
 func (f *Faulty) Bounded() bool { return !f.unbounded }
 
-// exchange is a request with its answer.
-type exchange struct {
+// delivery is a request with its answer.
+type delivery struct {
 	req    pool.Request
 	read   func() error // replaces the request, unless it is nil
 	result chan result  // buffered, because the caller may have returned
@@ -215,18 +215,18 @@ func (f *Faulty) send(ctx context.Context, req pool.Request, read func() error) 
 		defer f.mu.Unlock()
 		return pool.Answer{}, pool.NotSent(f.refusal)
 	}
-	e := &exchange{req: req, read: read, result: make(chan result, 1), delay: f.answerDelay, lost: f.lose > 0}
-	if e.lost {
+	d := &delivery{req: req, read: read, result: make(chan result, 1), delay: f.answerDelay, lost: f.lose > 0}
+	if d.lost {
 		f.lose--
 	}
 	if f.requestDelay > 0 {
 		time.AfterFunc(f.requestDelay, func() {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			f.arrive(e)
+			f.arrive(d)
 		})
 	} else {
-		f.arrive(e)
+		f.arrive(d)
 	}
 	broken := f.breaks > 0
 	if broken {
@@ -236,60 +236,60 @@ func (f *Faulty) send(ctx context.Context, req pool.Request, read func() error) 
 	if broken {
 		return pool.Answer{}, pool.ErrClosed
 	}
-	return f.wait(ctx, e)
+	return f.wait(ctx, d)
 }
 
 // arrive handles a request that has reached the node. The caller holds mu.
-func (f *Faulty) arrive(e *exchange) {
+func (f *Faulty) arrive(d *delivery) {
 	if f.hung {
-		f.pending = append(f.pending, e)
+		f.pending = append(f.pending, d)
 		return
 	}
-	f.serve(e)
+	f.serve(d)
 }
 
 // serve executes a request.
-func (f *Faulty) serve(e *exchange) {
+func (f *Faulty) serve(d *delivery) {
 	var answer pool.Answer
 	var err error
-	if e.read != nil {
-		err = e.read()
+	if d.read != nil {
+		err = d.read()
 	} else {
-		answer, err = f.inner.Ask(context.Background(), e.req)
+		answer, err = f.inner.Ask(context.Background(), d.req)
 	}
-	if e.lost {
-		f.lost = append(f.lost, e)
+	if d.lost {
+		f.lost = append(f.lost, d)
 		return
 	}
-	if e.delay > 0 {
-		time.AfterFunc(e.delay, func() { e.result <- result{answer, err} })
+	if d.delay > 0 {
+		time.AfterFunc(d.delay, func() { d.result <- result{answer, err} })
 		return
 	}
-	e.result <- result{answer, err}
+	d.result <- result{answer, err}
 }
 
-func (f *Faulty) wait(ctx context.Context, e *exchange) (pool.Answer, error) {
+func (f *Faulty) wait(ctx context.Context, d *delivery) (pool.Answer, error) {
 	if f.unbounded {
-		r := <-e.result
+		r := <-d.result
 		return r.answer, r.err
 	}
 	var timeout <-chan time.Time // nil if there is no timeout
-	if e.req.Timeout > 0 {
-		timer := time.NewTimer(e.req.Timeout)
+	if d.req.Timeout > 0 {
+		timer := time.NewTimer(d.req.Timeout)
 		defer timer.Stop()
 		timeout = timer.C
 	}
 	select {
-	case r := <-e.result:
+	case r := <-d.result:
 		return r.answer, r.err
 	default:
 	}
 	select {
-	case r := <-e.result:
+	case r := <-d.result:
 		return r.answer, r.err
 	case <-ctx.Done():
 		return pool.Answer{}, ctx.Err()
 	case <-timeout:
-		return pool.Answer{}, pool.NoAnswer(e.req.Timeout)
+		return pool.Answer{}, pool.NoAnswer(d.req.Timeout)
 	}
 }

@@ -84,14 +84,14 @@ func (l listening) subscribe(t *testing.T, channel string) *subscription {
 const slack = 4
 
 // wantNothingLeft tests that the callback leaks no goroutines, connections or subscribers. It runs
-// the callback once to get baseline counts, and then for the given number of rounds. The counts
+// the callback once to get baseline counts, and then for the given number of runs. The counts
 // must not grow by more than the slack constant.
-func (l listening) wantNothingLeft(t *testing.T, rounds int, do func(channel string)) {
+func (l listening) wantNothingLeft(t *testing.T, runs int, do func(channel string)) {
 	t.Helper()
 	channel := channel(t)
 	do(channel)
 	most, links := goroutines(t)+slack, l.proxy.open()+slack
-	for range rounds {
+	for range runs {
 		do(channel)
 	}
 	none := []any{channel, int64(0)}

@@ -136,7 +136,7 @@ func prefixed(t *testing.T, open Open, prefix func(context.Context) string) {
 	addr := pooltest.NewServer(t).Addr()
 	proxy := pooltest.NewProxy(t, addr)
 	holder := open(t, addr, pass)
-	rival := open(t, proxy.Addr(), func(ctx context.Context, keys []string, next func(context.Context) error) error {
+	other := open(t, proxy.Addr(), func(ctx context.Context, keys []string, next func(context.Context) error) error {
 		for i := range keys {
 			keys[i] = prefix(ctx) + keys[i]
 		}
@@ -151,9 +151,9 @@ func prefixed(t *testing.T, open Open, prefix func(context.Context) string) {
 		each(t.Context(), func(ctx context.Context, name string) {
 			req := request(pool.Acquire, name, "rival")
 			for _, req.Explain = range []bool{true, false} {
-				want(ctx, t, rival, req, pool.Other)
+				want(ctx, t, other, req, pool.Other)
 			}
-			want(ctx, t, rival, request(pool.Extend, name, "holder"), pool.Yes)
+			want(ctx, t, other, request(pool.Extend, name, "holder"), pool.Yes)
 		})
 	}
 }

@@ -112,8 +112,8 @@ func (all *overloads) recordTurn(name string, waiting int) {
 // deadline is no miss: the deadline may have limited only the wait.
 //
 // Many programs always cancel their context before the release. A cancellation therefore counts only if the caller of an
-// earlier holder has outlived its lock. A cancellation just after the grant never counts: that context has limited only
-// the wait.
+// earlier holder has outlived its lock. A cancellation just after the acquisition never counts: that context has limited
+// only the wait.
 func (l *Line) finished(name string, s Span, held time.Duration) {
 	now := time.Now()
 	seen := l.observations()

@@ -27,7 +27,7 @@ type Span struct {
 
 	done <-chan struct{} // of the call's context; nil if the call cannot be cancelled
 
-	// stayed is how long after the grant the caller was last seen. It is nil unless [Span.watch] has begun to look.
+	// stayed is how long after the acquisition the caller was last seen. It is nil unless [Span.watch] has begun to look.
 	stayed *atomic.Int64
 }
 

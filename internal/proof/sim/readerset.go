@@ -102,7 +102,7 @@ func (s *server) join(t time.Duration, args []any) (any, error) {
 // invite reserves entries for the readers that are next in q.
 func (s *server) invite(lock int, q *waitqueue.Queue, t time.Duration) {
 	invited := make(waitqueue.Readers)
-	q.Invite(s.around(t), invited)
+	q.ReserveForReaders(s.around(t), invited)
 	for _, reader := range slices.Sorted(maps.Keys(invited)) {
 		if e, _ := s.keys[lock].entry(reader); e.value == "" {
 			s.setEntry(lock, key{value: reader, expires: invited[reader].UnixMilli(), reserved: true}, t)

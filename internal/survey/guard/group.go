@@ -20,7 +20,7 @@ type Group struct {
 	Background *tasks.Group // counts the visits under way
 
 	mu       sync.Mutex
-	members  []member           // nil before the first use, and after Close; guarded by mu
+	watched  []watchedNode      // nil before the first use, and after Close; guarded by mu
 	timer    *time.Timer        // nil before the first use; guarded by mu
 	cancel   context.CancelFunc // ends the visits under way; nil before the first use; guarded by mu
 	shortest time.Duration      // the shortest guard that g has noted; guarded by mu
@@ -34,8 +34,8 @@ type Node struct {
 	Client *Client
 }
 
-// A member is a node of a Group, together with the watcher of its client.
-type member struct {
+// A watchedNode is a node of a Group, together with the watcher of its client.
+type watchedNode struct {
 	Node
 	watcher *watcher
 }
@@ -57,8 +57,8 @@ func (g *Group) Note(u Use) {
 	if g.timer == nil {
 		g.begin()
 	}
-	for _, m := range g.members {
-		m.watcher.note(use{u, m.Pool, m.ID})
+	for _, n := range g.watched {
+		n.watcher.note(use{u, n.Pool, n.ID})
 	}
 	if u.Guard < g.shortest { // else the visits are not due any earlier
 		g.shortest = u.Guard
@@ -70,20 +70,20 @@ func (g *Group) Note(u Use) {
 func (g *Group) Close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, m := range g.members {
-		m.Client.leave(m.watcher)
+	for _, n := range g.watched {
+		n.Client.leave(n.watcher)
 	}
 	if g.timer != nil {
 		g.timer.Stop()
 		g.cancel()
 	}
-	g.closed, g.members = true, nil
+	g.closed, g.watched = true, nil
 }
 
 // begin joins the watchers, and creates the timer. The caller holds mu.
 func (g *Group) begin() {
 	for _, n := range g.Nodes {
-		g.members = append(g.members, member{n, n.Client.join()})
+		g.watched = append(g.watched, watchedNode{n, n.Client.join()})
 	}
 	running, cancel := context.WithCancel(context.Background())
 	weakly := weak.Make(g)
@@ -98,8 +98,8 @@ func (g *Group) begin() {
 // schedule sets the timer for the next visit that is due. The caller holds mu.
 func (g *Group) schedule(now time.Time) {
 	wait := never
-	for _, m := range g.members {
-		wait = min(wait, m.watcher.next(now))
+	for _, n := range g.watched {
+		wait = min(wait, n.watcher.next(now))
 	}
 	if wait != never {
 		g.timer.Reset(wait)
@@ -110,15 +110,15 @@ func (g *Group) schedule(now time.Time) {
 func (g *Group) visit(running context.Context) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now, members, start := time.Now(), g.members, g.Background.Go // the visits must not keep g alive
+	now, watched, start := time.Now(), g.watched, g.Background.Go // the visits must not keep g alive
 	var due quorum.Set
-	for i, m := range members {
-		if m.watcher.beginIfDue(now) {
+	for i, n := range watched {
+		if n.watcher.beginIfDue(now) {
 			due = due.With(i)
 		}
 	}
 	g.schedule(now)
-	visit := func(ctx context.Context, i int) (struct{}, error) { return struct{}{}, members[i].watcher.visit(ctx) }
+	visit := func(ctx context.Context, i int) (struct{}, error) { return struct{}{}, watched[i].watcher.visit(ctx) }
 	start(func() {
 		for range survey.Each(running, due, start, visit) { // each watcher has recorded its result
 		}

@@ -75,11 +75,11 @@ func New(rule quorum.Rule, pools []pool.Pool, clients []*Client, unresponsive fu
 	return r
 }
 
-// Due reports whether the caller should call [Registry.Exchange]. Call Due whenever a lock was acquired or extended. It
+// Due reports whether the caller should call [Registry.Register]. Call Due whenever a lock was acquired or extended. It
 // returns true at most once a minute. With a single node, the first call returns false, which spares short-lived
 // programs the extra commands.
 //
-// The flag tells whether the caller can report conflicts. Such a caller ignores the exchanges of other callers.
+// The flag tells whether the caller can report conflicts. Such a caller ignores the registrations of other callers.
 func (r *Registry) Due(now time.Time, reports bool) bool {
 	clock := &r.last
 	if reports {
@@ -98,12 +98,12 @@ func due(last, now int64) bool {
 	return now-last >= int64(interval) || now < last // now < last: the clock was set back
 }
 
-// Exchange registers the configuration on every node, and returns the conflicts that it finds there. It leaves out
+// Register registers the configuration on every node, and returns the conflicts that it finds there. It leaves out
 // conflicts that were reported recently, and all conflicts unless the caller reports them. It blocks until all nodes
 // have answered or ctx ends.
 //
-// With a single node, Exchange registers the configuration only if another configuration is already registered there.
-func (r *Registry) Exchange(ctx context.Context, reports bool) []Conflict {
+// With a single node, Register registers the configuration only if another configuration is already registered there.
+func (r *Registry) Register(ctx context.Context, reports bool) []Conflict {
 	// Ask for the names of the nodes first. If the configuration contained outdated names, other clients would report
 	// it as a conflict.
 	registered := r.ask(ctx, "")
