@@ -76,7 +76,7 @@ func (m *Mutex) changeValue(ctx context.Context, l *acquisition, value string) (
 	if err := m.release(ctx, l, lease.Ending{Retain: m.terms.Expiry, Successor: value, AfterWork: true}); err != nil {
 		return nil, err
 	}
-	return m.setLatest(line.Grant{Lease: l.Lease.Successor(value, start)}, l.id), nil
+	return m.setLatest(line.HeldLock{Lease: l.Lease.Successor(value, start)}, l.id), nil
 }
 
 // takeOver extends the lock with the given value, and returns it as a lock of m.

@@ -243,7 +243,7 @@ func WithValue(value string) Option {
 		defer m.mu.Unlock()
 		m.latest = nil
 		if value != "" {
-			m.latest = &acquisition{mutex: m, Grant: line.Grant{Lease: m.engine.Inherit(value)}}
+			m.latest = &acquisition{mutex: m, HeldLock: line.HeldLock{Lease: m.engine.Inherit(value)}}
 		}
 	}
 }

@@ -18,17 +18,17 @@ type Limits struct {
 // Resumes reports whether the call begins to wait after a try that has reached no quorum.
 func (l Limits) Resumes() bool { return l.Spent > 0 && l.Tries > 1 }
 
-// A Grant is an acquired lock, with all that [Line.Release] needs.
-type Grant struct {
+// A HeldLock is an acquired lock, with all that [Line.Release] needs.
+type HeldLock struct {
 	Lease  *lease.Lease
 	Ticket *lease.Ticket // nil for a plain lock
 
 	span *Span // may be nil if the call has not waited
 }
 
-// A Result is the end of a call. It has either a Grant or a Failure.
+// A Result is the end of a call. It has either a HeldLock or a Failure.
 type Result struct {
-	Grant
+	HeldLock
 	Failure *lease.Failure
 	Waited  bool
 }
@@ -69,7 +69,7 @@ func (l *Line) tryFirst(ctx context.Context, lock *lease.Lock, limits Limits) Re
 	outOfTime := !o.Limits.Hard && o.Elapsed >= max(limits.MaxWait, o.Limits.Patience)
 	switch {
 	case o.Won:
-		return Result{Grant: Grant{Lease: first}}
+		return Result{HeldLock: HeldLock{Lease: first}}
 	case last || o.Ended || o.Permanent, outOfTime:
 		return Result{Failure: first.Abort(ctx, &o)}
 	}
@@ -93,7 +93,7 @@ func (l *Line) TakeOver(ctx context.Context, lock *lease.Lock, value string, lim
 		taken, o := lock.TakeOver(ctx, value)
 		switch {
 		case o.Won:
-			return Result{Grant: Grant{Lease: taken}}
+			return Result{HeldLock: HeldLock{Lease: taken}}
 		case !o.Failure.Has(lease.NoQuorum) || try >= limits.Tries || !time.Now().Before(end):
 			return Result{Failure: o.Failure}
 		case !pause(ctx, l.closed, min(lock.RetryDelay(try), time.Until(end))):

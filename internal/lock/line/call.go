@@ -9,7 +9,7 @@ import (
 	"github.com/redlatch/redlatch/pool"
 )
 
-// maxReaderSeats limits the readers of one Locker and lock that take their turn at the same time. If a writer comes first,
+// maxReaderSeats limits the readers of one Locker and lock that have a seat at the same time. If a writer comes first,
 // each of them stays in the wait queues of the servers, but only the first one keeps asking.
 const maxReaderSeats = 256
 
@@ -96,7 +96,7 @@ func (c *call) result(failure *lease.Failure) Result {
 		return Result{Failure: failure, Waited: c.waited}
 	}
 	c.span.watch()
-	return Result{Grant: Grant{Lease: c.lease, Ticket: c.winner, span: &c.span}, Waited: c.waited}
+	return Result{HeldLock: HeldLock{Lease: c.lease, Ticket: c.winner, span: &c.span}, Waited: c.waited}
 }
 
 // newLease sets the lease for the next try.

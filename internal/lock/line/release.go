@@ -8,7 +8,7 @@ import (
 )
 
 // Release releases or retains a lock after [lease.Lease.End], and passes the turn to the next client.
-func (l *Line) Release(ctx context.Context, lock *lease.Lock, g Grant, e lease.Ending) *lease.Failure {
+func (l *Line) Release(ctx context.Context, lock *lease.Lock, g HeldLock, e lease.Ending) *lease.Failure {
 	if g.span != nil && !e.Repeated {
 		l.finished(lock.Key, *g.span, lock.Machine.Now().Sub(g.Lease.Acquired()))
 	}
