@@ -49,9 +49,9 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script(role.Acquires, "3959b460df4627abff8bde79adefa9e0d051ae3a", around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
+	joinScript           = script(role.Acquires, "e5f8dc811049fb7235f281fa48e5007a87c626aa", around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
 	stayScript           = script(role.Repeatable, "04a7c9e85a21dceb78a6360175b46423e354bac3", replicaText+readersText+stayText)
-	departHandoverScript = script(role.Releases, "19eb0a1b6039269abe9cf357cb633435db02d3e9", around(unawaitedText+deadlineText+bookingText+handoverText, replicaText+readersText, departText))
+	departHandoverScript = script(role.Releases, "c8f73ecfc3cdc9c9476981e35e0b0756eaf4b5ed", around(uncontendedText+deadlineText+bookingText+handoverText, replicaText+readersText, departText))
 	departReleaseScript  = script(role.Releases, "b86f6678671b07dd7e153315ddaec6fca0da54b4", around(releaseText, replicaText+readersText, departText))
 )
 

@@ -51,8 +51,8 @@ var waitText string
 //go:embed scripts/claim.lua
 var claimText string
 
-//go:embed scripts/unawaited.lua
-var unawaitedText string
+//go:embed scripts/uncontended.lua
+var uncontendedText string
 
 //go:embed scripts/handover.lua
 var handoverText string
@@ -92,20 +92,20 @@ var (
 	extendScript   = script(role.Repeatable, "e611d04f5592629b5c0a55c1965c13f41207a61a", replicaText+extendText)
 	releaseScript  = script(role.Releases, "5673186c2744b21297d7d139b80a7790feb17507", replicaText+releaseText)
 	checkScript    = script(role.Repeatable, "41ecdb73660bf2f12fbdabd82b2c519fdb9f8b06", replicaText+checkText)
-	waitScript     = script(role.Acquires, "f589820bbe5e060ccac5342497b33bcb872820fb", replicaText+deadlineText+inboxText+bookingText+waitText)
+	waitScript     = script(role.Acquires, "a07e9db55a35b9db63ef92f74485dc620c6819e9", replicaText+deadlineText+inboxText+bookingText+waitText)
 	claimScript    = script(role.Acquires, "bfa878b1e6b737d1e4283d2186638d2fba700049", replicaText+claimText)
-	handoverScript = script(role.Releases, "7514d0293b03c6a615dcb4db3e83271dd112dc84", unawaitedText+replicaText+deadlineText+bookingText+handoverText)
-	retainScript   = script(role.Releases, "d1ff38141a64640e6a7d07b8a9264a64a61fc647", replicaText+retainText)
+	handoverScript = script(role.Releases, "e72c93ae4c8ea2afc8ae35d510d4730712f91b6e", uncontendedText+replicaText+deadlineText+bookingText+handoverText)
+	retainScript   = script(role.Releases, "e7619afd1220c107b4b511eafaa5f566f1cdf6a5", replicaText+retainText)
 	permitScript   = script(role.Repeatable, "fe0f46ed914f3adcecd19e3a0eae9756cdeebf14", replicaText+inboxText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
 	voteAcquireScript = script(role.Acquires, "57eff31b49d2e068e1c256bcc9a919738aa532e6", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script(role.Acquires, "78350a2f97d2b6485e02a49ab07097e59952c359", around(deadlineText+inboxText+bookingText+waitText, tokensText+guardText, voteText))
+	voteWaitScript    = script(role.Acquires, "3644c303ba7a7a2f62a758853888e10496c23c11", around(deadlineText+inboxText+bookingText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script(role.Repeatable, "44880b42affc35e57ee82cf2973b7b3cfd4ed886", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
 	shortAcquireScript = script(role.Acquires, "528e0d2b2560e471dc81b4bedfa85ae823d671bc", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script(role.Acquires, "cb253b9f4f8733a209a8aaca4a99dab0c2e8461c", around(voteWaitScript.Text, "", counterTTLText))
+	shortWaitScript    = script(role.Acquires, "1293a2d6ff78b4a98e2735b337965290856ed138", around(voteWaitScript.Text, "", counterTTLText))
 	shortExtendScript  = script(role.Repeatable, "10802eb938b52010ce8cdbd52567fdcbb8cfba49", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

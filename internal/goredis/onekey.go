@@ -19,7 +19,7 @@ func severalKeys(args []any) bool {
 
 var handover = pool.Scripts()["handover"]
 
-// withOneKey returns a [conventional] release in the form with a single key: see unawaited.lua. It returns other commands
+// withOneKey returns a [conventional] release in the form with a single key: see uncontended.lua. It returns other commands
 // unchanged. That includes a release that also leaves the queue, because its caller must learn whether it has.
 func withOneKey(args []any) []any {
 	if len(args) != 9 || args[1] != handover.Hash && args[1] != handover.Text || strings.Contains(driver.Text(args[6]), "leave") {

@@ -254,7 +254,7 @@ func (s *Server) script(name string, keys int, args []string) string {
 	case "wait", "claim":
 		return s.wait(keys, args)
 	case "handover":
-		if keys == 1 && len(args) == 6 { // see unawaited.lua
+		if keys == 1 && len(args) == 6 { // see uncontended.lua
 			keys, args = 2, append([]string{args[0], args[0] + args[5]}, args[1:5]...)
 		}
 		return s.handOver(keys, args)

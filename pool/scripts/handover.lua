@@ -22,7 +22,7 @@
 -- not ask again. With the word 'book', the script also notifies the client that is first afterwards, so that
 -- this client books the lock during the new turn.
 --
--- unawaited.lua comes before this file, and sets queue and owner. It also sets front if it has read the queue.
+-- uncontended.lua comes before this file, and sets queue and owner. It also sets front if it has read the queue.
 
 local function polls(member)
 	return string.sub(member, 1, 1) == ' '

@@ -13,9 +13,9 @@ local guard = tonumber(ARGV[7])
 local queue = #KEYS == (guard > 0 and 4 or 3) and KEYS[2]
 local reach = 16 -- the script looks past fewer waiting readers than this, to limit its work
 
--- at returns the member at a place of the queue, counted from 0, with its inbox, its value and its score.
-local function at(place)
-	local found = queue and redis.pcall('ZRANGE', queue, place, place, 'WITHSCORES') or {}
+-- at returns the member at an index of the queue, from 0, with its inbox, its value and its score.
+local function at(index)
+	local found = queue and redis.pcall('ZRANGE', queue, index, index, 'WITHSCORES') or {}
 	if found[1] then
 		local inbox, value = string.match(found[1], '^(%S*) (.*)$')
 		return found[1], inbox, value, tonumber(found[2])
@@ -48,17 +48,17 @@ end
 
 -- writerBefore returns the value of a writer that waits before the client, or nil. It removes dead clients on its way.
 local function writerBefore()
-	local place, since = 0, time[1] * 1000000 + time[2] - ARGV[4]
-	while place < reach do
-		local member, inbox, value, score = at(place)
+	local index, since = 0, time[1] * 1000000 + time[2] - ARGV[4]
+	while index < reach do
+		local member, inbox, value, score = at(index)
 		if not member or value == reader or score > since then
 			return nil
 		elseif inbox ~= '' and unsubscribed(inbox) then
 			redis.call('ZREM', queue, member)
-		elseif inbox == '' and place == 0 and stoppedPolling(member, score) then
+		elseif inbox == '' and index == 0 and stoppedPolling(member, score) then
 			removePollers()
 		elseif reads(value) then
-			place = place + 1
+			index = index + 1
 		else
 			return value
 		end
@@ -75,15 +75,16 @@ local function take(member, inbox, value)
 	return redis.pcall('PUBLISH', inbox, value)
 end
 
--- invite reserves entries for the readers before the first writer, and notifies them. Readers that poll join by themselves.
-local function invite()
-	local place = 0
-	while place < reach do
-		local member, inbox, value = at(place)
+-- reserveForReaders reserves entries for the readers before the first writer, and notifies them. Readers that poll
+-- join by themselves.
+local function reserveForReaders()
+	local index = 0
+	while index < reach do
+		local member, inbox, value = at(index)
 		if not member or not reads(value) then
 			return
 		elseif inbox == '' then
-			place = place + 1
+			index = index + 1
 		elseif take(member, inbox, value) ~= 0 then
 			redis.call('ZADD', readers, 'NX', after(300), value)
 		end
@@ -122,7 +123,7 @@ end
 redis.call('ZADD', readers, after(ARGV[2]), reader)
 if queue then
 	redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. reader, ' ' .. reader)
-	invite()
+	reserveForReaders()
 end
 mark()
 return { 1, 0, string.find(ARGV[6], 'queue') and -1 or 0, expires and reader or '', '', 1 }

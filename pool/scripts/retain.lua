@@ -16,9 +16,9 @@
 -- No waiting client acquires the lock. But the script notifies the first client that listens if the key
 -- now expires earlier than before, or if the client that leaves the queue was the first one.
 
--- at returns the member at a place of the queue, counted from 0, or nil.
-local function at(place)
-	return redis.pcall('ZRANGE', KEYS[2], place, place)[1]
+-- at returns the member at an index of the queue, from 0, or nil.
+local function at(index)
+	return redis.pcall('ZRANGE', KEYS[2], index, index)[1]
 end
 
 local owner, notify = redis.call('GET', KEYS[1]), false
@@ -36,14 +36,14 @@ if owner == ARGV[1] then
 	notify = notify or type(ttl) ~= 'number' or ttl < 0 or ttl > tonumber(ARGV[3])
 end
 
-local place = 0
-local member = KEYS[2] and notify and at(place)
+local index = 0
+local member = KEYS[2] and notify and at(index)
 while member do
 	local inbox, value = string.match(member, '^(%S*) (.*)$')
 	if inbox ~= '' and redis.pcall('PUBLISH', inbox, value) ~= 0 then
 		break
 	end
-	place = place + 1
-	member = at(place)
+	index = index + 1
+	member = at(index)
 end
 return owner == ARGV[2] and 1 or replica(owner) or owner and 0 or -1

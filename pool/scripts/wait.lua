@@ -47,9 +47,9 @@ if owner ~= value and string.find(ARGV[6], 'own') then
 	return replica(owner) or { 0, 0, -1, owner or '', '', 1 }
 end
 
--- at returns the member at a place of the queue, counted from 0, or nil.
-local function at(place)
-	return redis.pcall('ZRANGE', queue, place, place)[1]
+-- at returns the member at an index of the queue, from 0, or nil.
+local function at(index)
+	return redis.pcall('ZRANGE', queue, index, index)[1]
 end
 
 -- The client also tries to set the key if another client has it. A replica refuses this command, so its clients notice

@@ -154,7 +154,7 @@ func (s *Settings) LongestWait() time.Duration {
 // blockedFor is how long go-redis needs by default to give up an acquire and its release on dead connections.
 const blockedFor = 10 * time.Second
 
-// ExtraWait returns how long the tries of a call may fail before they use up its patience. Tries with one value wait
+// ExtraWait returns how long the tries of a call may fail before their time limits shrink. Tries with one value wait
 // behind each other, so they must outlast the client's timeouts, as they do in redsync.
 func (s *Settings) ExtraWait() time.Duration {
 	if s.ReusesValues() {

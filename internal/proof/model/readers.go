@@ -16,7 +16,7 @@ const WriterBesideReader = "a writer and a reader hold the lock"
 func withReaders(faults ...rule) []rule {
 	return append([]rule{
 		{"{client} uses WithShared", "", (*step).becomeReader},
-		{"{node} serves a reader, and reserves the lock for {client}", "", (*step).invite},
+		{"{node} serves a reader, and reserves the lock for {client}", "", (*step).reserveForReaders},
 	}, faults...)
 }
 
@@ -84,8 +84,9 @@ func (s *step) join() bool {
 	return true
 }
 
-// invite reserves a free key for any client, or an entry for a reader. The client may have stopped waiting meanwhile.
-func (s *step) invite() bool {
+// reserveForReaders reserves a free key for any client, or an entry for a reader. The client may have stopped waiting
+// meanwhile.
+func (s *step) reserveForReaders() bool {
 	switch {
 	case s.client.phase == idle, s.NoLateAcquires && s.client.phase != asking, !s.usesNode(), s.guarded():
 		return false

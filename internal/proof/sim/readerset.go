@@ -91,7 +91,7 @@ func (s *server) join(t time.Duration, args []any) (any, error) {
 	}
 	q.Leave(req)
 	s.setEntry(lock, key{value: req.Value, expires: s.milliseconds(t) + own[1].(int64)}, t)
-	s.invite(lock, q, t)
+	s.reserveForReaders(lock, q, t)
 	place := int64(0)
 	if strings.Contains(own[5].(string), "queue") {
 		place = -1
@@ -99,8 +99,8 @@ func (s *server) join(t time.Duration, args []any) (any, error) {
 	return []any{int64(1), int64(0), place, before.value, "", int64(1)}, nil
 }
 
-// invite reserves entries for the readers that are next in q.
-func (s *server) invite(lock int, q *waitqueue.Queue, t time.Duration) {
+// reserveForReaders reserves entries for the readers that are next in q.
+func (s *server) reserveForReaders(lock int, q *waitqueue.Queue, t time.Duration) {
 	invited := make(waitqueue.Readers)
 	q.ReserveForReaders(s.around(t), invited)
 	for _, reader := range slices.Sorted(maps.Keys(invited)) {
