@@ -3,11 +3,14 @@ package redsync_test
 import (
 	"context"
 	"log"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
 	client "github.com/gomodule/redigo/redis"
 
+	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/redsync"
 	"github.com/redlatch/redlatch/redsync/redis/redigo"
 )
@@ -25,6 +28,42 @@ func Example() {
 	if ok, err := mutex.Unlock(); !ok || err != nil {
 		log.Fatal("unlock failed: ", err)
 	}
+}
+
+// cautiousMutex returns a mutex whose waiting calls have the timing of redsync.
+func cautiousMutex(rs *redsync.Redsync, name string) *redsync.Mutex {
+	return rs.NewMutex(name, redsync.WithRedlatch(redlatch.WithPolling(150*time.Millisecond)))
+}
+
+// withLog returns an option that makes mutexes log their events.
+func withLog(logger *slog.Logger) redsync.Option {
+	return redsync.WithRedlatch(redlatch.WithHooks(redlatch.LogTo(logger)))
+}
+
+func TestCautiousMutexWaitsAsRedsync(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.take(0)
+		start := time.Now()
+		w.wantShape(cautiousMutex(w.rs, name).Lock(), "taken[0]")
+		if took, pauses := time.Since(start), time.Duration(31); took < pauses*50*time.Millisecond || took > pauses*250*time.Millisecond {
+			t.Errorf("Lock took %v, want 31 pauses of 50 to 250 ms", took)
+		}
+		if got := len(w.faulty[0].Requests()); got != 32 {
+			t.Errorf("got %d requests, want 32", got)
+		}
+	})
+}
+
+func TestLoggedMutex(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		var out strings.Builder
+		m := w.lock(withLog(slog.New(slog.NewTextHandler(&out, nil))))
+		w.nodes[0].Clear()
+		m.Extend()
+		if !strings.Contains(out.String(), name) {
+			t.Errorf("got the log %q, want a line about the lost lock", out.String())
+		}
+	})
 }
 
 // workBesideTicker extends the lock in a goroutine. Programs that use redsync need such a goroutine to hold a lock for

@@ -1,5 +1,18 @@
 // Package driver contains the code that the drivers for all client libraries share. It applies
 // timeouts, converts errors, sends commands in batches and receives notifications.
+//
+// The program shares its Redis client with redlatch. If a caller gives up, the command's context ends, but the command stays
+// with the client. A method that redsync never calls may panic, and the driver then uses a fallback (panic.go). Drivers
+// intervene only in these ways, each at a limited rate:
+//
+//   - They repeat a command whose connection is closed or leads to a replica.
+//   - They make go-redis reload the slots if a master is silent (recovery.go).
+//   - They test whether a client is really closed (closed.go).
+//   - They dial, so that errors can name their cause (package internal/goredis).
+//   - They send probes and copies past shared pipelines (package internal/goredis).
+//
+// Drivers read private fields only to find the client behind a wrapper or a copy (unwrap.go), to count the idle connections of
+// a copy, or to notice a closed client.
 package driver
 
 import (

@@ -10,7 +10,7 @@ import (
 )
 
 // In a peak, tries fill the client's queue for connections. Renewals, releases and the program's own commands would wait
-// behind them for seconds. A try therefore leaves that queue after each node timeout, and joins its end again. A try
+// behind them for seconds. A try therefore leaves that queue after 5 % of the expiry, and joins its end again. A try
 // stays only while few requests do, so that calls still succeed if the program fills the queue itself.
 
 // stay reports whether a copy of req may wait in the client's queue for its whole timeout. If so, the caller must call
