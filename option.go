@@ -77,10 +77,12 @@ func WithMaxWait(d time.Duration) Option {
 // WithPolling makes a waiting call ask the servers at about the given interval. The call joins no wait queue, creates no
 // helper key for its wait, and subscribes to no channel. Each pause is random, from a third to five thirds of the interval,
 // so 150 ms gives the timing of redsync. A poll is usually one command on each server. A retry delay takes precedence over
-// the interval, and a limit on the number of tries still applies.
+// the interval. The drop-in still gives up after 32 tries by default, so a short interval shortens its wait. [Locker.Lead] also
+// pauses after it has lost the lock.
 //
-// Such a call keeps no order, and can starve beside queued clients on a saturated lock. Each waiting goroutine polls on
-// its own, and a released lock stays free until the next poll. A release still notifies the clients in the wait queue.
+// Such a call keeps no order, and can starve beside queued clients on a saturated lock, so give the option to all clients of
+// such a lock. Each waiting goroutine polls on its own, and a released lock stays free until the next poll. A release still
+// reads the wait queue, and notifies the first client there.
 //
 // Use the option for a program that depends on redsync's slow handoffs, or for a standby leader on a service that charges
 // for each command. If the interval is not positive, or with several permits or [WithShared], calls return [ErrConfig].

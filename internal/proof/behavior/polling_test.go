@@ -176,7 +176,7 @@ func TestRetryDelayWinsOverPolling(t *testing.T) {
 	}
 }
 
-// A fleet removes the option process by process.
+// A fleet has both kinds of clients while it removes the option.
 func TestPollingHolderNotifiesQueuedClients(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		held := w.Lock(polling)
