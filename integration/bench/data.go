@@ -22,13 +22,15 @@ type meaning struct {
 // meanings describes the figures by their names, which do not include a peer.
 func meanings(r report.Results) map[string]meaning {
 	all := map[string]meaning{
-		"round trip":                  {"PING, 1 ms away", inNanoseconds},
-		"away handoff in round trips": {"handoff, 1 ms away / PING", asRatio},
-		"hung / healthy":              {"time of a call with a hung server / without", asRatio},
-		"held lost":                   {fmt.Sprintf("locks lost of %d, 100 ms away", heldLocks), asCount},
-		"several nested":              {"time for 100 names with nested Do", inNanoseconds},
-		"several / nested":            {"time for 100 names with DoAll / nested Do", asRatio},
-		hotNameRatio:                  {hotNameDuel.what + " / best peer", asRatio},
+		"round trip":       {"PING, 1 ms away", inNanoseconds},
+		awayHandoffTime:    {"handoff, 1 ms away", inNanoseconds},
+		hotLockGap:         {"hot lock: median gap between holds", inRoundTrips},
+		hotLockWork:        {"hot lock: median hold", inNanoseconds},
+		"hung / healthy":   {"time of a call with a hung server / without", asRatio},
+		"held lost":        {fmt.Sprintf("locks lost of %d, 100 ms away", heldLocks), asCount},
+		"several nested":   {"time for 100 names with nested Do", inNanoseconds},
+		"several / nested": {"time for 100 names with DoAll / nested Do", asRatio},
+		hotNameRatio:       {hotNameDuel.what + " / best peer", asRatio},
 	}
 	for _, d := range duels(r) {
 		all[d.figure] = meaning{d.what, d.unit}

@@ -71,7 +71,7 @@ func distant(ctx context.Context, b *bench) error {
 func saturate(ctx context.Context, c peer.Config, names int) (float64, error) {
 	const goroutines = 2 * distantPermits // in each process
 	const warmUp, period = 2 * time.Second, 10 * time.Second
-	processes, err := openReplicas(ctx, c, []peer.Peer{c.Peer})
+	processes, err := openReplicas(ctx, streamProcesses, c, []peer.Peer{c.Peer})
 	if err != nil {
 		return 0, err
 	}

@@ -14,16 +14,17 @@ func duels(r report.Results) (all []duel) {
 	for _, l := range loads {
 		all = append(all, l.duels(r)...)
 	}
+	var ofBoth []duel // of Do and the drop-in
 	for _, n := range processCounts {
-		all = append(all, handoffDuel(n), longestWaitDuel(n))
+		ofBoth = append(ofBoth, handoffDuel(n), longestWaitDuel(n))
 	}
-	for _, d := range requestDuels() {
+	for _, d := range slices.Concat(ofBoth, []duel{awayHandoffDuel, awayWaitDuel, hotLockDuel}, requestDuels()) {
 		all = append(all, d)
 		d.ours = dropIn
 		all = append(all, d)
 	}
 	all = slices.Concat(all, latencyDuels(), []duel{
-		awayHandoffDuel, awayWaitDuel, hotNameDuel, earlyFaultDuel, waitingCommands, waitingMemory, severalDuel,
+		hotNameDuel, earlyFaultDuel, waitingCommands, waitingMemory, severalDuel,
 		allocationDuel, binaryDuel, distantPermitsDuel, peakLostDuel, peakGetsDuel, peakCallsDuel,
 	})
 	return slices.DeleteFunc(all, func(d duel) bool { return !d.measured(r) })

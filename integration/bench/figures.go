@@ -128,6 +128,7 @@ const (
 	inMegabytes   unit = "MB"
 	inPercent     unit = "%"
 	perSecond     unit = "1/s"
+	inRoundTrips  unit = "round trips"
 	asCount       unit = "count"
 	asRatio       unit = "ratio"
 )
@@ -136,7 +137,7 @@ func (u unit) format(v float64) string {
 	switch u {
 	case inNanoseconds:
 		return report.Duration(time.Duration(v))
-	case asCount:
+	case asCount, inRoundTrips: // the label of a row names these units
 		return report.Number(v)
 	case perSecond:
 		return report.Number(v) + "/s"

@@ -118,53 +118,11 @@ func (c *contention) add(handoff, wait time.Duration) {
 	c.longest = max(c.longest, wait)
 }
 
-// awayHandoff measures handoffs between two processes when each round trip to the server takes one millisecond.
-func awayHandoff(ctx context.Context, b *bench) error {
-	proxies, err := delayed(ctx, b.addresses(1), time.Millisecond)
-	if err != nil {
-		return err
-	}
-	client, err := process.Start(ctx)
-	if err != nil {
-		return err
-	}
-	pings, err := process.Call[[]time.Duration](client, "Ping", worker.Pings{Server: proxies[0], Number: 200, Pause: hold})
-	if err != nil {
-		return err
-	}
-	roundTrip := report.Quantile(pings, 0.5)
-	b.results.Add("round trip", float64(roundTrip))
-	handoffs, waits := make(samples), make(samples)
-	for _, name := range shuffled(awayHandoffDuel.all()) {
-		c, err := contend(ctx, name, 2, proxies, 1500*time.Millisecond)
-		if err != nil {
-			return err
-		}
-		handoffs.add(name, float64(report.Quantile(c.handoffs, 0.5)))
-		waits.add(name, float64(c.longest))
-	}
-	b.record(awayHandoffDuel.figure, handoffs)
-	b.record(awayWaitDuel.figure, waits)
-	b.results.Add("away handoff in round trips", handoffs[oursOnRedigo][0]/float64(roundTrip))
-	return nil
-}
-
-var (
-	awayHandoffDuel = duel{
-		what: "handoff, 1 ms away", figure: "away handoff",
-		ours: oursOnRedigo, peers: []peer.Peer{redsyncOnRedigo, rueidislock}, unit: inNanoseconds,
-	}
-	awayWaitDuel = duel{
-		what: "longest wait, 1 ms away", figure: "away wait",
-		ours: oursOnRedigo, peers: awayHandoffDuel.peers, unit: inNanoseconds,
-	}
-)
-
 // The handoff measurement runs once for every combination of these process counts and peers.
 var (
 	processCounts = []int{2, 16, 64}
 	handoffRivals = []peer.Peer{redsync, redislock, rueidislock}
-	handoffPeers  = append([]peer.Peer{ours, peer.Default.On(peer.Rueidis)}, handoffRivals...)
+	handoffPeers  = append([]peer.Peer{ours, dropIn, peer.Default.On(peer.Rueidis)}, handoffRivals...)
 )
 
 func handoff(ctx context.Context, b *bench) error {

@@ -71,7 +71,7 @@ func requests(ctx context.Context, b *bench) error {
 func (s stream) play(ctx context.Context, server string) (map[peer.Peer]outcome, error) {
 	ctx, end := context.WithCancel(ctx) // kills the processes
 	defer end()
-	processes, err := openReplicas(ctx, peer.Config{Servers: []string{server}, Expiry: expiry, Validity: true}, streamPeers)
+	processes, err := openReplicas(ctx, streamProcesses, peer.Config{Servers: []string{server}, Expiry: expiry, Validity: true}, streamPeers)
 	if err != nil {
 		return nil, err
 	}
@@ -98,9 +98,9 @@ func (s stream) play(ctx context.Context, server string) (map[peer.Peer]outcome,
 	return outcomes, nil
 }
 
-// openReplicas starts the processes among which a load is divided.
-func openReplicas(ctx context.Context, c peer.Config, peers []peer.Peer) ([]*process.Process, error) {
-	processes := make([]*process.Process, streamProcesses)
+// openReplicas starts the n processes among which a load is divided.
+func openReplicas(ctx context.Context, n int, c peer.Config, peers []peer.Peer) ([]*process.Process, error) {
+	processes := make([]*process.Process, n)
 	for i := range processes {
 		var err error
 		if processes[i], err = openWarm(ctx, c, peers); err != nil {

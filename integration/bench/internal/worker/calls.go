@@ -69,8 +69,8 @@ func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
 	var calls atomic.Int64
 	var all errgroup.Group
 	do, shared, start := w.peers[a.Peer], a.Names < a.Goroutines, time.Now()
-	if shared && a.Peer == peer.Rueidislock.On(peer.Rueidis) { // its last waiter sometimes sleeps forever
-		do = givingUp(do, start.Add(a.Lasts+time.Second))
+	if shared {
+		do = w.contender(a.Peer, start.Add(a.Lasts))
 	}
 	for i := range a.Goroutines {
 		all.Go(func() error {
@@ -94,6 +94,14 @@ func (w *Worker) Rate(a RateArgs, perSecond *float64) error {
 	}
 	*perSecond = float64(calls.Load()) / took.Seconds()
 	return err
+}
+
+// contender returns the Do of a peer for calls that share a name, and that begin before the given time.
+func (w *Worker) contender(name peer.Peer, end time.Time) peer.Do {
+	if name.Library() == peer.Rueidislock { // its last waiter sometimes sleeps forever
+		return givingUp(w.peers[name], end.Add(time.Second))
+	}
+	return w.peers[name]
 }
 
 // givingUp returns a Do that stops waiting at the given time, and then returns nil.

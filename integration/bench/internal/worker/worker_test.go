@@ -10,6 +10,7 @@ import (
 
 	"github.com/redlatch/redlatch/integration/internal/process"
 	"github.com/redlatch/redlatch/integration/internal/rig/peer"
+	"github.com/redlatch/redlatch/integration/soak"
 )
 
 var ours = peer.Default.On(peer.GoRedis)
@@ -66,6 +67,22 @@ func TestCancelKillsProcess(t *testing.T) {
 		if _, err := process.Call[None](p, "Open", peer.Config{Peer: "nothing"}); err != nil && err.Error() != `Open: unknown peer "nothing"` {
 			return
 		}
+	}
+}
+
+func TestLoopOutlastsAWaiterThatHangs(t *testing.T) {
+	name, calls := peer.Rueidislock.On(peer.Rueidis), 0
+	w := &Worker{peers: map[peer.Peer]peer.Do{name: func(ctx context.Context, _ string, work func(context.Context) error) error {
+		if calls++; calls == 1 {
+			return work(ctx)
+		}
+		<-ctx.Done()
+		return ctx.Err()
+	}}}
+	var holds []Span
+	err := w.Loop(LoopArgs{Peer: name, Hold: time.Millisecond, End: soak.Clock() + 500*time.Millisecond}, &holds)
+	if err != nil || len(holds) != 1 || holds[0].Ended-holds[0].Began < time.Millisecond {
+		t.Errorf("got %v, %v, want one hold of 1 ms or more", holds, err)
 	}
 }
 
