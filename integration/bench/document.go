@@ -24,7 +24,8 @@ func page(rec record) report.Page {
 		Losses:       losses(r),
 		Method:       report.Paragraphs("`make bench` writes this page. "+rec.About, method),
 		Data:         data(r),
-		Headlines:    headlines(r),
+		Readme:       readmeRows(r),
+		Guide:        guideRows(r),
 	}
 }
 
@@ -37,7 +38,7 @@ func summaryTable(r report.Results) string {
 	}
 	few, many := slices.Min(processCounts), slices.Max(processCounts)
 	free := duel{what: "free locks, 64 goroutines", figure: names64.title, ours: ours, unit: perSecond}
-	for _, d := range []duel{handoffDuel(few), handoffDuel(many), longestWaitDuel(few), longestWaitDuel(many), free} {
+	for _, d := range []duel{awayHandoffDuel, longestWaitDuel(few), longestWaitDuel(many), free} {
 		if !d.measured(r) {
 			continue
 		}
@@ -74,6 +75,7 @@ func ratiosTable(r report.Results) string {
 			rows = append(rows, []string{what, report.Range(values, report.Ratio)})
 		}
 	}
+	add(hotLockDuel.what, ratios(r, redsync, hotLockDuel))
 	add("p99 wait below capacity", ratios(r, redsync, p99Duel))
 	add(nearOverload, inTimeRatios(r, overloadStreams...))
 	add(distantOverload, inTimeRatios(r, distantStreams...))
@@ -88,7 +90,7 @@ func ratiosTable(r report.Results) string {
 // These rows occur on the page and in the README.
 const (
 	nearOverload    = "requests finished in time at 1.5 to 2 × capacity, local server"
-	distantOverload = "requests finished in time at 2 to 10 × capacity, 20 ms holds, server 40 ms away"
+	distantOverload = "the same at 2 to 10 × capacity, 20 ms holds, 40 ms away"
 )
 
 const ratiosNote = "Capacity is the rate at which one lock can serve requests."
@@ -123,26 +125,6 @@ func tasksNote(r report.Results) string {
 		gains = append(gains, rates[0]/rates[1])
 	}
 	return fmt.Sprintf("- [Tasks that need no lock](../using.md#do-you-need-a-lock) run %s times as fast without one.\n", report.Range(gains, report.Number))
-}
-
-// headlines returns this benchmark's rows of the README.
-func headlines(r report.Results) []report.Headline {
-	few, many := slices.Min(processCounts), slices.Max(processCounts)
-	times := func(what string, of func(int) duel) report.Headline {
-		cell := func(name peer.Peer) string { return of(few).median(r, name) + " / " + of(many).median(r, name) }
-		return report.Headline{What: fmt.Sprintf("%s, %d / %d processes, local server", what, few, many), Redlatch: cell(ours), Redsync: cell(redsync)}
-	}
-	relative := func(what string, ratios []float64) report.Headline {
-		return report.Headline{What: what, Redlatch: report.Range(ratios, report.Ratio) + " ×", Redsync: "1 ×"}
-	}
-	return []report.Headline{
-		times("longest wait with 2 ms holds", longestWaitDuel),
-		times("median gap between holders", handoffDuel),
-		relative(nearOverload, inTimeRatios(r, overloadStreams...)),
-		relative(distantOverload, inTimeRatios(r, distantStreams...)),
-		relative("uncontended throughput, by client, load and protection", freeSpeeds(r, peer.Default, peer.Guarded)),
-		{What: "added binary size", Redlatch: binaryDuel.median(r, ours), Redsync: binaryDuel.median(r, redsync)},
-	}
 }
 
 const method = "- redlatch runs `Do`. A peer acquires and releases its lock. No library limits its tries.\n" +

@@ -54,7 +54,7 @@ func TestPageFollowsTheFigures(t *testing.T) {
 	}
 	r[ratioKey(oneName.title, ours, redsync)] = []float64{9} // this lock is not free
 	want := report.Headline{What: "uncontended throughput, by client, load and protection", Redlatch: "0.50 to 1.05 ×", Redsync: "1 ×"}
-	if got := headlines(r); !slices.Contains(got, want) {
+	if got := readmeRows(r); !slices.Contains(got, want) {
 		t.Errorf("got %v, want %v among them", got, want)
 	}
 }
@@ -104,6 +104,27 @@ func TestPageShowsDistanceAndBurst(t *testing.T) {
 	}
 }
 
+func TestContentionRowsShowTheirLibraries(t *testing.T) {
+	b := &bench{results: make(report.Results)}
+	b.record(awayHandoffDuel.figure, samples{ours: {1.11}, dropIn: {1.22}, redsync: {110}, redislock: {77}, rueidislock: {2.16}})
+	b.record(hotLockDuel.figure, samples{ours: {450}, dropIn: {420}, redsync: {300}, rueidislock: {430}})
+	b.record(longestWaitDuel(64).figure, samples{ours: {1e8}, dropIn: {2e8}, redsync: {3e8}, redislock: {4e8}, rueidislock: {5e8}})
+	p := page(record{Results: b.results})
+	for _, want := range []string{"| 1.11 | 110 | 77 | 2.16 |", "1 ms away | 1.50 |", "420/s (redlatch's drop-in) against 430/s (rueidislock)"} {
+		if !strings.Contains(p.Findings(), want) {
+			t.Errorf("the page lacks %q:\n%s", want, p.Findings())
+		}
+	}
+	var got []string
+	for _, h := range slices.Concat(p.Readme[1:3], p.Guide) {
+		got = append(got, h.Redlatch+" | "+h.Redsync)
+	}
+	want := []string{"1.11 | 110 (redislock: 77, rueidislock: 2.16)", "1.50 × | 1 ×", "1.22 | 110", "200 ms | 300 ms", "1.40 × | 1 ×"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestDataHasEveryRun(t *testing.T) {
 	b := &bench{results: report.Results{"new": {1, 2}, "round trip": {1670.2}}}
 	b.record(p99Duel.figure, samples{ours: {3e6}, redsync: {2e6}})
@@ -123,8 +144,9 @@ func TestDataHasEveryRun(t *testing.T) {
 // The record of a full run survives a page that fails, and a later partial run.
 func TestRenderUsesTheSavedFigures(t *testing.T) {
 	dir := t.TempDir()
-	s := settings{out: dir, data: filepath.Join(dir, "bench.gob"), readme: filepath.Join(dir, "README.md")}
+	s := settings{out: dir, data: filepath.Join(dir, "bench.gob"), hosts: report.Hosts{Readme: filepath.Join(dir, "README.md"), Guide: filepath.Join(dir, "guide.md")}}
 	rec := record{Results: rates(map[peer.Peer]float64{ours: 7770})}
+	rec.Results.Add(ratioKey(hotLockDuel.figure, dropIn, redsync), 8.88)
 	if err := publish(io.Discard, s, rec); !errors.Is(err, os.ErrNotExist) {
 		t.Fatalf("got %v, want a missing README", err)
 	}
@@ -132,11 +154,16 @@ func TestRenderUsesTheSavedFigures(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.out = t.TempDir()
-	readme, err := os.ReadFile("../../README.md")
-	if err := errors.Join(err, os.WriteFile(s.readme, readme, 0o644), render(io.Discard, s)); err != nil {
+	for from, to := range map[string]string{"../../README.md": s.hosts.Readme, "../../docs/from-redsync.md": s.hosts.Guide} {
+		text, err := os.ReadFile(from)
+		if err := errors.Join(err, os.WriteFile(to, text, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := render(io.Discard, s); err != nil {
 		t.Fatal(err)
 	}
-	for path, want := range map[string]string{filepath.Join(s.out, "results.md"): page(rec).Findings(), s.readme: "7.77"} {
+	for path, want := range map[string]string{filepath.Join(s.out, "results.md"): page(rec).Findings(), s.hosts.Readme: "7.77", s.hosts.Guide: "| 8.88 × |"} {
 		if got, err := os.ReadFile(path); err != nil || !strings.Contains(string(got), want) {
 			t.Errorf("got %v and\n%s\nwant a file with\n%s", err, got, want)
 		}

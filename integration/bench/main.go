@@ -1,8 +1,8 @@
 // Command bench compares the speed of redlatch with the speed of other lock libraries for Redis. See --help.
 //
 // The file sections.go lists the measurements, and method.md describes them. The files duels.go and losses.go judge the
-// results, document.go and data.go fill the page and its CSV file, and record.go saves the raw data. The other files
-// contain the measurements.
+// results, document.go and data.go fill the page and its CSV file, headlines.go fills the rows of other pages, and
+// record.go saves the raw data. The other files contain the measurements.
 package main
 
 import (
@@ -43,7 +43,7 @@ type settings struct {
 	quick  bool
 	only   []string // the names of the sections to measure; all sections if empty
 	out    string
-	readme string
+	hosts  report.Hosts
 	data   string
 	render bool
 }
@@ -65,7 +65,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.SetOutput(w)
 	flags.BoolVar(&s.quick, "quick", false, "measure everything only once")
 	flags.StringVar(&s.out, "out", "", "the `directory` for results.md and results.csv; without it, no files are written")
-	flags.StringVar(&s.readme, "readme", "", "the `file` whose headline figures are rewritten together with results.md")
+	s.hosts.AddFlags(flags)
 	flags.StringVar(&s.data, "data", "bin/bench.gob", "the `file` in which the raw figures of results.md are saved")
 	flags.BoolVar(&s.render, "render", false, "measure nothing, and write the files from the saved figures")
 	flags.Func("only", "measure only these `sections`, separated by commas, and write no files", func(names string) error {

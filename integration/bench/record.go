@@ -36,5 +36,5 @@ func render(w io.Writer, s settings) error {
 func present(w io.Writer, s settings, rec record) error {
 	p := page(rec)
 	fmt.Fprint(w, p.Findings())
-	return p.Write(s.out, s.readme)
+	return p.Write(s.out, s.hosts)
 }

@@ -20,7 +20,8 @@ func page(rows []row, about string) report.Page {
 		Losses:      losses(rows),
 		Method:      report.Paragraphs("`make parity` writes this page. "+about, method()),
 		Data:        data(rows),
-		Headlines:   headlines(rows),
+		Readme:      readmeRows(rows),
+		Guide:       guideRows(rows),
 	}
 }
 
@@ -105,17 +106,29 @@ const totalsNote = `Faults are stalls, dropped connections, failovers and crashe
 time out without any fault. GETs stand for the program's other commands. A second holder acquires a lock that is still
 held. The [restart guard](../operating.md#choosing-a-protection) is off, and crashed servers lose their data.`
 
-// headlines returns this benchmark's rows of the README.
-func headlines(rows []row) []report.Headline {
+// readmeRows returns this benchmark's rows of the README.
+func readmeRows(rows []row) []report.Headline {
+	ratios := connectionRatios(rows)
+	connections := report.Ratio(report.Quantile(ratios, 0.5)) + " × / " + report.Ratio(report.Quantile(ratios, 1)) + " ×"
+	return []report.Headline{
+		failuresRow(rows, do),
+		{What: "peak connections, median / worst scenario", Redlatch: connections, Redsync: "1 ×"},
+	}
+}
+
+// guideRows returns this benchmark's rows of the migration guide.
+func guideRows(rows []row) []report.Headline { return []report.Headline{failuresRow(rows, dropIn)} }
+
+// failuresRow shows the share of calls that fail under faults, for one use of redlatch and for redsync.
+func failuresRow(rows []row, own contender) report.Headline {
 	faults := filter(rows, faulty)
 	failed := func(c contender) string {
 		return report.Number(100*total(faults, c, failuresOf)/total(faults, c, callsOf)) + " %"
 	}
-	ratios := connectionRatios(rows)
-	connections := report.Ratio(report.Quantile(ratios, 0.5)) + " × / " + report.Ratio(report.Quantile(ratios, 1)) + " ×"
-	return []report.Headline{
-		{What: "failed calls across stalls, disconnects, failovers and crashes, below capacity", Redlatch: failed(do), Redsync: failed(original)},
-		{What: "peak connections, median / worst scenario", Redlatch: connections, Redsync: "1 ×"},
+	return report.Headline{
+		What:     "failed calls across stalls, disconnects, failovers and crashes, below capacity",
+		Redlatch: failed(own),
+		Redsync:  failed(original),
 	}
 }
 

@@ -56,7 +56,7 @@ func TestHeadlineShowsTheWorstConnections(t *testing.T) {
 	for _, factor := range []int{1, 9, 2} {
 		rows = append(rows, rowWith(sixRow, func(f *figures) { f.connections *= factor }))
 	}
-	if got, want := headlines(rows)[1].Redlatch, "2.00 × / 9.00 ×"; got != want {
+	if got, want := readmeRows(rows)[1].Redlatch, "2.00 × / 9.00 ×"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -69,8 +69,12 @@ func TestFailedCallsUnderFaults(t *testing.T) {
 		{situation: situation{Load: deadlines200, Event: crash}, runs: []run{runWithFailures(40)}},
 	}
 	wantFindings(t, rows, "under faults | 5 | 5 | 2 |", "without faults | 5 | 5 | 10 |", "saturated locks | 5 | 5 | 20 |")
-	if got := headlines(rows)[0]; got.Redlatch != "1 %" || got.Redsync != "2.50 %" {
+	if got := readmeRows(rows)[0]; got.Redlatch != "1 %" || got.Redsync != "2.50 %" {
 		t.Errorf("got %v, want 1 %% and 2.50 %%", got)
+	}
+	rows[0].runs[0].figures[dropIn].failed = 4
+	if got := guideRows(rows)[0]; got.Redlatch != "2 %" || got.Redsync != "2.50 %" {
+		t.Errorf("got %v for the drop-in, want 2 %% and 2.50 %%", got)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redlatch/redlatch/integration/internal/report"
 )
 
 // settings contains the values of the flags.
@@ -22,7 +24,7 @@ type settings struct {
 	list       bool
 	verbose    bool
 	docs       string
-	readme     string
+	hosts      report.Hosts
 	data       string
 	progress   io.Writer
 }
@@ -61,7 +63,7 @@ func parse(args []string, w io.Writer) (settings, error) {
 	flags.BoolVar(&s.list, "list", false, "print the names of the situations, and run nothing")
 	flags.BoolVar(&s.verbose, "v", false, "also print medians and the most frequent errors")
 	flags.StringVar(&s.docs, "docs", "", "the `directory` of the docs, which a run does not update if it has arguments, -only, -for or -once")
-	flags.StringVar(&s.readme, "readme", "", "the `file` whose headline figures are rewritten together with the docs")
+	s.hosts.AddFlags(flags)
 	flags.Usage = func() {
 		fmt.Fprintf(w, usage, join(deployments), join(clients), join(allLoads), join(allEvents))
 		flags.PrintDefaults()

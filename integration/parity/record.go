@@ -97,5 +97,5 @@ func present(w io.Writer, s settings, rec record) error {
 	if !s.full || s.docs == "" {
 		return nil
 	}
-	return p.Write(filepath.Join(s.docs, "bench"), s.readme)
+	return p.Write(filepath.Join(s.docs, "bench"), s.hosts)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redlatch/redlatch/integration/internal/report"
 	"github.com/redlatch/redlatch/integration/internal/rig/workload"
 )
 
@@ -30,7 +31,8 @@ func observedRows() (rows []row) {
 // The record of a full run survives a page that fails, and a later partial run.
 func TestRenderRepeatsThePageOfTheFullRun(t *testing.T) {
 	rows := observedRows()
-	s := settings{full: true, docs: t.TempDir(), data: t.TempDir(), readme: filepath.Join(t.TempDir(), "README.md")}
+	hosts := report.Hosts{Readme: filepath.Join(t.TempDir(), "README.md"), Guide: filepath.Join(t.TempDir(), "guide.md")}
+	s := settings{full: true, docs: t.TempDir(), data: t.TempDir(), hosts: hosts}
 	if err := render(io.Discard, s); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want a missing record", err)
 	}
@@ -45,8 +47,13 @@ func TestRenderRepeatsThePageOfTheFullRun(t *testing.T) {
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want no page after a partial run", err)
 	}
-	readme, err := os.ReadFile("../../README.md")
-	if err := errors.Join(err, os.WriteFile(s.readme, readme, 0o644), render(io.Discard, s)); err != nil {
+	for from, to := range map[string]string{"../../README.md": hosts.Readme, "../../docs/from-redsync.md": hosts.Guide} {
+		text, err := os.ReadFile(from)
+		if err := errors.Join(err, os.WriteFile(to, text, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := render(io.Discard, s); err != nil {
 		t.Fatal(err)
 	}
 	want := page(rows, "").Findings()

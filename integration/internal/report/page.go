@@ -20,7 +20,8 @@ type Page struct {
 	Losses       []Loss
 	Method       string
 	Data         [][]string // the rows of the CSV file, beginning with the heading
-	Headlines    []Headline
+	Readme       []Headline // the figures of Do
+	Guide        []Headline // the figures of the drop-in
 }
 
 // Findings returns the summary and the losses.
@@ -28,16 +29,17 @@ func (p Page) Findings() string {
 	return Paragraphs("## Summary", p.Summary, "## "+p.LossesTitle, p.LossesNote, lossesTable(p.Losses))
 }
 
-// Write writes the page and its CSV file into the directory. It also replaces the page's headlines in the file readme,
-// unless that path is empty. If one file fails, Write still writes the others.
-func (p Page) Write(dir, readme string) error {
+// Write writes the page and its CSV file into the directory. It also replaces the page's headlines in the hosts.
+// If one file fails, Write still writes the others.
+func (p Page) Write(dir string, hosts Hosts) error {
 	link := fmt.Sprintf("[%[1]s.csv](%[1]s.csv) has the figures of every run.", p.Name)
 	text := Paragraphs("# "+p.Title, p.Introduction+"\n"+link, p.Findings(), "## Method", p.Method)
 	path := filepath.Join(dir, p.Name)
 	return errors.Join(
 		writeFile(path+".md", []byte(text)),
 		writeCSV(path+".csv", p.Data),
-		rewriteHeadlines(readme, p.Headlines),
+		rewriteHeadlines(hosts.Readme, p.Readme),
+		rewriteHeadlines(hosts.Guide, p.Guide),
 	)
 }
 

@@ -48,15 +48,20 @@ func TestWrite(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		readme := filepath.Join(dir, "README.md")
-		if err := writeFile(readme, []byte(old)); err != nil {
+		guide := filepath.Join(dir, "guide.md")
+		if err := errors.Join(writeFile(readme, []byte(old)), writeFile(guide, []byte(old))); err != nil {
 			t.Fatal(err)
 		}
-		p := Page{Name: "page", Method: "How.", Data: [][]string{{"a", "b"}, {"1,5", "2"}}, Headlines: c.headlines}
-		if err := p.Write(dir, readme); (err != nil) != c.fails {
+		p := Page{Name: "page", Method: "How.", Data: [][]string{{"a", "b"}, {"1,5", "2"}}, Readme: c.headlines}
+		p.Guide = []Headline{{"wait, long", "8", "9"}}
+		if err := p.Write(dir, Hosts{Readme: readme, Guide: guide}); (err != nil) != c.fails {
 			t.Errorf("%v: got %v, want an error: %t", c.headlines, err, c.fails)
 		}
 		if got := read(t, readme); got != c.readme {
 			t.Errorf("got the README %q, want %q", got, c.readme)
+		}
+		if got, want := read(t, guide), strings.Replace(old, "1 | 2", "8 | 9", 1); got != want {
+			t.Errorf("got the guide %q, want %q", got, want)
 		}
 		if got, want := read(t, dir, "page.csv"), "a,b\n\"1,5\",2\n"; got != want {
 			t.Errorf("got the data %q, want %q", got, want)

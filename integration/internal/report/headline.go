@@ -1,13 +1,26 @@
 package report
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"strings"
 )
 
-// A Headline is a row of the README's comparison with redsync. What is the first cell, and identifies the row.
+// A Headline is a row of a comparison with redsync in another page. What is the first cell, and identifies the row.
 type Headline struct{ What, Redlatch, Redsync string }
+
+// Hosts contains the paths of the pages that show headlines. A page with an empty path is not written.
+type Hosts struct {
+	Readme string
+	Guide  string // the migration guide
+}
+
+// AddFlags defines the flags that set the paths.
+func (h *Hosts) AddFlags(flags *flag.FlagSet) {
+	flags.StringVar(&h.Readme, "readme", "", "the `file` whose headline figures of Do are rewritten together with the page")
+	flags.StringVar(&h.Guide, "guide", "", "the `file` whose headline figures of the drop-in are rewritten together with the page")
+}
 
 // rewriteHeadlines replaces rows in a file. It changes nothing if the path is empty, or if a row is missing.
 func rewriteHeadlines(path string, headlines []Headline) error {
