@@ -17,10 +17,10 @@ func page(rec record) report.Page {
 	return report.Page{
 		Name:         "results",
 		Title:        "Benchmarks",
-		Introduction: "This page compares redlatch with its peers: redsync, redislock and rueidislock. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
+		Introduction: "This page compares the speed of redlatch's `Do` and its peers. Other pages compare\n[features](comparison.md) and [faults](parity.md).",
 		Summary:      report.Paragraphs(summaryTable(r), summaryNote, ratiosTable(r), ratiosNote, peakNote(r)+capacityNote(r)+tasksNote(r)),
 		LossesTitle:  "Where redlatch loses",
-		LossesNote:   fmt.Sprintf("The table counts the losses among %d comparisons. Bold labels name differences in design, not measured causes.\nA loss is within the noise if it does not occur in every run.", len(duels(r))),
+		LossesNote:   fmt.Sprintf("There are %d comparisons. Bold labels name differences in design, not measured causes.\nA loss within the noise does not occur in every run.", len(duels(r))),
 		Losses:       losses(r),
 		Method:       report.Paragraphs("`make bench` writes this page. "+rec.About, method),
 		Data:         data(r),
@@ -51,8 +51,8 @@ func summaryTable(r report.Results) string {
 	return report.Table(rows)
 }
 
-const summaryNote = `A handoff lasts from the end of one holder's work to the start of a waiter's. rueidislock runs on rueidis, which
-pipelines its commands. The other libraries in this table run on go-redis.`
+const summaryNote = `A handoff lasts from the end of one holder's work to the start of a waiter's. Polling libraries
+need less time with more waiters. rueidislock runs on rueidis, which pipelines, and the others on go-redis.`
 
 // freeSpeeds returns the throughput of some uses of redlatch, relative to redsync on the same client. It covers all
 // clients, and all loads in which each goroutine has its own lock.
@@ -93,7 +93,7 @@ const (
 	distantOverload = "the same at 2 to 10 × capacity, 20 ms holds, 40 ms away"
 )
 
-const ratiosNote = "Capacity is the rate at which one lock can serve requests."
+const ratiosNote = "Capacity means one request per hold plus two round trips."
 
 func peakNote(r report.Results) string {
 	if !peakLostDuel.measured(r) {
@@ -111,7 +111,7 @@ func capacityNote(r report.Results) string {
 	if kept == nil {
 		return ""
 	}
-	return fmt.Sprintf("- Without pipelining, %d connections to a server 100 ms away [keep](../operating.md#capacity) %s of %s locks.\n",
+	return fmt.Sprintf("- Without pipelining, %d connections 100 ms away [keep](../operating.md#capacity) %s of %s locks, with late renewals.\n",
 		capacityConnections, report.Number(kept[0]), report.Number(float64(locks)))
 }
 
@@ -127,10 +127,7 @@ func tasksNote(r report.Results) string {
 	return fmt.Sprintf("- [Tasks that need no lock](../using.md#do-you-need-a-lock) run %s times as fast without one.\n", report.Range(gains, report.Number))
 }
 
-const method = "- redlatch runs `Do`. A peer acquires and releases its lock. No library limits its tries.\n" +
-	"- For speed, the libraries take turns on one client object, except for rueidislock. Ratios compare adjacent turns.\n" +
-	"- Most figures are medians of five runs. There is no network except in the burst and where a distance is named.\n\n" +
-	"The [full method](../../integration/bench/method.md) describes each measurement."
+const method = "Most figures are medians of five runs. The [full method](../../integration/bench/method.md) has the settings."
 
 // about describes the run. The argument info is the server's reply to INFO.
 func about(info string, quick bool) string {

@@ -12,13 +12,13 @@ func page(rows []row, about string) report.Page {
 	return report.Page{
 		Name:  "parity",
 		Title: "Comparison with redsync",
-		Introduction: "redsync, redlatch's [drop-in](../from-redsync.md) and redlatch's `Do` run side by side on real servers. A situation combines a\n" +
+		Introduction: "redsync, redlatch's [drop-in](../from-redsync.md) and `Do` run side by side on real servers. A situation combines a\n" +
 			"deployment, a client, a load and an event, such as a crash. The [benchmarks](results.md) compare the speed.",
 		Summary:     report.Paragraphs(verdicts(rows), totals(rows), totalsNote),
 		LossesTitle: "Where redlatch is worse",
-		LossesNote:  "Each row counts the situations in which one figure is worse than redsync's. The runs do not show the causes.",
+		LossesNote:  "Each row counts situations. The runs do not show the causes.",
 		Losses:      losses(rows),
-		Method:      report.Paragraphs("`make parity` writes this page. "+about, method()),
+		Method:      report.Paragraphs("`make parity` writes this page. "+about, method),
 		Data:        data(rows),
 		Readme:      readmeRows(rows),
 		Guide:       guideRows(rows),
@@ -102,9 +102,9 @@ func totals(rows []row) string {
 	return report.Table(table)
 }
 
-const totalsNote = `Faults are stalls, dropped connections, failovers and crashes. Saturated locks count separately, because their callers can
-time out without any fault. GETs stand for the program's other commands. A second holder acquires a lock that is still
-held. The [restart guard](../operating.md#choosing-a-protection) is off, and crashed servers lose their data.`
+const totalsNote = `Faults are stalls, dropped connections, failovers and crashes. Callers of saturated locks can time out
+without any fault. GETs stand for the program's other commands. A second holder acquires a held lock.
+The [restart guard](../operating.md#choosing-a-protection) is off, and crashed servers lose their data.`
 
 // readmeRows returns this benchmark's rows of the README.
 func readmeRows(rows []row) []report.Headline {
@@ -142,13 +142,5 @@ func connectionRatios(rows []row) (ratios []float64) {
 	return ratios
 }
 
-func method() string {
-	return fmt.Sprintf(`- Each run starts new servers. The contenders run at the same time, with their own lock names and usually %d processes each.
-- All contenders have the same limits: locks expire after 8 s, and a call may wait %.0f s, or %.0f s on the distant server.
-- The situations cover every possible pair of deployment, client, load and event, but not every combination.
-- One extra connection per process and master, or %v of redsync's turns on a saturated lock, does not count as worse.
-- If time allows, a worse situation runs again, and its figures cover both runs.
-
-The [full method](../../integration/parity/method.md) defines the situations, figures, margins and noise.`,
-		processes, oneServer.maxWait().Seconds(), distantTLS.maxWait().Seconds(), minTurns)
-}
+const method = "The [full method](../../integration/parity/method.md) defines the situations, limits and noise, and the margins for\n" +
+	"connections and turns that do not count as worse."

@@ -65,7 +65,7 @@ func (d deployment) hold() time.Duration {
 	return 5 * time.Millisecond
 }
 
-// turn returns the time to acquire, hold and release a lock. The capacity of a lock is one call for each turn.
+// turn returns the time to acquire, hold and release a lock without a booking. The capacity is one call for each turn.
 func (d deployment) turn() time.Duration { return d.hold() + 2*d.roundTrip() }
 
 // plans returns the plan of each process. The result depends only on the arguments.

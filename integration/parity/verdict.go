@@ -31,7 +31,7 @@ type run struct {
 	raw       observation // empty in a sum
 	figures   [contenders]figures
 	allowance int     // how many more connections than redsync a contender may have: one for each client and server
-	capacity  float64 // how many requests with deadlines can finish in the counted time
+	capacity  float64 // how many requests with deadlines can finish in the counted time, without bookings
 	busy      string  // how busy the processors were during the load
 }
 

@@ -51,7 +51,8 @@ func Deadlines(share float64) Demand {
 	return Demand{Share: share, Permits: 1, Hold: 20 * time.Millisecond, Timeout: 500 * time.Millisecond}
 }
 
-// Capacity returns how many requests can finish in a second.
+// Capacity returns how many requests can finish in a second if each handoff takes two round trips. With bookings, a lock
+// can exceed this rate.
 func (d Demand) Capacity(roundTrip time.Duration) float64 {
 	return float64(d.Permits) / (d.Hold + 2*roundTrip).Seconds()
 }
