@@ -221,7 +221,7 @@ func (g *group) giveUp(ctx context.Context, last miss) {
 		ctx = over
 	}
 	g.releaseFrom(ctx, 0)
-	scope.AwaitCleanup(ctx)
+	scope.WaitForCleanup(ctx)
 }
 
 // releaseFrom releases the held locks from the given index on. Hooks receive the errors.

@@ -90,7 +90,7 @@ func newGroupContext(ctx context.Context, call *scope.Call, locks []*renewedLock
 	m := locks[0].mutex
 	if m.startDelay > 0 {
 		c.attach(cancel, 0)
-		if err := c.awaitStart(); err != nil {
+		if err := c.waitForStart(); err != nil {
 			return nil, err
 		}
 	}
@@ -167,7 +167,7 @@ func (c *lockContext) end(done bool) (reasons []error) {
 	}
 	var ctx context.Context = c.call
 	if c.ofHeld { // the context of Hold limits only the wait for the lock
-		defer awaitCleanupIfEnded(ctx)
+		defer waitForCleanupIfEnded(ctx)
 		ctx = context.WithoutCancel(ctx)
 	}
 	if len(c.locks) == 1 {

@@ -49,9 +49,9 @@ func (m *Mutex) checkStartDelay() error {
 	return nil
 }
 
-// awaitStart waits until the start delay has passed. If the work must not begin, awaitStart releases the locks and returns
+// waitForStart waits until the start delay has passed. If the work must not begin, waitForStart releases the locks and returns
 // the error of the call.
-func (c *lockContext) awaitStart() (err error) {
+func (c *lockContext) waitForStart() (err error) {
 	l := c.locks[0].acquisition
 	var reasons []error
 	passed := false

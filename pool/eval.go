@@ -16,7 +16,7 @@ func (c *call) eval(s *Script, args []any) (any, error) {
 // with the whole script until one of them has a reply.
 func (c *call) prepare(s *Script, args []any) prepared {
 	if slices.Contains(c.redis.refusals.missing.all(), s) {
-		return prepared{script: s, args: s.inPlaceOfHash(args), whole: true}
+		return prepared{script: s, args: s.insteadOfHash(args), whole: true}
 	}
 	return prepared{script: s, args: args}
 }
@@ -28,7 +28,7 @@ func (c *call) replyTo(cmd prepared, first attempt) (any, error) {
 	if !cmd.isSet() && refusedWith(err, "NOSCRIPT") {
 		c.redis.refusals.missing.add(cmd.script)
 		cmd.whole = true
-		reply, err = c.do(cmd.script.inPlaceOfHash(cmd.args)...)
+		reply, err = c.do(cmd.script.insteadOfHash(cmd.args)...)
 	}
 	if err == nil || refusedWith(err, "") {
 		c.noteLoaded(cmd)
@@ -43,8 +43,8 @@ func (c *call) noteLoaded(cmd prepared) {
 	}
 }
 
-// inPlaceOfHash returns the EVAL for an EVALSHA.
-func (s *Script) inPlaceOfHash(command []any) []any {
+// insteadOfHash returns the EVAL for an EVALSHA.
+func (s *Script) insteadOfHash(command []any) []any {
 	command = slices.Clone(command) // the driver may still read the slice of an earlier attempt
 	command[0], command[1] = "EVAL", s.Text
 	return command

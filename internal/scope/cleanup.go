@@ -12,7 +12,7 @@ type cleanup struct {
 	until time.Time
 }
 
-// AddCleanup makes [AwaitCleanup] wait until done is closed, but at most until the given time has passed from now.
+// AddCleanup makes [WaitForCleanup] wait until done is closed, but at most until the given time has passed from now.
 func AddCleanup(ctx context.Context, done <-chan struct{}, limit time.Duration) {
 	c := callOf(ctx)
 	if c == nil || limit <= 0 {
@@ -41,8 +41,8 @@ func LimitCleanup(ctx context.Context, limit time.Duration) {
 	c.returnBy = time.Now().Add(limit)
 }
 
-// AwaitCleanup waits for the cleanups of the call that ctx belongs to, even if ctx has ended.
-func AwaitCleanup(ctx context.Context) {
+// WaitForCleanup waits for the cleanups of the call that ctx belongs to, even if ctx has ended.
+func WaitForCleanup(ctx context.Context) {
 	c := callOf(ctx)
 	if c == nil {
 		return
@@ -52,14 +52,14 @@ func AwaitCleanup(ctx context.Context) {
 	c.cleanups = nil
 	c.mu.Unlock()
 	for _, each := range cleanups {
-		each.await()
+		each.wait()
 	}
 }
 
 // over reports whether there is nothing to wait for any more.
 func (c cleanup) over() bool { return closed(c.done) || !time.Now().Before(c.until) }
 
-func (c cleanup) await() {
+func (c cleanup) wait() {
 	if c.over() {
 		return
 	}

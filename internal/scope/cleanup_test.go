@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A call that has waited long has many cleanups whose time is over. If AwaitCleanup used a timer for each, the race
+// A call that has waited long has many cleanups whose time is over. If WaitForCleanup used a timer for each, the race
 // detector would crash in tests with virtual time.
 func TestCleanupsWhoseTimeIsOverCostNoWait(t *testing.T) {
 	const goroutines, cleanups = 8, 2000
@@ -23,7 +23,7 @@ func TestCleanupsWhoseTimeIsOverCostNoWait(t *testing.T) {
 				}
 				time.Sleep(time.Minute)
 				start := time.Now()
-				AwaitCleanup(call)
+				WaitForCleanup(call)
 				if waited := time.Since(start); waited != 0 {
 					t.Errorf("waited for %v", waited)
 				}

@@ -263,7 +263,7 @@ func (n network) askAndLoseReply(t *testing.T, req pool.Request) (pool.Answer, e
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		n.awaitDroppedReply()
+		n.waitForDroppedReply()
 		n.proxy.DropReplies(false)
 	}()
 	req.Expiry, req.Timeout = expiry, testTimeout
@@ -272,8 +272,8 @@ func (n network) askAndLoseReply(t *testing.T, req pool.Request) (pool.Answer, e
 	return a, err
 }
 
-// awaitDroppedReply waits until the proxy has dropped a reply.
-func (n network) awaitDroppedReply() {
+// waitForDroppedReply waits until the proxy has dropped a reply.
+func (n network) waitForDroppedReply() {
 	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline) && n.proxy.droppedReplies() == 0; runtime.Gosched() {
 	}
 }
@@ -351,7 +351,7 @@ func (n network) loseConcurrent(t *testing.T) {
 			}
 		})
 	}
-	n.awaitDroppedReply()
+	n.waitForDroppedReply()
 	n.proxy.DropReplies(false)
 	wait.Wait()
 }

@@ -148,8 +148,8 @@ func (k *Lock) refusal(ctx context.Context, t *round.Tally) *Failure {
 	return failedVote(ctx, t, reason).of(pool.Acquire)
 }
 
-// AwaitRest briefly waits for the nodes that have not answered a failed try, and adds their answers to o.
-func (l *Lease) AwaitRest(ctx context.Context, o *Outcome) {
+// WaitForRest briefly waits for the nodes that have not answered a failed try, and adds their answers to o.
+func (l *Lease) WaitForRest(ctx context.Context, o *Outcome) {
 	if !o.Ended && o.vote != nil {
 		o.vote.WaitForRemaining(ctx, &o.Tally, l.restDeadline(o))
 	}

@@ -105,15 +105,15 @@ func disagree(t *round.Tally) bool {
 // Releasing is called before the permit is released or retained. A free permit with a lapsed offer makes a node treat the
 // client's process as frozen. So the client drops its offer first, unless Released will drop the offer in time.
 func (t *Ticket) Releasing(ctx context.Context, permit int, retains bool) {
-	t.dropping.Await(ctx) // so that the release needs no second connection, and the program may exit afterwards
+	t.dropping.Wait(ctx) // so that the release needs no second connection, and the program may exit afterwards
 	if !t.keepsOffer.IsZero() && (retains || time.Since(t.keepsOffer) > pool.Reservation/2) {
-		t.Leave(ctx, permit, NoPermit, Nearby).Await(ctx)
+		t.Leave(ctx, permit, NoPermit, Nearby).Wait(ctx)
 	}
 }
 
 // Released is called after the permit with the given number was released, which has taken the given time.
 func (t *Ticket) Released(ctx context.Context, permit int, took time.Duration) {
-	t.Leave(ctx, NoPermit, permit, took).Await(ctx) // the program may exit when the release returns
+	t.Leave(ctx, NoPermit, permit, took).Wait(ctx) // the program may exit when the release returns
 }
 
 // Leave leaves the wait queues in the background, and passes the offers to this client on to other clients. The
@@ -172,8 +172,8 @@ func (t *Ticket) passOn(ctx context.Context, q request.Request, answers []pool.A
 	}
 }
 
-// Await waits briefly until the nodes have answered.
-func (d Departure) Await(ctx context.Context) {
+// Wait waits briefly until the nodes have answered.
+func (d Departure) Wait(ctx context.Context) {
 	left := time.Until(d.until)
 	if left <= 0 {
 		return

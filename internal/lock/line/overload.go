@@ -8,7 +8,7 @@ import (
 // A fair queue serves the call that has waited longest. If the lock is overloaded, that call is about to miss its
 // deadline, so no call finishes in time. A process notices this when one of its calls misses its deadline. For a while,
 // calls with similar time limits are then "pressed": they are served while they have time left, and not in the order of
-// arrival. All other calls are "patient", and keep their order. [lockQueue] chooses between the two sorts.
+// arrival. All other calls are "unpressed", and keep their order. [lockQueue] chooses between the two sorts.
 //
 // A caller that hangs up counts as a missed deadline: see [Line.spanOf].
 const (
@@ -19,7 +19,7 @@ const (
 	// order of arrival again.
 	maxOverload = 8 * time.Second
 
-	// maxShare is how many patient calls of other processes the pressed calls of one process count as.
+	// maxShare is how many unpressed calls of other processes the pressed calls of one process count as.
 	maxShare = 4
 )
 
@@ -30,7 +30,7 @@ type overload struct {
 	hangUp       time.Duration // how long the latest caller that has hung up had stayed, or 0
 
 	// since is how long the pressed calls have waited as a group. They count as waiting that long in the queues of the nodes.
-	// Otherwise, none of them would stay there long enough to get past the patient calls of other processes.
+	// Otherwise, none of them would stay there long enough to get past the unpressed calls of other processes.
 	since time.Time
 }
 

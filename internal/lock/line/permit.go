@@ -143,7 +143,7 @@ func (k *permits) leave(ctx context.Context) {
 	default:
 		departure := t.Leave(ctx, k.acquired, lease.NoPermit, k.last.Elapsed)
 		if !k.last.Unreachable() {
-			departure.Await(ctx) // so that the call needs only one connection
+			departure.Wait(ctx) // so that the call needs only one connection
 		}
 	}
 	k.ticket, k.offers, k.tried = nil, nil, nil
@@ -157,7 +157,7 @@ func (k *permits) keepSeatDuring(d lease.Departure) {
 	}
 	k.member = nil
 	k.line.nodes.Background.Go(func() {
-		d.Await(context.Background())
+		d.Wait(context.Background())
 		k.line.queue.leave(seat, true, false)
 	})
 }

@@ -196,8 +196,8 @@ func (q *processQueue) leave(m *member, won, wasFree bool) {
 	defer q.mu.Unlock()
 	if l := m.queue; won {
 		l.wasFree = wasFree
-		l.patientsTurn = q.overloads.of(l.name).presses(m.Span)
-		if l.patientsTurn {
+		l.unpressedNext = q.overloads.of(l.name).presses(m.Span)
+		if l.unpressedNext {
 			q.overloads.recordTurn(l.name, l.fresh.Len()+l.late.Len())
 		}
 	}

@@ -156,7 +156,7 @@ func (k *queued) entry() lease.Entry {
 func (k *queued) observe(ctx context.Context, listens bool) {
 	o := &k.last
 	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
-	k.attempt.AwaitRest(ctx, o) // the nodes that have not answered yet may have granted the lock
+	k.attempt.WaitForRest(ctx, o) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
 	k.view.booked = o.Answers[0].Booked

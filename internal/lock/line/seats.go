@@ -12,24 +12,24 @@ import (
 // A lockQueue contains the goroutines that wait for the same lock, and decides which of them have a seat. Only those ask
 // the nodes. The mu of the processQueue guards the fields.
 //
-// Without an overload, all goroutines are patient, and receive the seats in the order of arrival. During an overload:
+// Without an overload, all goroutines are unpressed, and receive the seats in the order of arrival. During an overload:
 //
-//   - Patient and pressed goroutines take turns.
+//   - Unpressed and pressed goroutines take turns.
 //   - Among the pressed ones, the oldest that is still fresh comes first. If none is fresh, the newest comes first.
-//   - A pressed goroutine that has used half of its time gives its seat to a patient one whose turn it is, or else to a
+//   - A pressed goroutine that has used half of its time gives its seat to an unpressed one whose turn it is, or else to a
 //     fresh one. If neither sort waits, it moves to the end of the nodes' queues.
 type lockQueue struct {
 	name  string // of the lock
 	mode  string // see Settings.mode
 	seats int
 
-	seated  members
-	patient members
-	fresh   members // pressed; goroutines that are no longer fresh are removed when they reach the front
-	late    members // pressed, and no longer fresh
+	seated    members
+	unpressed members
+	fresh     members // pressed; goroutines that are no longer fresh are removed when they reach the front
+	late      members // pressed, and no longer fresh
 
-	patientsTurn bool // the latest goroutine to acquire the lock was pressed
-	wasFree      bool // that goroutine has acquired the lock with its first request in the queue
+	unpressedNext bool // the latest goroutine to acquire the lock was pressed
+	wasFree       bool // that goroutine has acquired the lock with its first request in the queue
 
 	failure *lease.Failure // the failure of the latest attempt
 	refused bool           // a quorum of the nodes has answered that attempt
@@ -118,11 +118,13 @@ func (m *member) stale(o overload, now time.Time) bool {
 	return o.presses(m.Span) && !m.KeepsValue && !m.behindReaders && !now.Before(m.Span.halfway())
 }
 
-func (l *lockQueue) len() int { return l.seated.Len() + l.patient.Len() + l.fresh.Len() + l.late.Len() }
+func (l *lockQueue) len() int {
+	return l.seated.Len() + l.unpressed.Len() + l.fresh.Len() + l.late.Len()
+}
 
 // all returns all members. Without an overload, they are in the order of arrival.
 func (l *lockQueue) all() (all []*member) {
-	for _, ms := range []*members{&l.seated, &l.patient, &l.late, &l.fresh} {
+	for _, ms := range []*members{&l.seated, &l.unpressed, &l.late, &l.fresh} {
 		for m := ms.first(); m != nil; m = m.next() {
 			all = append(all, m)
 		}
@@ -136,7 +138,7 @@ func (l *lockQueue) add(m *member, o overload) {
 	if o.presses(m.Span) {
 		m.moveTo(&l.fresh)
 	} else {
-		m.moveTo(&l.patient)
+		m.moveTo(&l.unpressed)
 	}
 }
 
@@ -156,10 +158,10 @@ func (l *lockQueue) assignSeats(o overload, now time.Time) {
 func (l *lockQueue) fillSeats(seats int, o overload, now time.Time) {
 	for l.seated.Len() < seats {
 		l.sort(o, now)
-		patient, pressed := l.patient.first(), cmp.Or(l.fresh.first(), memberIn(l.late.Back()))
-		next := cmp.Or(pressed, patient)
-		if l.patientsTurn {
-			next = cmp.Or(patient, pressed)
+		unpressed, pressed := l.unpressed.first(), cmp.Or(l.fresh.first(), memberIn(l.late.Back()))
+		next := cmp.Or(pressed, unpressed)
+		if l.unpressedNext {
+			next = cmp.Or(unpressed, pressed)
 		}
 		if next == nil {
 			return
@@ -185,16 +187,16 @@ func (l *lockQueue) replaceStale(o overload, now time.Time) {
 		}
 		l.sort(o, now)
 		switch {
-		case l.patientsTurn && l.patient.Len() > 0 && l.seats == 1:
+		case l.unpressedNext && l.unpressed.Len() > 0 && l.seats == 1:
 			// A pressed goroutine can still win just after losing its seat to m. With permits, this one turn would give
-			// all stale seats to patient goroutines.
-			l.replace(m, l.patient.first(), o)
+			// all stale seats to unpressed goroutines.
+			l.replace(m, l.unpressed.first(), o)
 		case l.fresh.Len() > 0:
 			l.replace(m, l.fresh.first(), o)
-		case l.patient.Len() == 0:
+		case l.unpressed.Len() == 0:
 			m.setRank(m.Span.deadline) // behind each client that comes in time
-		case m.rank.After(now): // at the end of the nodes' queues, m cannot stand in for a patient goroutine
-			l.replace(m, l.patient.first(), o)
+		case m.rank.After(now): // at the end of the nodes' queues, m cannot stand in for an unpressed goroutine
+			l.replace(m, l.unpressed.first(), o)
 		}
 	}
 }
@@ -208,25 +210,25 @@ func (l *lockQueue) replace(m, successor *member, o overload) {
 
 // sort makes sure that the first goroutine of each list without seats still belongs there.
 func (l *lockQueue) sort(o overload, now time.Time) {
-	for m := l.patient.first(); m != nil && o.presses(m.Span); m = l.patient.first() {
+	for m := l.unpressed.first(); m != nil && o.presses(m.Span); m = l.unpressed.first() {
 		m.moveTo(&l.fresh) // m has come before the process noticed the overload
 	}
 	for m := l.fresh.first(); m != nil && !m.Span.fresh(now); m = l.fresh.first() {
 		m.moveTo(&l.late)
 	}
 	for m := l.late.first(); m != nil && m.Span.misjudged(); m = l.late.first() {
-		m.moveTo(&l.patient)
+		m.moveTo(&l.unpressed)
 	}
 }
 
-// seat gives a seat to m. A pressed goroutine also stands in for the patient ones, which must not lose their order.
+// seat gives a seat to m. A pressed goroutine also stands in for the unpressed ones, which must not lose their order.
 func (l *lockQueue) seat(m *member, o overload) {
 	m.moveTo(&l.seated)
 	rank := m.Span.since
 	if o.presses(m.Span) {
 		rank = earliest(rank, o.since)
-		if patient := l.patient.first(); patient != nil {
-			rank = earliest(rank, patient.Span.since)
+		if unpressed := l.unpressed.first(); unpressed != nil {
+			rank = earliest(rank, unpressed.Span.since)
 		}
 	}
 	m.setRank(rank)

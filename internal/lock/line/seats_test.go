@@ -44,7 +44,7 @@ func TestSeatUnderOverload(t *testing.T) {
 		patient := call(l, 900*ms, false)
 		call(l, 600*ms, true)
 		l.assignSeats(o, now)
-		l.patientsTurn = true
+		l.unpressedNext = true
 		call(l, 0, true)
 		l.assignSeats(o, now)
 		if l.seated.first() != patient {

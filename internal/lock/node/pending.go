@@ -85,7 +85,7 @@ func (n *Node) AddPending(ctx context.Context, q *request.Request, d ledger.Debt
 }
 
 // AddPendingNow is like AddPending, but the first attempt does not wait for other pending releases, and is a cleanup of the
-// call: see [scope.AwaitCleanup]. If the node is already silent, AddPendingNow is the same as AddPending.
+// call: see [scope.WaitForCleanup]. If the node is already silent, AddPendingNow is the same as AddPending.
 func (n *Node) AddPendingNow(ctx context.Context, q *request.Request, d ledger.Debt) {
 	limit := n.Linger(request.ForCleanup, q.Limits.Timeout)
 	if limit == 0 {

@@ -36,7 +36,7 @@ var protocol = []rule{
 	{"{client} uses {configuration}", "locker.go NewJoint", (*step).toPreviousConfig},
 	{"{client} asks the nodes for the lock", "internal/lock/lease/acquire.go ask", (*step).ask},
 	{"{client} HOLDS the lock", "internal/lock/lease/lease.go hold", (*step).holdLock},
-	{"{client} BEGINS its work after the start delay", "delay.go awaitStart", (*step).beginWork},
+	{"{client} BEGINS its work after the start delay", "delay.go waitForStart", (*step).beginWork},
 	{"{client} asks the nodes to extend the lock", "internal/lock/lease/extend.go Extend", (*step).askToExtend},
 	{"{client} has extended the lock", "internal/lock/lease/extend.go prolong", (*step).extended},
 	{"{client} finishes its work, and asks the nodes to retain the lock", "context.go end", (*step).askToRetain},
