@@ -26,7 +26,7 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{pooledClients + "/burst/Lock/minute", getErrors, 6.5, longExpiry},
 		{pooledClients + "/burst/Lock/minute", unlockWait, 2700, longExpiry},
 		{".*/stall12/Extend[246]s/leader", leaderless, 5.2, "After a longer stall, no leader works for up to 6 s"},
-		{"rueidis/(dead|failover)/Lock1s/minute", unlockWait, 230, "With rueidis, `Unlock` can meet the next dead connection"},
+		{"rueidis/(dead|failover)/Lock1s/(quiet|minute)", unlockWait, 230, "With rueidis, `Unlock` can meet the next dead connection"},
 		{"v8/dead/(Lock1s|Do1s)/busy", clientDials, 10.5, earlyProbes},
 	},
 	"0.5.0": {
