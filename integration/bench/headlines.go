@@ -31,7 +31,7 @@ func readmeRows(r report.Results) []report.Headline {
 func guideRows(r report.Results) []report.Headline {
 	wait := longestWaitDuel(slices.Max(processCounts))
 	return []report.Headline{
-		absoluteRow(r, "handoff in round trips, 2 processes, short holds", awayHandoffDuel, dropIn),
+		absoluteRow(r, "handoff in round trips, 2 processes, 1 ms away", awayHandoffDuel, dropIn),
 		absoluteRow(r, wait.what, wait, dropIn),
 		relativeRow("turns of a hot lock, 8 processes, 1 ms away", medians(r, ratioKey(hotLockDuel.figure, dropIn, redsync))),
 	}
