@@ -4,8 +4,8 @@ go 1.25.0
 
 require (
 	github.com/go-redis/redis/v8 v8.11.5
-	github.com/redlatch/redlatch v0.0.0-20270101210900-76976be45a56
-	github.com/redlatch/redlatch/redsync v0.0.0-20270101210900-76976be45a56
+	github.com/redlatch/redlatch v0.7.0
+	github.com/redlatch/redlatch/redsync v0.7.0
 )
 
 require (
