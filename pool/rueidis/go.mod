@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/redis/rueidis v1.0.60
-	github.com/redlatch/redlatch v0.7.0
+	github.com/redlatch/redlatch v0.0.0-20270101222150-22c4c351f9eb
 )
 
 require golang.org/x/sys v0.31.0 // indirect

@@ -3,7 +3,7 @@ module github.com/redlatch/redlatch/pool/valkeygo
 go 1.25.0
 
 require (
-	github.com/redlatch/redlatch v0.7.0
+	github.com/redlatch/redlatch v0.0.0-20270101222150-22c4c351f9eb
 	github.com/valkey-io/valkey-go v1.0.60
 )
 
