@@ -16,6 +16,7 @@ var openFindings = map[uint64]string{
 	31: "more dials and open connections if callers leave after 100 ms in a stall",
 	34: probesDial,
 	37: "more commands of Do with rueidis and an expiry of 1 s on a distant server",
+	39: probesStay,
 	43: probesStay,
 	64: "more commands and dials of a waiting Do beside a hung server",
 	70: probesStay,

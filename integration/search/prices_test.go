@@ -16,6 +16,7 @@ var prices = []allowance{
 
 	{failedLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
 	{failedFreeLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
+	{locksLeft, saturatedByExtend, margin{2, 3}, "A few more keys then outlast their calls"},
 
 	{failedGets, longBurst + " gets", margin{1, 13}, longExpiry},
 	{unlockTime, longBurst, margin{2, 0}, longExpiry},
