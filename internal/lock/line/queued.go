@@ -120,7 +120,7 @@ func (k *queued) ask(ctx context.Context) *lease.Failure {
 	k.record(&k.last)
 	k.line.queue.recordValues(k.member, holderOf(&k.last.Tally), attempt.Value())
 	if k.last.Won {
-		k.recordRelease()
+		k.recordRelease(notices)
 	} else {
 		k.observe(ctx, entry.Listens)
 	}
@@ -159,6 +159,7 @@ func (k *queued) observe(ctx context.Context, listens bool) {
 	k.attempt.WaitForRest(ctx, o) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
+	k.view.took = o.Elapsed
 	k.view.booked = o.Answers[0].Booked
 	if k.view.booked {
 		k.dropInvitations(k.attempt.Booking())

@@ -20,13 +20,14 @@ import (
 const silentTTL = time.Minute
 
 // recordRelease records whether the previous holder has released the lock silently. It is called when a request has
-// acquired the lock, while k.view still describes the request before that one. Only calls of the drop-in look for silent
-// releases, because redsync copes with them.
-func (k *queued) recordRelease() {
+// acquired the lock, while k.view still describes the request before that one. The notices have arrived between the two.
+// Only calls of the drop-in look for silent releases, because redsync copes with them.
+func (k *queued) recordRelease(notices []notice) {
 	switch {
 	case k.foundReservation():
 		k.line.observations().amend(k.Name, func(o *observation) { o.suspect = period{} })
 	case !k.YieldsToPollers, !k.view.listens:
+	case len(notices) > 0, k.last.Elapsed >= pool.Reservation: // a slow server lets a reservation expire unseen
 	case k.expectsHandoff(time.Now()):
 		k.line.observations().record(k.Name, (*observation).countSilentRelease)
 	}
@@ -44,8 +45,9 @@ func (k *queued) expectsHandoff(now time.Time) bool {
 	v := &k.view
 	// The estimate v.free is late by the time that the answers took. If v.free is unknown, mayExpire is long past.
 	mayExpire := v.free.Add(-min(tryEvery, k.lock.Expiry/4))
-	// From v.soon, a split vote or a lost subscription can explain a free lock. In a gap, holders leave the lock free.
-	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.at))
+	// From v.soon, a split vote or a lost subscription can explain a free lock. In a gap, holders leave the lock free,
+	// and slow answers can be older than that gap.
+	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.at.Add(-v.took)))
 	isNext := v.place <= 1 // further back, the reservation of a frozen client can expire unseen
 	return isNext && now.Before(mayBeFree)
 }

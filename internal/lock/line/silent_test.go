@@ -161,6 +161,41 @@ func TestHandoffBeforeItsNotificationIsNotSilent(t *testing.T) {
 	})
 }
 
+// delayAll delays the requests of the world's Locker, and the answers and notifications for it.
+func delayAll(w *locktest.World, request, answer time.Duration) {
+	for _, faulty := range w.Faulty {
+		faulty.Delay(request, answer)
+	}
+}
+
+// The reservation has expired when the notification arrives.
+func TestHandoffWithALateNotificationIsNotSilent(t *testing.T) {
+	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
+		holder := holdElsewhere(w)
+		g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(time.Second)))
+		time.Sleep(pool.Reservation)
+		delayAll(w, 0, pool.Reservation+silentHold)
+		w.Must(holder.Unlock(w.Context()))
+		synctest.Wait()
+		delayAll(w, 0, 0)
+		finishTurn(w, g)
+	})
+}
+
+// The request is under way during the whole reservation.
+func TestHandoffDuringASlowRequestIsNotSilent(t *testing.T) {
+	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
+		holder := holdElsewhere(w)
+		g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(250*time.Millisecond)))
+		time.Sleep(silentHold)
+		delayAll(w, pool.Reservation+2*silentHold, 0)
+		time.Sleep(250 * time.Millisecond) // until the call has asked again
+		delayAll(w, 0, 0)
+		w.Must(holder.Unlock(w.Context()))
+		finishTurn(w, g)
+	})
+}
+
 func TestHandoffWithinAProcessIsNotSilent(t *testing.T) {
 	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
 		holder := w.Lock(sharing)
@@ -228,6 +263,21 @@ func TestGapIsNotSilent(t *testing.T) {
 		g := w.StartLock(w.NewMutex(sharing))
 		untilGap()
 		time.Sleep(90 * time.Millisecond)
+		w.Must(holder.Unlock(w.Context()))
+		finishTurn(w, g)
+	})
+}
+
+// The call asks 20 ms before a gap, and has the answer 80 ms after that gap.
+func TestGapDuringASlowAnswerIsNotSilent(t *testing.T) {
+	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
+		holder := holdElsewhere(w, sharing)
+		time.Sleep(2030 * time.Millisecond)
+		g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(250*time.Millisecond)))
+		time.Sleep(silentHold)
+		delayAll(w, 0, 200*time.Millisecond)
+		untilGap()
+		delayAll(w, 0, 0)
 		w.Must(holder.Unlock(w.Context()))
 		finishTurn(w, g)
 	})

@@ -51,6 +51,8 @@ type view struct {
 	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
 
+	took time.Duration // how long the request took
+
 	polls bool          // another client holds the plain lock, and the nodes do not notify this client
 	poll  time.Duration // the delay between two polls of the first client in the queue; 0 if only retry delays count
 }
