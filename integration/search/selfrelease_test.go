@@ -75,6 +75,38 @@ func TestAimedScenariosCompareSums(t *testing.T) {
 	}
 }
 
+// Every second run of the working tree sends 100 commands, so the mean is halfway between that and the given figure.
+func TestNoisyFigureTakesMorePairs(t *testing.T) {
+	for name, test := range map[string]struct {
+		early, late int // the commands of the other runs, up to the end of the first confirming pairs and afterwards
+		fails       bool
+		pairs       int
+	}{
+		"unlucky start": {early: 340, late: 260, fails: false, pairs: mostPairs},
+		"lucky start":   {early: 260, late: 340, fails: true, pairs: mostPairs},
+		"clear start":   {early: 190, late: 1000, fails: false, pairs: confirmingPairs},
+	} {
+		std := newStandard("1.2.3")
+		std.allowances = []allowance{{commands, "setnx", margin{factor: 2}, "a price"}}
+		j := judgeOfCommands(std, func(o order) int {
+			switch {
+			case o.Seed%2 == 0:
+				return 100
+			case o.Seed <= votingPairs+confirmingPairs:
+				return test.early
+			}
+			return test.late
+		})
+		found := j.examineAimed(mustParse(t, "setnx=yes"))
+		if len(found) != 1 || (j.cover(found[0]) == nil) != test.fails {
+			t.Errorf("%s: got %v, want one finding that fails the run: %v", name, found, test.fails)
+		}
+		if got := len(j.known) - 1 - votingPairs; got != test.pairs {
+			t.Errorf("%s: got %d confirming pairs, want %d", name, got, test.pairs)
+		}
+	}
+}
+
 func TestReleaseAcceptsOnlyPrices(t *testing.T) {
 	for name, test := range map[string]struct {
 		extra map[string]int // the commands that each knob adds to 100
