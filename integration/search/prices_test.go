@@ -13,6 +13,8 @@ var prices = []allowance{
 	{connections, "busy=400ms api=Do", margin{1.5, 2.5}, earlyProbes},
 	{dials, "busy=400ms api=", margin{1, 1.5}, earlyProbes},
 	{connections, "busy=400ms api=", margin{1, 1.5}, earlyProbes},
+	{dials, "busy=400ms client=rueidis names", margin{2.3, 1}, earlyProbes},   // a detour closes its connection again
+	{commands, "api=Do expiry=1s rtt=80ms", margin{factor: 1.6}, earlyProbes}, // the handshakes of those connections
 
 	{failedLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
 	{failedFreeLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
