@@ -3,25 +3,35 @@ package search
 // Without arguments, `make search` plays the seeds from 1 to lastFixedSeed.
 const lastFixedSeed = 100
 
-// openFindings lists those of these seeds in which redsync is better, at least in some runs. They would fail every change, so
-// only the last release judges them. An entry is not an excuse: random seeds still report the same loss.
-var openFindings = map[uint64]string{
-	1:  renewalsSaturate,
-	6:  probesDial,
-	11: "more commands with an expiry of 1 s on a distant and busy server",
-	15: probesStay,
-	16: "more commands if callers leave after 100 ms on a busy server",
-	19: "a slower Lock of a free name if a leader is cut off in a stall",
-	21: "more open connections if callers leave after 100 ms on a distant server",
-	31: "more dials and open connections if callers leave after 100 ms in a stall",
-	34: probesDial,
-	37: "more commands of Do with rueidis and an expiry of 1 s on a distant server",
-	39: probesStay,
-	43: probesStay,
-	64: "more commands and dials of a waiting Do beside a hung server",
-	70: probesStay,
-	78: "more failed GETs with rueidis in a failover",
-	92: renewalsSaturate,
+// An openFinding is a loss against redsync that one of these seeds shows, at least in some runs.
+type openFinding struct {
+	loss     string
+	measures []*measure
+}
+
+func openIn(loss string, measures ...*measure) openFinding { return openFinding{loss, measures} }
+
+// openFindings would fail every change, so only the last release judges their measures in their seeds. An entry is not an
+// excuse: random seeds still report the same loss.
+var openFindings = map[uint64]openFinding{
+	1:  openIn(renewalsSaturate, lostLocks),
+	6:  openIn(probesDial, dials, connections),
+	8:  openIn(probesStay, connections),
+	11: openIn("more commands with an expiry of 1 s on a distant and busy server", commands),
+	15: openIn(probesStay, connections),
+	16: openIn("more commands if callers leave after 100 ms on a busy server", commands),
+	19: openIn("a slower Lock of a free name if a leader is cut off in a stall", freeLockTime),
+	21: openIn("more open connections if callers leave after 100 ms on a distant server", connections),
+	31: openIn("more dials and open connections if callers leave after 100 ms in a stall", dials, connections),
+	34: openIn(probesDial, dials),
+	37: openIn("more commands of Do with rueidis and an expiry of 1 s on a distant server", commands),
+	39: openIn(probesStay, connections),
+	43: openIn(probesStay, dials, connections),
+	64: openIn("more commands and dials of a waiting Do beside a hung server", commands, dials),
+	70: openIn(probesStay, connections),
+	76: openIn("Do reports a failed release if a stall outlasts the validity of a lock with an expiry of 1 s", failedUnlocks),
+	78: openIn("more failed GETs with rueidis in a failover", failedGets),
+	92: openIn(renewalsSaturate, lostLocks),
 }
 
 const (
@@ -37,6 +47,7 @@ func aimedScenarios() []string {
 		"api=Do restart=with-data outage=5s hold=2.5x workers=8",      // renewals outlast a long restart
 		"hold=2.5x names=one processes=4",                             // locks expire while other calls wait
 		"api=Do close=yes servers=3 far=80ms workers=8",               // a shutdown waits for the releases on a slower server
+		"busy=400ms load=0.5 hold=300ms names=one",                    // reservations expire before a busy server answers
 	}
 	for _, r := range regressions {
 		all = append(all, r.scenario)
