@@ -27,7 +27,7 @@ func (k *queued) recordRelease(notices []notice) {
 	case k.foundReservation():
 		k.line.observations().amend(k.Name, func(o *observation) { o.suspect = period{} })
 	case !k.YieldsToPollers, !k.view.listens:
-	case len(notices) > 0, k.last.Elapsed >= pool.Reservation: // a slow server lets a reservation expire unseen
+	case len(notices) > 0: // on a slow server, the reservation can expire before the request arrives
 	case k.expectsHandoff(time.Now()):
 		k.line.observations().record(k.Name, (*observation).countSilentRelease)
 	}

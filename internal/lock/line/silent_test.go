@@ -121,6 +121,24 @@ func TestSilentReleasesOfALockWithAShortExpiry(t *testing.T) {
 	})
 }
 
+// The request that finds the lock free takes longer than a reservation lasts.
+func TestSilentReleasesOnASlowServer(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		for range 2 {
+			afterGap()
+			holder := holdElsewhere(w)
+			g := w.StartLock(w.NewMutex(sharing))
+			time.Sleep(silentHold)
+			delayAll(w, pool.Reservation+silentHold, 0)
+			deleteKey(w, holder.Value())
+			<-g.Done
+			delayAll(w, 0, 0)
+			finishTurn(w, g)
+		}
+		wantPolls(w)
+	})
+}
+
 func TestHandoffSeparatesSilentReleases(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		for range 3 {
@@ -178,20 +196,6 @@ func TestHandoffWithALateNotificationIsNotSilent(t *testing.T) {
 		w.Must(holder.Unlock(w.Context()))
 		synctest.Wait()
 		delayAll(w, 0, 0)
-		finishTurn(w, g)
-	})
-}
-
-// The request is under way during the whole reservation.
-func TestHandoffDuringASlowRequestIsNotSilent(t *testing.T) {
-	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
-		holder := holdElsewhere(w)
-		g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(250*time.Millisecond)))
-		time.Sleep(silentHold)
-		delayAll(w, pool.Reservation+2*silentHold, 0)
-		time.Sleep(250 * time.Millisecond) // until the call has asked again
-		delayAll(w, 0, 0)
-		w.Must(holder.Unlock(w.Context()))
 		finishTurn(w, g)
 	})
 }
