@@ -48,6 +48,7 @@ func aimedScenarios() []string {
 		"hold=2.5x names=one processes=4",                             // locks expire while other calls wait
 		"api=Do close=yes servers=3 far=80ms workers=8",               // a shutdown waits for the releases on a slower server
 		"busy=400ms load=0.5 hold=300ms names=one",                    // reservations expire before a busy server answers
+		"api=Do expiry=1s rtt=80ms load=0.5 processes=4 requests=600", // probes cost commands only while the pool grows
 	}
 	for _, r := range regressions {
 		all = append(all, r.scenario)

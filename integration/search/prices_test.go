@@ -13,12 +13,12 @@ var prices = []allowance{
 	{connections, "busy=400ms api=Do", margin{1.5, 2.5}, earlyProbes},
 	{dials, "busy=400ms api=", margin{1, 1.5}, earlyProbes},
 	{connections, "busy=400ms api=", margin{1, 1.5}, earlyProbes},
-	{dials, "busy=400ms client=rueidis names", margin{2.3, 1}, earlyProbes},   // a detour closes its connection again
-	{commands, "api=Do expiry=1s rtt=80ms", margin{factor: 1.6}, earlyProbes}, // the handshakes of those connections
+	{dials, "busy=400ms client=rueidis names", margin{2.3, 1}, earlyProbes}, // a detour closes its connection again
+	{commands, "api=Do expiry=1s rtt=80ms load requests=", margin{factor: 1.5}, "whose handshakes add commands"},
 
 	{failedLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
 	{failedFreeLocks, saturatedByExtend, margin{1.3, 10}, fewMoreFail},
-	{locksLeft, saturatedByExtend, margin{2, 3}, "A few more keys then outlast their calls"},
+	{locksLeft, saturatedByExtend, margin{1.5, 2.5}, "A few more keys then outlast their calls"},
 
 	{failedGets, longBurst + " gets", margin{1, 13}, longExpiry},
 	{unlockTime, longBurst, margin{2, 0}, longExpiry},
