@@ -155,11 +155,12 @@ func (k *queued) entry() lease.Entry {
 // observe updates the view after a request that has not acquired the lock.
 func (k *queued) observe(ctx context.Context, listens bool) {
 	o := &k.last
+	asked := time.Now().Add(-o.Elapsed)
 	k.line.recordPoller(k.Name, k.YieldsToPollers, &o.Tally)
 	k.attempt.WaitForRest(ctx, o) // the nodes that have not answered yet may have granted the lock
 	k.checkSubscriptions()
 	k.view = k.line.newView(&o.Tally, time.Now())
-	k.view.took = o.Elapsed
+	k.view.asked = asked
 	k.view.booked = o.Answers[0].Booked
 	if k.view.booked {
 		k.dropInvitations(k.attempt.Booking())

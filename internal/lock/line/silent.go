@@ -47,7 +47,7 @@ func (k *queued) expectsHandoff(now time.Time) bool {
 	mayExpire := v.free.Add(-min(tryEvery, k.lock.Expiry/4))
 	// From v.soon, a split vote or a lost subscription can explain a free lock. In a gap, holders leave the lock free,
 	// and slow answers can be older than that gap.
-	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.at.Add(-v.took)))
+	mayBeFree := earliest(mayExpire, v.soon, nextGap(v.asked))
 	isNext := v.place <= 1 // further back, the reservation of a frozen client can expire unseen
 	return isNext && now.Before(mayBeFree)
 }

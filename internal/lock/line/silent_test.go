@@ -272,19 +272,24 @@ func TestGapIsNotSilent(t *testing.T) {
 	})
 }
 
-// The call asks 20 ms before a gap, and has the answer 80 ms after that gap.
+// The call asks 20 ms before a gap, and has its last answer after that gap.
 func TestGapDuringASlowAnswerIsNotSilent(t *testing.T) {
-	wantNoSuspicion(t, []int{1, 3}, func(w *locktest.World) {
-		holder := holdElsewhere(w, sharing)
-		time.Sleep(2030 * time.Millisecond)
-		g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(250*time.Millisecond)))
-		time.Sleep(silentHold)
-		delayAll(w, 0, 200*time.Millisecond)
-		untilGap()
-		delayAll(w, 0, 0)
-		w.Must(holder.Unlock(w.Context()))
-		finishTurn(w, g)
-	})
+	const ms = time.Millisecond
+	for _, delays := range [][]time.Duration{{200 * ms}, {80 * ms, 80 * ms, 230 * ms}} {
+		wantNoSuspicion(t, []int{len(delays)}, func(w *locktest.World) {
+			holder := holdElsewhere(w, sharing)
+			time.Sleep(2030 * ms)
+			g := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(250*ms)))
+			time.Sleep(silentHold)
+			for i, delay := range delays {
+				w.Faulty[i].Delay(0, delay)
+			}
+			untilGap()
+			delayAll(w, 0, 0)
+			w.Must(holder.Unlock(w.Context()))
+			finishTurn(w, g)
+		})
+	}
 }
 
 func TestReleaseWithoutASubscriptionIsNotSilent(t *testing.T) {

@@ -43,6 +43,7 @@ const (
 
 // A view summarizes the latest answers of the nodes to a waiting client.
 type view struct {
+	asked    time.Time // when the request was sent
 	at       time.Time // when the nodes answered; zero before the first request
 	place    int       // the client's best place in any queue, from 1; pool.Joined if unknown; 0 without queues
 	listens  bool      // a quorum of the nodes would notify the client of a handoff of the plain lock
@@ -50,8 +51,6 @@ type view struct {
 	booked   bool      // the only node has stored the client's booking
 	free     time.Time // when the keys on a quorum of the nodes are due to expire; zero if unknown
 	soon     time.Time // when to ask again because the lock may be free; zero if another client holds it
-
-	took time.Duration // how long the request took
 
 	polls bool          // another client holds the plain lock, and the nodes do not notify this client
 	poll  time.Duration // the delay between two polls of the first client in the queue; 0 if only retry delays count
