@@ -45,9 +45,8 @@ func (j *gridJudge) verdict(c *comparison) string {
 	return "counted"
 }
 
-// listAccepted prints the use of each accepted loss, and reports whether all ceilings are close to their losses.
-func (j *gridJudge) listAccepted(out io.Writer, worse []*comparison) (narrow bool) {
-	narrow = true
+// listAccepted prints the use of each accepted loss. Its advice fails no run, because a loss varies from run to run.
+func (j *gridJudge) listAccepted(out io.Writer, worse []*comparison) {
 	for i := range j.accepted {
 		a := &j.accepted[i]
 		cells, highest := 0, 0.
@@ -61,13 +60,11 @@ func (j *gridJudge) listAccepted(out io.Writer, worse []*comparison) (narrow boo
 		if cells == 0 { // a loss near the margin shows only in some runs
 			advice = ": UNUSED, delete the entry if no run uses it"
 		} else if a.ceiling > 1.5*highest+a.measure.margin.slack {
-			advice = ": TOO WIDE, lower the ceiling"
-			narrow = false
+			advice = ": TOO WIDE, lower the ceiling if no run comes close to it"
 		}
 		fmt.Fprintf(out, "stated against %v: %s in %d cells of %s, by up to %.1f of %g%s\n",
 			j.standard, a.measure.name, cells, a.cells, highest, a.ceiling, advice)
 	}
-	return narrow
 }
 
 // summary counts the worse cells. A cell counts only in its first class.
