@@ -12,6 +12,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/move"
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/message"
 )
@@ -47,6 +48,8 @@ the report applies to your commands.
 Check reads the settings with INFO and CONFIG GET. If a server denies these
 commands, the report says which risks it cannot rule out.
 
+` + previousHelp + `
+
 ` + connectHelp + `
 
 Exit status:
@@ -58,6 +61,7 @@ also 1 if the report has a warning. It is 64 for invalid flags or arguments.
 Otherwise it is 0, or 74 if the output could not be written.`,
 		Example: `  redlatch check nightly-report 'app:*'
   redlatch check --redis 10.0.0.1:6379,10.0.0.2:6379,10.0.0.3:6379
+  redlatch check --redis a:6379,b:6379,c:6379 --previous a:6379 'app:*'
   redlatch check --restart-guard 60 --expiry 30`,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if err := checkDurations(expiry, 0, guard); err != nil {
@@ -65,6 +69,11 @@ Otherwise it is 0, or 74 if the output could not be written.`,
 			}
 			if err := checkStartDelay(expiry, delay); err != nil {
 				return err
+			}
+			if len(c.previous) > 0 {
+				if err := checkMovedNames(names); err != nil {
+					return err
+				}
 			}
 			configuration, err := c.open()
 			if err != nil {
@@ -81,6 +90,12 @@ Otherwise it is 0, or 74 if the output could not be written.`,
 				locker = locker.With(redlatch.WithFence())
 			}
 			report := locker.Check(message.WithStyle(cmd.Context(), configuration.Style()), names...)
+			var previous *move.Summary
+			if configuration.Previous != nil {
+				result := move.Check(cmd.Context(), configuration, names)
+				result.AddTo(&report)
+				previous = result.Summary()
+			}
 			if cmd.Context().Err() != nil {
 				return context.Cause(cmd.Context())
 			}
@@ -89,7 +104,8 @@ Otherwise it is 0, or 74 if the output could not be written.`,
 				json.NewEncoder(out).Encode(struct {
 					Servers []string `json:"servers"` // the names of the servers, in the order of their node numbers
 					check.Report
-				}{configuration.Names(), report})
+					Previous *move.Summary `json:"previous,omitempty"`
+				}{configuration.Names(), report, previous})
 			} else {
 				for i, name := range configuration.Names() {
 					fmt.Fprintf(out, "#%d is %s\n", i, display.Text(name))
@@ -109,6 +125,7 @@ Otherwise it is 0, or 74 if the output could not be written.`,
 	flags.Var(&guard, "restart-guard", "check locks that use a restart guard of this many `seconds` (default: no guard)")
 	flags.Var(&delay, "start-delay", "check locks that use a start delay of this many `seconds` (default: no delay)")
 	flags.BoolVar(&noFence, "no-fence", false, "check locks that use no fencing tokens")
+	flags.StringArrayVar(&c.previous, "previous", nil, "fail while a lock on these `servers`, which clients used before a move, would not exclude a client of --redis")
 	addJSON(flags, &asJSON, "print the report as a JSON object")
 	c.add(flags)
 	return cmd

@@ -49,6 +49,8 @@ quotes. Each rejected attempt appears in the server's ACL LOG.`
 type connection struct {
 	flags  *pflag.FlagSet
 	values map[string]*[]string // the keys are the names of the flags; a flag can be repeated
+
+	previous []string // the values of --previous, which only check has
 }
 
 var (
@@ -200,6 +202,9 @@ func (c *connection) open() (*servers.Configuration, error) {
 		return nil, err
 	}
 	if access.NodeTimeout, err = c.nodeTimeout(); err != nil {
+		return nil, err
+	}
+	if access.Previous, err = c.previousServers(access); err != nil {
 		return nil, err
 	}
 	list, from, to := c.serverLists()

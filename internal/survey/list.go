@@ -38,7 +38,7 @@ func Locks(rule quorum.Rule, scans []Reply[Scan]) iter.Seq2[string, Lock] {
 		for i, s := range scans {
 			for key := range s.Value {
 				merged := slices.ContainsFunc(scans[:i], func(earlier Reply[Scan]) bool { return earlier.Value[key].Held })
-				if merged || pool.IsHelperKey(key) || isOldHelperKey(key) {
+				if merged || IsHelperKey(key) {
 					continue
 				}
 				for j, s := range scans {
@@ -51,6 +51,9 @@ func Locks(rule quorum.Rule, scans []Reply[Scan]) iter.Seq2[string, Lock] {
 		}
 	}
 }
+
+// IsHelperKey reports whether a string key is a helper key of any release.
+func IsHelperKey(key string) bool { return pool.IsHelperKey(key) || isOldHelperKey(key) }
 
 // isOldHelperKey reports whether key is a token counter of release 0.1.0. Its other helper keys are not strings.
 func isOldHelperKey(key string) bool {

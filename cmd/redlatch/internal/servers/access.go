@@ -31,6 +31,8 @@ type Access struct {
 
 	NodeTimeout time.Duration // a hard limit for each request to a server, or 0: see redlatch.WithNodeTimeout
 
+	Previous *Configuration // the result of [NewPrevious], or nil
+
 	Warn func(text string) // receives a text for each setting that has no effect; can be nil
 }
 

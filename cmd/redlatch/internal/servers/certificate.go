@@ -18,8 +18,9 @@ const chooseTLS = "use rediss://, or add tls=false to the URL"
 // error, unless its URL has tls=false. A Unix socket causes only a warning. So does a server in a mixed list, if no
 // password crosses the network.
 func (c *Configuration) configureTLS(a Access) error {
-	used := slices.ContainsFunc(c.Servers, func(s *Server) bool { return s.transport.encrypted })
-	for _, s := range c.Servers {
+	all := c.allServers()
+	used := slices.ContainsFunc(all, func(s *Server) bool { return s.transport.encrypted })
+	for _, s := range all {
 		if !a.hasCertificates() || s.transport.encrypted || s.transport.plain {
 			continue
 		}
@@ -39,7 +40,7 @@ func (c *Configuration) configureTLS(a Access) error {
 		return nil
 	}
 	config, err := a.loadCertificates()
-	for _, s := range c.Servers {
+	for _, s := range all {
 		s.transport.config = config
 	}
 	return err

@@ -9,9 +9,11 @@ import (
 )
 
 // ErrorText returns the text of a server's error, with a remedy if one is known.
-func ErrorText(err error) string {
-	text := strings.TrimSuffix(strings.TrimPrefix(wording.Style.Error(err), "pool: "), ".")
-	return text + remedyOf(err)
+func ErrorText(err error) string { return causeOf(err) + remedyOf(err) }
+
+// causeOf returns the text of a server's error.
+func causeOf(err error) string {
+	return strings.TrimSuffix(strings.TrimPrefix(wording.Style.Error(err), "pool: "), ".")
 }
 
 // ErrorTexts returns a text that lists the errors of several servers, each after the name of its server. The slice errs
@@ -23,10 +25,14 @@ func (c *Configuration) ErrorTexts(errs []error) string {
 		if err == nil {
 			continue
 		}
-		if last := len(texts) - 1; last >= 0 {
-			texts[last] = strings.TrimSuffix(texts[last], remedyOf(err))
+		remedy := remedyOf(err) // a constant, which contains no text of the user
+		if c.isPrevious {
+			remedy = strings.ReplaceAll(remedy, "--redis", "--previous")
 		}
-		texts = append(texts, display.Text(c.Servers[i].Name)+": "+ErrorText(err))
+		if last := len(texts) - 1; last >= 0 {
+			texts[last] = strings.TrimSuffix(texts[last], remedy)
+		}
+		texts = append(texts, display.Text(c.Servers[i].Name)+": "+causeOf(err)+remedy)
 	}
 	return strings.Join(texts, "; ")
 }

@@ -33,10 +33,12 @@ type Server struct {
 
 // A Configuration contains the servers of a lock, and the rule for how many of them must grant the lock.
 type Configuration struct {
-	Servers []*Server // the index is the node number
+	Servers  []*Server      // the index is the node number
+	Previous *Configuration // the servers before a move, or nil; Close closes them too
 
 	from, to    quorum.Set    // c.to is empty unless NewJoint has created the configuration
 	nodeTimeout time.Duration // see Access.NodeTimeout
+	isPrevious  bool          // the servers are those of --previous
 }
 
 // New returns the configuration in which a majority of the listed servers must grant each lock. Commas or spaces
@@ -68,13 +70,14 @@ func NewJoint(from, to string, access Access) (*Configuration, error) {
 
 // open checks the settings that concern all servers, and creates the clients.
 func (c *Configuration) open(access Access) error {
+	c.adoptPrevious(access)
 	if err := c.configureTLS(access); err != nil {
 		return err
 	}
 	if err := c.mergeNamesakes(access); err != nil {
 		return err
 	}
-	if access.Password != "" && !slices.ContainsFunc(c.Servers, func(s *Server) bool { return s.options.Password == access.Password }) {
+	if access.Password != "" && !slices.ContainsFunc(c.allServers(), func(s *Server) bool { return s.options.Password == access.Password }) {
 		access.warnf("the password of --password-file or REDLATCH_PASSWORD is ignored, because each URL has another one")
 	}
 	c.createClients(access)
@@ -82,7 +85,7 @@ func (c *Configuration) open(access Access) error {
 }
 
 func (c *Configuration) createClients(access Access) {
-	for _, s := range c.Servers {
+	for _, s := range c.allServers() {
 		var warned sync.Once
 		s.client = newClient(*s.options, s.transport, s.plainRemedy, c.Patience(), func(addr string) {
 			warned.Do(func() {
@@ -187,7 +190,7 @@ func (c *Configuration) Close() {
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
-		for _, s := range c.Servers {
+		for _, s := range c.allServers() {
 			s.client.Close()
 		}
 	}()

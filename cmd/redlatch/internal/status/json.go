@@ -21,7 +21,7 @@ func NewEncoder(out io.Writer) *json.Encoder {
 
 // ForJSON returns a copy of l in which long values are cut.
 func (l Lock) ForJSON() Lock {
-	l.Name, l.NameBase64 = nameForJSON(l.Name)
+	l.Name, l.NameBase64 = NameForJSON(l.Name)
 	l.Owner, l.Holder = display.Cut(l.Owner), display.Cut(l.Holder)
 	l.Nodes, l.Queue = slices.Clone(l.Nodes), slices.Clone(l.Queue)
 	for i, n := range l.Nodes {
@@ -41,14 +41,14 @@ func WriteJSON(out io.Writer, rows []Row) error {
 		if r.Foreign() {
 			r.Owner = r.value()
 		}
-		r.Name, r.NameBase64 = nameForJSON(r.Name)
+		r.Name, r.NameBase64 = NameForJSON(r.Name)
 		r.Owner, r.Holder = display.Cut(r.Owner), display.Cut(r.Holder)
 		NewEncoder(lines).Encode(r)
 	})
 }
 
-// nameForJSON returns the fields Name and NameBase64. The second one is set if a JSON string cannot contain the name.
-func nameForJSON(name string) (string, []byte) {
+// NameForJSON returns the fields Name and NameBase64. The second one is set if a JSON string cannot contain the name.
+func NameForJSON(name string) (string, []byte) {
 	switch {
 	case len(name) > maxName:
 		return display.Cut(name), nil

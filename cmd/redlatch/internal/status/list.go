@@ -55,22 +55,7 @@ type Listing struct {
 // progress, from any goroutine, with the number of keys in each reply.
 func List(ctx context.Context, c *servers.Configuration, filter Filter, progress func(keys int)) Listing {
 	request := func(ctx context.Context, s *servers.Server, timeout time.Duration) (survey.Scan, error) {
-		var mu sync.Mutex
-		entries := make(survey.Scan)
-		silent := s.PingMasters(ctx)
-		req := pool.Request{Op: pool.Check, Name: filter.prefix, Value: "scan", Timeout: timeout}
-		err := s.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
-			progress(len(page))
-			mu.Lock()
-			defer mu.Unlock()
-			for _, e := range page {
-				entries[e.Name] = e
-			}
-		})
-		if err != nil {
-			return nil, blame(strings.Join(silent(), ", "), err)
-		}
-		return entries, nil
+		return Scan(ctx, s, timeout, filter.prefix, progress)
 	}
 	rule := c.Rule()
 	scans := servers.AskInSteps(ctx, c, request, func(scans []servers.Reply[survey.Scan]) bool { return survey.Settled(rule, scans) })
@@ -99,4 +84,25 @@ func List(ctx context.Context, c *servers.Configuration, filter Filter, progress
 	}
 	slices.SortFunc(l.Rows, func(a, b Row) int { return strings.Compare(a.Name, b.Name) })
 	return l
+}
+
+// Scan returns the string keys of one server that begin with prefix. The timeout applies to each reply. For progress,
+// see [List].
+func Scan(ctx context.Context, s *servers.Server, timeout time.Duration, prefix string, progress func(keys int)) (survey.Scan, error) {
+	var mu sync.Mutex
+	entries := make(survey.Scan)
+	silent := s.PingMasters(ctx)
+	req := pool.Request{Op: pool.Check, Name: prefix, Value: "scan", Timeout: timeout}
+	err := s.Pool.(pool.Reader).Scan(ctx, req, func(page []pool.Entry) {
+		progress(len(page))
+		mu.Lock()
+		defer mu.Unlock()
+		for _, e := range page {
+			entries[e.Name] = e
+		}
+	})
+	if err != nil {
+		return nil, blame(strings.Join(silent(), ", "), err)
+	}
+	return entries, nil
 }

@@ -1,0 +1,114 @@
+package move
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redlatch/redlatch/check"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/wording"
+	"github.com/redlatch/redlatch/internal/display"
+)
+
+// A Result is the outcome of [Check]. It contains no value of a key.
+type Result struct {
+	previous, next *side
+	names          []string      // the arguments of Check
+	locks          []exposedLock // the lock that expires last comes first
+	endless        []string      // the keys without an expiry
+	hiddenPermits  []string      // the names whose permits the user may not read
+}
+
+// An exposedLock is a lock with an exposed holder.
+type exposedLock struct {
+	name string
+	left time.Duration
+}
+
+// AddTo adds the findings and the conclusion of r to the report on the new servers.
+func (r Result) AddTo(report *check.Report) {
+	order := []check.Severity{check.SeverityError, check.SeverityWarning, check.SeverityNote}
+	report.Findings = append(report.Findings, r.findings()...)
+	slices.SortStableFunc(report.Findings, func(a, b check.Finding) int {
+		return cmp.Compare(slices.Index(order, a.Severity), slices.Index(order, b.Severity))
+	})
+	report.Conclusion += " " + r.conclusion()
+}
+
+func (r Result) findings() (found []check.Finding) {
+	add := func(severity check.Severity, text string) {
+		found = append(found, check.Finding{Severity: severity, Text: text})
+	}
+	addFailures := func(s *side, which, assumption string) {
+		switch failures := s.ErrorTexts(s.failures()); {
+		case !s.hasQuorum():
+			add(check.SeverityError, "cannot read the locks on the "+which+" servers: "+failures)
+		case failures != "":
+			add(check.SeverityWarning, "cannot read a "+which+" server, so the check assumes that it has "+assumption+": "+failures)
+		}
+	}
+	addFailures(r.previous, "previous", "the key of each lock")
+	addFailures(r.next, "new", "no keys")
+	for _, l := range r.locks {
+		const format = "the lock %s is held on the previous servers for another %s, but a client of the new servers could acquire it earlier"
+		add(check.SeverityError, fmt.Sprintf(format, display.Quoted(l.name), roundedUp(l.left)))
+	}
+	if len(r.hiddenPermits) > 0 {
+		add(check.SeverityWarning, "this user may not read the permits of "+listOf(r.hiddenPermits)+
+			" on the previous servers: if other users hold permits, run the check as one of them")
+	}
+	if len(r.endless) > 0 {
+		add(check.SeverityNote, "these keys on the previous servers never expire, so they do not count as locks: "+listOf(r.endless))
+	}
+	for _, name := range r.names {
+		if status.IsPattern(strings.TrimSuffix(name, "*")) {
+			add(check.SeverityNote, "the characters ? and [ in "+display.Quoted(name)+" stand for themselves: only a final * is a wildcard")
+		}
+	}
+	return found
+}
+
+func (r Result) conclusion() string {
+	switch {
+	case !r.complete():
+		return "Do not finish the move yet: the check could not read the locks."
+	case len(r.locks) > 0:
+		return "Do not finish the move yet: wait " + roundedUp(r.wait()) + ", or until the named locks are released, and check again."
+	}
+	return "No checked lock depends on the previous servers."
+}
+
+// complete reports whether enough servers have answered.
+func (r Result) complete() bool { return r.previous.hasQuorum() && r.next.hasQuorum() }
+
+// wait returns the time until all locks of r have expired, unless they are renewed.
+func (r Result) wait() time.Duration {
+	if len(r.locks) == 0 {
+		return 0
+	}
+	return r.locks[0].left
+}
+
+// roundedUp formats a time to wait in whole seconds.
+func roundedUp(d time.Duration) string {
+	return wording.Duration(max(d, (d + time.Second - 1).Truncate(time.Second))) // the sum can overflow
+}
+
+// maxListed is the number of names that listOf shows.
+const maxListed = 10
+
+// listOf returns the first names, and the number of the others.
+func listOf(names []string) string {
+	var quoted []string
+	for _, name := range names[:min(len(names), maxListed)] {
+		quoted = append(quoted, display.Quoted(name))
+	}
+	text := strings.Join(quoted, ", ")
+	if more := len(names) - maxListed; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}

@@ -1,0 +1,141 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
+	"github.com/redlatch/redlatch/cmd/redlatch/internal/status"
+	"github.com/redlatch/redlatch/internal/survey"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
+)
+
+var errNoTTL = errors.New("the server does not report when keys expire: give the user the permission +pttl")
+
+// A side reads the previous servers, or the new ones. It does not ask a server again after a failure, so that a hung
+// server costs one timeout. It is safe for concurrent use.
+type side struct {
+	*servers.Configuration
+
+	mu   sync.Mutex
+	errs []error // the first error of each server; guarded by mu
+}
+
+func newSide(c *servers.Configuration) *side {
+	return &side{Configuration: c, errs: make([]error, len(c.Servers))}
+}
+
+// find returns the sorted keys that the names select on any server. It also returns the exact names whose permits the
+// user may not read.
+func (s *side) find(ctx context.Context, names []string) (keys, hidden []string) {
+	for _, name := range names {
+		if prefix, isPrefix := strings.CutSuffix(name, "*"); isPrefix {
+			keys = append(keys, s.scan(ctx, prefix)...)
+			continue
+		}
+		permits, denied := s.permits(ctx, name)
+		keys = append(keys, name)
+		keys = append(keys, permits...)
+		if denied {
+			hidden = append(hidden, name)
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), hidden
+}
+
+// scan returns the string keys that begin with prefix, except helper keys.
+func (s *side) scan(ctx context.Context, prefix string) (keys []string) {
+	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (survey.Scan, error) {
+		return status.Scan(ctx, server, timeout, prefix, func(int) {})
+	}
+	for _, r := range ask(ctx, s, request) {
+		for key := range r.Value {
+			if !survey.IsHelperKey(key) {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
+}
+
+// permits returns the keys of the held permits of a lock, and whether a server has denied access to such keys.
+func (s *side) permits(ctx context.Context, name string) (keys []string, denied bool) {
+	type answer struct {
+		keys   []string
+		denied bool
+	}
+	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (answer, error) {
+		keys, err := server.Permits(ctx, timeout, name)
+		if errors.Is(err, servers.ErrPermitsDenied) {
+			return answer{denied: true}, nil // the lock's own key can still be readable
+		}
+		return answer{keys: keys}, err
+	}
+	for _, r := range ask(ctx, s, request) {
+		keys = append(keys, r.Value.keys...)
+		denied = denied || r.Value.denied
+	}
+	return keys, denied
+}
+
+// read asks all servers for one key.
+func (s *side) read(ctx context.Context, key string) view {
+	request := func(ctx context.Context, server *servers.Server, timeout time.Duration) (pool.Entry, error) {
+		e, err := server.Pool.(pool.Reader).Read(ctx, pool.Request{Op: pool.Check, Name: key, Value: "read", Timeout: timeout})
+		switch {
+		case isOtherType(err):
+			return pool.Entry{}, nil
+		case e.Held && e.TTL == 0:
+			return pool.Entry{}, errNoTTL
+		}
+		return e, err
+	}
+	return viewOf(s.Rule(), ask(ctx, s, request))
+}
+
+// isOtherType reports whether err means that a key is not a string. Redis 6 puts the code in the middle of its message.
+func isOtherType(err error) bool {
+	var reply *pool.ServerError
+	return errors.As(err, &reply) && strings.Contains(reply.Message, "WRONGTYPE Operation against a key")
+}
+
+// ask sends a request to the servers that have not failed, and waits for all of them.
+func ask[T any](ctx context.Context, s *side, request servers.Request[T]) []servers.Reply[T] {
+	failures := s.failures()
+	unlessFailed := func(ctx context.Context, server *servers.Server, timeout time.Duration) (none T, err error) {
+		if err := failures[slices.Index(s.Servers, server)]; err != nil {
+			return none, err
+		}
+		return request(ctx, server, timeout)
+	}
+	replies := servers.AskInSteps(ctx, s.Configuration, unlessFailed, func([]servers.Reply[T]) bool { return false })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, r := range replies {
+		s.errs[i] = cmp.Or(s.errs[i], r.Err)
+	}
+	return replies
+}
+
+// failures returns an error or nil for each server.
+func (s *side) failures() []error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.errs)
+}
+
+// hasQuorum reports whether a quorum of the servers has answered each request.
+func (s *side) hasQuorum() bool {
+	var votes quorum.Votes
+	for i, err := range s.failures() {
+		votes.Cast(i, err == nil)
+	}
+	return s.Rule().Judge(votes) == quorum.Won
+}
