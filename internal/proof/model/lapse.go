@@ -5,7 +5,9 @@ package model
 // is not restored. WithSetNXOnExtend then acquires a new lock, which the model treats as another client.
 
 // mayExtend reports whether the client sends renewals, and counts their answers.
-func (c *client) mayExtend() bool { return c.phase == holding || c.phase == lapsed }
+func (c *client) mayExtend() bool {
+	return c.phase == holding || c.phase == lapsed || c.phase == inheriting
+}
 
 // checkResumed sets s.broken if the client must not hold its lapsed lock again.
 func (s *step) checkResumed() {

@@ -52,10 +52,11 @@ func (s *step) shortened(client int8) bool {
 // lock. Worlds that do not need this record have fewer states without it.
 func (s *step) recordRelease() {
 	s.cancelBooking(s.node.owner)
+	s.drainLane(s.node.owner)
 	s.node.releasedForGood[s.node.owner-1] = s.ChecksRelease || s.AcquiresInOrder
 }
 
 // acquireIsOver reports whether no further acquire of the client can arrive at the node.
 func (s *step) acquireIsOver() bool {
-	return s.AcquiresInOrder && s.node.releasedForGood[s.clientID-1]
+	return s.AcquiresInOrder && s.node.releasedForGood[s.value()-1]
 }

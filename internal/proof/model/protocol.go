@@ -93,6 +93,8 @@ type node struct {
 	// oldKeys[i] is the number of ticks until the key of client i+1 expires in an old copy of the data, such as a
 	// replica or a snapshot.
 	oldKeys [3]int8
+
+	topUps [3]topUp // for each client
 }
 
 // An answer records how a node replied to a client's latest request. Renewals overlap, so the answer to a renewal stays
@@ -115,19 +117,22 @@ type client struct {
 	token         int8 // the fencing token of the client's lock
 	previousToken int8 // the greatest fencing token of all holders when the client first asked for the lock
 	grants        grants
+	topUp         topUpStage
 }
 
 type phase int8
 
 const (
-	idle      phase = iota
-	asking          // the client asks for the lock, once or repeatedly
-	raising         // a quorum has granted the lock, and the client sends its fencing token to the nodes
-	holding         // Lock has returned, or the function of Do runs
-	lapsed          // the validity has ended, but an extension can still succeed: see lapse.go
-	retaining       // the function of Do has returned; the client asks the nodes to apply WithMinHold
-	retained        // Do has returned, but the lock stays locked because of WithMinHold
-	ended           // the lock was released or lost, or the client has given up
+	idle       phase = iota
+	asking           // the client asks for the lock, once or repeatedly
+	raising          // a quorum has granted the lock, and the client sends its fencing token to the nodes
+	holding          // Lock has returned, or the function of Do runs
+	lapsed           // the validity has ended, but an extension can still succeed: see lapse.go
+	passed           // the client has passed its value to a successor: see takeover.go
+	inheriting       // the client has received that value, and has not extended the lock yet
+	retaining        // the function of Do has returned; the client asks the nodes to apply WithMinHold
+	retained         // Do has returned, but the lock stays locked because of WithMinHold
+	ended            // the lock was released or lost, or the client has given up
 )
 
 // A step applies a rule to a client and a node.
@@ -146,9 +151,7 @@ type step struct {
 // ask begins an attempt to acquire the lock. A client that waits can make many attempts, always with the same value.
 func (s *step) ask() bool {
 	switch {
-	case s.client.phase > asking, s.waitsForValue():
-		return false
-	case s.clientID > 1 && s.clients[s.clientID-2].phase == idle: // to shorten the search, clients start in order
+	case s.client.phase > asking, s.waitsForValue(), !s.mayStart():
 		return false
 	case s.client.phase == idle:
 		s.client.previousToken = s.lastToken
@@ -216,7 +219,7 @@ func (s *step) takeToken() bool {
 }
 
 // holdLock makes the client the holder of the lock. In redlatch, Lock returns nil at this moment. Only this step,
-// beginWork, checkResumed, refuseExtension and checkKeys detect violations of the lock's guarantees.
+// beginWork, checkResumed, refuseExtension, checkKeys and the top-ups detect violations of the lock's guarantees.
 func (s *step) holdLock() bool {
 	switch {
 	case s.client.phase == asking && s.Tokens == 0 && s.quorum(nil):
@@ -282,7 +285,7 @@ func (s *step) extended() bool {
 	case s.CountsFromLastRenewal:
 		until = c.nextUntil
 	}
-	if c.phase == lapsed {
+	if c.phase == lapsed || c.phase == inheriting {
 		s.checkResumed()
 	}
 	c.phase, c.until = holding, until
@@ -317,16 +320,18 @@ func (s *step) retained() bool {
 
 // extend renews the client's own key on a node. The node also learns the fencing token of the lock. If the client has
 // deleted this key while it waited for the lock, the key that is now on the node may be an old copy that a fault has
-// restored. The client can extend such a key only after the waiting time of the restart guard is over.
+// restored. The client can extend such a key only after the waiting time of the restart guard is over. The same applies
+// to a takeover.
 func (s *step) extend() bool {
-	old := s.node.releasedWaiting[s.clientID-1] && s.node.dataAge < s.Guards[s.clientID-1] && !s.CountsOldKeys
+	doubtful := s.node.releasedWaiting[s.clientID-1] || s.client.phase == inheriting
+	old := doubtful && s.node.dataAge < s.Guards[s.clientID-1] && !s.CountsOldKeys
 	switch {
 	case !s.client.extends || old:
 		return false
 	case s.client.reads:
 		return s.stay()
 	case s.hasKey(), s.ExtendsMissingKey && s.node.owner == 0:
-		s.setOwnKey()
+		s.setOwnKey(s.expiry())
 		return s.confirm()
 	}
 	s.node.ttl = s.expiry()
@@ -338,7 +343,7 @@ func (s *step) extend() bool {
 func (s *step) restore() bool {
 	guarded := s.node.dataAge < s.Guards[s.clientID-1] && !s.UnguardedRepair
 	alone := !s.Configurations[s.client.config].has(1) // no other node can have extended the lock
-	if s.client.reads || (alone && !s.SetNXOnExtend) {
+	if s.client.reads || s.client.phase == inheriting || (alone && !s.SetNXOnExtend) {
 		return false
 	}
 	if !s.client.extends || !s.usesNode() || s.node.owner != 0 || guarded || s.acquireIsOver() {
@@ -348,13 +353,13 @@ func (s *step) restore() bool {
 	if tooLate && s.NoLateAcquires { // only a delayed request can arrive now
 		return false
 	}
-	s.setOwnKey()
+	s.setOwnKey(s.expiry())
 	return !s.SetNXOnExtend || tooLate || s.confirm()
 }
 
 // setOwnKey sets the client's key on the node. The node also learns the fencing token of the lock.
-func (s *step) setOwnKey() {
-	s.setKey(s.expiry())
+func (s *step) setOwnKey(ttl int8) {
+	s.setKey(ttl)
 	if s.Tokens > 0 {
 		s.issueToken(max(s.latestToken(), s.client.token))
 	}
@@ -401,6 +406,7 @@ func (s *step) giveUp() bool {
 // until the releases arrive, or until the keys expire.
 func (s *step) endLock() bool {
 	*s.client = client{phase: ended, config: s.client.config, reads: s.client.reads, extends: s.client.extends}
+	s.forgetReads()
 	s.forgetAnswers()
 	return true
 }
@@ -485,7 +491,8 @@ func (s *step) tick() bool {
 		c := &s.clients[i]
 		c.until, c.nextUntil = max(0, c.until-1), max(0, c.nextUntil-1)
 		c.delay = max(0, c.delay-1)
-		if c.until > 0 || c.phase == idle || s.IgnoresUntil && c.phase == holding {
+		untimed := c.phase == idle || c.phase == inheriting
+		if c.until > 0 || untimed || (s.IgnoresUntil && c.phase == holding) {
 			continue
 		}
 		s.client, s.clientID = c, int8(i+1)
@@ -521,7 +528,10 @@ func (d *data) deleteKey() { d.owner, d.retained, d.ttl = 0, false, 0 }
 
 // setKey sets the key to the client's value, with the given time to live.
 func (s *step) setKey(ttl int8) {
-	s.node.owner, s.node.retained, s.node.ttl = s.clientID, false, ttl
+	s.node.owner, s.node.retained, s.node.ttl = s.value(), false, ttl
+	if s.ChecksLoss {
+		s.recordKey()
+	}
 	if s.OldKeys {
 		s.node.oldKeys[s.clientID-1] = ttl
 	}
@@ -529,7 +539,7 @@ func (s *step) setKey(ttl int8) {
 
 // hasKey reports whether the key has the client's value.
 func (s *step) hasKey() bool {
-	return !s.node.retained && (s.node.owner == s.clientID || s.SameValue && s.node.owner != 0)
+	return !s.node.retained && (s.node.owner == s.value() || s.SameValue && s.node.owner != 0)
 }
 
 func (s *step) usesNode() bool { return s.Configurations[s.client.config].has(s.nodeIndex) }
@@ -546,13 +556,21 @@ func (s *step) forgetAnswers() {
 // quorum reports whether a majority of the nodes in each group of the client's configuration has answered yes. If the
 // filter function is not nil, only the answers that it accepts are counted.
 func (s *step) quorum(counts func(answer) bool) bool {
+	return s.quorumOfNodes(func(n *node) bool {
+		a := n.answers[s.clientID-1]
+		return a.yes && (counts == nil || counts(a))
+	})
+}
+
+// quorumOfNodes reports whether counts accepts a majority of the nodes in each group of the client's configuration.
+func (s *step) quorumOfNodes(counts func(*node) bool) bool {
 	for _, group := range s.Configurations[s.client.config] {
 		votes, needed := 0, len(group)/2+1
 		if s.HalfIsEnough {
 			needed = (len(group) + 1) / 2
 		}
 		for _, name := range group {
-			if a := s.nodes[name-'a'].answers[s.clientID-1]; a.yes && (counts == nil || counts(a)) {
+			if counts(&s.nodes[name-'a']) {
 				votes++
 			}
 		}

@@ -83,7 +83,14 @@ type move struct {
 
 // moves returns the moves that a search tries in each state.
 func (w *World) moves() (moves []move) {
-	for _, r := range slices.Backward(slices.Concat(w.Faults, protocol)) {
+	rules := slices.Concat(w.Faults, protocol)
+	if w.TopsUp > 0 {
+		rules = append(rules, topUpRules...)
+	}
+	if w.TakesOver {
+		rules = append(rules, passValue)
+	}
+	for _, r := range slices.Backward(rules) {
 		clients, nodes := w.targets(&r)
 		for client := range clients {
 			for node := range nodes {

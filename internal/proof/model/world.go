@@ -27,6 +27,13 @@ type World struct {
 	OneRedisClient bool // both use the same Redis client
 	LeavesRelease  bool // a Lock that gives up returns while its release is under way
 
+	TopsUp     int8 // the clients up to this number top up: see topup.go
+	TopsUpOnce bool // each of them reads the nodes only once
+	SkipsRead  bool // they send to all nodes without reading, which allows more events with fewer states
+	TakesOver  bool // client 2 uses WithValue: see takeover.go
+
+	ChecksLoss      bool // a lost lock must get no top-up
+	ChecksMinority  bool // top-ups must not give a released lock a quorum; needs AcquiresInOrder
 	ChecksRelease   bool // the key of a released lock must not return: see checkKeys
 	ChecksRetention bool // the key of a retained lock must not expire early: see checkKeys
 	AcquiresInOrder bool // no acquire arrives after the release, as is certain if the node has answered each copy
@@ -68,6 +75,12 @@ type World struct {
 	CountsFromLastCopy    bool // the validity counts from the latest copy of an acquire, although an earlier one was answered
 	DelaysFromRequest     bool // the start delay counts from the request for the lock, and not from the answer
 	CountsAnyKey          bool // if a copy of an acquire finds a key, the client assumes that another copy has set it
+
+	UnconfirmedTopUp   bool // a top-up sets keys although no quorum has confirmed the lock
+	TopUpSetsExpiry    bool // a top-up also sets the time to live of an existing key with the client's value
+	UnguardedTopUp     bool // the restart guard does not apply to a top-up
+	TopUpNeverForfeits bool // an extension counts although a top-up has ended after the validity
+	TopUpBesideLane    bool // the release of a client does not wait for its top-up
 
 	UnguardedJoin   bool // the restart guard does not apply when a reader joins other readers
 	JoinsWithoutSet bool // a reader joins a marker although the set of readers is missing

@@ -1,0 +1,200 @@
+package model
+
+// A top-up gives the key of a held lock to the nodes that lack it. The holder reads all nodes. If a quorum has its value,
+// the holder sends a guarded SET NX for the rest of the expiry to each node that had no key. The validity does not move.
+//
+// A holder can top up at any time and any number of times, which covers every schedule. The request is an acquire, so it
+// can arrive at any later time and repeatedly. With World.NoLateAcquires, it arrives at most once, while its lane waits.
+//
+// Exclusion does not depend on the read, which only keeps keys from lost locks. The large worlds therefore have
+// World.SkipsRead. Their results cover the real protocol, because a request need not arrive.
+
+var topUpRules = []rule{
+	{"{client} begins a top-up", "", (*step).beginTopUp},
+	{"{node} answers the read of {client}", "", (*step).answerRead},
+	{"{client} sends its top-up to {node}", "", (*step).sendTopUp},
+	{"{node} receives the top-up of {client}", "", (*step).receiveTopUp},
+	{"{node} has no key, and receives the release of {client}", "", (*step).releaseNothing},
+}
+
+// These constants describe the violations that only a top-up can cause.
+const (
+	ToppedUpLost    = "a lock receives a new key although it was lost before the top-up began"
+	RevivedOnQuorum = "the key of a released lock is set again on a quorum"
+)
+
+// A topUpStage is the state of a client's latest top-up.
+type topUpStage int8
+
+const (
+	noTopUp     topUpStage = iota
+	reading                // the client has sent its reads
+	readingLost            // the same, but no quorum had the key then, and no node has received it since
+)
+
+// A topUp is the state of a client's top-ups on one node.
+type topUp struct {
+	found finding
+	// ttl is the shortest time to live of the requests that can still arrive, or 0 without any. A request for the whole
+	// expiry needs no further record, because a late acquire has the same effect.
+	ttl int8
+}
+
+// A finding is the answer to the read of a top-up.
+type finding int8
+
+const (
+	unread finding = iota // a key of another client is like no answer
+	ownKey
+	noKey
+)
+
+func (s *step) topUp() *topUp { return &s.node.topUps[s.clientID-1] }
+
+// mayTopUp reports whether the lock is held and valid, as far as the client knows.
+func (s *step) mayTopUp() bool {
+	return s.clientID <= s.TopsUp && (s.client.phase == holding || s.client.phase == passed)
+}
+
+func (s *step) beginTopUp() bool {
+	if !s.mayTopUp() || (s.TopsUpOnce && s.client.topUp != noTopUp) {
+		return false
+	}
+	if s.SkipsRead {
+		for i := range s.nodes {
+			s.nodes[i].topUps[s.clientID-1].send(s.client.until)
+		}
+		return true
+	}
+	s.forgetReads()
+	s.client.topUp = reading
+	if s.ChecksLoss && !s.quorumOfNodes(func(n *node) bool { return n.owner == s.value() }) {
+		s.client.topUp = readingLost
+	}
+	return true
+}
+
+func (s *step) answerRead() bool {
+	switch {
+	case s.client.topUp == noTopUp, !s.mayTopUp(), s.topUp().found != unread:
+		return false
+	case s.hasKey():
+		s.topUp().found = ownKey
+	case s.node.owner == 0:
+		s.topUp().found = noKey
+	}
+	return true
+}
+
+func (s *step) sendTopUp() bool {
+	t := s.topUp()
+	if !s.mayTopUp() || t.found != noKey {
+		return false
+	}
+	confirmed := s.quorumOfNodes(func(n *node) bool { return n.topUps[s.clientID-1].found == ownKey })
+	if !confirmed && !s.UnconfirmedTopUp {
+		return false
+	}
+	if s.client.topUp == readingLost {
+		s.broken = ToppedUpLost
+	}
+	t.send(s.client.until)
+	return true
+}
+
+func (t *topUp) send(ttl int8) {
+	if t.ttl == 0 || ttl < t.ttl {
+		t.ttl = ttl
+	}
+}
+
+func (s *step) receiveTopUp() bool {
+	ttl := s.topUp().ttl
+	if ttl == 0 {
+		return false
+	}
+	guarded := s.node.dataAge < s.Guards[s.clientID-1] && !s.UnguardedTopUp
+	sets := s.node.owner == 0 || (s.TopUpSetsExpiry && s.hasKey())
+	if sets && !guarded {
+		s.setMissingKey(ttl)
+	}
+	if s.NoLateAcquires { // otherwise the client may have given up on the request while its lock was valid
+		s.topUp().ttl = 0
+		if s.client.phase == lapsed && !s.TopUpNeverForfeits {
+			s.endLock()
+		}
+	}
+	return true
+}
+
+func (s *step) setMissingKey(ttl int8) {
+	s.setOwnKey(ttl)
+	if s.clientID == 1 && s.firstUse.callReturned { // the value recurs, so client 2 takes the key for its own
+		s.node.owner = 2
+	}
+	revived := func(n *node) bool { return n.owner == s.value() && n.releasedForGood[n.owner-1] }
+	if s.ChecksMinority && s.quorumOfNodes(revived) {
+		s.broken = RevivedOnQuorum
+	}
+}
+
+// releaseNothing runs a release that finds no key. Only the worlds that look for revived keys need this event.
+func (s *step) releaseNothing() bool {
+	releases := s.client.phase == ended && s.value() == s.clientID
+	if !s.AcquiresInOrder || !releases || s.node.owner != 0 {
+		return false
+	}
+	s.node.releasedForGood[s.clientID-1] = true
+	s.drainLane(s.clientID)
+	return true
+}
+
+// drainLane is called for the release of a client. Each top-up of that client was ahead in the lane, so it has ended.
+func (s *step) drainLane(client int8) {
+	if s.NoLateAcquires && !s.TopUpBesideLane {
+		s.node.topUps[client-1].ttl = 0
+	}
+}
+
+// recordKey is called when a node sets a key of the client, whose lock can then have a quorum again.
+func (s *step) recordKey() {
+	for i := range s.clients {
+		id := int8(i + 1)
+		sameValue := id == s.clientID || (s.TakesOver && max(id, s.clientID) == successor)
+		if c := &s.clients[i]; sameValue && c.topUp == readingLost {
+			c.topUp = reading
+		}
+	}
+}
+
+func (s *step) forgetReads() {
+	for i := range s.nodes {
+		s.nodes[i].topUps[s.clientID-1].found = unread
+	}
+}
+
+// TopUps lists the worlds in which holders top up.
+var TopUps = []Scenario{
+	{"top-ups", false, World{Clients: 2, Configurations: three, TopsUp: 2, SkipsRead: true}, ""},
+	{"top-ups, WithMinHold", false, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, Retains: true, ChecksRetention: true}, ""},
+	{"top-ups, releases", false, World{Clients: 1, Configurations: three, TopsUp: 1, NoLateAcquires: true, AcquiresInOrder: true, ChecksRelease: true}, ""},
+	{"top-ups, keys vanish at any time", false, World{Clients: 1, Configurations: three, TopsUp: 1, ChecksLoss: true, Faults: []rule{loseData}}, ""},
+	{"top-ups, late extensions, restart guard", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
+	{"top-ups, late extensions, fencing tokens", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, Tokens: 3, NoLateAcquires: true}, ""},
+	{"top-ups, a value recurs", false, World{Clients: 3, Configurations: three, TopsUp: 1, SkipsRead: true, ValueRecurs: true, Faults: recurrence}, ""},
+	{"top-ups, takeover, restart guard", true, World{Clients: 3, Configurations: three, TopsUp: 1, SkipsRead: true, TakesOver: true, Guards: guards(expiry), Faults: []rule{restartEmpty}}, ""},
+	{"top-ups of both holders, takeover", false, World{Clients: 3, Configurations: three, TopsUp: 2, SkipsRead: true, TakesOver: true}, ""},
+	{"one top-up, a successor releases", false, World{Clients: 2, Configurations: three, TopsUp: 1, TopsUpOnce: true, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksLoss: true, ChecksMinority: true}, ""},
+
+	// Limits. The keys of a released lock admit no second holder, but block the lock until they expire.
+	{"A successor releases after the read of a top-up", false, World{Clients: 2, Configurations: three, TopsUp: 1, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksRelease: true}, Revived},
+	{"The release of a successor is under way during two top-ups", false, World{Clients: 2, Configurations: three, TopsUp: 1, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksMinority: true}, RevivedOnQuorum},
+
+	// Deliberate errors.
+	{"a top-up needs no quorum, and keys vanish", false, World{Clients: 1, Configurations: three, TopsUp: 1, ChecksLoss: true, UnconfirmedTopUp: true, Faults: []rule{loseData}}, ToppedUpLost},
+	{"a top-up needs no quorum, and a successor releases", false, World{Clients: 2, Configurations: three, TopsUp: 1, TopsUpOnce: true, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksMinority: true, UnconfirmedTopUp: true}, RevivedOnQuorum},
+	{"a top-up shortens a key that was extended meanwhile", true, World{Clients: 3, Configurations: three, TopsUp: 1, TopsUpOnce: true, TakesOver: true, NoLateAcquires: true, TopUpSetsExpiry: true}, TwoHolders},
+	{"a top-up ignores the restart guard", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, UnguardedTopUp: true, Guards: guards(expiry), Faults: []rule{restartEmpty}}, TwoHolders},
+	{"a top-up ends after the validity, and a late extension counts", true, World{Clients: 2, Configurations: three, TopsUp: 1, SkipsRead: true, ExtendsLate: true, Tokens: 3, NoLateAcquires: true, TopUpNeverForfeits: true}, TokenFalls},
+	{"a release overtakes a top-up", false, World{Clients: 1, Configurations: three, TopsUp: 1, NoLateAcquires: true, AcquiresInOrder: true, ChecksRelease: true, TopUpBesideLane: true}, Revived},
+}
