@@ -36,6 +36,7 @@ var blocks = []struct {
 	{"cut", "Extend30s", "minuteleader", ofLeaders, 3},
 	{"stall5 stall12 dead failover", "Lock Lock1s", "generated recurring", ofRequests, 3},
 	{"thirddies thirdhangs stall5 dead", "Lock1s TryLock Do", "three", ofRequests, 3},
+	{"jitterdeath fardeath pausedeath", "Lock Do", "batch", ofRequests, 3},
 	{"none", "Lock1s Do1s", "overload faroverload turns", ofHotLocks, 2},
 }
 
@@ -67,6 +68,11 @@ var choices = map[string]string{
 	"thirddies":  "down=dies",
 	"thirdhangs": "down=hangs",
 
+	// Servers lag behind a batch. One server dies later, but before the first extension is due.
+	"jitterdeath": "death=6s busy=20ms",
+	"fardeath":    "death=6s far=40ms",
+	"pausedeath":  "death=6s stall=1s stallone=yes",
+
 	"Lock":      "",
 	"Lock1s":    "ctx=deadline",
 	"Lock3s":    "ctx=deadline patience=3s",
@@ -89,6 +95,7 @@ var choices = map[string]string{
 	"generated":    quiet + " values=request",
 	"recurring":    requesting + " values=worker names=per-worker workers=2 pause=1s", // a worker waits for its last request
 	"three":        quiet + " servers=3 holders=3",
+	"batch":        "servers=3 batch=40 expiry=30s rtt=2ms pool=4 pause=1s requests=5 lasts=3s",
 	"overload":     "names=one processes=4 rtt=2ms hold=50ms load=2 lasts=5s",
 	"faroverload":  "names=one processes=4 rtt=40ms hold=10ms load=0.4 lasts=5s", // with the round trips, twice the capacity
 	"turns":        "names=one processes=4 rtt=2ms hold=5ms pause=1ms lasts=1s",
