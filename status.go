@@ -20,7 +20,7 @@ type State string
 
 // These are the states of a lock.
 const (
-	StateHeld      State = "held"      // one client or readers hold the lock on a quorum of the servers, even during a start delay
+	StateHeld      State = "held"      // one client or readers hold the lock, even during a start delay
 	StateRetained  State = "retained"  // the work is done, but WithMinHold keeps the lock taken
 	StateFree      State = "free"      // a quorum of the servers has no key for the lock
 	StateUndecided State = "undecided" // the servers disagree, or the lock is changing hands
@@ -64,6 +64,10 @@ const (
 // server until that server has been silent for the node timeout ([WithNodeTimeout]). A key that expires within 300 ms
 // might only be reserved for a waiting client. Status then waits up to 300 ms, until the key is renewed or gone.
 //
+// During a move between servers, a client of the neighbouring stage can hold the lock on fewer servers than this Locker
+// needs. Status reports that holder if a quorum has answered, no server shows another holder, and the holder's keys leave
+// no quorum for another client. A silent server counts as free, so a key on one of three equal servers is never a holder.
+//
 // After an error, the state is [StateUnknown]. The error matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error
 // of ctx. A nil ctx means context.Background.
 //
@@ -71,8 +75,8 @@ const (
 // returns ErrConfig instead. [Locker.List] reports each permit.
 //
 // Any other string key counts as held, with an empty Owner. The reservation of a client that polls over a very slow
-// connection lasts up to a second, and can also appear as held. With several servers, a reader counts only if a quorum
-// reports it, so reads as short as a round trip can appear as [StateUndecided].
+// connection lasts up to a second, and can also appear as held. With several servers, a reader counts only if its
+// entries leave no quorum for a writer, so reads as short as a round trip can appear as [StateUndecided].
 func (l *Locker) Status(ctx context.Context, name string) (Status, error) {
 	ctx, cancel := l.untilClosed(ctx)
 	defer cancel()
@@ -242,7 +246,7 @@ func (l *Locker) Watch(ctx context.Context, name string) iter.Seq2[Status, error
 				return
 			}
 			status := statusOf(m.name, lock)
-			lock.TTL, lock.Partial = 0, false
+			lock.TTL, lock.Partial, lock.Minority = 0, false, false
 			if (final || lock != last) && !yield(status, err) || final {
 				return
 			}

@@ -48,6 +48,10 @@ With redlatch run --min-hold, a lock can remain after the command has ended.
 Break releases such a lock at once. Another client can then run the command
 again.
 
+During a move between servers, a client of another stage can hold the lock
+without a majority of your servers. Break then changes nothing, and names the
+servers to pass in --redis.
+
 ` + connectHelp + `
 
 Exit status:
@@ -111,6 +115,8 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 		err = errors.New("no client has a majority, but a key never expires: run redlatch break --now with only its server in --redis")
 	case lock.Verdict == status.Undecided:
 		err = errors.New("no client holds the lock, so there is nothing to release")
+	case lock.Minority:
+		err = minorityError(lock)
 	case lock.Owner == "" && (f.now || lock.TTL == status.NoExpiry):
 		err = errors.New("the key has an empty value, so break cannot tell its holder from the next one: delete it with DEL")
 	case lock.TTL == status.NoExpiry && !f.now:
@@ -141,6 +147,21 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 		}{lock.ForJSON(), broken})
 	}
 	return err
+}
+
+// minorityError returns the error for a holder whose keys are on too few servers to confirm a release.
+func minorityError(lock status.Lock) error {
+	var holding []string
+	for _, n := range lock.Nodes {
+		if n.Held {
+			holding = append(holding, display.Text(n.Server))
+		}
+	}
+	command := "redlatch break"
+	if lock.TTL == status.NoExpiry {
+		command += " --now"
+	}
+	return fmt.Errorf("nothing was released, because only some of the servers have the lock: run %s with only %s in --redis", command, strings.Join(holding, ","))
 }
 
 // confirm asks the user to confirm the release. It returns nil if the user answers yes, or if --yes is set.

@@ -11,7 +11,7 @@ import (
 type Verdict string
 
 const (
-	Held      Verdict = "held"      // the key has the same value on a quorum of the nodes
+	Held      Verdict = "held"      // the key has the same value on a quorum of the nodes, or see Lock.Minority
 	Free      Verdict = "free"      // the lock is free on a quorum of the nodes
 	Undecided Verdict = "undecided" // the nodes disagree, for example because clients are competing for the lock
 	Unknown   Verdict = "unknown"   // too few nodes have answered to form a quorum
@@ -28,10 +28,14 @@ type Lock struct {
 	Waiting int           // the length of the longest wait queue
 	Readers int           // how many readers hold the lock
 	Partial bool          // other readers have entries on too few of the nodes that have answered
+
+	// Minority means that the holder has no quorum under this rule, as in a move between servers. It has the only value on
+	// the nodes, and its keys leave no quorum for another client. TTL is then the time for which they do so.
+	Minority bool
 }
 
 // Settled reports whether further answers can change neither the verdict nor the number of readers.
-func (l Lock) Settled() bool { return l.Verdict.Decided() && !l.Partial }
+func (l Lock) Settled() bool { return l.Verdict.Decided() && !l.Partial && !l.Minority }
 
 // Judge derives the state of a lock from the reply of each node.
 func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
@@ -56,10 +60,35 @@ func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 			l.Verdict, l.Value, l.TTL = Held, e.Value, e.TTL
 		}
 	}
+	if l.Verdict == Undecided {
+		l = l.withSoleHolder(rule, replies)
+	}
 	if l.Value == pool.ReadersMarker {
 		return l.withReaders(rule, replies)
 	}
 	return l
+}
+
+// withSoleHolder decides an undecided lock if the nodes show only one value, whose keys leave no quorum for another
+// client. A silent node counts as free.
+func (l Lock) withSoleHolder(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
+	var value string
+	keys := make(Keys)
+	for i, r := range replies {
+		if r.Err != nil || !r.Value.Held {
+			continue
+		}
+		if len(keys) > 0 && r.Value.Value != value {
+			return l
+		}
+		value = r.Value.Value
+		keys[i] = r.Value.TTL
+	}
+	ttl, blocked := keys.Block(rule)
+	if !blocked {
+		return l
+	}
+	return Lock{Verdict: Held, Value: value, TTL: ttl, Waiting: l.Waiting, Minority: true}
 }
 
 // longer reports whether the time to live a is longer than b.

@@ -5,7 +5,7 @@ import (
 	"github.com/redlatch/redlatch/quorum"
 )
 
-// Readers returns the IDs of the readers that have an entry on a quorum of the nodes. The second result tells whether a
+// Readers returns the IDs of the readers whose entries leave no quorum for a writer. The second result tells whether a
 // node has reported any other reader.
 func Readers(rule quorum.Rule, replies []Reply[pool.Entry]) (ids []string, partial bool) {
 	votes := make(map[string]quorum.Set)
@@ -15,14 +15,14 @@ func Readers(rule quorum.Rule, replies []Reply[pool.Entry]) (ids []string, parti
 		}
 	}
 	for id, nodes := range votes {
-		if rule.Judge(quorum.Votes{Yes: nodes}) == quorum.Won {
+		if Blocks(rule, nodes) {
 			ids = append(ids, id)
 		}
 	}
 	return ids, len(ids) < len(votes)
 }
 
-// withReaders completes the state of a lock that has the marker on a quorum of the nodes.
+// withReaders completes the state of a held lock whose value is the marker.
 func (l Lock) withReaders(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 	ids, partial := Readers(rule, replies)
 	if len(ids) == 0 && partial {

@@ -1,7 +1,8 @@
 // Package survey asks all servers at the same time, for every purpose but the vote on a lock. It also derives the state of
 // any client's lock from the answers.
 //
-// Invariant: a lock counts as held or free only if a quorum of the servers says the same.
+// Invariant: a lock counts as free only if a quorum of the servers says so, and as held only if the keys of one value
+// leave no quorum for another client.
 package survey
 
 import (

@@ -114,7 +114,7 @@ func TestListMergesByQuorum(t *testing.T) {
 		w.Faulty[2].Delay(0, 300*time.Millisecond)
 		wantList(w, w.Locker, "", "majority held", "split undecided")
 		_, joint, _ := w.Upgrade()
-		wantList(w, joint, "", "majority undecided", "minority undecided", "split undecided")
+		wantList(w, joint, "", "majority held", "minority held", "split undecided")
 		w.Faulty[1].Refuse(io.EOF)
 		w.Faulty[2].Refuse(io.EOF)
 		_, err := observers["List"](w.Context(), w.Locker)

@@ -103,7 +103,7 @@ func TestStatusNeedsAQuorum(t *testing.T) {
 		if s := wantStatus(w, w.Locker, redlatch.StateHeld, "a"); s.TTL != time.Minute {
 			w.Errorf("got a TTL of %v, want the minute for which a quorum has the key", s.TTL)
 		}
-		wantStatus(w, joint, redlatch.StateUndecided, "")
+		wantStatus(w, joint, redlatch.StateHeld, "a")
 		w.Faulty[2].Refuse(io.EOF)
 		wantStatus(w, w.Locker, redlatch.StateUndecided, "")
 		store(w, locktest.Name, value, time.Minute, 0)

@@ -77,8 +77,10 @@ func (r Result) conclusion() string {
 		return "Do not finish the move yet: the check could not read the locks."
 	case len(r.locks) > 0:
 		return "Do not finish the move yet: wait " + roundedUp(r.wait()) + ", or until the named locks are released, and check again."
+	case !r.next.Rule().Plain():
+		return "The checked locks exclude clients with --from and --to. Before the last step, check again with --redis."
 	}
-	return "No checked lock depends on the previous servers."
+	return "The checked locks on the previous servers do not prevent the move."
 }
 
 // complete reports whether enough servers have answered.

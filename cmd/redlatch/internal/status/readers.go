@@ -16,7 +16,7 @@ func (l Lock) Shared() bool { return l.Owner == pool.ReadersMarker }
 // Shared is like [Lock.Shared].
 func (r Row) Shared() bool { return r.Owner == pool.ReadersMarker }
 
-// readerValues returns the sorted values of the readers that have an entry on a quorum of the servers.
+// readerValues returns the sorted values of the readers that hold the lock: see [survey.Readers].
 func readerValues(c *servers.Configuration, replies []servers.Reply[pool.Record]) (values []string) {
 	byID := make(map[pool.ReaderIDs]string)
 	for _, reply := range replies {
