@@ -178,6 +178,7 @@ type Request struct {
 	// An Acquire fails if a live writer in the wait queue has waited for longer than Waited, even
 	// without Wait. Answer.Next is then the value of that writer. A successful Acquire reserves entries
 	// for the readers that are next in line, and notifies them. Guard also applies beside other readers.
+	// An Acquire never shortens an entry that exists.
 	//
 	// A node may ignore this field in all requests, and then grants the lock to one reader at a time.
 	AsReader bool

@@ -33,6 +33,18 @@ func (w *world) wantsState(want pool.State, req pool.Request) {
 	}
 }
 
+// A request that sets a missing entry for the rest of the expiry can arrive after an extension.
+func TestLateAcquireDoesNotShortenAReader(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		long := asReader(pool.Acquire, "a")
+		long.Expiry = time.Minute
+		w.wantsState(pool.Yes, long)
+		w.wantsState(pool.Yes, asReader(pool.Acquire, "a"))
+		time.Sleep(time.Second)
+		w.wantsKeys("k = redlatch:readers, 59s", readersKey+` = "a+reads=" 946684860000, 59s`)
+	})
+}
+
 func TestMarkerLastsAsLongAsTheLastReader(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		long := asReader(pool.Acquire, "long")

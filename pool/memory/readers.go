@@ -47,7 +47,9 @@ func (n *Node) join(req pool.Request, k key, now time.Time) (pool.Answer, error)
 	if k.readers == nil {
 		k.readers = make(waitqueue.Readers)
 	}
-	k.readers[req.Value] = ends(req, now)
+	if end := ends(req, now); end.After(k.readers[req.Value]) {
+		k.readers[req.Value] = end
+	}
 	n.inQueue(req.Name, now, func(q *waitqueue.Queue, s waitqueue.Server) {
 		q.Leave(req)
 		q.ReserveForReaders(s, k.readers)

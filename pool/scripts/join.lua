@@ -120,7 +120,9 @@ end
 if not shared then
 	redis.call('DEL', readers)
 end
-redis.call('ZADD', readers, after(ARGV[2]), reader)
+if not expires or tonumber(expires) < now + ARGV[2] then -- a delayed request must not undo an extension
+	redis.call('ZADD', readers, after(ARGV[2]), reader)
+end
 if queue then
 	redis.pcall('ZREM', queue, ARGV[3] .. ' ' .. reader, ' ' .. reader)
 	reserveForReaders()

@@ -90,7 +90,7 @@ func (s *server) join(t time.Duration, args []any) (any, error) {
 		}
 	}
 	q.Leave(req)
-	s.setEntry(lock, key{value: req.Value, expires: s.milliseconds(t) + own[1].(int64)}, t)
+	s.setEntry(lock, key{value: req.Value, expires: max(before.expires, s.milliseconds(t)+own[1].(int64))}, t)
 	s.reserveForReaders(lock, q, t)
 	place := int64(0)
 	if strings.Contains(own[5].(string), "queue") {
