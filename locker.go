@@ -292,6 +292,9 @@ func (m *Mutex) keysToCheck(names []string) (keys []string) {
 // Close does not release the lock of a [Held] or a [Mutex], so release these locks before you call Close. Close does
 // not close the pools.
 //
+// With several servers, a lock that is still held may lack its key on one of them. Close makes one last attempt to set
+// such keys on the servers that answer. Call Close before a program exits with its lock.
+//
 // Without Close, a release that a slow server has not confirmed is lost when the program ends or closes its pools.
 // Use a context with a timeout, because Close waits for servers that cannot be reached.
 // If a server is down, Close waits until its keys must have expired. If a server hangs, Close can wait much longer.
@@ -306,6 +309,9 @@ func (l *Locker) Close(ctx context.Context) error {
 	l.closing.Do(func() { close(l.closed) })
 	l.line.Close()
 	l.guards.Close()
+	for _, n := range l.nodes.All {
+		n.CloseTopUps()
+	}
 	if !l.background.Wait(ctx) {
 		return fmt.Errorf("redlatch: closed, but functions still run, or servers have not confirmed all releases: %w", ctx.Err())
 	}

@@ -106,6 +106,7 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 	o.Won = o.Failure == nil
 	if o.Won {
 		l.hold(start, now, until)
+		l.startTopUp(o.vote, start)
 		k.Observer.Confirmed(ctx, start)
 	}
 	if k.Guard > 0 && !o.Permanent && o.Replied() { // only then have all hooks of the client read the context

@@ -39,8 +39,11 @@ func (l *Lease) Extend(ctx context.Context, start time.Time, limits request.Limi
 		guard = k.Guard
 	}
 	until := k.validUntil(start)
-	t, _ := k.Nodes.Ask(ctx, &l.claim, l.extendRequest(limits, guard, !old.Passed(start)))
+	t, vote := k.Nodes.Ask(ctx, &l.claim, l.extendRequest(limits, guard, !old.Passed(start)))
 	if t.Verdict != quorum.Won {
+		if t.Gone() {
+			l.stopTopUp()
+		}
 		if t.Gone() && k.Permits > 1 { // the client may then acquire another permit
 			l.Drop()
 		}
@@ -48,6 +51,9 @@ func (l *Lease) Extend(ctx context.Context, start time.Time, limits request.Limi
 	}
 	if failure := l.prolong(start, until, by); failure != nil {
 		return Extension{Start: start, Failure: failure.of(pool.Extend)}
+	}
+	if old.IsZero() || !old.Passed(start) { // a late extension restores no key
+		l.startTopUp(vote, start)
 	}
 	k.Observer.Confirmed(ctx, start)
 	return Extension{Start: start, Until: until}
@@ -92,7 +98,6 @@ func (l *Lease) prolong(start time.Time, until machine.Deadline, by Arbiter) *Fa
 		l.since = start
 		l.until = until
 		l.answered = now
-		l.extended = true
 	}
 	return nil
 }

@@ -30,10 +30,11 @@ type Lease struct {
 	booking    *booking // of the latest request for the lock
 	lastBooked uint64   // the number of the latest request that has booked, or 0
 
+	handOver *round.Round // the release that has given the lock a new value; only its caller uses this field, in Successor
+
 	// mu guards the fields below.
-	mu       sync.Mutex
-	state    state
-	extended bool // an extension has succeeded
+	mu    sync.Mutex
+	state state
 
 	// forfeited means that a request has released or restored the key after the validity had ended. A release can still
 	// delete the key, and a restored key hides another client's turn, so no later extension counts.
@@ -42,6 +43,8 @@ type Lease struct {
 	until    machine.Deadline // zero if unknown
 	since    time.Time        // when the latest successful request to acquire or extend the lock was sent
 	answered time.Time        // when a quorum had confirmed that request
+
+	topUp *round.TopUp // for the nodes that have missed that request; nil with a single node
 }
 
 // A state is a stage in the life of a Lease. It only rises.
@@ -92,21 +95,6 @@ func (l *Lease) Since() time.Time {
 	return l.since
 }
 
-// contestLasts is how long a holder competes with waiting clients for a key. Each of their tries takes that key briefly.
-const contestLasts = 700 * time.Millisecond
-
-// Contested reports whether a node has just refused the lock because another client had the key.
-func (l *Lease) Contested() bool {
-	return l.claim.Contested() && l.Since().Sub(l.acquired) < contestLasts
-}
-
-// Partial reports whether a node has not granted the lock, and the lock has not been extended since.
-func (l *Lease) Partial() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return !l.extended && l.claim.Partial()
-}
-
 // Ended reports whether [Lease.End] was called.
 func (l *Lease) Ended() bool {
 	l.mu.Lock()
@@ -149,6 +137,7 @@ func (l *Lease) Drop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.state = max(l.state, dropped)
+	l.topUp.Stop()
 }
 
 // Supersede is like Drop, for a client that has acquired the lock again. The validity of l is then unknown.
@@ -157,6 +146,7 @@ func (l *Lease) Supersede() {
 	defer l.mu.Unlock()
 	l.state = max(l.state, dropped)
 	l.until = machine.Deadline{}
+	l.topUp.Stop()
 }
 
 // End records that a release begins, so that a concurrent extension does not set the key again. It reports whether an
@@ -166,6 +156,7 @@ func (l *Lease) End() (repeated bool) {
 	defer l.mu.Unlock()
 	repeated = l.state == released
 	l.state = released
+	l.topUp.Stop()
 	return repeated
 }
 
@@ -184,8 +175,8 @@ func (l *Lease) Forfeit() bool {
 func (l *Lease) Successor(value string, start time.Time) *Lease {
 	next := l.lock.lease(value, l.claim.Lanes)
 	next.fence = l.fence
-	next.extended = true // by the takeover
 	next.hold(start, l.acquired, l.lock.validUntil(start))
+	next.startTopUp(l.handOver, start)
 	return next
 }
 

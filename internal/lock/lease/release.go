@@ -37,6 +37,9 @@ func (l *Lease) Release(ctx context.Context, e Ending, handOver bool) (r Release
 	r = Release{lease: l, ending: e, request: l.releaseRequest(e, handOver)}
 	r.Wait, r.Lingerer = nodes.Lingering(ctx, &r.request)
 	r.tally, r.vote = nodes.Ask(r.Wait, &l.claim, r.request)
+	if e.Successor != "" {
+		l.handOver = r.vote
+	}
 	return r
 }
 

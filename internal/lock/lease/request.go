@@ -118,6 +118,25 @@ func (l *Lease) extendRequest(limits request.Limits, guard time.Duration, valid 
 	}
 }
 
+// topUpRequest is the extension from which a top-up derives its requests. It is never sent itself.
+func (l *Lease) topUpRequest() request.Request {
+	k := l.lock
+	return request.Request{
+		Request: pool.Request{
+			Op:         pool.Extend,
+			Name:       l.key(),
+			Value:      l.Value(),
+			Expiry:     k.keyExpiry(),
+			AsReader:   k.Shared,
+			CounterTTL: k.CounterTTL,
+			Fence:      l.fence,
+		},
+		RestoreGuard: k.Guard,
+		Limits:       k.Limits(node.MaxPatience),
+		Recurrence:   l.recurrence(request.Holding),
+	}
+}
+
 // checkRequest asks whether the key has the value.
 func (l *Lease) checkRequest() request.Request {
 	k := l.lock

@@ -96,12 +96,6 @@ func (l Ledger) answered(req *request.Request, a pool.Answer) Ledger {
 	return l
 }
 
-// Extended returns the ledger once the node has extended the key.
-func (l Ledger) Extended() Ledger {
-	l.granted = true
-	return l
-}
-
 // Released returns the ledger once the node has answered a release, after which the given debt is left.
 func (l Ledger) Released(a pool.Answer, rest Debt) Ledger {
 	l.granted = false
@@ -125,8 +119,8 @@ func (l Ledger) Undone() bool { return l.undone }
 // Granted reports whether the value has the key, according to the node's latest answer.
 func (l Ledger) Granted() bool { return l.granted }
 
-// Contested reports whether the value lacks the key because another value had it.
-func (l Ledger) Contested() bool { return l.taken && !l.granted }
+// Missed reports whether no request has set the key, and none has found the key of another value.
+func (l Ledger) Missed() bool { return l.key == absent && !l.taken }
 
 // MayHaveEntry reports whether the value may be in a wait queue.
 func (l Ledger) MayHaveEntry() bool { return l.entry }

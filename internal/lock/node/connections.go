@@ -16,6 +16,7 @@ import (
 //	tries that keep their place  the client has a queue        n, less other requests       20      10
 //	askers of one lock           permits or readers wait       3/4, and leave 4 or half     15      1,024
 //	workers of a Locker          calls have several names      the same                     15      32 or more a call
+//	top-ups                      held locks lack a key         the same                     15      32
 //	a shortcut                   a handoff, or a new permit    1, if the client keeps 2     1       1
 //	pending releases             after a failure               1/2                          10      32
 //	probes and all requests      the server is silent          3/4; up to n = 8, one probe  15      no limit
@@ -23,7 +24,7 @@ import (
 //	requests that keep waiting   the server is silent          n - 1                        19      no limit
 //
 // Each row is a limit, and reserves nothing. Further renewals wait at a gate, and further tries leave the client's queue
-// after the node timeout. Workers, shortcuts and probes only borrow connections: see [Node.lends].
+// after the node timeout. Workers, top-ups, shortcuts and probes only borrow connections: see [Node.lends].
 
 // A PoolSize is a number of connections of a client. The value 0 means that no limit is known.
 type PoolSize int
@@ -73,6 +74,12 @@ func (n PoolSize) Workers(names int) (ofCall, ofLocker int) {
 	return n.Askers(), n.Askers()
 }
 
+// topUps returns how many top-ups may run at a time.
+func (n PoolSize) topUps() int {
+	workers, _ := n.Workers(1)
+	return workers
+}
+
 // pendingReleases returns how many pending releases may be under way.
 func (n PoolSize) pendingReleases() int {
 	if n == 0 {
@@ -109,6 +116,6 @@ func (n PoolSize) crowded(op pool.Op, underWay int) bool {
 // connection, that request would be in the way, or would dial each time.
 func (c *Client) AllowsShortcuts() bool { return c.Connections != 1 && !c.traits.KeepsOne }
 
-// lends reports whether workers, shortcuts or probes might occupy connections. Other requests then wait for a connection
+// lends reports whether workers, top-ups, shortcuts or probes might occupy connections. Other requests then wait for a connection
 // even if the client would fail them.
 func (n *Node) lends() bool { return n.Borrowed.Load() > 0 || n.prober.recent() }

@@ -29,13 +29,16 @@ type Node struct {
 	// Inbox is where the node notifies waiting clients of this process. It is nil until a client waits.
 	Inbox atomic.Pointer[Inbox]
 
-	// Borrowed counts the connections that the Locker uses only to speed up handoffs and calls with several locks.
+	// Borrowed counts the connections that the Locker uses for top-ups, or to speed up handoffs and calls with several locks.
 	Borrowed atomic.Int64
 
 	ownExtensions atomic.Uint32 // see traffic
 	rivals        atomic.Int64  // see recordRivals
 
 	health health
+
+	topUps map[*TopUp]struct{} // those that are not over; guarded by topUpQueue.mu
+	closed bool                // see CloseTopUps; guarded by topUpQueue.mu
 
 	listed     bool // the Node is in Server.users; guarded by the Server's mu
 	background *tasks.Group

@@ -19,6 +19,8 @@ type Server struct {
 	slowest atomic.Int64 // the longest recent latency, which fades with each answer
 	prober  prober
 
+	topUpQueue topUpQueue
+
 	staying    atomic.Int32  // see Node.stay
 	answered   atomic.Uint32 // the number of answers so far
 	extensions atomic.Uint32 // see Node.recordExtension

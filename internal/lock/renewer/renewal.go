@@ -12,14 +12,6 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 )
 
-// earlyRenewal is when a lock is first renewed if a node lacks its key. The renewal sets that key. A competitor of a split
-// vote has usually released the node by then, and most locks are already released.
-const earlyRenewal = 250 * time.Millisecond
-
-// contestedRenewal is the time between the renewals of a lock whose missing key a waiting client may have. That client
-// asks every 250 ms, so the two do not keep meeting.
-const contestedRenewal = 200 * time.Millisecond
-
 // A Group contains the state that the renewals of one Locker share.
 type Group struct {
 	Gate       Gate
@@ -179,12 +171,6 @@ func (r *Renewal) due() time.Time {
 	interval := r.settings().Expiry / 3
 	if r.began.After(since) {
 		return r.began.Add(interval)
-	}
-	if r.lease.Contested() {
-		return since.Add(min(contestedRenewal, interval))
-	}
-	if r.lease.Partial() {
-		return since.Add(min(earlyRenewal, interval))
 	}
 	return since.Add(interval)
 }

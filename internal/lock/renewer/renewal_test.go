@@ -278,7 +278,6 @@ func TestRenewalWithAMinorityUnresponsive(t *testing.T) {
 						faulty.Hang()
 					}
 					w.Must(w.Locker.Do(context.Background(), locktest.Name, func(ctx context.Context) error {
-						time.Sleep(250 * time.Millisecond) // the first renewal is early
 						for range 100 {
 							time.Sleep(locktest.Expiry / 3)
 							w.WantHeld(ctx)

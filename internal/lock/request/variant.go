@@ -101,6 +101,19 @@ func (q Request) Restoration() Request {
 	return q
 }
 
+// Expiring returns q with another time to live.
+func (q Request) Expiring(after time.Duration) Request {
+	q.Expiry = after
+	return q
+}
+
+// Reading returns the request that only asks whether the key has the value of the extension q.
+func (q Request) Reading() Request {
+	q.Op = pool.Check
+	q.Fence = 0
+	return q
+}
+
 // Reversal returns the release of the key that the restoration q may have set.
 func (q Request) Reversal() Request {
 	q.Op = pool.Release

@@ -134,19 +134,6 @@ func (c *Claim) Granted() quorum.Set {
 	return granted
 }
 
-// Partial reports whether one of several nodes has not granted the lock, according to its latest answer.
-func (c *Claim) Partial() bool { return c.Granted().Len() < len(c.Lanes) }
-
-// Contested reports whether one of several nodes has not granted the lock because another client had the key.
-func (c *Claim) Contested() bool {
-	for i := range c.Lanes {
-		if c.ledger(i).Contested() {
-			return true
-		}
-	}
-	return false
-}
-
 // MayHaveEntry reports whether the value may be in a wait queue, now or after the requests in the lanes.
 func (c *Claim) MayHaveEntry() bool {
 	possible := c.busyLanes() != 0 // read first, because a lane updates the ledger before it ends

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/ledger"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -22,21 +21,29 @@ type lane struct {
 	mu    sync.Mutex
 	busy  bool   // the goroutine is running; guarded by mu
 	queue []task // the next tasks of the goroutine; guarded by mu
+	idle  func() // see whenIdle; guarded by mu
 
 	// releasedValue is the lock value in the latest release that the node has confirmed. It is cleared when the node
 	// grants the lock again, because the new lock might have the same value. It is guarded by mu.
 	releasedValue string
 }
 
-// A task is a request that a lane sends to its node. If repair is true, the request is an acquire that sets a lost key
-// again. Otherwise, it is the request of the Round.
+// A task is a request that a lane sends to its node.
 type task struct {
 	*Round
-	repair bool
-	done   func() // called after a release; nil for other requests
+	kind taskKind
+	done func() // called after a release; nil for other requests
 
 	barrier <-chan struct{} // see [request.Request.Barrier]
 }
+
+type taskKind uint8
+
+const (
+	asks     taskKind = iota // sends the request of the Round
+	restores                 // sets the key that the Round has found missing; the node can vote for the next extension, but not for this one
+	topsUp                   // is like restores, but the Round receives the answer
+)
 
 var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
 
@@ -66,14 +73,12 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	return nil, false
 }
 
-// repair sets the key again on node i, which had no key when the other nodes extended the lock. The request is sent
-// after all earlier commands in the node's lane. The node does not count toward the quorum for this extension, but it
-// can count the next time the lock is extended.
-func (r *Round) repair(i int) {
+// addTask adds a task to the lane of node i, after all earlier commands.
+func (r *Round) addTask(i int, kind taskKind) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r.enqueue(i, task{Round: r, repair: true})
+	r.enqueue(i, task{Round: r, kind: kind})
 }
 
 // enqueue adds t to the lane of node i. The caller holds the lane's mu.
@@ -95,7 +100,7 @@ func (r *Round) enqueue(i int, t task) {
 // repeatedBy reports whether a later task replaces this one, because both are tries of the same waiting client. An
 // extension also replaces an earlier one whose answer is no longer needed.
 func (t task) repeatedBy(later task) bool {
-	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && !t.repair && !later.repair
+	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && t.kind == asks && later.kind == asks
 	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && !t.q.Hard && t.need.load() == needsNothing)
 }
 
@@ -106,8 +111,7 @@ func (l *lane) work(i int, t task) {
 		t.do(i)
 		l.mu.Lock()
 		if len(l.queue) == 0 {
-			l.busy = false
-			l.mu.Unlock()
+			l.unlockAndRest()
 			return
 		}
 		t = l.queue[0]
@@ -116,10 +120,37 @@ func (l *lane) work(i int, t task) {
 	}
 }
 
+// unlockAndRest records that the lane has no work, unlocks mu, and calls the function of whenIdle.
+func (l *lane) unlockAndRest() {
+	idle := l.idle
+	l.idle = nil
+	l.busy = false
+	l.mu.Unlock()
+	if idle != nil {
+		idle()
+	}
+}
+
+// whenIdle calls f as soon as the lane has no work. It replaces an earlier function that is still waiting.
+func (l *lane) whenIdle(f func()) {
+	l.mu.Lock()
+	l.idle = f
+	if l.busy {
+		l.mu.Unlock()
+		return
+	}
+	l.unlockAndRest()
+}
+
 // do runs one task in the lane of node i.
 func (t task) do(i int) {
-	if t.repair {
+	switch t.kind {
+	case restores:
 		t.restore(i)
+		return
+	case topsUp:
+		a, err := t.restore(i)
+		t.answers <- answer{t.Round, i, a, err}
 		return
 	}
 	a, err := t.ask(i, t.barrier)
@@ -195,8 +226,9 @@ func (r *Round) sendInLane(i int, q *request.Request) (pool.Answer, error) {
 		l.recordReleased(r.claim.Value)
 	case q.Op == pool.Acquire && a.State == pool.Yes:
 		l.recordReleased("")
-	case q.Op == pool.Extend && a.State == pool.Yes: // a lock from WithValue has no acquire
-		r.claim.update(i, ledger.Ledger.Extended)
+	}
+	if a.State == pool.Yes {
+		r.confirm(i)
 	}
 	return a, noVote(&q.Request, a)
 }
@@ -238,6 +270,20 @@ func (l *lane) hasReleased(value string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.releasedValue == value
+}
+
+// confirm records that node i has answered Yes, even if the round is already decided.
+func (r *Round) confirm(i int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.confirmed = r.confirmed.With(i)
+}
+
+// confirmedNodes returns the nodes that confirm has recorded.
+func (r *Round) confirmedNodes() quorum.Set {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.confirmed
 }
 
 // recordMissingKey records that node i had no key to extend. It returns true if the other nodes have already extended

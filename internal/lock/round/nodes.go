@@ -61,6 +61,13 @@ func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
 	return shortest, longest
 }
 
+// borrow changes [node.Node.Borrowed] on each node.
+func (ns *Nodes) borrow(connections int64) {
+	for _, n := range ns.All {
+		n.Borrowed.Add(connections)
+	}
+}
+
 // NewLanes returns an empty command queue for each node. If Direct is true, only a value that recurs needs a lane.
 func (ns *Nodes) NewLanes(recurs bool) Lanes {
 	if ns.Direct && !recurs {

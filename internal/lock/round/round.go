@@ -29,8 +29,9 @@ type Round struct {
 	need    atomicNeed
 	insists atomic.Bool // slow and unresponsive nodes are asked too
 
-	mu      sync.Mutex
-	skipped quorum.Set // nodes that were not asked, because they are slow or unresponsive; guarded by mu
+	mu        sync.Mutex
+	skipped   quorum.Set // nodes that were not asked, because they are slow or unresponsive; guarded by mu
+	confirmed quorum.Set // see confirm; guarded by mu
 
 	// These fields are used only when the request extends a lock.
 	won  bool       // the nodes have extended the lock while it was valid; guarded by mu
@@ -86,7 +87,7 @@ func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Request) (Tall
 	if q.Op == pool.Extend {
 		repairs := t.Verdict == quorum.Won && c.Owner.Holds() // a late extension restores no key
 		for _, i := range r.end(repairs).Nodes() {
-			r.repair(i)
+			r.addTask(i, restores)
 		}
 	}
 	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting

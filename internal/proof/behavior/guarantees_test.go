@@ -2,7 +2,6 @@ package behavior_test
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -10,20 +9,19 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
-	"github.com/redlatch/redlatch/pool"
 )
 
 // These tests check conditions and limits that docs/reference.md and the package documentation state.
 
-// The holder has won the nodes 0 and 1. Only a successful renewal gives it node 2 as well.
-func TestBareMajorityNeedsItsServersUntilTheFirstRenewal(t *testing.T) {
+// The holder has won the nodes 0 and 1. Only the top-up gives it node 2 as well.
+func TestBareMajorityNeedsItsServersUntilTheTopUp(t *testing.T) {
 	for name, test := range map[string]struct {
 		failsAfter, outage time.Duration
 		lost               bool
 	}{
-		"failure before the renewal": {199 * time.Millisecond, 2 * locktest.Expiry, true},
-		"failure after the renewal":  {251 * time.Millisecond, 2 * locktest.Expiry, false},
-		"return in time":             {199 * time.Millisecond, locktest.Expiry / 2, false},
+		"failure before the top-up": {99 * time.Millisecond, 2 * locktest.Expiry, true},
+		"failure after the top-up":  {101 * time.Millisecond, 2 * locktest.Expiry, false},
+		"return in time":            {99 * time.Millisecond, locktest.Expiry / 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			locktest.Run(t, 3, func(w *locktest.World) {
@@ -47,49 +45,8 @@ func TestBareMajorityNeedsItsServersUntilTheFirstRenewal(t *testing.T) {
 	}
 }
 
-// Only a lock that lacks a node is renewed early, and only at first. That also holds for a lock from WithValue.
-func TestEarlyRenewal(t *testing.T) {
-	for name, test := range map[string]struct {
-		lacks, given bool
-		owner        bool
-		want         []pool.Op
-	}{
-		"granted by all":       {false, false, false, nil},
-		"lacks a node":         {true, false, false, slices.Repeat([]pool.Op{pool.Extend}, 4)},
-		"given, complete":      {false, true, false, nil},
-		"given to a new owner": {false, true, true, nil},
-		"given, lacks a node":  {true, true, false, []pool.Op{pool.Extend}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			locktest.Run(t, 3, func(w *locktest.World) {
-				if test.lacks {
-					w.Take(2)
-				}
-				w.Faulty[2].Delay(0, 100*time.Millisecond) // the call returns before this answer
-				value := ""
-				if test.given {
-					value = w.Lock().Value()
-					synctest.Wait()
-				}
-				options := []redlatch.Option{redlatch.WithValue(value)}
-				if test.owner {
-					options = append(options, redlatch.WithOwner("next"))
-				}
-				held, err := w.Locker.Hold(w.Context(), locktest.Name, options...)
-				w.Must(err)
-				defer held.Release()
-				w.Sent(0)
-				time.Sleep(locktest.Expiry/3 - time.Millisecond)
-				if got := w.Sent(0); !slices.Equal(got, test.want) {
-					w.Errorf("got the requests %v, want %v", got, test.want)
-				}
-			})
-		})
-	}
-}
-
-// A waiting client has the missing key during the first renewal.
-func TestEarlyRenewalIsRepeated(t *testing.T) {
+// A waiting client has the missing key during the first attempts to set it.
+func TestTopUpIsRepeated(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
 		w.Take(2)
 		held := mustHold(w, w.Locker, locktest.Name)

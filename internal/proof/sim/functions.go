@@ -147,21 +147,9 @@ func (j *judge) checkRenewed(f *function, by time.Duration) {
 	if to >= by || f.maxHoldEnd() <= to || c.pausedFor(due, by) > 0 || !f.mutex.rule().won(j.healthy(c, due, to)) {
 		return
 	}
-	if !f.try.wasExtending(due, to) && !j.renewedEarly(f, due) {
+	if !f.try.wasExtending(due, to) {
 		j.report(ruleRenewal, "%s held %s until %v, but did not extend it at %v", c.name, f.try.value, by, due)
 	}
-}
-
-// earlyRenewal is the earliest time at which a lock is renewed if one of several nodes has not granted it.
-const earlyRenewal = 200 * time.Millisecond
-
-// renewedEarly reports whether the renewal of f's lock began between the time of an early renewal and the given one. If it
-// has failed, its retries have their own pace, and checkLossNeeded judges them.
-func (j *judge) renewedEarly(f *function, due time.Duration) bool {
-	c := f.client
-	early := c.clock.timeOf(0, f.mutex.Until().Add(earlyRenewal-c.validity()))
-	inPeriod := func(sent time.Duration) bool { return early-slack <= sent && sent <= due }
-	return len(j.world.servers) > 1 && slices.ContainsFunc(f.try.extendsSent, inPeriod)
 }
 
 // wasExtending reports whether a request to extend the lock was under way at some time in the given period. The request

@@ -43,15 +43,6 @@ func TestAnswerRightAfterTheNodeTimeout(t *testing.T) {
 	}
 }
 
-// An early renewal takes the place of the one after a third of the expiry, even if it has not succeeded by then.
-func TestEarlyRenewalCounts(t *testing.T) {
-	for seed, renewal := range map[uint64]string{499505000911: "is unanswered", 71000018518: "is retried"} {
-		if o := play(t, generate(seed), nil); len(o.violations) > 0 {
-			t.Errorf("the early renewal %s: %v", renewal, o.violations)
-		}
-	}
-}
-
 // In this scenario, an old probe is answered after a later request. The node must not count as slow because of that.
 func TestOvertakenProbe(t *testing.T) {
 	if o := play(t, generate(7761), nil); len(o.violations) > 0 {

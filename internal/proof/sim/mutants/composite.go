@@ -28,8 +28,8 @@ var compositeMutants = []mutant{
 	{
 		"permit renews the name", "a renewal extends the plain lock instead of the permit",
 		[]edit{
-			{"internal/lock/lease/extend.go", "t, _ := k.Nodes.Ask(ctx, &l.claim, ", "q := ("},
-			{"internal/lock/lease/extend.go", "Passed(start)))", "Passed(start)))\n\tq.Name = k.Key\n\tt, _ := k.Nodes.Ask(ctx, &l.claim, q)"},
+			{"internal/lock/lease/extend.go", "t, vote := k.Nodes.Ask(ctx, &l.claim, ", "q := ("},
+			{"internal/lock/lease/extend.go", "Passed(start)))", "Passed(start)))\n\tq.Name = k.Key\n\tt, vote := k.Nodes.Ask(ctx, &l.claim, q)"},
 		}, 500,
 	},
 	{

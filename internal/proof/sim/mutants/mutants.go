@@ -16,7 +16,7 @@ type mutant struct {
 type edit struct{ file, old, new string }
 
 var mutants = slices.Concat(lockMutants, failoverMutants, clientMutants, patienceMutants, compositeMutants, startMutants, returnMutants, readerMutants,
-	requestMutants, recurringMutants, bookingMutants)
+	requestMutants, recurringMutants, bookingMutants, topUpMutants)
 
 var lockMutants = []mutant{
 	{
@@ -200,7 +200,7 @@ var lockMutants = []mutant{
 	},
 	{
 		"fence without value", "nodes are asked to confirm a fencing token without its value",
-		[]edit{{"internal/lock/lease/request.go", "l.fence", "0"}}, 10000,
+		[]edit{{"internal/lock/lease/request.go", "guard,\n\t\t\tFence:      l.fence", "guard"}}, 10000,
 	},
 	{
 		"fence without key", "a node that no longer has the key counts as one that has learned the fencing token",

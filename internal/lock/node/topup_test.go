@@ -1,0 +1,119 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+const batchSize = 100
+
+// lockBatch acquires locks for an hour, each with the Locker that the function returns.
+func lockBatch(w *locktest.World, locker func() *redlatch.Locker) {
+	for i := range batchSize {
+		w.Must(locker().NewMutex(fmt.Sprint("order:", i), redlatch.WithExpiry(time.Hour)).Lock(w.Context()))
+		time.Sleep(500 * time.Microsecond)
+	}
+	synctest.Wait()
+}
+
+func wantWholeBatch(w *locktest.World, node int) {
+	w.Helper()
+	if got := len(w.Nodes[node].Keys()); got != batchSize {
+		w.Errorf("node %d has %d keys, want %d", node, got, batchSize)
+	}
+}
+
+var outages = map[string]func(*pooltest.Faulty){
+	"down":  func(f *pooltest.Faulty) { f.Refuse(locktest.ErrDown) },
+	"hangs": (*pooltest.Faulty).Hang,
+}
+
+// The requests grow neither with the locks nor with the Lockers, and the keys follow when the node returns.
+func TestTopUpsSpareADeadNode(t *testing.T) {
+	for driver, run := range locktest.Drivers {
+		for name, fail := range outages {
+			t.Run(driver+"/"+name, func(t *testing.T) {
+				run(t, 3, func(w *locktest.World) {
+					fail(w.Faulty[2])
+					lockBatch(w, func() *redlatch.Locker { return redlatch.New(w.Pools(0, 1, 2)...) })
+					w.Sent(0)
+					w.Sent(2)
+					time.Sleep(20 * time.Second)
+					if healthy, dead := len(w.Sent(0)), len(w.Sent(2)); healthy > 0 || dead > 30 {
+						w.Errorf("got %d requests to a healthy node and %d to the dead one, want 0 and at most 30", healthy, dead)
+					}
+					w.Faulty[2].Refuse(nil)
+					w.Faulty[2].Resume()
+					time.Sleep(time.Second + time.Millisecond)
+					wantWholeBatch(w, 2)
+				})
+			})
+		}
+	}
+}
+
+func TestTopUpsEndWithTheClient(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Faulty[2].Refuse(pool.NotSent(pool.ErrClientClosed))
+		lockBatch(w, func() *redlatch.Locker { return w.Locker })
+		time.Sleep(time.Second)
+		w.Sent(2)
+		time.Sleep(time.Minute)
+		if got := w.Sent(2); got != nil {
+			w.Errorf("got the requests %v, want none", got)
+		}
+	})
+}
+
+// Close may come before the first attempts, or in a pause between them.
+func TestCloseSetsMissingKeys(t *testing.T) {
+	for _, outage := range []time.Duration{0, 5 * time.Second} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			w.Faulty[2].Refuse(locktest.ErrDown)
+			lockBatch(w, func() *redlatch.Locker { return w.Locker })
+			time.Sleep(outage)
+			w.Faulty[2].Refuse(nil)
+			w.Faulty[2].Delay(time.Millisecond, time.Millisecond)
+			w.WantWithin(20*time.Millisecond, func() { w.Must(w.Locker.Close(w.Context())) })
+			wantWholeBatch(w, 2)
+		})
+	}
+}
+
+func TestCloseGivesUpTheKeysOfADeadNode(t *testing.T) {
+	for name, fail := range outages {
+		t.Run(name, func(t *testing.T) {
+			locktest.Run(t, 3, func(w *locktest.World) {
+				fail(w.Faulty[2])
+				lockBatch(w, func() *redlatch.Locker { return w.Locker })
+				time.Sleep(5 * time.Second)
+				w.Sent(2)
+				w.WantWithin(time.Second, func() { w.Must(w.Locker.Close(w.Context())) })
+				time.Sleep(time.Minute)
+				if got := w.Sent(2); len(got) > 2 {
+					w.Errorf("got the requests %v, want at most one and a probe", got)
+				}
+			})
+		})
+	}
+}
+
+func TestCloseSetsKeysWithinItsContext(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Faulty[2].Refuse(locktest.ErrDown)
+		lockBatch(w, func() *redlatch.Locker { return w.Locker })
+		w.Faulty[2].Refuse(nil)
+		w.Faulty[2].Delay(0, 100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(w.Context(), 50*time.Millisecond)
+		defer cancel()
+		w.WantDuration(50*time.Millisecond, func() { w.WantErr(w.Locker.Close(ctx), context.DeadlineExceeded) })
+	})
+}
