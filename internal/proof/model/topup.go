@@ -10,11 +10,11 @@ package model
 // World.SkipsRead. Their results cover the real protocol, because a request need not arrive.
 
 var topUpRules = []rule{
-	{"{client} begins a top-up", "", (*step).beginTopUp},
-	{"{node} answers the read of {client}", "", (*step).answerRead},
-	{"{client} sends its top-up to {node}", "", (*step).sendTopUp},
-	{"{node} receives the top-up of {client}", "", (*step).receiveTopUp},
-	{"{node} has no key, and receives the release of {client}", "", (*step).releaseNothing},
+	{"{client} begins a top-up", "internal/lock/round/topup.go attempt", (*step).beginTopUp},
+	{"{node} answers the read of {client}", "internal/lock/round/topup.go read", (*step).answerRead},
+	{"{client} sends its top-up to {node}", "internal/lock/round/topup.go set", (*step).sendTopUp},
+	{"{node} receives the top-up of {client}", "pool/scripts/vote.lua", (*step).receiveTopUp},
+	{"{node} has no key, and receives the release of {client}", "pool/scripts/release.lua", (*step).releaseNothing},
 }
 
 // These constants describe the violations that only a top-up can cause.
