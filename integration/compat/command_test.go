@@ -61,7 +61,14 @@ var (
 	}}
 	blind   = state{name: "blind", servers: 1, since: "0.3.0", before: func(s *site, _ version) { s.restrict("-scan") }}
 	endless = state{name: "endless", servers: 1, before: overwrite}
-	split   = state{name: "split", servers: 2, before: overwrite}
+	partial = state{name: "partial", servers: 2, before: overwrite} // up to 0.7.0, the verdict was wrongly "undecided"
+	split   = state{name: "split", servers: 2, before: func(s *site, v version) {
+		overwrite(s, v)
+		s.text(s.nodes[1], "SET", "job", "rival")
+	}}
+	stranded = state{name: "stranded", servers: 3, since: "0.8.0", before: func(s *site, _ version) {
+		s.text(s.nodes[0], "SET", "job\xff", "script", "EX", 300)
+	}}
 	lost    = state{name: "lost", servers: 1, during: func(s *site, p *process) { p.receive(); overwrite(s, today) }}
 	stopped = state{name: "stopped", servers: 1, before: held.before, during: func(s *site, p *process) {
 		s.until("a waiting client", func() bool { return len(s.queue(s.nodes[0])) > 0 })
@@ -96,6 +103,7 @@ var situations = []situation{
 	{queued, "status --json job", 0},
 	{retained, "status --json job", 0},
 	{split, "status --json job", 0},
+	{partial, "status job", 0},
 	{degraded, "status --json job", 0},
 	{dead, "status --json job", 69},
 	{delayed, "status --json job", 0},
@@ -115,6 +123,7 @@ var situations = []situation{
 	{retained, "break --json -y job", 0},
 	{endless, "break --json -y job", 1},
 	{split, "break --json -y job", 1},
+	{partial, "break -y job", 1},
 	{dead, "break --json -y job", 69},
 
 	{free, "check --expiry never", 64},
@@ -123,6 +132,7 @@ var situations = []situation{
 	{denied, "check --json --strict", 1},
 	{moving, "check --json", 0},
 	{conflict, "check --json", 1},
+	{stranded, "check --json --previous {first} j*", 1},
 	{degraded, "check --json", 0},
 	{dead, "check --json", 1},
 	{cluster, "check --json --start-delay 38", 0},
@@ -180,7 +190,7 @@ func (c situation) observe(t *testing.T, v version) (facts []string, status int)
 	if c.state.before != nil {
 		c.state.before(s, v)
 	}
-	p := s.redlatch(v, c.line)
+	p := s.redlatch(v, strings.ReplaceAll(c.line, "{first}", s.addresses[0]))
 	if c.state.during != nil {
 		c.state.during(s, p)
 	}
