@@ -31,19 +31,11 @@ type lane struct {
 // A task is a request that a lane sends to its node.
 type task struct {
 	*Round
-	kind taskKind
-	done func() // called after a release; nil for other requests
+	repair func() // sets a missing key; nil if the task is the request of the Round
+	done   func() // called after a release; nil for other requests
 
 	barrier <-chan struct{} // see [request.Request.Barrier]
 }
-
-type taskKind uint8
-
-const (
-	asks     taskKind = iota // sends the request of the Round
-	restores                 // sets the key that the Round has found missing; the node can vote for the next extension, but not for this one
-	topsUp                   // is like restores, but the Round receives the answer
-)
 
 var errNothingToRelease = pool.NotSent(errors.New("nothing to release: the lock was not acquired on this server"))
 
@@ -73,12 +65,13 @@ func (r *Round) sendTo(i int) (err error, done bool) {
 	return nil, false
 }
 
-// addTask adds a task to the lane of node i, after all earlier commands.
-func (r *Round) addTask(i int, kind taskKind) {
+// repair runs setKey after all earlier commands in the lane of node i, which lacks the key. The node does not count toward
+// the quorum of r, but it can count the next time the lock is extended.
+func (r *Round) repair(i int, setKey func()) {
 	l := &r.claim.Lanes[i]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r.enqueue(i, task{Round: r, kind: kind})
+	r.enqueue(i, task{Round: r, repair: setKey})
 }
 
 // enqueue adds t to the lane of node i. The caller holds the lane's mu.
@@ -100,7 +93,7 @@ func (r *Round) enqueue(i int, t task) {
 // repeatedBy reports whether a later task replaces this one, because both are tries of the same waiting client. An
 // extension also replaces an earlier one whose answer is no longer needed.
 func (t task) repeatedBy(later task) bool {
-	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && t.kind == asks && later.kind == asks
+	extends := t.q.Op == pool.Extend && later.q.Op == pool.Extend && t.repair == nil && later.repair == nil
 	return t.claim == later.claim && (t.q.Wait && later.q.Wait || extends && !t.q.Hard && t.need.load() == needsNothing)
 }
 
@@ -144,13 +137,8 @@ func (l *lane) whenIdle(f func()) {
 
 // do runs one task in the lane of node i.
 func (t task) do(i int) {
-	switch t.kind {
-	case restores:
-		t.restore(i)
-		return
-	case topsUp:
-		a, err := t.restore(i)
-		t.answers <- answer{t.Round, i, a, err}
+	if t.repair != nil {
+		t.repair()
 		return
 	}
 	a, err := t.ask(i, t.barrier)
@@ -235,8 +223,11 @@ func (r *Round) sendInLane(i int, q *request.Request) (pool.Answer, error) {
 
 // restore sets the key again on node i, which has lost it. It does nothing if the lock is no longer held. It runs in
 // the node's lane, so a later release is sent after this request.
-func (r *Round) restore(i int) (pool.Answer, error) {
-	q := r.q.Restoration().As(request.Taking)
+func (r *Round) restore(i int) (pool.Answer, error) { return r.restoreFor(i, r.q.Expiry) }
+
+// restoreFor is like restore, with the given time to live.
+func (r *Round) restoreFor(i int, ttl time.Duration) (pool.Answer, error) {
+	q := r.q.Restoration().Expiring(ttl).As(request.Taking)
 	// Unlock marks the lock as released before it sends the release. As a result, if the lock is still marked as held
 	// here, the release will be sent after this request.
 	if !r.claim.Owner.Holds() {

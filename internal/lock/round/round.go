@@ -87,7 +87,7 @@ func (ns *Nodes) askAll(ctx context.Context, c *Claim, q *request.Request) (Tall
 	if q.Op == pool.Extend {
 		repairs := t.Verdict == quorum.Won && c.Owner.Holds() // a late extension restores no key
 		for _, i := range r.end(repairs).Nodes() {
-			r.addTask(i, restores)
+			r.repair(i, func() { r.restore(i) })
 		}
 	}
 	if t.Verdict == quorum.Lost && q.Op != pool.Acquire { // after a failed acquire, Abort does the waiting

@@ -128,7 +128,7 @@ func (u *TopUp) judgeLook(i int, look *Tally) (node.Progress, time.Duration) {
 	case look.Votes.Yes|look.Other == 0:
 		return progressAfter(look.Err(i)), 0
 	case found.State == pool.Other, found.TTL <= 0: // the end of the key is unknown
-		return node.Occupied, u.delay(u.Request.Expiry - u.left())
+		return node.Occupied, u.delay(u.age())
 	case found.TTL < u.left()-drift: // a reservation, or a key that has missed an extension
 		return node.Occupied, found.TTL + time.Millisecond
 	}
@@ -168,18 +168,20 @@ func (r *Round) askBesideLane(i int) {
 
 // set creates the key on node i, so that it expires with the other keys. It uses the node's lane, so that a release follows.
 func (u *TopUp) set(i int) (node.Progress, time.Duration) {
-	left := u.left()
-	if left < time.Millisecond {
-		return node.Obsolete, 0
-	}
-	r := u.newRound(u.Request.Expiring(left))
+	r := u.newRound(u.Request)
 	defer r.timer.Stop()
-	r.addTask(i, topsUp)
+	r.repair(i, func() {
+		a := answer{round: r, node: i}
+		if left := u.left(); left >= time.Millisecond { // read after the wait in the lane
+			a.Answer, a.err = r.restoreFor(i, left)
+		}
+		r.answers <- a
+	})
 	switch a, why := r.next(u.ctx); {
 	case why != answered, a.err != nil:
 		return progressAfter(a.err), 0
 	case a.State != pool.Yes:
-		return node.Occupied, u.delay(u.Request.Expiry - left)
+		return node.Occupied, u.delay(u.age())
 	}
 	return u.complete(i), 0
 }
@@ -207,6 +209,9 @@ func (u *TopUp) keyedNodes() quorum.Set {
 
 // left returns the time until the keys of the quorum expire.
 func (u *TopUp) left() time.Duration { return u.Expires.Left(u.Machine.Now()) }
+
+// age returns the time since the quorum was asked for these keys.
+func (u *TopUp) age() time.Duration { return u.Request.Expiry - u.left() }
 
 // delay returns the time until the next attempt for keys of the given age. Even a short lock has time for several attempts.
 func (u *TopUp) delay(age time.Duration) time.Duration {

@@ -74,3 +74,10 @@ func TestGrantAfterTwoThirdsOfTheValidity(t *testing.T) {
 		t.Error(violation)
 	}
 }
+
+// In this scenario, a top-up waits in its lane. Its key must still expire with the others.
+func TestTopUpThatWaitsInItsLane(t *testing.T) {
+	if o := play(t, generate(235360280823), nil); len(o.violations) > 0 {
+		t.Error(o.violations)
+	}
+}

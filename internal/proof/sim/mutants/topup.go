@@ -12,7 +12,7 @@ var topUpMutants = []mutant{
 	},
 	{
 		"top-up outlasts the lock", "a missing key is set with the whole expiry",
-		[]edit{{"internal/lock/round/topup.go", "u.Request.Expiring(left)", "u.Request"}}, 1000,
+		[]edit{{"internal/lock/round/topup.go", "r.restoreFor(i, left)", "r.restore(i)"}}, 1000,
 	},
 	{
 		"top-up without guard", "a missing key is set without the restart guard",
