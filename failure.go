@@ -7,6 +7,7 @@ import (
 
 	"github.com/redlatch/redlatch/internal/dropin"
 	"github.com/redlatch/redlatch/internal/lock/lease"
+	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -52,11 +53,14 @@ func (m *Mutex) word(f *lease.Failure) error {
 	if f.Reason == lease.Taken && nodes != nil {
 		nodes = []error{holdersOf(nodes)}
 	}
-	own := []error{reasonErrors[f.Reason], m.errorOf(f.Earlier), detailOf(f), f.Err}
-	own = slices.DeleteFunc(own, func(err error) bool { return err == nil })
+	earlier := m.errorOf(f.Earlier)
+	reasons := slices.Concat(f.Context, []error{reasonErrors[f.Reason], earlier, detailOf(f), f.Err}, nodes)
+	if !errors.Is(earlier, dropin.ErrSameServer) {
+		reasons = append(reasons, m.locker.duplicateAmong(f.Nodes))
+	}
 	return &failure{
 		lock:    m.name,
-		reasons: slices.Concat(f.Context, own, nodes),
+		reasons: slices.DeleteFunc(reasons, func(err error) bool { return err == nil }),
 		taken:   f.Outvoted && f.OtherQuorum,
 		origin:  origin{op: f.Op, outvoted: f.Outvoted},
 	}
@@ -71,6 +75,20 @@ func detailOf(f *lease.Failure) error {
 		return fmt.Errorf("%d renewals wait for the client's connections (if the servers are healthy, use NewBatchingPool, more connections or a longer expiry)", f.Count)
 	}
 	return reasonErrors[f.Detail]
+}
+
+// duplicateAmong returns an error if one of the refusing nodes shares its server with another node, or else nil. Such a
+// server receives each request twice, so the second release of a lock finds no key, and reports a loss.
+//
+// The error does not match ErrConfig, because a retry can succeed, and Lead must keep trying.
+func (l *servers) duplicateAmong(refusals []lease.Refusal) error {
+	for _, r := range refusals {
+		if other, found := l.registry.Duplicate(r.Node); found {
+			return message.Errorf("%v and %v are %w, or copies of one (use one address and one client for each server)",
+				message.Node(min(r.Node, other)), message.Node(max(r.Node, other)), dropin.ErrSameServer)
+		}
+	}
+	return nil
 }
 
 // nodeErrors returns a *NodeError for each refusal.

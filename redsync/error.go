@@ -34,7 +34,8 @@ type ErrTaken struct {
 	// nodes, as it does after Unlock.
 	Nodes []int
 
-	reason reason
+	reason    reason
+	duplicate error // see findings; a wrapper would break the type assertions of programs
 }
 
 // A reason tells why a method has returned an ErrTaken or an ErrNodeTaken. Lock and TryLock use the zero value. Their
@@ -63,6 +64,14 @@ func (r reason) is(target error) bool {
 
 // Error implements error.
 func (err ErrTaken) Error() string {
+	if err.duplicate != nil {
+		return err.state() + "; " + err.duplicate.Error()
+	}
+	return err.state()
+}
+
+// state says whether the lock is taken, expired or not held.
+func (err ErrTaken) state() string {
 	switch {
 	case err.reason == notHeld:
 		return "lock not held: this mutex has not acquired it, or has released it"

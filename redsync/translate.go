@@ -18,6 +18,8 @@ type findings struct {
 	absent  []int         // the nodes that no longer have the key
 	failed  []*RedisError // the errors of the other nodes
 	expired bool          // no node was asked, because the lock had expired
+
+	duplicate error // names two nodes that are the same server, or is nil
 }
 
 // find extracts each node's result from err. The error must come from a call on m that used ctx.
@@ -48,6 +50,9 @@ func (f *findings) walk(err error) {
 		}
 	default:
 		f.expired = f.expired || err == dropin.ErrExpired
+		if errors.Is(err, dropin.ErrSameServer) {
+			f.duplicate = err
+		}
 	}
 }
 
@@ -97,7 +102,7 @@ func (f *findings) addEnded(ctx context.Context, err error, nodes int) {
 // each node that no longer has the key, the function argument supplies the error.
 func (f *findings) join(taken reason, absent func(node int) error) error {
 	if f.quorum {
-		return &ErrTaken{Nodes: f.taken, reason: taken}
+		return &ErrTaken{Nodes: f.taken, reason: taken, duplicate: f.duplicate}
 	}
 	var joined []error
 	for _, node := range f.taken {
@@ -109,7 +114,7 @@ func (f *findings) join(taken reason, absent func(node int) error) error {
 	for _, e := range f.failed {
 		joined = append(joined, e)
 	}
-	return errors.Join(joined...)
+	return errors.Join(append(joined, f.duplicate)...)
 }
 
 func nodeExpired(node int) error { return &ErrNodeTaken{Node: node, reason: expired} }
@@ -212,7 +217,7 @@ func (m *Mutex) lostError(ctx context.Context, err error) error {
 	f := m.find(ctx, err)
 	nodes := slices.Sorted(slices.Values(slices.Concat(f.taken, f.absent)))
 	if f.expired || !f.quorum && len(f.absent) > 0 && len(nodes) >= m.quorum() {
-		return &ErrTaken{Nodes: nodes, reason: expired}
+		return &ErrTaken{Nodes: nodes, reason: expired, duplicate: f.duplicate}
 	}
 	return f.join(lost, nodeExpired)
 }

@@ -107,6 +107,9 @@ var (
 	ErrAbsent = errors.New("its key has expired, or was deleted")
 )
 
+// ErrSameServer is matched by the reason of a [Failure] that names two nodes for one server.
+var ErrSameServer = errors.New("the same server")
+
 // ErrExpired means that the lock had already expired when Extend was called. In that case, Extend sends no request, and
 // returns an error that matches ErrExpired.
 var ErrExpired = errors.New("the lock has expired")

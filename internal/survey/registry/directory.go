@@ -30,6 +30,23 @@ func (r *Registry) Names() [][]string {
 	return slices.Clone(r.names) // a shallow copy is enough, because the inner slices are never modified
 }
 
+// Duplicate returns another node that has the same current name as the given node. The two nodes then lead to one
+// server, or one server has a copy of the other's data. The names are unknown before the first [Registry.Register].
+func (r *Registry) Duplicate(node int) (other int, found bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	own := r.names[node]
+	if len(own) == 0 {
+		return 0, false
+	}
+	for i, names := range r.names {
+		if i != node && len(names) > 0 && names[0] == own[0] {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
 // recordNames records the nodes' current names.
 func (r *Registry) recordNames(registered []pool.Registrations) {
 	r.mu.Lock()
