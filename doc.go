@@ -16,7 +16,7 @@
 // [Locker.List] report the holders of locks. [Held.Detach] and [WithValue] hand a lock to another process.
 //
 // [New] returns a Locker for one server, or for several independent servers. With several servers, a majority must
-// grant each lock (Redlock). Use [NewJoint] to move a running service from one server to several.
+// grant each lock (Redlock). A running service can move from one server to several: see [New] and [NewJoint].
 //
 // A process that is paused for longer than the expiry can resume while another client holds the lock. No lock with a
 // timeout can prevent that. If a late write would do harm, use a fencing token: see [WithFence].
@@ -29,7 +29,7 @@
 // Unless the holder releases the lock, no other client can acquire it before the time that [Mutex.Until] returns, or
 // before the context of the holder's function is cancelled, provided that
 //
-//   - all clients use the same servers. To move clients to other servers, use [NewJoint];
+//   - all clients use the same servers and databases, or move to other servers by the steps in docs/redlock.md;
 //   - the clocks of clients and servers run at nearly the same rate ([WithDriftFactor]), and no server's clock jumps
 //     forward;
 //   - no server loses the lock's key before the key expires. A server can lose keys when it restarts without its data,

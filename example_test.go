@@ -155,10 +155,11 @@ func ExampleNew_majority() {
 	// <nil>
 }
 
-// Moving from one server to three takes two steps. First, the clients switch to NewJoint, one by one. Once all of them
-// have switched, they switch to New with the three servers, again one by one.
+// NewJoint adds or replaces several servers in one move. First, the clients switch to NewJoint, one by one. Once all of
+// them have switched, and the old locks have ended, they switch to New with the new servers, again one by one.
 func ExampleNewJoint() {
 	ctx := context.Background()
+	// Create one pool for each server. The server a is in both lists, so both get the same pool.
 	a, b, c := memory.New(), memory.New(), memory.New()
 	old := redlatch.New(a)
 	joint := redlatch.NewJoint([]pool.Pool{a}, []pool.Pool{a, b, c})

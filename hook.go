@@ -114,7 +114,8 @@ const (
 	// more server failed.
 	Degraded
 	// ConfigurationConflict means that this client and another client can hold the same lock at the same time, because
-	// their configurations conflict. Err names both configurations. See [Locker.Check].
+	// their configurations conflict. Err names both configurations. The other client can belong to any service in the
+	// same database, whatever the names of its locks. See [Locker.Check].
 	ConfigurationConflict
 	// Delaying means that the call holds the lock, and waits for the duration of [WithStartDelay] before the work begins.
 	// It follows the Acquired event. DoAll and HoldAll cause one such event, for the name that sorts first.

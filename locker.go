@@ -69,6 +69,13 @@ type servers struct {
 // be independent of each other, and a majority must grant each lock (Redlock). Clients may list the servers in
 // different orders, but errors and events name a server by its index in the list.
 //
+// Create one client and one pool for each server. With two clients, a server has two votes, and calls fail even for
+// free locks. [Locker.Check] reports that mistake. Soon after the first lock, the errors of those calls name it too.
+//
+// To move a running service to more servers, add one server at a time: New(a), then New(a, b), then New(a, b, c). Each
+// list must reach all clients before the next one is used, and the locks of the first list must end before the third
+// is used. docs/redlock.md has the steps, and the commands that check them.
+//
 // The list must contain 1 to 64 distinct, non-nil pools. Otherwise, every call that uses a lock returns [ErrConfig].
 func New(pools ...pool.Pool) *Locker {
 	var list poolList
@@ -82,19 +89,25 @@ func New(pools ...pool.Pool) *Locker {
 // NewJoint returns a Locker for use while a service moves from one set of servers to another. Each lock needs a
 // majority of the old servers and a majority of the new servers. While a client holds a lock through this Locker,
 // clients that use New(old...) or New(new...) cannot acquire the same lock. A running service can therefore move its
-// clients one by one.
+// clients one by one. A move that adds or removes one server at a time needs only [New].
+//
+// Create one pool for each server. If a server is in both lists, pass the same pool in both:
+//
+//	a, b, c := goredis.NewPool(clientA), goredis.NewPool(clientB), goredis.NewPool(clientC)
+//	locker := redlatch.NewJoint([]pool.Pool{a}, []pool.Pool{a, b, c})
 //
 // A client that uses New(old...) and a client that uses New(new...) can hold the same lock at the same time. Therefore,
-// no client may begin to use New(new...) before the last client has stopped using New(old...). See docs/redlock.md for
-// the steps of the move, and how to check them.
+// no client may begin to use New(new...) before the last client has stopped using New(old...), and the locks of those
+// clients have ended. See docs/redlock.md for the steps of the move, and how to check them.
 //
 // To detect such a mistake, a client that uses several servers registers its configuration (its list of servers) on
 // each of them. It does so when it acquires or extends a lock, at most once a minute. A registration expires after
 // three minutes. If a client finds a configuration that conflicts with its own configuration, the client's hooks
 // receive a [ConfigurationConflict] event. [Locker.Check] also reports such conflicts. A client with a single server
-// registers its configuration only if it finds an existing registration on that server.
+// registers its configuration only if it finds an existing registration on that server. Registrations contain no lock
+// names, so the clients of other services in the same database count too, whatever their prefix.
 //
-// A pool may be in both lists. If a list of pools is invalid, every call that uses a lock returns [ErrConfig].
+// If a list of pools is invalid, every call that uses a lock returns [ErrConfig].
 func NewJoint(old, new []pool.Pool) *Locker {
 	var list poolList
 	if len(old) == 0 || len(new) == 0 {
@@ -187,7 +200,7 @@ func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 		defer cancel()
 		for _, c := range l.registry.Register(ctx, len(m.hooks) > 0) {
 			m.notify(context.Background(), Event{Kind: ConfigurationConflict, Err: message.Errorf(
-				"redlatch: clients on %v use the configuration %v, which does not exclude %v: both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md",
+				"redlatch: clients on %v use the configuration %v, which does not exclude %v: both can hold the lock at the same time; other services in the same database count too, whatever their prefix; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md",
 				message.Node(c.Node), c.Configuration, message.Func(l.wordConfiguration))})
 		}
 	})

@@ -221,7 +221,8 @@ func WithDriftFactor(factor float64) Option { return func(m *Mutex) { m.terms.Dr
 
 // WithValue takes over a lock that another client has acquired, for example in another process. Pass the result of
 // [Held.Detach], or the [Mutex.Value] of a Mutex that is no longer used. Give the value to only one client, because each
-// client that uses it counts as the holder. The empty value means no lock.
+// client that uses it counts as the holder. The empty value means no lock. Both clients must use the same servers, so a
+// takeover does not work between the stages of a move to other servers.
 //
 // [Locker.Do], [Locker.Lead] and [Locker.Hold] extend the lock at once, and then renew it. If the lock has expired or
 // was released, Do and Hold return [ErrLost]. If too few servers answer, they retry for one expiry at most. With

@@ -406,7 +406,7 @@ joint(majority(#0),majority(#0,#1,cccc))  unknown      #0
 majority(#0)                              conflicting  #0
 "what?"                                   unknown      #0
 
-error    clients use majority(#0), registered on #0, which conflicts with majority(#0,#1,#2): both can hold the same lock at the same time; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md
+error    clients use majority(#0), registered on #0, which conflicts with majority(#0,#1,#2): both can hold the same lock at the same time; other services in the same database count too, whatever their prefix; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md
 warning  #0 #1: the server stores nothing on disk: a restart loses every lock; use WithRestartGuard(8s) or longer
 warning  #1: with maxmemory-policy allkeys-lru, the server may evict locks when its memory is full: set it to noeviction, and keep other data elsewhere; until then, use WithStartDelay(8s) or longer
 warning  #2: the server does not answer: connection refused

@@ -198,7 +198,7 @@ func (f *finder) configurations() {
 	for _, c := range f.report.Others {
 		switch c.Is {
 		case RelationConflicting:
-			f.add(SeverityError, -1, "clients use %s, registered on #%d, which conflicts with %s: both can hold the same lock at the same time; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md", c.Text, c.Nodes[0], f.report.Configuration)
+			f.add(SeverityError, -1, "clients use %s, registered on #%d, which conflicts with %s: both can hold the same lock at the same time; other services in the same database count too, whatever their prefix; follow the steps in https://github.com/redlatch/redlatch/blob/main/docs/redlock.md", c.Text, c.Nodes[0], f.report.Configuration)
 		case RelationUnknown:
 			if strings.HasPrefix(c.Text, `"`) {
 				f.add(SeverityNote, -1, "this version cannot read the configuration %s, registered on #%d: check with the version that its clients use", c.Text, c.Nodes[0])

@@ -109,3 +109,26 @@ func TestLongWork(t *testing.T) {
 		}
 	})
 }
+
+// beforeExit lets the slowest server receive the keys of the locks that the program still holds.
+func beforeExit(rs *redsync.Redsync) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	return rs.Redlatch().Close(ctx)
+}
+
+// After beforeExit, the lock is still held, and even a slow node has its key.
+func TestBeforeExit(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.faulty[2].Delay(100*time.Millisecond, 0)
+		w.lock()
+		if err := beforeExit(w.rs); err != nil {
+			w.Fatal(err)
+		}
+		for i, node := range w.nodes {
+			if _, found := node.Keys()[name]; !found {
+				w.Errorf("node %d lacks the key", i)
+			}
+		}
+	})
+}

@@ -16,7 +16,11 @@ type Redsync struct {
 }
 
 // New returns a Redsync for the given nodes. Each pool stands for one node. If there are several nodes, they must be
-// independent of each other, and a majority must grant each lock (Redlock).
+// independent of each other, and a majority must grant each lock (Redlock). Create one client for each server.
+// With two clients for one server, calls fail even for free locks. The text of an [*ErrTaken] then names that cause,
+// and the joined errors of the nodes end with one more error that names it.
+//
+// To move a running service to more servers, add one server at a time, as docs/redlock.md describes.
 //
 // Packages such as github.com/redlatch/redlatch/redsync/redis/goredis/v9 create pools. New also accepts pools from the
 // original redsync, and your own pools, which need not store locks in Redis. Mutexes call the same methods of such a
@@ -56,7 +60,9 @@ func nodeOf(p redis.Pool) pool.Pool {
 // Redlatch returns a Locker for the same nodes. The Locker uses redlatch's defaults, not redsync's. On a saturated
 // lock, the Locker can starve processes that use the original redsync.
 //
-// Call Redlatch().Close before you close a client of rueidis or valkey-go: see [redlatch.Locker.Close].
+// Call Redlatch().Close before you close a client of rueidis or valkey-go: see [redlatch.Locker.Close]. With several
+// nodes, also call it before the program exits with a lock that must stay held. Otherwise, the slowest node can miss
+// the lock's key.
 func (r *Redsync) Redlatch() *redlatch.Locker { return r.locker }
 
 // NewMutex returns a Mutex for the lock with the given name. The lock's key on the nodes has the same name, byte for

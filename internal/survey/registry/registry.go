@@ -24,8 +24,8 @@ const (
 
 	// ttl is the time after which a server forgets a registration. A client that is in use registers again every
 	// minute, so it stays registered even if two registrations in a row fail. An upgrade to other servers has three
-	// steps, and the configurations of the first and third conflict. Each step takes longer than ttl, so the
-	// registrations of the first step have expired before the third step begins.
+	// steps, and the configurations of the first and third conflict. The check before the third step fails until the
+	// registrations of the first step have expired.
 	ttl = 3 * time.Minute
 
 	// reportInterval is the time after which the same conflict is reported again.

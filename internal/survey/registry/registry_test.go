@@ -211,7 +211,7 @@ func TestOldConfigurationIsReported(t *testing.T) {
 		if got := w.lock(old); len(got) != 1 || !strings.Contains(got[0], "does not exclude majority(#0): both can hold") {
 			t.Errorf("old client: got conflicts %q, want one", got)
 		}
-		const want = "lock: redlatch: clients on node #0 use the configuration majority(#0), which does not exclude majority(#0,#1,#2): both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md"
+		const want = "lock: redlatch: clients on node #0 use the configuration majority(#0), which does not exclude majority(#0,#1,#2): both can hold the lock at the same time; other services in the same database count too, whatever their prefix; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md"
 		if got := w.lock(next); !slices.Equal(got, []string{want}) {
 			t.Errorf("next client: got conflicts %q, want %q", got, want)
 		}
@@ -238,7 +238,7 @@ func TestConflictIsReportedOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.wantNone("old", w.lock(old)) // the old client registers, because it finds the joint configuration
 		w.wantNone("joint", w.lock(joint))
-		const want = "lock: redlatch: clients on node #2 use the configuration majority(#2), which does not exclude majority(#0,#1,#2): both can hold the lock at the same time; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md"
+		const want = "lock: redlatch: clients on node #2 use the configuration majority(#2), which does not exclude majority(#0,#1,#2): both can hold the lock at the same time; other services in the same database count too, whatever their prefix; see https://github.com/redlatch/redlatch/blob/main/docs/redlock.md"
 		if got := w.lock(next); !slices.Equal(got, []string{want}) {
 			t.Errorf("next client: got conflicts %q, want %q", got, want)
 		}

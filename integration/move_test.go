@@ -1,0 +1,158 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/integration/servers"
+)
+
+// A service follows docs/redlock.md from one server to three and back, with the program, the lists and the commands of
+// that page. At the far end, the first server dies. No two clients hold a lock at the same time, no holder loses its
+// lock, and the fencing tokens rise.
+func TestMoveInGuide(t *testing.T) {
+	onNodesOf(t, oldestAndNewest[1:], []int{3}, func(t *testing.T, nodes []*servers.Server) {
+		there := moveInGuide(t, "Steps", nodes)
+		back := moveInGuide(t, "Going back", nodes)
+		s := newMovingService(t, nodes)
+		s.rollOut(back.lastList)
+		s.retain(nodes[:1])
+
+		s.follow(there)
+		s.retain(nodes)
+		s.loseFirstServer() // which leaves the retained lock on the other two
+		s.follow(back)
+
+		s.stop()
+		s.reports.verify(t)
+		s.leaders.verify(t)
+	})
+}
+
+// A guidedMove contains the four steps of one direction, with the addresses of the test's servers.
+type guidedMove struct {
+	middleCheck, middleList string
+	lastCheck, lastList     string
+}
+
+// moveInGuide reads the steps under the given heading of docs/redlock.md.
+func moveInGuide(t *testing.T, heading string, nodes []*servers.Server) guidedMove {
+	page, err := os.ReadFile("../docs/redlock.md")
+	must(t, err)
+	_, section, _ := strings.Cut(string(page), "\n### "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	section = regexp.MustCompile(`redis://[\w.:]+`).ReplaceAllStringFunc(section, func(url string) string {
+		i, known := map[string]int{"redis://a": 0, "redis://b": 1, "redis://c": 2}[url]
+		if !known {
+			t.Fatalf("%q names the unknown server %s", heading, url)
+		}
+		return "redis://" + nodes[i].Addr()
+	})
+	steps := regexp.MustCompile("```sh\n *(.*)\n *```").FindAllStringSubmatch(section, -1)
+	if len(steps) != 4 {
+		t.Fatalf("%q has %d steps, want 4", heading, len(steps))
+	}
+	return guidedMove{middleCheck: steps[0][1], middleList: steps[1][1], lastCheck: steps[2][1], lastList: steps[3][1]}
+}
+
+// follow takes the steps of a move. The retained lock must be missing from a quorum of the last stage.
+func (s *movingService) follow(move guidedMove) {
+	s.repeatUntil(move.middleCheck, 0, "")
+	s.rollOut(move.middleList)
+	time.Sleep(time.Second) // the guide's condition for fencing tokens
+	s.wantRetained(s.serversOf(move.middleList))
+
+	s.expire("{redlatch}:configurations") // three minutes pass
+	s.repeatUntil(move.lastCheck, 1, retainedLock)
+	s.expire(retainedLock) // the time that the check has named passes
+	s.repeatUntil(move.lastCheck, 0, "")
+	s.rollOut(move.lastList)
+}
+
+// repeatUntil runs a command of the guide until it has the given exit status, and prints the given text. On a busy
+// machine, a check can also fail because a server is slow.
+func (s *movingService) repeatUntil(command string, status int, text string) {
+	dir, err := buildCommand()
+	must(s.t, err)
+	eventually(s.t, "another result of "+command, func() bool {
+		cmd := exec.Command("sh", "-c", command)
+		cmd.Env = []string{"PATH=" + dir}
+		out, _ := cmd.CombinedOutput()
+		got := cmd.ProcessState.ExitCode()
+		if got == status && strings.Contains(string(out), text) {
+			return true
+		}
+		if got != 1 {
+			s.t.Fatalf("%s: got status %d, want %d:\n%s", command, got, status, out)
+		}
+		s.t.Logf("%s:\n%s", command, out)
+		time.Sleep(time.Second)
+		return false
+	})
+}
+
+// expire lets a key expire now on all servers.
+func (s *movingService) expire(key string) {
+	for _, server := range s.nodes {
+		do(s.t, server, "PEXPIRE", key, 0)
+	}
+}
+
+// retain runs a job whose lock stays on the given servers after its client has gone.
+func (s *movingService) retain(nodes []*servers.Server) {
+	l := locker(s.t, nodes).With(longTimeout)
+	must(s.t, l.Do(testContext(s.t), retainedLock, func(ctx context.Context) error {
+		held(s.t, nodes, retainedLock, redlatch.FromContext(ctx).Value())
+		return nil
+	}, redlatch.WithMinHold(12*time.Hour)))
+	must(s.t, l.Close(testContext(s.t)))
+}
+
+// wantRetained checks that a client of the given servers cannot repeat the job.
+func (s *movingService) wantRetained(nodes []*servers.Server) {
+	err := locker(s.t, nodes).NewMutex(retainedLock, longTimeout).TryLock(testContext(s.t))
+	if !errors.Is(err, redlatch.ErrTaken) {
+		s.t.Errorf("the retained lock on %d servers: got %v, want ErrTaken", len(nodes), err)
+	}
+}
+
+// loseFirstServer kills the first server while each lock is held, and later starts it without its data.
+func (s *movingService) loseFirstServer() {
+	t := s.t
+	rs, _ := dropinOn(t, s.nodes, allReplaced)
+	report := rs.NewMutex(reportLock, endlessTries...)
+	must(t, report.LockContext(testContext(t)))
+	s.reports.write("begin 0")
+	eventually(t, "a leader", func() bool { return s.leader.Load() != nil })
+	leader := s.leader.Load()
+	held(t, s.nodes, reportLock, report.Value()) // the guide promises nothing for a lock that lacks its third key
+	held(t, s.nodes, leaderLock, leader.Value())
+
+	must(t, s.nodes[0].Kill())
+	extend(t, leader)
+	s.wantRetained(s.nodes)
+	_, err := report.Extend()
+	must(t, err)
+	s.reports.write("end")
+	_, err = report.Unlock()
+	must(t, err)
+	s.awaitTurns()
+	must(t, s.nodes[0].Start())
+}
+
+// buildProgramInGuide returns the executable of the guide's program. TestCodeInGuides compares its source with the page.
+func buildProgramInGuide(t *testing.T) string {
+	program := filepath.Join(t.TempDir(), "redlock")
+	if out, err := exec.Command("go", "build", "-o", program, "./recipes/redlock").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return program
+}
