@@ -70,7 +70,7 @@ type servers struct {
 // different orders, but errors and events name a server by its index in the list.
 //
 // Create one client and one pool for each server. With two clients, a server has two votes, and calls fail even for
-// free locks. [Locker.Check] reports that mistake. Soon after the first lock, the errors of those calls name it too.
+// free locks. [Locker.Check] reports that mistake. Soon after the first call, the errors of those calls name it too.
 //
 // To move a running service to more servers, add one server at a time: New(a), then New(a, b), then New(a, b, c). Each
 // list must reach all clients before the next one is used, and the locks of the first list must end before the third
@@ -101,8 +101,8 @@ func New(pools ...pool.Pool) *Locker {
 // clients have ended. See docs/redlock.md for the steps of the move, and how to check them.
 //
 // To detect such a mistake, a client that uses several servers registers its configuration (its list of servers) on
-// each of them. It does so when it acquires or extends a lock, at most once a minute. A registration expires after
-// three minutes. If a client finds a configuration that conflicts with its own configuration, the client's hooks
+// each of them. It does so when it acquires or extends a lock, or after a split vote, at most once a minute. A
+// registration expires after three minutes. If a client finds a configuration that conflicts with its own, its hooks
 // receive a [ConfigurationConflict] event. [Locker.Check] also reports such conflicts. A client with a single server
 // registers its configuration only if it finds an existing registration on that server. Registrations contain no lock
 // names, so the clients of other services in the same database count too, whatever their prefix.
@@ -187,7 +187,7 @@ func (l *servers) overlaps(other *servers) bool {
 
 // registerConfiguration stores the Locker's configuration on the nodes, in the background, unless that was done
 // recently. If other clients have stored conflicting configurations, it notifies the hooks of m. The last argument is the
-// start of the request that has just succeeded.
+// start of the request that the nodes have just answered.
 func (m *Mutex) registerConfiguration(caller context.Context, start time.Time) {
 	l := m.locker
 	if l.isClosed() || !l.registry.Due(start, len(m.hooks) > 0) {

@@ -65,3 +65,17 @@ func TestErrorsNameTwoClientsForOneServer(t *testing.T) {
 		w.wantDuplicate(err, redsync.ErrLockAlreadyExpired)
 	})
 }
+
+// With only these two clients, no try wins, so the client cannot wait for its first lock to learn the cause.
+func TestSplitVotesNameTwoClientsForOneServer(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		fast, slow := newRegisteringClient(w.nodes[0]), newRegisteringClient(w.nodes[0])
+		slow.Delay(time.Millisecond, 0)
+		m := redsync.New(fast, slow).NewMutex(name)
+		if err := m.TryLock(); err == nil {
+			w.Fatal("got the lock, want a split vote")
+		}
+		time.Sleep(time.Second)
+		w.wantDuplicate(m.TryLock(), redsync.ErrFailed)
+	})
+}

@@ -107,6 +107,9 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 	if o.Won {
 		l.hold(start, now, until)
 		l.startTopUp(o.vote, start)
+	}
+	split := o.Votes.Yes != 0 && o.Other != 0
+	if o.Won || split {
 		k.Observer.Confirmed(ctx, start)
 	}
 	if k.Guard > 0 && !o.Permanent && o.Replied() { // only then have all hooks of the client read the context
