@@ -264,9 +264,9 @@ func (l *servers) concurrently(from, to int, f func(i int) bool) int {
 	var all sync.WaitGroup
 	for n := min(ofCall, to-from) - 1; n > 0 && l.workers.Load() < most; n-- {
 		l.workers.Add(1)
-		l.borrow(1)
+		l.nodes.Borrow(1)
 		all.Go(func() {
-			defer l.borrow(-1)
+			defer l.nodes.Borrow(-1)
 			work(true)
 		})
 	}
@@ -275,13 +275,6 @@ func (l *servers) concurrently(from, to int, f func(i int) bool) int {
 		work(false)
 	}()
 	return min(int(next.Load()), to)
-}
-
-// borrow adds to the number of connections that helping goroutines use.
-func (l *servers) borrow(connections int64) {
-	for _, n := range l.nodes.All {
-		n.Borrowed.Add(connections)
-	}
 }
 
 // releaseEach calls a function that releases a lock for each of the given locks, and returns the errors. After the first

@@ -245,8 +245,8 @@ func (o observer) Answered(ctx context.Context, i int, op pool.Op, err error) {
 	o.mutex.reportNode(ctx, i, op, err)
 }
 
-// Confirmed implements [lease.Observer].
-func (o observer) Confirmed(ctx context.Context, start time.Time) {
+// Voted implements [lease.Observer].
+func (o observer) Voted(ctx context.Context, start time.Time) {
 	o.mutex.registerConfiguration(ctx, start)
 }
 

@@ -306,7 +306,8 @@ func (m *Mutex) keysToCheck(names []string) (keys []string) {
 // not close the pools.
 //
 // With several servers, a lock that is still held may lack its key on one of them. Close makes one last attempt to set
-// such keys on the servers that answer. Call Close before a program exits with its lock.
+// such keys on the servers that answer, and returns no error if that attempt fails. Call Close before a program exits
+// with its lock.
 //
 // Without Close, a release that a slow server has not confirmed is lost when the program ends or closes its pools.
 // Use a context with a timeout, because Close waits for servers that cannot be reached.

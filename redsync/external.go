@@ -88,6 +88,7 @@ func (n *externalNode) PoolSize() int { return n.recovery.PoolSize }
 func (n *externalNode) Traits() traits.Traits {
 	return traits.Traits{
 		HasQueue:    n.pooled,
+		Waits:       slices.ContainsFunc(n.own, driver.Waits),
 		Multiplexes: n.multiplexes,
 		Spreads:     n.recovery.Reload != nil || driver.HasRing(n.own),
 	}

@@ -20,7 +20,7 @@ func PoolSize(client any) int {
 	switch {
 	case v.Kind() != reflect.Pointer || v.IsNil():
 		return 0
-	case v.Type().Elem().PkgPath() == "github.com/gomodule/redigo/redis":
+	case v.Type().Elem().PkgPath() == redigoPath:
 		return number(v, "MaxActive")
 	case !ofGoRedis(v.Type().Elem()):
 		return 0
@@ -31,6 +31,21 @@ func PoolSize(client any) int {
 		return min(size, active)
 	}
 	return size
+}
+
+const redigoPath = "github.com/gomodule/redigo/redis"
+
+// Waits reports whether a client has a [PoolSize], and lets further commands wait instead of failing them.
+func Waits(client any) bool {
+	size := PoolSize(client)
+	v := reflect.ValueOf(client)
+	switch {
+	case size == 0:
+		return false
+	case v.Type().Elem().PkgPath() == redigoPath:
+		return v.Elem().FieldByName("Wait").Bool()
+	}
+	return size == number(result(v.MethodByName("Options")), "PoolSize") // a lower MaxActiveConns fails commands
 }
 
 // KeepsOneConnection reports whether a client of go-redis keeps at most one idle connection to a server.

@@ -13,6 +13,7 @@ import (
 type Traits struct {
 	KeepsOne bool // the client closes a second idle connection
 	HasQueue bool // a cancellation takes a command out of the queue for connections, and affects no other command
+	Waits    bool // if all connections are busy, a command waits, instead of failing or dialling without a limit
 	Spreads  bool // the client has several servers, so the silence of one says nothing about the others
 
 	// Multiplexes means that many commands share a connection. The client returns a cancelled command at once, although that

@@ -171,3 +171,9 @@ func TestReadTimeout(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultClientWaits(t *testing.T) {
+	if !opened(t, redis.NewClient(&redis.Options{})).(traits.Pool).Traits().Waits {
+		t.Error("got a client that does not wait for its connections")
+	}
+}

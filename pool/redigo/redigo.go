@@ -66,6 +66,7 @@ func NewBatchingPool(p Pool) pool.Pool {
 func (c *commander) node(front pool.Commander) *driver.Node {
 	n := driver.NewNode(c.pool, c.shared, c.State, front)
 	n.Client.HasQueue = c.Pooled
+	n.Client.Waits = driver.Waits(c.own)
 	n.Client.Checkouts = func() uint32 { return uint32(c.own.Stats().WaitCount) } // redigo counts only after a wait
 	n.Client.PoolUse = func() (time.Duration, bool) { return c.Usage.Busy(), true }
 	c.Usage.SetSize(c.Connections())

@@ -109,3 +109,11 @@ func TestKeepsOneConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestWaits(t *testing.T) {
+	for p, want := range map[*redis.Pool]bool{{}: false, {Wait: true}: false, {MaxActive: 5}: false, {MaxActive: 5, Wait: true}: true} {
+		if got := redigo.NewPool(hookedPool{Pool: p}).(traits.Pool).Traits().Waits; got != want {
+			t.Errorf("MaxActive %d, Wait %v: got %v, want %v", p.MaxActive, p.Wait, got, want)
+		}
+	}
+}

@@ -110,7 +110,7 @@ func (l *Lease) ask(ctx context.Context, q *request.Request) (o Outcome) {
 	}
 	split := o.Votes.Yes != 0 && o.Other != 0
 	if o.Won || split {
-		k.Observer.Confirmed(ctx, start)
+		k.Observer.Voted(ctx, start)
 	}
 	if k.Guard > 0 && !o.Permanent && o.Replied() { // only then have all hooks of the client read the context
 		k.Observer.Guarded(ctx)

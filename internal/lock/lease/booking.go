@@ -90,7 +90,7 @@ func (l *Lease) Accept(ctx context.Context) Outcome {
 	l.inDemand = true
 	l.jumped = false
 	l.hold(b.sent, l.now(), k.validUntil(b.sent))
-	k.Observer.Confirmed(ctx, b.sent)
+	k.Observer.Voted(ctx, b.sent)
 	return Outcome{Tally: tally, Won: true}
 }
 

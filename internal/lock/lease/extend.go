@@ -55,7 +55,7 @@ func (l *Lease) Extend(ctx context.Context, start time.Time, limits request.Limi
 	if old.IsZero() || !old.Passed(start) { // a late extension restores no key
 		l.startTopUp(vote, start)
 	}
-	k.Observer.Confirmed(ctx, start)
+	k.Observer.Voted(ctx, start)
 	return Extension{Start: start, Until: until}
 }
 

@@ -33,9 +33,9 @@ type Observer interface {
 	// Answered receives the result of op on a node. The error is nil if the node has served the request.
 	Answered(ctx context.Context, node int, op pool.Op, err error)
 
-	// Confirmed reports that a quorum has granted or extended the lock, for a request from the given time. It also
+	// Voted reports that a quorum has granted or extended the lock, for a request from the given time. It also
 	// reports a split vote. Two nodes for one server can split every vote, and only the registration finds that cause.
-	Confirmed(ctx context.Context, start time.Time)
+	Voted(ctx context.Context, start time.Time)
 
 	// Guarded reports that a node has replied to a try with the restart guard.
 	Guarded(ctx context.Context)

@@ -16,7 +16,7 @@ import (
 //	tries that keep their place  the client has a queue        n, less other requests       20      10
 //	askers of one lock           permits or readers wait       3/4, and leave 4 or half     15      1,024
 //	workers of a Locker          calls have several names      the same                     15      32 or more a call
-//	top-ups                      held locks lack a key         the same                     15      32
+//	top-ups                      held locks lack a key         the same; 1/4 if none waits  15      32; multiplexed 1,024
 //	a shortcut                   a handoff, or a new permit    1, if the client keeps 2     1       1
 //	pending releases             after a failure               1/2                          10      32
 //	probes and all requests      the server is silent          3/4; up to n = 8, one probe  15      no limit
@@ -36,7 +36,7 @@ const (
 	// A client with at most fewConnections might have no connection left for the program if several probes are under way.
 	fewConnections = 8
 
-	maxSenders = 32 // of pending releases
+	maxSenders = 32 // of pending releases, and of top-ups
 	unlimited  = 1 << 20
 )
 
@@ -74,11 +74,19 @@ func (n PoolSize) Workers(names int) (ofCall, ofLocker int) {
 	return n.Askers(), n.Askers()
 }
 
-// topUps returns how many top-ups may run at a time.
-func (n PoolSize) topUps() int {
-	workers, _ := n.Workers(1)
-	return workers
+// TopUps returns how many top-ups may use the client at a time.
+func (c *Client) TopUps() int {
+	switch {
+	case c.poolSize == 0 && !c.traits.Multiplexes:
+		return maxSenders
+	case c.Absorbs():
+		return c.poolSize.Askers()
+	}
+	return max(1, int(c.poolSize)/4) // the client would fail the program's commands
 }
+
+// Absorbs reports whether any number of commands can wait in the client, without failing or dialling for each of them.
+func (c *Client) Absorbs() bool { return c.traits.Waits || c.traits.Multiplexes }
 
 // pendingReleases returns how many pending releases may be under way.
 func (n PoolSize) pendingReleases() int {

@@ -19,27 +19,36 @@ const (
 
 	// maxTopUps limits the queue, which drops its oldest member. A program that lets long locks expire would otherwise run
 	// out of memory beside a dead server.
-	maxTopUps = 50_000
+	maxTopUps = 20_000
 )
 
 // A Progress is the result of one attempt of a [TopUp].
 type Progress uint8
 
 const (
-	Complete  Progress = 1 + iota // the server has the key
-	Occupied                      // the server works, but another key must go first
-	Obsolete                      // the lock has ended, or its client is closed
-	Rejected                      // a server has replied with an error
-	Unreached                     // a server has not replied
+	Complete Progress = 1 + iota // the server has the key
+	Occupied                     // the server works, but another key must go first
+	Obsolete                     // the lock has ended, or its client is closed
+	Failed                       // a server has not replied, or has replied with an error
+)
+
+// A Role tells an [Attempt] what is known about its server.
+type Role uint8
+
+const (
+	Follower  Role = 1 + iota // the server has just served another attempt
+	Scout                     // the server may be dead
+	LastScout                 // the same, but Close cannot wait for a probe, so even a silent server must be asked
 )
 
 // An Attempt tries once to set a missing key. With [Occupied], it also returns the time until the next attempt.
-type Attempt func(scout bool) (Progress, time.Duration)
+type Attempt func(Role) (Progress, time.Duration)
 
 // A TopUp repeats an [Attempt] for one lock on one node. It is safe for concurrent use.
 type TopUp struct {
 	node    *Node
 	attempt Attempt
+	limit   int // how many attempts may be under way together with this one
 
 	// The mu of the node's topUpQueue guards these fields.
 	stage topUpStage
@@ -68,12 +77,12 @@ type topUpQueue struct {
 	resume  time.Time     // the end of that pause
 }
 
-// TopUp begins a top-up after the given delay. It does not block.
-func (n *Node) TopUp(delay time.Duration, attempt Attempt) *TopUp {
+// TopUp begins a top-up after the given delay. It runs as one of at most limit attempts. TopUp does not block.
+func (n *Node) TopUp(delay time.Duration, limit int, attempt Attempt) *TopUp {
 	q := &n.topUpQueue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	t := &TopUp{node: n, attempt: attempt}
+	t := &TopUp{node: n, attempt: attempt, limit: limit}
 	if n.topUps == nil {
 		n.topUps = make(map[*TopUp]struct{})
 	}
@@ -147,7 +156,7 @@ func (q *topUpQueue) dispatch() {
 		t := q.first()
 		q.move(t, topUpRuns)
 		q.running++
-		go q.run(t, !q.works)
+		go q.run(t, q.roleOf(t))
 	}
 	if q.running == 0 { // the server can die before the next top-up is due
 		q.works = false
@@ -157,15 +166,26 @@ func (q *topUpQueue) dispatch() {
 // admits reports whether t may run now. The caller holds mu.
 func (q *topUpQueue) admits(t *TopUp) bool {
 	if q.works {
-		return q.running < t.node.poolSize.topUps()
+		return q.running < t.limit
 	}
 	pauses := time.Now().Before(q.resume) && !t.last
 	return q.running == 0 && !pauses
 }
 
+// roleOf returns the role of t if it runs now. The caller holds mu.
+func (q *topUpQueue) roleOf(t *TopUp) Role {
+	switch {
+	case q.works:
+		return Follower
+	case t.last:
+		return LastScout
+	}
+	return Scout
+}
+
 // run makes one attempt, and decides what follows.
-func (q *topUpQueue) run(t *TopUp, scout bool) {
-	progress, delay := t.attempt(scout)
+func (q *topUpQueue) run(t *TopUp, role Role) {
+	progress, delay := t.attempt(role)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.running--
@@ -181,18 +201,18 @@ func (q *topUpQueue) run(t *TopUp, scout bool) {
 	case Complete, Occupied:
 		q.works = true
 		q.pause = 0
-	case Rejected, Unreached:
+	case Failed:
 		q.works = false
-		if scout {
-			q.backOff(progress)
+		if role != Follower {
+			q.backOff()
 		}
 	}
 	q.dispatch()
 }
 
-// backOff pauses the queue after a scout has failed. Close does not wait for a server that is unreached. The caller holds mu.
-func (q *topUpQueue) backOff(failure Progress) {
-	for failure == Unreached && q.due.Len() > 0 && q.first().last {
+// backOff pauses the queue after a scout has failed. Close does not wait for the end of a pause. The caller holds mu.
+func (q *topUpQueue) backOff() {
+	for q.due.Len() > 0 && q.first().last {
 		q.end(q.first())
 	}
 	q.pause = min(max(2*q.pause, minTopUpPause), maxTopUpPause)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/pool/pooltest"
 )
@@ -16,12 +17,15 @@ import (
 const batchSize = 100
 
 // lockBatch acquires locks for an hour, each with the Locker that the function returns.
-func lockBatch(w *locktest.World, locker func() *redlatch.Locker) {
+func lockBatch(w *locktest.World, locker func() *redlatch.Locker) (batch []*redlatch.Mutex) {
 	for i := range batchSize {
-		w.Must(locker().NewMutex(fmt.Sprint("order:", i), redlatch.WithExpiry(time.Hour)).Lock(w.Context()))
+		m := locker().NewMutex(fmt.Sprint("order:", i), redlatch.WithExpiry(time.Hour))
+		w.Must(m.Lock(w.Context()))
+		batch = append(batch, m)
 		time.Sleep(500 * time.Microsecond)
 	}
 	synctest.Wait()
+	return batch
 }
 
 func wantWholeBatch(w *locktest.World, node int) {
@@ -32,8 +36,9 @@ func wantWholeBatch(w *locktest.World, node int) {
 }
 
 var outages = map[string]func(*pooltest.Faulty){
-	"down":  func(f *pooltest.Faulty) { f.Refuse(locktest.ErrDown) },
-	"hangs": (*pooltest.Faulty).Hang,
+	"down":    func(f *pooltest.Faulty) { f.Refuse(locktest.ErrDown) },
+	"rejects": func(f *pooltest.Faulty) { f.Refuse(pool.NotSent(&pool.ServerError{Message: "LOADING"})) },
+	"hangs":   (*pooltest.Faulty).Hang,
 }
 
 // The requests grow neither with the locks nor with the Lockers, and the keys follow when the node returns.
@@ -115,5 +120,66 @@ func TestCloseSetsKeysWithinItsContext(t *testing.T) {
 		ctx, cancel := context.WithTimeout(w.Context(), 50*time.Millisecond)
 		defer cancel()
 		w.WantDuration(50*time.Millisecond, func() { w.WantErr(w.Locker.Close(ctx), context.DeadlineExceeded) })
+	})
+}
+
+// The node has not answered its probe yet, so it still counts as unresponsive.
+func TestCloseAsksANodeThatHasJustReturned(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		w.Faulty[2].Hang()
+		w.Faulty[2].Delay(0, time.Millisecond)
+		lockBatch(w, func() *redlatch.Locker { return w.Locker })
+		time.Sleep(1150 * time.Millisecond)
+		w.Faulty[2].Resume()
+		w.Must(w.Locker.Close(w.Context()))
+		wantWholeBatch(w, 2)
+	})
+}
+
+// A poolOf20 describes a client with 20 connections.
+type poolOf20 struct {
+	*pooltest.Faulty
+	waits bool
+}
+
+func (p poolOf20) Connections() int      { return 20 }
+func (p poolOf20) Traits() traits.Traits { return traits.Traits{Waits: p.waits} }
+
+func TestTopUpsLeaveConnectionsOfTheOtherNodes(t *testing.T) {
+	for waits, want := range map[bool]int{true: 15, false: 5} {
+		locktest.Run(t, 3, func(w *locktest.World) {
+			locker := redlatch.New(poolOf20{w.Faulty[0], waits}, w.Faulty[1], w.Faulty[2])
+			w.Faulty[2].Refuse(locktest.ErrDown)
+			lockBatch(w, func() *redlatch.Locker { return locker })
+			w.Faulty[2].Refuse(nil)
+			w.Faulty[0].Delay(0, 10*time.Millisecond)
+			w.Sent(0)
+			for range 100 {
+				time.Sleep(10 * time.Millisecond)
+				if got := len(w.Sent(0)); got > want {
+					w.Errorf("got %d requests in one round trip, want at most %d", got, want)
+				}
+			}
+			wantWholeBatch(w, 2)
+		})
+	}
+}
+
+func TestExtensionsReachANodeThatPausesBriefly(t *testing.T) {
+	locktest.Run(t, 3, func(w *locktest.World) {
+		locker := redlatch.New(w.Faulty[0], w.Faulty[1], poolOf20{w.Faulty[2], true})
+		batch := lockBatch(w, func() *redlatch.Locker { return locker })
+		extendLater := func() {
+			time.Sleep(40 * time.Minute)
+			for _, m := range batch {
+				w.Must(m.Extend(w.Context()))
+				time.Sleep(time.Millisecond)
+			}
+		}
+		w.Faulty[2].Hang()
+		extendLater()
+		w.Faulty[2].Resume()
+		w.Faulty[0].Refuse(locktest.ErrDown)
+		extendLater()
 	})
 }

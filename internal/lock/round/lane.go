@@ -163,7 +163,7 @@ func (r *Round) reasonNotToSend(i int) error {
 	}
 	var err error
 	if !r.insists.Load() && !r.lastChance(i) {
-		if err = n.Unavailable(r.ctx, &r.q); err == nil && r.slow.Has(i) {
+		if err = n.Unavailable(r.ctx, &r.q); err == nil && r.slow.Has(i) && !r.keepsKey(i) {
 			err = errSlow
 		}
 	}
@@ -241,6 +241,12 @@ func (r *Round) restoreFor(i int, ttl time.Duration) (pool.Answer, error) {
 func (r *Round) nothingToRelease(i int) bool {
 	l := r.claim.ledger(i)
 	return l.Owed(&r.q).Paid() || (r.q.Recurrence == request.Undoing && l.Undone())
+}
+
+// keepsKey reports whether even a slow node must receive r, because its key would otherwise expire before the others. No
+// top-up can prevent that. But a node that hangs must not cost a connection for each lock.
+func (r *Round) keepsKey(i int) bool {
+	return r.q.Op == pool.Extend && r.nodes.All[i].Absorbs() && !r.claim.ledger(i).Missed()
 }
 
 // lastChance reports whether even a silent node must receive r, because r is a release that cannot become pending. A

@@ -61,8 +61,8 @@ func (ns *Nodes) RoundTrips() (shortest, longest time.Duration) {
 	return shortest, longest
 }
 
-// borrow changes [node.Node.Borrowed] on each node.
-func (ns *Nodes) borrow(connections int64) {
+// Borrow changes [node.Node.Borrowed] on each node.
+func (ns *Nodes) Borrow(connections int64) {
 	for _, n := range ns.All {
 		n.Borrowed.Add(connections)
 	}

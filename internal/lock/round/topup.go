@@ -3,6 +3,7 @@ package round
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"time"
 
@@ -79,21 +80,25 @@ func (u *TopUp) begin(i int, confirmed quorum.Set) {
 	if u.stopped || u.keyed.Has(i) {
 		return
 	}
-	attempt := func(scout bool) (node.Progress, time.Duration) { return u.attempt(i, scout) }
-	u.begun = append(u.begun, u.nodes.All[i].TopUp(u.delay(0), attempt))
+	attempt := func(role node.Role) (node.Progress, time.Duration) { return u.attempt(i, role) }
+	limit := math.MaxInt
+	for _, n := range u.nodes.All { // an attempt also reads the other nodes
+		limit = min(limit, n.TopUps())
+	}
+	u.begun = append(u.begun, u.nodes.All[i].TopUp(u.delay(0), limit, attempt))
 }
 
 // attempt implements [node.Attempt] for node i.
-func (u *TopUp) attempt(i int, scout bool) (node.Progress, time.Duration) {
+func (u *TopUp) attempt(i int, role node.Role) (node.Progress, time.Duration) {
 	if !u.Claim.Owner.Holds() {
 		return node.Obsolete, 0
 	}
-	u.nodes.borrow(1)
-	defer u.nodes.borrow(-1)
+	u.nodes.Borrow(1)
+	defer u.nodes.Borrow(-1)
 
 	// Look at the node first, unless it is known to work and to lack the key. An unanswered SET would need releases.
-	if scout || !u.Claim.ledger(i).Missed() {
-		look := u.read(quorum.Set(0).With(i))
+	if role != node.Follower || !u.Claim.ledger(i).Missed() {
+		look := u.read(quorum.Set(0).With(i), role)
 		if look.Absent == 0 {
 			return u.judgeLook(i, &look)
 		}
@@ -101,7 +106,7 @@ func (u *TopUp) attempt(i int, scout bool) (node.Progress, time.Duration) {
 
 	// A lock that was broken, lost or released elsewhere must receive no new key.
 	keyed := u.keyedNodes()
-	check := u.read(u.withoutSlow(keyed))
+	check := u.read(u.withoutSlow(keyed), role)
 	if check.noQuorumWithout(check.Other | check.Absent | ^keyed) {
 		return node.Obsolete, 0
 	}
@@ -137,11 +142,11 @@ func (u *TopUp) judgeLook(i int, look *Tally) (node.Progress, time.Duration) {
 
 // read asks the given nodes whether they have the key, until a quorum has confirmed that. It uses no lanes, so that the
 // holder's calls do not wait behind it.
-func (u *TopUp) read(some quorum.Set) Tally {
+func (u *TopUp) read(some quorum.Set, role node.Role) Tally {
 	r := u.newRound(u.Request.Reading())
 	defer r.timer.Stop()
 	for _, i := range some.Nodes() {
-		go r.askBesideLane(i)
+		go r.askBesideLane(i, role)
 	}
 	t := u.nodes.newTally(&r.q.Request)
 	t.Answers = make([]pool.Answer, t.nodes)
@@ -155,11 +160,14 @@ func (u *TopUp) read(some quorum.Set) Tally {
 	return t
 }
 
-// askBesideLane sends a request without an effect to node i, unless the node is unresponsive.
-func (r *Round) askBesideLane(i int) {
+// askBesideLane sends a request without an effect to node i. Only the last scout asks an unresponsive node.
+func (r *Round) askBesideLane(i int, role node.Role) {
 	n := r.nodes.All[i]
 	q := r.q.Behind(n.Barriers.Before(&r.q))
-	a := answer{round: r, node: i, err: n.Unavailable(r.ctx, &q)}
+	a := answer{round: r, node: i}
+	if role != node.LastScout {
+		a.err = n.Unavailable(r.ctx, &q)
+	}
 	if a.err == nil {
 		a.Answer, a.err = n.Ask(r.ctx, &q, r)
 	}
@@ -220,11 +228,8 @@ func (u *TopUp) delay(age time.Duration) time.Duration {
 
 // progressAfter returns the result of an attempt that has failed. The error is nil if a pool has not returned.
 func progressAfter(err error) node.Progress {
-	switch {
-	case errors.Is(err, pool.ErrClientClosed):
+	if errors.Is(err, pool.ErrClientClosed) {
 		return node.Obsolete
-	case request.Refused(err), errors.Is(err, pool.ErrQuarantined):
-		return node.Rejected
 	}
-	return node.Unreached
+	return node.Failed
 }

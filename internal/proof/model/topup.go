@@ -186,7 +186,8 @@ var TopUps = []Scenario{
 	{"top-ups of both holders, takeover", false, World{Clients: 3, Configurations: three, TopsUp: 2, SkipsRead: true, TakesOver: true}, ""},
 	{"one top-up, a successor releases", false, World{Clients: 2, Configurations: three, TopsUp: 1, TopsUpOnce: true, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksLoss: true, ChecksMinority: true}, ""},
 
-	// Limits. The keys of a released lock admit no second holder, but block the lock until they expire.
+	// Limits. The keys of a released lock admit no second holder, but block the lock until they expire. The second limit is
+	// the reason why the real holder tops up only the minority that has not confirmed its acquire or extension.
 	{"A successor releases after the read of a top-up", false, World{Clients: 2, Configurations: three, TopsUp: 1, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksRelease: true}, Revived},
 	{"The release of a successor is under way during two top-ups", false, World{Clients: 2, Configurations: three, TopsUp: 1, TakesOver: true, NoLateAcquires: true, AcquiresInOrder: true, ChecksMinority: true}, RevivedOnQuorum},
 

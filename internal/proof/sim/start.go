@@ -10,7 +10,7 @@ import (
 
 // Traits implements [traits.Pool]. In half of the scenarios, a bounded link imitates a driver with a [pool.Starter].
 func (l *link) Traits() traits.Traits {
-	t := traits.Traits{HasQueue: l.connections != nil, Multiplexes: l.connections == nil}
+	t := traits.Traits{HasQueue: l.connections != nil, Waits: l.connections != nil, Multiplexes: l.connections == nil}
 	if l.Bounded() && l.world.s.seed%2 == 1 {
 		t.Starter = l
 	}
