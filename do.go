@@ -7,10 +7,10 @@ import (
 )
 
 // Do acquires the lock with the given name, calls fn, and releases the lock when fn returns, panics, or calls
-// runtime.Goexit. While fn runs, Do renews the lock whenever a third of its expiry has passed, and first within 250 ms
-// if one of several servers has not granted the lock. After fn has returned, Do waits for the servers to confirm the
-// release, within the limits of [WithNodeTimeout]. Once ctx has ended, that wait lasts for about 400 ms. The name of
-// the lock is also the name of its key on the servers. A nil ctx means context.Background.
+// runtime.Goexit. While fn runs, Do renews the lock whenever a third of its expiry has passed. After fn has returned,
+// Do waits for the servers to confirm the release, within the limits of [WithNodeTimeout]. Once ctx has ended, that wait
+// lasts for about 400 ms. The name of the lock is also the name of its key on the servers.
+// A nil ctx means context.Background.
 //
 // The context of fn is derived from ctx. Pass it to [FromContext] to get the lock's Mutex. Do cancels the context of fn
 // with one of these causes:

@@ -92,7 +92,7 @@ func (m *Mutex) Until() time.Time {
 //   - no server's clock is set back by a day or more, or by the duration of [WithCounterTTL]. Around a loss of data,
 //     a clock must not be set back at all;
 //   - an old and a new master do not serve at the same time;
-//   - during a move to other servers, the [NewJoint] phase lasts at least one second longer than the clock skew;
+//   - during a move to other servers, each stage lasts at least one second longer than the clock skew;
 //   - clients acquire the same lock fewer than a million times per second, on average.
 func (m *Mutex) Fence() uint64 {
 	if l := m.current(); l != nil {
