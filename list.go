@@ -19,7 +19,8 @@ import (
 //
 // List cannot tell the locks of other libraries from other data. It reports every string key with the prefix as held,
 // but with an empty Owner. Unlike [Locker.Status], it reports a reservation for a waiting client as held, with a TTL of
-// at most 300 ms. A lock that changes hands during the call can be missing, or be reported as undecided.
+// at most 300 ms. A lock that changes hands during the call can be missing, or be reported as undecided. During a move
+// between servers, the attempt of a waiting client can also make a held lock appear undecided. Call Locker.Status for it.
 //
 // List reports the same Owner as Locker.Status, unless the holder runs release 0.4.0 or older. A stored secret can look
 // like the value of such a holder, so List then reports only a process ("HOST/PID"), an address or a short name.

@@ -67,6 +67,8 @@ const (
 // During a move between servers, a client of the neighbouring stage can hold the lock on fewer servers than this Locker
 // needs. Status reports that holder if a quorum has answered, no server shows another holder, and the holder's keys leave
 // no quorum for another client. A silent server counts as free, so a key on one of three equal servers is never a holder.
+// Each attempt of a waiting client briefly looks like another holder, so Status then reads up to three more times, 20 ms
+// apart. With many waiting clients or distant servers, the result can still be [StateUndecided].
 //
 // After an error, the state is [StateUnknown]. The error matches [ErrNoQuorum], [ErrClosed], [ErrConfig], or the error
 // of ctx. A nil ctx means context.Background.
@@ -120,8 +122,17 @@ func (m *Mutex) observe(ctx context.Context) (survey.Lock, error) {
 	return lock, err
 }
 
-// read asks each node once for the state of the lock.
-func (m *Mutex) read(ctx context.Context) (survey.Lock, error) {
+// read asks the nodes for the state of the lock, and asks again if the lock is contested.
+func (m *Mutex) read(ctx context.Context) (lock survey.Lock, err error) {
+	survey.Reread(ctx, func() bool {
+		lock, err = m.readOnce(ctx)
+		return lock.Contested
+	})
+	return lock, err
+}
+
+// readOnce asks each node once for the state of the lock.
+func (m *Mutex) readOnce(ctx context.Context) (survey.Lock, error) {
 	if err := m.readable(ctx); err != nil {
 		return survey.Lock{Verdict: survey.Unknown}, m.failed(err...)
 	}
@@ -246,7 +257,7 @@ func (l *Locker) Watch(ctx context.Context, name string) iter.Seq2[Status, error
 				return
 			}
 			status := statusOf(m.name, lock)
-			lock.TTL, lock.Partial, lock.Minority = 0, false, false
+			lock.TTL, lock.Partial, lock.Minority, lock.Contested = 0, false, false, false
 			if (final || lock != last) && !yield(status, err) || final {
 				return
 			}

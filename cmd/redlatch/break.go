@@ -149,7 +149,8 @@ func (f *breakFlags) run(cmd *cobra.Command, name string) error {
 	return err
 }
 
-// minorityError returns the error for a holder whose keys are on too few servers to confirm a release.
+// minorityError returns the error for a holder whose keys are on too few servers to confirm a release. The name of a
+// server lacks its user and its scheme, so the advice refers to the addresses that the user has passed.
 func minorityError(lock status.Lock) error {
 	var holding []string
 	for _, n := range lock.Nodes {
@@ -161,7 +162,8 @@ func minorityError(lock status.Lock) error {
 	if lock.TTL == status.NoExpiry {
 		command += " --now"
 	}
-	return fmt.Errorf("nothing was released, because only some of the servers have the lock: run %s with only %s in --redis", command, strings.Join(holding, ","))
+	const format = "nothing was released, because the lock is only on %s: run %s with no other server in --redis, and write each address as you did for this call"
+	return fmt.Errorf(format, strings.Join(holding, " and "), command)
 }
 
 // confirm asks the user to confirm the release. It returns nil if the user answers yes, or if --yes is set.

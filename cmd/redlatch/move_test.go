@@ -135,6 +135,26 @@ func TestPreviousReport(t *testing.T) {
 	}
 }
 
+func TestPreviousNotesNamesWithoutKeys(t *testing.T) {
+	t.Parallel()
+	s := newMoveSite(t)
+	s.set("ab", "app:job", "v", time.Hour)
+	s.set("ab", pool.PermitKey("pool", 1), "v", time.Hour)
+	got := s.check(0, "a", "abc", "app:", "app:*", "app:job", "pool", "typo*")
+	s.wantParts(got, `note     no lock on the previous servers matches "app:", "typo*": `, "end a prefix with *")
+	s.deny('a', "SCAN")
+	if got := s.check(1, "a", "abc", "app:*"); strings.Contains(got, "matches") {
+		t.Errorf("got\n%s\nwant no note about keys that the check could not read", got)
+	}
+}
+
+func TestPreviousDoesNotReassureAfterOtherErrors(t *testing.T) {
+	t.Parallel()
+	s := newMoveSite(t)
+	s.wantParts(s.check(0, "a", "b", "job"), "do not prevent the move")
+	s.wantParts(s.check(1, "a", "b", "--restart-guard", "3600", "job"), "Do not finish the move yet: there is no lock to wait for")
+}
+
 func TestPreviousCountsEachReader(t *testing.T) {
 	t.Parallel()
 	s := newMoveSite(t)
@@ -245,11 +265,38 @@ func TestBreakNamesTheServersOfASoleHolder(t *testing.T) {
 		s.wantParts(run(0, "status leader job"), "leader: held by web, process 7", "job: held by 1 reader", "reader: web, process 8")
 		s.wantParts(run(0, "list"), "web, process 7", "1 reader")
 		for _, args := range []string{"leader", "--yes leader", "--yes --now leader", "--yes --now --json job"} {
-			s.wantParts(run(1, "break "+args), "with only "+s.list("a")+" in --redis")
+			s.wantParts(run(1, "break "+args), "only on "+s.list("a")+": run redlatch break with no other server in --redis")
 		}
 	}
 	if got := s.servers['a'].Dump(); got != before {
 		t.Errorf("got the keys\n%s\nwant\n%s", got, before)
 	}
 	s.wantParts(outputOf(t, 0, "break", "--yes", "--now", "--redis", s.list("a"), "leader"), "leader was released")
+}
+
+func TestBreakDoesNotOfferANameAsAnAddress(t *testing.T) {
+	s := newMoveSite(t)
+	s.servers['a'].Select(6)
+	s.set("a", "job", "v", time.Hour)
+	address := "redis://" + s.list("a") + "/6"
+	got := outputOf(t, 1, "break", "--yes", "--now", "--redis", address+","+s.list("b"), "job")
+	s.wantParts(got, "only on "+s.list("a")+"/6:", "write each address as you did")
+	s.wantParts(outputOf(t, 0, "break", "--yes", "--now", "--redis", address, "job"), "job was released")
+}
+
+func TestStatusAndBreakOutlastACandidatesAttempt(t *testing.T) {
+	for command, status := range map[string]int{"status": 0, "break": 1} {
+		s := newMoveSite(t)
+		s.set("a", "leader", valueOf("web/7"), time.Hour)
+		s.set("b", "leader", valueOf("candidate/8"), time.Hour)
+		var reads atomic.Int64
+		s.servers['b'].Server().SetPreHook(func(peer *miniserver.Peer, command string, args ...string) bool {
+			released := command == "GET" && args[0] == "leader" && reads.Add(1) > 2
+			if released {
+				peer.WriteNull()
+			}
+			return released
+		})
+		s.wantParts(outputOf(t, status, command, "--redis", s.list("ab"), "leader"), "leader: held by web, process 7")
+	}
 }

@@ -32,6 +32,10 @@ type Lock struct {
 	// Minority means that the holder has no quorum under this rule, as in a move between servers. It has the only value on
 	// the nodes, and its keys leave no quorum for another client. TTL is then the time for which they do so.
 	Minority bool
+
+	// Contested means that the lock is undecided, although the keys of one value leave no quorum for another client. The
+	// other values might only be the failing attempts of waiting clients: see [Reread].
+	Contested bool
 }
 
 // Settled reports whether further answers can change neither the verdict nor the number of readers.
@@ -70,25 +74,36 @@ func Judge(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 }
 
 // withSoleHolder decides an undecided lock if the nodes show only one value, whose keys leave no quorum for another
-// client. A silent node counts as free.
+// client. With several values, such keys make the lock contested. A silent node counts as free.
 func (l Lock) withSoleHolder(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
-	var value string
-	keys := make(Keys)
-	for i, r := range replies {
-		if r.Err != nil || !r.Value.Held {
+	values := keysByValue(replies)
+	for value, keys := range values {
+		ttl, blocked := keys.Block(rule)
+		if !blocked {
 			continue
 		}
-		if len(keys) > 0 && r.Value.Value != value {
-			return l
+		if len(values) == 1 {
+			return Lock{Verdict: Held, Value: value, TTL: ttl, Waiting: l.Waiting, Minority: true}
 		}
-		value = r.Value.Value
-		keys[i] = r.Value.TTL
+		l.Contested = true
 	}
-	ttl, blocked := keys.Block(rule)
-	if !blocked {
-		return l
+	return l
+}
+
+// keysByValue groups the keys that the nodes have reported.
+func keysByValue(replies []Reply[pool.Entry]) map[string]Keys {
+	values := make(map[string]Keys)
+	for i, r := range replies {
+		e := r.Value
+		if r.Err != nil || !e.Held {
+			continue
+		}
+		if values[e.Value] == nil {
+			values[e.Value] = make(Keys)
+		}
+		values[e.Value][i] = e.TTL
 	}
-	return Lock{Verdict: Held, Value: value, TTL: ttl, Waiting: l.Waiting, Minority: true}
+	return values
 }
 
 // longer reports whether the time to live a is longer than b.

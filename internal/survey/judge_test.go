@@ -18,6 +18,8 @@ func TestJudgeFindsASoleHolder(t *testing.T) {
 		r.Value.Readers = ids
 		return r
 	}
+	shortReader := readers("y")
+	shortReader.Value.TTL = time.Minute
 	sole := func(ttl time.Duration) Lock { return Lock{Verdict: Held, Value: "a", TTL: ttl, Minority: true} }
 	majority := func(n int) quorum.Rule { return quorum.Majority(quorum.First(n)) }
 	joint := quorum.Joint(quorum.First(1), quorum.First(3))
@@ -35,12 +37,14 @@ func TestJudgeFindsASoleHolder(t *testing.T) {
 		{"two of four", majority(4), replies{key("a", time.Minute), a, free, free}, sole(time.Minute)},
 		{"the old server", joint, replies{a, free, silent}, sole(time.Hour)},
 		{"the new servers", joint, replies{free, a, key("a", time.Minute)}, sole(time.Minute)},
-		{"two values", joint, replies{a, free, b}, Lock{Verdict: Undecided}},
-		{"an empty second value", majority(2), replies{key("", time.Hour), a}, Lock{Verdict: Undecided}},
+		{"two values", joint, replies{a, free, b}, Lock{Verdict: Undecided, Contested: true}},
+		{"a split vote", majority(3), replies{a, free, b}, Lock{Verdict: Undecided}},
+		{"an empty second value", majority(2), replies{key("", time.Hour), a}, Lock{Verdict: Undecided, Contested: true}},
 		{"one of three", majority(3), replies{a, free, silent}, Lock{Verdict: Undecided}},
 		{"no quorum answers", majority(2), replies{a, silent}, Lock{Verdict: Unknown}},
 		{"old readers", majority(2), replies{readers("x y"), free}, Lock{Verdict: Held, Value: pool.ReadersMarker, TTL: time.Hour, Readers: 2, Minority: true}},
 		{"readers of both stages", majority(2), replies{readers("x y"), readers("y")}, Lock{Verdict: Held, Value: pool.ReadersMarker, TTL: time.Hour, Readers: 2}},
+		{"the old reader lasts longer", majority(2), replies{readers("x y"), shortReader}, Lock{Verdict: Held, Value: pool.ReadersMarker, TTL: time.Hour, Readers: 2}},
 	} {
 		if got := Judge(test.rule, test.replies); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)

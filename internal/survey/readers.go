@@ -22,12 +22,14 @@ func Readers(rule quorum.Rule, replies []Reply[pool.Entry]) (ids []string, parti
 	return ids, len(ids) < len(votes)
 }
 
-// withReaders completes the state of a held lock whose value is the marker.
+// withReaders completes the state of a held lock whose value is the marker. Its TTL is the time for which the markers
+// leave no quorum for a writer, because the last reader can have fewer nodes than a quorum.
 func (l Lock) withReaders(rule quorum.Rule, replies []Reply[pool.Entry]) Lock {
 	ids, partial := Readers(rule, replies)
 	if len(ids) == 0 && partial {
 		return Lock{Verdict: Undecided, Waiting: l.Waiting}
 	}
 	l.Readers, l.Partial = len(ids), partial
+	l.TTL, _ = keysByValue(replies)[pool.ReadersMarker].Block(rule)
 	return l
 }

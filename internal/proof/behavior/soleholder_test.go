@@ -3,31 +3,58 @@ package behavior_test
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/internal/owner"
 	"github.com/redlatch/redlatch/internal/proof/locktest"
+	"github.com/redlatch/redlatch/pool/pooltest"
 )
 
-// The leader's key reaches the second server while the follower watches, which is no change of the holder.
+// Each attempt of a candidate briefly sets a key on the second server. Later, the leader's own key reaches that server.
+// Neither is a change of the holder.
 func TestFollowerKeepsItsLeaderDuringAMove(t *testing.T) {
 	value := owner.NewSource("old").Next()
 	locktest.Run(t, 2, func(w *locktest.World) {
 		store(w, locktest.Name, value, time.Hour, 0)
-		wantStatus(w, w.Locker, redlatch.StateHeld, "old")
-		ctx, cancel := context.WithTimeout(w.Context(), 1100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(w.Context(), 12*time.Second)
 		defer cancel()
 		var seen []string
-		for s := range w.Locker.Watch(ctx, locktest.Name) {
-			seen = append(seen, s.Owner)
-			store(w, locktest.Name, value, time.Hour, 1)
+		var follower sync.WaitGroup
+		follower.Go(func() {
+			for s := range w.Locker.Watch(ctx, locktest.Name) {
+				seen = append(seen, s.Owner)
+			}
+		})
+
+		// The candidates try at fixed times, because random polls could meet every read of one call.
+		for range 100 {
+			slow := pooltest.Wrap(w.Nodes[1])
+			slow.Delay(0, 30*time.Millisecond)
+			candidate := redlatch.New(w.Nodes[0], slow)
+			go func() { w.WantErr(candidate.NewMutex(locktest.Name).TryLock(ctx), redlatch.ErrTaken) }()
+			wantStatus(w, w.Locker, redlatch.StateHeld, "old")
+			time.Sleep(67 * time.Millisecond)
+			w.Must(candidate.Close(ctx))
 		}
+		store(w, locktest.Name, value, time.Hour, 1)
+		follower.Wait()
 		if want := []string{"old"}; !slices.Equal(seen, want) {
 			w.Errorf("got the leaders %q, want %q", seen, want)
 		}
 	})
+}
+
+func TestStatusRereadsOnlyAContestedLock(t *testing.T) {
+	for nodes, want := range map[int]time.Duration{2: 60 * time.Millisecond, 3: 0} {
+		locktest.Run(t, nodes, func(w *locktest.World) {
+			store(w, locktest.Name, "a", time.Hour, 0)
+			store(w, locktest.Name, "b", time.Hour, 1)
+			w.WantDuration(want, func() { wantStatus(w, w.Locker, redlatch.StateUndecided, "") })
+		})
+	}
 }
 
 func TestSlowServerCanContradictASoleHolder(t *testing.T) {

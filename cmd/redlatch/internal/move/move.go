@@ -31,15 +31,18 @@ const concurrentLooks = 10
 // prefix. If ctx ends, Check returns early, and its result is meaningless.
 func Check(ctx context.Context, c *servers.Configuration, names []string) Result {
 	previous, next := newSide(c.Previous), newSide(c)
-	keys, hidden := previous.find(ctx, names)
-	suspects := make([]*suspect, len(keys))
-	for i, key := range keys {
+	found := previous.find(ctx, names)
+	suspects := make([]*suspect, len(found.keys))
+	for i, key := range found.keys {
 		suspects[i] = &suspect{name: key}
 	}
 	follow(ctx, previous, next, suspects)
 
-	r := Result{previous: previous, next: next, names: names, hiddenPermits: hidden}
+	r := Result{previous: previous, next: next, names: names, hiddenPermits: found.hidden, unmatched: found.unmatched}
 	for _, s := range suspects {
+		if s.seen {
+			r.unmatched = slices.DeleteFunc(r.unmatched, func(name string) bool { return name == s.name })
+		}
 		if s.left > 0 {
 			r.locks = append(r.locks, exposedLock{s.name, s.left})
 		}
@@ -87,6 +90,7 @@ type suspect struct {
 	since   map[holder]time.Time // the exposed holders of the latest look, and when each was first seen to be exposed
 	left    time.Duration        // if a holder has stayed exposed, the time until its lock expires
 	endless bool                 // the key has no expiry
+	seen    bool                 // a look has found the key on a previous server
 }
 
 // decided reports whether s needs no further look.
@@ -100,6 +104,7 @@ func (s *suspect) look(ctx context.Context, previous, next *side) {
 	current := next.read(ctx, s.name)
 	end := time.Now()
 
+	s.seen = s.seen || len(old.keys) > 0
 	earlier := s.since
 	s.since = make(map[holder]time.Time)
 	for h, left := range old.holders() {

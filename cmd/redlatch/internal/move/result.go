@@ -20,6 +20,7 @@ type Result struct {
 	locks          []exposedLock // the lock that expires last comes first
 	endless        []string      // the keys without an expiry
 	hiddenPermits  []string      // the names whose permits the user may not read
+	unmatched      []string      // the names that select no key on the previous servers
 }
 
 // An exposedLock is a lock with an exposed holder.
@@ -35,7 +36,7 @@ func (r Result) AddTo(report *check.Report) {
 	slices.SortStableFunc(report.Findings, func(a, b check.Finding) int {
 		return cmp.Compare(slices.Index(order, a.Severity), slices.Index(order, b.Severity))
 	})
-	report.Conclusion += " " + r.conclusion()
+	report.Conclusion += " " + r.conclusion(report)
 }
 
 func (r Result) findings() (found []check.Finding) {
@@ -63,6 +64,10 @@ func (r Result) findings() (found []check.Finding) {
 	if len(r.endless) > 0 {
 		add(check.SeverityNote, "these keys on the previous servers never expire, so they do not count as locks: "+listOf(r.endless))
 	}
+	if len(r.unmatched) > 0 && r.previous.hasQuorum() {
+		add(check.SeverityNote, "no lock on the previous servers matches "+listOf(r.unmatched)+
+			": if you expected one, check the spelling, and end a prefix with *")
+	}
 	for _, name := range r.names {
 		if status.IsPattern(strings.TrimSuffix(name, "*")) {
 			add(check.SeverityNote, "the characters ? and [ in "+display.Quoted(name)+" stand for themselves: only a final * is a wildcard")
@@ -71,12 +76,14 @@ func (r Result) findings() (found []check.Finding) {
 	return found
 }
 
-func (r Result) conclusion() string {
+func (r Result) conclusion(report *check.Report) string {
 	switch {
 	case !r.complete():
 		return "Do not finish the move yet: the check could not read the locks."
 	case len(r.locks) > 0:
 		return "Do not finish the move yet: wait " + roundedUp(r.wait()) + ", or until the named locks are released, and check again."
+	case report.Err() != nil:
+		return "Do not finish the move yet: there is no lock to wait for, but the report has other errors."
 	case !r.next.Rule().Plain():
 		return "The checked locks exclude clients with --from and --to. Before the last step, check again with --redis."
 	}

@@ -31,23 +31,35 @@ func newSide(c *servers.Configuration) *side {
 	return &side{Configuration: c, errs: make([]error, len(c.Servers))}
 }
 
-// find returns the sorted keys that the names select on any server. It also returns the exact names whose permits the
-// user may not read.
-func (s *side) find(ctx context.Context, names []string) (keys, hidden []string) {
+// A selection contains the keys that a list of names stands for.
+type selection struct {
+	keys      []string // sorted; an exact name is included even if it has no key
+	hidden    []string // the exact names whose permits the user may not read
+	unmatched []string // the prefixes without keys, and the exact names without permits
+}
+
+// find returns the keys that the names select on any server.
+func (s *side) find(ctx context.Context, names []string) (found selection) {
 	for _, name := range names {
+		var keys []string
+		var denied bool
 		if prefix, isPrefix := strings.CutSuffix(name, "*"); isPrefix {
-			keys = append(keys, s.scan(ctx, prefix)...)
-			continue
+			keys = s.scan(ctx, prefix)
+		} else {
+			keys, denied = s.permits(ctx, name)
+			found.keys = append(found.keys, name)
 		}
-		permits, denied := s.permits(ctx, name)
-		keys = append(keys, name)
-		keys = append(keys, permits...)
+		found.keys = append(found.keys, keys...)
 		if denied {
-			hidden = append(hidden, name)
+			found.hidden = append(found.hidden, name)
+		}
+		if len(keys) == 0 {
+			found.unmatched = append(found.unmatched, name)
 		}
 	}
-	slices.Sort(keys)
-	return slices.Compact(keys), hidden
+	slices.Sort(found.keys)
+	found.keys = slices.Compact(found.keys)
+	return found
 }
 
 // scan returns the string keys that begin with prefix, except helper keys.

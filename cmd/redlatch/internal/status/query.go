@@ -11,14 +11,14 @@ import (
 	"github.com/redlatch/redlatch/cmd/redlatch/internal/servers"
 	"github.com/redlatch/redlatch/internal/display"
 	"github.com/redlatch/redlatch/internal/message"
+	"github.com/redlatch/redlatch/internal/survey"
 	"github.com/redlatch/redlatch/pool"
 )
 
-// Query asks all servers for the state of a lock. [servers.Ask] describes how long it waits.
+// Query asks all servers for the state of a lock. [servers.Ask] describes how long it waits, and [survey.Reread]
+// when it asks again.
 func Query(ctx context.Context, c *servers.Configuration, name string) Lock {
-	return lockOf(c, name, ask(ctx, c, func(ctx context.Context, s *servers.Server, timeout time.Duration) (pool.Record, error) {
-		return s.Records().Record(ctx, timeout, name)
-	}))
+	return QueryAll(ctx, c, []string{name})[0]
 }
 
 func ask(ctx context.Context, c *servers.Configuration, request servers.Request[pool.Record]) []servers.Reply[pool.Record] {
@@ -40,7 +40,10 @@ func QueryAll(ctx context.Context, c *servers.Configuration, names []string) []L
 	for range min(len(names), concurrentQueries) {
 		all.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(names)); i = next.Add(1) - 1 {
-				locks[i] = silent.query(ctx, c, names[i])
+				survey.Reread(ctx, func() bool {
+					locks[i] = silent.query(ctx, c, names[i])
+					return locks[i].contested
+				})
 			}
 		})
 	}
@@ -60,7 +63,7 @@ type silences struct {
 	errs map[master]error // guarded by mu
 }
 
-// query is like [Query], but skips the silent masters, and adds new ones.
+// query asks once for the state of a lock. It skips the silent masters, and adds new ones.
 func (s *silences) query(ctx context.Context, c *servers.Configuration, name string) Lock {
 	addresses := make(map[*servers.Server]string) // guarded by s.mu, because a request can outlast ask
 	skip := func(m master) error {

@@ -40,7 +40,8 @@ type Lock struct {
 	Readers      int      `json:"readers,omitempty"` // how many readers hold the lock
 	ReaderValues []string `json:"-"`                 // their values, sorted
 
-	Minority bool `json:"-"` // see survey.Lock
+	Minority  bool `json:"-"` // see survey.Lock
+	contested bool // see survey.Lock
 }
 
 // A Node is the answer of one server.
@@ -104,7 +105,7 @@ func lockOf(c *servers.Configuration, name string, replies []servers.Reply[pool.
 	}
 	l.Verdict, l.Owner, l.TTL, l.Retained = judged.Verdict, judged.Value, ttlOf(judged.TTL), isRetained(judged.Value)
 	l.Line, l.Holder, l.Age = l.Queue, holderOf(judged), ageOf(judged, tokens, time.Now())
-	l.Minority = judged.Minority
+	l.Minority, l.contested = judged.Minority, judged.Contested
 	if l.Shared() {
 		l.Readers, l.ReaderValues = judged.Readers, readerValues(c, replies)
 	}
