@@ -17,6 +17,11 @@ type Lease struct {
 	lock  *Lock
 	claim round.Claim
 
+	booking    *booking // of the latest request for the lock
+	lastBooked uint64   // the number of the latest request that has booked, or 0
+
+	handOver *round.Round // the release that has given the lock a new value; only its caller uses this field, in Successor
+
 	// These fields do not change once the lock is acquired.
 	permit    int
 	fence     uint64 // the fencing token, or 0
@@ -26,11 +31,6 @@ type Lease struct {
 	reused    bool   // several acquires of the value may be under way
 	jumped    bool   // see Entry.JumpsQueue
 	inDemand  bool   // see HasSuccessor
-
-	booking    *booking // of the latest request for the lock
-	lastBooked uint64   // the number of the latest request that has booked, or 0
-
-	handOver *round.Round // the release that has given the lock a new value; only its caller uses this field, in Successor
 
 	// mu guards the fields below.
 	mu    sync.Mutex

@@ -15,11 +15,11 @@ import (
 // An account contains the ledgers of a Claim. Every request that can leave a key or a queue entry passes through
 // [Claim.ask], and every release through [Claim.release] or [Claim.postpone].
 type account struct {
-	opened bool // see Claim.open
-
 	mu      sync.Mutex
 	ledgers []ledger.Ledger  // one for each node, or nil before the first use; guarded by mu
 	only    [1]ledger.Ledger // saves an allocation with a single node
+
+	opened bool // see Claim.open
 
 	strays []stray     // those that have ended before the claim; guarded by mu
 	settle func(stray) // nil until the claim has ended; guarded by mu
