@@ -94,7 +94,7 @@ func (s *movingService) repeatUntil(command string, status int, text string) {
 			s.t.Fatalf("%s: got status %d, want %d:\n%s", command, got, status, out)
 		}
 		s.t.Logf("%s:\n%s", command, out)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // limits the processes and the log while the check keeps failing
 		return false
 	})
 }

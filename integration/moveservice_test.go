@@ -153,7 +153,7 @@ func (s *movingService) runDropin(ctx context.Context, rs *dropin.Redsync) error
 		return err
 	}
 	s.reports.write("begin 0")
-	time.Sleep(20 * time.Millisecond)
+	time.Sleep(20 * time.Millisecond) // the work, during which a second holder would show
 	_, extendErr := m.Extend()
 	s.reports.write("end")
 	_, unlockErr := m.Unlock()
