@@ -34,12 +34,15 @@ func ParseHandoff(message string) Handoff {
 // queue stands for a condition that a release does not check.
 func (req *Request) books(h helpers) bool { return req.Booking != 0 && h == withQueue }
 
-// bookingWords returns the words that make wait.lua or handover.lua use the booking, or "".
-func (req *Request) bookingWords(h helpers) string {
-	if !req.books(h) {
-		return ""
+// noBooking takes the place of [call.bookingWords] in a command that does not use the booking.
+const noBooking = ""
+
+// bookingWords returns the words that make wait.lua or handover.lua use the booking.
+func (c *call) bookingWords(h helpers) string {
+	if !c.books(h) {
+		return noBooking
 	}
-	return fmt.Sprintf(" book %d %d %d", req.Booking, req.BookedFor.Milliseconds(), req.bookBy)
+	return fmt.Sprintf(" book %d %d %d", c.Booking, c.BookedFor.Milliseconds(), c.bookingDeadline())
 }
 
 // A copy of an acquire can arrive long after its call has ended, for example when a network heals. If it booked, a client

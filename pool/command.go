@@ -49,8 +49,8 @@ func (req *Request) required() helpers {
 func (req *Request) NeedsFenceOrGuard() bool { return req.required()&^withReaders != 0 }
 
 // command selects the script that serves the request, and builds the EVALSHA command for this
-// script. The command includes only the helper keys in h.
-func (req *Request) command(k *keys, h helpers) (*Script, []any) {
+// script. The command includes only the helper keys in h. For booking, see [call.bookingWords].
+func (req *Request) command(k *keys, h helpers, booking string) (*Script, []any) {
 	if req.Permits != nil && h&withQueue != 0 {
 		return &permitScript, req.permitCommand()
 	}
@@ -81,10 +81,10 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 	switch {
 	case req.Op == Acquire && req.Wait && h == 0:
 		s = &claimScript
-		c = req.appendWait(c, h)
+		c = req.appendWait(c, h, booking)
 	case req.Op == Acquire && req.Wait:
 		s = &waitScript
-		c = req.appendWait(c, h)
+		c = req.appendWait(c, h, booking)
 	case req.Op == Acquire:
 		s = &acquireScript
 		c = append(c, req.milliseconds())
@@ -101,7 +101,7 @@ func (req *Request) command(k *keys, h helpers) (*Script, []any) {
 		}
 	case h&withQueue != 0:
 		s = &handoverScript
-		c = append(c, req.handoverFlags()+req.bookingWords(h), req.Inbox, req.Next)
+		c = append(c, req.handoverFlags()+booking, req.Inbox, req.Next)
 	default:
 		s = &releaseScript
 	}
@@ -130,8 +130,8 @@ const queueLasts = QueueTTL - 300*time.Millisecond
 func (req *Request) milliseconds() int64 { return int64(req.Expiry / time.Millisecond) }
 
 // appendWait appends the arguments of wait.lua that follow the value.
-func (req *Request) appendWait(c []any, h helpers) []any {
-	return append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h)+req.bookingWords(h))
+func (req *Request) appendWait(c []any, h helpers, booking string) []any {
+	return append(c, req.milliseconds(), req.Inbox, req.Waited.Microseconds(), queueLasts.Milliseconds(), req.waitFlags(h)+booking)
 }
 
 func (req *Request) waitFlags(h helpers) string {
@@ -187,7 +187,7 @@ func (req Request) QueueScript() (s Script, keysAndArgs []any, ok bool) {
 	if k.queue == nil || req.helpers() != withQueue || req.Permits != nil {
 		return Script{}, nil, false
 	}
-	script, command := req.command(k, withQueue)
+	script, command := req.command(k, withQueue, noBooking)
 	return *script, command[3:], true
 }
 

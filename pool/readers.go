@@ -59,7 +59,7 @@ var (
 func (req *Request) readerCommand(c []any, h helpers) (*Script, []any) {
 	switch {
 	case req.Op == Acquire:
-		return &joinScript, append(req.appendWait(c, h), req.Guard.Milliseconds())
+		return &joinScript, append(req.appendWait(c, h, noBooking), req.Guard.Milliseconds())
 	case req.Op == Extend:
 		return &stayScript, append(c, req.milliseconds())
 	case req.Op == Check:

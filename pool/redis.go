@@ -201,12 +201,11 @@ func (c *call) build() (prepared, error) {
 	if c.redis.refusals.refusesBooking(c.Name) {
 		c.Booking = 0
 	}
-	c.bookBy = c.bookingDeadline()
 	wanted := c.helpers()
 	if c.noQueue {
 		wanted &^= withQueue
 	}
-	cmd := c.prepare(c.command(k, wanted))
+	cmd := c.prepare(c.command(k, wanted, c.bookingWords(wanted)))
 	cmd.helpers = wanted
 	return cmd, nil
 }
@@ -234,7 +233,7 @@ func (c *call) complete(cmd prepared, first attempt) (Answer, error) {
 
 // withoutOptionalKeys repeats the request after the server has denied access to the keys of the refused command.
 func (c *call) withoutOptionalKeys(refused prepared, refusal error) (any, error) {
-	reply, err := c.eval(c.command(c.redis.keys.of(c.Name), c.required()))
+	reply, err := c.eval(c.command(c.redis.keys.of(c.Name), c.required(), noBooking))
 	if err == nil && refused.helpers&withQueue != 0 {
 		c.redis.refusals.Note(c.Name, refusal)
 		c.queueRefused = !Forbidden(refusal)
@@ -357,7 +356,7 @@ func (c *call) mayFindOwnKey() bool {
 func (c *call) checkResentAcquire() (Answer, error) {
 	check := c.Request
 	check.Op = Check
-	a, err := c.stateAndTTL(c.eval(check.command(c.redis.keys.of(c.Name), 0)))
+	a, err := c.stateAndTTL(c.eval(check.command(c.redis.keys.of(c.Name), 0, noBooking)))
 	switch {
 	case err != nil:
 		return Answer{}, err

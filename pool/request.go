@@ -126,7 +126,6 @@ type Request struct {
 	// for a reader, and in an Acquire with Fenced, Fence or Guard.
 	Booking   uint64
 	BookedFor time.Duration
-	bookBy    int64 // see call.bookingDeadline
 
 	// Inbox names the Pub/Sub channel on which the node notifies this client. It must not contain
 	// spaces. The Listens field is true if the client is subscribed to the channel: see [Listener].
