@@ -31,7 +31,7 @@ func lookalike(random *rand.ChaCha8, size int) string {
 func unsigned(text string) string { return text + "/Pf2iQm3kUuOe1mYxZ5xGwA4=" }
 
 // Each lookalike stands for 64 tokens. To measure the rates, raise samples and use -v.
-func TestListingHidesSecrets(t *testing.T) { // slow with -race
+func TestListingHidesSecrets(t *testing.T) {
 	const samples = 200
 	random := rand.NewChaCha8([32]byte{1})
 	for _, limit := range []struct {

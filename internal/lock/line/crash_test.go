@@ -76,7 +76,7 @@ func TestUnresponsiveProcessIsSkipped(t *testing.T) {
 // This test injects random faults into connections, notifications and holders. Two clients must never hold the lock at
 // the same time, and every waiting client must acquire it in the end. Afterwards, all keys must be gone, and so must
 // the queue entries of failed attempts.
-func TestWaitingUnderRandomFaults(t *testing.T) { // slow with -race
+func TestWaitingUnderRandomFaults(t *testing.T) {
 	for _, n := range []int{1, 3, 5} {
 		for seed := range uint64(8) {
 			t.Run(fmt.Sprintf("N=%d/%d", n, seed), func(t *testing.T) {

@@ -37,7 +37,7 @@ func hangUpTraffic(parent context.Context, lockers []*redlatch.Locker, length ti
 	return int(finished.Load())
 }
 
-func TestLockFinishesRequestsIfCallersHangUp(t *testing.T) { // slow with -race
+func TestLockFinishesRequestsIfCallersHangUp(t *testing.T) {
 	const length = 12 * time.Second // includes a return to the order of arrival
 	for _, test := range []struct {
 		processes   int

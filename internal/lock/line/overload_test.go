@@ -81,7 +81,7 @@ func (t *traffic) run(w *locktest.World, length time.Duration) {
 	requests.Wait()
 }
 
-func TestOverloadedLockFinishesRequests(t *testing.T) { // slow with -race
+func TestOverloadedLockFinishesRequests(t *testing.T) {
 	const length = 4 * time.Second
 	for _, test := range []struct {
 		nodes, processes, permits int

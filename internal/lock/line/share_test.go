@@ -82,7 +82,7 @@ func turns(all []*program) int {
 
 // Clients that poll compete for a lock with clients that use wait queues. Neither kind is starved, however many clients
 // of each kind there are.
-func TestPollingClientsAcquireTheLock(t *testing.T) { // slow with -race
+func TestPollingClientsAcquireTheLock(t *testing.T) {
 	for _, test := range []struct{ nodes, polling int }{{1, 1}, {1, 4}, {1, 7}, {3, 4}} {
 		t.Run(fmt.Sprintf("%d of 8 only poll, N=%d", test.polling, test.nodes), func(t *testing.T) {
 			locktest.Run(t, test.nodes, func(w *locktest.World) {
@@ -104,7 +104,7 @@ func TestPollingClientsAcquireTheLock(t *testing.T) { // slow with -race
 
 // A call with the defaults of redlatch does not leave the lock free at intervals. But once it has seen a holder that uses
 // redsync, it polls, so that the lock is free between two turns.
-func TestDefaultCallsShareWithRedsync(t *testing.T) { // slow with -race
+func TestDefaultCallsShareWithRedsync(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
 		f := &programStarter{w, now.Add(time.Second), now.Add(21 * time.Second)}
@@ -176,7 +176,7 @@ func TestWitnessOfRedsyncDoesNotStarve(t *testing.T) {
 }
 
 // Soon after the last polling client has exited, the other clients wait in the queue again.
-func TestQueueReturnsAfterPollingClients(t *testing.T) { // slow with -race
+func TestQueueReturnsAfterPollingClients(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		now := time.Now()
 		(&programStarter{w, now, now.Add(20 * time.Second)}).start(1, withoutQueues, polling)

@@ -333,7 +333,7 @@ func TestSlowSubscriptionDoesNotAffectTheNext(t *testing.T) {
 // When a subscription breaks or begins, every waiting client asks the node again. If a subscription has broken, the
 // Locker tries to renew it after delays that grow to 5 seconds. The delays grow to a minute if the node sends no
 // notifications. If the node refuses the subscription, the Locker tries again after a minute.
-func TestBrokenSubscriptionIsRenewed(t *testing.T) { // slow with -race
+func TestBrokenSubscriptionIsRenewed(t *testing.T) {
 	runListeners(t, 1, func(w *locktest.World, listeners []*listener) {
 		l := listeners[0]
 		var all []*locktest.Waiter

@@ -337,7 +337,7 @@ func TestLateAnswerDoesNotRepeatTheRelease(t *testing.T) {
 	})
 }
 
-func TestCallsOnAHungNodeLeaveNothing(t *testing.T) { // slow with -race
+func TestCallsOnAHungNodeLeaveNothing(t *testing.T) {
 	// The race detector can crash if two threads run timers of one bubble: https://go.dev/issue/78156.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, atOnce := range []int{10, 2000} {

@@ -18,7 +18,7 @@ import (
 )
 
 // For ten seconds, a program locks 100 times a second while its last node hangs.
-func TestNewLockersAddNoWorkForAHungNode(t *testing.T) { // slow with -race
+func TestNewLockersAddNoWorkForAHungNode(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		peak := func(perRequest bool) (peak int) {
 			locktest.Run(t, nodes, func(w *locktest.World) {

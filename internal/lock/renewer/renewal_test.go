@@ -325,7 +325,7 @@ func TestContextEndsBeforeTheNextHolder(t *testing.T) {
 }
 
 // A process can hold a thousand locks even if the latency is high, because it sends the renewals in parallel.
-func TestRenewalsOnDistantServers(t *testing.T) { // slow with -race
+func TestRenewalsOnDistantServers(t *testing.T) {
 	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		const locks, expiry, delay = 1000, 4 * time.Second, 100 * time.Millisecond
 		for _, faulty := range w.Faulty {

@@ -237,7 +237,7 @@ func TestDoAllAcquiresAgainWhatItLosesWhileItWaits(t *testing.T) {
 	})
 }
 
-func TestHoldTimesCountFromTheLastLock(t *testing.T) { // slow with -race
+func TestHoldTimesCountFromTheLastLock(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		c := mustHold(w, w.NewProcess().Locker, "c")
 		time.AfterFunc(time.Hour, func() { c.Release() })

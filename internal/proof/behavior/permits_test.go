@@ -84,7 +84,7 @@ func distant(p *locktest.Process) *locktest.Process {
 	return p
 }
 
-func TestSaturatedPermits(t *testing.T) { // slow with -race
+func TestSaturatedPermits(t *testing.T) {
 	const hold, turns = 50 * time.Millisecond, 6
 	for name, process := range permitDeployments {
 		for _, k := range []int{3, 20} {
@@ -390,7 +390,7 @@ func TestPermitsWithOtherOptions(t *testing.T) {
 	})
 }
 
-func TestInvalidCallsSendNothing(t *testing.T) { // slow with -race
+func TestInvalidCallsSendNothing(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		ctx, two := w.Context(), redlatch.WithPermits(2)
 		many := make([]string, 10_001)

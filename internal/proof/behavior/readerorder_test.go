@@ -222,7 +222,7 @@ func TestCancelledReadersLeaveNothing(t *testing.T) {
 	})
 }
 
-func TestWriterBesideBusyReaders(t *testing.T) { // slow with -race
+func TestWriterBesideBusyReaders(t *testing.T) {
 	const hold = 50 * time.Millisecond
 	dropIn := locktest.Redsync(func(s *dropin.Settings) { s.Shares = true })
 	for name, c := range map[string]struct {

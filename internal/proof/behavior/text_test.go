@@ -63,7 +63,7 @@ func wantText(t *testing.T, output string, lines int, parts ...string) {
 	}
 }
 
-func TestErrorsAndLogsKeepText(t *testing.T) { // slow with -race
+func TestErrorsAndLogsKeepText(t *testing.T) {
 	for _, text := range texts.Sample(100, 1<<20) {
 		var log bytes.Buffer
 		logger := slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))

@@ -3,7 +3,7 @@ package sim
 import "testing"
 
 // Clients acquire the lock by a grant in a large share of the scenarios with a hot lock.
-func TestHotLocksHaveGrants(t *testing.T) { // slow with -race
+func TestHotLocksHaveGrants(t *testing.T) {
 	const seeds = 40
 	withGrants := 0
 	for seed := uint64(1); seed <= seeds; seed++ {
@@ -17,4 +17,4 @@ func TestHotLocksHaveGrants(t *testing.T) { // slow with -race
 }
 
 // The numbers of bookings are random, so a history must not depend on them. For the tolerance, see TestSeedsReplay.
-func TestHotSeedsReplay(t *testing.T) { checkReplays(t, firstHotSeed, 20, 3) } // slow with -race
+func TestHotSeedsReplay(t *testing.T) { checkReplays(t, firstHotSeed, 20, 3) }

@@ -32,7 +32,7 @@ func TestAssumptionsOfTheModel(t *testing.T) {
 
 // For each deliberate error in model.Errors, the model finds events that violate a guarantee of the lock. The real code
 // does not have these errors, so the same events must cause no violation.
-func TestErrorsOfTheModel(t *testing.T) { // slow with -race
+func TestErrorsOfTheModel(t *testing.T) {
 	for _, sc := range model.Selected(model.Errors) {
 		t.Run(sc.Name, func(t *testing.T) {
 			events := findEvents(t, &sc)

@@ -11,7 +11,7 @@ import (
 
 // A seed determines its history. The simulator does not control the scheduler, so a replay can differ if two goroutines act
 // at the same moment. Such races change few histories, whereas randomness that ignores the seed usually changes many.
-func TestSeedsReplay(t *testing.T) { checkReplays(t, 0, 60, 5) } // slow with -race
+func TestSeedsReplay(t *testing.T) { checkReplays(t, 0, 60, 5) }
 
 // checkReplays plays each of the seeds that follow the given one twice, and compares the histories.
 func checkReplays(t *testing.T, after, seeds uint64, tolerated int) {
