@@ -11,9 +11,8 @@ import (
 // A mark is a command argument that counts how often the command is sent. Counting works because go-redis calls the
 // argument's MarshalBinary method each time it writes the command to a connection's buffer.
 type mark struct {
-	text    string
+	standIn
 	written atomic.Int32 // the attempts that the server may have executed
-	printed atomic.Bool  // a hook has read the text
 
 	// These fields are nil in a pipeline.
 	call   *driver.Call
@@ -49,7 +48,7 @@ func indexOfExpiry(args []any) int {
 
 // newMark replaces the argument with the index i by a mark.
 func newMark(args []any, i int) *mark {
-	m := &mark{text: driver.Text(args[i])}
+	m := &mark{standIn: standIn{original: args[i]}}
 	args[i] = m
 	return m
 }
@@ -62,7 +61,7 @@ func (m *mark) MarshalBinary() ([]byte, error) {
 	if !m.refused() || m.written.Load() == 0 { // a refused attempt has had no effect, so the new one replaces it
 		m.written.Add(1)
 	}
-	return []byte(m.text), nil
+	return m.bytes(), nil
 }
 
 // refused reports whether the server has refused the previous attempt. It also clears the error of the command, so that
@@ -74,12 +73,6 @@ func (m *mark) refused() bool {
 	err := m.cmd.Err()
 	m.cmd.SetErr(nil)
 	return err != nil && m.client.refusal(err) != nil
-}
-
-// String returns the original argument, so that hooks can print the command.
-func (m *mark) String() string {
-	m.printed.Store(true)
-	return m.text
 }
 
 // attempts returns the number of times that the server may have executed the command, once go-redis has returned it. The

@@ -10,7 +10,7 @@ import (
 // A stamp takes the place of the expiry of a renewal, and shows when go-redis has a connection for that command. It works
 // like a [mark], but counts no attempts.
 type stamp struct {
-	text string
+	standIn
 	call *driver.Call
 }
 
@@ -22,18 +22,15 @@ func (c *commander) gated(call *driver.Call) bool {
 // addStamp replaces the expiry in the arguments of a call by a stamp, if the command has an expiry.
 func addStamp(args []any, call *driver.Call) {
 	if i := indexOfExpiry(args); i >= 0 {
-		args[i] = &stamp{driver.Text(args[i]), call}
+		args[i] = &stamp{standIn{original: args[i]}, call}
 	}
 }
 
 // MarshalBinary implements encoding.BinaryMarshaler.
 func (s *stamp) MarshalBinary() ([]byte, error) {
 	s.call.Connected()
-	return []byte(s.text), nil
+	return s.bytes(), nil
 }
-
-// String returns the original argument, so that hooks can print the command.
-func (s *stamp) String() string { return s.text }
 
 // poolUse implements a trait. If marks do not reach the connections, stamps do not either.
 func (c *commander) poolUse() (time.Duration, bool) { return c.Usage.Busy(), !c.HidesResends() }

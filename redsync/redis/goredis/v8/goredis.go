@@ -21,7 +21,8 @@ import (
 // is still waiting for a reply. The library may then still send the command, and a Redsync releases the key. Each command
 // passes through the client's hooks on its own, with the context values of its caller. Keys and values are strings. The
 // expiry of an acquire or an automatic renewal, and a spare last argument of a release, are of another type. That type
-// implements fmt.Stringer, and shows the pool when the client writes the command.
+// implements fmt.Stringer and json.Marshaler, so logs show the plain value. Its method MarshalBinary shows the pool when
+// the client writes the command, so hooks must not call that method.
 //
 // If delegate is a wrapper, the pool calls its methods SetNX, EvalSha and Eval, as redsync does, and cannot count the
 // retries. A try that finds the lock taken can then cost one more command, and an Unlock whose reply was lost can fail.
