@@ -57,8 +57,11 @@ func WithTries(tries int) Option {
 var errNoTries = fmt.Errorf("%w: %w: the number of tries must be at least 1", ErrFailed, redlatch.ErrConfig)
 
 // WithRetryDelay sets how long Lock waits between two tries. The default is a random time from 50 to 250 ms. If the nodes
-// notify a waiting call of a release, the call acquires the lock without this delay. To keep the delay, as redsync does, also
-// pass [redlatch.WithPolling] to [WithRedlatch].
+// notify a waiting call of a release, the call acquires the lock without this delay.
+//
+// A release by DEL or by the original redsync notifies no call. After two such releases in a row, the waiting calls of a
+// process also poll between their tries for a minute, and can acquire the lock more often than other processes. These polls
+// do not count for [WithTries]. To always keep the delay, as redsync does, also pass [redlatch.WithPolling] to [WithRedlatch].
 //
 // Prefer a random delay if calls must poll. After a stall, calls with a fixed delay poll in step, and only one succeeds per
 // delay. Redsync avoids that if go-redis has ContextTimeoutEnabled.

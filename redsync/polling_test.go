@@ -10,6 +10,7 @@ import (
 	"github.com/redlatch/redlatch"
 	"github.com/redlatch/redlatch/pool/pooltest"
 	"github.com/redlatch/redlatch/redsync"
+	"github.com/redlatch/redlatch/redsync/redis"
 )
 
 // The tests in this file run the programs that the migration guide warns about. Each program has a bug that the slow handoffs
@@ -18,12 +19,16 @@ import (
 // A replica returns the mutexes of one process.
 type replica func(name string) *redsync.Mutex
 
-// replicas returns processes whose server is a millisecond away.
+// replicas returns processes whose servers are a millisecond away.
 func (w *world) replicas(n int, options ...redsync.Option) (all []replica) {
 	for range n {
-		link := pooltest.Wrap(w.nodes[0])
-		link.Delay(time.Millisecond/2, time.Millisecond/2)
-		rs := redsync.New(native{link})
+		var pools []redis.Pool
+		for _, node := range w.nodes {
+			link := pooltest.Wrap(node)
+			link.Delay(time.Millisecond/2, time.Millisecond/2)
+			pools = append(pools, native{link})
+		}
+		rs := redsync.New(pools...)
 		all = append(all, func(name string) *redsync.Mutex { return rs.NewMutex(name, options...) })
 	}
 	return all

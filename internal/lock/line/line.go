@@ -91,7 +91,7 @@ type Settings struct {
 
 }
 
-// keepsDelays reports whether a call without notifications polls only after the user's delays.
+// keepsDelays reports whether a call that the nodes cannot notify polls only after the user's delays.
 func (s *Settings) keepsDelays() bool { return s.YieldsToPollers && s.CustomDelays }
 
 // queueName returns the name of the call's queue in the process. Readers and each number of permits have their own.

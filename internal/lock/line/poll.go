@@ -21,15 +21,10 @@ func (c *call) poll(ctx context.Context, s Settings) *lease.Failure {
 	return w.run(ctx)
 }
 
-// pollsFor reports whether a call waits exactly as redsync does: beside clients that only poll, or if a call that keeps
-// its delays can expect no notifications. In a queue, such a call would leave the lock idle during each delay.
+// pollsFor reports whether a call waits exactly as redsync does: beside clients that only poll, or if the nodes refuse
+// notifications to a call that keeps its delays. In a queue, such a call would leave the lock idle during each delay.
 func (l *Line) pollsFor(s *Settings) bool {
-	return s.YieldsToPollers && l.polled(s.Name) || s.keepsDelays() && l.unnotified(s.Name)
-}
-
-// unnotified reports whether the nodes refuse notifications, or the holders of the lock cause none.
-func (l *Line) unnotified(name string) bool {
-	return l.subscriptions.refused() || l.releasedSilently(name)
+	return (s.YieldsToPollers && l.polled(s.Name)) || (s.keepsDelays() && l.subscriptions.refused())
 }
 
 // mustPoll reports whether a goroutine that waits for a plain lock must leave all queues. This is the case if

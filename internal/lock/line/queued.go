@@ -20,7 +20,7 @@ import (
 //	once a second, if further back                      a failover may have ended the subscription
 //	after 1 to 250 ms, depending on its place           only if the nodes cannot notify it, and see Settings.keepsDelays
 //	its Locker has released the lock, or a call begins  only if the nodes cannot notify it
-//	as if the nodes could not notify it                 the lock is released without handoffs: see silentTTL
+//	at both of these times, whatever its retry delays   the lock is released without handoffs: see silentTTL
 //	a subscription has begun or ended                   notifications may have been lost
 //	one or two round trips after a split vote           no client has a quorum
 //
@@ -171,7 +171,7 @@ func (k *queued) observe(ctx context.Context, listens bool) {
 	if holder := holderOf(&o.Tally); holder != k.holder || k.holderSince.IsZero() {
 		k.holder, k.holderSince = holder, k.view.at
 	}
-	if !k.keepsDelays() {
+	if k.view.listens || !k.keepsDelays() { // a call that listens polls only after silent releases
 		k.view.poll = k.pollDelay(k.view.at)
 	}
 }

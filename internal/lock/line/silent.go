@@ -14,9 +14,12 @@ import (
 // After two silent releases in a row, the calls for that lock therefore poll for silentTTL. A single one proves
 // little: an operator may have deleted the key, or the holder's clock may have shown a gap.
 //
-// The calls keep listening in the wait queues, so a mistake costs requests, but not the order. Only a call that keeps its
-// delays leaves the queues: see [Line.pollsFor]. Unlike in [Line.polled], all calls also keep handing the lock over.
-// Otherwise their own releases would be silent, and two processes would keep each other polling forever.
+// The calls keep listening in the wait queues, so a mistake costs requests, but not the order. Unlike in [Line.polled], they
+// also keep handing the lock over. Otherwise their own releases would be silent, and two processes would keep each other
+// polling forever.
+//
+// The polls ignore the user's retry delays, and do not count as tries. A call that kept its delays in the queue would leave
+// the lock idle. Outside the queue, that call would starve while other processes hand the lock to each other.
 const silentTTL = time.Minute
 
 // recordRelease records whether the previous holder has released the lock silently. It is called when a request has

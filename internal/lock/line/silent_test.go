@@ -401,9 +401,9 @@ func TestCallKeepsItsPlaceAfterSilentReleases(t *testing.T) {
 	})
 }
 
-// In the queue of its process, the second call would wait for the long delay of the first one.
-func TestCallsKeepTheirOwnDelaysAfterSilentReleases(t *testing.T) {
-	locktest.Run(t, 1, func(w *locktest.World) {
+// If the first call kept its long delay, the second call would wait for that delay too.
+func TestCallsWithOwnDelaysPollInOrderAfterSilentReleases(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
 		const delay = 100 * time.Millisecond
 		silentTurn(w, sharing)
 		silentTurn(w, sharing)
@@ -412,11 +412,10 @@ func TestCallsKeepTheirOwnDelaysAfterSilentReleases(t *testing.T) {
 		quick := w.StartLock(w.NewMutex(sharing, locktest.WithRetryDelay(delay)))
 		time.Sleep(silentHold)
 		deleteKey(w, holder.Value())
-		time.Sleep(delay)
-		w.WantHolder([]*locktest.Waiter{slow, quick}, 1)
-		if quick.Returned() {
-			finishTurn(w, quick)
-			finishTurn(w, slow)
+		for i, g := range []*locktest.Waiter{slow, quick} {
+			if got := finishTurn(w, g); got > 2*silentHold {
+				w.Errorf("call %d: got a wait of %v, want at most %v", i, got, 2*silentHold)
+			}
 		}
 	})
 }
