@@ -45,6 +45,7 @@ func (l *Locker) setNodes(list *poolList, rule quorum.Rule) *Locker {
 	l.nodes.Rule = rule
 	l.nodes.Direct = count == 1 && list.clients[0].Bounded
 	l.line = line.New(&l.nodes, lines, l.closed)
+	l.renewals.Nodes = &l.nodes
 	l.renewals.Background = l.background
 	l.poolSize = node.PoolSize(limitOfQuorum(&l.nodes, func(n *node.Node) int { return n.Connections }))
 	l.renewals.Gate.Limit = int(l.poolSize)

@@ -32,5 +32,8 @@ func (s *stamp) MarshalBinary() ([]byte, error) {
 	return s.bytes(), nil
 }
 
-// poolUse implements a trait. If marks do not reach the connections, stamps do not either.
-func (c *commander) poolUse() (time.Duration, bool) { return c.Usage.Busy(), !c.HidesResends() }
+// poolUse implements a trait. If marks do not reach the connections, stamps do not either. Stamps also miss the
+// commands that dial, and these commands fill the pool of a client that has no connection.
+func (c *commander) poolUse() (time.Duration, bool) {
+	return c.Usage.Busy(), !c.HidesResends() && c.connected()
+}

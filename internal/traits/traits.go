@@ -34,7 +34,7 @@ type Traits struct {
 	Checkouts func() uint32
 
 	// PoolUse returns for how long the commands of locks have held at least half of the client's connections, in total.
-	// The second result is false if the driver cannot see that.
+	// The second result is false if the driver cannot see that at present, as while the client has no connection.
 	PoolUse func() (time.Duration, bool)
 }
 

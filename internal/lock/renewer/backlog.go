@@ -8,6 +8,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/node"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/quorum"
 )
 
 // waitAtGate waits until the client has a connection for the renewal, or ctx ends. The lock is valid for the duration left.
@@ -16,6 +17,7 @@ import (
 // The Gate keeps renewals from waiting for each other. If the program's own commands hold the connections, the Gate only adds
 // a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry. In a peak of new
 // locks, it stays: the tries leave the client's queue, and renewals that filled it would delay the program's commands.
+// It also stays while the use of the pool is unknown, as in a restart, so that the first answers go to the oldest locks.
 func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left time.Duration) {
 	if admission.Ready == nil {
 		return
@@ -25,7 +27,7 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 	period := r.settings().Expiry / 8
 	periods := time.NewTicker(period)
 	defer periods.Stop()
-	usedBefore, _ := r.lease.PoolUse()
+	usedBefore, _ := r.group.poolUse()
 	for {
 		select {
 		case <-admission.Ready:
@@ -35,13 +37,27 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 		case <-late.C:
 			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 		case <-periods.C:
-			used, known := r.lease.PoolUse()
+			used, known := r.group.poolUse()
 			if known && used-usedBefore < period/4 { // not 0, because renewals receive their connections in batches
 				r.group.Gate.Pass(admission)
 			}
 			usedBefore = used
 		}
 	}
+}
+
+// poolUse returns the sum of [node.Node.PoolUse] for all nodes, and whether that use is known for a quorum. A minority that is
+// down must not keep renewals at the Gate.
+func (g *Group) poolUse() (total time.Duration, known bool) {
+	var measured quorum.Set
+	for i, n := range g.Nodes.All {
+		used, ok := n.PoolUse()
+		total += used
+		if ok {
+			measured = measured.With(i)
+		}
+	}
+	return total, g.Nodes.Rule.Judge(quorum.Votes{Yes: measured}) == quorum.Won
 }
 
 // warnIfUnanswered warns the hooks if the renewal that begins at the given time takes half of the time that the lock has

@@ -9,12 +9,14 @@ import (
 
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/machine"
+	"github.com/redlatch/redlatch/internal/lock/round"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 )
 
 // A Group contains the state that the renewals of one Locker share.
 type Group struct {
 	Gate       Gate
+	Nodes      *round.Nodes // must not change after the first use
 	Background *tasks.Group // runs the requests; must not change after the first use
 
 	renewer Renewer
