@@ -140,15 +140,6 @@ func (l *Lease) Drop() {
 	l.topUp.Stop()
 }
 
-// Supersede is like Drop, for a client that has acquired the lock again. The validity of l is then unknown.
-func (l *Lease) Supersede() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.state = max(l.state, dropped)
-	l.until = machine.Deadline{}
-	l.topUp.Stop()
-}
-
 // End records that a release begins, so that a concurrent extension does not set the key again. It reports whether an
 // earlier release has begun.
 func (l *Lease) End() (repeated bool) {
