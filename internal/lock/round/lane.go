@@ -192,6 +192,9 @@ func (r *Round) ask(i int, barrier <-chan struct{}) (pool.Answer, error) {
 		if a, err := r.restore(i); err != nil || a.State == pool.Absent {
 			return a, err
 		}
+		if !r.claim.Owner.Holds() { // the lock has ended during that acquire
+			return pool.Answer{State: pool.Absent}, nil
+		}
 	}
 	// The request gets the full node timeout, even if it has waited in the lane. With a shorter timeout, a missing
 	// answer would not show that the node is unresponsive. The round has its own timer.
