@@ -78,8 +78,18 @@ func (k *Lock) TakeOver(ctx context.Context, value string) (*Lease, Outcome) {
 	o := l.ask(ctx, &q)
 	if o.Gone() {
 		o.Failure = failedVote(ctx, &o.Tally, Lost)
+		l.undoTakeOver(ctx, &q, &o)
 	}
 	return l, o
+}
+
+// undoTakeOver releases the keys of a minority after the takeover q has found the lock lost. If the lock was released
+// between the two steps of q, the second step has set a key again.
+func (l *Lease) undoTakeOver(ctx context.Context, q *request.Request, o *Outcome) {
+	hasMinority := len(l.lock.Nodes.All) > 1
+	if hasMinority && q.Adopts() && !l.recurs() { // a key with a recurring value can belong to the next holder
+		l.Leave(ctx, o, false)
+	}
 }
 
 // ask sends q, and holds the lock if a quorum grants it in time.

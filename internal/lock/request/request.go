@@ -89,6 +89,9 @@ func (q *Request) CleansUp() bool {
 	return q.Op == pool.Release || (q.Permits != nil && q.Permits.Leave && q.Again)
 }
 
+// Adopts reports whether q is a takeover in two steps: see [Request.Confirmation] and [Request.Adoption].
+func (q *Request) Adopts() bool { return q.Op == pool.Extend && (q.Guard > 0 || q.Fenced) }
+
 // Single reports whether a delayed copy of q could do harm, so that no second copy may be sent.
 func (q *Request) Single() bool { return q.extends || q.Awaited() }
 

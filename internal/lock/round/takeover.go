@@ -15,7 +15,7 @@ import (
 // be outdated, on a replica that has missed the release and the next acquire. So the node first confirms that it has the
 // key, and then grants the lock like a reserved one. A node that the guard refuses does not prolong the key.
 func send(ctx context.Context, n *node.Node, q *request.Request, caller node.Caller) (pool.Answer, error) {
-	if q.Op != pool.Extend || q.Guard == 0 && !q.Fenced {
+	if !q.Adopts() {
 		return n.Ask(ctx, q, caller)
 	}
 	return takeOver(ctx, n, q, caller)
