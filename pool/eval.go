@@ -1,8 +1,11 @@
 package pool
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
+
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // eval runs a script, for which args is the EVALSHA command.
@@ -25,6 +28,9 @@ func (c *call) prepare(s *Script, args []any) prepared {
 // replyTo sends the whole script.
 func (c *call) replyTo(cmd prepared, first attempt) (any, error) {
 	reply, err := c.retry(cmd.args, first)
+	if refusedWith(err, "") && c.outlastsContext() {
+		c.ctx = context.WithoutCancel(c.ctx)
+	}
 	if !cmd.isSet() && refusedWith(err, "NOSCRIPT") {
 		c.redis.refusals.missing.add(cmd.script)
 		cmd.whole = true
@@ -34,6 +40,12 @@ func (c *call) replyTo(cmd prepared, first attempt) (any, error) {
 		c.noteLoaded(cmd)
 	}
 	return reply, err
+}
+
+// outlastsContext reports whether the context has ended, but a refused command must still be replaced by one that the server
+// accepts. That is true of an awaited release, because no pending release follows it.
+func (c *call) outlastsContext() bool {
+	return c.Op == Release && c.ctx.Err() != nil && scope.IsAwaited(c.ctx)
 }
 
 // noteLoaded records that the server has replied to cmd, so that later requests use the hash again.
