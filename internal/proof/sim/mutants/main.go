@@ -2,6 +2,9 @@
 // each mutant, it builds the lock with this bug, and runs the simulator with the seeds 1, 2, 3 and so on. Each mutant
 // has a limit for the number of seeds. The program fails if the simulator does not find a bug within this limit.
 //
+// A seed that fails without a bug would seem to find every mutant. The program therefore first plays the unchanged source on
+// the same seeds, and fails if that breaks a rule.
+//
 // Each bug is an edit of source files. The edited files are stored in a temporary directory, and the flag -overlay
 // makes the compiler read them, so the source tree does not change.
 package main
@@ -52,14 +55,33 @@ func run(only string, verbose bool) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	return check(selected, func(m mutant, s seeds) (seed, rule string, err error) {
+		seed, rule, output, err := m.find(strings.TrimSpace(string(root)), dir, s)
+		if verbose {
+			fmt.Printf("%s\n", output)
+		}
+		return seed, rule, err
+	})
+}
+
+// A finder plays a mutant on the given seeds: see [mutant.find].
+type finder func(mutant, seeds) (seed, rule string, err error)
+
+// check returns an error unless find finds each selected mutant, but not the unchanged source.
+func check(selected []mutant, find finder) error {
+	all := seedsOf(selected)
+	fmt.Printf("playing the unchanged source on %d seeds\n", all.total())
+	switch seed, rule, err := find(mutant{}, all); {
+	case err != nil:
+		return fmt.Errorf("the unchanged source: %w", err)
+	case seed != "":
+		return fmt.Errorf("the unchanged source breaks the rule %q, which would hide the mutants: run make sim SIM_SEED=%s", rule, seed)
+	}
 	fmt.Printf("%-26s %14s %8s  %s\n", "mutant", "seed", "of", "found by")
 	var notFound []string
 	for _, m := range selected {
 		start := time.Now()
-		seed, rule, output, err := m.find(strings.TrimSpace(string(root)), dir)
-		if verbose {
-			fmt.Printf("%s\n", output)
-		}
+		seed, rule, err := find(m, m.seeds())
 		switch {
 		case err != nil:
 			notFound = append(notFound, m.name)
@@ -82,7 +104,7 @@ var violation = regexp.MustCompile(`seed (\d+): ([^:\n]+)`)
 
 // find builds the mutant and runs the simulator. It returns the first seed that breaks a rule, the rule, and the output
 // of the simulator. The seed is empty if the simulator does not find the bug.
-func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
+func (m *mutant) find(root, dir string, s seeds) (seed, rule, output string, err error) {
 	overlay, err := m.overlay(root, dir)
 	if err != nil {
 		return "", "", "", err
@@ -95,16 +117,7 @@ func (m *mutant) find(root, dir string) (seed, rule, output string, err error) {
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", "", "", fmt.Errorf("the mutant does not compile:\n%s", out)
 	}
-	ordinary, composite, readers, hot := m.limit, 0, 0, 0
-	if m.needsCompositeCalls() {
-		ordinary, composite = 0, m.limit
-	} else if m.needsReaders() {
-		ordinary, readers = 0, m.limit
-	} else if m.needsHotLock() {
-		ordinary, hot = 0, m.limit
-	}
-	sim := exec.Command(program, "-test.run=^TestSim$", "-sim.brief", "-sim.for=0", fmt.Sprintf("-sim.hot=%d", hot),
-		fmt.Sprintf("-sim.seeds=%d", ordinary), fmt.Sprintf("-sim.composite=%d", composite), fmt.Sprintf("-sim.readers=%d", readers))
+	sim := exec.Command(program, append(s.flags(), "-test.run=^TestSim$", "-sim.brief")...)
 	sim.Dir = root
 	out, err := sim.CombinedOutput()
 	var exit *exec.ExitError

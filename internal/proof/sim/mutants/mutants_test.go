@@ -54,3 +54,20 @@ func TestOverlay(t *testing.T) {
 		}
 	}
 }
+
+// A seed that fails without a bug must fail the check, even if only one mutant would play that seed.
+func TestFailingSeedFindsNoMutant(t *testing.T) {
+	hot := bookingMutants[0]
+	selected := []mutant{lockMutants[0], hot}
+	for failing, wantError := range map[int]bool{1: true, hot.limit: true, hot.limit + 1: false} {
+		err := check(selected, func(m mutant, s seeds) (seed, rule string, err error) {
+			if m.edits != nil || s.hot >= failing {
+				return "1", "a rule", nil
+			}
+			return "", "", nil
+		})
+		if (err != nil) != wantError {
+			t.Errorf("if hot seed %d always fails: got %v, want an error: %v", failing, err, wantError)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package main
+
+import "fmt"
+
+// seeds tells how many seeds of each kind the simulator plays.
+type seeds struct{ ordinary, composite, readers, hot int }
+
+// seeds returns the seeds within which the simulator must find m.
+func (m *mutant) seeds() seeds {
+	switch {
+	case m.needsCompositeCalls():
+		return seeds{composite: m.limit}
+	case m.needsReaders():
+		return seeds{readers: m.limit}
+	case m.needsHotLock():
+		return seeds{hot: m.limit}
+	}
+	return seeds{ordinary: m.limit}
+}
+
+// seedsOf returns all seeds that any of the given mutants may play.
+func seedsOf(mutants []mutant) seeds {
+	var all seeds
+	for _, m := range mutants {
+		s := m.seeds()
+		all.ordinary = max(all.ordinary, s.ordinary)
+		all.composite = max(all.composite, s.composite)
+		all.readers = max(all.readers, s.readers)
+		all.hot = max(all.hot, s.hot)
+	}
+	return all
+}
+
+func (s seeds) total() int { return s.ordinary + s.composite + s.readers + s.hot }
+
+// flags returns the simulator's flags for s.
+func (s seeds) flags() []string {
+	return []string{
+		fmt.Sprint("-sim.seeds=", s.ordinary),
+		fmt.Sprint("-sim.composite=", s.composite),
+		fmt.Sprint("-sim.readers=", s.readers),
+		fmt.Sprint("-sim.hot=", s.hot),
+	}
+}
