@@ -27,7 +27,7 @@ type Commander interface {
 	// replies.
 	//
 	// Do returns when ctx is done or timeout has passed, whichever is first. A timeout of 0 means
-	// no timeout.
+	// no timeout. Once ctx is done, the client library should not send the command again.
 	//
 	// If the server has replied with an error, Do returns a [*ServerError]. Other errors show why
 	// there was no reply. The error matches [ErrNotSent] if the command was not sent, and
@@ -407,6 +407,9 @@ func (c *call) sendVia(via Commander, args []any) attempt {
 	left, ok := c.left()
 	if !ok {
 		return attempt{via: via, err: NotSent(NoAnswer(c.Timeout))}
+	}
+	if c.Op == Acquire && c.ctx.Err() != nil { // a Commander might send it anyway, and set the key of a released lock
+		return attempt{via: via, err: NotSent(c.ctx.Err())}
 	}
 	if c.RetainAs != "" {
 		if args = c.retimed(args); args == nil {

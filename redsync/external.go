@@ -171,6 +171,9 @@ func (n *externalNode) ask(ctx context.Context, req pool.Request, start time.Tim
 		return pool.Answer{}, pool.NotSent(err)
 	}
 	defer conn.Close()
+	if _, overtaken := scope.Overtaken(ctx); overtaken { // Get can take long, and some connections ignore ctx
+		return pool.Answer{}, pool.NotSent(ctx.Err())
+	}
 	if req.PrepareRetain(); !n.known {
 		req.RetainAs = "" // a pool of an unknown type might not support the script for WithMinHold
 	}

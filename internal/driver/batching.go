@@ -169,7 +169,12 @@ func (t *batching) wait(ctx context.Context, command *batched) (reply any, resen
 	select {
 	case <-b.done:
 	case <-ctx.Done():
-		return nil, false, t.giveUp(command, ctx.Err())
+		if _, ok := scope.Overtaken(ctx); ok {
+			command.withdraw()
+		}
+		if _, ok := scope.AwaitReply(ctx, b.done); !ok {
+			return nil, false, t.giveUp(command, ctx.Err())
+		}
 	}
 	r := b.results[command.index]
 	if r.Err == nil {

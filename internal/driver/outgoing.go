@@ -11,9 +11,10 @@ import (
 type Outgoing struct {
 	Args []any // belongs to the caller: a client library must receive a copy
 
-	mu      sync.Mutex
-	begun   bool // the command may have been sent; guarded by mu
-	givenUp bool // guarded by mu
+	mu        sync.Mutex
+	begun     bool // the command may have been sent; guarded by mu
+	givenUp   bool // guarded by mu
+	withdrawn bool // guarded by mu
 }
 
 // Begin records that the command may be sent from now on. It returns false if the caller has given up. The command must
@@ -35,4 +36,20 @@ func (c *Outgoing) GiveUp(err error) error {
 		return err
 	}
 	return pool.NotSent(err)
+}
+
+// withdraw is called for an overtaken acquire. Like GiveUp, it makes later calls of Begin fail.
+func (c *Outgoing) withdraw() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.givenUp = true
+	c.withdrawn = true
+}
+
+// Withdrawn reports whether the command must not be written any more, even if the client library already has it. A driver
+// checks that before each attempt of a library that the cancellation of the command does not stop.
+func (c *Outgoing) Withdrawn() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.withdrawn
 }

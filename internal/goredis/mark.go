@@ -1,8 +1,8 @@
 package goredis
 
 import (
+	"context"
 	"slices"
-	"sync/atomic"
 
 	"github.com/redlatch/redlatch/internal/driver"
 	"github.com/redlatch/redlatch/internal/driver/role"
@@ -12,7 +12,7 @@ import (
 // argument's MarshalBinary method each time it writes the command to a connection's buffer.
 type mark struct {
 	standIn
-	written atomic.Int32 // the attempts that the server may have executed
+	of *driver.Outgoing
 
 	// These fields are nil in a pipeline.
 	call   *driver.Call
@@ -46,15 +46,23 @@ func indexOfExpiry(args []any) int {
 	})
 }
 
-// newMark replaces the argument with the index i by a mark.
-func newMark(args []any, i int) *mark {
-	m := &mark{standIn: standIn{original: args[i]}}
+// newMark replaces the argument with the index i by a mark of the given command.
+func newMark(of *driver.Outgoing, args []any, i int) *mark {
+	m := &mark{standIn: standIn{original: args[i]}, of: of}
 	args[i] = m
 	return m
 }
 
-// MarshalBinary implements encoding.BinaryMarshaler. An error makes go-redis close the connection, so the method never fails.
+// errWithdrawn ends the attempts of a withdrawn command. Go-redis then closes the connection, and fails the other commands of
+// the same pipeline too. They are repeated like any command whose connection was closed.
+var errWithdrawn = driver.Closed(context.Canceled)
+
+// MarshalBinary implements encoding.BinaryMarshaler. It fails only for a withdrawn command. Usually, a cancellation has stopped
+// such a command earlier, but not in a pipeline or with go-redis 8.
 func (m *mark) MarshalBinary() ([]byte, error) {
+	if m.of.Withdrawn() {
+		return nil, errWithdrawn
+	}
 	if m.call != nil {
 		m.call.Connected()
 	}

@@ -20,7 +20,7 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 		}
 		args, index := carrier(conventional(command.Args))
 		if index > 0 {
-			marks[i] = newMark(args, index)
+			marks[i] = newMark(command, args, index)
 		}
 		cmds[i] = add(args)
 	}

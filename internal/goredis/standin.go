@@ -13,6 +13,9 @@ import (
 type standIn struct {
 	original any         // an expiry of type int64, or the empty string
 	printed  atomic.Bool // a hook has read the original, and might send that instead
+
+	// written is how many attempts of a mark the server may have executed. In this place, it keeps a mark within 64 bytes.
+	written atomic.Int32
 }
 
 // String returns the original argument as the server receives it.

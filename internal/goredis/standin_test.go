@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/driver"
 )
 
 // logs returns the ways in which hooks print an argument, by name.
@@ -54,7 +56,7 @@ func TestLogShowsTheExpiryOfARenewal(t *testing.T) {
 func TestLogShowsTheArgumentBehindAMark(t *testing.T) {
 	for name, log := range logs(t) {
 		for _, original := range []any{int64(8000), ""} {
-			m := newMark([]any{original}, 0)
+			m := newMark(new(driver.Outgoing), []any{original}, 0)
 			if got, want := log(m), log(original); got != want {
 				t.Errorf("%s: got %s, want %s", name, got, want)
 			}

@@ -30,7 +30,7 @@ func (c *commander) sendAlone(call *driver.Call) (reply any, resent bool, err er
 	cmd, send := c.client.Command(&call.Context, args)
 	var m *mark
 	if index > 0 {
-		m = newMark(args, index)
+		m = newMark(&call.Outgoing, args, index)
 		m.call, m.cmd, m.client = call, cmd, &c.client
 	}
 	return c.transfer(call, send, m)

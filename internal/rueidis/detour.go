@@ -46,7 +46,7 @@ func (d *detour) send(call *driver.Call) (reply any, resent bool, err error) {
 		free()
 		cancelLater(call, cancel)
 	})
-	r := d.commander.attempt(ctx, d.commander.client.DoBlocking, call.Args)
+	r := d.commander.attempt(ctx, d.commander.client.DoBlocking, call)
 	if r.Err == nil || errors.As(r.Err, new(*pool.ServerError)) {
 		d.Spares.Put(func() { d.closeSpare(values, closing) })
 	}

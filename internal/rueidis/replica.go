@@ -28,7 +28,7 @@ func (c *commander) leaveReplica(ctx context.Context, call *driver.Call, r drive
 			return r
 		}
 		driver.Try(func() { c.client.Do(ctx, noOp(call.Args), true) })
-		r = c.attempt(ctx, c.client.Do, call.Args)
+		r = c.attempt(ctx, c.client.Do, call)
 		if !driver.ReadOnly(r.Err) {
 			return r
 		}

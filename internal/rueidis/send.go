@@ -17,7 +17,7 @@ func (c *commander) send(call *driver.Call) (reply any, resent bool, err error) 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(&call.Context))
 	defer cancel()
 	call.Context.OnGivenUp(func() { cancelLater(call, cancel) })
-	r := c.attempt(ctx, c.client.Do, call.Args)
+	r := c.attempt(ctx, c.client.Do, call)
 	if driver.ReadOnly(r.Err) {
 		r = c.leaveReplica(ctx, call, r)
 	}
@@ -35,11 +35,11 @@ func cancelLater(call *driver.Call, cancel context.CancelFunc) {
 }
 
 // attempt passes a command to the method Do or DoBlocking of a [Client].
-func (c *commander) attempt(ctx context.Context, do func(context.Context, []any, bool) (any, error), args []any) (r driver.Result) {
+func (c *commander) attempt(ctx context.Context, do func(context.Context, []any, bool) (any, error), call *driver.Call) (r driver.Result) {
 	defer recoverCrossSlot(&r.Err)
-	s := &sending{Context: ctx}
-	r.Reply, r.Err = do(s, args, false)
-	return c.conclude(s, args, r)
+	s := &sending{Context: ctx, command: &call.Outgoing}
+	r.Reply, r.Err = do(s, call.Args, false)
+	return c.conclude(s, call.Args, r)
 }
 
 // DoAll implements [driver.Batcher]. A command counts as sent once the client has received it, because a wrapper can
@@ -72,7 +72,8 @@ func (c *commander) DoAll(ctx context.Context, timeout time.Duration, commands [
 // A sending value is the context that the client receives.
 type sending struct {
 	context.Context
-	times atomic.Int32
+	command *driver.Outgoing // nil for a batch
+	times   atomic.Int32
 }
 
 // Deadline reports no deadline, even if the wrapped context has one. If the client saw a deadline, it might reserve the
@@ -87,8 +88,14 @@ func (s *sending) Deadline() (time.Time, bool) { return time.Time{}, false }
 // The count is needed because the client resends commands without reporting it. It resends a command that the server
 // has refused, for example with MOVED. It also resends a command if the connection breaks after its ConnLifetime has
 // passed, even if the server has executed the command. The count stays 0 if a wrapper derives its own context.
+//
+// For a withdrawn command, Err fails although Done is still open. That prevents the next attempt, but ends neither a
+// handshake nor the wait for a reply.
 func (s *sending) Err() error {
 	s.times.Add(1)
+	if s.command != nil && s.command.Withdrawn() {
+		return context.Canceled
+	}
 	return s.Context.Err()
 }
 

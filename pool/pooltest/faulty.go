@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -288,6 +289,9 @@ func (f *Faulty) wait(ctx context.Context, d *delivery) (pool.Answer, error) {
 	case r := <-d.result:
 		return r.answer, r.err
 	case <-ctx.Done():
+		if r, ok := scope.AwaitReply(ctx, d.result); ok {
+			return r.answer, r.err
+		}
 		return pool.Answer{}, ctx.Err()
 	case <-timeout:
 		return pool.Answer{}, pool.NoAnswer(d.req.Timeout)

@@ -15,8 +15,8 @@ import (
 // Dial returns a node with a new client for the server at addr. The client is closed when the test ends.
 type Dial = func(t testing.TB, addr string) pool.Pool
 
-// RunSilence tests each kind of client with slow handshakes, dead connections, a stall and a full server. The clients
-// should have no timeouts of their own, so that calls never succeed unless a Locker helps. A client must keep its
+// RunSilence tests each kind of client with slow handshakes, dead connections, a stall, a full server and overtaken acquires.
+// The clients should have no timeouts of their own, so that calls never succeed unless a Locker helps. A client must keep its
 // idle connections. If it ignores deadlines, it needs room for 100 connections.
 func RunSilence(t *testing.T, kinds map[string]Dial) {
 	var tests sync.WaitGroup // they mostly wait, so all of them run at once
@@ -27,6 +27,8 @@ func RunSilence(t *testing.T, kinds map[string]Dial) {
 			"dead connections": deadConnections,
 			"stall":            stall,
 			"full server":      fullServer,
+			"overtaken":        overtakenIsNotResent,
+			"late reply":       overtakenReceivesReply,
 		} {
 			tests.Go(func() {
 				t.Run(kind+"/"+name, func(t *testing.T) { test(t, newNetwork(t, dial)) })

@@ -14,7 +14,7 @@ import (
 // maxCopies limits the copies of one request that are under way.
 const maxCopies = 8
 
-// strayWait is how long an overtaken copy of an acquire goes on at least, after the request has its answer.
+// strayWait is how long an overtaken copy of an acquire waits for its reply at least, after the request has its answer.
 const strayWait = time.Second
 
 // An exchange waits for the answer to a request without a hard limit.
@@ -29,6 +29,7 @@ type exchange struct {
 
 	started func(context.Context) (pool.Answer, error) // completes the first copy, if a starter has already sent it
 
+	parent  scope.Copies    // of ctx
 	ctx     context.Context // of all copies; has the values of the caller's context
 	cancel  context.CancelFunc
 	results chan result
@@ -61,19 +62,20 @@ func (e *exchange) run(ctx context.Context) (pool.Answer, error) {
 		e.spareEnd = e.start.Add(e.Patience)
 		ctx = withDeadline{ctx, e.deadline}
 	}
-	e.ctx, e.cancel = detach(ctx, e.start.Add(e.Patience))
+	e.ctx, e.cancel = e.detach(ctx)
 	e.send()
 	r := e.wait(ctx, min(e.interval(), e.Patience)-time.Since(e.start))
 	r.Resent = r.Resent || e.copies > 1
 	return r.Answer, r.err
 }
 
-// detach returns a context with the values of ctx, and with its deadline if that is before the given time.
-func detach(ctx context.Context, before time.Time) (context.Context, context.CancelFunc) {
-	if end, ok := ctx.Deadline(); ok && end.Before(before) {
-		return context.WithDeadline(context.WithoutCancel(ctx), end)
+// detach returns a context with the values of ctx, and with its deadline if that is within the Patience.
+func (e *exchange) detach(ctx context.Context) (context.Context, context.CancelFunc) {
+	e.parent.Values = ctx
+	if end, ok := ctx.Deadline(); ok && end.Before(e.start.Add(e.Patience)) {
+		return context.WithDeadline(&e.parent, end)
 	}
-	return context.WithCancel(context.WithoutCancel(ctx))
+	return context.WithCancel(&e.parent)
 }
 
 // send sends a copy of the request.
@@ -271,20 +273,18 @@ func (e *exchange) conclusive(r result) bool {
 	return r.Owner != e.Value && (r.Owner != "" || !r.first) // the answer to a plain SET does not name the owner
 }
 
-// finish disposes of the copies that are still under way. The client would send such a copy again when its dead
-// connection breaks. Copies of an acquire still go on briefly, because only their answers show whether they have set the
-// key again after its release. An answer to Wait does not show that.
+// finish cancels the copies that are still under way, and collects their results in the background. The client would
+// otherwise send such a copy again when its dead connection breaks.
 func (e *exchange) finish() {
-	if e.Op != pool.Acquire || e.Wait || e.running == 0 {
-		e.cancel()
-	}
 	if e.running == 0 {
+		e.cancel()
 		return
 	}
-	limit := time.AfterFunc(max(MaxPatience-time.Since(e.start), strayWait), e.cancel)
+	if e.Op == pool.Acquire {
+		e.parent.Overtake(e.replyWait())
+	}
+	e.cancel()
 	collect := func() {
-		defer limit.Stop()
-		defer e.cancel()
 		for range e.running {
 			e.stray(<-e.results)
 		}
@@ -294,6 +294,15 @@ func (e *exchange) finish() {
 	} else {
 		go collect() // might never return, so Close must not wait for it
 	}
+}
+
+// replyWait returns how long the overtaken copies of an acquire keep waiting for their replies, which show whether they have
+// set the key again after its release.
+func (e *exchange) replyWait() time.Duration {
+	if e.Wait { // the reply would not show that
+		return 0
+	}
+	return max(MaxPatience-time.Since(e.start), strayWait)
 }
 
 // stray tells the Caller about a copy that may have set the key or joined the wait queue.

@@ -27,7 +27,7 @@ func TestFullPool(t *testing.T) {
 		l := w.clients[0].links[0]
 		send := func(timeout time.Duration) *message {
 			defer time.Sleep(time.Millisecond)
-			return l.send(t.Context(), timeout, []any{"SET", "lock", "value", "NX", "PX", int64(1000)})
+			return l.send(t.Context(), timeout, []any{"SET", "lock", "value", "NX", "PX", int64(1000)}, w.now())
 		}
 		swallowed, impatient, patient := send(2*time.Second), send(time.Second), send(3*time.Second)
 

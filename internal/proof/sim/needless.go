@@ -207,6 +207,7 @@ func (c *client) answersFromSmallPoolBy(node int, from, to time.Duration) time.D
 		}
 		start = max(start, f.at)
 	}
+	start = max(start, c.links[node].fullOfAwaitedUntil(to))
 	return start + poolRecovery + 2*c.maxResponseTime()
 }
 

@@ -22,6 +22,9 @@ type message struct {
 	ignoresTimeout bool          // the driver waits for the reply forever
 	byReplica      bool          // a replica has served the command
 
+	acquires string        // the value, if the command belongs to an acquire
+	issued   time.Duration // when the driver has received the command
+
 	stage       stage
 	connectedAt time.Duration // when the message reached the stage "connected"
 }
@@ -107,6 +110,7 @@ func (w *world) loseMessage(m *message) { w.lostMessages = append(w.lostMessages
 
 // transmit sends a request over a working connection.
 func (w *world) transmit(m *message, now time.Duration) {
+	w.judge.commandLeaves(m, now)
 	latency := w.latency(m, now, 1)
 	switch {
 	case w.down[m.node]:

@@ -44,6 +44,8 @@ type requestContext struct {
 	key  uint64
 	n    uint64   // the number of messages so far
 	last *message // the latest message, or nil
+
+	acquires string // the value, if the request is an acquire
 }
 
 type requestContextKey struct{}

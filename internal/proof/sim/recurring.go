@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/redlatch/redlatch"
@@ -124,6 +125,22 @@ func (l *link) awaitedUntil(sent time.Duration) (until time.Duration) {
 	return until
 }
 
+// fullOfAwaitedUntil returns until when awaited requests, sent by the given time, have occupied every connection of the
+// link. Only a timeout of the client ends such a request on a dead connection, and the simulated client has none.
+func (l *link) fullOfAwaitedUntil(sent time.Duration) time.Duration {
+	var ends []time.Duration
+	for _, r := range l.awaited {
+		if r.from <= sent && (r.to == never || r.err != nil) {
+			ends = append(ends, min(r.to, l.world.now()))
+		}
+	}
+	if len(ends) < l.PoolSize() {
+		return 0
+	}
+	slices.Sort(ends)
+	return ends[len(ends)-l.PoolSize()]
+}
+
 // unlockAwaitsUntil returns until when an Unlock may have waited for its pools.
 func (c *client) unlockAwaitsUntil(call history.Call) (until time.Duration) {
 	for _, l := range c.links {
@@ -153,13 +170,12 @@ func (j *judge) checkKeyUndone(t *try, node int, gone time.Duration) {
 	}
 }
 
-// awaitReply implements [scope.Awaited] for a message whose context has ended. It only ends the wait for a connection.
-func (w *world) awaitReply(m *message) result {
+// stopQueuing ends m if it has no connection yet. A message that has a connection keeps waiting for its reply.
+func (w *world) stopQueuing(m *message) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.push(event{at: w.now() + 1 + jitter(m.key), key: m.key, kind: queueLimitPasses, msg: m})
 	w.resetTimer()
-	w.mu.Unlock()
-	return <-m.reply
 }
 
 // useOneValue turns the client into a drop-in with WithGenValueFunc. The drop-in has only Lock, and counts its tries.

@@ -37,3 +37,32 @@ func TestSplitVoteInAGap(t *testing.T) {
 	checkSeed(t, 555000007642, "2-3,6-25")
 	checkSeed(t, 1071475795395, "2,5-46")
 }
+
+// An overtaken acquire must not be sent again when its connection is closed after the release.
+func TestReleasedLockStaysReleased(t *testing.T) { checkSeed(t, 5000000000793, "") }
+
+// The only release of a recurring value must follow a NOSCRIPT, even if the context has ended by then.
+func TestLastReleaseLoadsItsScript(t *testing.T) { checkSeed(t, 76826, "2-7") }
+
+// An extension must not follow the restart guard's acquire if the lock has ended meanwhile.
+func TestNoExtensionAfterTheRelease(t *testing.T) {
+	checkSeed(t, 76362, "")
+	checkSeed(t, 235360282133, "")
+}
+
+// A release must report a lost key, even if another goroutine acquires the same Mutex meanwhile.
+func TestLossIsReportedBesideTheNextLock(t *testing.T) {
+	checkSeed(t, 5116096385837, "1-35,37,40-77,79-198")
+}
+
+// A takeover that races with the release of its lock must not leave a key.
+func TestFailedTakeoverLeavesNoKey(t *testing.T) { checkSeed(t, 10475377470888, "") }
+
+// The cleanup after WithSetNXOnExtend is no repeated release, even if the lock was lost before its release began.
+func TestRestoreRacesWithALoss(t *testing.T) { checkSeed(t, 5475377401427, "0-14,17-27,29-32,34-35") }
+
+// Dead connections must not appear from nowhere while a client probes.
+func TestConnectionsDieDuringAHang(t *testing.T) { checkSeed(t, 881000003381, "") }
+
+// No renewal is expected while an awaited request occupies the only connection.
+func TestAwaitedRequestFillsThePool(t *testing.T) { checkSeed(t, 278090947055, "0-40,42-43,45") }

@@ -85,6 +85,8 @@ func (w *world) dropIdle(f *fault) {
 			dropped := f.connections
 			if l.connections != nil {
 				dropped = min(dropped, l.connections.idle)
+			} else if l.detours > 0 { // the client has just counted its idle connections, and has opened no further ones
+				dropped = min(dropped, usualIdle)
 			}
 			l.everDead += max(dropped-l.dead, 0)
 			l.dead = max(l.dead, dropped)

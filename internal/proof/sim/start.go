@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/scope"
 	"github.com/redlatch/redlatch/internal/traits"
 	"github.com/redlatch/redlatch/pool"
 )
@@ -19,10 +20,11 @@ func (l *link) Traits() traits.Traits {
 
 // Start imitates [pool.Redis.Start].
 func (l *link) Start(ctx context.Context, req pool.Request, wait time.Duration) (pool.Answer, func(context.Context) (pool.Answer, error)) {
-	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	parent := &scope.Copies{Values: ctx}
+	own, cancel := context.WithCancel(parent)
 	if end, ok := ctx.Deadline(); ok {
 		cancel()
-		own, cancel = context.WithDeadline(context.WithoutCancel(ctx), end)
+		own, cancel = context.WithDeadline(parent, end)
 	}
 	var a pool.Answer
 	var err error
@@ -43,7 +45,12 @@ func (l *link) Start(ctx context.Context, req pool.Request, wait time.Duration) 
 	case <-timer.C:
 	}
 	return pool.Answer{}, func(ctx context.Context) (pool.Answer, error) {
-		defer context.AfterFunc(ctx, cancel)()
+		defer context.AfterFunc(ctx, func() {
+			if wait, ok := scope.Overtaken(ctx); ok {
+				parent.Overtake(wait)
+			}
+			cancel()
+		})()
 		<-done
 		return a, err
 	}

@@ -10,7 +10,10 @@ import (
 
 func TestSilence(t *testing.T) {
 	t.Parallel()
-	drivertest.RunSilence(t, map[string]drivertest.Dial{"plain": plain(client.Options{PoolSize: 100})})
+	drivertest.RunSilence(t, map[string]drivertest.Dial{
+		"plain":   plain(client.Options{PoolSize: 100}),
+		"retries": plain(client.Options{PoolSize: 100, MaxRetries: 3}),
+	})
 }
 
 func TestCancelledCall(t *testing.T) { drivertest.RunCancelled(t, kinds["plain"]) }

@@ -73,6 +73,8 @@ func describe(delegate client.UniversalClient) goredis.Client {
 		Pipeline:    pipeline(delegate),
 		Command:     command(delegate),
 		Direct:      isDirect(delegate),
+
+		CancelCloses: true,
 	}
 }
 
