@@ -32,7 +32,7 @@ func NewPool(delegate *client.Client) redis.Pool {
 		ID:          delegate,
 		Nil:         client.Nil,
 		Idle:        func() int { return int(delegate.PoolStats().IdleConns) },
-		Connections: delegate.Options().PoolSize,
+		Connections: driver.PoolSize(delegate),
 		Command: func(ctx context.Context, args []any) (goredis.Command, func() (any, error)) {
 			send := methods.Prepare(ctx, args, client.Nil)
 			if send == nil {
