@@ -1,0 +1,75 @@
+package goredis_test
+
+import (
+	"context"
+	"net"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/goredis/goredistest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/goredis"
+	"github.com/redlatch/redlatch/pool/pooltest"
+)
+
+func TestAssumedStats(t *testing.T) { goredistest.AssumeStats(t, kinds["plain"]) }
+
+func TestAssumedMarshalBinaryOfAMark(t *testing.T) {
+	for _, kind := range []string{"plain", "batching", "ring", "cluster"} {
+		t.Run(kind, func(t *testing.T) { goredistest.AssumeMark(t, kinds[kind]) })
+	}
+}
+
+func TestAssumedMarshalBinaryOfAStamp(t *testing.T) {
+	goredistest.AssumeStamp(t, func(addr string, dialling func()) pool.Pool {
+		dial := func(context.Context, string, string) (net.Conn, error) {
+			dialling()
+			return net.Dial("tcp", addr)
+		}
+		return opened(t, redis.NewClient(&redis.Options{Addr: addr, Dialer: dial, PoolSize: 1, ReadTimeout: time.Hour}))
+	})
+}
+
+func TestAssumedFieldsOfCopies(t *testing.T) {
+	client := newClient(t, pooltest.NewServer(t).Addr())
+	goredistest.AssumeCopies(t, client, client.WithTimeout(time.Hour))
+}
+
+func TestAssumedFieldOfAZeroClient(t *testing.T) {
+	found := driver.Unwrap[redis.Client, redis.Cmdable](new(redis.Client))
+	drivertest.Assume(t, "the private field baseClient of a zero Client is a nil pointer", len(found) == 0, true)
+}
+
+func TestAssumedFieldOfAnAutoPipeliner(t *testing.T) {
+	client := newClient(t, pooltest.NewServer(t).Addr())
+	behind := driver.Pipelined(pipeliner(t, client, "AutoPipeline"))
+	drivertest.Assume(t, "an AutoPipeliner has its client in the private field pipeliner", behind == client, true)
+}
+
+func TestAssumedErrorOfAFullPool(t *testing.T) {
+	options := &redis.Options{Addr: pooltest.NewServer(t).Addr(), PoolSize: 2, MaxRetries: -1, ReadTimeout: time.Hour}
+	limit := reflect.ValueOf(options).Elem().FieldByName("MaxActiveConns")
+	if !limit.IsValid() {
+		t.Skip("this version of go-redis has no MaxActiveConns")
+	}
+	limit.SetInt(1)
+	client := redis.NewClient(options)
+	node := opened(t, client)
+	only := client.Conn()
+	defer only.Close()
+	if err := only.Ping(t.Context()).Err(); err != nil {
+		t.Fatal(err)
+	}
+	drivertest.AssumeExhausted(t, node)
+}
+
+func TestAssumedErrorOfAClosedClient(t *testing.T) {
+	client := newClient(t, pooltest.NewServer(t).Addr())
+	client.Close()
+	drivertest.AssumeClosed(t, goredis.NewPool(client))
+}

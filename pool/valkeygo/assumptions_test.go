@@ -1,0 +1,72 @@
+package valkeygo_test
+
+import (
+	"errors"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/valkey-io/valkey-go"
+
+	common "github.com/redlatch/redlatch/internal/driver"
+	"github.com/redlatch/redlatch/internal/driver/drivertest"
+	"github.com/redlatch/redlatch/internal/rueidis/rueidistest"
+	"github.com/redlatch/redlatch/pool"
+	"github.com/redlatch/redlatch/pool/pooltest"
+	driver "github.com/redlatch/redlatch/pool/valkeygo"
+)
+
+// connect is like newClient, but lets the library choose the type of the client.
+func connect(t *testing.T, addr, masterSet string) valkey.Client {
+	t.Helper()
+	option := valkey.ClientOption{InitAddress: []string{addr}, Sentinel: valkey.SentinelOption{MasterSet: masterSet}}
+	client, err := valkey.NewClient(option)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
+
+func TestAssumedPrivateNames(t *testing.T) {
+	for kind, client := range map[string]valkey.Client{
+		"single":   connect(t, pooltest.NewServer(t).Addr(), ""),
+		"cluster":  connect(t, rueidistest.NewCluster(t), ""),
+		"sentinel": connect(t, rueidistest.NewSentinel(t), "master"),
+	} {
+		t.Run(kind, func(t *testing.T) {
+			own := common.UnwrapAny(reflect.ValueOf(client))
+			drivertest.Assume(t, "a client is one struct of the library's main package", len(own), 1)
+			drivertest.Assume(t, "the private type of a cluster client is clusterClient", common.HasCluster(own), kind == "cluster")
+			failsOver := errors.Is(common.ClientClosedOf(own, valkey.ErrClosing), pool.ErrClosed)
+			drivertest.Assume(t, "the private type of a Sentinel client is sentinelClient", failsOver, kind == "sentinel")
+			drivertest.Assume(t, "the private field stop of an open client is 0", !common.Stopped(own), true)
+			client.Close()
+			drivertest.Assume(t, "Close sets the private field stop, of type uint32", common.Stopped(own), true)
+		})
+	}
+}
+
+func TestAssumedErrorOfAClosedClient(t *testing.T) {
+	client := connect(t, pooltest.NewServer(t).Addr(), "")
+	client.Close()
+	drivertest.AssumeClosed(t, driver.NewPool(client))
+}
+
+func TestAssumedCallsOfErr(t *testing.T) {
+	node := driver.NewPool(connect(t, pooltest.NewServer(t).Addr(), "")).(*common.Node)
+	req := pool.Request{Op: pool.Acquire, Name: "lock", Value: "v", Expiry: time.Hour, Timeout: time.Minute}
+	if _, err := node.Ask(t.Context(), req); err != nil {
+		t.Fatal(err)
+	}
+	counted := !node.Commander().(common.Batcher).HidesResends()
+	drivertest.Assume(t, "one attempt to send a command calls the context's method Err once", counted, true)
+}
+
+func TestAssumedPanicAboutSlots(t *testing.T) {
+	defer func() {
+		const text = "multi key command with different key slots are not allowed" // package internal/rueidis looks for it
+		drivertest.Assume(t, "a builder panics with a known string if keys are in different slots", recover(), text)
+	}()
+	connect(t, rueidistest.NewCluster(t), "").B().Del().Key("a", "b")
+}
