@@ -34,11 +34,10 @@ var libraries = map[string]library{"go-redis 9": withGoRedis9, "go-redis 8": wit
 
 func withGoRedis9(s *distantServer) client {
 	c := redis.NewClient(&redis.Options{
-		Addr:            address,
-		Dialer:          s.dial,
-		PoolSize:        connections,
-		Protocol:        2,
-		DisableIdentity: true,
+		Addr:     address,
+		Dialer:   s.dial,
+		PoolSize: connections,
+		Protocol: 2,
 
 		// The handshake for these notifications waits under a mutex, which would stop the virtual time.
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},

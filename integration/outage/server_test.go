@@ -63,7 +63,7 @@ func (s *distantServer) dial(ctx context.Context, _, _ string) (net.Conn, error)
 	select {
 	case <-ctx.Done():
 		return nil, &net.OpError{Op: "dial", Err: ctx.Err()}
-	case <-time.After(s.left(dropping) + s.roundTrip):
+	case <-time.After(s.left(dropping) + nearby):
 	}
 	if s.left(refusing) > 0 {
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}

@@ -17,7 +17,7 @@ import (
 // The Gate keeps renewals from waiting for each other. If the program's own commands hold the connections, the Gate only adds
 // a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry. In a peak of new
 // locks, it stays: the tries leave the client's queue, and renewals that filled it would delay the program's commands.
-// It also stays while the use of the pool is unknown, as in a restart, so that the first answers go to the oldest locks.
+// It also stays until the use of the pool is known for a whole period. After a restart, the oldest locks thus go first.
 func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left time.Duration) {
 	if admission.Ready == nil {
 		return
@@ -25,9 +25,13 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 	start, late := r.now(), time.NewTimer(left/2)
 	defer late.Stop()
 	period := r.settings().Expiry / 8
+	shortPeriod := period / 2 // after an outage, one period is wasted, and the lock has little time left
+	usedBefore, knownBefore := r.group.poolUse()
+	if !knownBefore {
+		period = shortPeriod
+	}
 	periods := time.NewTicker(period)
 	defer periods.Stop()
-	usedBefore, _ := r.group.poolUse()
 	for {
 		select {
 		case <-admission.Ready:
@@ -38,10 +42,15 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 		case <-periods.C:
 			used, known := r.group.poolUse()
-			if known && used-usedBefore < period/4 { // not 0, because renewals receive their connections in batches
+			measured := knownBefore && known
+			if measured && used-usedBefore < period/4 { // not 0, because renewals receive their connections in batches
 				r.group.Gate.Pass(admission)
 			}
-			usedBefore = used
+			if !known {
+				period = shortPeriod
+				periods.Reset(period)
+			}
+			usedBefore, knownBefore = used, known
 		}
 	}
 }
