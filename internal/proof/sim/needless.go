@@ -115,6 +115,9 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, e errand) 
 	if s.hasShortTimeout(c.id) || c.spec.hookPause > 0 || c.pausedFor(from-c.spec.expiry, to) > 0 || s.mayRestoreKeys(node, to) {
 		return never
 	}
+	if c.spec.poolSize > 0 {
+		from = max(from, c.links[node].fullOfAwaitedUntil(to))
+	}
 	clear, trip, dead := from, s.maxRoundTrip(c.id), 0 // when requests get through, how long they take, and the dead connections
 	for i := range s.faults {
 		f := &s.faults[i]
@@ -207,7 +210,6 @@ func (c *client) answersFromSmallPoolBy(node int, from, to time.Duration) time.D
 		}
 		start = max(start, f.at)
 	}
-	start = max(start, c.links[node].fullOfAwaitedUntil(to))
 	return start + poolRecovery + 2*c.maxResponseTime()
 }
 

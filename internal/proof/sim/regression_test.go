@@ -64,5 +64,11 @@ func TestRestoreRacesWithALoss(t *testing.T) { checkSeed(t, 5475377401427, "0-14
 // Dead connections must not appear from nowhere while a client probes.
 func TestConnectionsDieDuringAHang(t *testing.T) { checkSeed(t, 881000003381, "") }
 
-// No renewal is expected while an awaited request occupies the only connection.
-func TestAwaitedRequestFillsThePool(t *testing.T) { checkSeed(t, 278090947055, "0-40,42-43,45") }
+// No answer is expected while awaited requests occupy all connections.
+func TestAwaitedRequestsFillThePool(t *testing.T) {
+	checkSeed(t, 278090947055, "0-40,42-43,45")
+	checkSeed(t, 5951629543683, "0-12,14-29,32-55,57,59-61,63,65-92")
+}
+
+// One try of a waiting call may skip a node whose recovery the client is about to notice.
+func TestTryBeforeTheProbeReturns(t *testing.T) { checkSeed(t, 951629545727, "5-7,10,13-19,21") }
