@@ -9,8 +9,9 @@ import (
 
 // After a failover, Redis 7.0 reports the dead server as a shard of its own, without slots.
 func TestListAfterAFailoverInACluster(t *testing.T) {
-	skipIfShort(t)
-	onImages(t, []string{"redis:7.0"}, func(t *testing.T, g *servers.Group) {
+	const image = "redis:7.0"
+	skipWithoutImage(t, image)
+	onImages(t, []string{image}, func(t *testing.T, g *servers.Group) {
 		f := newFailover(t, g)
 		for _, s := range append(f.Others, f.Replica) {
 			setUser(t, s, "locks", "+scan")

@@ -366,7 +366,7 @@ func TestDifferential(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	needServers(t)
-	g := engine.Lease(t, images[3])
+	g := engine.Lease(t, images[len(images)-1])
 	found := make(chan string, 100_000) // so large that sending never blocks
 	for _, c := range cases {
 		for _, n := range c.numbers {

@@ -20,7 +20,7 @@ import (
 	"github.com/redlatch/redlatch/internal/lock/line"
 )
 
-// images lists the server versions on which the tests run.
+// images lists the server versions on which the tests run. [selectImages] can shorten the list.
 var images = []string{"redis:6.0", "redis:7.0", "redis:8.0", "valkey/valkey:8.1", "valkey/valkey:9.1"}
 
 // oldestAndNewest contains the oldest and the newest server version. A test can omit the other versions if another test
@@ -49,6 +49,7 @@ func TestMain(m *testing.M) {
 		exitIf(lockAndExit(os.Args[1], os.Args[2]))
 	default:
 		flag.Parse()
+		selectImages()
 		os.Exit(run(m))
 	}
 }
@@ -110,7 +111,7 @@ func findEngine() (*servers.Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	return found, found.Need(usedImages()...)
+	return found, found.Need(images...)
 }
 
 const parallelTests = 8

@@ -1,8 +1,10 @@
 package integration
 
 import (
+	"flag"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -12,10 +14,25 @@ import (
 // unless CI is set. It then also sets the build tag short, which leaves out the files that import Gin, fasthttp or
 // Kubernetes, because these libraries take long to compile.
 
-// usedImages returns the images that this run needs. `images.sh -short` gets the same images as -short.
-func usedImages() []string { return unlessShort(images, oldestAndNewest...) }
+var onlyOldestAndNewest = flag.Bool("oldest-and-newest", false, "use only the oldest and the newest server version, as CI does")
 
-// longTests lists the tests that were skipped because of -short.
+// selectImages leaves out the server versions that this run does not use. `images.sh -short` gets the two that remain.
+func selectImages() {
+	if testing.Short() || *onlyOldestAndNewest {
+		images = oldestAndNewest
+	}
+}
+
+// skipWithoutImage skips a test of one server version if this run does not use that version.
+func skipWithoutImage(t *testing.T, image string) {
+	t.Helper()
+	if !slices.Contains(images, image) {
+		longTests.add(t.Name())
+		t.SkipNow()
+	}
+}
+
+// longTests lists the tests that were skipped because of -short or -oldest-and-newest.
 var longTests testList
 
 // skipIfShort skips a test with -short. Use it only for a test that is slow or needs several containers of its own, and
@@ -28,12 +45,12 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
-// printLongTests prints the names of the tests that skipIfShort has skipped.
+// printLongTests prints the names of the tests in longTests.
 func printLongTests() {
 	longTests.mu.Lock()
 	defer longTests.mu.Unlock()
 	if len(longTests.names) > 0 {
-		fmt.Printf("integration: left out because of -short: %s\n", strings.Join(longTests.names, ", "))
+		fmt.Printf("integration: left out to save time: %s\n", strings.Join(longTests.names, ", "))
 	}
 }
 

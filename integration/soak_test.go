@@ -79,7 +79,6 @@ type campaign struct {
 // round runs the round with the given seed, and reports whether it has succeeded.
 func (c *campaign) round(t *testing.T, seed uint64) bool {
 	n := []int{1, 3, 5}[seed%3]
-	images := usedImages()
 	image := images[seed/3%uint64(len(images))]
 	name := fmt.Sprintf("seed %d: %d of %s", seed, n, short(image))
 	return t.Run(name, func(t *testing.T) {

@@ -35,7 +35,8 @@ func TestAPI(t *testing.T) {
 	const tool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 	_, err := output(programs, []string{"GOBIN=" + programs}, "go", "install", tool)
 	must(t, err)
-	forEach(t, releases, func(t *testing.T, release version) {
+	compared := slices.Concat(releases[:1], endsIfShort(laterReleases())) // 0.2.0 covers the exceptions of 0.1.0
+	forEach(t, compared, func(t *testing.T, release version) {
 		allowed := correctedAfter(release)
 		if release.first() {
 			allowed = slices.Concat(allowed, history.Entries(exceptions), history.Entries(aliases))

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -143,7 +142,7 @@ var situations = []situation{
 // In each situation, today's command has the exit status of each release, and prints all that the release prints.
 func TestCommand(t *testing.T) {
 	needServers(t)
-	versions := append(slices.Clone(releases), today)
+	versions := append(endsIfShort(releases), today)
 	printed, ran := make(map[version][]string), 0
 	for _, c := range situations {
 		t.Run(c.state.name+" "+c.line, func(t *testing.T) {
@@ -164,7 +163,7 @@ func TestCommand(t *testing.T) {
 // compare returns the differences between today's command and the releases, and adds their facts to printed.
 func (c situation) compare(t *testing.T, printed map[version][]string) (problems []string) {
 	var current []string
-	forEach(t, append([]version{today}, releases...), func(t *testing.T, v version) {
+	forEach(t, append([]version{today}, endsIfShort(releases)...), func(t *testing.T, v version) {
 		if c.state.later && v.first() {
 			t.Skip("the behaviour of 0.2.0 applies")
 		}

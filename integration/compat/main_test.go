@@ -3,7 +3,9 @@ package compat
 import (
 	"errors"
 	"fmt"
+	"go/build"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +14,7 @@ import (
 )
 
 const (
-	image = "redis:8.0"
+	image = "valkey/valkey:9.1"
 
 	// guardVariable is set for the copy of the test binary that removes the containers after a crash.
 	guardVariable = "REDLATCH_COMPAT_GUARD"
@@ -46,6 +48,11 @@ func run(m *testing.M) (err error) {
 		return err
 	}
 	defer os.RemoveAll(programs)
+	goroot, err := output(today.dir, nil, "go", "env", "GOROOT")
+	if err != nil {
+		return err
+	}
+	build.Default.GOROOT = strings.TrimSpace(goroot) // package go/importer needs this path, which -trimpath removes
 
 	found, err := servers.Find(time.Hour)
 	if err == nil {

@@ -17,7 +17,7 @@ var notImported = []string{"cmd/redlatch", "integration", "bench", "fence/sqltes
 // A user can upgrade some modules and keep the others. So the internal packages that a released module imports are
 // as frozen as the exported API. The drivers of 0.1.0 use declarations that 0.2.0 has changed.
 func TestReleasedModulesCompile(t *testing.T) {
-	forEach(t, laterReleases(), func(t *testing.T, release version) {
+	forEach(t, endsIfShort(laterReleases()), func(t *testing.T, release version) {
 		modules := release.modules(t)
 		for _, module := range modules {
 			if module == "." {
@@ -67,7 +67,7 @@ func (v version) inModule(t *testing.T, module string, upgraded []string, tool s
 	}
 	modfile := filepath.Join(temp, "go.mod")
 	v.goTool(t, append(edit, modfile)...)
-	env := []string{"GOWORK=off", "GOFLAGS=-buildvcs=false -mod=mod -modfile=" + modfile}
+	env := []string{"GOWORK=off", goFlags("-mod=mod", "-modfile="+modfile)}
 	_, err := output(filepath.Join(v.dir, module), env, tool, args...)
 	return err
 }

@@ -61,7 +61,7 @@ var records = []struct {
 // both. Additional keys are allowed.
 func TestStoredRecords(t *testing.T) {
 	needServers(t)
-	forEach(t, releases, func(t *testing.T, release version) {
+	forEachFormat(t, func(t *testing.T, release version) {
 		for _, record := range records {
 			if release.before(record.since) {
 				continue
@@ -98,7 +98,7 @@ func (s *site) compareReaders(release version, line string) {
 
 // Package fence rejects a token if the other version has stored a greater one, after an upgrade and after a roll-back.
 func TestFenceExchange(t *testing.T) {
-	forEach(t, releases, func(t *testing.T, release version) {
+	forEachFormat(t, func(t *testing.T, release version) {
 		s := newSite(t, 1)
 		old, upgraded := s.worker(release), s.worker(today)
 		var tables []string

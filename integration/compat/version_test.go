@@ -28,6 +28,15 @@ func (v version) before(name string) bool {
 // laterReleases returns the releases after 0.1.0.
 func laterReleases() []version { return slices.DeleteFunc(slices.Clone(releases), version.first) }
 
+// endsIfShort returns the versions, or with -short only the first and the last one. It is for slow tests that read no
+// data of another version.
+func endsIfShort(versions []version) []version {
+	if testing.Short() {
+		return []version{versions[0], versions[len(versions)-1]}
+	}
+	return slices.Clone(versions)
+}
+
 // findVersions returns the working tree, and unpacks the listed releases.
 func findVersions() (tree version, listed []version, err error) {
 	root, err := filepath.Abs("../..")
@@ -90,8 +99,14 @@ func (v version) build(t *testing.T, name, source string) string {
 // goTool runs the go command in the workspace of v.
 func (v version) goTool(t *testing.T, args ...string) string {
 	t.Helper()
-	env := []string{"GOWORK=" + filepath.Join(v.dir, "go.work"), "GOFLAGS=-buildvcs=false"}
+	env := []string{"GOWORK=" + filepath.Join(v.dir, "go.work"), goFlags()}
 	out, err := output(v.dir, env, "go", args...)
 	must(t, err)
 	return out
+}
+
+// goFlags returns the environment variable GOFLAGS with additional flags. It keeps the flags of the caller, so that Go
+// does not compile the dependencies again.
+func goFlags(flags ...string) string {
+	return fmt.Sprintf("GOFLAGS=%s -buildvcs=false %s", os.Getenv("GOFLAGS"), strings.Join(flags, " "))
 }

@@ -52,7 +52,7 @@ func Entries(list string) (lines []string) {
 }
 
 // Unpack returns a directory with the files of a revision. The path is the same in every run, so Go's build cache works.
-// With a temporary directory and -trimpath, Go would compile the standard library and all dependencies a second time.
+// A temporary directory would need -trimpath, which not every caller uses.
 func Unpack(repository, revision string) (string, error) {
 	hash, err := exec.Command("git", "-C", repository, "rev-parse", "--verify", revision+"^{commit}").Output()
 	if err != nil {
