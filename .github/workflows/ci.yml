@@ -12,7 +12,7 @@ jobs:
   test:
     name: today's Go
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 60
     env:
       REDLATCH_DOCKER: require # fail if the container tests cannot run
     steps:
@@ -25,6 +25,7 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - run: sudo apt-get install -y lua5.4
       - run: make test
+      - run: make sim
       - run: make demo ARGS='--for 3s'
       - run: make demo ARGS='--for 5s --nodes 3'
 
