@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 
@@ -59,8 +59,9 @@ func (s *side) save(t *testing.T, file string) {
 	must(t, os.WriteFile(file, text, 0o644))
 }
 
-// listFiles contains the files of the search that change no run.
-var listFiles = []string{"excuses_test.go", "fixed_test.go", "gridlosses_test.go", "prices_test.go"}
+// changesNoRun matches the files that only choose scenarios, judge their counts, or test the search itself.
+var changesNoRun = regexp.MustCompile(
+	`^(cells|fixed|regression|excuses|prices|standard|measures|report|grid(judge|losses|measures|report)|self\w*)_test\.go$`)
 
 // fingerprint returns a hash of the search in a directory, of Go's version, and of all libraries but redlatch.
 func fingerprint(t *testing.T, dir string) string {
@@ -71,7 +72,7 @@ func fingerprint(t *testing.T, dir string) string {
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		must(t, err)
-		if !slices.Contains(listFiles, filepath.Base(file)) {
+		if !changesNoRun.MatchString(filepath.Base(file)) {
 			hash.Write(text)
 		}
 	}

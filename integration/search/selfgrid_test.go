@@ -191,6 +191,8 @@ func TestRunsAreKeptUntilTheSearchChanges(t *testing.T) {
 		{"run_test.go", "a", 0},
 		{"run_test.go", "b", 2},
 		{"gridlosses_test.go", "a", 0},
+		{"cells_test.go", "a", 0},
+		{"selfgrid_test.go", "a", 0},
 	} {
 		must(t, os.WriteFile(filepath.Join(dir, step.file), []byte(step.text), 0o600))
 		played, c := 0, cellsLike(t, sampleCell)[0]
