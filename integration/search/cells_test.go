@@ -38,6 +38,8 @@ var blocks = []struct {
 	{"thirddies thirdhangs stall5 dead", "Lock1s TryLock Do", "three", ofRequests, 3},
 	{"jitterdeath fardeath pausedeath", "Lock Do", "batch", ofRequests, 3},
 	{"none", "Lock1s Do1s", "overload faroverload turns", ofHotLocks, 2},
+	{"none", "Lock1s Do1s", "minuteoverload", ofHotLocks, 2},
+	{"restart3 failover3", "Do", "hundreds", ofRequests, 3},
 }
 
 // Requests arrive independently, so all libraries receive the same ones. A load of 0.05 is one request a second.
@@ -45,6 +47,9 @@ const (
 	requesting = "rtt=2ms hold=50ms requests=48 lasts=20s"
 	quiet      = requesting + " load=0.05"
 	electing   = leaders + " rtt=2ms lasts=5.6x"
+
+	// With the round trips, this load is twice the capacity.
+	farOverload = "names=one processes=4 rtt=40ms hold=10ms load=0.4 lasts=5s"
 )
 
 // choices contains the knobs for each part of a cell's name. An earlier part overrides a later one.
@@ -62,6 +67,8 @@ var choices = map[string]string{
 	"dead":       "drop=connections",
 	"restart":    "restart=with-data",
 	"failover":   "restart=failover outage=5s",
+	"restart3":   "restart=with-data outage=3s",
+	"failover3":  "restart=failover outage=3s",
 	"burst":      "lasts=13s burst=120 " + exhausting,
 	"tlsburst":   "lasts=13s burst=200 holders=10 gets=yes pool=5 rtt=20ms dialtrips=3",
 	"cut":        "drop=leader",
@@ -97,8 +104,14 @@ var choices = map[string]string{
 	"three":        quiet + " servers=3 holders=3",
 	"batch":        "servers=3 batch=40 expiry=30s rtt=2ms pool=4 pause=1s requests=5 lasts=3s",
 	"overload":     "names=one processes=4 rtt=2ms hold=50ms load=2 lasts=5s",
-	"faroverload":  "names=one processes=4 rtt=40ms hold=10ms load=0.4 lasts=5s", // with the round trips, twice the capacity
+	"faroverload":  farOverload,
 	"turns":        "names=one processes=4 rtt=2ms hold=5ms pause=1ms lasts=1s",
+
+	// With this expiry, no client books the lock.
+	"minuteoverload": farOverload + " expiry=1m",
+
+	// Renewals need 72 % of the connections. The worker makes no request, but its knobs start the outage after 3 to 8 s.
+	"hundreds": "holders=240 spread=yes pool=10 rtt=80ms pause=1s requests=64 lasts=400ms",
 }
 
 func allCells() (all []*cell) {

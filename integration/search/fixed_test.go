@@ -49,6 +49,9 @@ func aimedScenarios() []string {
 		"api=Do close=yes servers=3 far=80ms workers=8",               // a shutdown waits for the releases on a slower server
 		"busy=400ms load=0.5 hold=300ms names=one",                    // reservations expire before a busy server answers
 		"api=Do expiry=1s rtt=80ms load=0.5 processes=4 requests=600", // probes cost commands only while the pool grows
+
+		// No client books with this expiry, so only the shortcut within a Locker saves a round trip.
+		"names=one workers=8 rtt=2ms hold=1ms pause=1ms expiry=1m lasts=1s",
 	}
 	for _, r := range regressions {
 		all = append(all, r.scenario)

@@ -5,6 +5,7 @@ const (
 
 	longExpiry = "With a long expiry, other commands and `Unlock` then wait as long as with redsync"
 	singleCopy = "Calls with short deadlines fail more often after a stall or a dead connection"
+	noBooking  = "With an expiry above 30 s, about a third fewer requests finish"
 )
 
 // acceptedLosses lists the worse cells that do not fail the grid, by judge. An entry needs a trade-off that no known rule
@@ -19,6 +20,8 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"v8/stall5/Lock1s/recurring", lockErrors, 4, singleCopy},
 		{"rueidis/dead/Lock1s/recurring", lockErrors, 11, singleCopy},
 		{"rueidis/((dead|failover)/Lock1s/generated|failover/Lock1s/recurring)", lockErrors, 6, singleCopy},
+		{"(v9|redigo)/none/.*/minuteoverload", finishedRequests, 33, noBooking},
+		{"(v9|redigo)/none/.*/minuteoverload", lockErrors, 38, noBooking},
 	},
 	"0.6.0": {
 		{pooledClients + "/burst/Lock/minute", getErrors, 6.5, longExpiry},
