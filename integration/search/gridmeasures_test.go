@@ -42,8 +42,15 @@ var (
 	finishedRequests = finished.within(margin{1.1, 2})
 
 	lockErrors   = failedCalls("failed Locks", lockCall, .7)
-	unlockErrors = failedCalls("failed Unlocks", unlockCall, .7)
 	getErrors    = failedCalls("failed GETs", getCall, 1.5)
+	unlockErrors = &measure{
+		name:   "failed Unlocks",
+		of:     func(c *counts) float64 { return float64(c.Calls[unlockCall].Failed.N) },
+		margin: margin{1.2, .7},
+		incomparable: func(p *pair) bool { // the judge has lost every lock before its Unlock, which is worse
+			return p.theirs.Lost > 0 && p.theirs.Calls[unlockCall].total() == 0
+		},
+	}
 
 	lockWait   = waitFor(lockCall, 30)
 	unlockWait = waitFor(unlockCall, 100)

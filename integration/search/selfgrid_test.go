@@ -1,6 +1,7 @@
 package search
 
 import (
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -45,6 +46,9 @@ func TestAcceptedLossesNameTheirCellsAndStatements(t *testing.T) {
 		for _, a := range accepted {
 			if a.statement == "" || !strings.Contains(pages.String(), a.statement) {
 				t.Errorf("no page states %q", a.statement)
+			}
+			if a.ceiling <= 0 || math.IsInf(a.ceiling, 1) {
+				t.Errorf("the loss in %s needs a ceiling", a.cells)
 			}
 			applies := func(c *comparison) bool { return c.measure == a.measure }
 			if a.measure == secondHolders || !slices.ContainsFunc(comparisonsOf(cellsLike(t, a.cells)), applies) {
@@ -118,6 +122,20 @@ func TestFewerFinishedRequestsAreALoss(t *testing.T) {
 	j := &gridJudge{standard: newStandard("HEAD"), theirs: finishing(64), ours: finishing(12)}
 	if worse := j.worseIn(cellsLike(t, "v9/none/Do1s/overload")); len(worse) != 1 || worse[0].loss() < 51 {
 		t.Errorf("got %v, want a loss of 52 requests", worse)
+	}
+}
+
+func TestFailedUnlocksCountUnlessTheJudgeHasLostEveryLock(t *testing.T) {
+	for kept, want := range map[int]int{0: 0, 1: 1} {
+		theirs := sideOf(func(_ int, c *counts) {
+			c.Lost = 10 - kept
+			c.Calls[unlockCall].Succeeded.N = kept
+		})
+		ours := sideOf(func(_ int, c *counts) { c.Calls[unlockCall].Failed.N = 3 })
+		j := &gridJudge{standard: newStandard("HEAD"), theirs: theirs, ours: ours}
+		if got := len(j.worseIn(cellsLike(t, sampleCell))); got != want {
+			t.Errorf("the judge keeps %d locks: got %d worse measures, want %d", kept, got, want)
+		}
 	}
 }
 
