@@ -57,10 +57,13 @@ func (c *call) queueUp(ctx context.Context, s Settings, first *lease.Outcome) *l
 	if w.failure == nil {
 		return w.run(ctx)
 	}
-	if w.seating.seated() {
-		k.resolve(ctx)
-	} else { // any keys that the failed try has set would block the goroutine that has the seat
+	switch {
+	case !w.seating.seated(): // any keys that the failed try has set would block the goroutine that has the seat
 		k.release(ctx, false)
+	case w.last.Resent: // a late copy can still set the key, which is safe to release only if no lock had its value
+		k.release(ctx, false)
+	default:
+		k.resolve(ctx)
 	}
 	w.reportWait(ctx)
 	if !w.tries.isLast() {

@@ -264,6 +264,41 @@ func TestOvertakenAcquireIsReleased(t *testing.T) {
 	}
 }
 
+// The second copy finds the lock taken. The call waits, holds the lock and releases it, before the first copy arrives.
+func TestOvertakenTryOfAWaitingCallIsReleased(t *testing.T) {
+	everywhere(t, func(w *locktest.World) {
+		for _, faulty := range w.Faulty {
+			faulty.Delay(2*time.Second, 0)
+			time.AfterFunc(1, func() { faulty.Delay(0, 0) })
+		}
+		w.Take(w.All()...)
+		time.AfterFunc(time.Second, w.Free)
+		m := w.Locker.NewMutex(locktest.Name)
+		w.Must(m.Lock(w.Context()))
+		w.Must(m.Unlock(w.Context()))
+		time.Sleep(3 * time.Second)
+		w.WantNoKeys()
+	})
+}
+
+// The reply to the first copy is lost. When its connection breaks, a driver sends that copy again, unless it is cancelled.
+func TestOvertakenAcquireIsNotResent(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var used atomic.Bool
+		m := redlatch.New(locktest.BoundedFunc(func(ctx context.Context, req pool.Request) (pool.Answer, error) {
+			if !used.Swap(true) {
+				w.Faulty[0].Ask(ctx, req)
+				time.Sleep(2 * time.Second)
+			}
+			return w.Faulty[0].Ask(ctx, req)
+		})).NewMutex(locktest.Name)
+		w.Must(m.Lock(w.Context()))
+		w.Must(m.Unlock(w.Context()))
+		time.Sleep(3 * time.Second)
+		w.WantNoKeys()
+	})
+}
+
 // A node refuses the second copy of an acquire, and grants the first copy later, while the client holds the lock.
 func TestUnlockCoversAnOvertakenAcquire(t *testing.T) {
 	locktest.Run(t, 3, func(w *locktest.World) {
@@ -313,7 +348,7 @@ func TestResentAcquireIsReleased(t *testing.T) {
 			if resent {
 				time.Sleep(2 * time.Second)
 			}
-			a, err := w.Faulty[0].Ask(ctx, req)
+			a, err := w.Faulty[0].Ask(context.WithoutCancel(ctx), req) // like go-redis 6
 			a.Resent = resent
 			return a, err
 		})).NewMutex(locktest.Name)

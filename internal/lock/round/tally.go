@@ -23,6 +23,7 @@ type Tally struct {
 	Silent  quorum.Set    // nodes that had been silent for a node timeout when the caller's context ended
 	Errs    []error       // nil if no node has failed
 	Answers []pool.Answer // nil if the request had none of Wait, Explain and Permits
+	Resent  bool          // a node may have received the request more than once, or may still receive it
 	Ended   bool          // the caller's context ended before the result was decided
 
 	fences []uint64      // the fencing tokens that the nodes have issued; nil if no tokens were requested
@@ -65,6 +66,7 @@ func (t *Tally) count(i int, a pool.Answer, err error) {
 	case a.State == pool.Absent:
 		t.Absent = t.Absent.With(i)
 	}
+	t.Resent = t.Resent || a.Resent
 	if t.Answers != nil {
 		t.Answers[i] = a
 	}
