@@ -127,18 +127,22 @@ func (l *link) awaitedUntil(sent time.Duration) (until time.Duration) {
 
 // fullOfAwaitedUntil returns until when awaited requests, sent by the given time, have occupied every connection of the
 // link. Only a timeout of the client ends such a request on a dead connection, and the simulated client has none.
-func (l *link) fullOfAwaitedUntil(sent time.Duration) time.Duration {
-	var ends []time.Duration
-	for _, r := range l.awaited {
-		if r.from <= sent && (r.to == never || r.err != nil) {
-			ends = append(ends, min(r.to, l.world.now()))
+func (l *link) fullOfAwaitedUntil(sent time.Duration) (until time.Duration) {
+	unanswered := slices.DeleteFunc(slices.Clone(l.awaited), func(r *awaitedRequest) bool {
+		return r.from > sent || (r.to != never && r.err == nil)
+	})
+	for _, r := range unanswered {
+		end, occupied := min(r.to, l.world.now()), 0
+		for _, other := range unanswered {
+			if other.from <= end && end <= other.to {
+				occupied++
+			}
+		}
+		if occupied >= l.PoolSize() {
+			until = max(until, end)
 		}
 	}
-	if len(ends) < l.PoolSize() {
-		return 0
-	}
-	slices.Sort(ends)
-	return ends[len(ends)-l.PoolSize()]
+	return until
 }
 
 // unlockAwaitsUntil returns until when an Unlock may have waited for its pools.

@@ -72,3 +72,6 @@ func TestAwaitedRequestsFillThePool(t *testing.T) {
 
 // One try of a waiting call may skip a node whose recovery the client is about to notice.
 func TestTryBeforeTheProbeReturns(t *testing.T) { checkSeed(t, 951629545727, "5-7,10,13-19,21") }
+
+// A release counts as sent twice even if the client is paused before its second copy leaves.
+func TestPauseBeforeTheCopyOfARelease(t *testing.T) { checkSeed(t, 951629570717, "") }
