@@ -38,6 +38,7 @@ type externalNode struct {
 	pooled  bool  // see [driver.Sender.Pooled]
 
 	multiplexes bool // see [traits.Traits]
+	dropsReply  bool // the client does not wait for the reply of a cancelled command
 
 	state    *driver.State
 	recovery driver.Recovery
@@ -63,6 +64,7 @@ func newExternalNode(p redis.Pool) pool.Pool {
 		n.known = true
 		n.resends = wrapper.Type().PkgPath() != redsyncRedis+"redigo"
 		n.multiplexes = slices.Contains(multiplexing, wrapper.Type().PkgPath())
+		n.dropsReply = n.multiplexes || wrapper.Type().PkgPath() == redsyncRedis+"goredis/v8"
 		n.recovery.Use(n.id)
 		n.pooled = slices.ContainsFunc(n.own, func(client any) bool { return driver.PoolSize(client) > 0 })
 	}
@@ -163,6 +165,11 @@ var errNoFenceOrGuard = pool.NotSent(fmt.Errorf("redsync: %w: this pool supports
 
 // ask sends req on one connection. If req was sent before, the "again" argument is true.
 func (n *externalNode) ask(ctx context.Context, req pool.Request, start time.Time, again bool) (pool.Answer, error) {
+	if n.dropsReply && req.Op == pool.Acquire {
+		var stop func() bool
+		ctx, stop = driver.KeepingReply(ctx)
+		defer stop()
+	}
 	conn, err := n.pool.Get(ctx)
 	if err == nil && nilable.IsNil(conn) {
 		err = errors.New("the pool's Get returned neither a connection nor an error")

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/redlatch/redlatch/internal/scope"
 )
 
 // A Context is the context of one command. It has the values of the caller's context, and the earlier of the caller's
@@ -91,6 +93,29 @@ func (c *Context) leaveQueue() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cancel(context.Canceled)
+}
+
+// stopAttempts cancels the context for further attempts of the command at once, but for an attempt that is under way only
+// after replyWait. That works because a client calls Done once for each attempt: the earlier callers keep an open channel.
+func (c *Context) stopAttempts(err error, replyWait time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if earlier := c.done; earlier != nil && c.err == nil && replyWait > 0 {
+		c.done = nil
+		time.AfterFunc(replyWait, func() { close(earlier) })
+	}
+	c.cancel(err)
+}
+
+// KeepingReply returns a context like ctx, for a client that drops the reply of a cancelled command. An overtaken acquire can
+// then still receive its reply. The caller must call stop when the command has returned.
+func KeepingReply(ctx context.Context) (_ context.Context, stop func() bool) {
+	c := &Context{err: ctx.Err()}
+	c.init(ctx, time.Time{})
+	return c, context.AfterFunc(ctx, func() {
+		replyWait, _ := scope.Overtaken(ctx)
+		c.stopAttempts(ctx.Err(), replyWait)
+	})
 }
 
 // cancel sets the error, unless the context already has one. The caller holds mu.

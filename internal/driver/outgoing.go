@@ -3,6 +3,7 @@ package driver
 import (
 	"sync"
 
+	"github.com/redlatch/redlatch/internal/driver/role"
 	"github.com/redlatch/redlatch/pool"
 )
 
@@ -46,10 +47,12 @@ func (c *Outgoing) withdraw() {
 	c.withdrawn = true
 }
 
-// Withdrawn reports whether the command must not be written any more, even if the client library already has it. A driver
-// checks that before each attempt of a library that the cancellation of the command does not stop.
-func (c *Outgoing) Withdrawn() bool {
+// Withdrawn reports whether the command must not be written, although the client library already has it. A driver checks that
+// before each attempt of a library that a cancellation does not stop. The parameter again tells whether the command was
+// written before: an acquire whose caller has given up must not be repeated either.
+func (c *Outgoing) Withdrawn(again bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.withdrawn
+	repeatsAcquire := again && RoleOf(c.Args) == role.Acquires
+	return c.withdrawn || (c.givenUp && repeatsAcquire)
 }

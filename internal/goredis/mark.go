@@ -58,9 +58,9 @@ func newMark(of *driver.Outgoing, args []any, i int) *mark {
 var errWithdrawn = driver.Closed(context.Canceled)
 
 // MarshalBinary implements encoding.BinaryMarshaler. It fails only for a withdrawn command. Usually, a cancellation has stopped
-// such a command earlier, but not in a pipeline or with go-redis 8.
+// such a command earlier, but not in a pipeline.
 func (m *mark) MarshalBinary() ([]byte, error) {
-	if m.of.Withdrawn() {
+	if m.of.Withdrawn(m.written.Load() > 0) {
 		return nil, errWithdrawn
 	}
 	if m.call != nil {

@@ -93,7 +93,7 @@ func (s *sending) Deadline() (time.Time, bool) { return time.Time{}, false }
 // handshake nor the wait for a reply.
 func (s *sending) Err() error {
 	s.times.Add(1)
-	if s.command != nil && s.command.Withdrawn() {
+	if s.command != nil && s.command.Withdrawn(false) { // the count is too uncertain to show a repetition
 		return context.Canceled
 	}
 	return s.Context.Err()
