@@ -17,8 +17,12 @@ func (c *call) eval(s *Script, args []any) (any, error) {
 // prepare returns the command that runs a script, usually by its hash. With a busy client, a request
 // may have time for only one command. Once the server has missed a script, requests therefore begin
 // with the whole script until one of them has a reply.
+//
+// An overdue renewal always sends the whole script. Hundreds of them can wait in the client's queue
+// during a restart, and each NOSCRIPT would send one to the end of that queue.
 func (c *call) prepare(s *Script, args []any) prepared {
-	if slices.Contains(c.redis.refusals.missing.all(), s) {
+	overdue := c.Op == Extend && scope.IsOverdueRenewal(c.ctx)
+	if overdue || slices.Contains(c.redis.refusals.missing.all(), s) {
 		return prepared{script: s, args: s.insteadOfHash(args), whole: true}
 	}
 	return prepared{script: s, args: args}

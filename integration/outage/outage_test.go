@@ -30,6 +30,28 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+func TestLocksSurviveAnOutageOfThreeSeconds(t *testing.T) {
+	for name, library := range libraries {
+		for _, how := range []outage{refusing, dropping, proxied, loading, stalling} {
+			s := scene{library: library, servers: 1, roundTrip: distant, away: 1, how: how, length: 3 * time.Second}
+			if lost := s.lostLocks(t); lost > 0 {
+				t.Errorf("%s, %s: %d locks are lost, want none", name, how, lost)
+			}
+		}
+	}
+}
+
+// The renewals wait in the client's queue, and the server returns without their script. Only the first renewals, which have
+// not waited at the gate, may need a second command.
+func TestOverdueRenewalsWaitOnlyOnce(t *testing.T) {
+	for name, library := range libraries {
+		s := scene{library: library, servers: 1, roundTrip: nearby, consumers: connections + 2, away: 1, how: proxied, length: 2400 * time.Millisecond}
+		if lost := s.lostLocks(t); lost > connections {
+			t.Errorf("%s: %d locks are lost, want at most %d", name, lost, connections)
+		}
+	}
+}
+
 // The locks survive only if the oldest ones are renewed first.
 func TestLocksSurviveWhileGoRedisDials(t *testing.T) {
 	for _, name := range []string{"go-redis 9", "go-redis 8"} {

@@ -122,18 +122,6 @@ func unconfirmed(ctx context.Context, t *round.Tally) *Failure {
 // CanOverlap reports whether an extension is sent while an earlier one is unanswered.
 func (l *Lease) CanOverlap() bool { return l.lock.Nodes.Direct }
 
-// PoolUse returns the sum of [node.Node.PoolUse] for all nodes, if it is known for each of them.
-func (l *Lease) PoolUse() (total time.Duration, known bool) {
-	for _, n := range l.lock.Nodes.All {
-		used, known := n.PoolUse()
-		if !known {
-			return 0, false
-		}
-		total += used
-	}
-	return total, true
-}
-
 // ReportSilence tells the Observer which nodes have not answered an extension within the given time, and returns them.
 func (l *Lease) ReportSilence(ctx context.Context, after time.Duration) *Failure {
 	f := &Failure{Op: pool.Extend, Reason: NoQuorum}

@@ -12,15 +12,16 @@ import (
 )
 
 // waitAtGate waits until the client has a connection for the renewal, or ctx ends. The lock is valid for the duration left.
-// After half of this time, the hooks receive an ExtendFailed event that names the remedy.
+// After half of this time, the hooks receive an ExtendFailed event that names the remedy. The result is true if the renewal
+// has passed a full Gate.
 //
 // The Gate keeps renewals from waiting for each other. If the program's own commands hold the connections, the Gate only adds
 // a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry. In a peak of new
 // locks, it stays: the tries leave the client's queue, and renewals that filled it would delay the program's commands.
 // It also stays until the use of the pool is known for a whole period. After a restart, the oldest locks thus go first.
-func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left time.Duration) {
+func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left time.Duration) (overdue bool) {
 	if admission.Ready == nil {
-		return
+		return false
 	}
 	start, late := r.now(), time.NewTimer(left/2)
 	defer late.Stop()
@@ -35,9 +36,9 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 	for {
 		select {
 		case <-admission.Ready:
-			return
+			return false
 		case <-ctx.Done():
-			return
+			return false
 		case <-late.C:
 			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 		case <-periods.C:
@@ -45,6 +46,7 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 			measured := knownBefore && known
 			if measured && used-usedBefore < period/4 { // not 0, because renewals receive their connections in batches
 				r.group.Gate.Pass(admission)
+				return true
 			}
 			if !known {
 				period = shortPeriod

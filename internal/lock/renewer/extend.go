@@ -43,7 +43,9 @@ func (r *Renewal) renew() {
 	remaining := r.left(r.deadline().Time())
 	r.mu.Unlock()
 	admission := r.group.Gate.Enter(remaining)
-	r.waitAtGate(ctx, admission, remaining)
+	if overdue := r.waitAtGate(ctx, admission, remaining); overdue {
+		ctx = scope.ForOverdueRenewal(ctx)
+	}
 	if ctx.Err() != nil { // the renewal has stopped for good
 		r.group.Gate.Leave(admission, false)
 		return
