@@ -123,6 +123,24 @@ func (j *judge) extraTime(m *mutex, call history.Call) time.Duration {
 	return time.Duration(times)*m.patienceOf(call) + reaching + c.splitPatience() - c.world.s.nodeTimeout(c.id)
 }
 
+// timeBetweenTries returns by how much further requests may have put off the tries of a Lock. A waiting client also asks during
+// its retry delays, for example after a split vote. If no quorum is healthy, one such request can outlast each delay: it waits
+// for its answers, and then for the release of its keys.
+func (j *judge) timeBetweenTries(m *mutex, call history.Call) time.Duration {
+	c := m.client
+	if call.Op != history.Lock || m.direct() || m.rule().won(j.healthy(c, call.Start, call.End)) {
+		return 0
+	}
+	rounds := 0
+	for _, t := range j.tries {
+		if t.mutex.workerState == m.workerState && t.started >= call.Start {
+			rounds += len(t.rounds)
+		}
+	}
+	further := min(max(rounds-c.spec.tries, 0), c.spec.tries-1)
+	return time.Duration(further) * 2 * c.world.s.nodeTimeout(c.id)
+}
+
 // reachingTime returns by how much the later tries of a Lock may exceed their node timeouts in all. If a node has answered
 // slowly, each of them may wait for three such round trips, up to 500 ms. A node that merely hangs earns no such time.
 func (c *client) reachingTime() time.Duration {

@@ -75,3 +75,11 @@ func TestTryBeforeTheProbeReturns(t *testing.T) { checkSeed(t, 951629545727, "5-
 
 // A release counts as sent twice even if the client is paused before its second copy leaves.
 func TestPauseBeforeTheCopyOfARelease(t *testing.T) { checkSeed(t, 951629570717, "") }
+
+// The releases of a cancelled call begin early, so they also end before two node timeouts have passed.
+func TestAcquireArrivesAfterTheLastRelease(t *testing.T) {
+	checkSeed(t, 5951629606435, "0-25,27-72,84-108,110-111")
+}
+
+// If most requests are lost, those between the tries of a waiting call take time too.
+func TestRequestsBetweenTries(t *testing.T) { checkSeed(t, 951629604807, "2,7-10,12-14,16-24,26-32") }
