@@ -64,11 +64,21 @@ func TestLocksSurviveWhileGoRedisDials(t *testing.T) {
 	}
 }
 
+// After the outage, the program takes all connections again, so the renewals must already wait in the client's queue.
+func TestLocksSurviveBlockingCommandsAndAnOutage(t *testing.T) {
+	s := scene{library: libraries["go-redis 9"], servers: 1, roundTrip: nearby, consumers: connections + 2, away: 1, how: dropping, length: 3 * time.Second}
+	if lost := s.lostLocks(t); lost > 2*connections {
+		t.Errorf("%d locks are lost, want at most %d", lost, 2*connections)
+	}
+}
+
 func TestLocksSurviveBlockingCommandsBesideADeadServer(t *testing.T) {
 	for name, library := range libraries {
-		s := scene{library: library, servers: 3, roundTrip: nearby, consumers: connections + 2, away: 1, how: refusing, length: 2 * expiry}
-		if lost := s.lostLocks(t); lost > 0 {
-			t.Errorf("%s: %d locks are lost, want none", name, lost)
+		for _, how := range []outage{refusing, dropping} {
+			s := scene{library: library, servers: 3, roundTrip: nearby, consumers: connections + 2, away: 1, how: how, length: 2 * expiry}
+			if lost := s.lostLocks(t); lost > 0 {
+				t.Errorf("%s, %s: %d locks are lost, want none", name, how, lost)
+			}
 		}
 	}
 }

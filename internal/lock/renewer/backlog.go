@@ -18,7 +18,9 @@ import (
 // The Gate keeps renewals from waiting for each other. If the program's own commands hold the connections, the Gate only adds
 // a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry. In a peak of new
 // locks, it stays: the tries leave the client's queue, and renewals that filled it would delay the program's commands.
-// It also stays until the use of the pool is known for a whole period. After a restart, the oldest locks thus go first.
+//
+// In an outage, the use of the pool is unknown. A renewal then stays too, so that the oldest locks go first afterwards. But if
+// the program has held the connections just before, it will do so again, and renewals keep passing.
 func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left time.Duration) (overdue bool) {
 	if admission.Ready == nil {
 		return false
@@ -26,11 +28,7 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 	start, late := r.now(), time.NewTimer(left/2)
 	defer late.Stop()
 	period := r.settings().Expiry / 8
-	shortPeriod := period / 2 // after an outage, one period is wasted, and the lock has little time left
 	usedBefore, knownBefore := r.group.poolUse()
-	if !knownBefore {
-		period = shortPeriod
-	}
 	periods := time.NewTicker(period)
 	defer periods.Stop()
 	for {
@@ -43,22 +41,19 @@ func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left tim
 			r.warn(ctx, start, &lease.Failure{Op: pool.Extend, Reason: lease.NoQuorum, Detail: lease.Backlog, Count: r.group.Gate.Len()})
 		case <-periods.C:
 			used, known := r.group.poolUse()
-			measured := knownBefore && known
-			if measured && used-usedBefore < period/4 { // not 0, because renewals receive their connections in batches
+			starved := used-usedBefore < period/4 // not 0, because renewals receive their connections in batches
+			byProgram := (knownBefore && known) || r.group.Gate.PassedWithin(r.settings().Expiry)
+			if starved && byProgram {
 				r.group.Gate.Pass(admission)
 				return true
-			}
-			if !known {
-				period = shortPeriod
-				periods.Reset(period)
 			}
 			usedBefore, knownBefore = used, known
 		}
 	}
 }
 
-// poolUse returns the sum of [node.Node.PoolUse] for all nodes, and whether that use is known for a quorum. A minority that is
-// down must not keep renewals at the Gate.
+// poolUse returns the sum of [node.Node.PoolUse] for all nodes, and whether that use is known for a quorum. A minority without
+// connections must not keep renewals at the Gate.
 func (g *Group) poolUse() (total time.Duration, known bool) {
 	var measured quorum.Set
 	for i, n := range g.Nodes.All {

@@ -19,6 +19,7 @@ type Gate struct {
 	waiting  byExpiry      // guarded by mu
 	unlikely byExpiry      // renewals whose answers would probably be too late; guarded by mu
 	usual    time.Duration // how long the latest successful renewal took; guarded by mu
+	passed   time.Time     // when Pass was last called; guarded by mu
 }
 
 // An Admission represents one renewal at a [Gate], from Enter to Leave.
@@ -68,9 +69,17 @@ func (g *Gate) Leave(a *Admission, renewed bool) {
 func (g *Gate) Pass(a *Admission) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.passed = time.Now()
 	if a.in != nil {
-		g.begin(a, time.Now())
+		g.begin(a, g.passed)
 	}
+}
+
+// PassedWithin reports whether Pass was called within the past duration d.
+func (g *Gate) PassedWithin(d time.Duration) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return time.Since(g.passed) < d
 }
 
 // admit lets waiting renewals begin, up to the limit. The caller holds mu.
