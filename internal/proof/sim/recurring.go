@@ -125,6 +125,20 @@ func (l *link) awaitedUntil(sent time.Duration) (until time.Duration) {
 	return until
 }
 
+// lostAwaited returns how many awaited requests are under way, although the node has answered a later one. Such a node is not
+// silent, so the client keeps trying, and each lost request stays with the pool for awaitLimit.
+func (l *link) lostAwaited() (lost int) {
+	open := 0
+	for _, r := range l.awaited {
+		if r.to == never {
+			open++
+		} else if r.err == nil {
+			lost = open
+		}
+	}
+	return lost
+}
+
 // fullOfAwaitedUntil returns until when awaited requests, sent by the given time, have occupied every connection of the
 // link. Only a timeout of the client ends such a request on a dead connection, and the simulated client has none.
 func (l *link) fullOfAwaitedUntil(sent time.Duration) (until time.Duration) {

@@ -83,3 +83,9 @@ func TestAcquireArrivesAfterTheLastRelease(t *testing.T) {
 
 // If most requests are lost, those between the tries of a waiting call take time too.
 func TestRequestsBetweenTries(t *testing.T) { checkSeed(t, 951629604807, "2,7-10,12-14,16-24,26-32") }
+
+// The client releases the key of one late copy, but never learns of the key that an even later copy sets.
+func TestTwoLateCopies(t *testing.T) { checkSeed(t, 5951629635779, "0-9,11-14,16,18,20,22,34-54") }
+
+// Awaited requests add up if a node loses most of them, but still answers some.
+func TestLostAwaitedRequests(t *testing.T) { checkSeed(t, 10951629672532, "0-48,52-63,65-66,68-72") }
