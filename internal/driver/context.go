@@ -96,7 +96,8 @@ func (c *Context) leaveQueue() {
 }
 
 // stopAttempts cancels the context for further attempts of the command at once, but for an attempt that is under way only
-// after replyWait. That works because a client calls Done once for each attempt: the earlier callers keep an open channel.
+// after replyWait. That works because a client calls Done again before each attempt. The earlier callers keep an open channel,
+// so a context that was derived from c also ends only after replyWait.
 func (c *Context) stopAttempts(err error, replyWait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
