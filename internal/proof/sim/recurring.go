@@ -125,18 +125,25 @@ func (l *link) awaitedUntil(sent time.Duration) (until time.Duration) {
 	return until
 }
 
-// lostAwaited returns how many awaited requests are under way, although the node has answered a later one. Such a node is not
-// silent, so the client keeps trying, and each lost request stays with the pool for awaitLimit.
-func (l *link) lostAwaited() (lost int) {
-	open := 0
-	for _, r := range l.awaited {
-		if r.to == never {
-			open++
-		} else if r.err == nil {
-			lost = open
+// lostAwaited returns how many awaited requests under way belong to a value whose earlier request was lost, while the node
+// answered a later one. Such a node is not silent, so the client keeps trying. Each lost acquire stays with the pool for up to
+// awaitLimit, and its release follows.
+func (l *link) lostAwaited() (underWay int) {
+	var lost []string
+	laterAnswer := never
+	for _, r := range slices.Backward(l.awaited) {
+		if laterAnswer < r.to {
+			lost = append(lost, r.value)
+		} else if r.err == nil || errors.As(r.err, new(*pool.ServerError)) {
+			laterAnswer = r.to
 		}
 	}
-	return lost
+	for _, r := range l.awaited {
+		if r.to == never && slices.Contains(lost, r.value) {
+			underWay++
+		}
+	}
+	return underWay
 }
 
 // fullOfAwaitedUntil returns until when awaited requests, sent by the given time, have occupied every connection of the
