@@ -115,7 +115,7 @@ func (j *judge) answersBy(m *mutex, node int, from, to time.Duration, e errand) 
 	if s.hasShortTimeout(c.id) || c.spec.hookPause > 0 || c.pausedFor(from-c.spec.expiry, to) > 0 || s.mayRestoreKeys(node, to) {
 		return never
 	}
-	if c.spec.poolSize > 0 {
+	if c.spec.poolSize > 0 && c.links[node].everDead > 0 {
 		from = max(from, c.links[node].fullOfAwaitedUntil(to))
 	}
 	clear, trip, dead := from, s.maxRoundTrip(c.id), 0 // when requests get through, how long they take, and the dead connections

@@ -125,6 +125,12 @@ func (l *link) awaitedUntil(sent time.Duration) (until time.Duration) {
 	return until
 }
 
+// hung reports whether r was sent, and had no answer within the node timeout.
+func (l *link) hung(r *awaitedRequest) bool {
+	waited := min(r.to, l.world.now()) - r.from
+	return waited > l.world.s.nodeTimeout(l.client.id) && !errors.Is(r.err, pool.ErrNotSent)
+}
+
 // lostAwaited returns how many awaited requests under way belong to a value whose earlier request was lost, while the node
 // answered a later one. Such a node is not silent, so the client keeps trying. Each lost acquire stays with the pool for up to
 // awaitLimit, and its release follows.
@@ -132,10 +138,10 @@ func (l *link) lostAwaited() (underWay int) {
 	var lost []string
 	laterAnswer := never
 	for _, r := range slices.Backward(l.awaited) {
-		if laterAnswer < r.to {
+		if laterAnswer < r.to && l.hung(r) {
 			lost = append(lost, r.value)
 		} else if r.err == nil || errors.As(r.err, new(*pool.ServerError)) {
-			laterAnswer = r.to
+			laterAnswer = min(laterAnswer, r.to)
 		}
 	}
 	for _, r := range l.awaited {
@@ -150,7 +156,7 @@ func (l *link) lostAwaited() (underWay int) {
 // link. Only a timeout of the client ends such a request on a dead connection, and the simulated client has none.
 func (l *link) fullOfAwaitedUntil(sent time.Duration) (until time.Duration) {
 	unanswered := slices.DeleteFunc(slices.Clone(l.awaited), func(r *awaitedRequest) bool {
-		return r.from > sent || (r.to != never && r.err == nil)
+		return r.from > sent || !l.hung(r)
 	})
 	for _, r := range unanswered {
 		end, occupied := min(r.to, l.world.now()), 0

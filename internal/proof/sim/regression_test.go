@@ -68,13 +68,17 @@ func TestConnectionsDieDuringAHang(t *testing.T) { checkSeed(t, 881000003381, ""
 func TestAwaitedRequestsFillThePool(t *testing.T) {
 	checkSeed(t, 278090947055, "0-40,42-43,45")
 	checkSeed(t, 5951629543683, "0-12,14-29,32-55,57,59-61,63,65-92")
+	checkSeed(t, 951629717090, "0-21,24-30,33,35-42")
 }
 
 // One try of a waiting call may skip a node whose recovery the client is about to notice.
 func TestTryBeforeTheProbeReturns(t *testing.T) { checkSeed(t, 951629545727, "5-7,10,13-19,21") }
 
 // A release counts as sent twice even if the client is paused before its second copy leaves.
-func TestPauseBeforeTheCopyOfARelease(t *testing.T) { checkSeed(t, 951629570717, "") }
+func TestPauseBeforeTheCopyOfARelease(t *testing.T) {
+	checkSeed(t, 951629570717, "")
+	checkSeed(t, 951629715334, "")
+}
 
 // The releases of a cancelled call begin early, so they also end before two node timeouts have passed.
 func TestAcquireArrivesAfterTheLastRelease(t *testing.T) {
