@@ -24,7 +24,7 @@ var acceptedLosses = map[string][]acceptedLoss{
 		{"(v9|redigo)/none/.*/minuteoverload", lockErrors, 38, noBooking},
 	},
 	"0.7.0": {
-		{"v8/.*/hundreds", clientDials, 24, "After a short outage, go-redis 8 dials about twice as often"},
+		{"v8/.*/hundreds", clientDials, 24, "go-redis 8 dials up to twice as often"},
 	},
 	"0.6.0": {
 		{pooledClients + "/burst/Lock/minute", getErrors, 6.5, longExpiry},

@@ -14,7 +14,7 @@ import (
 // maxCopies limits the copies of one request that are under way.
 const maxCopies = 8
 
-// strayWait is how long an overtaken copy of an acquire waits for its reply at least, after the request has its answer.
+// strayWait is the minimum time for which an overtaken copy of an acquire waits for its reply.
 const strayWait = time.Second
 
 // An exchange waits for the answer to a request without a hard limit.

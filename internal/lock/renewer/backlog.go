@@ -19,8 +19,8 @@ import (
 // a second wait to that inside the client. A renewal then passes the Gate after an eighth of the expiry. In a peak of new
 // locks, it stays: the tries leave the client's queue, and renewals that filled it would delay the program's commands.
 //
-// In an outage, the use of the pool is unknown. A renewal then stays too, so that the oldest locks go first afterwards. But if
-// the program has held the connections just before, it will do so again, and renewals keep passing.
+// While go-redis has no connection, the use of its pool is unknown. A renewal then stays too, so that the oldest locks go first
+// afterwards. But a program that has just held the connections will probably hold them again, so its renewals keep passing.
 func (r *Renewal) waitAtGate(ctx context.Context, admission *Admission, left time.Duration) (overdue bool) {
 	if admission.Ready == nil {
 		return false
