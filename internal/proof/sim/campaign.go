@@ -56,9 +56,9 @@ type totals struct {
 	faults                [faultKinds]int
 }
 
-// stuckAfter is the time after which a scenario counts as stuck. A normal scenario takes less than a thousandth of this
-// time.
-const stuckAfter = time.Minute
+// stuckAfter is the time after which a scenario counts as stuck. The longest scenarios need a few seconds of processor time,
+// which can take more than a minute on a busy machine.
+const stuckAfter = 5 * time.Minute
 
 // run plays scenarios until no seeds are left. Without keepGoing, it stops at the first failure.
 func (c *campaign) run(t *testing.T) {

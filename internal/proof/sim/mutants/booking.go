@@ -4,7 +4,7 @@ import "slices"
 
 // needsHotLock reports whether the limit of m counts the seeds with a hot lock, instead of the ordinary seeds.
 func (m *mutant) needsHotLock() bool {
-	return slices.ContainsFunc(bookingMutants, func(other mutant) bool { return other.name == m.name })
+	return slices.ContainsFunc(slices.Concat(bookingMutants, resendMutants), func(other mutant) bool { return other.name == m.name })
 }
 
 const (

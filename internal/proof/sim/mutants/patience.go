@@ -59,10 +59,6 @@ var patienceMutants = []mutant{
 		[]edit{{"internal/lock/ledger/ledger.go", "if anew {", "if false {"}}, 10000,
 	},
 	{
-		"stray sent again", "an overtaken acquire is repeated when its connection is closed, and sets the key of a released lock",
-		[]edit{{"internal/lock/node/exchange.go", "e.cancel()\n\tcollect", "time.AfterFunc(e.replyWait(), e.cancel)\n\tcollect"}}, 10000,
-	},
-	{
 		"stray always released", "a confirmed release is repeated for an overtaken acquire that has not set the key again",
 		[]edit{{"internal/lock/ledger/debt.go", "strayed && q.Final", "strayed && false"}}, 5000,
 	},
@@ -97,5 +93,13 @@ var patienceMutants = []mutant{
 	{
 		"patience after validity", "a call keeps waiting although the lock has expired",
 		[]edit{{"internal/lock/lease/limits.go", "!until.IsZero()", "false"}}, 5000,
+	},
+}
+
+// resendMutants need a release soon after a hung acquire, which is common only on a hot lock.
+var resendMutants = []mutant{
+	{
+		"stray sent again", "an overtaken acquire is repeated when its connection is closed, and sets the key of a released lock",
+		[]edit{{"internal/lock/node/exchange.go", "e.cancel()\n\tcollect", "time.AfterFunc(e.replyWait(), e.cancel)\n\tcollect"}}, 2000,
 	},
 }
