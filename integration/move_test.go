@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -133,8 +134,12 @@ func (s *movingService) loseFirstServer() {
 	s.reports.write("begin 0")
 	eventually(t, "a leader", func() bool { return s.leader.Load() != nil })
 	leader := s.leader.Load()
-	held(t, s.nodes, reportLock, report.Value()) // the guide promises nothing for a lock that lacks its third key
-	held(t, s.nodes, leaderLock, leader.Value())
+	eventually(t, "all keys of both locks", func() bool { // the guide promises nothing for a lock that lacks its third key
+		_, err := report.Extend()
+		must(t, err)
+		extend(t, leader)
+		return s.allHave(reportLock, report.Value()) && s.allHave(leaderLock, leader.Value())
+	})
 
 	must(t, s.nodes[0].Kill())
 	extend(t, leader)
@@ -146,6 +151,17 @@ func (s *movingService) loseFirstServer() {
 	must(t, err)
 	s.awaitTurns()
 	must(t, s.nodes[0].Start())
+}
+
+// allHave reports whether each server has the key of a holder. A reservation has the same value, but expires within a second.
+func (s *movingService) allHave(name, value string) bool {
+	const script = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('PTTL', KEYS[1]) > 1000 and 1 or 0"
+	for _, server := range s.nodes {
+		if fmt.Sprint(do(s.t, server, "EVAL", script, 1, name, value)) != "1" {
+			return false
+		}
+	}
+	return true
 }
 
 // buildProgramInGuide returns the executable of the guide's program. TestCodeInGuides compares its source with the page.
