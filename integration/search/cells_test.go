@@ -14,32 +14,35 @@ type cell struct {
 }
 
 const (
-	everyClient = "v9 v9ctx v8 redigo rueidis"
-	everyEvent  = "none stall2 stall5 stall12 dead restart failover"
-	everyCall   = "Lock Lock1s Lock3s TryLock Do Do1s Do3s DoNoWait"
+	everyClient  = "v9 v9ctx v8 redigo rueidis"
+	everyGoRedis = "v9 v9ctx v8"
+	everyEvent   = "none stall2 stall5 stall12 dead restart failover"
+	everyCall    = "Lock Lock1s Lock3s TryLock Do Do1s Do3s DoNoWait"
 )
 
-// blocks lists the parts of the grid. A block has a cell for each client and each combination of its choices.
+// blocks lists the parts of the grid. A block has a cell for each combination of its choices.
 var blocks = []struct {
-	events, programs, traffic string
-	measures                  *classes
-	runs                      int
+	clients, events, programs, traffic string
+	measures                           *classes
+	runs                               int
 }{
-	{everyEvent, everyCall, "quiet busy", ofRequests, 3},
-	{"burst tlsburst", everyCall, "quiet", ofBursts, 3},
-	{everyEvent + " cut", "Extend2s Extend4s Extend6s Do", "leader", ofLeaders, 6},
+	{everyClient, everyEvent, everyCall, "quiet busy", ofRequests, 3},
+	{everyClient, "burst tlsburst", everyCall, "quiet", ofBursts, 3},
+	{everyClient, everyEvent + " cut", "Extend2s Extend4s Extend6s Do", "leader", ofLeaders, 6},
 
 	// These slices add further kinds of traffic, options and servers.
-	{"dead failover", "Lock1s Lock3s Do", "idle", ofRequests, 3},
-	{"stall12 dead failover", "Lock1s TryLock Do", "minute", ofRequests, 3},
-	{"burst", "Lock Do3s", "minute", ofBursts, 3},
-	{"cut", "Extend30s", "minuteleader", ofLeaders, 3},
-	{"stall5 stall12 dead failover", "Lock Lock1s", "generated recurring", ofRequests, 3},
-	{"thirddies thirdhangs stall5 dead", "Lock1s TryLock Do", "three", ofRequests, 3},
-	{"jitterdeath fardeath pausedeath", "Lock Do", "batch", ofRequests, 3},
-	{"none", "Lock1s Do1s", "overload faroverload turns", ofHotLocks, 2},
-	{"none", "Lock1s Do1s", "minuteoverload", ofHotLocks, 2},
-	{"restart3 failover3", "Do", "hundreds", ofRequests, 3},
+	{everyClient, "dead failover", "Lock1s Lock3s Do", "idle", ofRequests, 3},
+	{everyClient, "stall12 dead failover", "Lock1s TryLock Do", "minute", ofRequests, 3},
+	{everyClient, "burst", "Lock Do3s", "minute", ofBursts, 3},
+	{everyClient, "cut", "Extend30s", "minuteleader", ofLeaders, 3},
+	{everyClient, "stall5 stall12 dead failover", "Lock Lock1s", "generated recurring", ofRequests, 3},
+	{everyClient, "thirddies thirdhangs stall5 dead", "Lock1s TryLock Do", "three", ofRequests, 3},
+	{everyClient, "jitterdeath fardeath pausedeath", "Lock Do", "batch", ofRequests, 3},
+	{everyClient, "none", "Lock1s Do1s", "overload faroverload turns", ofHotLocks, 2},
+	{everyClient, "none", "Lock1s Do1s", "minuteoverload", ofHotLocks, 2},
+	{everyClient, "restart3 failover3", "Do", "hundreds", ofRequests, 3},
+	{everyGoRedis, "burst tlsburst", "Lock Lock1s Do3s", "traced", ofBursts, 3},
+	{everyGoRedis, "stall5 restart", "Lock1s", "traced", ofRequests, 3},
 }
 
 // Requests arrive independently, so all libraries receive the same ones. A load of 0.05 is one request a second.
@@ -101,6 +104,7 @@ var choices = map[string]string{
 	"minuteleader": electing + " expiry=1m",
 	"generated":    quiet + " values=request",
 	"recurring":    requesting + " values=worker names=per-worker workers=2 pause=1s", // a worker waits for its last request
+	"traced":       quiet + " traced=yes",
 	"three":        quiet + " servers=3 holders=3",
 	"batch":        "servers=3 batch=40 expiry=30s rtt=2ms pool=4 pause=1s requests=5 lasts=3s",
 	"overload":     "names=one processes=4 rtt=2ms hold=50ms load=2 lasts=5s",
@@ -116,7 +120,7 @@ var choices = map[string]string{
 
 func allCells() (all []*cell) {
 	for _, b := range blocks {
-		for _, name := range combine(everyClient, b.events, b.programs, b.traffic) {
+		for _, name := range combine(b.clients, b.events, b.programs, b.traffic) {
 			c := &cell{name, scenarioOf(name), b.measures, b.runs}
 			if c.scenario.hasAll("client=rueidis drop=connections|restart=failover") {
 				c.runs = 8 // each command takes a random connection
