@@ -196,9 +196,9 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 	case pool.Acquire:
 		set, err := conn.SetNX(req.Name, req.Value, req.Expiry.Truncate(time.Millisecond))
 		switch {
-		case err != nil:
+		case err != nil && !driver.RewordedNull(err, []any{req.Name, req.Value}):
 			return pool.Answer{}, err
-		case set:
+		case set && err == nil:
 			return pool.Answer{State: pool.Yes}, nil
 		case again || n.resends && (!req.Reused || time.Since(start) >= driver.ReadTimeout(n.own)):
 			return notSet(conn, req, start)
@@ -223,9 +223,9 @@ func (n *externalNode) askWithoutQueue(conn redis.Conn, req pool.Request, start 
 // twice, so notSet checks whether the first copy created the key.
 func notSet(conn redis.Conn, req pool.Request, start time.Time) (pool.Answer, error) {
 	conn = reader{Conn: conn, withoutPTTL: errUnreadable} // without Get, the key counts as taken, as in redsync
-	value, err := conn.Get(req.Name)
+	value, err := valueOf(conn, req.Name)
 	switch {
-	case err != nil && !errorReply.MatchString(err.Error()):
+	case err != nil && !errors.As(refusalOf(err, req.Name), new(*pool.ServerError)):
 		return pool.Answer{}, err
 	case err != nil, value != req.Value: // the key is not a string, or holds the value of another client
 		return pool.Answer{State: pool.Other, Owner: value}, nil
@@ -269,7 +269,7 @@ func run(conn redis.Conn, req pool.Request, script *redis.Script, args ...any) (
 // readKey returns the state of the key without running a script.
 func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
 	conn = reader{Conn: conn, withoutGet: errUnreadable} // without PTTL, the time to live is unknown
-	value, err := conn.Get(req.Name)
+	value, err := valueOf(conn, req.Name)
 	switch {
 	case err != nil:
 		return pool.Answer{}, err
@@ -292,17 +292,39 @@ func readKey(conn redis.Conn, req pool.Request) (pool.Answer, error) {
 	return a, nil
 }
 
+// valueOf returns the value of a key, or "" if the key does not exist. The pools of redsync do not recognize the error for
+// a null reply once a hook has wrapped it.
+func valueOf(conn redis.Conn, name string) (string, error) {
+	value, err := conn.Get(name)
+	if err != nil && driver.RewordedNull(err, []any{name}) {
+		return "", nil
+	}
+	return value, err
+}
+
 // errorReply matches the error code, such as ERR, at the start of a server's error reply.
 var errorReply = regexp.MustCompile(`^[A-Z]+ `)
 
-// refusalOf returns a [*pool.ServerError] if err is an error reply of a server. Otherwise it returns err.
-func refusalOf(err error) error {
-	var rueidis interface{ IsNoScript() bool }
+// beginsWithCode reports whether err is an error reply. A hook can also put a word such as SET before another error.
+func beginsWithCode(err error) bool {
+	return errorReply.MatchString(err.Error()) && !driver.LacksReply(err)
+}
+
+// refusalOf returns a [*pool.ServerError] if err is an error reply of a server. Otherwise it returns err. The
+// parameter args contains the arguments of the command that a hook might have added to the text.
+func refusalOf(err error, args ...any) error {
+	if refusal := driver.RewordedRefusal(err, args); refusal != nil {
+		return refusal
+	}
+	var rueidis interface {
+		error
+		IsNoScript() bool
+	}
 	switch {
-	case errorReply.MatchString(err.Error()):
+	case beginsWithCode(err):
 		return &pool.ServerError{Message: err.Error(), Err: err}
 	case errors.As(err, &rueidis): // rueidis strips the "ERR " prefix, so restore it
-		return &pool.ServerError{Message: "ERR " + err.Error(), Err: err}
+		return &pool.ServerError{Message: "ERR " + rueidis.Error(), Err: err}
 	}
 	return err
 }
@@ -318,8 +340,8 @@ func (n *externalNode) explain(ctx, bounded context.Context, req pool.Request, e
 		return pool.NoAnswer(req.Timeout)
 	case driver.Broken(err):
 		return driver.Closed(err)
-	case errorReply.MatchString(err.Error()) && driver.HasCluster(n.own):
+	case beginsWithCode(err) && driver.HasCluster(n.own):
 		return driver.ClusterRefusal(err.Error(), err)
 	}
-	return refusalOf(err)
+	return refusalOf(err, req.Name, req.Value)
 }

@@ -2,7 +2,6 @@ package redsync
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/redlatch/redlatch/internal/driver"
@@ -21,7 +20,7 @@ func (n *externalNode) askWithinQueueLimit(ctx context.Context, req pool.Request
 	defer leave()
 	timer := time.AfterFunc(limit, leave)
 	a, err := n.ask(queued, req, start, again)
-	if left := !timer.Stop(); left && ctx.Err() == nil && errors.Is(err, context.Canceled) {
+	if left := !timer.Stop(); left && ctx.Err() == nil && driver.Cancelled(err) {
 		return a, driver.Because(err, scope.ErrLeftQueue)
 	}
 	return a, err

@@ -177,6 +177,7 @@ func (t *batching) wait(ctx context.Context, command *batched) (reply any, resen
 		}
 	}
 	r := b.results[command.index]
+	r.Err = restoreReply(r.Err, command.Args)
 	if r.Err == nil {
 		return r.Reply, r.Resent, nil
 	}
