@@ -18,6 +18,7 @@ type State struct {
 	Trial    Trial       // finds out where a new connection leads
 	Spares   Spares
 	Usage    Usage
+	Marks    Marks
 
 	closed atomic.Bool // a second command has confirmed that the client is closed
 

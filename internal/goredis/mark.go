@@ -12,10 +12,10 @@ import (
 // argument's MarshalBinary method each time it writes the command to a connection's buffer.
 type mark struct {
 	standIn
-	of *driver.Outgoing
+	of    *driver.Outgoing
+	place *any // the element of the arguments that holds the mark
 
 	// These fields are nil in a pipeline.
-	call   *driver.Call
 	cmd    Command // also nil if the command must not be accessed
 	client *Client // the client of cmd
 }
@@ -48,7 +48,7 @@ func indexOfExpiry(args []any) int {
 
 // newMark replaces the argument with the index i by a mark of the given command.
 func newMark(of *driver.Outgoing, args []any, i int) *mark {
-	m := &mark{standIn: standIn{original: args[i]}, of: of}
+	m := &mark{standIn: standIn{original: args[i]}, of: of, place: &args[i]}
 	args[i] = m
 	return m
 }
@@ -83,10 +83,13 @@ func (m *mark) refused() bool {
 	return err != nil && m.client.refusal(err) != nil
 }
 
+// replaced reports whether a hook has overwritten the mark in the arguments, once go-redis has returned the command.
+func (m *mark) replaced() bool { return *m.place != any(m) }
+
 // attempts returns the number of times that the server may have executed the command, once go-redis has returned it. The
-// result is unknown if m is nil, or if a hook might have sent the text in place of the mark.
+// result is unknown if a hook might have sent the text in place of the mark.
 func (m *mark) attempts() int {
-	if m == nil || (m.written.Load() == 0 && m.printed.Load()) {
+	if m.written.Load() == 0 && m.printed.Load() {
 		return unknown
 	}
 	return int(m.written.Load())

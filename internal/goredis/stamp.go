@@ -9,10 +9,7 @@ import (
 
 // A stamp takes the place of the expiry of a renewal, and shows when go-redis has a connection for that command. It works
 // like a [mark], but counts no attempts.
-type stamp struct {
-	standIn
-	call *driver.Call
-}
+type stamp struct{ standIn }
 
 // gated reports whether a call is a renewal that may have passed a gate. Only a client with a known limit has one.
 func (c *commander) gated(call *driver.Call) bool {
@@ -22,7 +19,7 @@ func (c *commander) gated(call *driver.Call) bool {
 // addStamp replaces the expiry in the arguments of a call by a stamp, if the command has an expiry.
 func addStamp(args []any, call *driver.Call) {
 	if i := indexOfExpiry(args); i >= 0 {
-		args[i] = &stamp{standIn{original: args[i]}, call}
+		args[i] = &stamp{standIn{original: args[i], call: call}}
 	}
 }
 

@@ -11,25 +11,28 @@ import (
 // A standIn makes a [mark] or a [stamp] appear in a hook's log as the argument that it replaces. None of its methods
 // counts as a write of the command.
 type standIn struct {
-	original any         // an expiry of type int64, or the empty string
-	printed  atomic.Bool // a hook has read the original, and might send that instead
+	original any          // an expiry of type int64, or the empty string
+	call     *driver.Call // nil in a pipeline
+	printed  atomic.Bool  // a hook has read the original, and might send that instead
+	written  atomic.Int32 // how many attempts of a mark the server may have executed
 
-	// written is how many attempts of a mark the server may have executed. In this place, it keeps a mark within 64 bytes.
-	written atomic.Int32
+	// earlyPrints counts the prints before the first write and before the end of the command's context. Go-redis would not
+	// send a copy with a context that has ended.
+	earlyPrints atomic.Int32
 }
 
 // String returns the original argument as the server receives it.
 func (s *standIn) String() string {
-	s.printed.Store(true)
+	s.notePrint()
 	return driver.Text(s.original)
 }
 
 // Format implements fmt.Formatter, because verbs such as %d and %#v ignore the method String.
 func (s *standIn) Format(f fmt.State, verb rune) {
-	s.printed.Store(true)
+	s.notePrint()
 	shown := s.original
 	if verb == 's' || verb == 'q' {
-		shown = s.String()
+		shown = driver.Text(s.original)
 	}
 	fmt.Fprintf(f, fmt.FormatString(f, verb), shown)
 }
@@ -41,6 +44,14 @@ func (s *standIn) MarshalJSON() ([]byte, error) {
 		text = strconv.Quote(text)
 	}
 	return []byte(text), nil
+}
+
+func (s *standIn) notePrint() {
+	s.printed.Store(true)
+	ended := s.call != nil && driver.Ended(&s.call.Context)
+	if s.written.Load() == 0 && !ended {
+		s.earlyPrints.Add(1)
+	}
 }
 
 // bytes returns the original argument for the connection.
