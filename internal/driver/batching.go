@@ -177,7 +177,6 @@ func (t *batching) wait(ctx context.Context, command *batched) (reply any, resen
 		}
 	}
 	r := b.results[command.index]
-	r.Err = restoreReply(r.Err, command.Args)
 	if r.Err == nil {
 		return r.Reply, r.Resent, nil
 	}
@@ -186,10 +185,12 @@ func (t *batching) wait(ctx context.Context, command *batched) (reply any, resen
 	switch {
 	case errors.Is(err, pool.ErrClientClosed): // only Do checks whether that is true
 		left = max(left, 1)
+	case left > 0 && hidesReply(err): // the reply might belong to another command of the batch, so ask again alone
 	case left <= 0 || !errors.Is(err, pool.ErrClosed) || t.Paused():
 		return nil, r.Resent, err
 	}
-	executed := r.Resent || !errors.Is(err, pool.ErrNotSent) && !ReadOnly(err)
+	byReplica := ReadOnly(err) && !hidesReply(err)
+	executed := r.Resent || (!errors.Is(err, pool.ErrNotSent) && !byReplica)
 	reply, resent, err = t.Batcher.Do(ctx, left, command.Args...)
 	return reply, resent || executed, err
 }

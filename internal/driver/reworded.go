@@ -97,6 +97,11 @@ func restoreReply(err error, args []any) error {
 	return err
 }
 
+// hidesReply reports whether a driver's error contains the reworded reply to any command.
+func hidesReply(err error) bool {
+	return !isExplained(err) && (RewordedRefusal(err, nil) != nil || RewordedNull(err, nil))
+}
+
 func isExplained(err error) bool {
 	return errors.Is(err, pool.ErrNotSent) || errors.Is(err, pool.ErrClosed) || errors.As(err, new(*pool.ServerError))
 }

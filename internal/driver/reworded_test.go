@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/redlatch/redlatch/pool"
 )
@@ -49,4 +51,15 @@ func FuzzPrintedNameIsNoReply(f *testing.F) {
 			t.Errorf("got %#v, want the error of the hook", got)
 		}
 	})
+}
+
+// Go-redis 8 and the driver for redigo pass the error of a hook on to other commands of the batch, which may have run.
+func TestRewordedReplyInABatchIsNotTrusted(t *testing.T) {
+	for _, text := range []string{"cache: redis: nil", "cache: NOPERM no key", "READONLY replica"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newBatchTest(t, &client{result: func([]any) error { return errors.New(text) }})
+			c.do(t.Context(), time.Second, text, true)
+			c.sentWords()
+		})
+	}
 }
