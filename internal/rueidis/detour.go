@@ -54,8 +54,11 @@ func (d *detour) send(call *driver.Call) (reply any, resent bool, err error) {
 }
 
 // closeSpare closes an idle connection to the server of the given command. If the server does not answer, the timeout
-// closes the connection.
+// closes the connection. The connection of a hidden client stays open, and serves the next detour.
 func (d *detour) closeSpare(ctx context.Context, args []any) {
+	if d.commander.client.Hidden {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, driver.ConnectTime)
 	defer cancel()
 	driver.Try(func() { d.commander.client.DoBlocking(ctx, args, true) })

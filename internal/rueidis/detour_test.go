@@ -46,3 +46,18 @@ func TestDetoursUseFewConnectionsAndCloseThem(t *testing.T) {
 		}
 	})
 }
+
+func TestDetourOfAHiddenClientStaysOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := Client{ID: new(int), Hidden: true, DoBlocking: func(_ context.Context, args []any, last bool) (any, error) {
+			if last {
+				t.Errorf("%v was sent on a dedicated connection", args)
+			}
+			return "OK", nil
+		}}
+		if reply, _, err := newCommander(c).Detour().Do(t.Context(), time.Second, "GET", "name"); reply != "OK" {
+			t.Errorf("got %v, %v", reply, err)
+		}
+		time.Sleep(time.Minute)
+	})
+}

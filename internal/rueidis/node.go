@@ -41,6 +41,9 @@ type Client struct {
 	// Own contains the clients that [driver.Unwrap] has found in ID.
 	Own []any
 
+	// Hidden means that ID is a wrapper that hides its client, or has several. DoBlocking then does not support "last".
+	Hidden bool
+
 	wrapped bool // Do calls the methods of a wrapper, which DoBlocking would bypass
 }
 

@@ -48,7 +48,7 @@ func (c *commander) reachesMaster(ctx context.Context, args []any) bool {
 	err := c.Trial.Run(ctx, func(ctx context.Context) error {
 		_, err := c.client.DoBlocking(ctx, write, false)
 		if err == nil || errors.As(err, new(refusal)) { // the connection is open and idle
-			driver.Try(func() { c.client.DoBlocking(ctx, noOp(write), true) })
+			driver.Try(func() { c.closeTried(ctx, write) })
 		}
 		if driver.ReadOnly(err) || driver.DialFailed(err) {
 			return errNoMaster
@@ -56,6 +56,18 @@ func (c *commander) reachesMaster(ctx context.Context, args []any) bool {
 		return nil
 	})
 	return err == nil
+}
+
+// closeTried closes the connection on which reachesMaster has sent write. Otherwise, the next trial would reuse that
+// connection, and never find a new master.
+func (c *commander) closeTried(ctx context.Context, write []any) {
+	knowsClient := !c.client.Hidden && c.isOpen() // a wrapper that still works has replaced its closed client
+	switch {
+	case knowsClient:
+		c.client.DoBlocking(ctx, noOp(write), true)
+	case !c.client.Cluster: // a cluster client would send QUIT to any server
+		c.client.DoBlocking(ctx, []any{"QUIT"}, false)
+	}
 }
 
 // noOp returns a command without effect that the client routes like args. That command selects the connection to close.

@@ -77,8 +77,10 @@ func (clusterClient) Mode() rueidis.ClientMode { return rueidis.ClientModeCluste
 
 func TestListeningThroughWrappers(t *testing.T) {
 	for name, wrap := range map[string]func(rueidis.Client) rueidis.Client{
-		"cluster": func(c rueidis.Client) rueidis.Client { return clusterClient{c} },
-		"single":  func(c rueidis.Client) rueidis.Client { return &struct{ rueidis.Client }{c} },
+		"cluster":         func(c rueidis.Client) rueidis.Client { return clusterClient{c} },
+		"partial":         func(c rueidis.Client) rueidis.Client { return partial{c} },
+		"partial cluster": func(c rueidis.Client) rueidis.Client { return clusterClient{partial{c}} },
+		"single":          func(c rueidis.Client) rueidis.Client { return &struct{ rueidis.Client }{c} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -102,8 +104,6 @@ func TestWrappersWithoutNotifications(t *testing.T) {
 		rueidis.Client
 		other rueidis.Client
 	}
-	drivertest.WantPolling(t, "nil", driver.NewPool(partial{client}))
-	drivertest.WantPolling(t, "panic", driver.NewPool(clusterClient{partial{client}}))
 	drivertest.WantPolling(t, "two clients", driver.NewPool(router{client, newClient(t, addr, rueidis.ClientOption{})}))
 }
 

@@ -31,5 +31,5 @@ func TestPartialClient(t *testing.T) {
 	if a, err := p.Ask(t.Context(), req); a.State != pool.Yes {
 		t.Errorf("got %v, %v, want Yes", a.State, err)
 	}
-	drivertest.WantPolling(t, "minimal", p)
+	drivertest.WantNotifications(t, "minimal", p)
 }

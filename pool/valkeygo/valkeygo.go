@@ -33,9 +33,12 @@ import (
 //
 // The server notifies waiting Lockers when a lock becomes free. The notifications use one connection
 // to the server, or to each master of a Redis Cluster. All pools of a client share these connections,
-// which count towards BlockingPoolSize. A wrapper receives notifications through its methods Dedicate
-// and Nodes, if it has exactly one client of the library in its fields. With other wrappers, waiting
-// Lockers poll the server.
+// which count towards BlockingPoolSize.
+//
+// The pool never calls the method Dedicate of a wrapper. If the wrapper has exactly one client of the
+// library in its fields, the pool uses that client directly to subscribe, and to close a spare
+// connection after a PTTL or a PING. With other wrappers, waiting Lockers poll the server, and spare
+// connections can stay open.
 func NewPool(client valkey.Client) pool.Pool {
 	if nilable.IsNil(client) {
 		return nil
@@ -69,17 +72,19 @@ func describe(client valkey.Client) common.Client {
 		return client.B().Arbitrary(before...).Keys(keys...).Args(after...).Blocking()
 	}
 	own := driver.Unwrap[valkey.ClientOption](client)
+	bare := bareClient(own)
 	isCluster := func() bool { return client.Mode() == valkey.ClientModeCluster }
 	c := common.Client{
 		ID:      client,
 		Own:     own,
+		Hidden:  bare == nil,
 		Cluster: driver.Or(isCluster, driver.HasCluster(own)),
 		Do: func(ctx context.Context, args []any, last bool) (any, error) {
 			return do(ctx, client, command(args), last)
 		},
 		DoBlocking: func(ctx context.Context, args []any, last bool) (any, error) {
 			if last {
-				return doDedicated(ctx, client, command(args))
+				return doDedicated(ctx, bare, command(args))
 			}
 			return do(ctx, client, blocking(args).ToPipe(), false) // without ToPipe, DisableAutoPipelining ignores ctx
 		},
@@ -96,17 +101,26 @@ func describe(client valkey.Client) common.Client {
 		},
 	}
 	switch {
-	case len(c.Own) != 1: // wrappers of an unknown client could not share a subscription
+	case c.Hidden: // no subscriptions
 	case c.Cluster:
-		c.Nodes = func() []common.Client { return nodes(client) }
+		c.Nodes = func() []common.Client { return nodes(bare) }
 		c.Servers = func() map[string]common.Client { return servers(client) }
 	default:
-		c.Dedicate = dedicate(client)
+		c.Dedicate = dedicate(bare)
 	}
 	return c
 }
 
-// nodes describes the servers of a cluster client.
+// bareClient returns the library's client behind all wrappers, or nil unless own contains exactly one client. Only a bare
+// client may dedicate a connection. In some wrappers, such as Datadog's, closing that connection closes the whole client.
+func bareClient(own []any) valkey.Client {
+	if len(own) != 1 {
+		return nil
+	}
+	return own[0].(valkey.Client)
+}
+
+// nodes describes the servers of a bare cluster client.
 func nodes(cluster valkey.Client) (all []common.Client) {
 	for _, node := range cluster.Nodes() {
 		c := describe(node)
@@ -135,16 +149,15 @@ func do(ctx context.Context, client valkey.Client, command valkey.Completed, las
 
 // doDedicated sends a command on an idle connection for blocking commands, and closes that connection. DoMulti would use
 // another kind of connection with DisableAutoPipelining, and a cluster client panics if ASK redirects such a DoMulti.
-func doDedicated(ctx context.Context, client valkey.Client, command valkey.Completed) (_ any, err error) {
-	defer driver.RecoverUnimplemented(&err)
-	d, _ := client.Dedicate()
+func doDedicated(ctx context.Context, bare valkey.Client, command valkey.Completed) (any, error) {
+	d, _ := bare.Dedicate()
 	defer d.Close()
 	return d.Do(ctx, command).ToAny()
 }
 
-func dedicate(client valkey.Client) common.Dedicate {
+func dedicate(bare valkey.Client) common.Dedicate {
 	return func(event func(kind, payload string)) (common.Dedicated, bool) {
-		d, _ := client.Dedicate()
+		d, _ := bare.Dedicate()
 		broken := d.SetPubSubHooks(valkey.PubSubHooks{
 			OnMessage:      func(m valkey.PubSubMessage) { event("message", m.Message) },
 			OnSubscription: func(s valkey.PubSubSubscription) { event(s.Kind, "") },

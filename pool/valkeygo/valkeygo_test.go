@@ -77,8 +77,10 @@ func (clusterClient) Mode() valkey.ClientMode { return valkey.ClientModeCluster 
 
 func TestListeningThroughWrappers(t *testing.T) {
 	for name, wrap := range map[string]func(valkey.Client) valkey.Client{
-		"cluster": func(c valkey.Client) valkey.Client { return clusterClient{c} },
-		"single":  func(c valkey.Client) valkey.Client { return &struct{ valkey.Client }{c} },
+		"cluster":         func(c valkey.Client) valkey.Client { return clusterClient{c} },
+		"partial":         func(c valkey.Client) valkey.Client { return partial{c} },
+		"partial cluster": func(c valkey.Client) valkey.Client { return clusterClient{partial{c}} },
+		"single":          func(c valkey.Client) valkey.Client { return &struct{ valkey.Client }{c} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -102,8 +104,6 @@ func TestWrappersWithoutNotifications(t *testing.T) {
 		valkey.Client
 		other valkey.Client
 	}
-	drivertest.WantPolling(t, "nil", driver.NewPool(partial{client}))
-	drivertest.WantPolling(t, "panic", driver.NewPool(clusterClient{partial{client}}))
 	drivertest.WantPolling(t, "two clients", driver.NewPool(router{client, newClient(t, addr, valkey.ClientOption{})}))
 }
 
