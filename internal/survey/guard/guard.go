@@ -49,6 +49,8 @@ type use struct {
 type watcher struct {
 	groups int // the number of Groups that have joined and are not closed; guarded by the mu of the Client
 
+	allAsked time.Time // when the guard last answered in all scopes; used only by the visit under way
+
 	mu       sync.Mutex
 	uses     []use         // one for each scope and wrapper, the most recent last; guarded by mu
 	visits   int           // guarded by mu
@@ -111,7 +113,7 @@ func (w *watcher) visit(running context.Context) error {
 	uses := slices.Concat(w.uses[first:], w.uses[:first])
 	w.mu.Unlock()
 
-	err := askAll(running, uses)
+	err := w.askAll(running, uses)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -119,18 +121,41 @@ func (w *watcher) visit(running context.Context) error {
 	return err
 }
 
-// askAll asks the guard in the first scope, and returns that result. Only if the node may have lost data, it asks in the
-// other scopes as well.
-func askAll(running context.Context, uses []use) error {
+// askAll asks the guard in the first scope, and returns that result. Only if the node may have lost data since all scopes
+// were last asked, it asks in the other scopes as well. With tracing, each span is a scope, so there are often maxUses.
+func (w *watcher) askAll(running context.Context, uses []use) error {
 	err := uses[0].ask(running)
-	if errors.Is(err, pool.ErrQuarantined) {
-		for _, u := range uses[1:] {
-			if running.Err() != nil || errors.Is(u.ask(running), pool.ErrNoAnswer) {
-				break
-			}
-		}
+	if w.showsNewLoss(err, uses[0].Guard) && askEach(running, uses[1:]) {
+		w.allAsked = time.Now()
 	}
 	return err
+}
+
+// showsNewLoss reports whether err is a refusal of the guard whose waiting period may have begun after w.allAsked.
+func (w *watcher) showsNewLoss(err error, guard time.Duration) bool {
+	left := pool.QuarantineLeft(err)
+	if left == 0 {
+		return errors.Is(err, pool.ErrQuarantined) // a custom pool might not report the time
+	}
+	began := time.Now().Add(left - guard) // after the reply, so a delay can only cause more requests
+	return began.After(w.allAsked)
+}
+
+// askEach asks the guard in each scope, and reports whether the guard has answered in all of them.
+func askEach(running context.Context, uses []use) bool {
+	answered := 0
+	for _, u := range uses {
+		if running.Err() != nil {
+			return false
+		}
+		switch err := u.ask(running); {
+		case err == nil, errors.Is(err, pool.ErrQuarantined):
+			answered++
+		case errors.Is(err, pool.ErrNoAnswer):
+			return false
+		}
+	}
+	return answered == len(uses)
 }
 
 func (u *use) ask(running context.Context) error {
