@@ -153,8 +153,9 @@ func (c *twoServers) begin() {
 		func(args []any) (any, error) { return c.real.Do(args[0].(string), args[1:]...) },
 		func(args []any) (any, error) { return c.double.Do(args...) },
 	} {
-		_, err := do(guarded)
-		for ; err != nil && strings.HasPrefix(err.Error(), "QUARANTINE"); _, err = do(guarded) {
+		reply, err := do(guarded)
+		for describeReply(reply, err) == guardRefusal {
+			reply, err = do(guarded)
 		}
 		if err == nil {
 			_, err = do(scriptCommand("release", name, "a"))
@@ -366,6 +367,9 @@ func queueRequest(r *rand.Rand, name, value string) pool.Request {
 	return req
 }
 
+// guardRefusal describes the refusal of the restart guard without its time, which differs between servers.
+const guardRefusal = "a refusal of the restart guard"
+
 // describeReply describes a reply. It rounds a time to live to minutes, leaves out the content of nested lists, and
 // shortens an error to its first word.
 func describeReply(reply any, err error) string {
@@ -378,6 +382,8 @@ func describeReply(reply any, err error) string {
 		return strings.Fields(string(real))[0]
 	case err != nil:
 		return err.Error()
+	case strings.HasPrefix(fmt.Sprintf("%s", reply), "QUARANTINE "):
+		return guardRefusal
 	}
 	switch reply := reply.(type) {
 	case []byte:

@@ -118,7 +118,7 @@ var inspectLockText string
 var deniedText string
 
 var (
-	inspectScript     = script(role.Repeatable, "c678c2024635d2ff6bd5ef75fe277007cb903eb5", infoFieldText+guardText+deniedText+inspectText)
+	inspectScript     = script(role.Repeatable, "51066d74dca16d35d7951336af77ee40ca029a4c", infoFieldText+guardText+deniedText+inspectText)
 	inspectLockScript = script(role.Repeatable, "4a68ce0cfbb6a67cd865b580b6995d25f9ea04f5", deniedText+inspectLockText)
 )
 
@@ -344,6 +344,9 @@ func (r *Redis) inspect(ctx context.Context, timeout time.Duration, feature stri
 	}
 	command := append([]any{"EVALSHA", s.hash, int64(len(keys))}, keys...)
 	reply, err := c.eval(s, append(command, feature, guard.Milliseconds()))
+	if refusal := guardRefusal(reply); refusal != nil {
+		return refusal
+	}
 	denied, ok := reply.([]any)
 	switch {
 	case refusedWith(err, "QUARANTINE"):

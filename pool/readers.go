@@ -49,7 +49,7 @@ var departText string
 var holdersText string
 
 var (
-	joinScript           = script(role.Acquires, "1b9e0a5a05781bf11ecf35c1fb8b1036f0f09d0a", around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
+	joinScript           = script(role.Acquires, "b68cb6d325ef540399b144a235d369aa8b452b81", around(bookingText+waitText, replicaText+readersText+deadlineText+inboxText+infoFieldText+guardText, joinText))
 	stayScript           = script(role.Repeatable, "04a7c9e85a21dceb78a6360175b46423e354bac3", replicaText+readersText+stayText)
 	departHandoverScript = script(role.Releases, "c8f73ecfc3cdc9c9476981e35e0b0756eaf4b5ed", around(uncontendedText+deadlineText+bookingText+handoverText, replicaText+readersText, departText))
 	departReleaseScript  = script(role.Releases, "b86f6678671b07dd7e153315ddaec6fca0da54b4", around(releaseText, replicaText+readersText, departText))

@@ -303,6 +303,9 @@ func slotMoves(err error) bool {
 // acquired converts the reply of a lock-acquiring script into an Answer. The last argument is the
 // set of helper keys that the script used.
 func (c *call) acquired(reply any, used helpers) (a Answer, err error) {
+	if refusal := guardRefusal(reply); refusal != nil {
+		return Answer{}, refusal
+	}
 	fence := int64(0)
 	if used&(withCounter|withGuard) != 0 && !c.AsReader {
 		if reply, fence, err = c.cutFence(reply); err != nil {

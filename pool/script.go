@@ -99,13 +99,13 @@ var (
 	permitScript   = script(role.Repeatable, "fe0f46ed914f3adcecd19e3a0eae9756cdeebf14", replicaText+inboxText+permitText)
 
 	// These scripts are only for requests that need fencing tokens or the restart guard.
-	voteAcquireScript = script(role.Acquires, "57eff31b49d2e068e1c256bcc9a919738aa532e6", around(acquireText, tokensText+guardText, voteText))
-	voteWaitScript    = script(role.Acquires, "3644c303ba7a7a2f62a758853888e10496c23c11", around(deadlineText+inboxText+bookingText+waitText, tokensText+guardText, voteText))
+	voteAcquireScript = script(role.Acquires, "88f38e93c21daadbae6846d97275166477159d41", around(acquireText, tokensText+guardText, voteText))
+	voteWaitScript    = script(role.Acquires, "72e5f43d26e881aafdcd98fdac0670623c6f09d3", around(deadlineText+inboxText+bookingText+waitText, tokensText+guardText, voteText))
 	raiseExtendScript = script(role.Repeatable, "44880b42affc35e57ee82cf2973b7b3cfd4ed886", around(extendText, tokensText, raiseText))
 
 	// These scripts are only for requests that shorten the life of a token counter.
-	shortAcquireScript = script(role.Acquires, "528e0d2b2560e471dc81b4bedfa85ae823d671bc", around(voteAcquireScript.Text, "", counterTTLText))
-	shortWaitScript    = script(role.Acquires, "1293a2d6ff78b4a98e2735b337965290856ed138", around(voteWaitScript.Text, "", counterTTLText))
+	shortAcquireScript = script(role.Acquires, "c9dda526ed4527287670f8ecd6abb49da034eee5", around(voteAcquireScript.Text, "", counterTTLText))
+	shortWaitScript    = script(role.Acquires, "1c4130a84235eda32b06fb20d6eee5be18267c12", around(voteWaitScript.Text, "", counterTTLText))
 	shortExtendScript  = script(role.Repeatable, "10802eb938b52010ce8cdbd52567fdcbb8cfba49", around(raiseExtendScript.Text, "", counterTTLText))
 )
 

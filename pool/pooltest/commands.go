@@ -3,6 +3,7 @@ package pooltest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 
 // RunCommands tests that a driver sends no unnecessary commands. If the server has loaded the
 // scripts, each Acquire or Release request must send only one command. RunCommands also tests that
-// no answer has Resent set, and that the driver recognizes the error of the restart guard. The
+// no answer has Resent set, and that the driver recognizes the refusal of the restart guard. The
 // parameter dial has the same meaning as in [RunNetwork].
 func RunCommands(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 	s := NewServer(t)
@@ -36,12 +37,16 @@ func RunCommands(t *testing.T, dial func(t testing.TB, addr string) pool.Pool) {
 	want(pool.Yes, pool.Acquire, "v")
 	want(pool.Other, pool.Acquire, "w")
 	want(pool.Yes, pool.Release, "v")
-	s.Answer("EVALSHA", "-QUARANTINE no lock is granted for another 5 ms")
-	req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: expiry, Timeout: testTimeout, Guard: time.Second}
-	if a, err := c.pool.Ask(context.Background(), req); !errors.Is(err, pool.ErrQuarantined) {
-		t.Errorf("with a restart guard: got %+v, %v, want ErrQuarantined", a, err)
+	const refusal = "QUARANTINE no lock is granted for another 5 ms"
+	asString, asError := fmt.Sprintf("$%d\r\n%s", len(refusal), refusal), "-"+refusal
+	for _, reply := range []string{asString, asError} {
+		s.Answer("EVALSHA", reply)
+		req := pool.Request{Op: pool.Acquire, Name: "n", Value: "v", Expiry: expiry, Timeout: testTimeout, Guard: time.Second}
+		if a, err := c.pool.Ask(context.Background(), req); !errors.Is(err, pool.ErrQuarantined) {
+			t.Errorf("with a restart guard that replies %q: got %+v, %v, want ErrQuarantined", reply, a, err)
+		}
+		commands["EVALSHA"]++
 	}
-	commands["EVALSHA"]++
 	for name, want := range commands {
 		if got := s.Count(name) - before[name]; got != want {
 			t.Errorf("got %d %s commands, want %d", got, name, want)

@@ -37,6 +37,13 @@ local function unguarded()
 	return redis.error_reply('UNGUARDED this server does not report its run id and its replication id')
 end
 
+-- quarantine returns the reply of a guard that refuses locks for the given time. An error reply would open the
+-- circuit breaker of the client, and a driver might reduce a status reply to "OK". Drivers pass a string on
+-- unchanged, and it cannot look like a grant, which is always an array.
+local function quarantine(milliseconds)
+	return string.format('QUARANTINE no lock is granted for another %.0f ms', milliseconds)
+end
+
 -- young returns for how many milliseconds the guard still refuses this server: 0 or less once the
 -- server has kept its data for the given time. If the server does not report its ids, young returns
 -- nil and an error.

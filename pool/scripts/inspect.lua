@@ -7,7 +7,7 @@
 --          the restart guard
 --
 -- Reply: the names of the denied commands. If the server refuses one for another reason, such as full
--- memory, the reply is that error. It begins with QUARANTINE if the restart guard refuses.
+-- memory, the reply is that error. If the restart guard refuses, the reply is the string of quarantine in guard.lua.
 --
 -- The script changes nothing, except that it starts the time of the restart guard, if ARGV[2] is not 0.
 
@@ -46,7 +46,7 @@ if ARGV[1] == 'guard' and tonumber(ARGV[2]) > 0 then
 	if not left then
 		return problem
 	elseif left > 0 then
-		return redis.error_reply(string.format('QUARANTINE no lock is granted for another %.0f ms', left))
+		return quarantine(left)
 	end
 elseif ARGV[1] == 'guard' and not ids() then
 	return unguarded()

@@ -5,7 +5,7 @@
 -- ARGV     those of ask; then how long the server must have kept its data, in milliseconds, or 0. Without the
 --          word 'queue' in ARGV[6], the script reads the wait queue, but the client does not join it.
 --
--- Reply: that of ask, or an error like that of vote.lua. These fields differ:
+-- Reply: that of ask, or an error or a refusal like those of vote.lua. These fields differ:
 --   owner   also the client's own value, if the client was a reader already
 --   next    the value of the waiting writer that the client must not overtake, or empty
 
@@ -102,7 +102,7 @@ if holder and holder ~= reader and not shared then
 	return ask()
 end
 if left > 0 then -- even beside other readers: a promoted replica can have a marker although a writer works
-	return redis.error_reply(string.format('QUARANTINE no lock is granted for another %.0f ms', left))
+	return quarantine(left)
 end
 
 local writer = not expires and holder ~= reader and writerBefore()

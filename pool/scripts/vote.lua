@@ -8,7 +8,7 @@
 --
 -- Reply: that of ask, and the token, which is 0 if the lock was not acquired, or if no token was
 -- requested. If the counter or the guard cannot be used, the reply is an error, and nothing is
--- acquired. The error begins with QUARANTINE if the guard refuses.
+-- acquired. If the guard refuses, the reply is the string of quarantine in guard.lua.
 
 local tokens, lowest, guard = tonumber(ARGV[#ARGV - 2]), tonumber(ARGV[#ARGV - 1]), tonumber(ARGV[#ARGV])
 local counter = KEYS[guard > 0 and #KEYS - 1 or #KEYS]
@@ -24,7 +24,7 @@ end
 local first, owner = 0, redis.call('GET', KEYS[1])
 if not owner or owner == ARGV[1] then
 	if left > 0 then
-		return replica(owner) or redis.error_reply(string.format('QUARANTINE no lock is granted for another %.0f ms', left))
+		return replica(owner) or quarantine(left)
 	end
 	if tokens > 0 or lowest > 0 then
 		local token, id = latest(counter)

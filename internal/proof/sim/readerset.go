@@ -76,7 +76,7 @@ func (s *server) join(t time.Duration, args []any) (any, error) {
 		return s.wait(t, args), nil
 	}
 	if left > 0 {
-		return nil, quarantine(left)
+		return quarantine(left), nil
 	}
 	before, _ := k.entry(req.Value)
 	if before.value == "" && k.value != req.Value {

@@ -21,7 +21,7 @@ func (s *server) vote(t time.Duration, args []any, acquire func(time.Duration, [
 	lock := lockIndex(args[3])
 	if owner := s.find(lock, t).value; owner == "" || owner == args[keys] {
 		if left > 0 {
-			return nil, quarantine(left)
+			return quarantine(left), nil
 		}
 		if fences > 0 || least > 0 {
 			last := max(s.latestFence(lock, t), least)
@@ -112,12 +112,12 @@ func (s *server) guardTimeLeft(t time.Duration, ms int64) int64 {
 // inspect simulates the script inspect.lua, for the restart guard only.
 func (s *server) inspect(t time.Duration, args []any) (any, error) {
 	if left := s.guardTimeLeft(t, args[len(args)-1].(int64)); left > 0 {
-		return nil, quarantine(left)
+		return quarantine(left), nil
 	}
 	return []any{}, nil
 }
 
 // quarantine returns the reply of a restart guard that refuses locks for the given number of milliseconds.
-func quarantine(ms int64) error {
-	return &pool.ServerError{Message: fmt.Sprintf("QUARANTINE no lock is granted for another %d ms", ms)}
+func quarantine(ms int64) string {
+	return fmt.Sprintf("QUARANTINE no lock is granted for another %d ms", ms)
 }

@@ -24,6 +24,10 @@ var failoverMutants = []mutant{
 		[]edit{{"pool/redis.go", "a.Resent = c.resent\n", "a.Resent = c.resent\n\tif c.Op == Extend && refusedWith(err, \"READONLY\") && errors.Is(err, ErrClosed) {\n\t\ta, err = Answer{State: Absent}, nil\n\t}\n"}}, 10000,
 	},
 	{
+		"refusal is a grant", "the refusal of the restart guard counts as a grant, because it is not an error reply",
+		[]edit{{"pool/redis.go", "return Answer{}, refusal\n", "return Answer{State: Yes, Guarded: true}, nil\n"}}, 2000,
+	},
+	{
 		"guard watched after Close", "a closed Locker still asks the restart guard",
 		[]edit{{"locker.go", "\tl.guards.Close()\n", ""}}, 2000,
 	},
