@@ -47,6 +47,7 @@ type lockContext struct {
 	caller context.Context
 	call   *scope.Call    // the context of the renewals and the release
 	ofHeld bool           // the context belongs to a Held
+	failed bool           // the function has returned an error; set by run
 	locks  []*renewedLock // sorted by key; never empty
 
 	// With several locks, no clock check can cancel the context before this time.

@@ -88,6 +88,7 @@ func (c *lockContext) run(fn func(context.Context) error) (err error) {
 	}()
 	if !c.isLost() {
 		err = fn(c)
+		c.failed = err != nil
 	}
 	returned = true
 	return err

@@ -92,7 +92,8 @@ const (
 	// lock is lost, a Lost event follows. A renewal also causes this event as a warning, while it goes on: if it has
 	// waited for a connection or an answer for half of the time that the lock had left, or for an answer for 3 s.
 	ExtendFailed
-	// Lost means that the lock was lost while Do, Lead or Hold was holding it.
+	// Lost means that the lock was lost while Do, Lead or Hold was holding it. Each such lock causes one Lost event,
+	// whether a renewal or the release finds the loss. The release still causes its own event.
 	Lost
 	// Released means that the lock was released.
 	Released

@@ -15,6 +15,10 @@ import (
 // return, and then tries to acquire the lock again. If ctx has ended by then, Lead returns an error that matches both the
 // error of ctx and [ErrLost] or [ErrMaxHold].
 //
+// A loss can make fn fail before Lead has noticed the loss, as when a database rejects the fencing token. So Lead also
+// tries again if fn returns an error and the release finds the lock lost. Whenever Lead tries again, it discards the error
+// of fn. If fn returns nil and only the release finds the loss, Lead returns ErrLost.
+//
 // If the server loses the lock's key, as in a failover, two processes can lead at the same time. To prevent that, use
 // [WithRestartGuard] or [WithStartDelay].
 //
@@ -41,11 +45,7 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 			m.latest = nil // a value from WithValue applies only to the first attempt
 		}
 		c, err := m.do(ctx, fn)
-		again := (errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrLost)) && !errors.Is(err, ErrConfig)
-		if c != nil {
-			again = c.locks[0].renewal.Interrupted()
-		}
-		if !again {
+		if !standsAgain(c, err) {
 			return err
 		}
 		if ctx.Err() != nil {
@@ -57,4 +57,17 @@ func (l *Locker) Lead(ctx context.Context, name string, fn func(context.Context)
 		case <-ctx.Done():
 		}
 	}
+}
+
+// standsAgain reports whether Lead makes another attempt. The arguments are the results of [Mutex.do].
+func standsAgain(term *lockContext, err error) bool {
+	if term == nil { // the work has not begun
+		mayHeal := errors.Is(err, ErrNoQuorum) || errors.Is(err, ErrLost)
+		return mayHeal && !errors.Is(err, ErrConfig)
+	}
+	lock := term.locks[0]
+	if lock.renewal.Interrupted() {
+		return true
+	}
+	return term.failed && lock.hasReportedLoss() // err would also match the ErrLost of another lock that fn has used
 }

@@ -14,12 +14,11 @@ type renewedLock struct {
 	*acquisition
 	renewal renewer.Renewal
 
-	cancel   context.CancelCauseFunc // cancels the context of the work; nil until the work begins; guarded by mutex.mu
-	reported bool                    // the hooks have received the loss; guarded by mutex.mu
+	cancel context.CancelCauseFunc // cancels the context of the work; nil until the work begins; guarded by mutex.mu
 
 	// stop sets these fields.
 	unlocked bool // the application has unlocked the Mutex
-	lost     bool
+	lost     bool // the renewal has found the lock lost
 }
 
 var _ renewer.Observer = (*renewedLock)(nil)
@@ -31,6 +30,7 @@ func (k *renewedLock) start(ctx context.Context, l *acquisition, maxHold time.Du
 	k.acquisition = l
 	k.renewal.Init(ctx, &m.locker.renewals, l.Lease, k)
 	m.mu.Lock()
+	l.renewed = true
 	l.keeper = &k.renewal // from now on, Lock and Unlock tell the renewal themselves
 	m.mu.Unlock()
 	switch {
@@ -62,7 +62,7 @@ func (k *renewedLock) stop() (reasons []error) {
 		reasons = append(reasons, ErrMaxHold)
 	}
 	if k.lost {
-		k.reportLoss()
+		k.reportLostRenewal()
 		reasons = append(reasons, k.mutex.errorOf(outcome.Loss.Failure))
 	}
 	return reasons
@@ -76,7 +76,7 @@ func (k *renewedLock) Extended(ctx context.Context, e lease.Extension) {
 // Lost implements [renewer.Observer].
 func (k *renewedLock) Lost() {
 	if m := k.mutex; len(m.hooks) > 0 {
-		m.locker.background.Go(k.reportLoss)
+		m.locker.background.Go(k.reportLostRenewal)
 	}
 }
 
@@ -96,21 +96,10 @@ func (k *renewedLock) Ended(cause renewer.Cause, loss *renewer.Loss) {
 	}
 }
 
-// reportLoss sends the event of a lost lock to the hooks. Later calls do nothing.
-func (k *renewedLock) reportLoss() {
-	m := k.mutex
+// reportLostRenewal reports the loss that the renewal has found.
+func (k *renewedLock) reportLostRenewal() {
 	loss := k.renewal.Loss()
-	m.mu.Lock()
-	reported := k.reported
-	k.reported = true
-	held := k.takeHeld(loss.At) // in one step, or the event of the release could take the duration
-	m.mu.Unlock()
-	if reported {
-		return
-	}
-	e := Event{Kind: Lost, Held: held, Err: m.errorOf(loss.Failure)}
-	e.setLock(k.acquisition)
-	m.notify(context.WithoutCancel(k.renewal.Caller()), e)
+	k.reportLoss(context.WithoutCancel(k.renewal.Caller()), loss.At, k.mutex.errorOf(loss.Failure))
 }
 
 // release releases the lock after stop, or makes the servers retain the lock for the given time.
@@ -128,8 +117,7 @@ func (k *renewedLock) release(ctx context.Context, retain time.Duration) error {
 		return nil
 	}
 	err := m.unlock(ctx, k.acquisition, lease.Ending{Retain: retain, AfterWork: true})
-	// It is not an error if the lock expired during the release, because the work had already finished by then.
-	if errors.Is(err, ErrLost) && retain == 0 && !k.Lease.Valid() {
+	if errors.Is(err, ErrLost) && !k.hasReportedLoss() { // see showsLoss
 		return nil
 	}
 	return err

@@ -1,0 +1,148 @@
+package behavior_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redlatch/redlatch"
+	"github.com/redlatch/redlatch/internal/proof/locktest"
+)
+
+// dropKeys makes all servers lose their keys.
+func dropKeys(w *locktest.World) {
+	synctest.Wait() // the slowest server may not have set its key yet
+	for _, node := range w.Nodes {
+		node.Clear()
+	}
+}
+
+// wantLosses checks the number of Lost events. Each of them must describe its hold, and have a ReleaseFailed event.
+func wantLosses(w *locktest.World, recorder *locktest.Recorder, want int) {
+	w.Helper()
+	events := recorder.Take()
+	got := 0
+	for _, e := range events {
+		if e.Kind != redlatch.Lost {
+			continue
+		}
+		got++
+		isItsRelease := func(r redlatch.Event) bool { return r.Kind == redlatch.ReleaseFailed && r.HoldID == e.HoldID }
+		if !slices.ContainsFunc(events, isItsRelease) {
+			w.Errorf("got no ReleaseFailed event for %s", locktest.Describe(e))
+		}
+		if e.Held == 0 || !errors.Is(e.Err, redlatch.ErrLost) {
+			w.Errorf("got %s, want a duration and ErrLost", locktest.Describe(e))
+		}
+	}
+	if got != want {
+		w.Errorf("got %d Lost events, want %d", got, want)
+	}
+}
+
+func TestOneLostEventWhicheverStepFindsTheLoss(t *testing.T) {
+	steps := map[string]func(context.Context) error{
+		"release": func(context.Context) error { return nil },
+		"renewal": func(ctx context.Context) error { <-ctx.Done(); return nil },
+		"Extend":  func(ctx context.Context) error { return redlatch.FromContext(ctx).Extend(ctx) },
+		"Valid":   func(ctx context.Context) error { return locktest.Valid(redlatch.FromContext(ctx)) },
+		"Unlock":  func(ctx context.Context) error { return redlatch.FromContext(ctx).Unlock(ctx) },
+	}
+	kinds := map[string]redlatch.Option{
+		"plain":    redlatch.WithPermits(1),
+		"permit":   redlatch.WithPermits(2),
+		"reader":   redlatch.WithShared(),
+		"retained": redlatch.WithMinHold(time.Minute),
+	}
+	for name, step := range steps {
+		for kind, option := range kinds {
+			t.Run(name+"/"+kind, func(t *testing.T) {
+				locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+					var recorder locktest.Recorder
+					err := w.Locker.Do(w.Context(), locktest.Name, func(ctx context.Context) error {
+						dropKeys(w)
+						return step(ctx)
+					}, option, redlatch.WithHooks(recorder.Hook))
+					if !errors.Is(err, redlatch.ErrLost) {
+						w.Errorf("got %v, want ErrLost", err)
+					}
+					wantLosses(w, &recorder, 1)
+				})
+			})
+		}
+	}
+}
+
+func TestLostEventsOfOtherCalls(t *testing.T) {
+	locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+		var recorder locktest.Recorder
+		hooks := redlatch.WithHooks(recorder.Hook)
+
+		all, err := w.Locker.HoldAll(w.Context(), []string{"a", "b", "c"}, hooks)
+		w.Must(err)
+		dropKeys(w)
+		w.WantErr(all.Release(), redlatch.ErrLost)
+		w.WantErr(all.Release(), redlatch.ErrLost)
+		wantLosses(w, &recorder, 3)
+
+		held, err := w.Locker.Hold(w.Context(), locktest.Name, hooks)
+		w.Must(err)
+		dropKeys(w)
+		_, err = held.Detach()
+		w.WantErr(err, redlatch.ErrLost)
+		wantLosses(w, &recorder, 1)
+
+		notRenewed := w.Lock(hooks)
+		dropKeys(w)
+		w.WantErr(notRenewed.Unlock(w.Context()), redlatch.ErrLost)
+		wantLosses(w, &recorder, 0)
+	})
+}
+
+func TestExpiryDuringTheReleaseIsNoLoss(t *testing.T) {
+	locktest.Run(t, 1, func(w *locktest.World) {
+		var recorder locktest.Recorder
+		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {
+			w.Faulty[0].Delay(1100*time.Millisecond, 0)
+			return nil
+		}, redlatch.WithExpiry(time.Second), redlatch.WithNodeTimeout(2*time.Second), redlatch.WithHooks(recorder.Hook)))
+		wantLosses(w, &recorder, 0)
+	})
+}
+
+func TestLeaderStandsAgainOnlyIfItFailsAfterALoss(t *testing.T) {
+	errRejected := errors.New("the token is stale")
+	for name, c := range map[string]struct {
+		lost      bool
+		result    error // of the first term
+		wantTerms int
+		wantErr   error
+	}{
+		"fails after a loss":    {lost: true, result: errRejected, wantTerms: 2},
+		"succeeds after a loss": {lost: true, wantTerms: 1, wantErr: redlatch.ErrLost},
+		"fails":                 {result: errRejected, wantTerms: 1, wantErr: errRejected},
+		"loses another lock":    {result: redlatch.ErrLost, wantTerms: 1, wantErr: redlatch.ErrLost},
+	} {
+		t.Run(name, func(t *testing.T) {
+			locktest.RunEach(t, []int{1, 3}, func(w *locktest.World) {
+				terms := 0
+				err := w.Locker.Lead(w.Context(), locktest.Name, func(context.Context) error {
+					terms++
+					if terms > 1 {
+						return nil
+					}
+					if c.lost {
+						dropKeys(w)
+					}
+					return c.result
+				})
+				if terms != c.wantTerms || !errors.Is(err, c.wantErr) {
+					w.Errorf("got %d terms and %v, want %d and %v", terms, err, c.wantTerms, c.wantErr)
+				}
+			})
+		})
+	}
+}
