@@ -2,6 +2,9 @@
 #
 # A process exports a counter only after its first lock. The first value that Prometheus reads can then already be 1,
 # and Prometheus does not count a first value as an increase. So the alerts also look for new counters.
+#
+# A process reports a node as failing until it has used the node again, so the report of an idle process can be hours old.
+# The alerts therefore believe only a process that has used locks recently. The labels job and instance identify a process.
 groups:
   - name: redlatch
     rules:
@@ -14,13 +17,31 @@ groups:
           summary: Clients use {{ $labels.redlatch_configuration }} and a conflicting configuration. Two clients can hold the same lock.
 
       # This alert fires in each of these cases:
-      #   - The configuration has only one node, and this node fails.
-      #   - The configuration has several nodes, and at least two of them fail.
+      #   - The only node fails for a process whose calls wait, or have failed in the last five minutes.
+      #   - At least two nodes fail for processes that have used locks in the last five minutes.
       #   - In the last two minutes, clients failed to acquire locks, and no client acquired a lock.
       - alert: LocksUnavailable
         expr: |
-          max by (redlatch_configuration) (redlatch_node_failing{redlatch_configuration="majority(#0)"}) > 0
-          or count by (redlatch_configuration) (max by (redlatch_configuration, redlatch_node) (redlatch_node_failing) > 0) > 1
+          max by (redlatch_configuration) (
+            redlatch_node_failing{redlatch_configuration="majority(#0)"} > 0
+            and on (job, instance, redlatch_configuration) (
+              increase(redlatch_acquire_duration_seconds_count{error_type!~"|taken"}[5m]) > 0
+              or increase(redlatch_extend_duration_seconds_count{error_type!=""}[5m]) > 0
+              or redlatch_waiting > 0
+              or (redlatch_node_failures_total unless redlatch_node_failures_total == redlatch_node_failures_total offset 5m)
+            )
+          )
+          or count by (redlatch_configuration) (
+            max by (redlatch_configuration, redlatch_node) (
+              redlatch_node_failing > 0
+              and on (job, instance, redlatch_configuration) (
+                increase(redlatch_acquire_duration_seconds_count[5m]) > 0
+                or increase(redlatch_extend_duration_seconds_count[5m]) > 0
+                or redlatch_waiting > 0
+                or (redlatch_node_failures_total unless redlatch_node_failures_total == redlatch_node_failures_total offset 5m)
+              )
+            )
+          ) > 1
           or (
             sum by (redlatch_configuration) (
               increase(redlatch_acquire_duration_seconds_count{error_type=~"no_answer|no_quorum|quarantined|timeout"}[2m])
@@ -40,16 +61,18 @@ groups:
           or (redlatch_lost_total > 0 unless redlatch_lost_total offset 15m)
         labels: {severity: warning}
         annotations:
-          summary: A lock was lost while a function used it. The function's context was cancelled.
+          summary: A lock was lost while a function used it. Another client may have held the lock at the same time.
 
-      # A process reports a node as failing until it has used the node again. A process that needs no locks does not
-      # use the node, so its report can be out of date. This alert therefore fires only while clients use locks.
       - alert: LockServerDown
         expr: |
-          sum by (redlatch_configuration, redlatch_node) (redlatch_node_failing) > 0
-          and on (redlatch_configuration) (
-            sum by (redlatch_configuration) (increase(redlatch_acquire_duration_seconds_count[15m])) > 0
-            or sum by (redlatch_configuration) (redlatch_waiting) > 0
+          sum by (redlatch_configuration, redlatch_node) (
+            redlatch_node_failing > 0
+            and on (job, instance, redlatch_configuration) (
+              increase(redlatch_acquire_duration_seconds_count[15m]) > 0
+              or increase(redlatch_extend_duration_seconds_count[15m]) > 0
+              or redlatch_waiting > 0
+              or (redlatch_node_failures_total unless redlatch_node_failures_total == redlatch_node_failures_total offset 15m)
+            )
           )
         for: 1m
         labels: {severity: warning}

@@ -1,0 +1,216 @@
+# Tests of the alerts, for `promtool test rules`. Each series has one sample a minute, and faults begin after ten minutes.
+rule_files: [../alerts.yml]
+tests:
+  - name: an idle service has failed once
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_acquire_duration_seconds_count{instance="a", redlatch_configuration="majority(#0)", redlatch_outcome="failed", error_type="no_quorum"}'
+        values: _x10 1x110
+    promql_expr_test:
+      - expr: &firing group by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+      - expr: *firing
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+
+  - name: another process works beside the idle one
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_acquire_duration_seconds_count{instance="b", redlatch_configuration="majority(#0)", redlatch_outcome="acquired"}'
+        values: 0+10x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+
+  - name: the server has recovered
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x2 0x107
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_acquire_duration_seconds_count{instance="a", redlatch_configuration="majority(#0)", redlatch_outcome="acquired"}'
+        values: 0+10x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+      - expr: *firing
+        eval_time: 13m
+        exp_samples: []
+
+  - name: only one process cannot reach the server
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_acquire_duration_seconds_count{instance="a", redlatch_configuration="majority(#0)", redlatch_outcome="failed", error_type="no_quorum"}'
+        values: _x10 1+10x110
+      - series: 'redlatch_acquire_duration_seconds_count{instance="b", redlatch_configuration="majority(#0)", redlatch_outcome="acquired"}'
+        values: 0+10x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: a candidate waits through the outage
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="majority(#0)"}'
+        values: 1x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: extensions keep failing
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_extend_duration_seconds_count{instance="a", redlatch_configuration="majority(#0)", error_type="no_quorum"}'
+        values: _x10 1+10x110
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: a leader works after a refused acquire
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_extend_duration_seconds_count{instance="a", redlatch_configuration="majority(#0)"}'
+        values: 0+20x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: one of five servers fails below a leader
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_extend_duration_seconds_count{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)"}'
+        values: 0+20x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: two of five servers fail while calls succeed
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_acquire_duration_seconds_count{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_outcome="acquired"}'
+        values: 0+10x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+
+  - name: two of five servers have failed for an idle service
+    interval: 1m
+    input_series:
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="0"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failing{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="1"}'
+        values: _x10 1x110
+      - series: 'redlatch_node_failures_total{instance="a", redlatch_configuration="majority(#0,#1,#2,#3,#4)", redlatch_node="1"}'
+        values: _x10 1x110
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}, {labels: '{alertname="LockServerDown"}', value: 1}]
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+
+  - name: all calls fail although no server does
+    interval: 1m
+    input_series:
+      - series: 'redlatch_acquire_duration_seconds_count{instance="a", redlatch_configuration="majority(#0)", redlatch_outcome="failed", error_type="no_quorum"}'
+        values: 0+10x120
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="LocksUnavailable"}', value: 1}]
+
+  - name: a lock is lost
+    interval: 1m
+    input_series:
+      - series: 'redlatch_lost_total{instance="a", redlatch_configuration="majority(#0)"}'
+        values: 0x9 1x110
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="LockLost"}', value: 1}]
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+
+  - name: the first lock finds a conflict
+    interval: 1m
+    input_series:
+      - series: 'redlatch_configuration_conflicts_total{instance="a", redlatch_configuration="majority(#0)"}'
+        values: _x10 1x110
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="LockConfigurationConflict"}', value: 1}]
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+
+  - name: clients wait for a busy lock
+    interval: 1m
+    input_series:
+      - series: 'redlatch_held{instance="a", redlatch_configuration="majority(#0)", redlatch_lock_name="report"}'
+        values: 1x120
+      - series: 'redlatch_waiting{instance="a", redlatch_configuration="majority(#0)", redlatch_lock_name="report"}'
+        values: 2x40 0x80
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="LockContended"}', value: 1}]
+      - expr: *firing
+        eval_time: 60m
+        exp_samples: []
