@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/lock/lease"
 	"github.com/redlatch/redlatch/internal/lock/machine"
 	"github.com/redlatch/redlatch/internal/scope"
@@ -19,9 +20,9 @@ import (
 // concurrent use. It may call the methods of the Mutex and the Locker. While a Hook handles a [NodeFailed] or
 // [NodeRecovered] event, the Mutex sends no other command to the server that the event is about.
 //
-// The argument ctx is the context of the call that causes the event. For background events, ctx has the values of the
-// caller's context, but is never cancelled. After the call has returned, ctx has only the values that the Redis client
-// reads. For a [ConfigurationConflict] event, ctx has no values.
+// The argument ctx is the context of the call that causes the event, or is derived from it. For background events, ctx has
+// the values of the caller's context, but is never cancelled. After the call has returned, ctx has only the values that the
+// Redis client reads. For a [ConfigurationConflict] event, ctx has no values.
 //
 // A Hook must not panic. A panic in the background ends the program. A panic during a call of Lock reaches the caller,
 // and the lock is released.
@@ -107,8 +108,8 @@ const (
 	// the hooks of the first call that encounters it. Use the same hooks for all locks of a Locker, or some hooks will
 	// miss failures.
 	NodeFailed
-	// NodeRecovered means that a server works again after a failure. For each server, NodeFailed and NodeRecovered
-	// events alternate.
+	// NodeRecovered means that a server works again after a failure. For each Locker and server, NodeFailed and
+	// NodeRecovered events alternate. A Locker that is no longer used reports no recovery.
 	NodeRecovered
 	// Degraded means that a call succeeded even though some servers are failing. It follows the call's own event, such
 	// as Acquired. Err contains a NodeError for each failing server, and says whether a quorum would be left if one
@@ -264,15 +265,16 @@ func (m *Mutex) reportNode(ctx context.Context, i int, op pool.Op, err error) {
 	if len(m.hooks) == 0 {
 		return
 	}
-	m.locker.nodes.All[i].Observe(op, err, func(err error) {
+	n := m.locker.nodes.All[i]
+	n.Observe(op, err, func(err error) {
 		e := Event{Kind: NodeRecovered, Node: i}
 		if err != nil {
 			e.Kind, e.Err = NodeFailed, err
 		}
-		m.notify(ctx, e)
+		m.notify(health.NewContext(scope.Caller(ctx), &n.Health), e)
 	})
 	if observe := m.terms.Redsync.Observe; observe != nil {
-		observe(i, m.locker.nodes.All[i].Failure())
+		observe(i, n.Failure())
 	}
 }
 

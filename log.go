@@ -1,11 +1,10 @@
 package redlatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
-	"time"
 	"unicode/utf8"
 
 	"github.com/redlatch/redlatch/internal/display"
@@ -31,33 +30,40 @@ import (
 // ExtendFailed, Degraded, NodeFailed and NodeRecovered events are logged at most once every ten seconds. For NodeFailed
 // and NodeRecovered events, this limit applies to each server separately. The "unlogged" attribute counts the events
 // skipped since the previous line of the same kind.
+//
+// The last line about a server shows its state. A failure that follows a logged recovery is therefore logged at once, and a
+// skipped recovery is logged when the ten seconds have passed. If the program creates a Locker for each request, pass the
+// same Hook to all of them.
 func LogTo(l *slog.Logger) Hook {
-	var t throttle
-	return func(ctx context.Context, e Event) {
-		logger := l
-		if logger == nil {
-			logger = slog.Default()
-		}
-		level := e.level()
-		if !logger.Enabled(ctx, level) {
-			return
-		}
-		unlogged, ok := t.allow(e)
-		if !ok {
-			return
-		}
-		var room [9]slog.Attr
-		attrs := e.attrs(room[:0])
-		if unlogged > 0 {
-			attrs = append(attrs, slog.Int("unlogged", unlogged))
-		}
-		logger.LogAttrs(ctx, level, messages[e.Kind], attrs...)
-	}
+	log := &throttledLog{eventLog: eventLog{l}, nodes: make(map[int]*nodeLog)}
+	return log.handle
 }
 
-// logEvery is the minimum time between two log lines for the same kind of event. It applies to events that can recur on
-// every call while a server is failing.
-const logEvery = 10 * time.Second
+// An eventLog writes events as log lines.
+type eventLog struct {
+	logger *slog.Logger // nil for the default logger
+}
+
+// target returns the logger for the next line.
+func (l eventLog) target() *slog.Logger { return cmp.Or(l.logger, slog.Default()) }
+
+// enabled reports whether the logger accepts the level of e.
+func (l eventLog) enabled(ctx context.Context, e Event) bool {
+	return l.target().Enabled(ctx, e.level())
+}
+
+// write logs e, unless its level is disabled. The number unlogged counts the skipped events of the same kind.
+func (l eventLog) write(ctx context.Context, e Event, unlogged int) {
+	if !l.enabled(ctx, e) {
+		return
+	}
+	var room [9]slog.Attr
+	attrs := e.attrs(room[:0])
+	if unlogged > 0 {
+		attrs = append(attrs, slog.Int("unlogged", unlogged))
+	}
+	l.target().LogAttrs(ctx, e.level(), messages[e.Kind], attrs...)
+}
 
 var messages = map[EventKind]string{
 	Waiting:               "waiting for lock",
@@ -148,44 +154,3 @@ func loggedError(err error) error {
 
 // ofNode reports whether the event is about a node.
 func (e *Event) ofNode() bool { return e.Kind == NodeFailed || e.Kind == NodeRecovered }
-
-// A throttle limits how often events are logged. Each combination of event kind and node has its own limit.
-type throttle struct {
-	mu   sync.Mutex
-	last map[subject]*logged // guarded by mu
-}
-
-type subject struct {
-	kind EventKind
-	node int
-}
-
-type logged struct {
-	at      time.Time // when the latest event was logged
-	skipped int       // the number of events that were left out since then
-}
-
-// allow reports whether to log e, and how many events of its kind were left out since the last log line.
-func (t *throttle) allow(e Event) (skipped int, ok bool) {
-	if !e.ofNode() && e.Kind != Degraded && e.Kind != ExtendFailed {
-		return 0, true
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	s, now := subject{e.Kind, e.Node}, time.Now()
-	p := t.last[s]
-	switch {
-	case p == nil:
-		if t.last == nil {
-			t.last = make(map[subject]*logged)
-		}
-		t.last[s] = &logged{at: now}
-		return 0, true
-	case now.Sub(p.at) < logEvery:
-		p.skipped++
-		return 0, false
-	}
-	skipped = p.skipped
-	*p = logged{at: now}
-	return skipped, true
-}

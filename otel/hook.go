@@ -74,12 +74,13 @@ func (h *hook) handle(ctx context.Context, e redlatch.Event) {
 		h.lost.Add(ctx, 1, h.with(lock))
 	case redlatch.NodeFailed:
 		h.failures.Add(ctx, 1, h.with(node.failed(&redlatch.NodeError{Node: e.Node, Err: e.Err})))
-		h.failing.Add(ctx, 1, h.with(node))
+		h.failing.follow(ctx, 1, node, h.with(node))
 	case redlatch.NodeRecovered:
-		h.failing.Add(ctx, -1, h.with(node))
+		h.failing.follow(ctx, -1, node, h.with(node))
 	case redlatch.ConfigurationConflict:
 		h.conflicts.Add(ctx, 1, h.with(locker))
 	}
+	h.failing.update(ctx)
 	if e.Held > 0 {
 		h.hold.Record(ctx, e.Held.Seconds(), h.with(lock.ended(e)))
 		h.end(ctx, e)

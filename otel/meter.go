@@ -10,7 +10,8 @@ import (
 // A meter contains the instruments of all metrics.
 type meter struct {
 	acquire, hold, extend, release metric.Float64Histogram
-	held, waiting, failing         metric.Int64UpDownCounter
+	held, waiting                  metric.Int64UpDownCounter
+	failing                        *failingGauge
 	lost, failures, conflicts      metric.Int64Counter
 }
 
@@ -49,7 +50,7 @@ func newMeter(provider metric.MeterProvider) meter {
 
 		held:    gauge("redlatch.held", "{lock}", "Locks that are held now."),
 		waiting: gauge("redlatch.waiting", "{call}", "Calls of Lock that wait now."),
-		failing: gauge("redlatch.node.failing", "{node}", "Nodes that fail now."),
+		failing: newFailingGauge(gauge("redlatch.node.failing", "{node}", "Nodes that fail now.")),
 
 		lost:      counter("redlatch.lost", "{lock}", "Locks that were lost while Do, Lead or Hold renewed them."),
 		failures:  counter("redlatch.node.failures", "{failure}", "How often a node has begun to fail."),

@@ -33,9 +33,11 @@
 // it is "released", "retained" (kept for WithMinHold), "release_failed" or "lost".
 //
 // After a failure, a node counts as failing until a call finds that the node works again. That can take a long time if
-// the program rarely uses locks. A lock that is neither extended nor released counts as held until a second after its
-// expiry. Once the work is done, a lock no longer counts as held, even if the servers keep it for WithMinHold. Each
-// reader counts as one held lock.
+// the program rarely uses locks. The call can belong to any Locker with the same hook and the same Redis client, so a
+// program may create a Locker for each request. Each of these Lockers adds its own failure to redlatch.node.failures.
+//
+// A lock that is neither extended nor released counts as held until a second after its expiry. Once the work is done, a
+// lock no longer counts as held, even if the servers keep it for WithMinHold. Each reader counts as one held lock.
 //
 // # Traces
 //

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/lock/tasks"
 	"github.com/redlatch/redlatch/pool"
@@ -35,7 +36,7 @@ type Node struct {
 	ownExtensions atomic.Uint32 // see traffic
 	rivals        atomic.Int64  // see recordRivals
 
-	health health
+	reporter reporter
 
 	topUps map[*TopUp]struct{} // those that are not over; guarded by topUpQueue.mu
 	closed bool                // see CloseTopUps; guarded by topUpQueue.mu
@@ -69,15 +70,15 @@ func New(c Client, s *Server, background *tasks.Group) *Node {
 //   - The node cannot provide a fencing token, the restart guard or readers, and has never done so for this client.
 //   - The name of the lock is in another slot than the key that such a feature requires.
 func (n *Node) Permanent(req *pool.Request, err error) bool {
-	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, ErrNoVote) {
+	if errors.Is(err, pool.ErrUnsupported) || errors.Is(err, health.ErrNoVote) {
 		return (req.Guard > 0 && !n.guarded.Load()) || (req.Fenced && !n.fenced.Load()) || (req.AsReader && !n.servedReader.Load()) ||
-			refusedWith(err, "crossslot ")
+			health.RefusedWith(err, "crossslot ")
 	}
 	if _, permanent := pool.Remedy(err); !permanent {
 		return false
 	}
-	return !n.served.Load() || errors.Is(err, pool.ErrClientClosed) || refusedWith(err, "moved ") ||
-		!n.scripted.Load() && refusedWith(err, "eval")
+	return !n.served.Load() || errors.Is(err, pool.ErrClientClosed) || health.RefusedWith(err, "moved ") ||
+		!n.scripted.Load() && health.RefusedWith(err, "eval")
 }
 
 // Queue reports whether the node supports wait queues, as far as this is known.

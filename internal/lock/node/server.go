@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/scope"
 )
 
@@ -14,6 +15,7 @@ import (
 type Server struct {
 	Keys     scope.Keys // the context values that the client reads
 	Barriers Barriers
+	Health   health.State // according to all Lockers with hooks: see Node.Observe
 
 	took    atomic.Int64 // see Latency
 	slowest atomic.Int64 // the longest recent latency, which fades with each answer

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/internal/message"
 	"github.com/redlatch/redlatch/pool"
@@ -13,10 +13,10 @@ import (
 )
 
 var (
-	errNoFence   = message.Errorf("%w: its pool issues no fencing tokens; use a driver of redlatch, or leave out WithFence", node.ErrNoVote)
-	errNoRetain  = message.Errorf("%w: its pool cannot retain locks; use a driver of redlatch, or leave out WithMinHold", node.ErrNoVote)
-	errNotRaised = fmt.Errorf("%w: it cannot raise its counter of fencing tokens now", node.ErrNoVote)
-	errNoGuard   = message.Errorf("%w: its pool has no restart guard; use a driver of redlatch, or leave out WithRestartGuard", node.ErrNoVote)
+	errNoFence   = message.Errorf("%w: its pool issues no fencing tokens; use a driver of redlatch, or leave out WithFence", health.ErrNoVote)
+	errNoRetain  = message.Errorf("%w: its pool cannot retain locks; use a driver of redlatch, or leave out WithMinHold", health.ErrNoVote)
+	errNotRaised = fmt.Errorf("%w: it cannot raise its counter of fencing tokens now", health.ErrNoVote)
+	errNoGuard   = message.Errorf("%w: its pool has no restart guard; use a driver of redlatch, or leave out WithRestartGuard", health.ErrNoVote)
 )
 
 // noVote returns an error if the node has served req, but does not support a feature that req requires. The feature can

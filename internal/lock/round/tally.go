@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redlatch/redlatch/internal/lock/node"
+	"github.com/redlatch/redlatch/internal/health"
 	"github.com/redlatch/redlatch/internal/lock/request"
 	"github.com/redlatch/redlatch/pool"
 	"github.com/redlatch/redlatch/quorum"
@@ -19,7 +19,7 @@ type Tally struct {
 	Other   quorum.Set    // nodes on which another client has the key
 	Absent  quorum.Set    // nodes that have no key
 	Unknown quorum.Set    // nodes that have failed, but may have run the request
-	NoVote  quorum.Set    // nodes that have set the key, but whose votes do not count: see node.ErrNoVote
+	NoVote  quorum.Set    // nodes that have set the key, but whose votes do not count: see health.ErrNoVote
 	Silent  quorum.Set    // nodes that had been silent for a node timeout when the caller's context ended
 	Errs    []error       // nil if no node has failed
 	Answers []pool.Answer // nil if the request had none of Wait, Explain and Permits
@@ -56,7 +56,7 @@ func (t *Tally) count(i int, a pool.Answer, err error) {
 		}
 		t.Errs[i] = err
 		switch {
-		case errors.Is(err, node.ErrNoVote):
+		case errors.Is(err, health.ErrNoVote):
 			t.NoVote = t.NoVote.With(i)
 		case !request.NoEffect(err):
 			t.Unknown = t.Unknown.With(i)

@@ -106,9 +106,10 @@ func TestExpiryDuringTheReleaseIsNoLoss(t *testing.T) {
 	locktest.Run(t, 1, func(w *locktest.World) {
 		var recorder locktest.Recorder
 		w.Must(w.Locker.Do(w.Context(), locktest.Name, func(context.Context) error {
-			w.Faulty[0].Delay(1100*time.Millisecond, 0)
+			time.Sleep(300 * time.Millisecond) // the first renewal is not due yet
+			w.Faulty[0].Delay(800*time.Millisecond, 0)
 			return nil
-		}, redlatch.WithExpiry(time.Second), redlatch.WithNodeTimeout(2*time.Second), redlatch.WithHooks(recorder.Hook)))
+		}, redlatch.WithExpiry(time.Second), redlatch.WithNodeTimeout(time.Second), redlatch.WithHooks(recorder.Hook)))
 		wantLosses(w, &recorder, 0)
 	})
 }
