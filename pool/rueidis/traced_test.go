@@ -79,18 +79,20 @@ func TestSubscriptionLeavesATracedClientOpen(t *testing.T) {
 // The name of the server leads to the replica at first, so the pool must close the connection on which it has looked for a
 // master, and must not close the client.
 func TestWrappedClientLeavesAReplica(t *testing.T) {
-	closed := newClient(t, pooltest.NewServer(t).Addr(), rueidis.ClientOption{})
-	closed.Close()
 	for name, wrap := range map[string]func(rueidis.Client) rueidis.Client{
-		"traced":   func(c rueidis.Client) rueidis.Client { return traced{c} },
-		"hidden":   func(c rueidis.Client) rueidis.Client { return hide(c) },
-		"replaced": func(c rueidis.Client) rueidis.Client { return hiding{closed, hide(c).inner} },
+		"traced": func(c rueidis.Client) rueidis.Client { return traced{c} },
+		"hidden": func(c rueidis.Client) rueidis.Client { return hide(c) },
+		"replaced": func(c rueidis.Client) rueidis.Client {
+			closed := newClient(t, pooltest.NewServer(t).Addr(), rueidis.ClientOption{})
+			closed.Close()
+			return hiding{closed, hide(c).inner}
+		},
 	} {
-		for _, kind := range []string{"default", "DisableAutoPipelining"} {
+		for _, kind := range []string{"AlwaysPipelining", "DisableAutoPipelining"} { // each has one shared connection
 			t.Run(name+"/"+kind, func(t *testing.T) {
-				t.Parallel()
 				client, failOver := connectToReplica(t, kinds[kind])
 				p := driver.NewPool(wrap(client))
+				t.Parallel()
 				_, err := p.Ask(t.Context(), acquire)
 				if err == nil {
 					t.Fatal("the replica has granted the lock")
