@@ -23,6 +23,9 @@ import (
 // names that server and also matches ErrNoQuorum, or ErrNotReleased for a release. Hooks then receive [NodeFailed].
 var (
 	// ErrTaken means that the lock was not acquired because another client holds it, or all permits are taken.
+	//
+	// [Locker.Do] also returns the error of its function, which can be the ErrTaken of another lock. Before you treat
+	// ErrTaken as harmless, check that the function has not begun, as the example of the package does.
 	ErrTaken = errors.New("redlatch: another client holds the lock")
 
 	// ErrNoQuorum means that too few servers have granted or extended the lock. A retry can succeed, unless the error

@@ -33,10 +33,13 @@ func Example() {
 	}
 	locker := redlatch.New(redigo.NewPool(server))
 
-	err := locker.Do(context.Background(), "nightly-report", writeReport,
-		redlatch.WithNoWait(), redlatch.WithMinHold(time.Hour))
+	acquired := false // writeReport can return the ErrTaken of another lock
+	err := locker.Do(context.Background(), "nightly-report", func(ctx context.Context) error {
+		acquired = true
+		return writeReport(ctx)
+	}, redlatch.WithNoWait(), redlatch.WithMinHold(time.Hour))
 	switch {
-	case errors.Is(err, redlatch.ErrTaken):
+	case !acquired && errors.Is(err, redlatch.ErrTaken):
 		log.Print("another replica writes the report: ", err)
 	case err != nil:
 		log.Fatal(err)
@@ -87,8 +90,12 @@ func forBilling(locker *redlatch.Locker) *redlatch.Locker {
 var errBusy = errors.New("another order is being processed")
 
 func checkOut(ctx context.Context, locker *redlatch.Locker, placeOrder func(context.Context) error) error {
-	err := locker.Do(ctx, "cart:7", placeOrder, redlatch.WithMaxWait(5*time.Second))
-	if errors.Is(err, redlatch.ErrTaken) {
+	acquired := false // placeOrder can return the ErrTaken of another lock
+	err := locker.Do(ctx, "cart:7", func(ctx context.Context) error {
+		acquired = true
+		return placeOrder(ctx)
+	}, redlatch.WithMaxWait(5*time.Second))
+	if !acquired && errors.Is(err, redlatch.ErrTaken) {
 		return errBusy
 	}
 	return err
@@ -111,6 +118,10 @@ func TestFunctionsInGuides(t *testing.T) {
 		second := func(context.Context) error { return checkOut(ctx, locker, writeReport) }
 		if err := checkOut(ctx, locker, second); err != errBusy {
 			t.Errorf("a second order: got %v, want errBusy", err)
+		}
+		incomplete := func(context.Context) error { return redlatch.ErrTaken }
+		if err := checkOut(ctx, locker, incomplete); err != redlatch.ErrTaken {
+			t.Errorf("an order that finds another lock taken: got %v, want the error of the order", err)
 		}
 	})
 
@@ -267,10 +278,13 @@ func ExampleMutex_Fence() {
 	locker := redlatch.New(memory.New()).With(redlatch.WithFence())
 	var tokens []uint64
 	for range 2 {
-		locker.Do(context.Background(), "file", func(ctx context.Context) error {
+		err := locker.Do(context.Background(), "file", func(ctx context.Context) error {
 			tokens = append(tokens, redlatch.FromContext(ctx).Fence())
 			return nil
 		})
+		if err != nil {
+			log.Fatal(err)
+		}
 	}
 	fmt.Println(tokens[1] > tokens[0])
 	// Output:

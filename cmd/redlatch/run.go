@@ -163,11 +163,11 @@ check with the same --restart-guard every minute.
 		Example: `  # Wait for the lock, and then run the script.
   redlatch run nightly-report -- ./report.sh
 
-  # Do not wait. The exit status is 1 if another machine runs the script.
-  redlatch run -n nightly-report -- ./report.sh
+  # Do not wait. The exit status is 99 if another machine runs the script.
+  redlatch run -n -E 99 nightly-report -- ./report.sh
 
   # Run once, although the crontabs of several hosts start it every 10 minutes.
-  redlatch run -n --min-hold 300 clean-up -- ./clean-up.sh
+  redlatch run -n -E 0 --min-hold 300 clean-up -- ./clean-up.sh
 
   # Run one migration at a time, even through a failover of a Redis Cluster.
   redlatch run --start-delay 38 schema -- ./migrate.sh
@@ -179,7 +179,7 @@ check with the same --restart-guard every minute.
   redlatch run --permits 3 export -- ./export.sh
 
   # Wait for 10 seconds at most, and use a shell.
-  redlatch run -w 10 backup -c 'pg_dump shop | gzip > shop.gz'`,
+  redlatch run -w 10 backup -c 'pg_dump shop > shop.sql && gzip -f shop.sql'`,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	flags := cmd.Flags()

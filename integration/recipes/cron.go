@@ -11,8 +11,12 @@ import (
 
 // CleanUp runs the job in only one of the replicas. Each replica calls CleanUp every ten minutes.
 func CleanUp(ctx context.Context, locker *redlatch.Locker, job func(context.Context) error) error {
-	err := locker.Do(ctx, "clean-up", job, redlatch.WithNoWait(), redlatch.WithMinHold(5*time.Minute))
-	if errors.Is(err, redlatch.ErrTaken) {
+	acquired := false // job can return the ErrTaken of another lock
+	err := locker.Do(ctx, "clean-up", func(ctx context.Context) error {
+		acquired = true
+		return job(ctx)
+	}, redlatch.WithNoWait(), redlatch.WithMinHold(5*time.Minute))
+	if !acquired && errors.Is(err, redlatch.ErrTaken) {
 		return nil // another replica runs the job, or has already run it
 	}
 	return err

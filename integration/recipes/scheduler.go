@@ -16,8 +16,12 @@ import (
 // skips the job reports a success to gocron's listeners and monitors.
 func NewTask(locker *redlatch.Locker, name string, period time.Duration, job func(context.Context) error) gocron.Task {
 	return gocron.NewTask(func(ctx context.Context) error {
-		err := locker.Do(ctx, "lock:job:"+name, job, redlatch.WithNoWait(), redlatch.WithMinHold(period/2))
-		if errors.Is(err, redlatch.ErrTaken) {
+		acquired := false // job can return the ErrTaken of another lock
+		err := locker.Do(ctx, "lock:job:"+name, func(ctx context.Context) error {
+			acquired = true
+			return job(ctx)
+		}, redlatch.WithNoWait(), redlatch.WithMinHold(period/2))
+		if !acquired && errors.Is(err, redlatch.ErrTaken) {
 			return nil // another replica runs the job, or has already run it
 		}
 		return err

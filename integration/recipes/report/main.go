@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -22,6 +23,6 @@ func main() {
 		return nil
 	}, redlatch.WithMaxWait(5*time.Second))
 	if err != nil {
-		fmt.Println(err)
+		log.Fatal(err)
 	}
 }

@@ -26,30 +26,55 @@ func main() {
 
 	// All replicas answer requests, but they process the orders of one customer one at a time.
 	http.HandleFunc("POST /order/{customer}", func(w http.ResponseWriter, r *http.Request) {
-		err := locker.Do(r.Context(), "lock:customer:"+r.PathValue("customer"), order, redlatch.WithMaxWait(5*time.Second))
-		if errors.Is(err, redlatch.ErrTaken) {
+		taken, err := doUnlessTaken(r.Context(), locker, "lock:customer:"+r.PathValue("customer"), order, redlatch.WithMaxWait(5*time.Second))
+		if taken {
 			http.Error(w, "another order is being processed", http.StatusConflict)
 		} else if err != nil {
+			log.Print("an order has failed: ", err)
 			http.Error(w, "the order may be incomplete", http.StatusInternalServerError)
 		}
 	})
 	server := &http.Server{Addr: os.Getenv("LISTEN")}
-	go server.ListenAndServe()
+	go func() {
+		if err := server.ListenAndServe(); err != http.ErrServerClosed {
+			log.Fatal(err)
+		}
+	}()
 
 	go func() { // all replicas try at each full minute, and one cleans up
 		for ctx.Err() == nil {
 			time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
-			locker.Do(ctx, "lock:clean-up", cleanUp, redlatch.WithNoWait(), redlatch.WithMinHold(30*time.Second))
+			_, err := doUnlessTaken(ctx, locker, "lock:clean-up", cleanUp, redlatch.WithNoWait(), redlatch.WithMinHold(30*time.Second))
+			if err != nil {
+				log.Print("the clean-up has failed: ", err)
+			}
 		}
 	}()
 
-	if err := locker.Lead(ctx, "lock:leader", lead); ctx.Err() == nil { // one replica is the leader
-		log.Print("leading has failed: ", err)
-	}
+	err := locker.Lead(ctx, "lock:leader", lead) // one replica is the leader
+	stopped := ctx.Err() != nil && errors.Is(err, ctx.Err())
+
 	closing, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	server.Shutdown(closing) // waits until the requests are finished
 	locker.Close(closing)    // waits until the servers have confirmed all releases
+	if err != nil && !stopped {
+		log.Fatal("leading has failed: ", err)
+	}
+}
+
+// doUnlessTaken is like Do, but a taken lock is not an error.
+func doUnlessTaken(ctx context.Context, locker *redlatch.Locker, name string, work func(context.Context) error,
+	options ...redlatch.Option) (taken bool, err error) {
+	acquired := false // work can return the ErrTaken of another lock
+	err = locker.Do(ctx, name, func(ctx context.Context) error {
+		acquired = true
+		return work(ctx)
+	}, options...)
+	if !acquired && errors.Is(err, redlatch.ErrTaken) {
+		return true, nil
+	}
+	return false, err
 }
 
 func order(ctx context.Context) error   { return nil }               // your work
